@@ -1,5 +1,6 @@
 #include "base/bytes.h"
 
+#include <algorithm>
 #include <bit>
 #include <cstring>
 
@@ -37,15 +38,16 @@ void AppendBytes(std::string* out, std::string_view bytes) {
 
 uint64_t ByteReader::LongVarint() {
   uint64_t value = 0;
-  for (unsigned shift = 0; shift < 64; shift += 7) {
-    const uint8_t byte = U8();
-    if (!ok_) return 0;
-    const uint64_t bits = byte & 0x7f;
+  const size_t bytes_max = ok_ ? std::min(rest_.size(), kVarintBytesMax) : 0;
+  for (size_t i = 0; i < bytes_max; ++i) {
+    const auto byte = static_cast<uint8_t>(rest_[i]);
+    value |= uint64_t{byte & 0x7fU} << (7 * i);
+    if (byte >= 0x80) continue;
     // The tenth byte has room for one bit only, and a last byte of zero means a longer form than
     // needed.
-    if ((shift == 63 && byte > 1) || (shift > 0 && byte == 0)) break;
-    value |= bits << shift;
-    if (byte < 0x80) return value;
+    if ((i == kVarintBytesMax - 1 && byte > 1) || (i > 0 && byte == 0)) break;
+    rest_.remove_prefix(i + 1);
+    return value;
   }
   ok_ = false;
   return 0;

@@ -10,6 +10,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/check.h"
+
 namespace eddy {
 
 void AppendU8(std::string* out, uint8_t value);
@@ -28,6 +30,48 @@ inline void AppendVarint(std::string* out, uint64_t value) {
 }
 // A varint length, then the bytes.
 void AppendBytes(std::string* out, std::string_view bytes);
+
+inline constexpr size_t kVarintBytesMax = 10;
+inline size_t VarintBytes(uint64_t value) {
+  return (static_cast<size_t>(std::bit_width(value | 1)) + 6) / 7;
+}
+
+// Writes the same as those, into room that AppendAtMost has made: for loops over many small values.
+class ByteWriter {
+ public:
+  explicit ByteWriter(char* at) : at_(at) {}
+
+  void U64(uint64_t value) {
+    std::memcpy(at_, &value, sizeof(value));
+    at_ += sizeof(value);
+  }
+  void Varint(uint64_t value) {
+    for (; value >= 0x80; value >>= 7) *at_++ = static_cast<char>(value | 0x80);
+    *at_++ = static_cast<char>(value);
+  }
+  void Bytes(std::string_view bytes) {
+    Varint(bytes.size());
+    at_ += bytes.copy(at_, bytes.size());
+  }
+
+  const char* at() const { return at_; }
+
+ private:
+  char* at_;
+};
+
+// Requires that `write(ByteWriter*)` writes no more than that.
+template <class Write>
+void AppendAtMost(std::string* out, size_t bytes_max, Write write) {
+  const size_t before = out->size();
+  out->resize_and_overwrite(before + bytes_max, [&](char* begin, size_t /*room*/) {
+    ByteWriter writer(begin + before);
+    write(&writer);
+    const auto size = static_cast<size_t>(writer.at() - begin);
+    CHECK(size <= before + bytes_max);
+    return size;
+  });
+}
 
 // Reads from the front of a borrowed range. After the first failure every further read fails too,
 // so a caller may read a whole structure and ask once.
@@ -53,7 +97,7 @@ class ByteReader {
       ok_ = false;
       return {};
     }
-    const std::string_view bytes = rest_.substr(0, size);
+    const std::string_view bytes(rest_.data(), size);
     rest_.remove_prefix(size);
     return bytes;
   }

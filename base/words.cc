@@ -5,17 +5,19 @@
 namespace eddy {
 
 std::string PackWords(std::span<const std::string_view> words) {
-  constexpr size_t kLengthBytes = 3;
   size_t bytes = 0;
-  for (const std::string_view word : words) bytes += word.size() + kLengthBytes;
+  for (const std::string_view word : words) bytes += VarintBytes(word.size()) + word.size();
   std::string packed;
-  packed.reserve(bytes);
-  for (const std::string_view word : words) AppendBytes(&packed, word);
+  AppendAtMost(&packed, bytes, [&](ByteWriter* writer) {
+    for (const std::string_view word : words) writer->Bytes(word);
+  });
   return packed;
 }
 
 std::optional<std::vector<std::string_view>> UnpackWords(std::string_view packed) {
+  constexpr size_t kWordsUsual = 8;
   std::vector<std::string_view> words;
+  words.reserve(kWordsUsual);
   ByteReader reader(packed);
   while (reader.ok() && !reader.rest().empty()) words.push_back(reader.Bytes());
   if (!reader.ok() || words.empty()) return std::nullopt;

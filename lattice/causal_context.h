@@ -62,4 +62,25 @@ class CausalContext {
   std::vector<Interval> intervals_;
 };
 
+// Goes through a context, which it borrows, along ascending dots: no search for each of them.
+class DotWalk {
+ public:
+  explicit DotWalk(const CausalContext& context) : ahead_(context.intervals()) {}
+
+  // Whether the dot is covered, and greater than the one before. False from then on.
+  bool Reach(const Dot& dot) {
+    while (dot.actor != left_.actor || dot.counter <= left_.after || dot.counter > left_.last) {
+      left_ = ahead_.empty() ? Interval() : ahead_.front();
+      if (ahead_.empty()) return false;
+      ahead_ = ahead_.subspan(1);
+    }
+    left_.after = dot.counter;
+    return true;
+  }
+
+ private:
+  Interval left_;  // of the interval that the last dot was in
+  std::span<const Interval> ahead_;
+};
+
 }  // namespace eddy::lattice

@@ -155,11 +155,9 @@ const Sibling* Record::LastWriter(WallTime now) const {
 
 std::optional<Record> Record::FromParts(CausalContext context, std::vector<Sibling> siblings,
                                         std::vector<Mark> marks) {
-  for (size_t i = 0; i < siblings.size(); ++i) {
-    if (i > 0 && !(siblings[i - 1].dot < siblings[i].dot)) return std::nullopt;
-    if (!context.Covers(siblings[i].dot) || siblings[i].chain > siblings[i].dot.counter) {
-      return std::nullopt;
-    }
+  DotWalk walk(context);
+  for (const Sibling& sibling : siblings) {
+    if (!walk.Reach(sibling.dot) || sibling.chain > sibling.dot.counter) return std::nullopt;
   }
   for (size_t i = 0; i < marks.size(); ++i) {
     if (i > 0 && !Precedes(marks[i - 1], marks[i])) return std::nullopt;

@@ -383,7 +383,7 @@ Result<std::string> Apply(StoreVerb* verb, std::string_view stored, uint64_t rem
   auto& join = std::get<JoinVerb>(verb->action);
   if (!IsVoted(join.record) || verb->background) return ApplyJoin(&join, stored, newest);
   // Somebody counts the votes.
-  const Result<std::string> joined = JoinVoted(join.record, stored);
+  Result<std::string> joined = JoinVoted(join.record, stored);
   if (joined.has_value() && !HasVotedFor(*DecodeVoted(join.record), *DecodeVoted(*joined))) {
     return Fail(Code::kBusy, "another node has taken over the key; try again");
   }

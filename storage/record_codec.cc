@@ -27,8 +27,9 @@ constexpr size_t kRememberedSinceBytes = sizeof(uint64_t);
 constexpr size_t kChecksumBytes = sizeof(uint64_t);
 // Index, counter, timestamp, expiry and the length of an empty value.
 constexpr size_t kSiblingBytesMin = 1 + 1 + 8 + 1 + 1;
-// Of a usual sibling without its value, so that encoding allocates once.
-constexpr size_t kSiblingBytesUsual = 32;
+// Without its value and field. The index and two lengths are below 2^35.
+constexpr size_t kSiblingBytesMax = 3 * 5 + 3 * kVarintBytesMax + sizeof(Timestamp);
+// So that encoding allocates once.
 constexpr size_t kIntervalBytesUsual = 32;
 
 uint64_t ExpiryToVarint(WallTime expires_at) {
@@ -88,21 +89,9 @@ std::vector<Mark> ReadMarks(ByteReader* reader) {
   return marks;
 }
 
-}  // namespace
-
-std::string EncodeRecord(const Record& record) {
-  std::string encoded;
-  if (record.empty()) return encoded;
-  size_t bytes = 2 + record.context().intervals().size() * kIntervalBytesUsual +
-                 kRememberedSinceBytes + kChecksumBytes;
-  for (const Sibling& sibling : record.siblings())
-    bytes += kSiblingBytesUsual + sibling.value.size() + sibling.field.size();
-  encoded.reserve(bytes);
-
-  const uint8_t format = FormatOf(record);
-  AppendU8(&encoded, format);
-  record.context().AppendTo(&encoded);
-  AppendVarint(&encoded, record.siblings().size());
+void WriteSiblings(const Record& record, uint8_t format, ByteWriter* out) {
+  // A copy stays in a register, though bytes may alias anything.
+  ByteWriter writer = *out;
   // Siblings are in the order of their actors, and so is the context.
   auto interval = record.context().intervals().begin();
   uint64_t actor_index = 0;
@@ -110,15 +99,36 @@ std::string EncodeRecord(const Record& record) {
     for (; interval->actor != sibling.dot.actor; ++interval) {
       actor_index += std::next(interval)->actor != interval->actor;
     }
-    AppendVarint(&encoded, actor_index);
-    AppendVarint(&encoded, sibling.dot.counter);
-    AppendU64(&encoded, sibling.timestamp.value);
-    AppendVarint(&encoded, ExpiryToVarint(sibling.expires_at));
-    AppendBytes(&encoded, sibling.value);
+    writer.Varint(actor_index);
+    writer.Varint(sibling.dot.counter);
+    writer.U64(sibling.timestamp.value);
+    writer.Varint(ExpiryToVarint(sibling.expires_at));
+    writer.Bytes(sibling.value);
     if (format == kPlainFormat) continue;
-    AppendBytes(&encoded, sibling.field);
-    AppendVarint(&encoded, sibling.chain);
+    writer.Bytes(sibling.field);
+    writer.Varint(sibling.chain);
   }
+  *out = writer;
+}
+
+}  // namespace
+
+std::string EncodeRecord(const Record& record) {
+  std::string encoded;
+  if (record.empty()) return encoded;
+  size_t bytes_max = 0;
+  for (const Sibling& sibling : record.siblings()) {
+    bytes_max += kSiblingBytesMax + sibling.value.size() + sibling.field.size();
+  }
+  encoded.reserve(record.context().intervals().size() * kIntervalBytesUsual + bytes_max +
+                  kRecordSealBytes);
+
+  const uint8_t format = FormatOf(record);
+  AppendU8(&encoded, format);
+  record.context().AppendTo(&encoded);
+  AppendVarint(&encoded, record.siblings().size());
+  AppendAtMost(&encoded, bytes_max,
+               [&](ByteWriter* writer) { WriteSiblings(record, format, writer); });
   if (format != kPlainFormat) AppendMarks(&encoded, record.marks());
   return encoded;
 }
@@ -184,9 +194,10 @@ Result<RecordHead> ReadRecordHead(ByteReader* reader) {
   return RecordHead{.format = format, .context = *std::move(context), .siblings = siblings};
 }
 
-// `take(SiblingBytes)` for each. False: they are malformed.
+// `take(SiblingBytes)` for each. False: they are malformed. Left to itself, g++ makes a call of each
+// small read.
 template <class Take>
-bool ReadSiblings(const RecordHead& head, ByteReader* reader, Take take) {
+[[gnu::flatten]] bool ReadSiblings(const RecordHead& head, ByteReader* reader, Take take) {
   // Siblings are in the order of their actors, and so is the context.
   const auto intervals = head.context.intervals();
   auto interval = intervals.begin();
@@ -230,15 +241,17 @@ Result<Record> Decode(std::string_view encoded, Values values) {
   Result<RecordHead> head = ReadRecordHead(&reader);
   if (!head.has_value()) return std::unexpected(head.error());
   std::vector<Sibling> siblings;
-  siblings.reserve(head->siblings);
+  // An edit mostly adds one, which must not move all others.
+  siblings.reserve(head->siblings + (head->format == kPlainFormat ? 0 : 1));
   const bool sound = ReadSiblings(*head, &reader, [&](const SiblingBytes& bytes) {
     Sibling& sibling = siblings.emplace_back();
     sibling.dot = bytes.dot;
     sibling.timestamp = bytes.timestamp;
     sibling.expires_at = bytes.expires_at;
-    sibling.field = bytes.field;
+    if (!bytes.field.empty()) sibling.field.append(bytes.field);
     sibling.chain = bytes.chain;
-    if (values == Values::kCopied || bytes.chain != 0) sibling.value = bytes.value;
+    const bool copies = values == Values::kCopied || bytes.chain != 0;
+    if (copies && !bytes.value.empty()) sibling.value.append(bytes.value);
   });
   if (!sound) return Malformed();
   const uint8_t format = head->format;
@@ -263,11 +276,11 @@ Result<BorrowedRecord> BorrowRecord(std::string_view encoded) {
   if (!head.has_value()) return std::unexpected(head.error());
   BorrowedRecord record;
   record.siblings.reserve(head->siblings);
+  lattice::DotWalk walk(head->context);
   bool in_order = true;
   bool is_plain = true;
   const bool sound = ReadSiblings(*head, &reader, [&](const SiblingBytes& bytes) {
-    in_order = in_order && (record.siblings.empty() || record.siblings.back().dot < bytes.dot) &&
-               bytes.chain <= bytes.dot.counter && head->context.Covers(bytes.dot);
+    in_order = in_order && walk.Reach(bytes.dot) && bytes.chain <= bytes.dot.counter;
     is_plain = is_plain && bytes.field.empty() && bytes.chain == 0;
     record.siblings.push_back({.dot = bytes.dot, .content = bytes.content});
   });

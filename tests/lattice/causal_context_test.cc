@@ -180,5 +180,16 @@ TEST(CausalContext, IsNeverCutAndRefusedFromOutsideWhenTooLong) {
   EXPECT_FALSE(Decoded(Encoded(context)).has_value());
 }
 
+RC_GTEST_PROP(DotWalk, ReachesWhatIsCoveredAndLiesAhead,
+              (const CausalContext& context, const CausalContext& other)) {
+  for (const Dot& first : DotsOf(context)) {
+    for (const Dot& second : DotsOf(other)) {
+      DotWalk walk(context);
+      RC_ASSERT(walk.Reach(first));
+      RC_ASSERT(walk.Reach(second) == (first < second && context.Covers(second)));
+    }
+  }
+}
+
 }  // namespace
 }  // namespace eddy::lattice
