@@ -287,9 +287,13 @@ void Node::Core::AddLargeParts(OpContext& context, ProgramOp& program,
                                std::vector<OpenedKey>* opened) {
   for (ProgramOp::Key& key : program.keys()) {
     if (!key.large || key.large->book == nullptr || program.outcome().taken_back) continue;
-    for (const types::ChunkedKey::Edit& edit : key.large->chunked->Edits()) {
+    const std::vector<types::ChunkedKey::Edit> edits = key.large->chunked->Edits();
+    const Duration behind_others =
+        context.options.deadline_default * (edits.size() / kChunksAtOnce);
+    for (const types::ChunkedKey::Edit& edit : edits) {
       parts->push_back({.coordination = OfChunk(program, key, edit.chunk, context),
                         .words = types::PackChunkEdit(edit.edit)});
+      parts->back().coordination.deadline += behind_others;
       opened->push_back(
           {.record = edit.chunk.empty() ? key.opened.record : key.large->records[edit.chunk]});
     }

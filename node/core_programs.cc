@@ -27,9 +27,8 @@ Error SeveralVoted() {
 
 void Node::Core::CoordinateProgram(OpContext& context, Coordination&& coordination,
                                    std::span<const std::string_view> words) {
-  const auto refuse = [&](Error error) {
-    AnswerError(context, coordination.origin, std::move(error), 0, 0);
-  };
+  const Origin origin = coordination.origin;
+  const auto refuse = [&](Error error) { AnswerError(context, origin, std::move(error), 0, 0); };
   if (run_program == nullptr) {
     return refuse({Code::kUnsupported, "nothing done: this node runs no transactions or scripts"});
   }
@@ -44,27 +43,25 @@ void Node::Core::CoordinateProgram(OpContext& context, Coordination&& coordinati
     return CoordinateTransaction(context, std::move(coordination), std::move(origins),
                                  std::string(words[1]), {words.begin() + 2, words.end()}, false);
   }
-  coordination.op = operations_.NextId();
-  const RequestId request = coordination.origin.request;
-  ProgramOp program(coordination, std::string(words[1]));
+  const uint64_t id = coordination.op = operations_.NextId();
+  ProgramOp program(std::move(coordination), std::string(words[1]));
   program.set_random(random_.Next());
   for (const std::string_view key : words.subspan(2)) {
     if (Status ok = program.AddKey(key); !ok) return refuse(ok.error());
   }
-  if (coordination.origin.waits_since && !EnterRoom(context, program)) return;
+  if (origin.waits_since && !EnterRoom(context, program)) return;
   Make<ProgramOp>(std::move(program));
-  recent_.Begin(request, coordination.op, {}, true);
-  OpenKeys(context, coordination.op);
+  recent_.Begin(origin.request, id, {}, true);
+  OpenKeys(context, id);
 }
 
 void Node::Core::OpenKeys(OpContext& context, uint64_t id) {
   std::vector<Coordination> reads;
   const ProgramOp& program = std::get<ProgramOp>(*operations_.Find(id));
   for (const ProgramOp::Key& key : program.keys()) {
-    Coordination read = program.For(key);
-    if (edits_.Add({.coordination = read, .words = {}, .program = id})) {
-      reads.push_back(std::move(read));
-    }
+    const Coordination* const read =
+        edits_.Add({.coordination = program.For(key), .words = {}, .program = id});
+    if (read != nullptr) reads.push_back(*read);
   }
   for (Coordination& read : reads) ReadForEdits(context, std::move(read));
 }

@@ -153,7 +153,8 @@ void Node::Core::RunTransaction(OpContext& context, uint64_t id) {
   const types::EditTerms terms{.timestamp = clock_.Tick(context.now.wall),
                                .now = transaction.now(),
                                .ttl = buckets.Find(transaction.coordination().bucket).ttl};
-  types::Overlay overlay(std::move(records), terms, random_.Next());
+  // Each run of a try draws the same, or it might name other keys each time.
+  types::Overlay overlay(std::move(records), terms, Hash64(transaction.record()));
   ProgramOutput output;
   if (transaction.across_buckets()) {
     output.reply = types::RunSteps(*types::UnpackSteps(transaction.program()), &overlay);

@@ -112,6 +112,7 @@ void Cluster::OnPhase() {
       break;
     case Phase::kHealing:
       LetIn(true);
+      CountWhileHintsTravel();
       if (!Healed()) break;
       healed_as_ = NewestLayout()->version();
       if (plan_.limp != Limp::kNone && !limped_) {
@@ -137,6 +138,7 @@ void Cluster::OnPhase() {
       EnterPhase(Phase::kHealing, kHealMax);
       break;
     case Phase::kDelivering:
+      CountWhileHintsTravel();
       if (!Delivered()) break;
       checker_.HintsDelivered();
       for (SimKey& key : keys_) PutOnRing(&key, *NewestLayout());

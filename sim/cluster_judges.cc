@@ -62,6 +62,15 @@ std::string Cluster::Joined(const std::string& key) const {
   return storage::EncodeRecord(EditJudge::Whole(join(key), chunks));
 }
 
+void Cluster::CountWhileHintsTravel() {
+  if (!plan_.edits || !edits_.watches()) return;
+  if (std::ranges::none_of(nodes_,
+                           [](const auto& node) { return node->running() && node->HoldsHints(); }))
+    return;
+  EditJudge::Ask ask = edits_.DrawEarlyCount();
+  Submit(NodeIndex{0}, ask.ticket, std::move(ask.request));
+}
+
 bool Cluster::AskForCount() {
   // Only there have replicas become equal in what nobody has read.
   const bool compares = plan_.node.anti_entropy_period > Duration{};

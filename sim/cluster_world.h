@@ -99,6 +99,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   void AskQueue();
   // False: nothing is left to ask.
   bool AskForCount();
+  void CountWhileHintsTravel();
   // What is wrong with what they have come to.
   void CheckEdits();
   // Likewise, of a linearizable bucket.

@@ -22,6 +22,9 @@ namespace {
 constexpr std::array<std::string_view, EditJudge::kKeys> kNames = {"number", "set", "{bank}pays",
                                                                    "{bank}paid"};
 
+constexpr std::array kCollections = {types::Type::kStream, types::Type::kSortedSet,
+                                     types::Type::kSet, types::Type::kSortedSet};
+
 std::string Look(std::string_view record, const std::vector<std::string_view>& words) {
   const auto decoded = storage::DecodeRecord(record);
   if (!decoded) return {};
@@ -46,7 +49,7 @@ bool IsCalm(const Plan& plan) {
 EditJudge::EditJudge(const Plan& plan)
     : calm_(IsCalm(plan)),
       repeats_(!plan.network.ordered),
-      sorted_(plan.seed % 2 == 1),
+      type_(kCollections[plan.seed % kCollections.size()]),
       random_(plan.seed ^ 0x65646974) {
   // One of the others could lose what was acknowledged without breaking a promise.
   const auto judged = std::ranges::find_if(plan.buckets, [&](const BucketPlan& bucket) {
@@ -95,6 +98,7 @@ lattice::Record EditJudge::Whole(lattice::Record key,
 }
 
 std::vector<EditJudge::Ask> EditJudge::Draw(VirtualTime now) {
+  using enum types::Type;
   const uint64_t ticket = next_++;
   Edit& edit = edits_[ticket];
   edit.asked_at = now;
@@ -115,14 +119,15 @@ std::vector<EditJudge::Ask> EditJudge::Draw(VirtualTime now) {
       break;
     case 1:
       edit.member = fmt::format("m{}", ticket - kTickets);
-      sorted_ ? command(kNames[1], {"ZADD", digits, edit.member})
-              : command(kNames[1], {"SADD", edit.member});
+      if (type_ == kStream) command(kNames[1], {"XADD", kNames[1], "*", edit.member, ""});
+      if (type_ == kSortedSet) command(kNames[1], {"ZADD", digits, edit.member});
+      if (type_ == kSet) command(kNames[1], {"SADD", edit.member});
       break;
     case 2:
-      if (known != nullptr) {
+      if (known != nullptr && type_ != kStream) {
         edit.member = *known;
         edit.removes = true;
-        command(kNames[1], {sorted_ ? "ZREM" : "SREM", edit.member});
+        command(kNames[1], {type_ == kSortedSet ? "ZREM" : "SREM", edit.member});
         break;
       }
       [[fallthrough]];
@@ -141,10 +146,15 @@ std::vector<EditJudge::Ask> EditJudge::Draw(VirtualTime now) {
 
 std::optional<EditJudge::Ask> EditJudge::DrawCount() {
   if (count_ticket_ != 0) return std::nullopt;
-  count_ticket_ = next_++;
+  count_ticket_ = next_;
+  return DrawEarlyCount();
+}
+
+EditJudge::Ask EditJudge::DrawEarlyCount() {
   std::vector<std::string_view> words = {"SCARD"};
-  if (sorted_) words = {"ZCOUNT", "-inf", "+inf"};
-  return Ask{count_ticket_,
+  if (type_ == types::Type::kSortedSet) words = {"ZCOUNT", "-inf", "+inf"};
+  if (type_ == types::Type::kStream) words = {"XLEN", kNames[1]};
+  return Ask{next_++,
              {.bucket = bucket_,
               .key = std::string(kNames[1]),
               .action = wire::GetAction{.words = PackWords(words)}}};
@@ -223,14 +233,17 @@ std::string EditJudge::CheckSet(std::string_view record, bool kept) const {
     acknowledged.erase(edit.member);
     if (edit.done && edit.shown == 1 && !repeats_) removed.insert(edit.member);
   }
-  const std::string members =
-      sorted_ ? Look(record, {"ZRANGE", "0", "-1"}) : Look(record, {"SMEMBERS"});
+  std::vector<std::string_view> words = {"SMEMBERS"};
+  if (type_ == types::Type::kSortedSet) words = {"ZRANGE", "0", "-1"};
+  if (type_ == types::Type::kStream) words = {"XRANGE", kNames[1], "-", "+"};
+  const std::string members = Look(record, words);
   types::ReplyReader reader(members);
   const auto all = reader.Next();
   if (kept && counted_ && all && all->number != *counted_) {
     return fmt::format("a set has {} members, and a client is told of {}", all->number, *counted_);
   }
   while (const auto member = reader.Next()) {
+    if (type_ == types::Type::kStream && !member->text.starts_with('m')) continue;
     if (!asked.contains(member->text)) return "a set has a member that nobody has added";
     if (kept && removed.contains(member->text)) return "a set has a member that was removed";
     const auto known = acknowledged.find(member->text);

@@ -19,6 +19,7 @@
 #include "node/program.h"
 #include "sim/clock.h"
 #include "sim/plan.h"
+#include "types/contents.h"
 #include "wire/client_message.h"
 
 namespace eddy::sim {
@@ -46,6 +47,8 @@ class EditJudge {
   std::vector<Ask> Draw(VirtualTime now);
   // In the end, once: how many members a client is told of. nullopt: that was asked before.
   std::optional<Ask> DrawCount();
+  // The same while replicas differ: any answer is right, and it must not stick.
+  Ask DrawEarlyCount();
   // Nobody has taken it.
   void Refused(uint64_t ticket) { edits_.erase(ticket); }
   void Answered(uint64_t ticket, const wire::ClientReply& reply, VirtualTime now);
@@ -86,7 +89,7 @@ class EditJudge {
   std::array<std::string, kKeys> keys_;
   bool calm_ = false;
   bool repeats_ = false;
-  bool sorted_ = false;  // the set is
+  types::Type type_;  // of the set: a plain one, a sorted one, or a stream, from which nothing goes
   uint64_t count_ticket_ = 0;
   std::optional<int64_t> counted_;
   Random random_;

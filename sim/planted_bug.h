@@ -76,6 +76,7 @@ enum class PlantedBug : uint8_t {
   kCommitUnwritten,    // a transaction is called committed, and its record does not say so
   kOutcomesUnread,     // a request that was done is not looked for among those that a key names
   kSessionForgotten,   // a node does not heed what a session has seen through others
+  kChunksUnnoticed,    // a first owner keeps its counts when a hint or a repair brings it a chunk
   kCount
 };
 
@@ -143,6 +144,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "let-go-as-it-was",
                         "commit-unwritten",
                         "outcomes-unread",
-                        "session-forgotten"};
+                        "session-forgotten",
+                        "chunks-unnoticed"};
 
 }  // namespace eddy::sim

@@ -168,6 +168,7 @@ void SimNode::CompleteResults() {
       if (!result.record) node_->StoreFailed(result.record.error());
       cluster_->Complete(ProcessNow(), result);
     } else {
+      result.chunk_changed &= setting_.bug != PlantedBug::kChunksUnnoticed;
       node_->Complete(ProcessNow(), std::move(result));
     }
   }

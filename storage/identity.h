@@ -34,13 +34,15 @@
 namespace eddy::storage {
 
 // The newest that is read. A directory has the least that its rows need.
-inline constexpr uint32_t kFormatVersion = 7;
+inline constexpr uint32_t kFormatVersion = 8;
 inline constexpr uint32_t kFormatFounded = 1;
 // With the row `settings`; and where that is of a later format than the first.
 inline constexpr uint32_t kFormatOfSettings = 2;
 inline constexpr uint32_t kFormatOfLaterSettings = 6;
 // With records of chunks.
 inline constexpr uint32_t kFormatOfChunks = 5;
+// Older versions would not show these entries.
+inline constexpr uint32_t kFormatOfStreamChunks = 8;
 
 // Counters are leased in blocks of this size: one durable write per so many dots, and as many
 // numbers lost per crash.

@@ -14,6 +14,7 @@
 #include "storage/record_codec.h"
 #include "storage/scan.h"
 #include "storage/voted.h"
+#include "types/chunks.h"
 
 namespace eddy::storage {
 
@@ -492,7 +493,9 @@ void Store::StageRecord(const Place& place, std::string record, uint64_t remembe
   wrote_unlogged_ = wrote_unlogged_ || logging == Logging::kUnlogged;
   NeedFormat(FormatNeeded(record));
   // Its key, too, is one that older versions cannot read.
-  if (place.space == Space::kData && !ChunkIn(place.key).empty()) NeedFormat(kFormatOfChunks);
+  const std::string_view chunk = place.space == Space::kData ? ChunkIn(place.key) : "";
+  if (!chunk.empty())
+    NeedFormat(types::IsOfStream(chunk) ? kFormatOfStreamChunks : kFormatOfChunks);
   std::optional<std::string> value;
   if (!record.empty()) value = std::move(record);
   auto& records = turn_records_[static_cast<size_t>(place.space)];

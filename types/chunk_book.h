@@ -28,7 +28,13 @@ class ChunkBook {
   const std::string& id() const { return id_; }
   // All chunks were counted.
   bool whole() const { return whole_; }
-  void BecomeWhole() { whole_ = true; }
+  void BecomeWhole() {
+    if (!std::exchange(whole_, true)) state_ = kept_state_ = totals_.state;
+  }
+  // Another one after each change of the chunks or expiry of a field. That of `totals` changes with
+  // a mere look too, since an element gets its real dot after it was booked.
+  uint64_t state() const { return chunks_.empty() ? 0 : state_ + totals_.counts[Type::kHash]; }
+  void NoteChange() { state_ += uint64_t{1} << 32; }
 
   // Those that hold something.
   const Chunks& chunks() const { return chunks_; }
@@ -42,24 +48,34 @@ class ChunkBook {
   // Those in which elements have expired since they were counted.
   std::vector<std::string> Outdated(WallTime now) const;
 
+  // Chunks of a stream that hold all its entries of that range, and few others.
+  std::set<std::string> ChunksOf(const StreamRange& range) const;
+
   void Set(const std::string& chunk, const Contents& contents);
   // What was set since the last Keep is as it was; or it stays.
   void TakeBack();
   void Keep() {
     before_.clear();
+    kept_state_ = state_;
     order_.Keep();
   }
 
  private:
   void Replace(const std::string& chunk, const Contents& contents);
+  // Whether it reaches into the next one is noted anew.
+  void NoteOverlap(Chunks::const_iterator chunk);
 
   const std::string id_;
   bool whole_ = false;
+  uint64_t state_ = 0;
+  uint64_t kept_state_ = 0;
   Chunks chunks_;
   Contents totals_;
   ScoreOrder order_;
   std::set<std::string> expiring_;  // those with elements that do
   std::set<std::string> doubled_;
+  // Of a stream: those with entries that would belong to a later chunk, which another replica began.
+  std::set<std::string> overlapping_;
   std::vector<std::pair<std::string, Contents>> before_;
 };
 

@@ -35,11 +35,15 @@ std::string_view NameIn(const Sibling& sibling) {
   return std::string_view(sibling.field).substr(1);
 }
 
-bool HasName(const Sibling& sibling) { return IsElement(sibling) && sibling.field.front() != 'l'; }
+bool HasPosition(const Sibling& sibling) { return sibling.field[0] == 'l'; }
+
+bool HasName(const Sibling& sibling) {
+  return IsElement(sibling) && !HasPosition(sibling) && !IsStreamEntry(sibling);
+}
 
 // Of what a collection can be, the first that there is: that shows (types/elements.h).
 Type ShownOf(const TypeCounts& counts) {
-  for (const Type type : {Type::kHash, Type::kSet, Type::kSortedSet, Type::kList}) {
+  for (const Type type : {Type::kHash, Type::kSet, Type::kSortedSet, Type::kList, Type::kStream}) {
     if (counts[type] > 0) return type;
   }
   return Type::kNone;
@@ -55,7 +59,7 @@ std::vector<Dot> DotsOf(const Record& record) {
 std::string TooLargeText(const Contents& total) {
   return fmt::format(
       "a command that looks at all of a collection takes up to {} MB, and this one has {}: use "
-      "HSCAN, SSCAN or ZSCAN, or name its elements",
+      "HSCAN, SSCAN, ZSCAN or XRANGE with a COUNT, or name its elements",
       ChunkedKey::kWholeBytesMax >> kBytesPerMegabyteBits, total.bytes >> kBytesPerMegabyteBits);
 }
 
@@ -106,6 +110,7 @@ Contents ChunkedKey::Total() const {
   Contents total = root().contents;
   if (book_ == nullptr) return total;
   total.Add(book_->totals());
+  total.state = root().contents.state + book_->state();
   total.written_at = std::max(total.written_at, book_->totals().written_at);
   return total;
 }
@@ -149,9 +154,19 @@ void ChunkedKey::Book(const std::string& chunk, const Record& record, const Cont
 void ChunkedKey::Add(const std::string& chunk, Record record) {
   lacking_.chunks.erase(chunk);
   Row& row = rows_[chunk];
-  row.contents = ContentsOf(record.siblings(), terms_.now);
   row.record = std::move(record);
-  if (book_ != nullptr && book_->whole()) Book(chunk, row.record, row.contents);
+  const bool is_booked = book_ != nullptr && book_->whole();
+  if (is_booked) {
+    // Mostly it is as this node has left it.
+    const auto known = book_->chunks().find(chunk);
+    if (known != book_->chunks().end() && known->second.AreOf(row.record.siblings(), terms_.now) &&
+        row.record.marks().empty()) {
+      row.contents = known->second;
+      return;
+    }
+  }
+  row.contents = ContentsOf(row.record.siblings(), terms_.now);
+  if (is_booked) Book(chunk, row.record, row.contents);
 }
 
 void ChunkedKey::Count(const std::string& chunk, const Record& record) {
@@ -190,6 +205,7 @@ bool ChunkedKey::Gather(const Reach& reach, uint64_t random, std::vector<Seen>* 
     case Reach::Kind::kRanks:
       return GatherNames(reach.names, seen);
     case Reach::Kind::kSize:
+    case Reach::Kind::kEntries:
       return true;
     case Reach::Kind::kEnds:
       return GatherEnds(reach.left, reach.right, seen);
@@ -201,14 +217,15 @@ bool ChunkedKey::Gather(const Reach& reach, uint64_t random, std::vector<Seen>* 
   return true;
 }
 
+template <class Wanted>
 bool ChunkedKey::GatherRows(const std::set<std::string>& chunks, bool with_root,
-                            std::vector<Seen>* seen) {
+                            std::vector<Seen>* seen, Wanted wanted) {
   bool has = true;
   for (const std::string& chunk : chunks) has = Has(chunk) && has;
   if (!has) return false;
   const auto take = [&](Rows::value_type* row) {
     for (const Sibling& sibling : row->second.record.siblings()) {
-      if (IsElement(sibling)) seen->push_back({&sibling, row});
+      if (wanted(sibling)) seen->push_back({&sibling, row});
     }
   };
   if (with_root) take(RowOf(""));
@@ -219,7 +236,7 @@ bool ChunkedKey::GatherRows(const std::set<std::string>& chunks, bool with_root,
 bool ChunkedKey::GatherAll(std::vector<Seen>* seen) {
   std::set<std::string> chunks;
   for (const auto& [chunk, contents] : book_->chunks()) chunks.insert(chunk);
-  return GatherRows(chunks, true, seen);
+  return GatherRows(chunks, true, seen, IsElement);
 }
 
 bool ChunkedKey::GatherNames(std::span<const std::string_view> names, std::vector<Seen>* seen) {
@@ -227,17 +244,14 @@ bool ChunkedKey::GatherNames(std::span<const std::string_view> names, std::vecto
   for (const std::string_view name : names) {
     for (unsigned level = 1; level <= levels_; ++level) chunks.insert(ChunkOf(name, level));
   }
-  std::vector<Seen> all;
-  if (!GatherRows(chunks, true, &all)) return false;
   constexpr size_t kFewNames = 4;
   std::unordered_set<std::string_view> many;  // lookup only
   if (names.size() > kFewNames) many.insert(names.begin(), names.end());
-  std::ranges::copy_if(all, std::back_inserter(*seen), [&](const Seen& one) {
-    if (!HasName(*one.sibling)) return false;
-    const std::string_view name = NameIn(*one.sibling);
+  return GatherRows(chunks, true, seen, [&](const Sibling& sibling) {
+    if (!HasName(sibling)) return false;
+    const std::string_view name = NameIn(sibling);
     return many.empty() ? std::ranges::find(names, name) != names.end() : many.contains(name);
   });
-  return true;
 }
 
 bool ChunkedKey::GatherEnds(size_t left, size_t right, std::vector<Seen>* seen) {
@@ -255,16 +269,18 @@ bool ChunkedKey::GatherEnds(size_t left, size_t right, std::vector<Seen>* seen) 
                              std::make_reverse_iterator(first)),
        right);
   std::vector<Seen> all;
-  if (!GatherRows(chunks, true, &all)) return false;
-  std::erase_if(all, [](const Seen& one) { return HasName(*one.sibling); });
+  if (!GatherRows(chunks, true, &all, HasPosition)) return false;
   if (left + right >= all.size()) {
     seen->insert(seen->end(), all.begin(), all.end());
     return true;
   }
   // Those of the key's own record may lie anywhere between, so they are no end for that.
   const auto place = [](const Seen& one) { return std::tie(one.sibling->field, one.sibling->dot); };
-  std::ranges::sort(all, {}, place);
-  seen->insert(seen->end(), all.begin(), all.begin() + static_cast<std::ptrdiff_t>(left));
+  const auto middle = all.begin() + static_cast<std::ptrdiff_t>(left);
+  std::ranges::partial_sort(all, middle, {}, place);
+  std::ranges::partial_sort(all.rbegin(), all.rbegin() + static_cast<std::ptrdiff_t>(right),
+                            std::reverse_iterator(middle), std::ranges::greater(), place);
+  seen->insert(seen->end(), all.begin(), middle);
   seen->insert(seen->end(), all.end() - static_cast<std::ptrdiff_t>(right), all.end());
   return true;
 }
@@ -285,7 +301,7 @@ bool ChunkedKey::GatherSome(size_t count, uint64_t random, std::vector<Seen>* se
     before += chunk->second.counts[type];
     for (; rank != ranks.end() && *rank < before; ++rank) chunks.insert(chunk->first);
   }
-  return GatherRows(chunks, with_root, seen);
+  return GatherRows(chunks, with_root, seen, IsElement);
 }
 
 bool ChunkedKey::GatherPage(size_t count, uint64_t cursor, std::vector<Seen>* seen) {
@@ -293,12 +309,14 @@ bool ChunkedKey::GatherPage(size_t count, uint64_t cursor, std::vector<Seen>* se
   std::set<std::string> chunks;
   size_t found = cursor == 0 ? root().contents.siblings : 0;
   auto next = book_->chunks().lower_bound(ChunkAt(cursor));
-  const auto at_end = [&] { return next == book_->chunks().end() || IsOfList(next->first); };
+  const auto at_end = [&] {
+    return next == book_->chunks().end() || IsOfList(next->first) || IsOfStream(next->first);
+  };
   for (; found < count && !at_end(); ++next) {
     chunks.insert(next->first);
     found += next->second.siblings;
   }
-  if (!GatherRows(chunks, cursor == 0, seen)) return false;
+  if (!GatherRows(chunks, cursor == 0, seen, IsElement)) return false;
   if (!at_end()) next_page_ = CursorAt(next->first);
   return true;
 }
@@ -347,7 +365,7 @@ void ChunkedKey::View(std::vector<Seen> seen) {
 bool ChunkedKey::Grows(std::string_view command) {
   static constexpr auto kGrowing = std::to_array<std::string_view>(
       {"EDDY.LOAD", "GEOADD", "HINCRBY", "HINCRBYFLOAT", "HMSET", "HSET", "HSETNX", "LINSERT",
-       "LPUSH", "LPUSHX", "RESTORE", "RPUSH", "RPUSHX", "SADD", "ZADD", "ZINCRBY"});
+       "LPUSH", "LPUSHX", "RESTORE", "RPUSH", "RPUSHX", "SADD", "XADD", "ZADD", "ZINCRBY"});
   return std::ranges::any_of(kGrowing,
                              [&](std::string_view growing) { return WordIs(command, growing); });
 }
@@ -388,6 +406,7 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
   if (reach.kind == Reach::Kind::kAll && levels_ > 0 && total.bytes > kWholeBytesMax) {
     return RefusalOf(TooLargeText(total));
   }
+  if (reach.kind == Reach::Kind::kEntries) return RunOnEntries(words, random);
   std::vector<Seen> seen;
   if (!Gather(reach, random, &seen)) return std::nullopt;
   // What is not here may be all that there is, or of another type.
@@ -407,10 +426,14 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
         "remove members, spread them over several keys, or raise the limit",
         limits_.order_bytes >> kBytesPerMegabyteBits));
   }
-  key.Finish(&view_);
-  Scatter(key.cleared());
-  terms_.first_counter += terms_.dots;
+  Finish(&key);
   return reply;
+}
+
+void ChunkedKey::Finish(Elements* key) {
+  key->Finish(&view_);
+  Scatter(key->cleared());
+  terms_.first_counter += terms_.dots;
 }
 
 std::optional<std::string> ChunkedKey::RunByRanks(std::span<const std::string_view> words,
@@ -463,10 +486,8 @@ bool ChunkedKey::Settle() {
         key.type() == Type::kSortedSet ? EncodeScore(element->score) : std::string(element->value);
     key.Set(key.type(), name, value, element->expires_at);
   }
-  key.Finish(&view_);
   settled_ = true;
-  Scatter(key.cleared());
-  terms_.first_counter += terms_.dots;
+  Finish(&key);
   return true;
 }
 
@@ -482,7 +503,9 @@ void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
   }
   record.Edit(terms_.author, places, std::move(changes.added));
   row->second.contents = ContentsOf(record.siblings(), terms_.now);
-  if (!row->first.empty()) Book(row->first, record, row->second.contents);
+  if (row->first.empty()) return;
+  Book(row->first, record, row->second.contents);
+  book_->NoteChange();
 }
 
 void ChunkedKey::ClearAll() {
@@ -538,6 +561,7 @@ ChunkedKey::Rows::value_type* ChunkedKey::PlaceOf(const Sibling& added, bool cle
                                                   const ChangesOf& changes) {
   Rows::value_type* const own = RowOf("");
   if (!IsElement(added) || limits_.elements == 0) return own;
+  if (IsStreamEntry(added)) return PlaceOfEntry(IdOfEntry(added), changes);
   if (!HasName(added)) {
     if (HasRoom(*own, limits_.elements, changes)) return own;
     levels_ = std::max(levels_, 1U);
@@ -598,7 +622,7 @@ std::vector<ChunkedKey::Edit> ChunkedKey::Edits() {
       const std::vector<Dot> now = DotsOf(row.record);
       std::ranges::set_difference(*row.before, now, std::back_inserter(edit.edit.dropped));
       for (const Sibling& sibling : row.record.siblings()) {
-        if (std::ranges::binary_search(*row.before, sibling.dot)) continue;
+        if (sibling.dot.actor != terms_.author.actor) continue;
         edit.edit.added.push_back({.field = sibling.field,
                                    .value = sibling.value,
                                    .expires_at = sibling.expires_at,

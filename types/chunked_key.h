@@ -130,12 +130,21 @@ class ChunkedKey {
   bool GatherEnds(size_t left, size_t right, std::vector<Seen>* seen);
   bool GatherSome(size_t count, uint64_t random, std::vector<Seen>* seen);
   bool GatherPage(size_t count, uint64_t cursor, std::vector<Seen>* seen);
-  bool GatherRows(const std::set<std::string>& chunks, bool with_root, std::vector<Seen>* seen);
+  template <class Wanted>
+  bool GatherRows(const std::set<std::string>& chunks, bool with_root, std::vector<Seen>* seen,
+                  Wanted wanted);
   // Makes `view_` of them, and of what is no element.
   void View(std::vector<Seen> seen);
   bool Tend();
   // On the view and the order of a sorted set; as Run.
   std::optional<std::string> RunByRanks(std::span<const std::string_view> words, uint64_t random);
+  // Of a stream (chunked_stream.cc); as Run.
+  std::optional<std::string> RunOnEntries(std::span<const std::string_view> words, uint64_t random);
+  // Requires that its chunks are here.
+  void GatherEntries(const StreamRange& range, std::vector<Seen>* seen);
+  Rows::value_type* PlaceOfEntry(StreamId id, const ChangesOf& changes);
+  // Makes the changes of a command that has run on the view.
+  void Finish(Elements* key);
   // One element that several rows hold, as replicas that were apart have made it, is in one again.
   bool Settle();
   // Gives the rows what was made of the view. `cleared`: and all that was there before has gone.

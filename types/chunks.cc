@@ -1,5 +1,6 @@
 #include "types/chunks.h"
 
+#include <algorithm>
 #include <array>
 
 #include "base/bytes.h"
@@ -10,6 +11,7 @@ namespace eddy::types {
 namespace {
 
 constexpr std::array<unsigned, kChunkLevelsMax> kBitsOfLevel = {9, 13};
+constexpr uint8_t kStreamChunk = 'e';
 constexpr uint8_t kListChunk = 'l';
 constexpr unsigned kPositionBits = 6;
 constexpr unsigned kChunkNumberBits = 32;
@@ -44,6 +46,18 @@ std::string ChunkOfPosition(std::string_view position) {
 bool IsOfList(std::string_view chunk) {
   return !chunk.empty() && static_cast<uint8_t>(chunk.front()) == kListChunk;
 }
+
+std::string ChunkFrom(StreamId id) {
+  std::string chunk;
+  AppendU8(&chunk, kStreamChunk);
+  AppendBigEndian64(&chunk, id.ms);
+  // A name has room for seven bytes more.
+  AppendBigEndian64(&chunk, std::min(id.sequence, UINT64_MAX >> 8) << 8);
+  chunk.pop_back();
+  return chunk;
+}
+
+bool IsOfStream(std::string_view chunk) { return chunk.starts_with(kStreamChunk); }
 
 uint64_t CursorAt(std::string_view chunk) {
   ByteReader reader(chunk);

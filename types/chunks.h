@@ -4,6 +4,7 @@
 //   elements of hashes   the first bits of their hash name a chunk on each level: one of 2^9, then
 //   and sets             of 2^13. A new one goes to the first level that has room for it
 //   of lists             64 neighbours share a chunk
+//   of streams           entries fill one chunk after the other, each named by its first id
 //
 // Sorted sets lie as sets do, and have their order in memory (types/score_order.h).
 //
@@ -21,6 +22,7 @@
 
 #include "base/ids.h"
 #include "lattice/causal_context.h"
+#include "types/stream_id.h"
 
 namespace eddy::types {
 
@@ -50,8 +52,11 @@ std::string ChunkOf(std::string_view element, unsigned level);
 std::string ChunkOfPosition(std::string_view position);
 // In the order of these names lists have theirs.
 bool IsOfList(std::string_view chunk);
+// Of a chunk that begins with this entry; in the order of ids. No entry lies in a chunk behind it.
+std::string ChunkFrom(StreamId id);
+bool IsOfStream(std::string_view chunk);
 
-// Where a walk over a collection (HSCAN) goes on with this chunk, which is none of a list; and the
+// Where a walk over a collection (HSCAN) goes on with this chunk, which is of a level; and the
 // first chunk at or behind it. 0 is the beginning.
 uint64_t CursorAt(std::string_view chunk);
 std::string ChunkAt(uint64_t cursor);

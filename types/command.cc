@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <functional>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -37,26 +38,24 @@ class CommandName {
 };
 
 // All of them, by name.
-std::vector<const Command*> AllCommands() {
-  std::vector<const Command*> all;
+auto AllCommands() {
+  std::unordered_map<std::string_view, const Command*> all;  // lookup only
   for (const auto commands :
        {StringCommands(),      HashCommands(),        KeyCommands(),         ListCommands(),
         SetCommands(),         SortedSetCommands(),   BitCommands(),         BitFieldCommands(),
         GeoCommands(),         GeoSearchCommands(),   HyperLogLogCommands(), StreamCommands(),
         StreamGroupCommands(), StreamInfoCommands(),  TraitCommands(),       TransferCommands(),
         WholeCommands(),       ConditionalCommands(), LockCommands(),        VerdictCommands()}) {
-    for (const Command& command : commands) all.push_back(&command);
+    for (const Command& command : commands) all.emplace(command.name, &command);
   }
-  std::ranges::sort(all, {}, &Command::name);
   return all;
 }
 
 const Command* FindCommand(std::string_view name) {
   // A command is looked for at each node that it passes, and there are twenty tables.
-  static const std::vector<const Command*> kAll = AllCommands();
-  const CommandName upper(name);
-  const auto found = std::ranges::lower_bound(kAll, upper.view(), {}, &Command::name);
-  return found != kAll.end() && (*found)->name == upper.view() ? *found : nullptr;
+  static const auto kAll = AllCommands();
+  const auto found = kAll.find(CommandName(name).view());
+  return found == kAll.end() ? nullptr : found->second;
 }
 
 void RunCommand(const Call& call) {

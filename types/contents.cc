@@ -23,7 +23,7 @@ Type TypeOfElement(const Sibling& sibling) {
     case 'l':
       return Type::kList;
     default:
-      return Type::kNone;
+      return IsStreamEntry(sibling) ? Type::kStream : Type::kNone;
   }
 }
 
@@ -39,10 +39,10 @@ struct Field {
   }
 };
 
-// The siblings by field; those of lists each for itself.
+// The siblings by field; those of lists and streams each for itself.
 class Fields {
  public:
-  explicit Fields(size_t siblings) : slots_(std::bit_ceil(2 * siblings + 2)) {
+  explicit Fields(size_t siblings) : slots_(std::bit_ceil(4 * siblings + 4)) {
     fields_.reserve(siblings);
   }
 
@@ -66,9 +66,20 @@ class Fields {
   std::vector<uint32_t> slots_;  // counted from 1
 };
 
+// Mixed, or the dots 1 and 4 would add up to the same as 2 and 3.
+uint64_t StateOf(const Sibling& sibling) {
+  const uint64_t spread = (sibling.dot.actor.low ^ sibling.dot.counter) * 0x9e3779b97f4a7c15;
+  const uint64_t mixed = (spread ^ spread >> 32) * 0xbf58476d1ce4e5b9;
+  return mixed ^ mixed >> 29;
+}
+
 }  // namespace
 
-bool IsElement(const Sibling& sibling) { return TypeOfElement(sibling) != Type::kNone; }
+bool Contents::AreOf(std::span<const Sibling> these, WallTime now) const {
+  uint64_t theirs = 0;
+  for (const Sibling& sibling : these) theirs += StateOf(sibling);
+  return these.size() == siblings && theirs == state && now < until;
+}
 
 size_t BytesOf(const Sibling& sibling) {
   // Its dot, its timestamp and the lengths of its parts.
@@ -98,10 +109,12 @@ Contents ContentsOf(std::span<const Sibling> siblings, WallTime now) {
   for (const Sibling& sibling : siblings) {
     const Type type = TypeOfElement(sibling);
     if (type == Type::kNone) continue;
-    fields.Take(sibling, type == Type::kList);
+    if (type == Type::kStream)
+      contents.last_entry = std::max(contents.last_entry, IdOfEntry(sibling));
+    fields.Take(sibling, type == Type::kList || type == Type::kStream);
     ++contents.siblings;
     contents.bytes += BytesOf(sibling);
-    contents.state += (sibling.dot.actor.low ^ sibling.dot.counter) * 0x9e3779b97f4a7c15;
+    contents.state += StateOf(sibling);
     contents.written_at = std::max(contents.written_at, sibling.timestamp);
   }
   for (const Field& field : fields.all()) {

@@ -12,6 +12,7 @@
 #include "base/hybrid_clock.h"
 #include "base/time.h"
 #include "lattice/record.h"
+#include "types/stream_id.h"
 
 namespace eddy::types {
 
@@ -39,20 +40,26 @@ struct Contents {
   Timestamp written_at;  // of the last of them, or later
   // When an element expires first, and the counts are wrong.
   WallTime until = lattice::Sibling::kNever;
+  StreamId last_entry = {};  // of a stream
 
   bool empty() const { return siblings == 0; }
-  // `until` and `written_at` stay where they are.
+  // Whether ContentsOf these would come to the same, by their dots.
+  bool AreOf(std::span<const lattice::Sibling> these, WallTime now) const;
+  // `until`, `written_at` and `last_entry` stay where they are.
   void Add(const Contents& more);
   void Subtract(const Contents& less);
 
   friend bool operator==(const Contents&, const Contents&) = default;
 };
 
-// Of the elements of hashes, sets, sorted sets and lists among them; the others are left out.
+// Of the elements of hashes, sets, sorted sets and lists, and the entries of streams, among them.
 Contents ContentsOf(std::span<const lattice::Sibling> siblings, WallTime now);
 
 // Whether it is such an element, which may lie in a chunk.
-bool IsElement(const lattice::Sibling& sibling);
+inline bool IsElement(const lattice::Sibling& sibling) {
+  const char tag = sibling.field[0];
+  return tag == 'h' || tag == 's' || tag == 'z' || tag == 'l' || IsStreamEntry(sibling);
+}
 // About what it takes.
 size_t BytesOf(const lattice::Sibling& sibling);
 

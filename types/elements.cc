@@ -106,6 +106,11 @@ uint64_t Elements::state() const {
   return Hash64(dots, beyond_.state);
 }
 
+std::string_view Elements::Keep(std::string_view text) {
+  auto* const kept = static_cast<char*>(arena_.allocate(text.size(), 1));
+  return {kept, text.copy(kept, text.size())};
+}
+
 void Elements::Read() {
   std::array<bool, kTags.size()> empty{};
   for (;;) {
@@ -166,7 +171,8 @@ void Elements::FindType(std::span<const bool> empty) {
 void Elements::ReadElements(char tag) {
   const std::vector<Sibling>& siblings = record_.siblings();
   next_.assign(siblings.size(), kNone);
-  if (tag != 'l') slots_.assign(std::bit_ceil(2 * siblings.size() + 2), 0);
+  if (tag != 'l') slots_.assign(std::bit_ceil(4 * siblings.size() + 4), 0);
+  uint32_t named = 0;
   // Backwards, so that siblings of one field are in the order of their dots.
   for (size_t place = siblings.size(); place-- > 0;) {
     const Sibling& sibling = siblings[place];
@@ -175,15 +181,17 @@ void Elements::ReadElements(char tag) {
       continue;
     }
     const std::string_view name = std::string_view(sibling.field).substr(tag == '\0' ? 0 : 1);
-    if (Element* const known = tag == 'l' ? nullptr : Seek(name)) {
-      next_[place] = std::exchange(known->place, place);
-      continue;
+    if (tag != 'l') {
+      uint32_t& slot = slots_[SlotOf(name)];
+      if (slot != 0) {
+        next_[place] = std::exchange(elements_[slot - 1].place, place);
+        continue;
+      }
+      slot = ++named;
     }
-    Element element;
+    Element& element = elements_.emplace_back();
     element.name = name;
     element.place = place;
-    elements_.push_back(element);
-    if (tag != 'l') Index(elements_.size() - 1);
   }
   for (Element& element : elements_) {
     if (Resolve(&element)) {
@@ -270,14 +278,16 @@ size_t Elements::bytes() const {
   return bytes;
 }
 
-Elements::Element* Elements::Seek(std::string_view name) const {
-  if (slots_.empty()) return nullptr;
+size_t Elements::SlotOf(std::string_view name) const {
   for (size_t slot = Hash64(name);; ++slot) {
-    const uint32_t found = slots_[slot & (slots_.size() - 1)];
-    if (found == 0) return nullptr;
-    const Element& element = elements_[found - 1];
-    if (element.name == name) return const_cast<Element*>(&element);
+    slot &= slots_.size() - 1;
+    if (slots_[slot] == 0 || elements_[slots_[slot] - 1].name == name) return slot;
   }
+}
+
+Elements::Element* Elements::Seek(std::string_view name) const {
+  const uint32_t found = slots_.empty() ? 0 : slots_[SlotOf(name)];
+  return found == 0 ? nullptr : const_cast<Element*>(&elements_[found - 1]);
 }
 
 void Elements::Index(size_t element) {
@@ -285,14 +295,26 @@ void Elements::Index(size_t element) {
     slots_.assign(std::max<size_t>(16, 2 * slots_.size()), 0);
     for (size_t i = 0; i < element; ++i) Index(i);
   }
-  size_t slot = Hash64(elements_[element].name);
-  while (slots_[slot & (slots_.size() - 1)] != 0) ++slot;
-  slots_[slot & (slots_.size() - 1)] = static_cast<uint32_t>(element + 1);
+  slots_[SlotOf(elements_[element].name)] = static_cast<uint32_t>(element + 1);
 }
 
 const Elements::Element* Elements::Find(std::string_view name) const {
   const Element* const found = Seek(name);
   return found == nullptr || found->gone ? nullptr : found;
+}
+
+auto Elements::OrderOf(const Element* element) const {
+  return std::tuple(type_ == Type::kList ? element->name : std::string_view(), element->place,
+                    std::min(element->added, element->sum));
+}
+
+const Elements::Element* Elements::End(bool left) const {
+  const Element* end = nullptr;
+  for (const Element& element : elements_) {
+    if (element.gone) continue;
+    if (end == nullptr || (OrderOf(&element) < OrderOf(end)) == left) end = &element;
+  }
+  return end;
 }
 
 std::vector<const Elements::Element*> Elements::All() const {
@@ -301,10 +323,7 @@ std::vector<const Elements::Element*> Elements::All() const {
   for (const Element& element : elements_) {
     if (!element.gone) all.push_back(&element);
   }
-  const auto order = [&](const Element* element) {
-    return std::tuple(type_ == Type::kList ? element->name : std::string_view(), element->place,
-                      std::min(element->added, element->sum));
-  };
+  const auto order = [&](const Element* element) { return OrderOf(element); };
   // They are read from the last place to the first: so what was pushed to the front of a list comes
   // in order, and then the other way round what was pushed to its end, like all that has no order.
   const auto turn = std::ranges::is_sorted_until(all, {}, order);
@@ -364,7 +383,7 @@ Elements::Element& Elements::Make(std::string_view name) {
     return *known;
   }
   Element element;
-  element.name = Keep(std::string(name));
+  element.name = Keep(name);
   elements_.push_back(element);
   if (type_ != Type::kList) Index(elements_.size() - 1);
   ++size_;
@@ -464,7 +483,7 @@ void Elements::Expire(WallTime expires_at) {
     // The value with another expiry; what was added to it stays beside it.
     Begin(Type::kString);
     Element& element = elements_[0];
-    std::string value = "0";
+    const Sibling* base = nullptr;
     size_t parts = kNone;
     for (size_t place = element.place; place != kNone;) {
       const size_t next = next_[place];
@@ -473,14 +492,13 @@ void Elements::Expire(WallTime expires_at) {
         next_[place] = std::exchange(parts, place);
       } else {
         dropped_[place] = true;
-        // Those of one field are in the order of their dots.
-        value = sibling.value;
+        if (base == nullptr || sibling.timestamp >= base->timestamp) base = &sibling;
       }
       place = next;
     }
     element.place = parts;
     Sibling& sibling = Put(&element, Type::kString);
-    sibling.value = std::move(value);
+    sibling.value = base == nullptr ? "0" : base->value;
     sibling.expires_at = element.expires_at = expires_at;
     return;
   }
@@ -500,19 +518,21 @@ void Elements::Finish(lattice::Record* record) {
   const bool changes = !dropped_.empty() || !added_.empty();
   if (!changes) return;
   if (size() == 0) Clear();
-  std::vector<size_t> dropped;
+  std::pmr::vector<size_t> dropped(&arena_);
   for (size_t place = 0; place < dropped_.size(); ++place) {
     if (dropped_[place]) dropped.push_back(place);
   }
-  std::vector<Sibling> added;
+  size_t added = 0;
   for (size_t i = 0; i < added_.size(); ++i) {
     if (taken_back_[i]) continue;
-    Sibling& sibling = added.emplace_back(std::move(added_[i]));
-    sibling.dot = {terms_->author.actor, terms_->first_counter + added.size() - 1};
+    Sibling& sibling = added_[added];
+    if (i != added) sibling = std::move(added_[i]);
+    sibling.dot = {terms_->author.actor, terms_->first_counter + added++};
     if (sibling.chain == kNewChain) sibling.chain = sibling.dot.counter;
   }
-  CHECK(added.size() <= terms_->dots);
-  record->Edit(terms_->author, dropped, std::move(added));
+  CHECK(added <= terms_->dots);
+  added_.resize(added);
+  record->Edit(terms_->author, dropped, std::move(added_));
 }
 
 }  // namespace eddy::types

@@ -17,9 +17,12 @@
 // other. Of two expiries the later counts, and none at all most of all.
 #pragma once
 
+#include <array>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <memory_resource>
 #include <optional>
 #include <span>
 #include <string>
@@ -82,9 +85,15 @@ class Elements {
   WallTime expires_at() const { return expires_at_; }
   // Of a key that is there no more: when it expired; nullopt: it has not.
   std::optional<WallTime> expired_at() const;
-  size_t size() const { return size_ + beyond_.counts[type_]; }
+  size_t size() const { return size_ + unseen(); }
   // It has elements that All does not show, and Find does not find.
-  bool has_more() const { return beyond_.counts[type_] > 0; }
+  bool has_more() const { return unseen() > 0; }
+  size_t unseen() const { return beyond_.counts[type_]; }
+  // What a command on a stream does is right only if these entries are not among the unseen.
+  void AskFor(const StreamRange& range) {
+    if (has_more()) asked_for_.push_back(range);
+  }
+  std::span<const StreamRange> asked_for() const { return asked_for_; }
   uint64_t next_page() const { return next_page_; }
   // When any of what the record holds was written last.
   WallTime written_at() const;
@@ -94,6 +103,8 @@ class Elements {
   const Element* Find(std::string_view name) const;
   // In the order of a list; otherwise about in that in which they came.
   std::vector<const Element*> All() const;
+  // The first or the last of those of a list; null: there is none.
+  const Element* End(bool left) const;
   // Another one after each change, by whomever.
   uint64_t state() const;
   const lattice::Record& record() const { return record_; }
@@ -133,6 +144,9 @@ class Elements {
   // What its siblings come to; false: it has expired.
   bool Resolve(Element* element);
   Amount TotalOf(const lattice::Sibling& part) const;
+  // Where the element is in `slots_`, or would be.
+  size_t SlotOf(std::string_view name) const;
+  auto OrderOf(const Element* element) const;
   Element* Seek(std::string_view name) const;
   void Index(size_t element);
 
@@ -143,7 +157,8 @@ class Elements {
   lattice::Sibling& Put(Element* element, Type type);
   // What there is of it, also what this edit has made.
   void Drop(Element* element);
-  std::string_view Keep(std::string text) { return texts_.emplace_back(std::move(text)); }
+  // A copy that lives as long as this.
+  std::string_view Keep(std::string_view text);
 
   const lattice::Record& record_;
   const EditTerms* const terms_;
@@ -153,17 +168,21 @@ class Elements {
   bool cleared_ = false;
   Type type_ = Type::kNone;
   WallTime expires_at_ = lattice::Sibling::kNever;
-  std::deque<Element> elements_;
-  size_t size_ = 0;
-  std::vector<size_t> next_;     // by place: the next sibling of the same field
-  std::vector<uint32_t> slots_;  // by the hash of a name: the element, counted from 1
-  std::deque<std::string> texts_;
-  std::vector<size_t> hidden_;    // places
-  std::vector<size_t> expiries_;  // places
 
-  std::vector<bool> dropped_;  // by place; empty: none yet
+  // Most keys are small, and looked at for one command: their tables take no allocation.
+  alignas(std::max_align_t) std::array<std::byte, 1024> room_;
+  std::pmr::monotonic_buffer_resource arena_{room_.data(), room_.size()};
+  std::pmr::deque<Element> elements_{&arena_};
+  size_t size_ = 0;
+  std::pmr::vector<size_t> next_{&arena_};     // by place: the next sibling of the same field
+  std::pmr::vector<uint32_t> slots_{&arena_};  // by the hash of a name: the element, counted from 1
+  std::pmr::vector<size_t> hidden_{&arena_};   // places
+  std::pmr::vector<size_t> expiries_{&arena_};  // places
+  std::pmr::vector<StreamRange> asked_for_{&arena_};
+
+  std::pmr::vector<uint8_t> dropped_{&arena_};  // by place: whether it is; empty: none yet
   std::vector<lattice::Sibling> added_;
-  std::vector<bool> taken_back_;  // of those
+  std::pmr::vector<uint8_t> taken_back_{&arena_};  // of those
   size_t expiry_added_ = kNone;
 };
 

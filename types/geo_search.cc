@@ -195,6 +195,10 @@ std::vector<FoundPlace> FindPlaces(const Elements& key, const GeoQuery& query) {
     if (!place) continue;
     if (const auto metres = Reach(query, *place)) found.push_back({element, *place, *metres});
   }
+  // As Redis finds those of one cell.
+  std::ranges::sort(found, {}, [](const FoundPlace& each) {
+    return std::pair(each.element->score, each.element->name);
+  });
   const auto count = static_cast<size_t>(query.count);
   const auto cut = [&] {
     if (count != 0 && count < found.size()) found.resize(count);

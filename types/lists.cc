@@ -16,9 +16,8 @@ using Element = Elements::Element;
 void Push(const Call& call, bool left, bool if_present) {
   if (!call.Is(Type::kList)) return;
   if (if_present && call.key.size() == 0) return call.reply.Integer(0);
-  const auto all = call.key.All();
   std::string position;
-  if (!all.empty()) position = left ? all.front()->name : all.back()->name;
+  if (const Element* end = call.key.End(left)) position = end->name;
   for (const std::string_view value : call.arguments()) {
     position = position.empty() ? FirstPosition()
                : left           ? PositionBefore(position)
@@ -40,8 +39,9 @@ void PopEnd(const Call& call, bool left) {
     return call.reply.Error("ERR value is out of range, must be positive");
   }
   if (!call.Is(Type::kList)) return;
-  auto all = call.key.All();
-  if (all.empty()) return many ? call.reply.NoArray() : call.reply.Null();
+  const Element* const end = call.key.End(left);
+  if (end == nullptr) return many ? call.reply.NoArray() : call.reply.Null();
+  auto all = many ? call.key.All() : std::vector{end};
   if (!left) std::ranges::reverse(all);
   if (std::cmp_less(*count, all.size())) all.resize(static_cast<size_t>(*count));
   if (many) call.reply.Array(all.size());

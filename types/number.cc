@@ -14,8 +14,8 @@ namespace eddy::types {
 
 namespace {
 
-// Longer ones are no numbers that anybody means.
-constexpr size_t kFloatBytesMax = 256;
+// As in Redis: room for all digits of the greatest long double.
+constexpr size_t kFloatBytesMax = 5 * 1024;
 
 int64_t AddBounded(int64_t a, int64_t b) {
   int64_t sum = 0;

@@ -47,6 +47,13 @@ std::string Overlay::Run(std::string_view key, std::string_view packed_words) {
   return reply;
 }
 
+std::vector<std::string> Overlay::Names() const {
+  std::vector<std::string> names;
+  for (const auto& [key, record] : records_) names.push_back(key);
+  for (const auto& [key, large] : large_) names.push_back(key);
+  return names;
+}
+
 std::vector<std::string> Overlay::Outgrown(const ChunkLimits& limits) {
   std::vector<std::string> keys;
   for (auto& [key, series] : series_) series.Finish();
@@ -63,7 +70,9 @@ std::vector<std::string> Overlay::Outgrown(const ChunkLimits& limits) {
 std::string PackEdits(const std::vector<const Overlay::Edit*>& edits) {
   std::vector<std::string> draws;
   draws.reserve(edits.size());
-  std::vector<std::string_view> words = {kSeveral};
+  std::vector<std::string_view> words;
+  words.reserve(1 + 2 * edits.size());
+  words.push_back(kSeveral);
   for (const Overlay::Edit* edit : edits) {
     words.push_back(draws.emplace_back(std::to_string(static_cast<int64_t>(edit->random))));
     words.push_back(edit->words);

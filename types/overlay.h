@@ -39,6 +39,11 @@ class Overlay {
   // that was not given is noted, and absent.
   std::string Run(std::string_view key, std::string_view packed_words);
 
+  // The keys that were given, or lacking.
+  std::vector<std::string> Names() const;
+  // For draws of the program's own: the same when it is run anew with more keys.
+  uint64_t seed() const { return terms_.author.actor.low; }
+
   // Nothing is to be changed after all.
   void TakeBack() {
     edits_.clear();

@@ -35,6 +35,7 @@ enum class Way : uint8_t {
   kScan,
   kRanks,
   kRankOfFirst,
+  kEntries,
 };
 
 struct WayOf {
@@ -52,6 +53,7 @@ constexpr auto kWays = std::to_array<WayOf>({
     {"DECR", Way::kSize},
     {"DECRBY", Way::kSize},
     {"DEL", Way::kSize},
+    {"EDDY.LAST", Way::kEntries},
     {"EDDY.LOAD", Way::kSize},
     {"EDDY.PFJOIN", Way::kSize},
     {"EDDY.STATE", Way::kSize},
@@ -136,27 +138,27 @@ constexpr auto kWays = std::to_array<WayOf>({
     {"SUBSTR", Way::kSize},
     {"TTL", Way::kSize},
     {"TYPE", Way::kSize},
-    {"XACK", Way::kSize},
-    {"XADD", Way::kSize},
-    {"XAUTOCLAIM", Way::kSize},
-    {"XCLAIM", Way::kSize},
-    {"XDEL", Way::kSize},
-    {"XGROUP|CREATE", Way::kSize},
-    {"XGROUP|CREATECONSUMER", Way::kSize},
-    {"XGROUP|DELCONSUMER", Way::kSize},
-    {"XGROUP|DESTROY", Way::kSize},
-    {"XGROUP|SETID", Way::kSize},
-    {"XINFO|CONSUMERS", Way::kSize},
-    {"XINFO|GROUPS", Way::kSize},
-    {"XINFO|STREAM", Way::kSize},
-    {"XLEN", Way::kSize},
-    {"XPENDING", Way::kSize},
-    {"XRANGE", Way::kSize},
-    {"XREAD", Way::kSize},
-    {"XREADGROUP", Way::kSize},
-    {"XREVRANGE", Way::kSize},
-    {"XSETID", Way::kSize},
-    {"XTRIM", Way::kSize},
+    {"XACK", Way::kEntries},
+    {"XADD", Way::kEntries},
+    {"XAUTOCLAIM", Way::kEntries},
+    {"XCLAIM", Way::kEntries},
+    {"XDEL", Way::kEntries},
+    {"XGROUP|CREATE", Way::kEntries},
+    {"XGROUP|CREATECONSUMER", Way::kEntries},
+    {"XGROUP|DELCONSUMER", Way::kEntries},
+    {"XGROUP|DESTROY", Way::kEntries},
+    {"XGROUP|SETID", Way::kEntries},
+    {"XINFO|CONSUMERS", Way::kEntries},
+    {"XINFO|GROUPS", Way::kEntries},
+    {"XINFO|STREAM", Way::kEntries},
+    {"XLEN", Way::kEntries},
+    {"XPENDING", Way::kEntries},
+    {"XRANGE", Way::kEntries},
+    {"XREAD", Way::kEntries},
+    {"XREADGROUP", Way::kEntries},
+    {"XREVRANGE", Way::kEntries},
+    {"XSETID", Way::kEntries},
+    {"XTRIM", Way::kEntries},
     {"ZADD", Way::kMembers},
     {"ZCARD", Way::kSize},
     {"ZCOUNT", Way::kRanks},
@@ -284,6 +286,8 @@ Reach ReachBy(Way way, Words words, size_t size) {
     }
     case Way::kScan:
       return ReachOfScan(words);
+    case Way::kEntries:
+      return {.kind = Reach::Kind::kEntries};
     case Way::kRanks:
       return {.kind = Reach::Kind::kRanks};
     case Way::kRankOfFirst:

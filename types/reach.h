@@ -14,12 +14,13 @@ namespace eddy::types {
 struct Reach {
   enum class Kind : uint8_t {
     kAll,
-    kNames,  // these elements, if they are there
-    kSize,   // which type the key has, its expiry, and how many elements
-    kEnds,   // of a list: so many elements from the left, and from the right
-    kSome,   // so many elements, whichever
-    kPage,   // about so many, from the cursor on
-    kRanks,  // of a sorted set: the order of its members, and those named
+    kNames,    // these elements, if they are there
+    kSize,     // which type the key has, its expiry, and how many elements
+    kEnds,     // of a list: so many elements from the left, and from the right
+    kSome,     // so many elements, whichever
+    kPage,     // about so many, from the cursor on
+    kRanks,    // of a sorted set: the order of its members, and those named
+    kEntries,  // of a stream: those that it turns out to ask for
   };
   Kind kind = Kind::kAll;
   std::vector<std::string_view> names = {};

@@ -89,7 +89,8 @@ std::string JoinStreamValues(std::string_view name, std::span<const std::string_
 // --- Reading
 
 Stream::Stream(Elements* key, Part part) : key_(*key) {
-  const Element* const info = part == Part::kEnd ? key_.Find({&kInfoTag, 1}) : nullptr;
+  const Element* const info =
+      part == Part::kEnd && !key_.has_more() ? key_.Find({&kInfoTag, 1}) : nullptr;
   if (info != nullptr) {
     Read(info);
     return;
@@ -97,7 +98,7 @@ Stream::Stream(Elements* key, Part part) : key_(*key) {
   for (const Element* element : key_.All()) Read(element);
   const auto order = [](const Entry& entry) { return std::pair(entry.id, entry.element->name); };
   if (!std::ranges::is_sorted(entries_, {}, order)) std::ranges::sort(entries_, {}, order);
-  if (!entries_.empty()) last_ = std::max(last_, entries_.back().id);
+  last_ = std::max(last_, IdOf(kLastEntry));
 }
 
 void Stream::Read(const Element* element) {
@@ -151,24 +152,32 @@ Stream::Group* Stream::FindGroup(std::string_view name) {
   return is_there ? &found->second : nullptr;
 }
 
-std::span<const Stream::Entry> Stream::Range(StreamId first, StreamId last) const {
-  const auto begin = std::ranges::lower_bound(entries_, first, {}, &Entry::id);
-  const auto end = std::ranges::upper_bound(entries_, last, {}, &Entry::id);
-  return begin < end ? std::span(begin, end) : std::span<const Entry>();
+std::span<const Stream::Entry> Stream::Range(const StreamRange& range) const {
+  if (range.count == 0 || range.first > range.last) return {};
+  key_.AskFor(range);
+  const std::span all(std::ranges::lower_bound(entries_, range.first, {}, &Entry::id),
+                      std::ranges::upper_bound(entries_, range.last, {}, &Entry::id));
+  const size_t count = std::min(range.count, all.size());
+  return range.backwards ? all.last(count) : all.first(count);
+}
+
+StreamId Stream::IdOf(const StreamRange& range) const {
+  const auto entries = Range(range);
+  return entries.empty() ? StreamId() : entries.front().id;
 }
 
 std::optional<uint64_t> Stream::AddedBy(StreamId id) const {
   if (added_ == 0) return 0;
-  if (id == last_ || (entries_.empty() && id < last_)) return added_;
+  if (id == last_ || (size() == 0 && id < last_)) return added_;
   if (id > last_) return std::nullopt;
-  const StreamId first = entries_.front().id;
+  const StreamId first = IdOf(kFirstEntry);
   if (!deleted_max_.IsZero() && deleted_max_ >= first) return std::nullopt;
   if (id > first) return std::nullopt;
-  return added_ - entries_.size() + (id == first ? 1 : 0);
+  return added_ - size() + (id == first ? 1 : 0);
 }
 
 bool Stream::HasGapsFrom(StreamId id) const {
-  return !entries_.empty() && !deleted_max_.IsZero() && id <= deleted_max_;
+  return size() > 0 && !deleted_max_.IsZero() && id <= deleted_max_;
 }
 
 // --- Changes
@@ -193,22 +202,18 @@ void Stream::Add(StreamId id, std::span<const std::string_view> fields, Random* 
 }
 
 size_t Stream::Delete(StreamId id) {
-  const auto [begin, end] = std::ranges::equal_range(entries_, id, {}, &Entry::id);
-  const auto deleted = static_cast<size_t>(end - begin);
-  if (deleted == 0) return 0;
-  for (auto entry = begin; entry != end; ++entry) key_.Remove(entry->element);
-  entries_.erase(begin, end);
-  deleted_max_ = std::max(deleted_max_, id);
-  SaveInfo();
-  return deleted;
+  if (!Range({id, id}).empty()) deleted_max_ = std::max(deleted_max_, id);
+  return Trim({id, id});
 }
 
-void Stream::Trim(size_t entries) {
-  if (entries == 0) return;
-  const auto end = entries_.begin() + static_cast<std::ptrdiff_t>(entries);
-  for (auto entry = entries_.begin(); entry != end; ++entry) key_.Remove(entry->element);
-  entries_.erase(entries_.begin(), end);
+size_t Stream::Trim(const StreamRange& range) {
+  const auto gone = Range(range);
+  if (gone.empty()) return 0;
+  for (const Entry& entry : gone) key_.Remove(entry.element);
+  const auto begin = entries_.begin() + (gone.data() - entries_.data());
+  entries_.erase(begin, begin + std::ssize(gone));
   SaveInfo();
+  return gone.size();
 }
 
 void Stream::SetLast(StreamId last, std::optional<uint64_t> added,

@@ -11,7 +11,6 @@
 // sides say of 'i', 'g' and 'c' each figure is the greater one; of 'p' the later delivery counts.
 #pragma once
 
-#include <compare>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -22,17 +21,9 @@
 
 #include "base/random.h"
 #include "types/elements.h"
+#include "types/stream_id.h"
 
 namespace eddy::types {
-
-struct StreamId {
-  uint64_t ms = 0;
-  uint64_t sequence = 0;
-
-  friend auto operator<=>(const StreamId&, const StreamId&) = default;
-  bool IsZero() const { return ms == 0 && sequence == 0; }
-};
-inline constexpr StreamId kStreamIdMax = {UINT64_MAX, UINT64_MAX};
 
 std::string TextOf(StreamId id);
 // "7-1", or "7": then the sequence is `missing`.
@@ -45,7 +36,8 @@ std::optional<StreamId> Before(StreamId id);
 // last.
 std::string JoinStreamValues(std::string_view name, std::span<const std::string_view> values);
 
-// A stream, read whole; what is changed is written to the elements at once. Borrows them.
+// A stream; what is changed is written to the elements at once. Borrows them. They may lack entries
+// (types/chunked_key.h): then they are told which ranges were asked for.
 class Stream {
  public:
   using Element = Elements::Element;
@@ -82,10 +74,11 @@ class Stream {
   StreamId last() const { return last_; }
   StreamId deleted_max() const { return deleted_max_; }
   uint64_t added() const { return added_; }
-  // Ascending.
-  const std::vector<Entry>& entries() const { return entries_; }
-  // From `first` on to `last`.
-  std::span<const Entry> Range(StreamId first, StreamId last) const;
+  size_t size() const { return entries_.size() + key_.unseen(); }
+  // Ascending, until the next change.
+  std::span<const Entry> Range(const StreamRange& range) const;
+  // Of the first entry of it; zero: there is none.
+  StreamId IdOf(const StreamRange& range) const;
   const std::map<std::string, Group, std::less<>>& groups() const { return groups_; }
   // Null: there is none.
   Group* FindGroup(std::string_view name);
@@ -94,8 +87,8 @@ class Stream {
   void Add(StreamId id, std::span<const std::string_view> fields, Random* random);
   // Of each id that is there. Notes it, if it was a client who wanted just this one gone.
   size_t Delete(StreamId id);
-  // The first so many.
-  void Trim(size_t entries);
+  // Returns how many have gone.
+  size_t Trim(const StreamRange& range);
   // `added` and `deleted_max`: as they were, if not given.
   void SetLast(StreamId last, std::optional<uint64_t> added, std::optional<StreamId> deleted_max);
 

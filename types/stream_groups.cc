@@ -172,7 +172,7 @@ void ShowHistory(const Call& call, Stream* stream, Group* group, StreamId after,
   }
   call.reply.Array(shown.size());
   for (auto* const entry : shown) {
-    const auto found = stream->Range(entry->first, entry->first);
+    const auto found = stream->Range({entry->first, entry->first});
     if (found.empty()) {
       call.reply.Array(2);
       call.reply.Bulk(TextOf(entry->first));
@@ -189,9 +189,9 @@ void ShowHistory(const Call& call, Stream* stream, Group* group, StreamId after,
 // What nobody of the group was given yet; false: there is nothing.
 bool Deliver(const Call& call, Stream* stream, Group* group, size_t most, bool acknowledged) {
   const auto first = NextOf(group->last);
-  auto range = first ? stream->Range(*first, kStreamIdMax) : std::span<const Stream::Entry>();
+  if (!first) return false;
+  const auto range = stream->Range({.first = *first, .count = most});
   if (range.empty()) return false;
-  range = range.first(std::min(most, range.size()));
   // They move as the stream is written to.
   const std::vector<Stream::Entry> entries(range.begin(), range.end());
   call.reply.Array(entries.size());
@@ -399,7 +399,7 @@ void ShowClaimed(const Call& call, const Stream& stream, const std::vector<Strea
     if (ids_only) {
       call.reply.Bulk(TextOf(id));
     } else {
-      ShowStreamEntry(call, stream.Range(id, id).front());
+      ShowStreamEntry(call, stream.Range({id, id}).front());
     }
   }
 }
@@ -424,7 +424,7 @@ void RunXClaim(const Call& call) {
   for (const StreamId id : ids) {
     auto pending = group->pending.find(id);
     const bool is_pending = pending != group->pending.end();
-    if (stream.Range(id, id).empty()) {
+    if (stream.Range({id, id}).empty()) {
       if (!is_pending) continue;
       stream.Remove(pending->second.element);
       group->pending.erase(pending);
@@ -458,7 +458,8 @@ void RunXAutoClaim(const Call& call) {
     } else if (WordIs(call.words[at], "COUNT") && at + 1 < call.words.size()) {
       const auto most = call.Integer(call.words[++at]);
       if (!most) return;
-      if (*most < 1) return call.reply.Error("ERR COUNT must be > 0");
+      // Redis counts the bytes of so many ids.
+      if (*most < 1 || *most > INT64_MAX / 16) return call.reply.Error("ERR COUNT must be > 0");
       count = std::min(*most, kStreamDeliveredMax);
     } else {
       return call.SyntaxError();
@@ -472,9 +473,14 @@ void RunXAutoClaim(const Call& call) {
   std::vector<StreamId> deleted;
   int64_t looks = count * 10;
   auto pending = group->pending.lower_bound(*start);
+  // An entry that is not at hand counts as deleted, so it would ask for them a few at a time.
+  auto ahead = pending;
+  for (int64_t left = looks; left > 0 && ahead != group->pending.end(); --left, ++ahead) {
+    call.key.AskFor({ahead->first, ahead->first});
+  }
   while (pending != group->pending.end() && looks-- > 0 && count > 0) {
     const StreamId id = pending->first;
-    if (stream.Range(id, id).empty()) {
+    if (stream.Range({id, id}).empty()) {
       stream.Remove(pending->second.element);
       pending = group->pending.erase(pending);
       deleted.push_back(id);

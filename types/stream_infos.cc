@@ -24,8 +24,8 @@ void ShowId(const Call& call, std::string_view name, StreamId id) {
 
 void ShowEnd(const Call& call, std::string_view name, const Stream& stream, bool first) {
   call.reply.Bulk(name);
-  if (stream.entries().empty()) return call.reply.Null();
-  ShowStreamEntry(call, first ? stream.entries().front() : stream.entries().back());
+  const auto end = stream.Range(first ? kFirstEntry : kLastEntry);
+  end.empty() ? call.reply.Null() : ShowStreamEntry(call, end.front());
 }
 
 // False: the error was answered.
@@ -35,15 +35,14 @@ bool IsStreamThere(const Call& call, const Stream& stream) {
 }
 
 void ShowStreamFigures(const Call& call, const Stream& stream) {
-  const auto& entries = stream.entries();
-  const size_t nodes = (entries.size() + kEntriesPerNode - 1) / kEntriesPerNode;
-  ShowFigure(call, "length", static_cast<int64_t>(entries.size()));
+  const size_t nodes = (stream.size() + kEntriesPerNode - 1) / kEntriesPerNode;
+  ShowFigure(call, "length", static_cast<int64_t>(stream.size()));
   ShowFigure(call, "radix-tree-keys", static_cast<int64_t>(nodes));
   ShowFigure(call, "radix-tree-nodes", static_cast<int64_t>(nodes + 1));
   ShowId(call, "last-generated-id", stream.last());
   ShowId(call, "max-deleted-entry-id", stream.deleted_max());
   ShowFigure(call, "entries-added", static_cast<int64_t>(stream.added()));
-  ShowId(call, "recorded-first-entry-id", entries.empty() ? StreamId() : entries.front().id);
+  ShowId(call, "recorded-first-entry-id", stream.IdOf(kFirstEntry));
 }
 
 // How many entries the group has not read yet, as far as that is known.
@@ -140,9 +139,9 @@ void RunXInfoStream(const Call& call) {
   call.reply.Map(9);
   ShowStreamFigures(call, stream);
   call.reply.Bulk("entries");
-  const size_t shown = std::min(most, stream.entries().size());
-  call.reply.Array(shown);
-  for (size_t i = 0; i < shown; ++i) ShowStreamEntry(call, stream.entries()[i]);
+  const auto shown = stream.Range({.count = most});
+  call.reply.Array(shown.size());
+  for (const Stream::Entry& entry : shown) ShowStreamEntry(call, entry);
   call.reply.Bulk("groups");
   call.reply.Array(groups.size());
   for (const auto* const group : groups) {

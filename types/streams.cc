@@ -62,15 +62,12 @@ struct StreamTrim {
   bool about = false;  // '~': may leave more
 
   bool given() const { return entries_max || first; }
-  size_t EntriesOf(const Stream& stream) const {
-    const auto& entries = stream.entries();
-    size_t trimmed = 0;
-    if (entries_max && entries.size() > *entries_max) trimmed = entries.size() - *entries_max;
-    if (first) {
-      trimmed = static_cast<size_t>(
-          std::ranges::lower_bound(entries, *first, {}, &Stream::Entry::id) - entries.begin());
-    }
-    return limit && *limit > 0 ? std::min<size_t>(trimmed, *limit) : trimmed;
+  StreamRange EntriesOf(const Stream& stream) const {
+    // As in Redis: '~' does a bounded piece of work unless it is told otherwise.
+    constexpr uint64_t kLimitUsual = 10'000;
+    const size_t count = !about || limit == 0 ? SIZE_MAX : limit.value_or(kLimitUsual);
+    if (first) return {.last = Before(*first).value_or(StreamId()), .count = count};
+    return {.count = std::min(count, stream.size() - std::min(stream.size(), *entries_max))};
   }
 };
 
@@ -200,14 +197,12 @@ void RunXTrim(const Call& call) {
   }
   if (!CheckStreamLimit(call, trim) || !call.Is(Type::kStream)) return;
   Stream stream(&call.key);
-  const size_t trimmed = trim.EntriesOf(stream);
-  stream.Trim(trimmed);
-  call.reply.Integer(static_cast<int64_t>(trimmed));
+  call.reply.Integer(static_cast<int64_t>(stream.Trim(trim.EntriesOf(stream))));
 }
 
 void RunXLen(const Call& call) {
   if (!call.Is(Type::kStream)) return;
-  call.reply.Integer(static_cast<int64_t>(Stream(&call.key).entries().size()));
+  call.reply.Integer(static_cast<int64_t>(Stream(&call.key).size()));
 }
 
 void ShowStreamRange(const Call& call, bool backwards) {
@@ -215,7 +210,7 @@ void ShowStreamRange(const Call& call, bool backwards) {
   if (!first) return;
   const auto last = ReadStreamEnd(call, call.words[backwards ? 2 : 3]);
   if (!last) return;
-  int64_t count = -1;
+  int64_t count = INT64_MAX;
   for (size_t at = 4; at < call.words.size(); at += 2) {
     if (!WordIs(call.words[at], "COUNT") || at + 1 == call.words.size()) return call.SyntaxError();
     const auto most = call.Integer(call.words[at + 1]);
@@ -226,11 +221,7 @@ void ShowStreamRange(const Call& call, bool backwards) {
   const Stream stream(&call.key);
   if (!stream.exists()) return call.reply.Array(0);
   if (count == 0) return call.reply.NoArray();
-  auto range = stream.Range(*first, *last);
-  if (count > 0 && std::cmp_less(count, range.size())) {
-    const auto most = static_cast<size_t>(count);
-    range = backwards ? range.last(most) : range.first(most);
-  }
+  const auto range = stream.Range({*first, *last, static_cast<size_t>(count), backwards});
   call.reply.Array(range.size());
   for (size_t i = 0; i < range.size(); ++i) {
     ShowStreamEntry(call, range[backwards ? range.size() - 1 - i : i]);
@@ -246,10 +237,9 @@ void RunXRead(const Call& call) {
   if (!after || !count || !call.Is(Type::kStream)) return;
   const Stream stream(&call.key);
   const auto first = NextOf(*after);
-  auto range = first ? stream.Range(*first, kStreamIdMax) : std::span<const Stream::Entry>();
-  if (*count > 0 && std::cmp_less(*count, range.size())) {
-    range = range.first(static_cast<size_t>(*count));
-  }
+  if (!first) return call.reply.NoArray();
+  const auto range =
+      stream.Range({.first = *first, .count = *count > 0 ? static_cast<size_t>(*count) : SIZE_MAX});
   if (range.empty()) return call.reply.NoArray();
   call.reply.Array(range.size());
   for (const Stream::Entry& entry : range) ShowStreamEntry(call, entry);
@@ -301,16 +291,15 @@ void RunXSetId(const Call& call) {
   if (!call.Is(Type::kStream)) return;
   Stream stream(&call.key);
   if (!stream.exists()) return call.reply.Error("ERR no such key");
-  const auto& entries = stream.entries();
   if (*id < stream.deleted_max()) {
     return call.reply.Error(
         "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id");
   }
-  if (!entries.empty() && *id < entries.back().id) {
+  if (*id < stream.IdOf(kLastEntry)) {
     return call.reply.Error(
         "ERR The ID specified in XSETID is smaller than the target stream top item");
   }
-  if (!entries.empty() && added && *added < entries.size()) {
+  if (added && *added < stream.size()) {
     return call.reply.Error(
         "ERR The entries_added specified in XSETID is smaller than the target stream length");
   }

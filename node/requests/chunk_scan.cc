@@ -69,7 +69,7 @@ void ChunkScan::Take(const std::string& key, const Digest& digest,
 }
 
 bool ChunkScan::OnStore(OpContext& context, storage::StoreResult result) {
-  if (!result.record) return Fail(context, result.record.error());
+  if (!result.record) return Refused(context, kSelf, result.record.error());
   for (storage::ScannedRow& row : result.rows) {
     std::optional<std::string> record;
     if (row.record) record = *std::move(row.record);
@@ -79,7 +79,7 @@ bool ChunkScan::OnStore(OpContext& context, storage::StoreResult result) {
 }
 
 bool ChunkScan::OnSegmentReply(OpContext& context, PeerIndex from, wire::SegmentReply reply) {
-  if (reply.error) return Fail(context, *std::move(reply.error));
+  if (reply.error) return Refused(context, from, *std::move(reply.error));
   for (const wire::SegmentRow& row : reply.rows) Take(row.key, row.digest, std::nullopt);
   const bool more = storage::IsChunkOf(reply.next, coordination_.key);
   return Answered(context, from, more ? reply.next : std::string());
@@ -115,6 +115,13 @@ bool ChunkScan::Fail(OpContext& context, Error error) {
   return true;
 }
 
+bool ChunkScan::Refused(OpContext& context, PeerIndex peer, Error error) {
+  if (error.code != Code::kBusy) return Fail(context, std::move(error));
+  const auto owner = std::ranges::find(owners_, peer, &Owner::peer);
+  if (owner != owners_.end() && !owner->answered) owner->asked = false;
+  return false;
+}
+
 bool ChunkScan::OnPeerDown(OpContext& context, PeerIndex peer) {
   const auto owner = std::ranges::find(owners_, peer, &Owner::peer);
   if (owner == owners_.end() || !owner->asked || owner->answered) return false;
@@ -123,7 +130,7 @@ bool ChunkScan::OnPeerDown(OpContext& context, PeerIndex peer) {
 }
 
 bool ChunkScan::OnTick(OpContext& context) {
-  if (context.now.monotonic < coordination_.deadline) return false;
+  if (context.now.monotonic < coordination_.deadline) return AskEnough(context);
   return Fail(context, {Code::kTimeout, "the deadline passed before enough owners had answered"});
 }
 

@@ -56,6 +56,8 @@ class ChunkScan {
   // If enough have answered.
   bool Finish(OpContext& context);
   void Take(const std::string& key, const Digest& digest, std::optional<std::string> record);
+  // An owner with too many scans under way is asked again at the next tick.
+  bool Refused(OpContext& context, PeerIndex peer, Error error);
   bool Fail(OpContext& context, Error error);
 
   Coordination coordination_;

@@ -6,12 +6,13 @@
 
 namespace eddy::node {
 
-const Coordination* EditQueue::Add(Edit edit) {
+const Coordination* EditQueue::Add(Edit&& edit) {
   Waiting& waiting = waiting_[edit.coordination.key];
   const RequestId request = edit.coordination.origin.request;
   for (std::vector<Edit>* edits : {&waiting.served, &waiting.later}) {
+    if (request.IsNone()) break;
     for (Edit& before : *edits) {
-      if (request.IsNone() || before.coordination.origin.request != request) continue;
+      if (before.coordination.origin.request != request) continue;
       before.more.push_back(edit.coordination.origin);
       return nullptr;
     }

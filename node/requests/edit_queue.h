@@ -38,7 +38,7 @@ class EditQueue {
   };
 
   // What the read is for that is to begin now; null: the edit waits for one that is under way.
-  const Coordination* Add(Edit edit);
+  const Coordination* Add(Edit&& edit);
   // The read has ended.
   Turn Take(const std::string& key);
   // What Take has given needs the key for longer, as a program does.

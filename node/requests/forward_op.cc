@@ -5,7 +5,7 @@
 
 namespace eddy::node {
 
-ForwardOp::ForwardOp(uint64_t op, Origin origin, wire::ClientRequest request,
+ForwardOp::ForwardOp(uint64_t op, const Origin& origin, wire::ClientRequest&& request,
                      MonotonicTime deadline, const Placement& placement, bool sloppy,
                      PeerIndex coordinator)
     : op_(op),
@@ -103,10 +103,10 @@ void ForwardOp::Hand(OpContext& context, PeerIndex to) {
   patient_ = true;
   if (request_.IsWrite()) coordinator_ = to;
   context.counters.Add(Count::kForwards);
-  wire::ClientRequest request = request_;
+  wire::ForwardRequest forward{.op = op_, .request = request_};
+  wire::ClientRequest& request = forward.request;
   request.deadline = context.Left(deadline_);
   if (request.sent_ago > Duration{}) request.sent_ago += context.now.monotonic - origin_.since;
-  wire::ForwardRequest forward{.op = op_, .request = std::move(request)};
   if (origin_.waits_since) forward.waited = context.now.monotonic - *origin_.waits_since;
   context.Send(to, std::move(forward));
 }

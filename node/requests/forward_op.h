@@ -21,8 +21,8 @@ namespace eddy::node {
 class ForwardOp {
  public:
   // `coordinator`: whom the same write was handed to before, or kSelf. It knows the request again.
-  ForwardOp(uint64_t op, Origin origin, wire::ClientRequest request, MonotonicTime deadline,
-            const Placement& placement, bool sloppy, PeerIndex coordinator);
+  ForwardOp(uint64_t op, const Origin& origin, wire::ClientRequest&& request,
+            MonotonicTime deadline, const Placement& placement, bool sloppy, PeerIndex coordinator);
 
   // True from any of these: the operation has ended.
   bool Begin(OpContext& context);

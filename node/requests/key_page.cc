@@ -78,7 +78,7 @@ Progress KeyPage::AskEnough(OpContext& context) {
 }
 
 Progress KeyPage::OnStore(OpContext& context, storage::StoreResult result) {
-  if (!result.record) return Fail(context, result.record.error());
+  if (!result.record) return Refused(context, kSelf, result.record.error());
   std::vector<std::string> keys;
   for (storage::ScannedRow& row : result.rows) {
     if (storage::DecodeKey(row.key)->bucket == bucket_) keys.push_back(std::move(row.key));
@@ -87,13 +87,20 @@ Progress KeyPage::OnStore(OpContext& context, storage::StoreResult result) {
 }
 
 Progress KeyPage::OnSegmentReply(OpContext& context, PeerIndex from, wire::SegmentReply reply) {
-  if (reply.error) return Fail(context, *std::move(reply.error));
+  if (reply.error) return Refused(context, from, *std::move(reply.error));
   if (!segment_.IsPage(reply, setting_.buckets)) {
     return Fail(context, {Code::kCorruption, "an owner has listed keys of elsewhere"});
   }
   std::vector<std::string> keys;
   for (wire::SegmentRow& row : reply.rows) keys.push_back(std::move(row.key));
   return Take(context, from, std::move(keys), reply.next);
+}
+
+Progress KeyPage::Refused(OpContext& context, PeerIndex peer, Error error) {
+  if (error.code != Code::kBusy) return Fail(context, std::move(error));
+  const auto owner = std::ranges::find(owners_, peer, &Owner::peer);
+  if (owner != owners_.end() && !owner->answered) owner->asked = false;
+  return Progress::kUnderWay;
 }
 
 Progress KeyPage::OnPeerDown(OpContext& context, PeerIndex peer) {
@@ -104,7 +111,7 @@ Progress KeyPage::OnPeerDown(OpContext& context, PeerIndex peer) {
 }
 
 Progress KeyPage::OnTick(OpContext& context) {
-  if (context.now.monotonic < deadline_) return Progress::kUnderWay;
+  if (context.now.monotonic < deadline_) return AskEnough(context);
   return Fail(context, {Code::kTimeout, "the deadline passed before enough owners had answered"});
 }
 

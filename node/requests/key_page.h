@@ -48,6 +48,8 @@ class KeyPage final : public Errand {
   Progress AskEnough(OpContext& context);
   Progress Take(OpContext& context, PeerIndex from, std::vector<std::string> keys,
                 const std::string& next);
+  // An owner with too many scans under way is asked again at the next tick.
+  Progress Refused(OpContext& context, PeerIndex peer, Error error);
   Progress Fail(OpContext& context, Error error);
   Progress Finish(OpContext& context);
 

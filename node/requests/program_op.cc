@@ -12,19 +12,17 @@
 namespace eddy::node {
 
 Status ProgramOp::AddKey(std::string_view client_key) {
+  if (Status ok = CheckKey(coordination_.bucket, client_key); !ok) return ok;
   const ring::Token token = ring::TokenOf(coordination_.bucket, client_key);
-  std::string key =
-      storage::EncodeKey({token.value, coordination_.bucket, std::string(client_key)});
+  std::string key = storage::EncodeKey({token.value, coordination_.bucket, client_key});
   if (places_.contains(key)) return {};
   if (keys_.size() >= kKeysMax) {
     return Fail(Code::kTooLarge,
                 fmt::format("a transaction or script has {} keys at most", kKeysMax));
   }
-  if (ring::SlotOf(token) !=
-      ring::SlotOf(ring::TokenOf(coordination_.bucket, coordination_.client_key))) {
+  if (ring::SlotOf(token) != ring::SlotOf(ring::Token{storage::TokenOfKey(coordination_.key)})) {
     return Fail(Code::kInvalidArgument, std::string(kCrossSlot));
   }
-  if (Status ok = CheckKey(coordination_.bucket, client_key); !ok) return ok;
   places_.emplace(key, keys_.size());
   keys_.push_back({.client_key = std::string(client_key), .key = std::move(key)});
   return {};

@@ -63,7 +63,8 @@ INSTANTIATE_TEST_SUITE_P(
         Planted{PlantedBug::kChunksUntold, 40}, Planted{PlantedBug::kHeldIsShown, 60},
         Planted{PlantedBug::kHoldsAnyVersion, 40}, Planted{PlantedBug::kLetGoAsItWas, 30},
         Planted{PlantedBug::kCommitUnwritten, 45}, Planted{PlantedBug::kOutcomesUnread, 60},
-        Planted{PlantedBug::kSessionForgotten, 100}),
+        Planted{PlantedBug::kSessionForgotten, 100},
+        Planted{PlantedBug::kChunksUnnoticed, 2000, 675}),
     [](const auto& planted) {
       std::string name(kPlantedBugNames[static_cast<size_t>(planted.param.bug)]);
       std::erase(name, '-');

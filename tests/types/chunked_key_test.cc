@@ -196,6 +196,82 @@ TEST(ChunkedKey, AnswersWhatOneRecordWould) {
   }
 }
 
+Words RandomStreamCommand(Random* random, uint64_t newest) {
+  const auto id = [&] { return std::to_string(random->Below(newest + 2)); };
+  const auto few = [&] { return std::to_string(1 + random->Below(9)); };
+  const std::string next = std::to_string(newest);
+  if (random->Chance(1, 2)) return {"XADD", "s", next, "f", next};
+  if (random->Chance(1, 200)) return {"DEL"};
+  const std::vector<Words> commands = {{"XADD", "s", "MAXLEN", "60", next, "f", next},
+                                       {"XTRIM", "s", "MINID", "~", id(), "LIMIT", few()},
+                                       {"XDEL", "s", id(), id(), next, std::to_string(newest - 1)},
+                                       {"XLEN", "s"},
+                                       {"XRANGE", "s", id(), id()},
+                                       {"XRANGE", "s", id(), "+", "COUNT", few()},
+                                       {"XREVRANGE", "s", id(), "-", "COUNT", few()},
+                                       {"XREAD", "s", id(), few()},
+                                       {"XGROUP|CREATE", "s", "g", "0"},
+                                       {"XREADGROUP", "s", "g", "ann", ">", few(), "ACK"},
+                                       {"XREADGROUP", "s", "g", "ann", id(), few(), "ACK"},
+                                       {"XACK", "s", "g", id(), id()},
+                                       {"XCLAIM", "s", "g", "bob", "0", id(), id(), "FORCE"},
+                                       {"XAUTOCLAIM", "s", "g", "bob", "0", id(), "COUNT", few()},
+                                       {"XINFO|STREAM", "s"},
+                                       {"XINFO|STREAM", "s", "FULL"},
+                                       {"SSCAN", "0"},
+                                       {"RPOP"}};
+  return commands[random->Below(commands.size())];
+}
+
+TEST(ChunkedKey, AStreamAnswersWhatOneRecordWouldAlsoAfterReplicasWereApart) {
+  for (uint64_t seed = 0; seed < 80; ++seed) {
+    Random random(seed);
+    ChunkedReplica chunked[] = {ChunkedReplica(1), ChunkedReplica(2)};
+    ChunkedReplica whole[] = {ChunkedReplica(1, {.elements = 0}),
+                              ChunkedReplica(2, {.elements = 0})};
+    for (uint64_t step = 1; step < 400; ++step) {
+      const size_t side = random.Chance(seed % 3, 5) ? 1 : 0;
+      if (random.Chance(1, 40)) {
+        chunked[side].Join(chunked[1 - side], nullptr);
+        whole[side].Join(whole[1 - side], nullptr);
+      }
+      if (random.Chance(1, 10)) chunked[side].Run(RandomStreamCommand(&random, step), false);
+      const Words words = RandomStreamCommand(&random, step);
+      ASSERT_EQ(chunked[side].Run(words), whole[side].Run(words))
+          << "seed " << seed << ", step " << step << ": " << testing::PrintToString(words);
+    }
+  }
+}
+
+TEST(ChunkedKey, ALongStreamIsReadAndWrittenInAFewRecords) {
+  ChunkedReplica replica(1);
+  for (int i = 1; i <= 1000; ++i) replica.Run({"XADD", "s", std::to_string(i), "f", "v"});
+  replica.Run({"XGROUP|CREATE", "s", "g", "500"});
+  for (const Words& words : std::vector<Words>{{"XADD", "s", "MAXLEN", "995", "*", "f", "v"},
+                                               {"XREVRANGE", "s", "700", "-", "COUNT", "3"},
+                                               {"XREADGROUP", "s", "g", "c", ">", "3", "ACK"}}) {
+    replica.reads = replica.edits = 0;
+    EXPECT_NE(ReplyReader(replica.Run(words)).Next()->kind, ReplyKind::kError);
+    EXPECT_LE(replica.reads, 5U) << words[0];
+    EXPECT_LE(replica.edits, 3U) << words[0];
+  }
+  EXPECT_GT(replica.rows.size(), 200U);
+}
+
+TEST(ChunkedKey, WhoWatchesIsToldOfChangesAndNotOfLooks) {
+  ChunkedReplica replica(1);
+  std::set<std::string> states;
+  for (int i = 0; i < 100; ++i) {
+    const std::string field = std::to_string(i % 30);
+    replica.Run({"HSET", field, "same"});
+    const std::string state = replica.Run({"EDDY.STATE"});
+    EXPECT_TRUE(states.insert(state).second);
+    replica.Run({"HGET", field});
+    replica.Run({"HDEL", field}, false);
+    EXPECT_EQ(replica.Run({"EDDY.STATE"}), state);
+  }
+}
+
 TEST(ChunkedKey, RanksWhatOneRecordWould) {
   for (uint64_t seed = 0; seed < 60; ++seed) {
     Random random(seed);

@@ -81,6 +81,18 @@ std::string Show(const Record& record, const std::vector<std::string_view>& word
   return Look(words, record, kNow, 0);
 }
 
+TEST(Merge, AnExpiryKeepsTheValueThatShows) {
+  for (const uint64_t earlier : {1U, 3U}) {
+    Replica a(earlier);
+    Replica b(2);
+    a.Run({"SET", "earlier"});
+    b.Run({"SET", "later"});
+    a.record.Join(b.record);
+    a.Run({"EXPIRE", "100"});
+    EXPECT_EQ(TextOf(Show(a.record, {"GET"})), "later");
+  }
+}
+
 TEST(Merge, AStreamHasTheEntriesOfBothSidesAndGroupsGoOnBehindBoth) {
   Replica a(1);
   Replica b(2);

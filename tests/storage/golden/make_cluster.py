@@ -59,6 +59,18 @@ def collect(n1, n2):
     return [{"bucket": "redis", "key": key, "values": [shows]} for key, shows in written.items()]
 
 
+def log(node):
+    """A stream of more entries than lie in one record, as that version shows it; nothing where it has none."""
+    try:
+        with node.resp() as client:
+            for number in range(1, 151):
+                client.ask("XADD", "stream", number, "n", number)
+    except harness.RespError:
+        return []
+    shown = json.loads(node.ctl("get", "--all", "--json", "--bucket", "redis", "stream").stdout)
+    return [{"bucket": "redis", "key": "stream", "values": [sibling["value"] for sibling in shown["siblings"]]}]
+
+
 def write(cluster):
     """All kinds of records, over several lives of the nodes, so that they lie in several files."""
     n1, n2, n3 = cluster.nodes
@@ -94,7 +106,7 @@ def write(cluster):
         client.ask("SET", "user:7", "Ada")
         client.ask("SET", "user:7", "Grace", "PXAT", NEVER_MS)
         records.append({"bucket": "redis", "key": "user:7", "values": ["Grace"]})
-    records += collect(n1, n2)
+    records += collect(n1, n2) + log(n1)
     for number in range(100):
         records += put(n1 if number % 2 else n2, "item:%d" % number, "value of %d" % number)
     assert n1.ctl("repair", "--all", "--wait").returncode == harness.OK

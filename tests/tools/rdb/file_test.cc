@@ -44,7 +44,7 @@ std::string ShownStream(const types::Collection& collection) {
   const types::Stream stream(&key);
   std::string text = fmt::format("last {} deleted {} added {}", TextOf(stream.last()),
                                  TextOf(stream.deleted_max()), stream.added());
-  for (const auto& entry : stream.entries()) {
+  for (const auto& entry : stream.Range({})) {
     const auto words = *UnpackWords(entry.element->value);
     text += fmt::format(", {} {}", TextOf(entry.id), fmt::join(words, " "));
   }
