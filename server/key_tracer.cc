@@ -4,6 +4,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/limits.h"
 #include "ring/token.h"
 #include "server/latencies.h"
 #include "storage/key.h"
@@ -17,7 +18,9 @@ struct Match : Cases... {
   using Cases::operator()...;
 };
 
+// Empty for what the node is about to refuse.
 std::string KeyOf(std::string_view bucket, std::string_view key) {
+  if (!CheckKey(bucket, key)) return {};
   return storage::EncodeKey(
       {.token = ring::TokenOf(bucket, key).value, .bucket = bucket, .key = key});
 }

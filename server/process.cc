@@ -48,6 +48,15 @@ uv_handle_t* Base(Handle* handle) {
 
 Process* Self(void* data) { return static_cast<Process*>(data); }
 
+std::set<uint32_t> EventualDatabases(const node::BucketTable& buckets) {
+  std::set<uint32_t> databases;
+  for (uint32_t database = 0; database < node::BucketTable::kRedisDatabases; ++database) {
+    if (!buckets.Find(node::BucketTable::RedisBucket(database)).one_order())
+      databases.insert(database);
+  }
+  return databases;
+}
+
 }  // namespace
 
 Process::Process(Config config, LogSink* log, LineLog* levels, bool again)
@@ -151,6 +160,7 @@ std::optional<Process::Problem> Process::Start() {
   });
   key_watch_.Follow(cluster_->settings());
   resp_clients_.libraries().Follow(cluster_->settings());
+  resp_clients_.eventual_databases = EventualDatabases(shard_->buckets());
   FollowLayouts();
   NoteStart(before && !before->clean);
   WatchRoom();
@@ -344,6 +354,7 @@ void Process::FollowSettings() {
   shard_->Follow(BucketsNow(shard_->buckets()));
   key_watch_.Follow(cluster_->settings());
   resp_clients_.libraries().Follow(cluster_->settings());
+  resp_clients_.eventual_databases = EventualDatabases(shard_->buckets());
   const cluster::SettingsOrder& last = cluster_->settings().made().back().order;
   log_->Log(LogLevel::kInfo,
             fmt::format("version {} of the cluster's settings, by {}", settings_, last.by));

@@ -7,7 +7,8 @@
 namespace eddy::server {
 
 void RespClients::Add(RespClient* client) {
-  client->id = ++connections_total_;
+  client->id = ++last_id_;
+  ++connections_total_;
   clients_.emplace(client->id, client);
 }
 

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "base/time.h"
@@ -21,6 +22,8 @@
 namespace eddy::server {
 
 class RespPipeline;
+class RespProgramDoor;
+struct RespScriptBatch;
 struct RespTransaction;
 struct RespWait;
 
@@ -43,6 +46,7 @@ struct RespClient {
   RespPipeline* pipeline = nullptr;
   std::shared_ptr<RespTransaction> transaction = nullptr;  // from MULTI or WATCH on
   std::shared_ptr<RespWait> waits = nullptr;               // for its keys (resp_blocking.h)
+  RespScriptBatch* batch = nullptr;                        // while its pipeline gathers
 };
 
 class RespClients {
@@ -62,8 +66,10 @@ class RespClients {
 
   RespChannels& channels() { return channels_; }
   RespScripts& scripts() { return scripts_; }
+  const RespScripts& scripts() const { return scripts_; }
   RespLibraries& libraries() { return libraries_; }
   LuaInterpreter& lua() { return lua_; }
+  const LuaInterpreter& lua() const { return lua_; }
   RespKeyspace& keyspace() { return keyspace_; }
   RespMonitors& monitors() { return monitors_; }
   RespTimes& times() { return times_; }
@@ -71,8 +77,17 @@ class RespClients {
   // What is told of keys, as the members have decided.
   RespEvents& events() { return events_; }
 
+  // Null until a program has run.
+  std::shared_ptr<RespProgramDoor>& program_door() { return program_door_; }
+  // The databases that are known not to be linearizable: a program there stays in one hash slot.
+  std::set<uint32_t> eventual_databases;
+
   void CountCommand() { ++commands_total_; }
   uint64_t commands_total() const { return commands_total_; }
+  void ResetFigures() {
+    connections_total_ = commands_total_ = 0;
+    times_.ForgetFigures();
+  }
 
  private:
   std::map<uint64_t, RespClient*> clients_;
@@ -85,6 +100,8 @@ class RespClients {
   RespTimes times_;
   RespTracking tracking_{&clients_, &channels_};
   RespEvents events_;
+  std::shared_ptr<RespProgramDoor> program_door_;
+  uint64_t last_id_ = 0;
   uint64_t connections_total_ = 0;
   uint64_t commands_total_ = 0;
 };

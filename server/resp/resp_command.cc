@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <unordered_map>
 
 #include <fmt/format.h>
 
@@ -141,6 +142,8 @@ constexpr auto kCommands = std::to_array<RespCommand>({
      "Commands about the configuration."},
     {"CONFIG|GET", -3, kAdmin | kLoading | kStale, 0, 0, 0, RespRunConfigGet, "server", "2.0.0",
      "Settings that clients ask for, in Redis's words."},
+    {"CONFIG|RESETSTAT", 2, kAdmin | kLoading | kStale, 0, 0, 0, RespRunConfigResetStat, "server",
+     "2.0.0", "Counts commands and connections anew."},
     {"CONFIG|SET", -4, kAdmin | kLoading | kStale, 0, 0, 0, RespRunConfigSet, "server", "2.0.0",
      "Keyspace events at all nodes, and what SLOWLOG and LATENCY note at this one."},
     {"COPY", -3, kStore | kHandsOn, 1, 2, 1, RespRunCopy, "generic", "6.2.0", "Copies a key."},
@@ -636,7 +639,6 @@ constexpr auto kAbsent = std::to_array<AbsentCommand>({
     {"CLUSTER|REPLICATE", kWhyNoLayout},
     {"CLUSTER|RESET", kWhyNoLayout},
     {"CLUSTER|SETSLOT", kWhyNoLayout},
-    {"CONFIG|RESETSTAT", kWhyNoOperator},
     {"CONFIG|REWRITE", kWhyNoOperator},
     {"DEBUG", kWhyNoOperator},
     {"FAILOVER", kWhyNoLayout},
@@ -685,6 +687,17 @@ auto Find(const Table& table, std::string_view name) -> decltype(table.data()) {
   return found == table.end() || found->name != name ? nullptr : &*found;
 }
 
+// For every command of every client.
+const RespCommand* FindByHash(std::string_view name) {
+  static const auto kByName = [] {
+    std::unordered_map<std::string_view, const RespCommand*> all;  // lookup only
+    for (const RespCommand& command : kCommands) all.emplace(command.name, &command);
+    return all;
+  }();
+  const auto found = kByName.find(name);
+  return found == kByName.end() ? nullptr : found->second;
+}
+
 bool HasSubcommands(const RespCommand& command) {
   const RespCommand* next = &command + 1;
   return next != kCommands.data() + kCommands.size() && next->name.size() > command.name.size() &&
@@ -705,10 +718,10 @@ std::span<const RespCommand> RespCommands() { return kCommands; }
 const RespCommand* FindRespCommand(std::span<const std::string_view> words) {
   TableName name(words[0]);
   const RespCommand* command =
-      words[0].find('|') == std::string_view::npos ? Find(kCommands, name.view()) : nullptr;
+      words[0].find('|') == std::string_view::npos ? FindByHash(name.view()) : nullptr;
   if (command == nullptr || words.size() < 2 || !HasSubcommands(*command)) return command;
   name.AppendSubcommand(words[1]);
-  return Find(kCommands, name.view());
+  return FindByHash(name.view());
 }
 
 bool IsRespCommandName(std::string_view name) {

@@ -1,5 +1,6 @@
 // The commands on keys. What depends on what a key holds runs at its first owner (types/command.h);
 // what only reads, or only writes, goes to any.
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -21,8 +22,8 @@ void RenderValue(const wire::ClientReply& reply, WallTime now, RespWriter* write
 // `name` and what follows, about one key.
 wire::ClientRequest Command(const RespCall& call, std::string_view key, std::string_view name,
                             std::span<const std::string_view> arguments = {}) {
-  std::vector<std::string_view> words = {name};
-  words.insert(words.end(), arguments.begin(), arguments.end());
+  std::vector<std::string_view> words(1 + arguments.size(), name);
+  std::ranges::copy(arguments, words.begin() + 1);
   wire::ClientRequest request = call.Request(key);
   if ((call.command.flags & RespCommand::kWrite) != 0) {
     request.action = wire::EditAction{.words = PackWords(words)};

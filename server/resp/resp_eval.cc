@@ -57,7 +57,7 @@ Result<std::string> RespPackScript(const RespCall& call) {
   } else {
     call.clients.scripts().Add(source);
   }
-  const auto header = ReadLuaHeader(source);
+  const auto header = ReadLuaHeader(source, false);
   if (!header) return RefuseScript("ERR " + header.error().text);
   const bool reads_only = header->no_writes || call.command.name.ends_with("_RO");
   return PackCallAs(call, reads_only ? "EVAL_RO" : "EVAL", source);
@@ -80,9 +80,7 @@ void RespRunEval(const RespCall& call) {
   if (!packed) return call.Error(packed.error().text);
   std::vector<std::string> keys;
   for (const RespKey& key : RespKeysOf(call.command, call.arguments)) keys.emplace_back(key.key);
-  RespProgram program;
-  program.commands.push_back(*std::move(packed));
-  RespRunProgram(call, std::move(program), std::move(keys));
+  RespRunScript(call, *std::move(packed), std::move(keys));
 }
 
 void RespRunScriptLoad(const RespCall& call) {

@@ -32,7 +32,7 @@ Result<std::string> AddLibrary(LuaInterpreter* lua, std::string_view code, bool 
   }
   if (!IsUtf8(code) || code.contains('\0'))
     return refuse("the library is no text in UTF-8: save it so");
-  const auto header = ReadLuaHeader(code);
+  const auto header = ReadLuaHeader(code, true);
   if (!header) return std::unexpected(header.error());
   if (!header->is_there) return refuse("Missing library metadata: begin with #!lua name=NAME");
   if (!header->name) return refuse("Library name was not given");

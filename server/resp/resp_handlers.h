@@ -138,6 +138,7 @@ void RespRunSelect(const RespCall& call);
 
 // resp_info.cc
 void RespRunConfigGet(const RespCall& call);
+void RespRunConfigResetStat(const RespCall& call);
 void RespRunInfo(const RespCall& call);
 void RespRunTime(const RespCall& call);
 void RespRunWait(const RespCall& call);

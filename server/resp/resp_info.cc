@@ -39,9 +39,11 @@ std::string ClientsSection(const RespInfoFacts& facts) {
   return fmt::format("connected_clients:{}\r\nblocked_clients:{}\r\n", clients.size(), blocked);
 }
 
-std::string MemorySection(const RespInfoFacts&) {
-  return fmt::format("used_memory:{}\r\nmaxmemory:0\r\nmaxmemory_policy:noeviction\r\n",
-                     ResidentBytes().value_or(0));
+std::string MemorySection(const RespInfoFacts& facts) {
+  return fmt::format(
+      "used_memory:{}\r\nused_memory_lua:{}\r\nnumber_of_cached_scripts:{}\r\n"
+      "maxmemory:0\r\nmaxmemory_policy:noeviction\r\n",
+      ResidentBytes().value_or(0), facts.clients.lua().bytes(), facts.clients.scripts().size());
 }
 
 std::string PersistenceSection(const RespInfoFacts& facts) {
@@ -214,6 +216,11 @@ void RespRunConfigGet(const RespCall& call) {
     writer.Bulk(name);
     writer.Bulk(value);
   }
+}
+
+void RespRunConfigResetStat(const RespCall& call) {
+  call.clients.ResetFigures();
+  call.Ok();
 }
 
 void RespRunTime(const RespCall& call) {

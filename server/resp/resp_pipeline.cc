@@ -56,7 +56,8 @@ RespPipeline::RespPipeline(Front* front, Outlet* outlet, const RespPipelineLimit
 RespPipeline::~RespPipeline() { *anchor_ = nullptr; }
 
 bool RespPipeline::HasRoom() const {
-  return !ending_ && !closed_ && !is_alone_ && end_place_ - first_place_ < limits_.commands_max &&
+  return !ending_ && !closed_ && !is_alone_ && !awaits_slots_ &&
+         end_place_ - first_place_ < limits_.commands_max &&
          operations_open_ < limits_.commands_max && held_bytes_ < limits_.held_bytes_max &&
          !(Awaits() && outlet_->crowded());
 }
@@ -89,39 +90,65 @@ RespWriter RespPipeline::Answer() {
   return RespWriter(out, version_);
 }
 
-std::move_only_function<void(const RespPipeline::Write&)> RespPipeline::AnswerLater() {
+void RespPipeline::Fill(uint64_t number, const Write& write) {
+  if (closed_) return;
+  Place& place = PlaceAt(number);
+  RespWriter writer(&place.bytes, place.version);
+  write(&writer);
+  place.held_bytes += place.bytes.size();
+  held_bytes_ += place.bytes.size();
+  place.open = 0;
+  Complete(&place);
+  if (Flush()) outlet_->Wake();
+}
+
+RespPipeline::Finish RespPipeline::AnswerLater() {
   PushPlace().open = 1;
   return [anchor = anchor_, number = end_place_ - 1](const Write& write) {
-    RespPipeline* const pipeline = *anchor;
-    if (pipeline == nullptr || pipeline->closed_) return;
-    Place& place = pipeline->PlaceAt(number);
-    RespWriter writer(&place.bytes, place.version);
-    write(&writer);
-    place.open = 0;
-    pipeline->Complete(&place);
-    if (pipeline->Flush()) pipeline->outlet_->Wake();
+    if (RespPipeline* pipeline = *anchor) pipeline->Fill(number, write);
   };
 }
 
-void RespPipeline::RunAlone(std::move_only_function<void(Finish)> run) {
-  is_alone_ = true;
+void RespPipeline::RunAlone(Steps run) {
+  Gather(std::move(run));
+  EndGathering();
+}
+
+void RespPipeline::Gather(Steps run) {
+  gathers_ = true;
   alone_ = std::move(run);
+  alone_place_ = end_place_;
   PushPlace().open = 1;
-  if (first_place_ + 1 == end_place_) BeginAlone();
+}
+
+void RespPipeline::EndGathering() {
+  gathers_ = false;
+  is_alone_ = true;
+  if (first_place_ == alone_place_) BeginAlone();
 }
 
 void RespPipeline::BeginAlone() {
   auto run = std::exchange(alone_, nullptr);
-  run([anchor = anchor_, number = end_place_ - 1](const Write& write) {
+  run([anchor = anchor_, number = alone_place_](const Write& write) {
     RespPipeline* const pipeline = *anchor;
-    if (pipeline == nullptr || pipeline->closed_) return;
-    Place& place = pipeline->PlaceAt(number);
-    RespWriter writer(&place.bytes, place.version);
-    write(&writer);
-    place.open = 0;
-    place.command = nullptr;  // it has waited for others, which is not slow
+    if (pipeline == nullptr) return;
+    pipeline->PlaceAt(number).command = nullptr;  // it has waited for others, which is not slow
     pipeline->is_alone_ = false;
-    if (pipeline->Flush()) pipeline->outlet_->Wake();
+    pipeline->Fill(number, write);
+  });
+}
+
+void RespPipeline::RunInSlot(uint16_t slot, Steps run) {
+  const bool is_free = has_slots() ? std::ranges::count(slots_, slot) == 0 : !Awaits();
+  if (!is_free || slots_.size() >= limits_.operations_max) return RunAlone(std::move(run));
+  slots_.push_back(slot);
+  PushPlace().open = 1;
+  run([anchor = anchor_, number = end_place_ - 1, slot](const Write& write) {
+    RespPipeline* const pipeline = *anchor;
+    if (pipeline == nullptr) return;
+    std::erase(pipeline->slots_, slot);
+    pipeline->awaits_slots_ &= pipeline->has_slots();
+    pipeline->Fill(number, write);
   });
 }
 
@@ -390,7 +417,7 @@ bool RespPipeline::Flush() {
     if (sketch.capacity() <= kKeptBytesMax) place.sketch = std::move(sketch);
     if (closes) Close();
   }
-  if (alone_ && !closed_ && first_place_ + 1 == end_place_) BeginAlone();
+  if (alone_ && is_alone_ && !closed_ && first_place_ == alone_place_) BeginAlone();
   return !closed_;
 }
 

@@ -85,7 +85,21 @@ class RespPipeline {
   // A command of many steps, in its place: it begins when all before it have ended, and none after
   // it begins before it has. What `run` gets is called once, at the end.
   using Finish = std::move_only_function<void(const Write&)>;
-  void RunAlone(std::move_only_function<void(Finish)> run);
+  using Steps = std::move_only_function<void(Finish)>;
+  void RunAlone(Steps run);
+  bool is_alone() const { return is_alone_; }
+  // Likewise, but it does not begin before EndGathering: until then more commands may come, and
+  // those that follow it directly may be answered with it.
+  void Gather(Steps run);
+  bool gathers() const { return gathers_; }
+  bool GatheredIsLast() const { return alone_place_ + 1 == end_place_; }
+  void EndGathering();
+  // As RunAlone, but beside others of its kind: it may touch any key of this hash slot, and no other.
+  void RunInSlot(uint16_t slot, Steps run);
+  // While such commands run, one of another kind must not come: after AwaitSlots there is no room
+  // until they have ended.
+  bool has_slots() const { return !slots_.empty(); }
+  void AwaitSlots() { awaits_slots_ = has_slots(); }
   // Outside of all places, at once. A client that does not take them is disconnected in the end.
   void Push(const Write& write);
   // The same, but not before the replies to what had come when there were so many places().
@@ -187,6 +201,8 @@ class RespPipeline {
   // False once the connection closes: touch nothing after that.
   bool Flush();
   void BeginAlone();
+  // The reply of an open place has come.
+  void Fill(uint64_t number, const Write& write);
 
   Front* const front_;
   Outlet* const outlet_;
@@ -205,10 +221,13 @@ class RespPipeline {
   std::vector<Place> places_;
   uint64_t first_place_ = 0;
   uint64_t end_place_ = 0;
-  // The command that runs alone, the last that was taken: until it has begun, and until it has
-  // ended.
-  std::move_only_function<void(Finish)> alone_;
+  // The command that runs alone: until it has begun, and until it has ended.
+  Steps alone_;
   bool is_alone_ = false;
+  bool gathers_ = false;
+  uint64_t alone_place_ = 0;
+  std::vector<uint16_t> slots_;  // in which commands run
+  bool awaits_slots_ = false;
   size_t held_bytes_ = 0;
   std::map<uint64_t, std::string> pushed_;  // by PushBehind, for places that have not left
 

@@ -2,257 +2,30 @@
 
 #include <algorithm>
 #include <array>
-#include <deque>
 #include <utility>
 
-#include "base/base64.h"
 #include "base/words.h"
 #include "node/bucket.h"
 #include "ring/token.h"
 #include "server/resp/resp_access.h"
-#include "server/resp/resp_blocking.h"
 #include "server/resp/resp_error.h"
-#include "server/resp/resp_eval.h"
 #include "server/resp/resp_steps.h"
-#include "server/script/lua.h"
 #include "types/reply.h"
 
 namespace eddy::server {
 
 namespace {
 
-using Words = std::span<const std::string_view>;
-
-// The front of a program's commands: the keys as the program has left them so far.
-class ProgramFront final : public Front {
- public:
-  ProgramFront(Front* node, types::Overlay* keys, std::string bucket, const RespEvents& events)
-      : node_(*node), keys_(*keys), bucket_(std::move(bucket)), events_(events) {}
-
-  void Submit(wire::ClientRequest request, Done done) override {
-    asked_.emplace_back(std::move(request), std::move(done));
-  }
-  // Nothing in a program waits.
-  uint64_t Block(wire::ClientRequest, Duration, Done) override { return 0; }
-  void Unblock(uint64_t) override {}
-  // Answers all that was asked, and what is asked then.
-  void Drain() {
-    while (!asked_.empty()) {
-      auto [request, done] = std::move(asked_.front());
-      asked_.pop_front();
-      wire::ClientReply reply = Do(request);
-      if (events_.any() && !reply.error) {
-        for (wire::Publication& published : events_.Of(request, reply.result)) {
-          published_.push_back(std::move(published));
-        }
-      }
-      done(std::move(reply));
-    }
-  }
-
-  void ListKeys(wire::KeyListRequest, Listed listed) override { listed({}); }
-  void Admin(wire::AdminRequest, Answered answered) override { answered({}); }
-  void Publish(wire::Publication publication) override {
-    published_.push_back(std::move(publication));
-  }
-  wire::NodeStatus Status() override { return node_.Status(); }
-  std::string Metrics() override { return {}; }
-  const ring::Layout& layout() override { return node_.layout(); }
-  Now now() override { return node_.now(); }
-
-  std::vector<wire::Publication> TakePublished() { return std::move(published_); }
-
- private:
-  wire::ClientReply Do(const wire::ClientRequest& request) {
-    if (request.bucket != bucket_) return Refusal("a transaction or script stays in its database");
-    if (const auto* get = std::get_if<wire::GetAction>(&request.action)) {
-      return get->words.empty() ? Get(request.key) : Run(request.key, get->words);
-    }
-    if (const auto* edit = std::get_if<wire::EditAction>(&request.action)) {
-      return Run(request.key, edit->words);
-    }
-    if (const auto* put = std::get_if<wire::PutAction>(&request.action)) {
-      const std::string until = std::to_string(put->expires_at.time_since_epoch().count());
-      std::vector<std::string_view> words = {"SET", put->value};
-      if (put->expires_at != lattice::Sibling::kNever) {
-        words.insert(words.end(), {"PXAT", until});
-      }
-      return Run(request.key, PackWords(words));
-    }
-    return Refusal("this has no place in a transaction or script");
-  }
-
-  static wire::ClientReply Refusal(std::string text) {
-    return {.error = Error{Code::kInvalidArgument, std::move(text)}};
-  }
-  wire::ClientReply Run(const std::string& key, std::string_view words) {
-    return {.result = keys_.Run(key, words)};
-  }
-  // As a plain read shows it.
-  wire::ClientReply Get(const std::string& key) {
-    const std::string result = keys_.Run(key, PackWords(std::array<std::string_view, 1>{"GET"}));
-    const auto value = types::ReplyReader(result).Next();
-    if (value && value->kind == types::ReplyKind::kError) return Refusal(std::string(value->text));
-    wire::ClientReply reply;
-    if (value && value->kind == types::ReplyKind::kBulk) {
-      reply.siblings.push_back({.value = std::string(value->text)});
-    }
-    return reply;
-  }
-
-  Front& node_;
-  types::Overlay& keys_;
-  const std::string bucket_;
-  const RespEvents events_;
-  std::deque<std::pair<wire::ClientRequest, Done>> asked_;
-  std::vector<wire::Publication> published_;
-};
-
-class TextOutlet final : public Outlet {
- public:
-  std::string* out() override { return &text_; }
-  void CloseAfterFlush() override {}
-  void Wake() override {}
-
- private:
-  std::string text_;
-};
-
-// One program while it runs.
-class ProgramRun {
- public:
-  ProgramRun(const RespProgramHost& host, const RespProgram& program, types::Overlay* keys)
-      : host_(host),
-        program_(program),
-        keys_(*keys),
-        front_(host.front, keys, node::BucketTable::RedisBucket(program.database),
-               host.clients->events()) {
-    options_.clients = &clients_;
-    options_.authority = host.authority;
-    client_.user = program.user;
-    client_.peer_address = program.from;
-    client_.database = program.database;
-  }
-
-  // Whether the keys that were watched are as they were.
-  bool IsAsWatched() {
-    return std::ranges::all_of(program_.watched, [&](const RespWatched& watched) {
-      const std::string_view words[] = {"EDDY.STATE"};
-      return keys_.Run(watched.key, PackWords(words)) == watched.state;
-    });
-  }
-
-  // What KEYS was asked for, and nobody has listed yet: nothing that was done counts.
-  const std::optional<std::string>& lacks_listed() const { return lacks_listed_; }
-
-  std::string Run(Words words) {
-    const RespCommand* const command = FindRespCommand(words);
-    return RespIsScript(*command) ? RunScript(*command, words)
-                                  : RunCommand(*command, words, program_.version);
-  }
-
-  std::vector<wire::Publication> TakePublished() { return front_.TakePublished(); }
-
- private:
-  std::string RunCommand(const RespCommand& command, Words words, RespVersion version) {
-    TextOutlet outlet;
-    RespPipeline pipeline(&front_, &outlet, options_.pipeline);
-    pipeline.set_version(version);
-    if (command.name == "KEYS") {
-      ShowListed(words[1], pipeline.Answer());
-      return std::move(*outlet.out());
-    }
-    if (command.name.ends_with("PUBLISH")) {
-      const bool sharded = command.name == "SPUBLISH";
-      front_.Publish(
-          {.channel = std::string(words[1]), .message = std::string(words[2]), .sharded = sharded});
-      pipeline.Answer().Integer(host_.clients->channels().Receivers(words[1], sharded));
-      return std::move(*outlet.out());
-    }
-    const RespCall call{command, words, front_, pipeline, client_, clients_, options_};
-    (command.flags & RespCommand::kBlocks) != 0 ? RespTry(call) : command.handler(call);
-    front_.Drain();
-    return std::move(*outlet.out());
-  }
-
-  void ShowListed(std::string_view pattern, RespWriter writer) {
-    const auto listed = std::ranges::find(program_.listed, pattern, &RespListed::pattern);
-    if (listed == program_.listed.end()) {
-      lacks_listed_ = pattern;
-      return writer.Array(0);
-    }
-    writer.Array(listed->keys.size());
-    for (const std::string& key : listed->keys) writer.Bulk(key);
-  }
-
-  std::string RunScript(const RespCommand& command, Words words) {
-    const bool reads_only = command.name.ends_with("_RO");
-    const LuaResult result =
-        host_.clients->lua().Run(RespScriptIn(command, words), program_.version,
-                                 [&](Words call) { return RunCalled(call, reads_only); });
-    if (result.stopped) keys_.TakeBack();
-    return result.reply;
-  }
-
-  // What a script calls.
-  std::string RunCalled(Words words, bool reads_only) {
-    std::string refusal;
-    RespWriter writer(&refusal, RespVersion::k2);
-    const RespCommand* const command = FindRespCommand(words);
-    if (command == nullptr || command->handler == nullptr) {
-      writer.Error("ERR Unknown Redis command called from script");
-    } else if (!command->TakesArguments(words.size())) {
-      writer.Error("ERR Wrong number of args calling Redis command from script");
-    } else if (!RespIsForPrograms(*command) || RespIsScript(*command)) {
-      writer.Error("ERR This Redis command is not allowed from script");
-    } else if (reads_only && (command->flags & RespCommand::kWrite) != 0) {
-      writer.Error("ERR Write commands are not allowed from read-only scripts.");
-    } else if (const std::string denied =
-                   RespDenial(host_.authority, {program_.user, program_.from, program_.database},
-                              *command, words);
-               !denied.empty()) {
-      writer.Error(denied);
-    }
-    return refusal.empty() ? RunCommand(*command, words, RespVersion::k2) : refusal;
-  }
-
-  const RespProgramHost& host_;
-  const RespProgram& program_;
-  types::Overlay& keys_;
-  ProgramFront front_;
-  std::optional<std::string> lacks_listed_;
-  RespClients clients_;  // its only one
-  RespClient client_;
-  RespOptions options_;
-};
-
-// The program has asked KEYS for this, and needs to be run again, with the answer. An older door
-// shows its client an error.
-constexpr std::string_view kLacksListed = "-EDDYKEYS ";
 constexpr size_t kListsMax = 8;
-
-std::string ReplyLacking(std::string_view pattern) {
-  return std::string(kLacksListed) + EncodeBase64(pattern, Base64::kStandard) + "\r\n";
-}
-
-std::optional<std::string> LackingIn(std::string_view reply) {
-  if (!reply.starts_with(kLacksListed) || !reply.ends_with("\r\n")) return std::nullopt;
-  reply.remove_prefix(kLacksListed.size());
-  reply.remove_suffix(2);
-  return DecodeBase64(reply, Base64::kStandard);
-}
 
 // Among the commands, and none of them: an older node refuses them.
 constexpr std::string_view kPeekCommand = "EDDY.PEEK";
 constexpr std::string_view kListedCommand = "EDDY.LISTED";
 
-RespSteps BringProgram(RespSteps::Way way, RespProgramHost host, RespProgram program,
-                       std::vector<std::string> keys);
-
 // Answers with what the program has answered, unless that lacks a list of keys.
 void FinishProgram(RespSteps::Way way, const RespProgramHost& host, const RespProgram& program,
                    const std::vector<std::string>& keys, const std::string& reply) {
-  const auto pattern = LackingIn(reply);
+  const auto pattern = RespPatternLackingIn(reply);
   if (!pattern || program.listed.size() >= kListsMax) {
     return way.Finish([&](RespWriter* writer) { writer->Raw(reply); });
   }
@@ -261,17 +34,20 @@ void FinishProgram(RespSteps::Way way, const RespProgramHost& host, const RespPr
                [=](RespSteps::Way on, std::vector<std::string> found) {
                  RespProgram again = program;
                  again.listed.push_back({*pattern, std::move(found)});
-                 BringProgram(std::move(on), host, std::move(again), keys);
+                 RespBringProgram(std::move(on), host, std::move(again), keys);
                });
 }
 
-RespSteps BringProgram(RespSteps::Way way, RespProgramHost host, RespProgram program,
-                       std::vector<std::string> keys) {
+}  // namespace
+
+RespSteps RespBringProgram(RespSteps::Way way, RespProgramHost host, RespProgram program,
+                           std::vector<std::string> keys) {
   if (keys.empty()) {
     const std::string packed = program.Pack();
     // It may need none, or say which.
     const Now now = way.front().now();
-    types::Overlay nothing({}, {.now = now.wall}, 0);
+    types::Overlay nothing({}, {.now = now.wall},
+                           static_cast<uint64_t>(way.front().moment().time_since_epoch().count()));
     node::ProgramOutput output =
         RunRespProgram(host, {.program = packed, .keys = &nothing, .now = now.wall});
     if (nothing.lacking().empty()) {
@@ -299,14 +75,12 @@ RespSteps BringProgram(RespSteps::Way way, RespProgramHost host, RespProgram pro
   FinishProgram(std::move(way), host, program, keys, replies[0].result);
 }
 
-}  // namespace
-
 std::string RespProgram::Pack() const {
   const std::string figures[] = {std::to_string(static_cast<int>(version)),
                                  std::to_string(database), std::to_string(is_transaction ? 1 : 0),
                                  std::to_string(watched.size())};
-  std::vector<std::string_view> words(std::begin(figures), std::end(figures));
-  words.insert(words.end(), {user, from});
+  std::vector<std::string_view> words = {figures[0], figures[1], figures[2],
+                                         figures[3], user,       from};
   for (const RespWatched& each : watched) words.insert(words.end(), {each.key, each.state});
   std::vector<std::string> lists;
   for (const RespListed& each : listed) {
@@ -364,54 +138,20 @@ std::optional<RespProgram> RespProgram::Unpack(std::string_view packed) {
   return program;
 }
 
-node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::ProgramInput& input) {
-  node::ProgramOutput output;
-  const auto program = RespProgram::Unpack(input.program);
-  RespWriter writer(&output.reply, program ? program->version : RespVersion::k2);
-  if (!program) {
-    writer.Error("ERR the first owner of the keys does not know one of the commands; upgrade it");
-    return output;
-  }
-  ProgramRun run(host, *program, input.keys);
-  if (!run.IsAsWatched()) {
-    writer.NoArray();
-    return output;
-  }
-  if (program->is_transaction) writer.Array(program->commands.size());
-  for (const std::string& command : program->commands) {
-    output.reply += run.Run(*UnpackWords(command));
-  }
-  if (run.lacks_listed()) {
-    input.keys->TakeBack();
-    output.reply = ReplyLacking(*run.lacks_listed());
-    return output;
-  }
-  output.published = run.TakePublished();
-  if (input.may_wait &&
-      RespIsToWait(program->commands[0], output.reply, input.has_waited, input.keys)) {
-    RespProgram waits = *program;
-    waits.commands[0] = RespWaitsAs(program->commands[0], input.keys);
-    output.waits_as = waits.Pack();
-    output.rivals = RespRivals(*UnpackWords(waits.commands[0]));
-  }
-  if (program->peeks) {
-    input.keys->TakeBack();
-    output.published.clear();
-    output.rivals.clear();
-  }
-  return output;
-}
-
 bool RespIsScript(const RespCommand& command) {
   return command.name.starts_with("EVAL") || command.name.starts_with("FCALL");
 }
 
+bool RespWalksKeys(const RespCommand& command) {
+  return command.name == "KEYS" || command.name == "SCAN" || command.name == "FLUSHDB";
+}
+
 bool RespIsForPrograms(const RespCommand& command) {
   static constexpr auto kOthers =
-      std::to_array<std::string_view>({"ECHO", "KEYS", "PING", "PUBLISH", "SPUBLISH", "TIME"});
+      std::to_array<std::string_view>({"ECHO", "PING", "PUBLISH", "SPUBLISH", "TIME", "UNWATCH"});
   const bool has_keys =
       command.first_key != 0 || command.keys_counted_at != 0 || command.NamesStreams();
-  return (has_keys && command.group != "eddy") ||
+  return (has_keys && command.group != "eddy") || RespWalksKeys(command) ||
          std::ranges::find(kOthers, command.name) != kOthers.end();
 }
 
@@ -435,8 +175,8 @@ bool RespLieTogether(uint32_t database, const std::vector<std::string>& keys) {
 wire::ClientRequest RespRequestOf(const RespProgram& program,
                                   const std::vector<std::string>& keys) {
   const std::string packed = program.Pack();
-  std::vector<std::string_view> words = {node::kProgramCommand, packed};
-  words.insert(words.end(), keys.begin(), keys.end());
+  std::vector<std::string_view> words = {node::kProgramCommand, packed, keys[0]};
+  words.insert(words.end(), keys.begin() + 1, keys.end());
   return RespSteps::Way::Command(program.database, keys[0], words);
 }
 
@@ -444,7 +184,7 @@ void RespRunProgram(const RespCall& call, RespProgram program, std::vector<std::
   program = RespProgramOf(call, std::move(program));
   const RespProgramHost host{
       .front = &call.front, .clients = &call.clients, .authority = call.options.authority};
-  RunSteps(call, BringProgram, host, std::move(program), std::move(keys));
+  RunSteps(call, RespBringProgram, host, std::move(program), std::move(keys));
 }
 
 }  // namespace eddy::server

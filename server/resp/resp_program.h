@@ -13,6 +13,7 @@
 #include "server/authority.h"
 #include "server/front.h"
 #include "server/resp/resp_call.h"
+#include "server/resp/resp_steps.h"
 
 namespace eddy::server {
 
@@ -34,7 +35,7 @@ struct RespProgram {
   // Whose rights the commands of a script are held to.
   std::string user;
   std::string from;
-  bool is_transaction = false;  // answers an array; otherwise it is one command
+  bool is_transaction = false;  // answers an array; otherwise one reply after the other
   std::vector<RespWatched> watched = {};
   std::vector<std::string> commands = {};  // packed
   std::vector<RespListed> listed = {};
@@ -54,6 +55,12 @@ struct RespProgramHost {
 // The node's runner.
 node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::ProgramInput& input);
 
+// The whole reply of several scripts that are no transaction: nothing was done, and each is to come
+// by itself.
+inline constexpr std::string_view kRespOneByOne = "-EDDYALONE\r\n";
+// Of its reply: the keys of this pattern are to be listed, and it is to run again with them.
+std::optional<std::string> RespPatternLackingIn(std::string_view reply);
+
 // Of the client of this call.
 RespProgram RespProgramOf(const RespCall& call, RespProgram program);
 bool RespLieTogether(uint32_t database, const std::vector<std::string>& keys);
@@ -63,9 +70,16 @@ wire::ClientRequest RespRequestOf(const RespProgram& program, const std::vector<
 // Whether a command may be part of a transaction or a script: what is about keys, and a few others.
 bool RespIsForPrograms(const RespCommand& command);
 bool RespIsScript(const RespCommand& command);
+// Whether it needs a RespListed there.
+bool RespWalksKeys(const RespCommand& command);
 
 // Brings it to the first owner of its keys, and answers the call. Keys that are not named are found
 // out; all must lie together.
 void RespRunProgram(const RespCall& call, RespProgram program, std::vector<std::string> keys);
+// The steps of that, for a program of RespProgramOf.
+RespSteps RespBringProgram(RespSteps::Way way, RespProgramHost host, RespProgram program,
+                           std::vector<std::string> keys);
+// A script, which shares its time with those around it in a pipeline (resp_script_batch.cc).
+void RespRunScript(const RespCall& call, std::string packed, std::vector<std::string> keys);
 
 }  // namespace eddy::server

@@ -5,18 +5,22 @@
 
 namespace eddy::server {
 
-std::string RespScripts::Add(std::string_view source) {
-  std::string sha1 = LuaSha1(source);
-  if (Find(sha1) != nullptr) return sha1;
-  scripts_.push_front({sha1, std::string(source)});
-  by_sha1_.emplace(sha1, scripts_.begin());
+const std::string& RespScripts::Add(std::string_view source) {
+  if (const auto known = by_source_.find(source); known != by_source_.end()) {
+    scripts_.splice(scripts_.begin(), scripts_, known->second);
+    return known->second->sha1;
+  }
+  const Script& added = scripts_.emplace_front(Script{LuaSha1(source), std::string(source)});
+  by_sha1_.emplace(added.sha1, scripts_.begin());
+  by_source_.emplace(added.source, scripts_.begin());
   bytes_ += source.size();
   while (bytes_ > kBytesMax && scripts_.size() > 1) {
     bytes_ -= scripts_.back().source.size();
     by_sha1_.erase(scripts_.back().sha1);
+    by_source_.erase(scripts_.back().source);
     scripts_.pop_back();
   }
-  return sha1;
+  return added.sha1;
 }
 
 const std::string* RespScripts::Find(std::string_view sha1) {
@@ -29,6 +33,7 @@ const std::string* RespScripts::Find(std::string_view sha1) {
 void RespScripts::Clear() {
   scripts_.clear();
   by_sha1_.clear();
+  by_source_.clear();
   bytes_ = 0;
 }
 

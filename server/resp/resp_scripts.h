@@ -7,6 +7,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 
 namespace eddy::server {
 
@@ -15,10 +16,11 @@ class RespScripts {
   static constexpr size_t kBytesMax = size_t{16} << 20;
 
   // Its SHA-1 in digits, by which it is known from now on.
-  std::string Add(std::string_view source);
+  const std::string& Add(std::string_view source);
   // Null: it is not known. In any case of the digits.
   const std::string* Find(std::string_view sha1);
   void Clear();
+  size_t size() const { return scripts_.size(); }
 
  private:
   struct Script {
@@ -28,6 +30,8 @@ class RespScripts {
 
   std::list<Script> scripts_;  // used last first
   std::map<std::string, std::list<Script>::iterator, std::less<>> by_sha1_;
+  // EVAL brings its source each time, and a SHA-1 costs more than a short script does.
+  std::unordered_map<std::string_view, std::list<Script>::iterator> by_source_;  // lookup only
   size_t bytes_ = 0;
 };
 

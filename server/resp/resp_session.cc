@@ -20,6 +20,11 @@ namespace {
 // Lines like these come before a body which an attacker may have filled with commands.
 bool IsHttp(std::string_view word) { return WordIs(word, "POST") || WordIs(word, "HOST:"); }
 
+bool IsScript(std::span<const std::string_view> words) {
+  const RespCommand* const command = words.empty() ? nullptr : FindRespCommand(words);
+  return command != nullptr && RespIsScript(*command);
+}
+
 class RespSession final : public Session {
  public:
   RespSession(Front* front, Outlet* outlet, RespOptions options)
@@ -61,9 +66,18 @@ class RespSession final : public Session {
         break;
       }
       if (*size == 0) break;
+      if (pipeline_.has_slots() && !IsScript(parser_.arguments())) {
+        pipeline_.AwaitSlots();
+        break;
+      }
+      if (pipeline_.gathers() && !(pipeline_.GatheredIsLast() && IsScript(parser_.arguments()))) {
+        pipeline_.EndGathering();
+        continue;
+      }
       taken += *size;
       if (!parser_.arguments().empty()) Run(parser_.arguments());
     }
+    if (pipeline_.gathers()) pipeline_.EndGathering();
     outlet_->Hold(pipeline_.memory_bytes());
     left_bytes_ = input.size() - taken;
     return taken;
@@ -71,6 +85,8 @@ class RespSession final : public Session {
 
   size_t MessageBytes(std::string_view /*left*/) const override { return parser_.known_bytes(); }
   bool paused() const override {
+    // Most clients send nothing before its reply, and to stop reading costs two system calls.
+    if (pipeline_.is_alone() && left_bytes_ == 0) return false;
     return !pipeline_.HasRoom() && !(waits() && left_bytes_ < kLeftBytesMax);
   }
   bool awaiting() const override { return pipeline_.Awaits() && !waits(); }

@@ -170,8 +170,8 @@ RespSteps Sort(Way way, std::string key, SortOptions options) {
   const auto found = co_await way.Ask(std::move(dump));
   if (way.Failed(found)) co_return;
   WholeKey whole = WholeKeyIn(found[0]);
-  // What is stored must not depend on the order in which a set happens to be.
-  const bool levels = !options.Sorts() && options.store_at && whole.type == "set";
+  // The result must not depend on the order in which a set happens to be.
+  const bool levels = !options.Sorts() && whole.type == "set";
   if (levels) {
     options.by.reset();
     options.by_text = true;

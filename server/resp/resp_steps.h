@@ -101,15 +101,18 @@ class RespSteps {
   };
 };
 
-// Runs `steps(way, arguments...)` when its turn has come.
+// `steps(way, arguments...)`, for the pipeline to run when the call is gone.
+template <class Steps, class... Arguments>
+RespPipeline::Steps StepsOf(const RespCall& call, Steps steps, Arguments... arguments) {
+  return [front = &call.front, database = call.client.database, steps,
+          ... arguments = std::move(arguments)](RespPipeline::Finish finish) mutable {
+    steps(RespSteps::Way(front, database, std::move(finish)), std::move(arguments)...);
+  };
+}
+// Runs them when their turn has come.
 template <class Steps, class... Arguments>
 void RunSteps(const RespCall& call, Steps steps, Arguments... arguments) {
-  // The call is gone by then.
-  call.pipeline.RunAlone(
-      [front = &call.front, database = call.client.database, steps,
-       ... arguments = std::move(arguments)](RespPipeline::Finish finish) mutable {
-        steps(RespSteps::Way(front, database, std::move(finish)), std::move(arguments)...);
-      });
+  call.pipeline.RunAlone(StepsOf(call, std::move(steps), std::move(arguments)...));
 }
 
 // Finds the keys of the database that match, as KEYS does, and hands the way on; where that fails,

@@ -71,6 +71,7 @@ class RespTimes {
 
   // Null: it was not called.
   const Figures* FiguresOf(const RespCommand& command) const;
+  void ForgetFigures() { figures_.clear(); }
   std::map<std::string_view, Events>& events() { return events_; }
   int64_t latency_ms_min = 0;  // of an event; 0: none is noted
 

@@ -60,17 +60,13 @@ bool RespQueue(const RespCall& call) {
     call.Error(error);
     return true;
   };
-  std::vector<std::string_view> words(call.arguments.begin(), call.arguments.end());
-  if (call.command.name == "UNWATCH") {
-    // The keys are let go by EXEC.
-    words = {"PING"};
-  } else if (!RespIsForPrograms(call.command)) {
+  if (!RespIsForPrograms(call.command)) {
     return refuse(fmt::format("ERR {} is not allowed in a transaction", call.command.LowerName()));
   }
   if (transaction.commands.size() >= kCommandsMax) {
     return refuse(fmt::format("ERR a transaction has {} commands at most", kCommandsMax));
   }
-  auto packed = RespIsScript(call.command) ? RespPackScript(call) : PackWords(words);
+  auto packed = RespIsScript(call.command) ? RespPackScript(call) : PackWords(call.arguments);
   if (!packed) return refuse(packed.error().text);
   transaction.bytes += packed->size();
   const std::vector<RespKey> keys = RespKeysOf(call.command, call.arguments);
@@ -106,6 +102,10 @@ void RespRunExec(const RespCall& call) {
   if (transaction->spoilt) {
     return call.Error("EXECABORT Transaction discarded because of previous errors.");
   }
+  transaction->watched_in.erase(call.client.database);
+  if (!transaction->watched_in.empty()) {
+    return call.Error("EXECABORT a transaction stays in its database: SELECT before WATCH");
+  }
   std::vector<std::string> keys = std::move(transaction->keys);
   for (const RespWatched& watched : transaction->watched) keys.push_back(watched.key);
   std::ranges::sort(keys);
@@ -120,7 +120,7 @@ void RespRunExec(const RespCall& call) {
 void RespRunWatch(const RespCall& call) {
   if (IsOpen(call.client)) return call.Error("ERR WATCH inside MULTI is not allowed");
   const auto keys = call.arguments.subspan(1);
-  TransactionOf(&call.client);
+  TransactionOf(&call.client).watched_in.insert(call.client.database);
   RunSteps(call, Watch, call.client.transaction,
            std::vector<std::string>(keys.begin(), keys.end()));
 }

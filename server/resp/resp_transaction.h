@@ -1,6 +1,8 @@
 // A connection's transaction: what came between MULTI and EXEC, and the keys that were watched.
 #pragma once
 
+#include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -14,7 +16,8 @@ struct RespTransaction {
   std::vector<std::string> commands;  // packed
   std::vector<std::string> keys;
   std::vector<RespWatched> watched;
-  size_t bytes = 0;  // of commands and keys
+  std::set<uint32_t> watched_in;  // databases
+  size_t bytes = 0;               // of commands and keys
 };
 
 // While a transaction is open: queues the command, or refuses it. False: it is to run now.

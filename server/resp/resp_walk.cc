@@ -29,6 +29,9 @@ constexpr size_t kAtOnceMax = 32;
 // So many keys are looked at, or deleted, at once.
 constexpr size_t kLooksMax = 256;
 
+// One SCAN ends after about so many keys, also where none matches.
+constexpr size_t kScannedMax = 10'000;
+
 struct Wanted {
   std::string pattern = "*";
   std::string type;  // empty: any
@@ -47,6 +50,7 @@ wire::ClientRequest List(uint32_t database, uint64_t cursor, size_t limit) {
 }
 
 constexpr unsigned kCursorBits = 52;
+constexpr unsigned kInSlotBits = kCursorBits - ring::kSlotBits;
 
 // Where the keys of a database lie, as cursors: all over the ring, or in one slot (ring/token.h).
 struct Stretch {
@@ -57,7 +61,6 @@ Stretch StretchOf(uint32_t database) {
   if (database == 0) return {};
   const std::string bucket = node::BucketTable::RedisBucket(database);
   const uint64_t slot = ring::SlotOf(ring::TokenOf(bucket, ""));
-  constexpr unsigned kInSlotBits = kCursorBits - ring::kSlotBits;
   return {.begin = (slot << kInSlotBits) + 1, .end = ((slot + 1) << kInSlotBits) + 1};
 }
 
@@ -87,11 +90,18 @@ struct Walk {
   uint64_t cursor = 0;
   uint64_t end = 0;  // a cursor, too
   size_t at_once = 1;
+  size_t passed = 0;  // keys in the pages so far, wanted or not; a full page counts as such
+  size_t passed_max = SIZE_MAX;     // then it ends, whatever it has found
   bool wraps = false;               // goes on at the beginning, once
   std::vector<std::string> listed;  // since the last look
   std::vector<std::string> found;
   size_t shown_max = SIZE_MAX;  // of those
 
+  // Pages grow while they hold nothing: deleted keys, or those of other patterns and buckets.
+  size_t PageFor(const Wanted& wanted) const {
+    return std::clamp<size_t>(std::max(wanted.count, passed - found.size()), 1,
+                              wire::kListLimitMax);
+  }
   bool AtEnd() const { return cursor == 0 || (end != 0 && cursor >= end); }
 };
 
@@ -99,9 +109,11 @@ struct Walk {
 void TakePages(const std::vector<wire::ClientReply>& pages, const std::vector<uint64_t>& cursors,
                const Wanted& wanted, Walk* walk) {
   walk->cursor = cursors[0];
+  const size_t page = walk->PageFor(wanted);
+  const size_t enough = std::max(page, wanted.count);
   for (size_t i = 0; i < pages.size() && walk->cursor == cursors[i]; ++i) {
     types::ReplyReader reader(pages[i].result);
-    reader.Next();
+    const auto values = reader.Next();
     const auto next = reader.Next();
     while (const auto key = reader.Next()) {
       if (!GlobMatches(wanted.pattern, key->text)) continue;
@@ -110,8 +122,12 @@ void TakePages(const std::vector<wire::ClientReply>& pages, const std::vector<ui
       }
     }
     walk->cursor = next ? static_cast<uint64_t>(next->number) : 0;
+    // Only a full page ends within a slot.
+    const bool is_full =
+        walk->cursor != 0 && (walk->cursor - 1) % (uint64_t{1} << kInSlotBits) != 0;
+    walk->passed += is_full || !values ? page : static_cast<size_t>(values->number - 1);
     if (walk->cursor >= StretchOf(walk->database).end) walk->cursor = 0;
-    if (walk->cursor == 0 || walk->listed.size() + walk->found.size() >= wanted.count) break;
+    if (walk->cursor == 0 || walk->listed.size() + walk->found.size() >= enough) break;
   }
   walk->at_once = std::min(2 * walk->at_once, kAtOnceMax);
 }
@@ -190,7 +206,7 @@ RespSteps WalkKeys(Way way, Walk walk, Wanted wanted, AnswerWalk answer) {
     if (walk.end != 0) std::erase_if(cursors, [&](uint64_t cursor) { return cursor >= walk.end; });
     std::vector<wire::ClientRequest> lists;
     for (const uint64_t cursor : cursors) {
-      lists.push_back(List(way.database(), cursor, wanted.count));
+      lists.push_back(List(way.database(), cursor, walk.PageFor(wanted)));
     }
     const auto pages = co_await way.Ask(std::move(lists));
     if (way.Failed(pages)) co_return;
@@ -200,7 +216,8 @@ RespSteps WalkKeys(Way way, Walk walk, Wanted wanted, AnswerWalk answer) {
       if (way.Failed(looks)) co_return;
       TakeLooks(looks, wanted, &walk);
     }
-  } while (walk.found.size() < wanted.count && (!walk.AtEnd() || std::exchange(walk.wraps, false)));
+  } while (walk.found.size() < wanted.count && walk.passed < walk.passed_max &&
+           (!walk.AtEnd() || std::exchange(walk.wraps, false)));
   answer(&way, walk);
 }
 
@@ -242,37 +259,41 @@ void WalkSlot(const RespCall& call, uint16_t slot, Wanted wanted, size_t shown_m
   RunSteps(call, WalkKeys, walk, std::move(wanted), answer);
 }
 
-// ASYNC and SYNC are the same here: done when it is answered.
-bool IsFlush(const RespCall& call) {
-  return call.arguments.size() == 1 ||
-         (call.arguments.size() == 2 &&
-          (WordIs(call.arguments[1], "ASYNC") || WordIs(call.arguments[1], "SYNC")));
-}
-
 }  // namespace
 
-void RespRunScan(const RespCall& call) {
+std::optional<RespScan> RespReadScan(const RespCall& call) {
+  const auto refuse = [&](std::string_view error) {
+    call.Error(error);
+    return std::nullopt;
+  };
   const auto cursor = types::ParseInteger(call.arguments[1]);
-  if (!cursor || *cursor < 0) return call.Error("ERR invalid cursor");
-  Wanted wanted{.visible = RespVisible(call)};
+  if (!cursor || *cursor < 0) return refuse("ERR invalid cursor");
+  RespScan scan{.cursor = static_cast<uint64_t>(*cursor)};
   for (size_t at = 2; at < call.arguments.size(); at += 2) {
-    if (at + 1 == call.arguments.size()) return call.SyntaxError();
+    if (at + 1 == call.arguments.size()) return refuse(types::kSyntaxError);
     const std::string_view value = call.arguments[at + 1];
     if (WordIs(call.arguments[at], "MATCH")) {
-      wanted.pattern = value;
+      scan.pattern = value;
     } else if (WordIs(call.arguments[at], "TYPE")) {
-      wanted.type = LowerCase(value);
+      scan.type = LowerCase(value);
     } else if (WordIs(call.arguments[at], "COUNT")) {
       const auto count = types::ParseInteger(value);
-      if (!count) return call.Error(types::kNotAnInteger);
-      if (*count < 1) return call.SyntaxError();
-      wanted.count = static_cast<size_t>(std::min<int64_t>(*count, wire::kListLimitMax));
+      if (!count || *count < 1) return refuse(count ? types::kSyntaxError : types::kNotAnInteger);
+      scan.count = static_cast<size_t>(std::min<int64_t>(*count, wire::kListLimitMax));
     } else {
-      return call.SyntaxError();
+      return refuse(types::kSyntaxError);
     }
   }
-  RunSteps(call, WalkKeys, Walk{.cursor = static_cast<uint64_t>(*cursor)}, std::move(wanted),
-           AnswerScan);
+  return scan;
+}
+
+void RespRunScan(const RespCall& call) {
+  const auto scan = RespReadScan(call);
+  if (!scan) return;
+  Wanted wanted{.pattern = scan->pattern, .type = scan->type, .visible = RespVisible(call)};
+  wanted.count = scan->count.value_or(wanted.count);
+  RunSteps(call, WalkKeys, Walk{.cursor = scan->cursor, .passed_max = kScannedMax},
+           std::move(wanted), AnswerScan);
 }
 
 void RespRunKeys(const RespCall& call) {
@@ -339,13 +360,20 @@ void RespRunClusterGetKeysInSlot(const RespCall& call) {
            Wanted{.count = shown_max, .visible = RespVisible(call)}, shown_max, AnswerKeys);
 }
 
+// ASYNC and SYNC are the same here: done when it is answered.
+bool RespIsFlush(const RespCall& call) {
+  return call.arguments.size() == 1 ||
+         (call.arguments.size() == 2 &&
+          (WordIs(call.arguments[1], "ASYNC") || WordIs(call.arguments[1], "SYNC")));
+}
+
 void RespRunFlushDb(const RespCall& call) {
-  if (!IsFlush(call)) return call.SyntaxError();
+  if (!RespIsFlush(call)) return call.SyntaxError();
   RunSteps(call, Flush, call.client.database, call.client.database);
 }
 
 void RespRunFlushAll(const RespCall& call) {
-  if (!IsFlush(call)) return call.SyntaxError();
+  if (!RespIsFlush(call)) return call.SyntaxError();
   RunSteps(call, Flush, 0U, node::BucketTable::kRedisDatabases - 1);
 }
 

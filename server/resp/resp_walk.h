@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string>
 
 #include "server/front.h"
 
@@ -13,5 +14,17 @@ namespace eddy::server {
 // few nodes answer; not at all where the node stops first.
 using RespCounted = std::move_only_function<void(std::optional<int64_t> keys)>;
 void RespCountKeys(Front* front, uint32_t database, RespCounted counted);
+
+struct RespCall;
+// The arguments of SCAN; nullopt: they are wrong, and the call is answered.
+struct RespScan {
+  uint64_t cursor = 0;
+  std::string pattern = "*";
+  std::string type = {};  // empty: any
+  std::optional<size_t> count = {};
+};
+std::optional<RespScan> RespReadScan(const RespCall& call);
+// Whether the arguments are those of FLUSHDB and FLUSHALL.
+bool RespIsFlush(const RespCall& call);
 
 }  // namespace eddy::server

@@ -11,18 +11,21 @@
 
 #include "base/check.h"
 #include "server/script/lua_header.h"
+#include "server/script/lua_replies.h"
 #include "server/script/lua_sandbox.h"
 
 namespace eddy::server {
 
 namespace {
 
-constexpr int kLookEvery = 10'000;  // instructions
+// Instructions between two looks at the clock. One may take 50 ms, where it copies a large value.
+constexpr int kLookEvery = 100;
 // A Lua that holds more after a run is closed, and its sources are compiled again as they come.
 constexpr size_t kLuaKeptBytesMax = size_t{8} << 20;
 constexpr size_t kCompiledMax = 1000;
-// At the bottom of the stack: the compiled sources, by their text.
-constexpr int kCompiledAt = 1;
+// At the bottom of the stack: the handler of errors, and the compiled sources by their text.
+constexpr int kHandlerAt = 1;
+constexpr int kCompiledAt = 2;
 
 void* Allocate(void* data, void* block, size_t before, size_t after) {
   auto* const run = static_cast<LuaRun*>(data);
@@ -37,13 +40,16 @@ void* Allocate(void* data, void* block, size_t before, size_t after) {
   return moved;
 }
 
-void LookAtClock(lua_State* lua, lua_Debug* /*where*/) {
-  LuaRun& run = LuaRun::Of(lua);
-  if (std::chrono::steady_clock::now() < run.until) return;
-  run.too_long = true;
-  // At each instruction from now on: whoever catches this one gets the next.
-  lua_sethook(lua, LookAtClock, LUA_MASKCOUNT, 1);
-  luaL_error(lua, "the script takes too long");
+// The handler of errors, which runs before the stack unwinds.
+int NoteFailedLine(lua_State* lua) {
+  lua_Debug frame;
+  for (int level = 1; lua_getstack(lua, level, &frame) != 0; ++level) {
+    lua_getinfo(lua, "Sl", &frame);
+    if (frame.source[0] != '@') continue;
+    LuaRun::Of(lua).failed_at_line = frame.currentline;
+    break;
+  }
+  return 1;
 }
 
 // What was raised: a text, or {err = text}. Runs nothing of the script's, such as a metatable.
@@ -68,6 +74,7 @@ struct LuaInterpreter::State {
   State() : lua(lua_newstate(Allocate, &run), lua_close) {
     CHECK(lua != nullptr);
     OpenSandbox(lua.get());
+    lua_pushcfunction(lua.get(), NoteFailedLine);
     lua_newtable(lua.get());
   }
 
@@ -84,7 +91,7 @@ class LuaInterpreter::Lease {
     if (state_ == nullptr) state_ = std::make_unique<State>();
     run() = {.bytes = run().bytes, .until = std::chrono::steady_clock::now() + kTimeMax};
     bytes_max_ = run().bytes + kMemoryBytesMax;
-    lua_sethook(lua(), LookAtClock, LUA_MASKCOUNT, kLookEvery);
+    KeepToLuaTime(lua(), kLookEvery);
   }
   ~Lease() {
     for (const char* name : {"KEYS", "ARGV"}) {
@@ -94,7 +101,7 @@ class LuaInterpreter::Lease {
     PushWantedFunction(lua());
     lua_settop(lua(), kCompiledAt);
     if (stopped_ || run().bytes > kLuaKeptBytesMax || state_->compiled >= kCompiledMax ||
-        !IsSandboxUntouched(lua())) {
+        run().leaves_traces) {
       state_.reset();
     }
   }
@@ -128,10 +135,10 @@ class LuaInterpreter::Lease {
 
   // The function below its arguments; leaves what it returns.
   Status Call(int arguments) {
-    return Limited([&] { return lua_pcall(lua(), arguments, 1, 0); });
+    return Limited([&] { return lua_pcall(lua(), arguments, 1, kHandlerAt); });
   }
 
-  Status Run(const LuaScript& script, const LuaCall& call) {
+  Status Run(const LuaScript& script, LuaHost* host) {
     if (Status loaded = Load(script.source); !loaded) return loaded;
     const bool is_library = !script.function.empty();
     if (is_library) {
@@ -140,7 +147,8 @@ class LuaInterpreter::Lease {
       if (Status registered = Call(0); !registered) return registered;
       PushWantedFunction(lua());
     }
-    run().call = &call;
+    run().host = host;
+    run().random = script.random;
     PushWords(lua(), script.keys);
     PushWords(lua(), script.arguments);
     if (is_library) return Call(2);
@@ -175,18 +183,26 @@ class LuaInterpreter::Lease {
 LuaInterpreter::LuaInterpreter() = default;
 LuaInterpreter::~LuaInterpreter() = default;
 
-LuaResult LuaInterpreter::Run(const LuaScript& script, RespVersion version, const LuaCall& call) {
+LuaResult LuaInterpreter::Run(const LuaScript& script, RespVersion version, LuaHost* host) {
   Lease lease(&state_);
   std::string reply;
   RespWriter writer(&reply, version);
-  Status ran = lease.Run(script, call);
+  Status ran = lease.Run(script, host);
   if (ran && !WriteLua(lease.lua(), &writer)) {
     reply.clear();
     ran = lease.Stop(fmt::format("returned more than {} MiB", kMemoryBytesMax >> 20));
   }
+  if (const int line = lease.run().failed_at_line; !ran && !lease.stopped() && line > 0) {
+    ran.error().text +=
+        script.function.empty()
+            ? fmt::format(" script: {}, on @user_script:{}.", LuaSha1(script.source), line)
+            : fmt::format(" script: {}, on @user_function:{}.", script.function, line);
+  }
   if (!ran) writer.Error(ran.error().text);
   return {.reply = std::move(reply), .stopped = lease.stopped()};
 }
+
+size_t LuaInterpreter::bytes() const { return state_ == nullptr ? 0 : state_->run.bytes; }
 
 Status LuaInterpreter::Compile(std::string_view source) {
   const Status loaded = Lease(&state_).Load(source);

@@ -5,8 +5,9 @@
 #pragma once
 
 #include <cstddef>
-#include <functional>
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -24,6 +25,7 @@ struct LuaScript {
   std::string_view function = {};
   std::span<const std::string_view> keys = {};
   std::span<const std::string_view> arguments = {};
+  uint64_t random = 0;  // seeds math.random
 };
 
 struct LuaResult {
@@ -39,8 +41,15 @@ struct LuaFunction {
 };
 inline constexpr std::string_view kLuaNoWrites = "no-writes";
 
-// What a command answers, in RESP2.
-using LuaCall = std::function<std::string(std::span<const std::string_view> words)>;
+// What a script may ask of whoever runs it.
+class LuaHost {
+ public:
+  virtual ~LuaHost() = default;
+  // What a command answers. It runs no script.
+  virtual std::string Call(std::span<const std::string_view> words, RespVersion version) = 0;
+  // Whether the script's user may run it; nullopt: it is no command.
+  virtual std::optional<bool> Allows(std::span<const std::string_view> words) = 0;
+};
 
 class LuaInterpreter {
  public:
@@ -51,11 +60,11 @@ class LuaInterpreter {
   LuaInterpreter();
   ~LuaInterpreter();
 
-  // `call` does not run scripts.
-  LuaResult Run(const LuaScript& script, RespVersion version, const LuaCall& call);
+  LuaResult Run(const LuaScript& script, RespVersion version, LuaHost* host);
   // Errors of this one and the next are in Redis's words, without "ERR".
   [[nodiscard]] Status Compile(std::string_view source);
   [[nodiscard]] Result<std::vector<LuaFunction>> FunctionsOf(std::string_view library);
+  size_t bytes() const;
 
  private:
   class Lease;

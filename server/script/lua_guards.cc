@@ -1,8 +1,8 @@
-#include "server/script/lua_guards.h"
-
-#include <algorithm>
+// Checks before functions of Lua's own libraries.
 #include <cmath>
-#include <string_view>
+
+#include "server/script/lua_libraries.h"
+#include "server/script/lua_sandbox.h"
 
 namespace eddy::server {
 
@@ -19,19 +19,24 @@ int GuardUnpack(lua_State* lua) {
   return first > last ? 0 : luaL_error(lua, "too many results to unpack");
 }
 
-// The matcher recurses for each repetition in a pattern.
-int GuardPattern(lua_State* lua) {
-  constexpr int kRepetitionsMax = 1000;
-  const std::string_view pattern = luaL_checkstring(lua, 2);
-  const auto repeats = [](char letter) { return std::string_view("?*+-").contains(letter); };
-  luaL_argcheck(lua, std::ranges::count_if(pattern, repeats) <= kRepetitionsMax, 2,
-                "pattern too complex");
-  return CallGuarded(lua);
+// By the function that is its upvalue, or by `<` where that is nil.
+int CompareInTime(lua_State* lua) {
+  KeepToLuaTime(lua);
+  if (lua_isnil(lua, lua_upvalueindex(1))) {
+    lua_pushboolean(lua, lua_lessthan(lua, 1, 2));
+    return 1;
+  }
+  lua_pushvalue(lua, lua_upvalueindex(1));
+  lua_insert(lua, 1);
+  lua_call(lua, 2, 1);
+  return 1;
 }
 
-int GuardFind(lua_State* lua) {
-  const bool is_plain = lua_toboolean(lua, 4) != 0;
-  return is_plain ? CallGuarded(lua) : GuardPattern(lua);
+// It runs no instruction unless it compares by a function in Lua.
+int GuardSort(lua_State* lua) {
+  lua_settop(lua, 2);
+  if (lua_isnil(lua, 2) || lua_iscfunction(lua, 2) != 0) lua_pushcclosure(lua, CompareInTime, 1);
+  return CallGuarded(lua);
 }
 
 // No limit of memory ends the repetition of nothing.
@@ -62,8 +67,7 @@ void GuardLuaLibraries(lua_State* lua) {
   guard("_G", "unpack", GuardUnpack);
   guard("table", "insert", GuardInsert);
   guard("string", "rep", GuardRepeat);
-  guard("string", "find", GuardFind);
-  for (const char* name : {"match", "gmatch", "gfind", "gsub"}) guard("string", name, GuardPattern);
+  guard("table", "sort", GuardSort);
 }
 
 }  // namespace eddy::server

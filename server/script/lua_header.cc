@@ -30,13 +30,15 @@ std::string_view TakeHeaderWord(std::string_view* rest, std::string_view between
 
 }  // namespace
 
-Result<LuaHeader> ReadLuaHeader(std::string_view source) {
+Result<LuaHeader> ReadLuaHeader(std::string_view source, bool of_library) {
   std::string_view line = HeaderLine(source);
   LuaHeader header{.is_there = !line.empty()};
   if (!header.is_there) return header;
   const std::string_view engine = TakeHeaderWord(&line, kHeaderBlanks).substr(2);
   if (!WordIs(engine, "LUA")) {
-    return Fail(Code::kInvalidArgument, fmt::format("Engine {} not found", Quoted(engine)));
+    return Fail(Code::kInvalidArgument,
+                of_library ? fmt::format("Engine {} not found", Quoted(engine))
+                           : "Unexpected engine in script shebang: " + Quoted(engine));
   }
   while (!line.empty()) {
     std::string_view value = TakeHeaderWord(&line, kHeaderBlanks);
@@ -46,7 +48,9 @@ Result<LuaHeader> ReadLuaHeader(std::string_view source) {
       continue;
     }
     if (!WordIs(name, "FLAGS")) {
-      return Fail(Code::kInvalidArgument, "Invalid metadata value given: " + Quoted(name));
+      return Fail(Code::kInvalidArgument,
+                  (of_library ? "Invalid metadata value given: " : "Unknown lua shebang option: ") +
+                      Quoted(name));
     }
     while (!value.empty()) {
       const std::string_view flag = TakeHeaderWord(&value, ",");

@@ -16,7 +16,7 @@ struct LuaHeader {
   bool no_writes = false;
 };
 // The error is in Redis's words, without "ERR".
-[[nodiscard]] Result<LuaHeader> ReadLuaHeader(std::string_view source);
+[[nodiscard]] Result<LuaHeader> ReadLuaHeader(std::string_view source, bool of_library);
 // What Lua compiles: all but that line, whose end stays so that the others keep their numbers.
 std::string_view LuaBody(std::string_view source);
 

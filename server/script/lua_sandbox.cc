@@ -3,15 +3,16 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <expected>
 #include <string>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "base/check.h"
-#include "server/script/lua_guards.h"
 #include "server/script/lua_header.h"
-#include "server/script/lua_struct.h"
+#include "server/script/lua_libraries.h"
+#include "server/script/lua_replies.h"
 
 namespace eddy::server {
 
@@ -19,42 +20,57 @@ namespace {
 
 // In Lua's registry.
 constexpr const char* kGlobalsName = "globals";
-constexpr const char* kFacadesName = "facades";
 constexpr const char* kWantedName = "wanted";
 
 constexpr size_t kFunctionsMax = 1000;  // of a library
 constexpr size_t kDescriptionBytesMax = 4096;
 
-// Returns the facades, and the one of them that stands for the globals.
+// Returns the facade of the globals. pcall gives the text of a command's error, as in Redis 7.
 constexpr std::string_view kPrelude = R"(
-local globals, error, tostring, facades = _G, error, tostring, {}
-local function facade(behind, refuse)
-  local front = setmetatable({}, {__index = behind, __newindex = refuse, __metatable = false})
-  facades[#facades + 1] = front
+local globals, error, tostring, type, rawget = _G, error, tostring, type, rawget
+local pcall, rawset, insert, setmetatable = pcall, rawset, table.insert, setmetatable
+redis.LOG_DEBUG, redis.LOG_VERBOSE, redis.LOG_NOTICE, redis.LOG_WARNING = 0, 1, 2, 3
+redis.REPL_NONE, redis.REPL_AOF, redis.REPL_REPLICA, redis.REPL_ALL = 0, 1, 2, 3
+redis.REPL_SLAVE = redis.REPL_REPLICA
+
+local function caught(ok, ...)
+  if ok or type((...)) ~= 'table' then return ok, ... end
+  return false, rawget((...), 'err') or ...
+end
+function globals.pcall(...) return caught(pcall(...)) end
+
+local function refuse() error('Attempt to modify a readonly table', 2) end
+local is_facade = {}
+local function facade(behind, shown)
+  local front = setmetatable({}, {__index = behind, __newindex = refuse, __metatable = shown})
+  is_facade[front] = true
   return front
 end
-for name, library in pairs(globals) do
-  if type(library) == 'table' and library ~= globals then
-    globals[name] = facade(library, function() error('Attempt to modify a readonly table', 2) end)
+local function guarded(change)
+  return function(changed, ...)
+    if is_facade[changed] then error('Attempt to modify a readonly table', 2) end
+    return change(changed, ...)
   end
 end
-getmetatable('').__metatable = false
-_G = facade(globals, function(_, name)
-  error("Script attempted to create global variable '" .. tostring(name) .. "'", 2)
-end)
+globals.rawset, globals.setmetatable = guarded(rawset), guarded(setmetatable)
+table.insert = guarded(insert)
+
+local sealed = facade({}, false)
+for name, library in pairs(globals) do
+  if type(library) == 'table' and library ~= globals then
+    globals[name] = facade(library, sealed)
+  end
+end
+getmetatable('').__metatable = sealed
+_G = facade(globals, sealed)
 setmetatable(globals, {__index = function(_, name)
   error("Script attempted to access nonexistent global variable '" .. tostring(name) .. "'", 2)
 end})
-return facades, _G
+return _G
 )";
 
 // Numbers as Redis turns them into text.
-std::string WordAt(lua_State* lua, int index) {
-  if (lua_type(lua, index) != LUA_TNUMBER) {
-    size_t size = 0;
-    const char* const text = lua_tolstring(lua, index, &size);
-    return {text, size};
-  }
+std::string NumberAt(lua_State* lua, int index) {
   const lua_Number number = lua_tonumber(lua, index);
   constexpr lua_Number kWholeMax = 1e17;
   if (std::abs(number) < kWholeMax && number == std::floor(number)) {
@@ -63,45 +79,72 @@ std::string WordAt(lua_State* lua, int index) {
   return fmt::format("{:.17g}", number);
 }
 
-int RunCall(lua_State* lua, bool raises) {
-  const LuaCall* const call = LuaRun::Of(lua).call;
-  if (call == nullptr) return luaL_error(lua, "a library runs commands only in its functions");
-  const int count = lua_gettop(lua);
-  std::string reply;
-  if (count == 0) {
-    reply = "-ERR Please specify at least one argument for this redis.call()\r\n";
-  } else {
-    std::vector<std::string> words;
-    for (int index = 1; index <= count; ++index) {
-      if (lua_isstring(lua, index) == 0) {
-        reply = "-ERR Lua redis lib command arguments must be strings or integers\r\n";
-        break;
-      }
-      words.push_back(WordAt(lua, index));
-    }
-    if (reply.empty()) {
-      const std::vector<std::string_view> views(words.begin(), words.end());
-      reply = (*call)(views);
-    }
+LuaHost& HostOf(lua_State* lua) {
+  LuaHost* const host = LuaRun::Of(lua).host;
+  if (host == nullptr) luaL_error(lua, "a library runs commands only in its functions");
+  return *host;
+}
+
+// The arguments as a command, borrowed from the stack; or the reply that says why they are none.
+std::expected<std::vector<std::string_view>, const char*> CommandOnStack(lua_State* lua) {
+  std::vector<std::string_view> words(static_cast<size_t>(lua_gettop(lua)));
+  if (words.empty()) {
+    return std::unexpected("-ERR Please specify at least one argument for this redis lib call");
   }
+  CopyBudget budget;
+  for (int index = 1; std::string_view & word : words) {
+    if (lua_isstring(lua, index) == 0) {
+      return std::unexpected("-ERR Lua redis lib command arguments must be strings or integers");
+    }
+    if (!budget.Take(lua, index)) {
+      return std::unexpected("-ERR the command is larger than a script's memory");
+    }
+    if (lua_type(lua, index) == LUA_TNUMBER) {
+      PushLuaText(lua, NumberAt(lua, index));
+      lua_replace(lua, index);
+    }
+    word = LuaTextAt(lua, index++);
+  }
+  return words;
+}
+
+int RunCall(lua_State* lua, bool raises) {
+  LuaHost& host = HostOf(lua);
+  const auto words = CommandOnStack(lua);
+  const std::string reply = words ? host.Call(*words, LuaRun::Of(lua).version) : words.error();
+  // The arguments may fill the stack.
+  lua_settop(lua, 0);
   std::string_view rest = reply;
   if (!PushReply(lua, &rest) && raises) return lua_error(lua);
   return 1;
 }
 
-int PushNamed(lua_State* lua, const char* name) {
-  luaL_checkstring(lua, 1);
-  lua_createtable(lua, 0, 1);
-  lua_pushvalue(lua, 1);
-  lua_setfield(lua, -2, name);
+int CheckCommand(lua_State* lua) {
+  const auto words = CommandOnStack(lua);
+  const auto allowed = words ? HostOf(lua).Allows(*words) : std::nullopt;
+  if (!allowed) return luaL_error(lua, "Invalid command passed to redis.acl_check_cmd()");
+  lua_pushboolean(lua, *allowed ? 1 : 0);
+  return 1;
+}
+
+// A single word is no code of an error.
+int PushErrorReply(lua_State* lua) {
+  std::string_view text = LuaTextAt(lua, 1);
+  if (text.starts_with('-')) text.remove_prefix(1);
+  PushLuaText(lua, fmt::format("{}{}", text.contains(' ') ? "" : "ERR ", text));
+  WrapLuaValue(lua, "err");
+  return 1;
+}
+
+int PushStatusReply(lua_State* lua) {
+  PushLuaText(lua, LuaTextAt(lua, 1));
+  WrapLuaValue(lua, "ok");
   return 1;
 }
 
 int PushSha1(lua_State* lua) {
-  size_t size = 0;
-  const char* const text = luaL_checklstring(lua, 1, &size);
-  const std::string digits = LuaSha1({text, size});
-  lua_pushlstring(lua, digits.data(), digits.size());
+  if (lua_gettop(lua) != 1) return luaL_error(lua, "wrong number of arguments");
+  PushLuaText(lua, LuaSha1(LuaTextAt(lua, 1)));
   return 1;
 }
 
@@ -111,7 +154,7 @@ int SayYes(lua_State* lua) {
   return 1;
 }
 
-// The same numbers in every run, as in Redis: it may be run anew (node/program.h).
+// By a seed that is given: a script may be run anew (node/program.h), and draws the same then.
 int DrawNumber(lua_State* lua) {
   uint64_t& state = LuaRun::Of(lua).random;
   state = state * 6364136223846793005U + 1442695040888963407U;
@@ -133,8 +176,10 @@ int SeedNumbers(lua_State* lua) {
 }
 
 int SetResp(lua_State* lua) {
-  if (luaL_checkinteger(lua, 1) == 2) return 0;
-  return luaL_error(lua, "commands answer scripts in RESP2 alone: leave redis.setresp out");
+  const lua_Integer version = luaL_checkinteger(lua, 1);
+  if (version != 2 && version != 3) return luaL_error(lua, "RESP version must be 2 or 3.");
+  LuaRun::Of(lua).version = static_cast<RespVersion>(version);
+  return 0;
 }
 
 std::vector<std::string> FlagsAt(lua_State* lua, int index) {
@@ -154,7 +199,7 @@ std::vector<std::string> FlagsAt(lua_State* lua, int index) {
 // redis.register_function(name, callback), or with a table that names its arguments.
 int RegisterFunction(lua_State* lua) {
   LuaRun& run = LuaRun::Of(lua);
-  if (run.call != nullptr) {
+  if (run.host != nullptr) {
     return luaL_error(lua, "redis.register_function can only be called on FUNCTION LOAD command");
   }
   if (lua_gettop(lua) == 1 && lua_istable(lua, 1)) {
@@ -188,8 +233,9 @@ int RegisterFunction(lua_State* lua) {
 constexpr auto kRedisFunctions = std::to_array<luaL_Reg>({
     {"call", [](lua_State* lua) { return RunCall(lua, true); }},
     {"pcall", [](lua_State* lua) { return RunCall(lua, false); }},
-    {"error_reply", [](lua_State* lua) { return PushNamed(lua, "err"); }},
-    {"status_reply", [](lua_State* lua) { return PushNamed(lua, "ok"); }},
+    {"error_reply", PushErrorReply},
+    {"status_reply", PushStatusReply},
+    {"acl_check_cmd", CheckCommand},
     {"sha1hex", PushSha1},
     {"log", DoNothing},
     {"setresp", SetResp},
@@ -235,38 +281,35 @@ LuaRun& LuaRun::Of(lua_State* lua) {
   return *static_cast<LuaRun*>(data);
 }
 
+void KeepToLuaTime(lua_State* lua) {
+  LuaRun& run = LuaRun::Of(lua);
+  if (std::chrono::steady_clock::now() < run.until) return;
+  run.too_long = true;
+  // Whoever catches this error gets the next at once.
+  KeepToLuaTime(lua, 1);
+  luaL_error(lua, "the script takes too long");
+}
+
+void KeepToLuaTime(lua_State* lua, int instructions) {
+  const auto hook = [](lua_State* thread, lua_Debug* /*where*/) { KeepToLuaTime(thread); };
+  lua_sethook(lua, hook, LUA_MASKCOUNT, instructions);
+}
+
 void OpenSandbox(lua_State* lua) {
   OpenSafeLibraries(lua);
   GuardLuaLibraries(lua);
-  OpenLuaLibraries(lua);
+  OpenLuaPatterns(lua);
+  OpenLuaBit(lua);
+  OpenLuaJson(lua);
+  OpenLuaMessagePack(lua);
   OpenLuaStruct(lua);
   luaL_register(lua, "redis", kRedisFunctions.data());
-  for (int level = 0;
-       const char* name : {"LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"}) {
-    lua_pushinteger(lua, level++);
-    lua_setfield(lua, -2, name);
-  }
   lua_pop(lua, 1);
   lua_pushvalue(lua, LUA_GLOBALSINDEX);
   lua_setfield(lua, LUA_REGISTRYINDEX, kGlobalsName);
   CHECK(luaL_loadbuffer(lua, kPrelude.data(), kPrelude.size(), "=prelude") == 0);
-  lua_call(lua, 0, 2);
+  lua_call(lua, 0, 1);
   lua_replace(lua, LUA_GLOBALSINDEX);
-  lua_setfield(lua, LUA_REGISTRYINDEX, kFacadesName);
-}
-
-bool IsSandboxUntouched(lua_State* lua) {
-  lua_getfield(lua, LUA_REGISTRYINDEX, kFacadesName);
-  const int facades = lua_gettop(lua);
-  bool untouched = true;
-  for (int i = static_cast<int>(lua_objlen(lua, facades)); untouched && i > 0; --i) {
-    lua_settop(lua, facades);
-    lua_rawgeti(lua, facades, i);
-    lua_pushnil(lua);
-    untouched = lua_next(lua, -2) == 0;
-  }
-  lua_settop(lua, facades - 1);
-  return untouched;
 }
 
 void SetSandboxGlobal(lua_State* lua, const char* name) {

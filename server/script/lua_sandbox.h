@@ -1,7 +1,6 @@
 // What scripts find in their Lua, and how it is kept from them. Lua 5.1 has no tables that are only
 // read, so scripts see the globals and each library through an empty table that refuses writes.
-// rawset and table.insert get past that, and then the table is not empty any more: whoever finds
-// the sandbox so uses it no further.
+// rawset, setmetatable and table.insert, which would get past that, refuse these tables.
 #pragma once
 
 #include <chrono>
@@ -24,15 +23,22 @@ struct LuaRun {
   size_t bytes_max = SIZE_MAX;
   std::chrono::steady_clock::time_point until = {};
   bool too_long = false;
+  bool leaves_traces = false;  // in a library, so that the sandbox serves no other run
   uint64_t random = 0;
+  RespVersion version = RespVersion::k2;  // in which commands answer
+  int failed_at_line = 0;
   // Null while a library is loaded: then it may register functions, and run no commands.
-  const LuaCall* call = nullptr;
+  LuaHost* host = nullptr;
   std::vector<LuaFunction> registered = {};
   std::string_view wanted = {};  // of these, for PushWantedFunction
 };
 
+// Raises an error if the run has had its time. For work that runs no instruction.
+void KeepToLuaTime(lua_State* lua);
+// Does so every so many instructions.
+void KeepToLuaTime(lua_State* lua, int instructions);
+
 void OpenSandbox(lua_State* lua);
-bool IsSandboxUntouched(lua_State* lua);
 
 // Pops a value, which scripts see as this global from now on.
 void SetSandboxGlobal(lua_State* lua, const char* name);

@@ -1,5 +1,4 @@
-#include "server/script/lua_struct.h"
-
+// The library `struct`: numbers and texts as the bytes of a C structure.
 #include <algorithm>
 #include <array>
 #include <bit>
@@ -7,6 +6,8 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+
+#include "server/script/lua_libraries.h"
 
 namespace eddy::server {
 
@@ -24,16 +25,10 @@ struct StructField {
   size_t ShiftOf(size_t byte) const { return 8 * (big_endian ? bytes - 1 - byte : byte); }
 };
 
-std::string_view StructTextAt(lua_State* lua, int index) {
-  size_t size = 0;
-  const char* const text = luaL_checklstring(lua, index, &size);
-  return {text, size};
-}
-
 // A function's first argument, field by field.
 class StructFormat {
  public:
-  explicit StructFormat(lua_State* lua) : lua_(lua), rest_(StructTextAt(lua, 1)) {}
+  explicit StructFormat(lua_State* lua) : lua_(lua), rest_(LuaTextAt(lua, 1)) {}
 
   // The one that comes after so many bytes.
   std::optional<StructField> Next(size_t offset) {
@@ -148,7 +143,7 @@ int PackStruct(lua_State* lua) {
       continue;
     }
     if (field->kind != StructField::Kind::kGap) {
-      const std::string_view text = StructTextAt(lua, argument);
+      const std::string_view text = LuaTextAt(lua, argument);
       luaL_argcheck(lua, text.size() >= field->bytes, argument, "string too short");
       std::ranges::for_each(field->bytes == 0 ? text : text.substr(0, field->bytes), add);
       ++argument;
@@ -161,7 +156,7 @@ int PackStruct(lua_State* lua) {
 
 int UnpackStruct(lua_State* lua) {
   StructFormat format(lua);
-  const std::string_view data = StructTextAt(lua, 2);
+  const std::string_view data = LuaTextAt(lua, 2);
   const lua_Integer first = luaL_optinteger(lua, 3, 1);
   luaL_argcheck(lua, first > 0, 3, "offset must be 1 or greater");
   lua_settop(lua, 2);

@@ -1,6 +1,7 @@
 """Collections that lie in several records: a Redis client cannot tell, whichever node it asks and whoever was away; everything that
 lists, moves or ends keys takes them for one; and what both sides of a partition made of one becomes one again."""
 
+import contextlib
 import json
 import random
 import shutil
@@ -125,6 +126,46 @@ class LargeCollectionsTest(unittest.TestCase):
                 self.assertEqual(a.ask("FLUSHALL"), b"OK")
                 self.assertEqual((b.ask("DBSIZE"), b.ask("LLEN", "list")), (0, 0))
 
+    def test_a_stream_is_longer_than_a_record_and_outlives_its_nodes(self):
+        entries, text = 4_500, b"x" * 16_000
+        with Cluster(3) as cluster:
+            with cluster.nodes[0].resp() as client:
+                for i in range(entries):
+                    client.ask("XADD", "log", i + 1, "text", text)
+                client.ask("XGROUP", "CREATE", "log", "group", 3000)
+                self.assertEqual(client.ask("XREADGROUP", "GROUP", "group", "ann", "COUNT", 1, "STREAMS", "log", ">")[0][1][0][0], b"3001-0")
+            for node in cluster.nodes:
+                node.kill()
+                node.restart()
+            with cluster.nodes[1].resp() as client, cluster.nodes[2].resp() as waiting:
+                def length():
+                    with contextlib.suppress(RespError):
+                        return client.ask("XLEN", "log")
+                self.assertEqual(harness.wait_until(length, "the chunks to be counted"), entries)
+                self.assertEqual(client.ask("XAUTOCLAIM", "log", "group", "bob", 0, 0)[1], [[b"3001-0", [b"text", text]]])
+                waiting.send("XREAD", "BLOCK", 0, "STREAMS", "log", entries)
+                last = client.ask("XADD", "log", "MAXLEN", entries, "*", "text", "last")
+                self.assertEqual(waiting.receive(), [[b"log", [[last, [b"text", b"last"]]]]])
+                for words in (("XRANGE", "log", "-", "+"), ("XTRIM", "log", "MAXLEN", 1)):
+                    with self.assertRaisesRegex(RespError, "smaller COUNT, or trim in steps"):
+                        client.ask(*words)
+                self.assertEqual([client.ask("XTRIM", "log", "MAXLEN", "~", 1, "LIMIT", 500) for _ in range(9)], [500] * 8 + [499])
+                self.assertEqual(waiting.ask("XRANGE", "log", "-", "+"), [[last, [b"text", b"last"]]])
+
+    def test_walks_are_bounded_and_wait_for_each_other(self):
+        with Cluster(2) as cluster, contextlib.ExitStack() as opened:
+            clients = [opened.enter_context(cluster.nodes[0].resp()) for _ in range(8)]
+            clients[0].ask("SET", "one", 1)
+            for client in clients:
+                client.send("KEYS", "*")
+            self.assertEqual([client.receive() for client in clients], [[b"one"]] * len(clients))
+            pipelined(clients[0], [("SET", name(i), i) for i in range(30_000)])
+            pages = [clients[0].ask("SCAN", 0, "MATCH", "one")]
+            while pages[-1][0] != b"0":
+                pages.append(clients[0].ask("SCAN", pages[-1][0], "MATCH", "one"))
+            self.assertEqual([key for _, page in pages for key in page], [b"one"])
+            self.assertIn(len(pages), range(2, 6))
+
     def test_queues_lose_nothing_and_give_nothing_twice(self):
         with Cluster(3) as cluster:
             clients = [node.resp() for node in cluster.nodes]
@@ -196,10 +237,11 @@ class LargeCollectionsTest(unittest.TestCase):
             n1, n2 = cluster.nodes
             with n1.resp() as client:
                 self.fill(client)
-            self.assertEqual(sorted(self.done(n2.ctl("keys", "--bucket", "redis")).split()), [b"hash", b"list", b"set", b"text", b"zset"])
+                pipelined(client, [("XADD", "stream", i + 1, "number", i) for i in range(MANY)])
+            self.assertEqual(sorted(self.done(n2.ctl("keys", "--bucket", "redis")).split()), [b"hash", b"list", b"set", b"stream", b"text", b"zset"])
             self.assertEqual(len(json.loads(self.done(n2.ctl("get", "hash", "--bucket", "redis")))), MANY)
             exported = self.done(n1.ctl("export", "--bucket", "redis"))
-            self.assertEqual(exported.count(b"\n"), 5)
+            self.assertEqual(exported.count(b"\n"), 6)
             self.done(n1.ctl("backup", "create", folder))
             self.assertEqual(n1.ctl("del", "list", "--bucket", "redis").returncode, OK)
             with n2.resp() as client:
@@ -213,6 +255,8 @@ class LargeCollectionsTest(unittest.TestCase):
                     self.assertEqual(client.ask("SADD", "set", name(1), "more"), 1)
                     self.assertEqual((client.ask("SCARD", "set"), client.ask("LLEN", "list")), (MANY + 1, MANY))
                     self.assertEqual(client.ask("RPOP", "list"), b"%d" % (MANY - 1))
+                    self.assertEqual(client.ask("XLEN", "stream"), MANY)
+                    self.assertEqual(client.ask("XRANGE", "stream", 4000, "+", "COUNT", 1), [[b"4000-0", [b"number", b"3999"]]])
 
 
 if __name__ == "__main__":

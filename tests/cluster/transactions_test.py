@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import os
+import random
 import subprocess
 import tempfile
 import unittest
@@ -44,6 +45,17 @@ SCRIPTS = (
     ("local t = cmsgpack.unpack(ARGV[1]) return {type(t[1]), t[2], type(t[3].a)}", 0, b"\x93\xc0\x07\x81\xa1a\xc0"),
     ("return {ok = 'two\\r\\nlines'}", 0), ("#!lua flags=no-writes\nreturn redis.call('GET', KEYS[1])", 1, "n"),
     ("#!lua flags=no-writes\nreturn redis.call('DEL', KEYS[1])", 1, "n"), ("return ('a'):rep(3)", 0),
+    ("return cjson.encode({'a/b\\255', 0.1 + 0.2, 2^53, {}, {z = 1, a = 2}, {[1] = 1, [3] = 3}})", 0),
+    ("return cmsgpack.pack({}, {[2] = 1}, 0.5, 0.1, -32, -33, -128, -129, 127, 128, 65536, -2^31 - 1, 2^40, 1/0, ('x'):rep(300), type)", 0),
+    ("return {cmsgpack.unpack(cmsgpack.pack(-32, -33, -129, 255, 65536, -2^31 - 1, 2^40, ('x'):rep(300), {{1}, 2}, true))}", 0),
+    ("local p = cmsgpack.pack(1, 'ab', 3) return {{cmsgpack.unpack_one(p, 1)}, {cmsgpack.unpack_limit(p, 5, 1)}}", 0),
+    ("local t = {} t[1] = t return cmsgpack.pack(t)", 0), ("return {pcall(redis.call, 'INCR', KEYS[1])}", 1, "h"),
+    ("redis.setresp(3) return {redis.call('HGETALL', 'h').map.b, redis.call('ZSCORE', 'z', 'm'), redis.call('GET', 'no') == nil, false}", 0),
+    ("redis.setresp(3) redis.call('SADD', 'set', 'm') return {redis.call('SMEMBERS', 'set'), {map = {a = 1}}, {big_number = '12'}}", 0),
+    ("return {redis.error_reply('word').err, redis.error_reply('-TWO words').err, redis.acl_check_cmd('GET', 'a'), redis.REPL_ALL}", 0),
+    ("redis.call('SET', 'new', 1) redis.call('DEL', 'n') return redis.call('SCAN', 0, 'MATCH', 'n*', 'COUNT', 99)", 0),
+    ("return redis.call('SCAN', 0, 'TYPE', 'zset', 'COUNT', 99)", 0), ("return redis.call('SELECT', 99)", 0),
+    ("redis.call('SET', 'gone', 1) redis.call('FLUSHDB') redis.call('SET', 'left', 1) return redis.call('KEYS', '*')", 0),
 )
 
 
@@ -86,6 +98,90 @@ class TransactionsTest(unittest.TestCase):
             for script, keys, *words in SCRIPTS:
                 with self.subTest(script=script):
                     self.assertEqual(answer(eddy, ("EVAL", script, keys, *words)), answer(self.redis, ("EVAL", script, keys, *words)))
+
+    def test_patterns_match_as_in_lua(self):
+        script = """
+            local function all(text, pattern)
+              local found = {}
+              for a, b in text:gmatch(pattern) do found[#found + 1] = {a, b} end
+              return found
+            end
+            local function try(...)
+              local got = {pcall(...)}
+              return got[1] and got or got[2]:sub(-15)
+            end
+            local text, pattern, from = unpack(ARGV)
+            return {try(string.find, text, pattern, from), try(string.match, text, pattern, from), try(all, text, pattern),
+                    try(string.gsub, text, pattern, '<%1%0%%>'), try(string.gsub, text, pattern, {a = 'A', b = false}, from),
+                    try(string.gsub, text, pattern, string.upper)}"""
+        parts = [*"aab.()*+-?^$[]%\0", "%a", "%D", "%s", "%z", "%1", "%.", "(a)", "(.-)", "()", "[a-c]", "[^b]", "[]%d-]", "%b()", "%f[%w]", "%baa"]
+        draws = random.Random(1)
+        cases = [("".join(draws.choices("aaabb1 ()-].\0", k=draws.randrange(9))), "".join(draws.choices(parts, k=draws.randrange(5))),
+                  draws.randrange(-4, 6)) for _ in range(5000)]
+        answers = []
+        for client in (self.client(), self.redis):
+            batch, name = client.pipeline(transaction=False), client.script_load(script)
+            for case in cases:
+                batch.evalsha(name, 0, *case)
+            answers.append(batch.execute())
+        for case, ours, theirs in zip(cases, *answers):
+            self.assertEqual(ours, theirs, case)
+
+    def test_an_error_names_its_script_and_line_as_in_redis(self):
+        for script in ("local a = 1\nredis.call('INCRBY', 'n', 'x')", "\n\nreturn nothing", "error('mine')", "x = 1"):
+            ours, theirs = (str(client.pipeline(False).eval(script, 0).execute(raise_on_error=False)[0]) for client in (self.client(), self.redis))
+            self.assertEqual(ours, theirs)
+
+    def test_each_script_draws_other_numbers_and_may_name_keys_by_them(self):
+        client = self.client()
+        names = {client.eval("local name = 'drawn:' .. math.random(1e9) redis.call('SET', name, 1) return name", 0) for _ in range(20)}
+        self.assertEqual(client.exists(*names), 20)
+
+    def test_a_pipeline_of_scripts_keeps_its_order_on_keys_that_they_do_not_name(self):
+        failing = {100: ("EVALSHA", "0" * 40, 0), 200: ("EVAL", "return 1", 1, ""), 300: ("EVAL", "error('mine')", 0),
+                   400: ("EVAL", "redis.call('INCR', KEYS[1]) while true do end", 1, "{0}count")}
+        for database in (0, 7):
+            batch = self.client(database=database).pipeline(transaction=False)
+            draws, counts, expected = random.Random(1), [0] * 20, []
+            for number in range(2000):
+                if number in failing:
+                    batch.execute_command(*failing[number])
+                    expected.append("error")
+                tag = draws.randrange(len(counts))
+                counts[tag] += 1
+                expected.append(counts[tag])
+                if draws.random() < 0.05:
+                    batch.incr("{%d}count" % tag)
+                else:
+                    batch.eval("return redis.call('INCR', ARGV[1])", 1, "{%d}%d" % (tag, number), "{%d}count" % tag)
+            self.assertEqual([reply if isinstance(reply, int) else "error" for reply in batch.execute(raise_on_error=False)], expected)
+
+    def test_a_script_that_is_stopped_takes_its_transaction_along(self):
+        with self.cluster.nodes[0].resp() as client:
+            for words in (("MULTI",), ("SET", "{t}before", 1), ("EVAL", "while true do end", 0), ("SET", "{t}after", 1)):
+                client.ask(*words)
+            with self.assertRaisesRegex(harness.RespError, "nothing written"):
+                client.ask("EXEC")
+            self.assertEqual(client.ask("EXISTS", "{t}before", "{t}after"), 0)
+
+    def test_watch_of_a_large_key_fails_for_changes_alone(self):
+        with self.cluster.nodes[0].resp() as client:
+            client.ask("HSET", "watched", *range(2000))
+            for number in range(4):
+                client.ask("WATCH", "watched")
+                if number == 3:
+                    client.ask("HSET", "watched", 1802, "between")
+                for words in (("MULTI",), ("HSET", "watched", 1800, number), ("UNWATCH",)):
+                    client.ask(*words)
+                self.assertEqual(client.ask("EXEC"), [] if number == 3 else [0, b"OK"])
+
+    def test_a_key_is_not_watched_from_another_database(self):
+        with self.cluster.nodes[0].resp() as client:
+            for words in (("WATCH", "here"), ("SET", "here", 1), ("SELECT", 3), ("MULTI",), ("SET", "there", 1)):
+                client.ask(*words)
+            with self.assertRaisesRegex(harness.RespError, "SELECT before WATCH"):
+                client.ask("EXEC")
+            self.assertEqual(client.ask("EXISTS", "there"), 0)
 
     def test_what_would_crash_or_hold_up_luas_library_is_refused(self):
         client = self.client()
@@ -176,11 +272,11 @@ class TransactionsTest(unittest.TestCase):
 
     def test_a_script_leaves_nothing_to_the_next(self):
         client = self.client()
-        look = "return {type(rawget(_G, 'x')), type(string.x), type(math[1]), type(cjson.encode), ('a'):upper(), #KEYS, math.random(1e6)}"
+        look = "return {type(rawget(_G, 'x')), type(string.x), type(math[1]), type(cjson.encode), ('a'):upper(), #KEYS, cjson.encode(0.125)}"
         before = client.eval(look, 0)
         for script in ("rawset(_G, 'x', 1)", "string.x = 1", "rawset(string, 'x', 1)", "table.insert(math, 1)", "cjson = {}", "KEYS[1] = 'k'",
                        "getmetatable('').__index.upper = nil", "getmetatable(_G).__index.cjson = {}", "setmetatable(cjson, nil)",
-                       "math.randomseed(7)"):
+                       "cjson.encode_number_precision(1)", "rawset(getmetatable(_G), 1, 1)"):
             with self.subTest(script=script):
                 answer(client, ("EVAL", script, 0))
                 self.assertEqual(client.eval(look, 0), before)
@@ -192,12 +288,17 @@ class TransactionsTest(unittest.TestCase):
         for script, why in (("redis.call('SET', 'half', 1) while true do end", "nothing written.*took longer"),
                             ("redis.call('SET', 'half', 1) local t = {} for i = 1, 1e9 do t[i] = 'x' .. i end", "nothing written"),
                             ("while true do pcall(function() while true do end end) end", "nothing written.*took longer"),
-                            ("return (", "Error compiling"), ("x = 1", "global variable"), ("return os.time()", "nonexistent global"),
+                            ("return (", "Error compiling"), ("x = 1", "readonly table"), ("return os.time()", "nonexistent global"),
                             ("return redis.call('FLUSHALL')", "not allowed"), ("return loadstring('return 1')", "nonexistent global"),
                             ("error(_G)", "has failed"), ("error(setmetatable({}, {__index = error}))", "has failed"),
                             ("redis.call('SET', 'half', 1) local t = {} t[1], t[2] = t, t return t", "nothing written.*64 MiB"),
                             ("local t = {} for i = 1, 60 do t = {t, t} end return cjson.encode(t)", "too large|took longer"),
-                            ("return cmsgpack.unpack(string.rep('\\145', 1e6))", "too many nested"), ("redis.setresp(3)", "RESP2"),
+                            ("return cmsgpack.unpack(string.rep('\\145', 1e6))", "too many nested"), ("redis.setresp(4)", "2 or 3"),
+                            ("('a'):rep(99):find(('a*'):rep(30) .. 'b')", "took longer"), ("('a'):rep(1e6):gsub('.-b', '')", "took longer"),
+                            ("local s, t = ('a'):rep(1e7), {} for i = 1, 1e5 do t[i] = s .. '' end table.sort(t)", "nothing written"),
+                            ("local s = ('a'):rep(1e7) while true do s:upper() end", "nothing written"),
+                            ("cjson.decode('[' .. ('[],'):rep(2e6) .. '1]')", "too large|took longer"), ("cjson.encode_max_depth(1e9)", "between"),
+                            ("redis.call('SELECT', 2) redis.call('SET', 'half', 1)", "stays in its database"),
                             ("local function f() return f() + 1 end return f()", "stack overflow")):
             with self.subTest(script=script), self.assertRaisesRegex(redis.ResponseError, why):
                 client.eval(script, 0)

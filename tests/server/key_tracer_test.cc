@@ -54,6 +54,12 @@ class KeyTracerTest : public testing::Test {
   node::Effects effects_;
 };
 
+TEST_F(KeyTracerTest, PassesOverAKeyThatIsNone) {
+  Call(Nothing, TracedRequest{.what = "request", .ticket = 7}, std::string_view("b"),
+       std::string_view());
+  EXPECT_TRUE(Requests().empty());
+}
+
 TEST_F(KeyTracerTest, ShowsWhatARequestWaitsForAndHowLong) {
   Submit(7, "k", 70);
   now_ += milliseconds(2);

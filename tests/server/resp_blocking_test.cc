@@ -64,6 +64,38 @@ TEST_F(RespBlockingTest, WhatComesBehindWaitsToo) {
   EXPECT_EQ(Send(""), "*2\r\n$1\r\nb\r\n$1\r\nx\r\n+PONG\r\n");
 }
 
+TEST_F(RespBlockingTest, AScriptWaitsOnlyForWhatMayTouchItsKeys) {
+  const auto at_once = [&](const std::string& bytes) {
+    for (const char* reply : {":1\r\n", ":1\r\n", ":1\r\n"}) front_.AnswerNext({.result = reply});
+    connection_.Receive(bytes);
+    connection_.Turn();
+    const size_t pending = front_.pending();
+    Send("");
+    EXPECT_FALSE(connection_.session().awaiting());
+    return pending;
+  };
+  const std::string apart = "EVAL return 1 a\r\nEVAL return 1 b\r\nEVAL return 1 c\r\n";
+  EXPECT_EQ(at_once(apart), 1U) << "in a linearizable database it may touch any";
+  clients_.eventual_databases = {0, 1};
+  EXPECT_EQ(at_once(apart), 3U);
+  EXPECT_EQ(at_once("EVAL return 1 a\r\nEVAL return 1 {a}b\r\nEVAL return 1 c\r\n"), 1U);
+  EXPECT_EQ(at_once("EVAL return 1 a\r\nEVAL return 1 b\r\nGET {a}b\r\n"), 2U);
+  EXPECT_EQ(at_once("SET {a}b 1\r\nEVAL return 1 a\r\nEVAL return 1 b\r\n"), 1U);
+}
+
+TEST_F(RespBlockingTest, ScriptsThatGoTogetherAreRepeatedOnlyIfNothingWasDone) {
+  clients_.eventual_databases = {1};
+  Send("SELECT 1\r\n");
+  const std::string two = "EVAL return 1 a\r\nEVAL return 1 b\r\n";
+  front_.AnswerNext({.error = Error{Code::kUnknownOutcome, "late"}});
+  EXPECT_THAT(Send(two), testing::MatchesRegex("(-EDDYUNKNOWN[^\n]*\n){2}"));
+  EXPECT_EQ(front_.requests().size(), 1U);
+  for (const std::string_view reply : {kRespOneByOne, {":1\r\n"}, {":2\r\n"}}) {
+    front_.AnswerNext({.result = std::string(reply)});
+  }
+  EXPECT_EQ(Send(two + "PING\r\n"), ":1\r\n:2\r\n+PONG\r\n");
+}
+
 TEST_F(RespBlockingTest, NothingIsTakenForAClientThatIsGone) {
   Send("BLPOP a 0\r\n");
   connection_.Leave();

@@ -1,0 +1,356 @@
+// A program at the first owner of its keys (server/resp/resp_program.h): its commands, and those
+// that its scripts call, run by their own handlers on what the keys hold.
+#include <algorithm>
+#include <array>
+#include <deque>
+#include <set>
+#include <utility>
+
+#include "base/base64.h"
+#include "base/glob.h"
+#include "base/words.h"
+#include "node/bucket.h"
+#include "server/resp/resp_access.h"
+#include "server/resp/resp_blocking.h"
+#include "server/resp/resp_eval.h"
+#include "server/resp/resp_program.h"
+#include "server/resp/resp_walk.h"
+#include "server/script/lua.h"
+#include "types/reply.h"
+
+namespace eddy::server {
+
+// The connection that a program's commands come by: its front answers from the keys as the program
+// has left them so far. Programs use it one after the other.
+class RespProgramDoor final : public Front, public Outlet {
+ public:
+  // Borrows both until the next program.
+  void Open(const RespProgramHost& host, types::Overlay* keys, uint32_t database) {
+    node_ = host.front;
+    events_ = &host.clients->events();
+    keys_ = keys;
+    bucket_ = node::BucketTable::RedisBucket(database);
+    published_.clear();
+  }
+  RespPipeline& pipeline() { return pipeline_; }
+  // Of the command that was given to the pipeline.
+  std::string TakeReply() {
+    while (!asked_.empty()) {
+      auto [request, done] = std::move(asked_.front());
+      asked_.pop_front();
+      wire::ClientReply reply = Do(request);
+      if (events_->any() && !reply.error) {
+        std::ranges::move(events_->Of(request, reply.result), std::back_inserter(published_));
+      }
+      done(std::move(reply));
+    }
+    return std::exchange(reply_, {});
+  }
+  std::vector<wire::Publication> TakePublished() { return std::move(published_); }
+
+  void Submit(wire::ClientRequest request, Done done) override {
+    asked_.emplace_back(std::move(request), std::move(done));
+  }
+  // Nothing in a program waits.
+  uint64_t Block(wire::ClientRequest, Duration, Done) override { return 0; }
+  void Unblock(uint64_t) override {}
+  void ListKeys(wire::KeyListRequest, Listed listed) override { listed({}); }
+  void Admin(wire::AdminRequest, Answered answered) override { answered({}); }
+  void Publish(wire::Publication publication) override {
+    published_.push_back(std::move(publication));
+  }
+  wire::NodeStatus Status() override { return node_->Status(); }
+  std::string Metrics() override { return {}; }
+  const ring::Layout& layout() override { return node_->layout(); }
+  Now now() override { return node_->now(); }
+
+  std::string* out() override { return &reply_; }
+  void CloseAfterFlush() override {}
+  void Wake() override {}
+
+ private:
+  wire::ClientReply Do(const wire::ClientRequest& request) {
+    if (request.bucket != bucket_) return Refusal("a transaction or script stays in its database");
+    if (const auto* get = std::get_if<wire::GetAction>(&request.action)) {
+      return get->words.empty() ? Get(request.key) : Run(request.key, get->words);
+    }
+    if (const auto* edit = std::get_if<wire::EditAction>(&request.action)) {
+      return Run(request.key, edit->words);
+    }
+    if (const auto* put = std::get_if<wire::PutAction>(&request.action)) {
+      const std::string until = std::to_string(put->expires_at.time_since_epoch().count());
+      std::vector<std::string_view> words = {"SET", put->value};
+      if (put->expires_at != lattice::Sibling::kNever) {
+        words.insert(words.end(), {"PXAT", until});
+      }
+      return Run(request.key, PackWords(words));
+    }
+    return Refusal("this has no place in a transaction or script");
+  }
+
+  static wire::ClientReply Refusal(std::string text) {
+    return {.error = Error{Code::kInvalidArgument, std::move(text)}};
+  }
+  wire::ClientReply Run(const std::string& key, std::string_view words) {
+    return {.result = keys_->Run(key, words)};
+  }
+  // As a plain read shows it.
+  wire::ClientReply Get(const std::string& key) {
+    const std::string result = keys_->Run(key, PackWords(std::array<std::string_view, 1>{"GET"}));
+    const auto value = types::ReplyReader(result).Next();
+    if (value && value->kind == types::ReplyKind::kError) return Refusal(std::string(value->text));
+    wire::ClientReply reply;
+    if (value && value->kind == types::ReplyKind::kBulk) {
+      reply.siblings.push_back({.value = std::string(value->text)});
+    }
+    return reply;
+  }
+
+  Front* node_ = nullptr;
+  const RespEvents* events_ = nullptr;
+  types::Overlay* keys_ = nullptr;
+  std::string bucket_;
+  std::deque<std::pair<wire::ClientRequest, Done>> asked_;
+  std::vector<wire::Publication> published_;
+  std::string reply_;
+  RespPipeline pipeline_{this, this, {}};
+};
+
+namespace {
+
+RespProgramDoor& ProgramDoorOf(RespClients* clients) {
+  auto& door = clients->program_door();
+  if (door == nullptr) door = std::make_shared<RespProgramDoor>();
+  return *door;
+}
+
+// One program while it runs.
+class ProgramRun final : LuaHost {
+ public:
+  using Words = std::span<const std::string_view>;
+
+  ProgramRun(const RespProgramHost& host, const RespProgram& program, types::Overlay* keys)
+      : host_(host), program_(program), keys_(*keys), door_(ProgramDoorOf(host.clients)) {
+    door_.Open(host, keys, program.database);
+    options_.clients = host.clients;
+    options_.authority = host.authority;
+    client_.user = program.user;
+    client_.peer_address = program.from;
+    client_.database = program.database;
+  }
+
+  // Whether the keys that were watched are as they were.
+  bool IsAsWatched() {
+    return std::ranges::all_of(program_.watched, [&](const RespWatched& watched) {
+      const std::string_view words[] = {"EDDY.STATE"};
+      return keys_.Run(watched.key, PackWords(words)) == watched.state;
+    });
+  }
+
+  // What KEYS was asked for, and nobody has listed yet: nothing that was done counts.
+  const std::optional<std::string>& lacks_listed() const { return lacks_listed_; }
+
+  std::string Run(Words words) {
+    const RespCommand* const command = FindRespCommand(words);
+    return RespIsScript(*command) ? RunScript(*command, words)
+                                  : RunCommand(*command, words, program_.version);
+  }
+
+  std::vector<wire::Publication> TakePublished() { return door_.TakePublished(); }
+
+ private:
+  std::string RunCommand(const RespCommand& command, Words words, RespVersion version) {
+    door_.pipeline().set_version(version);
+    const RespCall call{command, words, door_, door_.pipeline(), client_, *host_.clients, options_};
+    if (RespWalksKeys(command)) {
+      RunOnListed(call);
+    } else if (command.name.ends_with("PUBLISH")) {
+      const bool sharded = command.name == "SPUBLISH";
+      door_.Publish(
+          {.channel = std::string(words[1]), .message = std::string(words[2]), .sharded = sharded});
+      call.pipeline.Answer().Integer(host_.clients->channels().Receivers(words[1], sharded));
+    } else {
+      (command.flags & RespCommand::kBlocks) != 0 ? RespTry(call) : command.handler(call);
+    }
+    return door_.TakeReply();
+  }
+
+  std::string TypeOf(std::string_view key) {
+    const std::string type = keys_.Run(key, PackWords(std::array<std::string_view, 1>{"TYPE"}));
+    return std::string(types::ReplyReader(type).Next()->text);
+  }
+
+  // The keys that there were just before the program, and what it has made of its own since.
+  std::set<std::string> Listed(std::string_view pattern) {
+    const auto listed = std::ranges::find(program_.listed, pattern, &RespListed::pattern);
+    if (listed == program_.listed.end()) {
+      lacks_listed_ = pattern;
+      return {};
+    }
+    std::set<std::string> keys(listed->keys.begin(), listed->keys.end());
+    const auto visible = RespVisible(host_.authority, asker());
+    for (const std::string& key : keys_.Names()) {
+      keys.erase(key);
+      const bool is_asked_for = GlobMatches(pattern, key) && (!visible || visible(key));
+      if (is_asked_for && TypeOf(key) != "none") keys.insert(key);
+    }
+    return keys;
+  }
+
+  void RunOnListed(const RespCall& call) {
+    if (client_.database != program_.database) {
+      return call.Error("ERR a transaction or script stays in its database");
+    }
+    if (call.command.name == "SCAN") return ScanListed(call);
+    if (call.command.name == "KEYS") {
+      return WriteListed(Listed(call.arguments[1]), call.pipeline.Answer());
+    }
+    if (!RespIsFlush(call)) return call.SyntaxError();
+    for (const std::string& key : Listed("*")) {
+      keys_.Run(key, PackWords(std::array<std::string_view, 1>{"DEL"}));
+    }
+    call.Ok();
+  }
+
+  // In one page, as a cursor may.
+  void ScanListed(const RespCall& call) {
+    const auto scan = RespReadScan(call);
+    if (!scan) return;
+    std::set<std::string> keys = Listed(scan->pattern);
+    if (!scan->type.empty()) {
+      std::erase_if(keys, [&](const std::string& key) { return TypeOf(key) != scan->type; });
+    }
+    RespWriter writer = call.pipeline.Answer();
+    writer.Array(2);
+    writer.Bulk("0");
+    WriteListed(keys, writer);
+  }
+
+  static void WriteListed(const std::set<std::string>& keys, RespWriter writer) {
+    writer.Array(keys.size());
+    for (const std::string& key : keys) writer.Bulk(key);
+  }
+
+  std::string RunScript(const RespCommand& command, Words words) {
+    reads_only_ = command.name.ends_with("_RO");
+    LuaScript script = RespScriptIn(command, words);
+    script.random = keys_.seed() + ++scripts_ * 0x9e3779b97f4a7c15;
+    LuaResult result = host_.clients->lua().Run(script, program_.version, this);
+    client_.database = program_.database;
+    if (result.stopped) keys_.TakeBack();
+    return std::move(result.reply);
+  }
+
+  RespAsker asker() const { return {program_.user, program_.from, client_.database}; }
+
+  // Empty: a script may call it.
+  std::string WhyNot(const RespCommand* command, Words words) const {
+    if (command == nullptr || command->handler == nullptr) {
+      return IsRespCommandName(words[0]) ? "ERR This Redis command is not allowed from script"
+                                         : "ERR Unknown Redis command called from script";
+    }
+    if (!command->TakesArguments(words.size())) {
+      return "ERR Wrong number of args calling Redis command from script";
+    }
+    if ((!RespIsForPrograms(*command) && command->name != "SELECT") || RespIsScript(*command)) {
+      return "ERR This Redis command is not allowed from script";
+    }
+    if (reads_only_ && (command->flags & RespCommand::kWrite) != 0) {
+      return "ERR Write commands are not allowed from read-only scripts.";
+    }
+    return RespDenial(host_.authority, asker(), *command, words);
+  }
+
+  std::string Call(Words words, RespVersion version) override {
+    const RespCommand* const command = FindRespCommand(words);
+    const std::string why_not = WhyNot(command, words);
+    if (why_not.empty()) return RunCommand(*command, words, version);
+    door_.pipeline().Answer().Error(why_not);
+    return door_.TakeReply();
+  }
+
+  std::optional<bool> Allows(Words words) override {
+    const RespCommand* const command = FindRespCommand(words);
+    if (command == nullptr || !command->TakesArguments(words.size())) return std::nullopt;
+    return RespDenial(host_.authority, asker(), *command, words).empty();
+  }
+
+  const RespProgramHost& host_;
+  const RespProgram& program_;
+  types::Overlay& keys_;
+  RespProgramDoor& door_;
+  RespClient client_;
+  RespOptions options_;
+  std::optional<std::string> lacks_listed_;
+  uint64_t scripts_ = 0;     // that have begun
+  bool reads_only_ = false;  // the last of them
+};
+
+// The node does nothing else while it runs scripts that have come together.
+constexpr Duration kBatchTimeMax = std::chrono::milliseconds(100);
+
+// The program has asked KEYS for this, and needs to be run again, with the answer. An older door
+// shows its client an error.
+constexpr std::string_view kLacksListed = "-EDDYKEYS ";
+
+std::string ReplyLacking(std::string_view pattern) {
+  return std::string(kLacksListed) + EncodeBase64(pattern, Base64::kStandard) + "\r\n";
+}
+
+}  // namespace
+
+std::optional<std::string> RespPatternLackingIn(std::string_view reply) {
+  if (!reply.starts_with(kLacksListed) || !reply.ends_with("\r\n")) return std::nullopt;
+  reply.remove_prefix(kLacksListed.size());
+  reply.remove_suffix(2);
+  return DecodeBase64(reply, Base64::kStandard);
+}
+
+node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::ProgramInput& input) {
+  node::ProgramOutput output;
+  const auto program = RespProgram::Unpack(input.program);
+  RespWriter writer(&output.reply, program ? program->version : RespVersion::k2);
+  if (!program) {
+    writer.Error("ERR the first owner of the keys does not know one of the commands; upgrade it");
+    return output;
+  }
+  ProgramRun run(host, *program, input.keys);
+  if (!run.IsAsWatched()) {
+    writer.NoArray();
+    return output;
+  }
+  if (program->is_transaction) writer.Array(program->commands.size());
+  const auto undone = [&](std::string_view reply) {
+    input.keys->TakeBack();
+    return node::ProgramOutput{.reply = std::string(reply)};
+  };
+  const bool is_batch = !program->is_transaction && program->commands.size() > 1;
+  const MonotonicTime until = is_batch ? host.front->moment() + kBatchTimeMax : MonotonicTime();
+  for (const std::string& command : program->commands) {
+    const std::string reply = run.Run(*UnpackWords(command));
+    output.reply += reply;
+    if (is_batch && (input.keys->taken_back() || run.lacks_listed() ||
+                     output.reply.size() > kValueBytesMax || host.front->moment() > until)) {
+      return undone(kRespOneByOne);
+    }
+    if (run.lacks_listed()) return undone(ReplyLacking(*run.lacks_listed()));
+    // A script has passed a limit, which takes back what came before it too.
+    if (input.keys->taken_back()) return undone(reply);
+  }
+  output.published = run.TakePublished();
+  if (input.may_wait &&
+      RespIsToWait(program->commands[0], output.reply, input.has_waited, input.keys)) {
+    RespProgram waits = *program;
+    waits.commands[0] = RespWaitsAs(program->commands[0], input.keys);
+    output.waits_as = waits.Pack();
+    output.rivals = RespRivals(*UnpackWords(waits.commands[0]));
+  }
+  if (program->peeks) {
+    input.keys->TakeBack();
+    output.published.clear();
+    output.rivals.clear();
+  }
+  return output;
+}
+
+}  // namespace eddy::server

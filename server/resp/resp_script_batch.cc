@@ -1,0 +1,105 @@
+// Scripts in a pipeline. One may touch keys that it does not name, so it must not pass a command
+// before it unless the two cannot meet:
+//
+//   database 0            a script stays in its hash slot: those of different slots run side by side
+//   databases 1 to 15     all keys share a slot: scripts that have come together are one program
+//   a linearizable one    a script may touch any key: one at a time
+#include <memory>
+#include <utility>
+
+#include "ring/token.h"
+#include "server/resp/resp_error.h"
+#include "server/resp/resp_program.h"
+
+namespace eddy::server {
+
+struct RespScriptBatch {
+  RespProgramHost host;
+  RespProgram program;                              // without commands
+  std::vector<std::string> scripts = {};            // packed
+  std::vector<std::vector<std::string>> keys = {};  // that each names
+  size_t bytes = 0;
+};
+
+namespace {
+
+constexpr size_t kBatchScriptsMax = 64;
+constexpr size_t kBatchBytesMax = size_t{1} << 20;
+// Larger scripts run one at a time, so a connection holds few of them.
+constexpr size_t kBesideBytesMax = size_t{64} << 10;
+
+// `replies`: of those before the next.
+void BringOneByOne(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch, size_t next,
+                   std::string replies) {
+  if (next == batch->scripts.size()) {
+    return way.Finish([&](RespWriter* writer) { writer->Raw(replies); });
+  }
+  const RespProgramHost host = batch->host;
+  RespProgram program = batch->program;
+  program.commands.push_back(std::move(batch->scripts[next]));
+  std::vector<std::string> keys = std::move(batch->keys[next]);
+  RespSteps::Way own(host.front, program.database,
+                     [way = std::move(way), batch = std::move(batch), next,
+                      replies = std::move(replies)](const RespPipeline::Write& write) mutable {
+                       RespWriter writer(&replies, batch->program.version);
+                       write(&writer);
+                       BringOneByOne(std::move(way), std::move(batch), next + 1,
+                                     std::move(replies));
+                     });
+  RespBringProgram(std::move(own), host, std::move(program), std::move(keys));
+}
+
+RespSteps BringBatch(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch) {
+  if (batch->scripts.size() == 1) co_return BringOneByOne(std::move(way), std::move(batch), 0, {});
+  RespProgram program = batch->program;
+  program.commands = batch->scripts;
+  std::vector<std::string> keys;
+  for (const auto& named : batch->keys) keys.insert(keys.end(), named.begin(), named.end());
+  const auto replies = co_await way.Ask(RespRequestOf(program, keys));
+  const wire::ClientReply& reply = replies[0];
+  // Nothing was done, for a reason that may lie with one of them, or with their number.
+  const bool is_refused =
+      reply.error && (reply.error->code == Code::kInvalidArgument ||
+                      reply.error->code == Code::kTooLarge || reply.error->code == Code::kBusy);
+  if (is_refused || reply.result == kRespOneByOne) {
+    co_return BringOneByOne(std::move(way), std::move(batch), 0, {});
+  }
+  way.Finish([&](RespWriter* writer) {
+    if (!reply.error) return writer->Raw(reply.result);
+    const bool starting = reply.error->code == Code::kUnavailable && !way.front().Status().ready;
+    for (size_t i = 0; i < batch->scripts.size(); ++i)
+      writer->Error(RespErrorText(reply, starting));
+  });
+}
+
+}  // namespace
+
+void RespRunScript(const RespCall& call, std::string packed, std::vector<std::string> keys) {
+  const RespProgramHost host{&call.front, &call.clients, call.options.authority};
+  const bool has_slot =
+      !keys.empty() && call.clients.eventual_databases.contains(call.client.database);
+  if (has_slot && call.client.database != 0 && !call.pipeline.gathers()) {
+    auto batch = std::make_unique<RespScriptBatch>(host, RespProgramOf(call, {}));
+    call.client.batch = batch.get();
+    call.pipeline.Gather(StepsOf(call, BringBatch, std::move(batch)));
+  }
+  if (call.pipeline.gathers()) {
+    RespScriptBatch& batch = *call.client.batch;
+    batch.bytes += packed.size();
+    batch.scripts.push_back(std::move(packed));
+    batch.keys.push_back(std::move(keys));
+    if (batch.scripts.size() == kBatchScriptsMax || batch.bytes >= kBatchBytesMax) {
+      call.pipeline.EndGathering();
+    }
+    return;
+  }
+  const bool runs_beside = has_slot && packed.size() <= kBesideBytesMax;
+  const uint16_t slot = runs_beside ? ring::SlotOf(keys[0]) : uint16_t{0};
+  RespProgram program = RespProgramOf(call, {});
+  program.commands.push_back(std::move(packed));
+  auto steps = StepsOf(call, RespBringProgram, host, std::move(program), std::move(keys));
+  runs_beside ? call.pipeline.RunInSlot(slot, std::move(steps))
+              : call.pipeline.RunAlone(std::move(steps));
+}
+
+}  // namespace eddy::server
