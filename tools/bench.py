@@ -19,6 +19,7 @@ import bench_commands
 import bench_cores
 import bench_fault
 import bench_moves
+import bench_order
 import bench_scaling
 from bench_console import (check_programs, count, folder_of, list_of, parser_of, positive, run, say, show, show_json)
 from bench_load import load_without_errors
@@ -26,7 +27,7 @@ from bench_servers import Eddy, Floor, Redis, settle
 
 # Measurements of another kind, each with options of its own.
 OTHERS = {"--commands": bench_commands.main, "--scaling": bench_scaling.main, "--fault": bench_fault.main,
-          "--moves": bench_moves.main, "--cores": bench_cores.main}
+          "--moves": bench_moves.main, "--cores": bench_cores.main, "--one-order": bench_order.main}
 
 
 def kinds_of(options, durability):
@@ -90,8 +91,9 @@ REDIS_COLUMNS = [("Redis us", lambda row: "%.1f" % row["redis_us"] if "redis_us"
 def parse_options(arguments):
     parser = parser_of("./dev bench", __doc__.replace(" `./dev bench` builds and calls this.", "") + """
 
---commands measures instead what Redis's commands cost beside a SET, --scaling how the cost of an operation grows, --fault what clients
-notice when a node is slow, dies, comes back, or joins, --moves how fast a node that joins is filled, and --cores what more cores give; each has its own --help.""")
+--commands measures instead what Redis's commands cost beside a SET, --one-order what a linearizable bucket costs, --scaling how the cost
+of an operation grows, --fault what clients notice when a node is slow, dies, comes back, or joins, --moves how fast a node that joins is
+filled, and --cores what more cores give; each has its own --help.""")
     parser.add_argument("--rounds", type=positive, help="how often each cell is measured [3]")
     parser.add_argument("--durability", type=list_of(str, ("os", "sync")), help="os and sync [both]")
     parser.add_argument("--op", type=list_of(str, ("set", "get")), default=["set", "get"], help="set and get [both]")

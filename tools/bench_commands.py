@@ -2,127 +2,139 @@
 sorted sets and lists run at their key's first owner, on what a quorum holds, so they cost more than a SET; the table says how many times
 as much.
 
-Each command is measured on many keys that hold few elements, on many that hold a hundred, and where it leaves a key as large as it was
-on one key for all clients. Needs redis-benchmark."""
+A cluster client sends each command to the first owner: on many keys with `few` elements, on many with a `hundred`, on `one key` that
+stays small, and SADD on one `large` set. A plain client sends those on few elements to `one node`, which hands most of them on. Where
+redis-server is installed, `redis` is the same on three masters and three replicas, with WAIT 1 after each batch of writes."""
 
-import shutil
-import socket
+import argparse
+import contextlib
+import random
 import statistics
-import subprocess
+from collections.abc import Iterator
+from typing import NamedTuple
 
-from bench_console import check_programs, fail, folder_of, list_of, parser_of, positive, say, show, show_json
-from bench_servers import Eddy, cpu_seconds, settle
+from bench_clients import SLOTS, Command, Load, costs_in_turns, masters_of, play, scripts_of
+from bench_console import check_programs, folder_of, list_of, parser_of, positive, say, show, show_json
+from bench_servers import REDIS_PORT, RESP_PORT, Eddy, Redis, Servers
 
-PORT = 7379
-HUNDRED = 100
-RANDOM = "__rand_int__"  # redis-benchmark puts a number there, another one each time
-
-# By name: the command on a key that stands in place of KEY, and whether it leaves the key as large as it was.
+KEY, RANDOM = "KEY", "RANDOM"
 COMMANDS = {
-    "SET": (["SET", "KEY", "x" * 16], True),
-    "GET": (["GET", "KEY"], True),
-    "INCR": (["INCR", "KEY"], True),
-    "HSET": (["HSET", "KEY", "element-1", RANDOM], True),
-    "SADD": (["SADD", "KEY", RANDOM], False),
-    "ZADD": (["ZADD", "KEY", RANDOM, "element-1"], True),
-    "LPUSH": (["LPUSH", "KEY", RANDOM], False),
-    "LPOP": (["LPOP", "KEY"], False),
+    "SET": ["SET", KEY, "x" * 16],
+    "GET": ["GET", KEY],
+    "INCR": ["INCR", KEY],
+    "HSET": ["HSET", KEY, "element-1", RANDOM],
+    "SADD": ["SADD", KEY, RANDOM],
+    "ZADD": ["ZADD", KEY, RANDOM, "element-1"],
+    "LPUSH": ["LPUSH", KEY, RANDOM],
+    "LPOP": ["LPOP", KEY],
+    "EVAL": ["EVAL", "return redis.call('SET', KEYS[1], ARGV[1])", "1", KEY, "x" * 16],
 }
-# How a collection is filled that a command is measured on: the command that does, and the words for an element.
-FILLS = {
-    "HSET": ("HSET", lambda i: ["element-%d" % i, "value-%d" % i]),
-    "SADD": ("SADD", lambda i: ["element-%d" % i]),
-    "ZADD": ("ZADD", lambda i: ["%d" % i, "element-%d" % i]),
-    "LPUSH": ("RPUSH", lambda i: ["element-%d" % i]),
-}
-# What comes before in the table has pushed what these pop.
-SAME_KEYS = {"LPOP": "LPUSH", "GET": "SET"}
-KEYS_OF = ("few", "hundred", "one key")
+# The command that fills a collection, and the words for an element.
+FILLS = {"HSET": ("HSET", ["element-%d", "value-%d"]), "SADD": ("SADD", ["element-%d"]), "ZADD": ("ZADD", ["%d", "element-%d"]),
+         "LPUSH": ("RPUSH", ["element-%d"]), "LPOP": ("RPUSH", ["element-%d"])}
+# By column: the commands that it has.
+KINDS = {"few": COMMANDS, "one node": COMMANDS, "hundred": FILLS, "large": ["SADD"], "one key": ["SET", "GET", "INCR", "HSET", "ZADD"],
+         "redis": COMMANDS}
+FILLED_AT_ONCE = 50_000
 
 
-def packed(words):
-    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in map(str.encode, words))
+class Cell(NamedTuple):
+    command: str
+    keys: str  # one of KINDS
+    depth: int
 
 
-def key_of(name, kind):
-    """As redis-benchmark is told it."""
-    return "%s:%s:%s" % (SAME_KEYS.get(name, name).lower(), kind.replace(" ", "-"), "1" if kind == "one key" else RANDOM)
+def commands_on(keys: list[str], name: str, count: int) -> Iterator[Command]:
+    """Equally many on each key."""
+    draws = random.Random()
+    for number in draws.sample(range(count), count):
+        given = {KEY: keys[number % len(keys)], RANDOM: "%012d" % draws.randrange(10 ** 12)}
+        yield given[KEY], [given.get(word, word) for word in COMMANDS[name]]
 
 
-def fill(cluster, keys):
-    """The collections of a hundred elements."""
-    for name, (command, element) in FILLS.items():
-        elements = [word for i in range(HUNDRED) for word in element(i)]
-        for begin in range(0, keys, 100):
-            with socket.create_connection((cluster.node, PORT), 30) as connection:
-                some = range(begin, min(begin + 100, keys))
-                connection.sendall(b"".join(
-                    packed([command, key_of(name, "hundred").replace(RANDOM, "%012d" % key), *elements]) for key in some))
-                replies = connection.makefile("rb")
-                for _ in some:
-                    reply = replies.readline()
-                    if not reply.startswith(b":"):
-                        fail("%s: %s" % (command, reply.decode().strip() or "the node has hung up"))
+def fills_of(keys: list[str], name: str, elements: int) -> Iterator[Command]:
+    command, element = FILLS[name]
+    for begin in range(0, elements, FILLED_AT_ONCE):
+        words = [word % i for i in range(begin, min(begin + FILLED_AT_ONCE, elements)) for word in element]
+        yield from ((key, [command, key, *words]) for key in keys)
 
 
-def cost(options, cluster, name, kind, depth):
-    """Microseconds of all nodes for each command."""
-    requests = options.requests if depth > 1 else max(options.requests // 4, 1)
-    words = [word.replace("KEY", key_of(name, kind)) for word in COMMANDS[name][0]]
-    command = ["redis-benchmark", "-h", cluster.node, "-p", str(PORT), "-c", str(options.connections), "-n", str(requests),
-               "-r", str(options.keys), "-P", str(depth), "-q", *words]
-    before = cpu_seconds(cluster.processes)
-    done = subprocess.run(command, capture_output=True, text=True)
-    spent = cpu_seconds(cluster.processes) - before
-    if done.returncode or "rror" in done.stdout + done.stderr:
-        fail("%s: %s" % (" ".join(command), (done.stderr or done.stdout).strip()))
-    return 1e6 * spent / requests
+def load_of(options: argparse.Namespace, servers: Servers, cell: Cell, requests: int) -> Load:
+    """On keys of its own, so that each round finds them as large; the large set is filled once."""
+    name, kind, depth = cell
+    prefix = random.getrandbits(32)
+    keys = ["%08x:%d" % (prefix, k) for k in range(1 if kind == "one key" else options.keys)]
+    address = (servers.host(1), REDIS_PORT if kind == "redis" else RESP_PORT)
+    masters = [address] * SLOTS if kind == "one node" else masters_of(address)
+    if kind == "large":
+        keys = ["large"]
+    elif kind == "hundred" or name == "LPOP":
+        play(servers, scripts_of(fills_of(keys, name, 100 if kind == "hundred" else -(-requests // len(keys))), masters, 3, 50))
+    else:
+        play(servers, scripts_of(commands_on(keys, "SET" if name == "GET" else name, len(keys)), masters, 3, 50))
+    waits = kind == "redis" and name != "GET"
+    return Load(servers, scripts_of(commands_on(keys, name, requests), masters, options.connections, depth, waits))
 
 
-def cells_of(options):
+def beside(cell: Cell) -> Cell:
+    """The SET that it is compared with."""
+    return Cell("SET", cell.keys if "SET" in KINDS[cell.keys] else "few", cell.depth)
+
+
+def groups_of(options: argparse.Namespace) -> Iterator[list[Cell]]:
+    """Cells that take turns. Large records stay among themselves, or a SET would pay for their flushes."""
     for depth in options.depth:
-        for kind in KEYS_OF:
-            for name in ["SET", *(name for name in options.command if name != "SET")]:
-                of_elements = SAME_KEYS.get(name, name) in FILLS
-                if (COMMANDS[name][1] or kind != "one key") and (of_elements or kind != "hundred"):
-                    yield name, kind, depth
+        asked = [Cell(name, kind, depth) for kind in options.on for name in options.command if name in KINDS[kind]]
+        cells = dict.fromkeys(each for cell in asked for each in (beside(cell), cell))
+        for kinds in (["few"], ["one node"], ["one key"], ["hundred", "large"], ["redis"]):
+            if group := [cell for cell in cells if cell.keys in kinds]:
+                yield group
 
 
-def measure(options):
-    with folder_of(options) as folder, Eddy(options, folder, options.durability, door="resp") as cluster:
-        fill(cluster, options.keys)
-        samples = {cell: [] for cell in cells_of(options)}
-        for number in range(options.rounds):
-            for cell, of_cell in samples.items():
-                settle(cluster)
-                of_cell.append(cost(options, cluster, *cell))
-                say(options, "round %d: %s on %s at depth %d: %.1f us" % (number + 1, *cell, of_cell[-1]))
-    costs = {cell: statistics.median(of_cell) for cell, of_cell in samples.items()}
-    return [{"command": name, "keys": kind, "depth": depth, "us": round(us, 2),
-             "times_set": round(us / costs["SET", "one key" if kind == "one key" else "few", depth], 2)}
-            for (name, kind, depth), us in costs.items()]
+def measure(options: argparse.Namespace) -> list[dict]:
+    groups = list(groups_of(options))
+    samples: dict[Cell, list[float]] = {cell: [] for group in groups for cell in group}
+    with folder_of(options) as folder, contextlib.ExitStack() as running:
+        # One command that fills the large set writes all its chunks.
+        eddy = running.enter_context(Eddy(options, folder, options.durability, door="resp", settings={"EDDY_LIMITS_DEADLINE_MS": "30000"}))
+        redis = running.enter_context(Redis(options, folder)) if "redis" in options.on else eddy
+        if any(cell.keys == "large" for cell in samples):
+            play(eddy, scripts_of(fills_of(["large"], "SADD", options.members), masters_of((eddy.node, RESP_PORT)), 1, 1))
+        for group in groups * options.rounds:
+            requests = options.requests if group[0].depth > 1 else max(options.requests // 4, 1)
+            loads = [load_of(options, redis if cell.keys == "redis" else eddy, cell, requests) for cell in group]
+            for cell, cost in zip(group, costs_in_turns(loads, requests)):
+                samples[cell].append(cost.us)
+                say(options, "round %d: %s, %s, depth %d: %.1f us" % (len(samples[cell]), *cell, cost.us))
+    return [{**cell._asdict(), "us": round(statistics.median(costs), 2),
+             "times_set": round(statistics.median(us / of_set for us, of_set in zip(costs, samples[beside(cell)])), 2)}
+            for cell, costs in samples.items()]
 
 
-def main(arguments):
+def main(arguments: list[str]) -> None:
     parser = parser_of("./dev bench --commands", __doc__)
     parser.add_argument("--rounds", type=positive, help="how often each cell is measured [3]")
     parser.add_argument("--durability", choices=("os", "sync"), default="os", help="[os]")
     parser.add_argument("--command", type=list_of(str, COMMANDS), default=list(COMMANDS), help="[%s]" % ",".join(COMMANDS))
-    parser.add_argument("--depth", type=list_of(positive), default=[1, 16], help="requests outstanding on each connection [1,16]")
+    parser.add_argument("--on", type=list_of(str, KINDS), default=list(KINDS), help="[%s]" % ",".join(KINDS))
+    parser.add_argument("--depth", type=list_of(positive), default=[1, 16], help="commands in each batch of a connection [1,16]")
     parser.add_argument("--connections", type=positive, default=50, help="[50]")
     parser.add_argument("--keys", type=positive, default=5000, help="[5000]")
-    parser.add_argument("--requests", type=positive, help="of a measurement, a quarter of that at depth 1 [100000]")
+    parser.add_argument("--members", type=positive, help="of the large set [1000000]")
+    parser.add_argument("--requests", type=positive, help="of a measurement, a quarter of that at depth 1 [40000]")
     options = parser.parse_args(arguments)
     options.rounds = options.rounds or (1 if options.quick else 3)
-    options.requests = options.requests or (20_000 if options.quick else 100_000)
+    options.requests = options.requests or (20_000 if options.quick else 40_000)
+    options.members = options.members or (100_000 if options.quick else 1_000_000)
     check_programs(options, "eddyd", "eddyctl")
-    if not shutil.which("redis-benchmark"):
-        fail("there is no redis-benchmark: apt-get install redis-tools")
+    if "redis" in options.on and not Redis.is_installed():
+        options.on.remove("redis")
+        say(options, "without a column for Redis Cluster: apt-get install redis-server adds it")
     rows = measure(options)
     if options.json:
         return show_json({"rows": rows})
-    columns = [(depth, kind) for depth in options.depth for kind in KEYS_OF]
+    kinds = list(dict.fromkeys(row["keys"] for row in rows))
     cells = {(row["command"], row["depth"], row["keys"]): "%.1f (%.2f)" % (row["us"], row["times_set"]) for row in rows}
-    names = list(dict.fromkeys(row["command"] for row in rows))
-    show(["us (times SET)", *("depth %d, %s" % column for column in columns)],
-         [[name, *(cells.get((name, *column), "") for column in columns)] for name in names])
+    lines = dict.fromkeys((row["command"], row["depth"]) for row in rows)
+    return show(["us (times SET)", "depth", *kinds],
+                [[name, str(depth), *(cells.get((name, depth, kind), "") for kind in kinds)] for name, depth in lines])

@@ -12,7 +12,7 @@ from bench_console import fail
 
 READY_SECONDS = 30
 SETTLE_SECONDS = 20
-FLOOR_PORT, REDIS_PORT = 7500, 6379
+FLOOR_PORT, REDIS_PORT, RESP_PORT = 7500, 6379, 7379
 
 
 class Servers:
@@ -194,11 +194,8 @@ class Redis(Servers):
 
 
 def cpu_seconds(processes):
-    total = 0
-    for process in processes:
-        with open("/proc/%d/stat" % process.pid, encoding="ascii") as stat:
-            total += sum(map(int, stat.read().rpartition(")")[2].split()[11:13]))
-    return total / os.sysconf("SC_CLK_TCK")
+    """By the clocks that clock_getcpuclockid names, which Python lacks: /proc counts in hundredths of a second."""
+    return sum(time.clock_gettime(~process.pid << 3 | 2) for process in processes)
 
 
 def settle(*all_servers):

@@ -10,25 +10,32 @@ import unittest
 BENCH = os.path.join(os.environ["EDDY_ROOT"], "tools", "bench.py")
 
 
-def commands(*options):
-    return subprocess.run([sys.executable, BENCH, os.environ["EDDY_BIN"], "--commands", *options], capture_output=True, text=True,
+def commands(*options, kind="--commands"):
+    return subprocess.run([sys.executable, BENCH, os.environ["EDDY_BIN"], kind, *options], capture_output=True, text=True,
                           timeout=250)
 
 
 class Commands(unittest.TestCase):
     def test_each_command_stands_beside_a_set(self):
         with tempfile.TemporaryDirectory() as folder:
-            done = commands("--json", "--command", "HSET,LPUSH,LPOP", "--depth", "4", "--keys", "50", "--requests", "3000", "--rounds",
+            done = commands("--json", "--command", "SADD,LPOP", "--members", "2000", "--depth", "4", "--keys", "500", "--requests", "3000", "--rounds",
                             "1", "--connections", "5", "--quiet", "--dir", folder)
             self.assertEqual(done.returncode, 0, done.stderr)
             self.assertEqual(os.listdir(folder), [], "the data is gone")
         rows = {(row["command"], row["keys"]): row for row in json.loads(done.stdout)["rows"]}
-        self.assertEqual(set(rows), {("SET", "few"), ("SET", "one key"), ("HSET", "few"), ("HSET", "hundred"), ("HSET", "one key"),
-                                     ("LPUSH", "few"), ("LPUSH", "hundred"), ("LPOP", "few"), ("LPOP", "hundred")})
+        self.assertEqual(set(rows), {(name, kind) for name in ("SET", "SADD", "LPOP") for kind in ("few", "one node", "redis")} |
+                         {("SADD", "hundred"), ("LPOP", "hundred"), ("SADD", "large")})
         for (command, _), row in rows.items():
             self.assertGreater(row["us"], 0, row)
             if command == "SET":
                 self.assertEqual(row["times_set"], 1, row)
+
+    def test_one_order_stands_beside_an_eventual_bucket(self):
+        done = commands("--json", "--quick", "--depth", "1", "--keys", "50", "--requests", "2000", kind="--one-order")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        measured = {(row["store"], row["command"]) for row in json.loads(done.stdout)["rows"] if row["us"] > 0 and row["ops_per_s"] > 0}
+        self.assertEqual(measured - {("etcd", "SET")},
+                         {(store, name) for store in ("eventual", "linearizable") for name in ("SET", "INCR", "EVAL")})
 
     def test_usage(self):
         done = commands("--command", "GETX")
