@@ -22,7 +22,7 @@ namespace eddy::node {
 
 namespace {
 
-// Chunks that are read, or emptied, side by side for one operation.
+// Chunks that are read side by side for one operation.
 constexpr size_t kChunksAtOnce = 1024;
 // Where a look needs more than so many, they are read a page at a time.
 constexpr size_t kChunksByName = 8;
@@ -56,7 +56,9 @@ void Node::Core::TakeLarge(OpContext& context, LargeRequest&& request) {
   const bool looks = request.words.empty();
   if (looks && !request.record.empty() && LookByNames(context, request)) return;
   const auto first = looks ? FirstOwner(coordination.placement) : std::nullopt;
-  if (looks && (!first || *first == kSelf || origin.forwarder || operations_.full())) {
+  // An owner that has sent it here takes this node for the first; others ask whoever is quick.
+  const bool is_meant = origin.forwarder && coordination.placement.IsReplica(*origin.forwarder);
+  if (looks && (!first || *first == kSelf || is_meant || operations_.full())) {
     if (edits_.size() >= options_.operations_max) {
       counters.Add(Count::kRefusedBusy);
       return AnswerError(context, origin, TooMany(), 0, 0);
@@ -488,7 +490,9 @@ void Node::Core::GoOnLarge(OpContext& context, uint64_t id) {
 bool Node::Core::ClearChunks(OpContext& context, uint64_t id) {
   ProgramOp& program = std::get<ProgramOp>(*operations_.Find(id));
   LargeWork& work = program.large();
-  const size_t most = ChunksAtOnce();
+  // No limit on the collection's bytes bounds these.
+  constexpr size_t kClearedAtOnce = 256;
+  const size_t most = std::min(ChunksAtOnce(), kClearedAtOnce);
   std::vector<Coordination> reads;
   for (const ProgramOp::Key& key : program.keys()) {
     if (!key.large || program.outcome().taken_back) continue;

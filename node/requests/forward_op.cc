@@ -45,8 +45,10 @@ std::optional<PeerIndex> ForwardOp::Choose(OpContext& context) {
     return MayTry(context, member) && !context.peers.Silent(member);
   };
   const auto usual = [&](PeerIndex member) { return context.peers.TimeOf(member, work()).usual(); };
-  // An edit is for one node, also where that is slow (node/requests/edit_queue.h).
-  const bool bound = std::holds_alternative<wire::EditAction>(request_.action);
+  // An edit is for one node, also where that is slow (node/requests/edit_queue.h). So is a read that
+  // names one: another would count a large collection anew, and then the first one again.
+  const bool bound =
+      std::holds_alternative<wire::EditAction>(request_.action) || !request_.IsWrite();
   if (coordinator_ != kSelf && (bound ? MayTry(context, coordinator_) : sound(coordinator_))) {
     return coordinator_;
   }
@@ -179,7 +181,7 @@ bool ForwardOp::OnTick(OpContext& context) {
     if (now < last.at + LeastPatience(context) || now < last.at + Patience(context)) return false;
     if (patient_) context.peers.LeftUnanswered(last.peer);
     patient_ = false;
-    if (request_.IsWrite() || !OthersAreLeft(context)) return false;
+    if (coordinator_ != kSelf || !OthersAreLeft(context)) return false;
     // Who has answered nobody since is not busy but gone: that is no matter of load.
     const bool gone = now >= last.at + 2 * context.options.hedge_max &&
                       context.peers.TimeOf(last.peer, work()).last_at() < last.at;

@@ -4,6 +4,7 @@ lists, moves or ends keys takes them for one; and what both sides of a partition
 import contextlib
 import json
 import random
+import re
 import shutil
 import tempfile
 import unittest
@@ -165,6 +166,21 @@ class LargeCollectionsTest(unittest.TestCase):
                 pages.append(clients[0].ask("SCAN", pages[-1][0], "MATCH", "one"))
             self.assertEqual([key for _, page in pages for key in page], [b"one"])
             self.assertIn(len(pages), range(2, 6))
+
+    def test_nobody_counts_anew_because_the_first_owner_is_slow(self):
+        with Cluster(4, flags=("--enable-fault-injection",)) as cluster, contextlib.ExitStack() as opened:
+            clients = [opened.enter_context(node.resp()) for node in cluster.nodes]
+
+            def edits():
+                """Whoever has counted a key writes his name into it."""
+                return [int(re.search(rb"\nedits:(\d+)", client.ask("INFO", "eddy"))[1]) for client in clients]
+            clients[0].ask("SADD", "set", *map(name, range(300)))
+            self.assertEqual({client.ask("SCARD", "set") for client in clients * 50}, {300})
+            before = edits()
+            first = cluster.nodes[before.index(max(before))]
+            self.done(first.ctl("faults", "set", json.dumps([{"peer": node.name, "delay_ms": 250} for node in cluster.nodes if node is not first])))
+            self.assertEqual({client.ask("SCARD", "set") for client in clients}, {300})
+            self.assertEqual(edits(), before)
 
     def test_queues_lose_nothing_and_give_nothing_twice(self):
         with Cluster(3) as cluster:
