@@ -82,13 +82,12 @@ def beside(cell: Cell) -> Cell:
 
 
 def groups_of(options: argparse.Namespace) -> Iterator[list[Cell]]:
-    """Cells that take turns. Large records stay among themselves, or a SET would pay for their flushes."""
-    for depth in options.depth:
-        asked = [Cell(name, kind, depth) for kind in options.on for name in options.command if name in KINDS[kind]]
-        cells = dict.fromkeys(each for cell in asked for each in (beside(cell), cell))
-        for kinds in (["few"], ["one node"], ["one key"], ["hundred", "large"], ["redis"]):
-            if group := [cell for cell in cells if cell.keys in kinds]:
-                yield group
+    """Cells that take turns. Large records come last and stay among themselves, or a SET would pay for their flushes."""
+    for kinds in (["few"], ["one node"], ["one key"], ["redis"], ["hundred", "large"]):
+        for depth in options.depth:
+            asked = [Cell(name, kind, depth) for kind in options.on for name in options.command if name in KINDS[kind]]
+            if group := list(dict.fromkeys(each for cell in asked for each in (beside(cell), cell) if each.keys in kinds)):
+                yield from [group] * options.rounds
 
 
 def measure(options: argparse.Namespace) -> list[dict]:
@@ -98,9 +97,10 @@ def measure(options: argparse.Namespace) -> list[dict]:
         # One command that fills the large set writes all its chunks.
         eddy = running.enter_context(Eddy(options, folder, options.durability, door="resp", settings={"EDDY_LIMITS_DEADLINE_MS": "30000"}))
         redis = running.enter_context(Redis(options, folder)) if "redis" in options.on else eddy
-        if any(cell.keys == "large" for cell in samples):
-            play(eddy, scripts_of(fills_of(["large"], "SADD", options.members), masters_of((eddy.node, RESP_PORT)), 1, 1))
-        for group in groups * options.rounds:
+        large = fills_of(["large"], "SADD", options.members)  # empty once it was played
+        for group in groups:
+            if any(cell.keys == "large" for cell in group):
+                play(eddy, scripts_of(large, masters_of((eddy.node, RESP_PORT)), 1, 1))
             requests = options.requests if group[0].depth > 1 else max(options.requests // 4, 1)
             loads = [load_of(options, redis if cell.keys == "redis" else eddy, cell, requests) for cell in group]
             for cell, cost in zip(group, costs_in_turns(loads, requests)):
