@@ -135,6 +135,11 @@ void Node::Core::RunProgram(OpContext& context, uint64_t id) {
   if (!outgrown.empty()) return RunProgram(context, id);
   if (FetchChunks(context, id)) return;
   if (output.waits_as) return SleepProgram(context, id, std::move(output));
+  if (output.reserves_for > Duration{}) {
+    // Nothing rests on what it has seen, so it needs no vote.
+    room_.LeaveToTake(origin.request, context.now.monotonic + output.reserves_for);
+    return EndProgram(context, id, {.result = std::move(output.reply)});
+  }
   program.outcome() = {overlay.edits(), std::move(output), overlay.taken_back()};
   if (!ClearChunks(context, id)) WriteProgram(context, id);
 }

@@ -193,6 +193,7 @@ void Node::Core::TickWaiting(OpContext& context) {
     EndClients(context, all);
     EmptyRoom(context);
   }
+  room_.Tick(now);
   EndClients(context, blocked_.TakeExpired(now));
   if (now < review_waiting_at_) return;
   review_waiting_at_ = now + kReviewEvery;

@@ -37,6 +37,9 @@ struct ProgramOutput {
   // Then: who waits for the same and would take it away. Of those of one name only the first in
   // line is run when a key has changed; empty: it takes nothing away, and is always run.
   std::string rivals = {};
+  // Not zero: it has only seen that there is something, and its client is about to take that. Its
+  // rivals sleep on until the key changes, so long at most.
+  Duration reserves_for = {};
 };
 
 // Where a key was lacking it is run anew, with that key, and what it has said does not count.

@@ -31,6 +31,9 @@ void Cluster::AskEdits() {
 }
 
 void Cluster::AskQueue() {
+  // The next push or pop would hide that somebody was not woken.
+  constexpr Duration kLull = std::chrono::milliseconds(1500);
+  if (edits_.calm() && world_.now.time_since_epoch() / kLull % 2 == 1) return;
   for (uint64_t left = random_.Below(4); left > 0; --left) {
     const NodeIndex node{static_cast<uint8_t>(random_.Below(plan_.nodes))};
     QueueJudge::Ask ask = queue_.Draw(node, world_.now);

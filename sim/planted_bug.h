@@ -77,6 +77,7 @@ enum class PlantedBug : uint8_t {
   kOutcomesUnread,     // a request that was done is not looked for among those that a key names
   kSessionForgotten,   // a node does not heed what a session has seen through others
   kChunksUnnoticed,    // a first owner keeps its counts when a hint or a repair brings it a chunk
+  kReservedForEver,  // nobody is woken for an element that a client was told of and has left there
   kCount
 };
 
@@ -145,6 +146,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "commit-unwritten",
                         "outcomes-unread",
                         "session-forgotten",
-                        "chunks-unnoticed"};
+                        "chunks-unnoticed",
+                        "reserved-for-ever"};
 
 }  // namespace eddy::sim

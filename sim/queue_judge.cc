@@ -19,6 +19,9 @@ namespace {
 
 constexpr std::string_view kQueue = "queue";
 
+// Says that its client will take the element, who never does.
+constexpr std::string_view kPeek = "pop later";
+
 std::string ElementOf(uint64_t ticket) { return fmt::format("e{}", ticket); }
 
 }  // namespace
@@ -38,7 +41,9 @@ node::ProgramOutput QueueJudge::RunPop(const node::ProgramInput& input) {
   if (input.may_wait && element && element->kind == types::ReplyKind::kNull) {
     return {.reply = {}, .waits_as = std::string(input.program), .rivals = std::string(kQueue)};
   }
-  return {.reply = std::move(reply)};
+  if (input.program == kProgram) return {.reply = std::move(reply)};
+  input.keys->TakeBack();
+  return {.reply = {}, .reserves_for = std::chrono::milliseconds(50)};
 }
 
 QueueJudge::Ask QueueJudge::Draw(NodeIndex node, VirtualTime now) {
@@ -54,7 +59,7 @@ QueueJudge::Ask QueueJudge::Draw(NodeIndex node, VirtualTime now) {
   } else {
     pops_[ask.ticket] = {.node = node, .asked_at = now};
     ask.wait_max = std::chrono::milliseconds(random_.Between(1, 5'000));
-    words = {node::kProgramCommand, kProgram, kQueue};
+    words = {node::kProgramCommand, calm_ && ask.ticket % 8 == 0 ? kPeek : kProgram, kQueue};
   }
   ask.request.action = wire::EditAction{.words = PackWords(words)};
   return ask;

@@ -281,11 +281,12 @@ void SimNode::PlantInMessage(NodeId from, wire::PeerMessage* message) {
 
 node::ProgramOutput SimNode::Run(const node::ProgramInput& input) const {
   if (TransactionJudge::IsMine(input.program)) return TransactionJudge::Run(input);
-  if (input.program != QueueJudge::kProgram) return EditJudge::RunTransfer(input);
+  if (!input.program.starts_with(QueueJudge::kProgram)) return EditJudge::RunTransfer(input);
   if (setting_.bug == PlantedBug::kWokenBlind && input.has_waited) {
     return {.reply = {}, .waits_as = std::string(input.program), .rivals = "blind"};
   }
   node::ProgramOutput output = QueueJudge::RunPop(input);
+  if (setting_.bug == PlantedBug::kReservedForEver) output.reserves_for *= 1'000'000;
   if (setting_.bug == PlantedBug::kPopKeeps) input.keys->TakeBack();
   return output;
 }

@@ -30,6 +30,7 @@ void WaitingRoom::LeaveLine(const Waiter& waiter) {
     if (!line->second.empty()) continue;
     lines_.erase(line);
     changed_.erase(key);
+    reserved_.erase(key);
   }
 }
 
@@ -76,6 +77,19 @@ void WaitingRoom::Leave(RequestId request, bool took) {
   if (hands_on && !waiter.rivals.empty()) ChangeAll(waiter.keys);
 }
 
+void WaitingRoom::LeaveToTake(RequestId request, MonotonicTime until) {
+  const Waiter* const waiter = Find(request);
+  if (waiter == nullptr) return;
+  for (const std::string& key : waiter->keys) reserved_.try_emplace(key, until);
+  Leave(request, true);
+}
+
+void WaitingRoom::Tick(MonotonicTime now) {
+  for (const auto& [key, until] : reserved_) {
+    if (until <= now) Change(key);
+  }
+}
+
 void WaitingRoom::LeaveFrom(PeerIndex node) {
   for (const RequestId request : From(node)) {
     Waiter& waiter = waiters_.at(request);
@@ -114,6 +128,7 @@ std::vector<RequestId> WaitingRoom::Wake() {
     if (met.insert(request).second) WakeOne(request, &woken);
   };
   for (const std::string& key : std::exchange(changed_, {})) {
+    reserved_.erase(key);
     for (const auto& [rivals, line] : lines_.at(key)) {
       if (!rivals.empty()) {
         wake(line.begin()->second);

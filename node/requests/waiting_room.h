@@ -57,6 +57,10 @@ class WaitingRoom {
              std::string rivals);
   // Is in here no more. `took`: it changes its keys, which wakes the next by itself.
   void Leave(RequestId request, bool took);
+  // Likewise, and somebody is about to change its keys for it. In case nobody does, the next in line
+  // looks at the first Tick from `until` on.
+  void LeaveToTake(RequestId request, MonotonicTime until);
+  void Tick(MonotonicTime now);
   // Its node is gone: whoever has come from there sleeps for nobody, and whoever looks is to leave.
   void LeaveFrom(PeerIndex node);
 
@@ -88,8 +92,9 @@ class WaitingRoom {
   void WakeOne(RequestId request, std::vector<RequestId>* woken);
 
   std::map<RequestId, Waiter> waiters_;
-  std::unordered_map<std::string, Line> lines_;  // lookup only, by key
-  std::set<std::string> changed_;                // keys with a line
+  std::unordered_map<std::string, Line> lines_;    // lookup only, by key
+  std::set<std::string> changed_;                  // keys with a line
+  std::map<std::string, MonotonicTime> reserved_;  // of those; until they change
 };
 
 }  // namespace eddy::node

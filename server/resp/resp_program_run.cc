@@ -289,6 +289,9 @@ class ProgramRun final : LuaHost {
 // The node does nothing else while it runs scripts that have come together.
 constexpr Duration kBatchTimeMax = std::chrono::milliseconds(100);
 
+// After a peek has found something (server/resp/resp_wait.h).
+constexpr Duration kTakenWithin = std::chrono::milliseconds(100);
+
 // The program has asked KEYS for this, and needs to be run again, with the answer. An older door
 // shows its client an error.
 constexpr std::string_view kLacksListed = "-EDDYKEYS ";
@@ -348,7 +351,9 @@ node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::Prog
   if (program->peeks) {
     input.keys->TakeBack();
     output.published.clear();
-    output.rivals.clear();
+    const bool has_rivals =
+        input.may_wait && !RespRivals(*UnpackWords(program->commands[0])).empty();
+    if (has_rivals && !output.reply.starts_with('-')) output.reserves_for = kTakenWithin;
   }
   return output;
 }

@@ -146,6 +146,18 @@ class QueuesTest(unittest.TestCase):
             self.client().rpush("fair", *range(9))
             self.assertEqual([int(future.result()[1]) for future in waiting], list(range(9)))
 
+    def test_also_where_keys_lie_apart(self):
+        for database in APART:
+            with self.subTest(database=database), concurrent.futures.ThreadPoolExecutor(18) as pool:
+                waiting = [self.pop_later(pool, number % 3, "BLPOP", "idle", "line", 30, database=database) for number in range(18)]
+                served = concurrent.futures.as_completed(waiting)
+                for number in range(len(waiting)):
+                    self.client(0, database).rpush("line", number)
+                    next(served)
+                order = [int(future.result()[1]) for future in waiting]
+                # A client shows as waiting a moment before it stands in line, so neighbours may change places.
+                self.assertLessEqual(sum(abs(got - number) > 3 for number, got in enumerate(order)), 2, order)
+
     def test_who_waits_hears_that_the_element_can_go_nowhere(self):
         client = self.client()
         client.set("nolist", "text")

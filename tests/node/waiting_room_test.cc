@@ -49,6 +49,19 @@ TEST_F(WaitingRoomTest, WakesWhoeverHasWaitedLongest) {
   EXPECT_THAT(Change("key"), ElementsAre(Named(1)));
 }
 
+TEST_F(WaitingRoomTest, WhoGoesToTakeSomethingHasItsTimeForThat) {
+  EnterAndSleep(1, 1);
+  EnterAndSleep(2, 2);
+  EXPECT_THAT(Change("key"), ElementsAre(Named(1)));
+  room_.LeaveToTake(Named(1), MonotonicTime(seconds(5)));
+  room_.Tick(MonotonicTime(seconds(4)));
+  EXPECT_FALSE(room_.HasChanged());
+  room_.Tick(MonotonicTime(seconds(5)));
+  EXPECT_THAT(room_.Wake(), ElementsAre(Named(2)));
+  room_.Tick(MonotonicTime(seconds(6)));
+  EXPECT_FALSE(room_.HasChanged());
+}
+
 TEST_F(WaitingRoomTest, WhoLeavesEmptyHandedWakesTheNext) {
   EnterAndSleep(1, 1);
   EnterAndSleep(2, 2);

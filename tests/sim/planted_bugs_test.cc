@@ -64,7 +64,8 @@ INSTANTIATE_TEST_SUITE_P(
         Planted{PlantedBug::kHoldsAnyVersion, 40}, Planted{PlantedBug::kLetGoAsItWas, 30},
         Planted{PlantedBug::kCommitUnwritten, 45}, Planted{PlantedBug::kOutcomesUnread, 60},
         Planted{PlantedBug::kSessionForgotten, 100},
-        Planted{PlantedBug::kChunksUnnoticed, 2000, 675}),
+        Planted{PlantedBug::kChunksUnnoticed, 2000, 675},
+        Planted{PlantedBug::kReservedForEver, 700, 222}),
     [](const auto& planted) {
       std::string name(kPlantedBugNames[static_cast<size_t>(planted.param.bug)]);
       std::erase(name, '-');
