@@ -194,8 +194,8 @@ Result<RecordHead> ReadRecordHead(ByteReader* reader) {
   return RecordHead{.format = format, .context = *std::move(context), .siblings = siblings};
 }
 
-// `take(SiblingBytes)` for each. False: they are malformed. Left to itself, g++ makes a call of each
-// small read.
+// `take(SiblingBytes)` for each. False: they are malformed. Left to itself, g++ makes a call of
+// each small read.
 template <class Take>
 [[gnu::flatten]] bool ReadSiblings(const RecordHead& head, ByteReader* reader, Take take) {
   // Siblings are in the order of their actors, and so is the context.

@@ -74,7 +74,7 @@ class ChunkBook {
   ScoreOrder order_;
   std::set<std::string> expiring_;  // those with elements that do
   std::set<std::string> doubled_;
-  // Of a stream: those with entries that would belong to a later chunk, which another replica began.
+  // Of a stream: those with entries that belong to a later chunk, which another replica began.
   std::set<std::string> overlapping_;
   std::vector<std::pair<std::string, Contents>> before_;
 };

@@ -21,6 +21,7 @@ namespace eddy::node {
 class ForwardOp {
  public:
   // `coordinator`: whom the same write was handed to before, or kSelf. It knows the request again.
+  // Of a read: the one node that is to serve it, as long as that can be reached.
   ForwardOp(uint64_t op, const Origin& origin, wire::ClientRequest&& request,
             MonotonicTime deadline, const Placement& placement, bool sloppy, PeerIndex coordinator);
 

@@ -57,8 +57,8 @@ class WaitingRoom {
              std::string rivals);
   // Is in here no more. `took`: it changes its keys, which wakes the next by itself.
   void Leave(RequestId request, bool took);
-  // Likewise, and somebody is about to change its keys for it. In case nobody does, the next in line
-  // looks at the first Tick from `until` on.
+  // Likewise, and somebody is about to change its keys for it. In case nobody does, the next in
+  // line looks at the first Tick from `until` on.
   void LeaveToTake(RequestId request, MonotonicTime until);
   void Tick(MonotonicTime now);
   // Its node is gone: whoever has come from there sleeps for nobody, and whoever looks is to leave.

@@ -94,7 +94,7 @@ class RespPipeline {
   bool gathers() const { return gathers_; }
   bool GatheredIsLast() const { return alone_place_ + 1 == end_place_; }
   void EndGathering();
-  // As RunAlone, but beside others of its kind: it may touch any key of this hash slot, and no other.
+  // As RunAlone, but beside others of its kind: it touches keys of this hash slot alone.
   void RunInSlot(uint16_t slot, Steps run);
   // While such commands run, one of another kind must not come: after AwaitSlots there is no room
   // until they have ended.

@@ -1,7 +1,7 @@
 // Scripts in a pipeline. One may touch keys that it does not name, so it must not pass a command
 // before it unless the two cannot meet:
 //
-//   database 0            a script stays in its hash slot: those of different slots run side by side
+//   database 0            a script stays in its hash slot: those of other slots run side by side
 //   databases 1 to 15     all keys share a slot: scripts that have come together are one program
 //   a linearizable one    a script may touch any key: one at a time
 #include <memory>
