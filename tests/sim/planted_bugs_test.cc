@@ -80,7 +80,7 @@ TEST(PlantedBugs, WhatIsNotThereIsNotFound) {
 
 TEST(PlantedBugs, NoneIsLeftOut) {
   // The list above has every bug that there is.
-  EXPECT_EQ(static_cast<size_t>(PlantedBug::kCount), 64u);
+  EXPECT_EQ(static_cast<size_t>(PlantedBug::kCount), 66u);
 }
 
 }  // namespace
