@@ -51,7 +51,7 @@ class FunctionsTest(unittest.TestCase):
         self.connect()
         self.wait_for_all()
         self.assertEqual([client.ask("FCALL", "SELL", 1, "stock", 3) for client in self.clients], [6, 3, 0])
-        self.assertRaisesRegex(RespError, "^SOLDOUT", self.ask, "FCALL", "sell", 1, "stock", 1)
+        self.assertRaisesRegex(RespError, "^ERR SOLDOUT", self.ask, "FCALL", "sell", 1, "stock", 1)
         for words in (("MULTI",), ("INCRBY", "stock", 5), ("FCALL", "sell", 1, "stock", 2), ("FCALL", "calls", 0), ("FCALL", "calls", 0)):
             self.ask(*words)
         self.assertEqual(self.ask("EXEC"), [5, 3, 1, 1])
