@@ -108,7 +108,8 @@ class PatternMatcher {
 
   void Spend(size_t steps) {
     constexpr size_t kStepsUnseen = 10'000;
-    if ((steps_ += steps) < kStepsUnseen) return;
+    steps_ += steps;
+    if (steps_ < kStepsUnseen) return;
     steps_ = 0;
     KeepToLuaTime(lua_);
   }
