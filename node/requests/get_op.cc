@@ -536,6 +536,12 @@ bool GetOp::Progress(OpContext& context) {
     if (coordination_.one_order) {
       const bool settled = storage::IsSettled(*storage::DecodeVoted(encoded_));
       const bool held = !storage::HolderIn(encoded_).empty();
+      if (held && !settled && LooksAtOnce()) {
+        // No vote settles it before its holder ends, who may wait for whoever asks here. To name a
+        // holder shows nothing, and costs at worst another try.
+        AnswerJoin(context);
+        return true;
+      }
       if (!settled || (held && !LooksAtOnce())) return AskAgain(context);
     }
     phase_ = Phase::kWritingBack;

@@ -53,6 +53,9 @@ TEST(Seeds, KeepEveryPromiseInClustersOfAnySize) {
 // There a script that only reads was answered with a change that never got its votes.
 TEST(Seeds, WhoOnlyReadsInAProgramIsShownWhatIsVotedFor) { EXPECT_EQ(RunSeed(403).violation, ""); }
 
+// There each held a key that the other had read, and a round without a vote hid who held it.
+TEST(Seeds, TransactionsDoNotWaitForEachOther) { EXPECT_EQ(RunSeed(1'533).violation, ""); }
+
 TEST(Seeds, CommandsHaveOneOrderWhileAllIsWell) {
   uint64_t edits = 0;
   for (uint64_t seed = 2'000; seed < 2'200; ++seed) {
