@@ -39,6 +39,14 @@ local function caught(ok, ...)
 end
 function globals.pcall(...) return caught(pcall(...)) end
 
+-- Lua would run the handler within the hook that ends a script, where no hook could end it.
+local function handled(handler, ok, ...)
+  if ok then return ok, ... end
+  local _, said = pcall(handler, (...))
+  return false, said
+end
+function globals.xpcall(run, handler) return handled(handler, pcall(run)) end
+
 local function refuse() error('Attempt to modify a readonly table', 2) end
 local is_facade = {}
 local function facade(behind, shown)
