@@ -2,6 +2,7 @@
 // that its scripts call, run by their own handlers on what the keys hold.
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <deque>
 #include <set>
 #include <utility>
@@ -328,12 +329,14 @@ node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::Prog
     return node::ProgramOutput{.reply = std::string(reply)};
   };
   const bool is_batch = !program->is_transaction && program->commands.size() > 1;
-  const MonotonicTime until = is_batch ? host.front->moment() + kBatchTimeMax : MonotonicTime();
+  // The node's own clock stands still during a turn.
+  using Clock = std::chrono::steady_clock;
+  const auto until = is_batch ? Clock::now() + kBatchTimeMax : Clock::time_point();
   for (const std::string& command : program->commands) {
     const std::string reply = run.Run(*UnpackWords(command));
     output.reply += reply;
     if (is_batch && (input.keys->taken_back() || run.lacks_listed() ||
-                     output.reply.size() > kValueBytesMax || host.front->moment() > until)) {
+                     output.reply.size() > kValueBytesMax || Clock::now() > until)) {
       return undone(kRespOneByOne);
     }
     if (run.lacks_listed()) return undone(ReplyLacking(*run.lacks_listed()));
