@@ -36,21 +36,19 @@ void AppendBytes(std::string* out, std::string_view bytes) {
   out->append(bytes);
 }
 
-uint64_t ByteReader::LongVarint() {
+ByteReader::ParsedVarint ByteReader::ParseVarint(std::string_view bytes) {
   uint64_t value = 0;
-  const size_t bytes_max = ok_ ? std::min(rest_.size(), kVarintBytesMax) : 0;
+  const size_t bytes_max = std::min(bytes.size(), kVarintBytesMax);
   for (size_t i = 0; i < bytes_max; ++i) {
-    const auto byte = static_cast<uint8_t>(rest_[i]);
+    const auto byte = static_cast<uint8_t>(bytes[i]);
     value |= uint64_t{byte & 0x7fU} << (7 * i);
     if (byte >= 0x80) continue;
     // The tenth byte has room for one bit only, and a last byte of zero means a longer form than
     // needed.
     if ((i == kVarintBytesMax - 1 && byte > 1) || (i > 0 && byte == 0)) break;
-    rest_.remove_prefix(i + 1);
-    return value;
+    return {.value = value, .bytes = i + 1};
   }
-  ok_ = false;
-  return 0;
+  return {};
 }
 
 }  // namespace eddy

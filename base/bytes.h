@@ -117,7 +117,18 @@ class ByteReader {
     if (ok_) std::memcpy(&value, bytes.data(), sizeof(T));
     return value;
   }
-  uint64_t LongVarint();
+  struct ParsedVarint {
+    uint64_t value = 0;
+    size_t bytes = 0;  // 0: it is malformed
+  };
+  // Takes no reader, so that one which is a local variable stays in registers.
+  static ParsedVarint ParseVarint(std::string_view bytes);
+  uint64_t LongVarint() {
+    const ParsedVarint parsed = ok_ ? ParseVarint(rest_) : ParsedVarint();
+    ok_ = parsed.bytes > 0;
+    rest_.remove_prefix(parsed.bytes);
+    return parsed.value;
+  }
 
   std::string_view rest_;
   bool ok_ = true;

@@ -121,6 +121,8 @@ class Record {
                                          std::vector<Mark> marks = {});
 
  private:
+  friend class Excerpt;
+
   void DropSeen(const CausalContext& seen, const Author& author);
   // Notes how far the chain of a running total had come that is dropped. Not where the author began
   // it and remembers all of it: then nobody can add to it any more.

@@ -257,6 +257,7 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::WriteRequest&&
 }
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ReadReply reply) {
+  if (reply.takes_brief) peers.NoteTakesBrief(from);
   if (Background::IsMine(reply.op)) return background.Receive(context, from, std::move(reply));
   const Operation* operation = operations_.Find(reply.op);
   if (operation != nullptr && std::holds_alternative<ElectOp>(*operation)) {
@@ -264,6 +265,11 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ReadReply repl
         reply.op, [&](ElectOp& op) { return op.OnReadReply(context, from, std::move(reply)); });
   }
   With<GetOp>(reply.op, [&](GetOp& op) { return op.OnReadReply(context, from, std::move(reply)); });
+}
+
+void Node::Core::Handle(OpContext& context, PeerIndex from, wire::DigestReply reply) {
+  With<DigestRead>(
+      reply.op, [&](DigestRead& op) { return op.OnDigestReply(context, from, std::move(reply)); });
 }
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, wire::SegmentReply reply) {
@@ -360,6 +366,10 @@ void Node::Core::Complete(Now now, storage::StoreResult&& result) {
     } else if (auto* write = std::get_if<ServedWrite>(operation)) {
       if (write->to()) background.handover().NoteWritten(*write->to());
       ended = write->OnStore(context, result);
+    } else if (auto* digests = std::get_if<DigestRead>(operation)) {
+      ended = digests->OnStore(context, std::move(result));
+    } else if (auto* served = std::get_if<ServedDigests>(operation)) {
+      ended = served->OnStore(context, std::move(result));
     } else if (auto* witness = std::get_if<ServedLease>(operation)) {
       ended = witness->OnStore(context, result);
     }
@@ -389,6 +399,7 @@ void Node::Core::PeerDown(Now now, PeerIndex peer) {
     if (auto* get = std::get_if<GetOp>(&operation)) return get->OnPeerDown(context, peer);
     if (auto* elect = std::get_if<ElectOp>(&operation)) return elect->OnPeerDown(context, peer);
     if (auto* scan = std::get_if<ChunkScan>(&operation)) return scan->OnPeerDown(context, peer);
+    if (auto* read = std::get_if<DigestRead>(&operation)) return read->OnPeerDown(context, peer);
     if (auto* forward = std::get_if<ForwardOp>(&operation)) {
       return forward->OnPeerDown(context, peer);
     }
@@ -417,6 +428,7 @@ void Node::Core::Tick(Now now) {
     if (auto* get = std::get_if<GetOp>(&operation)) return get->OnTick(context);
     if (auto* elect = std::get_if<ElectOp>(&operation)) return elect->OnTick(context);
     if (auto* scan = std::get_if<ChunkScan>(&operation)) return scan->OnTick(context);
+    if (auto* read = std::get_if<DigestRead>(&operation)) return read->OnTick(context);
     if (auto* forward = std::get_if<ForwardOp>(&operation)) return forward->OnTick(context);
     if (auto* put = std::get_if<PutOp>(&operation)) {
       const bool ended = put->OnTick(context);

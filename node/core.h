@@ -25,6 +25,7 @@
 #include "node/requests/blocked_clients.h"
 #include "node/requests/chunk_books.h"
 #include "node/requests/chunk_scan.h"
+#include "node/requests/digest_read.h"
 #include "node/requests/edit_queue.h"
 #include "node/requests/elect_op.h"
 #include "node/requests/finish_op.h"
@@ -64,7 +65,9 @@ class Node::Core {
   void Tick(Now now);
   void BeginStop();
 
-  // Before the effects are taken: what is to be stored may be what somebody waits for.
+  // Before the effects are taken: no more keys join them.
+  void SendDigestReads();
+  // Likewise: what is to be stored may be what somebody waits for.
   void NoteChanges() {
     if (!room_.empty()) room_.Note(effects.verbs);
   }
@@ -84,7 +87,8 @@ class Node::Core {
   ActorLease lease;
   BucketTable buckets;
   Background background;
-  bool no_room = false;       // the store refuses puts
+  bool no_room = false;  // the store refuses puts
+  bool reads_singly = false;
   ProgramRunner run_program;  // null: there is none
 
   size_t operations() const { return operations_.size() + unsettled_.size(); }
@@ -100,7 +104,14 @@ class Node::Core {
   };
   using Operation =
       std::variant<GetOp, PutOp, ElectOp, ProgramOp, ChunkScan, TransactionOp, FinishOp, ForwardOp,
-                   ServedRead, ServedWrite, ServedLease, LeaseRow>;
+                   DigestRead, ServedRead, ServedDigests, ServedWrite, ServedLease, LeaseRow>;
+
+  // One of the writes of a program.
+  struct Part {
+    EditQueue::Edit edit;
+    OpenedKey opened;                    // what it builds on
+    types::ChunkedKey* large = nullptr;  // whose record it writes
+  };
 
   // What a member has said of our lease.
   struct Witness {
@@ -118,6 +129,8 @@ class Node::Core {
 
   void Handle(OpContext& context, PeerIndex from, wire::ReadRequest request);
   void Handle(OpContext& context, PeerIndex from, wire::ReadReply reply);
+  void Handle(OpContext& context, PeerIndex from, wire::DigestRequest request);
+  void Handle(OpContext& context, PeerIndex from, wire::DigestReply reply);
   void Handle(OpContext& context, PeerIndex from, wire::WriteRequest&& request);
   void Handle(OpContext& context, PeerIndex from, const wire::WriteReply& reply);
   void Handle(OpContext& context, PeerIndex from, wire::SegmentReply reply);
@@ -189,7 +202,15 @@ class Node::Core {
     difference.promised = std::max(difference.promised, promised);
     difference.due = true;
   }
-  void ReadForEdits(OpContext& context, Coordination&& read);
+  // The read that the queue of a key waits for (core_opening.cc): with others, or else alone.
+  void ReadForEdits(OpContext& context, const Coordination& read);
+  // Of `key`, which lies where that of `read` does. `program`: as in OpenedKey. False: it cannot.
+  bool ReadWithOthers(OpContext& context, const Coordination& read, std::string_view key,
+                      uint64_t program);
+  void ReadAlone(OpContext& context, Coordination read, uint64_t program);
+  static Error TooManyOperations() {
+    return {Code::kBusy, "too many operations are in flight on this node; slow down"};
+  }
   bool HasEnded() const {
     return !opened_.empty() || !parts_.empty() || !large_.empty() || !pages_.empty() ||
            room_.HasChanged();
@@ -202,8 +223,10 @@ class Node::Core {
   // How the store knows the request again; nullopt for those that have no id.
   std::optional<storage::EditVerb::Request> RequestOf(Now now,
                                                       const Coordination& coordination) const;
-  // `opened`: as the key was read; what it has told one edit, the next one finds here.
-  void BeginEdit(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opened);
+  // `opened`: as the key was read; what it has told one edit, the next one finds here. Returns the
+  // terms that it is made on; nullopt: it has got no dots, and is answered.
+  std::optional<types::EditTerms> BeginEdit(OpContext& context, EditQueue::Edit&& edit,
+                                            OpenedKey* opened);
 
   // `words`: kProgramCommand, its bytes, and its keys.
   void CoordinateProgram(OpContext& context, Coordination&& coordination,
@@ -300,7 +323,8 @@ class Node::Core {
   bool FetchChunks(OpContext& context, uint64_t program);
   bool ClearChunks(OpContext& context, uint64_t program);
   size_t ChunksAtOnce() const;
-  void ReadChunks(OpContext& context, uint64_t program, std::vector<Coordination>* reads);
+  void ReadChunks(OpContext& context, uint64_t program, std::span<const std::string> keys);
+  void ReadChunkAlone(OpContext& context, uint64_t program, const std::string& key);
   void BeginScan(OpContext& context, uint64_t program, const std::string& key,
                  const std::string& from);
   void TakeChunk(OpContext& context, OpenedKey&& opened);
@@ -308,9 +332,8 @@ class Node::Core {
   void UsePage(OpContext& context, ProgramOp& program, ChunkPage&& page);
   // All that was awaited has come.
   void GoOnLarge(OpContext& context, uint64_t program);
-  // The writes of those of the operation's keys that are large, each with what it builds on.
-  void AddLargeParts(OpContext& context, ProgramOp& program, std::vector<EditQueue::Edit>* parts,
-                     std::vector<OpenedKey>* opened);
+  // The writes of those of the operation's keys that are large.
+  void AddLargeParts(OpContext& context, ProgramOp& program, std::vector<Part>* parts);
   void ReturnBooks(OpContext& context, ProgramOp& program);
 
   bool MayBeHintedFor(NodeId owner) const;
@@ -348,6 +371,8 @@ class Node::Core {
   // Of keys that wait there: the number of a round that some owner has promised, greater than that
   // which this node may lead them by.
   std::map<std::string, uint64_t> contested_;
+  std::vector<uint64_t> unsent_reads_;  // digest reads that this turn has begun
+  size_t turn_reads_ = 0;               // for edits, in this turn
   std::vector<OpenedKey> opened_;
   std::vector<EndedPart> parts_;
   std::vector<LargeRequest> large_;

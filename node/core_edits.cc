@@ -90,9 +90,11 @@ void Node::Core::CoordinateEdit(OpContext& context, Coordination&& coordination,
   }
   const bool locks = coordination.one_order && WordIs(words->front(), types::kLock);
   coordination.new_round = locks;
-  Queue(
-      context,
-      {.coordination = std::move(coordination), .words = std::move(action.words), .alone = locks});
+  const uint64_t dots = types::DotsFor(*words);
+  Queue(context, {.coordination = std::move(coordination),
+                  .words = std::move(action.words),
+                  .alone = locks,
+                  .dots = dots});
 }
 
 void Node::Core::Queue(OpContext& context, EditQueue::Edit&& edit) {
@@ -103,7 +105,7 @@ void Node::Core::Queue(OpContext& context, EditQueue::Edit&& edit) {
         {Code::kBusy, "nothing done: too many commands wait on this node; slow down"}, 0, 0);
   }
   const Coordination* const read = edits_.Add(std::move(edit));
-  if (read != nullptr) ReadForEdits(context, Coordination(*read));
+  if (read != nullptr) ReadForEdits(context, *read);
 }
 
 void Node::Core::CoordinateVoted(OpContext& context, Coordination&& coordination,
@@ -186,29 +188,6 @@ void Node::Core::LevelDue(OpContext& context) {
   }
 }
 
-void Node::Core::ReadForEdits(OpContext& context, Coordination&& read) {
-  const auto contested = contested_.extract(read.key);
-  if (operations_.full()) {
-    return opened_.push_back({.key = read.key, .error = Error{Code::kBusy, "too many operations"}});
-  }
-  read.op = operations_.NextId();
-  read.origin = {.since = context.now.monotonic, .opens_edits = true};
-  if (read.one_order) {
-    const auto dot = lease.Mint();
-    if (!dot) {
-      return opened_.push_back(
-          {.key = read.key, .error = Error{Code::kBusy, "this node is leasing counters"}});
-    }
-    const uint64_t greater_than =
-        std::max<uint64_t>(contested ? contested.mapped() : 0, read.new_round ? 1 : 0);
-    auto& made = Make<ElectOp>(std::move(read), lattice::Dot{lease.actor(), *dot}, lease.history(),
-                               greater_than);
-    return Settle(made.id(), made, made.Begin(context));
-  }
-  auto& made = Make<GetOp>(std::move(read), wire::GetAction{.all_siblings = true});
-  Settle(made.id(), made, made.Begin(context));
-}
-
 void Node::Core::BeginOpened(OpContext& context) {
   while (HasEnded()) {
     for (EndedPart& part : std::exchange(parts_, {})) EndPart(context, std::move(part));
@@ -220,6 +199,10 @@ void Node::Core::BeginOpened(OpContext& context) {
     opened_.pop_back();
     if (opened.program != 0) {
       TakeChunk(context, std::move(opened));
+      continue;
+    }
+    if (opened.unread) {
+      ReadAlone(context, *edits_.Next(opened.key), 0);
       continue;
     }
     EditQueue::Turn turn = edits_.Take(opened.key);
@@ -241,7 +224,7 @@ void Node::Core::BeginOpened(OpContext& context) {
     for (EditQueue::Edit& edit : turn.edits) {
       if (HoldUp(context, opened, &edit)) continue;
       std::optional<Error> error = opened.error;
-      if (!error && operations_.full()) error = Error{Code::kBusy, "too many operations"};
+      if (!error && operations_.full()) error = TooManyOperations();
       if (error) {
         error->text = "nothing written: " + error->text;
         edit.more.push_back(edit.coordination.origin);
@@ -252,8 +235,8 @@ void Node::Core::BeginOpened(OpContext& context) {
       fences_.Succeed(opened.op, op);
       BeginEdit(context, std::move(edit), &opened);
     }
-    const Coordination* const next = edits_.Next(opened.key);
-    if (next != nullptr) ReadForEdits(context, Coordination(*next));
+    const Coordination* const next = turn.last ? nullptr : edits_.Next(opened.key);
+    if (next != nullptr) ReadForEdits(context, *next);
     if (lets_go) LetOn(context, opened.key);
   }
 }
@@ -274,9 +257,9 @@ std::optional<storage::EditVerb::Request> Node::Core::RequestOf(
       .begins_list = view_.all_read_outcomes};
 }
 
-void Node::Core::BeginEdit(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opened) {
-  const auto words = UnpackWords(edit.words);
-  const uint64_t dots = storage::DotsForEdit(*words);
+std::optional<types::EditTerms> Node::Core::BeginEdit(OpContext& context, EditQueue::Edit&& edit,
+                                                      OpenedKey* opened) {
+  const uint64_t dots = edit.dots > 0 ? edit.dots : storage::DotsForEdit(*UnpackWords(edit.words));
   const auto first = lease.Mint(dots);
   if (!first) {
     edit.more.push_back(edit.coordination.origin);
@@ -284,18 +267,20 @@ void Node::Core::BeginEdit(OpContext& context, EditQueue::Edit&& edit, OpenedKey
       AnswerError(context, origin,
                   {Code::kBusy, "nothing written: this node is leasing counters; try again"}, 0, 0);
     }
-    return;
+    return std::nullopt;
   }
   const BucketProperties& bucket = buckets.Find(edit.coordination.bucket);
+  const types::EditTerms terms{.author = {lease.actor(), lease.history()},
+                               .first_counter = *first,
+                               .dots = dots,
+                               .timestamp = clock_.Tick(context.now.wall),
+                               .now = context.now.wall,
+                               .ttl = bucket.ttl,
+                               .random = random_.Next(),
+                               .last_writer_wins = bucket.conflict == Conflict::kLastWriter};
   storage::EditVerb verb{.words = std::move(edit.words),
-                         .terms = {.author = {lease.actor(), lease.history()},
-                                   .first_counter = *first,
-                                   .dots = dots,
-                                   .timestamp = clock_.Tick(context.now.wall),
-                                   .now = context.now.wall,
-                                   .ttl = bucket.ttl,
-                                   .random = random_.Next(),
-                                   .last_writer_wins = bucket.conflict == Conflict::kLastWriter},
+                         .terms = terms,
+                         .patch_bytes_min = options_.patch_bytes_min,
                          .round = opened->round,
                          .remembered_since = opened->remembered_since,
                          .seen = std::move(edit.seen)};
@@ -306,6 +291,7 @@ void Node::Core::BeginEdit(OpContext& context, EditQueue::Edit&& edit, OpenedKey
   auto& made = Make<PutOp>(std::move(edit.coordination));
   for (const Origin& origin : edit.more) made.AddOrigin(origin);
   Settle(made.id(), made, made.BeginEdit(context, std::move(verb)));
+  return terms;
 }
 
 }  // namespace eddy::node

@@ -29,10 +29,6 @@ constexpr size_t kChunksByName = 8;
 // No element takes less in a record.
 constexpr size_t kElementBytesMin = 16;
 
-Error TooMany() {
-  return {Code::kBusy, "too many operations are in flight on this node; slow down"};
-}
-
 // One that only looks like it costs a look at the key's chunks.
 bool IsTend(const EditQueue::Edit& edit) { return edit.words.ends_with(types::kTend); }
 
@@ -61,11 +57,11 @@ void Node::Core::TakeLarge(OpContext& context, LargeRequest&& request) {
   if (looks && (!first || *first == kSelf || is_meant || operations_.full())) {
     if (edits_.size() >= options_.operations_max) {
       counters.Add(Count::kRefusedBusy);
-      return AnswerError(context, origin, TooMany(), 0, 0);
+      return AnswerError(context, origin, TooManyOperations(), 0, 0);
     }
     const bool begins =
         edits_.Add({.coordination = coordination, .words = {}, .look = std::move(request.look)});
-    if (begins) ReadForEdits(context, std::move(coordination));
+    if (begins) ReadForEdits(context, coordination);
     return;
   }
   const auto key = storage::DecodeKey(coordination.key);
@@ -121,6 +117,7 @@ void Node::Core::BeginCommands(OpContext& context, OpenedKey&& opened,
   CHECK(program.AddKey(edits.front().coordination.client_key).has_value());
   fences_.Succeed(opened.op, id);
   program.Opened(std::move(opened));
+  program.commands().reserve(edits.size());
   for (EditQueue::Edit& edit : edits) {
     if (!edit.look) recent_.Begin(edit.coordination.origin.request, id, {}, true);
     program.commands().push_back({.edit = std::move(edit), .random = random_.Next()});
@@ -246,14 +243,15 @@ void Node::Core::EndCommands(OpContext& context, uint64_t id, wire::ClientReply&
         recent_.Forget(request);
       }
     }
-    edit.more.push_back(edit.coordination.origin);
-    for (const Origin& origin : edit.more) {
+    const auto answer = [&](const Origin& origin) {
       if (own.error) {
         AnswerError(context, origin, *own.error, own.needed, own.answered);
       } else {
         Answer(context, origin, own);
       }
-    }
+    };
+    std::ranges::for_each(edit.more, answer);
+    answer(edit.coordination.origin);
   }
 }
 
@@ -276,7 +274,7 @@ void Node::Core::OpenLarge(OpContext& context, ProgramOp& program, ProgramOp::Ke
                                .random = random_.Next()};
   large.chunked.emplace(*std::move(root), large.book, options_.chunks, terms);
   for (const auto& [chunk, record] : large.records) {
-    large.chunked->Add(chunk, *storage::DecodeRecord(record));
+    large.chunked->Add(chunk, *storage::DecodeExcerpt(record));
   }
   if (large.book != nullptr) large.book->Keep();
   const bool suspects = std::ranges::any_of(
@@ -284,20 +282,21 @@ void Node::Core::OpenLarge(OpContext& context, ProgramOp& program, ProgramOp::Ke
   if (suspects) large.chunked->Suspect();
 }
 
-void Node::Core::AddLargeParts(OpContext& context, ProgramOp& program,
-                               std::vector<EditQueue::Edit>* parts,
-                               std::vector<OpenedKey>* opened) {
+void Node::Core::AddLargeParts(OpContext& context, ProgramOp& program, std::vector<Part>* parts) {
   for (ProgramOp::Key& key : program.keys()) {
     if (!key.large || key.large->book == nullptr || program.outcome().taken_back) continue;
     const std::vector<types::ChunkedKey::Edit> edits = key.large->chunked->Edits();
     const Duration behind_others =
         context.options.deadline_default * (edits.size() / kChunksAtOnce);
+    if (parts->empty()) parts->reserve(edits.size());
     for (const types::ChunkedKey::Edit& edit : edits) {
-      parts->push_back({.coordination = OfChunk(program, key, edit.chunk, context),
-                        .words = types::PackChunkEdit(edit.edit)});
-      parts->back().coordination.deadline += behind_others;
-      opened->push_back(
-          {.record = edit.chunk.empty() ? key.opened.record : key.large->records[edit.chunk]});
+      Part& part = parts->emplace_back();
+      part.edit.coordination = OfChunk(program, key, edit.chunk, context);
+      part.edit.coordination.deadline += behind_others;
+      part.edit.words = types::PackChunkEdit(edit.edit);
+      part.opened.record =
+          std::move(edit.chunk.empty() ? key.opened.record : key.large->records[edit.chunk]);
+      part.large = &*key.large->chunked;
     }
   }
 }
@@ -324,7 +323,7 @@ bool Node::Core::FetchChunks(OpContext& context, uint64_t id) {
                        return command.edit.look.has_value();
                      });
   const size_t most = ChunksAtOnce();
-  std::vector<Coordination> reads;
+  std::vector<std::string> reads;
   for (const ProgramOp::Key& key : program.keys()) {
     if (!key.large) continue;
     const auto& lacking = key.large->chunked->lacking();
@@ -337,11 +336,11 @@ bool Node::Core::FetchChunks(OpContext& context, uint64_t id) {
     }
     for (const std::string& chunk : lacking.chunks) {
       if (reads.size() == most) break;
-      reads.push_back(OfChunk(program, key, chunk, context));
+      reads.push_back(storage::KeyOfChunk(key.key, chunk));
     }
   }
   if (reads.empty()) return false;
-  ReadChunks(context, id, &reads);
+  ReadChunks(context, id, reads);
   return true;
 }
 
@@ -351,21 +350,19 @@ size_t Node::Core::ChunksAtOnce() const {
   return std::clamp<size_t>(free / 2, 1, kChunksAtOnce);
 }
 
-void Node::Core::ReadChunks(OpContext& context, uint64_t id, std::vector<Coordination>* reads) {
-  LargeWork& work = std::get<ProgramOp>(*operations_.Find(id)).large();
-  work.awaited = reads->size();
-  if (operations_.size() + reads->size() > options_.operations_max) {
-    counters.Add(Count::kRefusedBusy);
-    work.awaited = 1;
-    context.opened.push_back({.key = reads->front().key, .error = TooMany(), .program = id});
-    return;
+void Node::Core::ReadChunks(OpContext& context, uint64_t id, std::span<const std::string> keys) {
+  ProgramOp& program = std::get<ProgramOp>(*operations_.Find(id));
+  program.large().awaited = keys.size();
+  // All keys of a program have the same owners.
+  const Coordination read = OfChunk(program, program.keys().front(), {}, context);
+  for (const std::string& key : keys) {
+    if (!ReadWithOthers(context, read, key, id)) ReadChunkAlone(context, id, key);
   }
-  for (Coordination& read : *reads) {
-    read.origin.opens_edits = true;
-    read.op = operations_.NextId();
-    auto& made = Make<GetOp>(std::move(read), wire::GetAction{.all_siblings = true});
-    Settle(made.id(), made, made.Begin(context));
-  }
+}
+
+void Node::Core::ReadChunkAlone(OpContext& context, uint64_t id, const std::string& key) {
+  ProgramOp& program = std::get<ProgramOp>(*operations_.Find(id));
+  ReadAlone(context, OfChunk(program, *program.KeyOf(key), storage::ChunkIn(key), context), id);
 }
 
 void Node::Core::BeginScan(OpContext& context, uint64_t id, const std::string& key,
@@ -374,7 +371,7 @@ void Node::Core::BeginScan(OpContext& context, uint64_t id, const std::string& k
   Coordination scan = OfChunk(program, *program.KeyOf(key), {}, context);
   if (operations_.full()) {
     counters.Add(Count::kRefusedBusy);
-    return context.pages.push_back({.program = id, .key = key, .error = TooMany()});
+    return context.pages.push_back({.program = id, .key = key, .error = TooManyOperations()});
   }
   scan.op = operations_.NextId();
   const uint64_t op = scan.op;
@@ -387,28 +384,34 @@ void Node::Core::TakeChunk(OpContext& context, OpenedKey&& opened) {
   Operation* const operation = operations_.Find(opened.program);
   if (operation == nullptr) return;
   const uint64_t id = opened.program;
+  if (opened.unread) return ReadChunkAlone(context, id, opened.key);
   ProgramOp& program = std::get<ProgramOp>(*operation);
   LargeWork& work = program.large();
   ProgramOp::Key& key = *program.KeyOf(opened.key);
   const std::string chunk = opened.key.substr(key.key.size());
   fences_.Succeed(opened.op, id);
-  auto record = storage::DecodeRecord(opened.record);
+  // An excerpt borrows its bytes from where they stay.
+  const bool stays = !opened.error && !work.clears && !work.page;
+  const std::string& bytes =
+      stays ? key.large->records[chunk] = std::move(opened.record) : opened.record;
+  auto record = storage::DecodeExcerpt(bytes);
   if (!opened.error && !record) opened.error = record.error();
   if (opened.error) {
     work.error = std::move(opened.error);
   } else if (work.clears) {
-    if (!record->siblings().empty() && operations_.full()) {
-      work.error = TooMany();
-    } else if (!record->siblings().empty()) {
+    const bool holds = storage::SiblingsIn(bytes) > 0;
+    if (holds && operations_.full()) {
+      work.error = TooManyOperations();
+    } else if (holds) {
       Coordination clear = OfChunk(program, key, chunk, context);
       clear.op = operations_.NextId();
       auto& made = Make<PutOp>(std::move(clear));
-      return Settle(made.id(), made, made.BeginDelete(context, {.seen = record->context()}));
+      return Settle(made.id(), made,
+                    made.BeginDelete(context, {.seen = record->record().context()}));
     }
   } else if (work.page) {
     work.page->records[chunk] = std::move(opened.record);
   } else {
-    key.large->records[chunk] = std::move(opened.record);
     key.large->chunked->Add(chunk, *std::move(record));
   }
   if (--work.awaited == 0) GoOnLarge(context, id);
@@ -421,18 +424,18 @@ void Node::Core::TakePage(OpContext& context, ChunkPage&& page) {
   ProgramOp& program = std::get<ProgramOp>(*operation);
   LargeWork& work = program.large();
   work.awaited = 0;
-  std::vector<Coordination> reads;
+  std::vector<std::string> reads;
   if (page.error) {
     work.error = std::move(page.error);
   } else {
     const ProgramOp::Key& key = *program.KeyOf(page.key);
     for (const auto& [chunk, record] : page.records) {
-      if (!record) reads.push_back(OfChunk(program, key, chunk, context));
+      if (!record) reads.push_back(storage::KeyOfChunk(key.key, chunk));
     }
     work.page = std::move(page);
   }
   if (reads.empty()) return GoOnLarge(context, id);
-  ReadChunks(context, id, &reads);
+  ReadChunks(context, id, reads);
 }
 
 void Node::Core::UsePage(OpContext& context, ProgramOp& program, ChunkPage&& page) {
@@ -450,7 +453,7 @@ void Node::Core::UsePage(OpContext& context, ProgramOp& program, ChunkPage&& pag
       if (!page.next.empty() && chunk >= page.next) break;
       const auto found = page.records.find(chunk);
       std::string record = found == page.records.end() ? std::string() : *std::move(found->second);
-      large.chunked->Add(chunk, *storage::DecodeRecord(record));
+      large.chunked->Add(chunk, lattice::Excerpt(*storage::DecodeRecord(record)));
     }
   }
   const bool goes_on = !page.next.empty() && (work.counts || large.chunked->lacking().any());
@@ -493,18 +496,18 @@ bool Node::Core::ClearChunks(OpContext& context, uint64_t id) {
   // No limit on the collection's bytes bounds these.
   constexpr size_t kClearedAtOnce = 256;
   const size_t most = std::min(ChunksAtOnce(), kClearedAtOnce);
-  std::vector<Coordination> reads;
+  std::vector<std::string> reads;
   for (const ProgramOp::Key& key : program.keys()) {
     if (!key.large || program.outcome().taken_back) continue;
     for (const std::string& chunk : key.large->chunked->cleared()) {
       if (reads.size() == most) break;
       if (!work.cleared.insert(storage::KeyOfChunk(key.key, chunk)).second) continue;
-      reads.push_back(OfChunk(program, key, chunk, context));
+      reads.push_back(storage::KeyOfChunk(key.key, chunk));
     }
   }
   work.clears = !reads.empty();
   if (reads.empty()) return false;
-  ReadChunks(context, id, &reads);
+  ReadChunks(context, id, reads);
   return true;
 }
 

@@ -75,6 +75,8 @@ void Node::Core::ReportProgress(OpContext& context) {
     operations_.EraseIf([&](const Operation& operation) {
       const auto* get = std::get_if<GetOp>(&operation);
       const auto* put = std::get_if<PutOp>(&operation);
+      const auto* read = std::get_if<DigestRead>(&operation);
+      draining_ |= read != nullptr && read->epoch() < topology.epoch();
       draining_ |= get != nullptr && get->epoch() < topology.epoch();
       draining_ |= put != nullptr && put->epoch() < topology.epoch();
       return false;

@@ -63,7 +63,7 @@ void Node::Core::OpenKeys(OpContext& context, uint64_t id) {
         edits_.Add({.coordination = program.For(key), .words = {}, .program = id});
     if (read != nullptr) reads.push_back(*read);
   }
-  for (Coordination& read : reads) ReadForEdits(context, std::move(read));
+  for (const Coordination& read : reads) ReadForEdits(context, read);
 }
 
 void Node::Core::LetGo(OpContext& context, uint64_t id) {
@@ -75,7 +75,7 @@ void Node::Core::LetGo(OpContext& context, uint64_t id) {
     if (const Coordination* next = edits_.Release(key.key)) reads.push_back(*next);
   }
   program.LetGo();
-  for (Coordination& read : reads) ReadForEdits(context, std::move(read));
+  for (const Coordination& read : reads) ReadForEdits(context, read);
 }
 
 void Node::Core::RunProgram(OpContext& context, uint64_t id) {
@@ -150,24 +150,27 @@ void Node::Core::WriteProgram(OpContext& context, uint64_t id) {
   ProgramOutput output = std::move(program.outcome().output);
   std::map<std::string_view, std::vector<const types::Overlay::Edit*>> by_key;
   for (const types::Overlay::Edit& edit : edits) by_key[edit.key].push_back(&edit);
-  std::vector<EditQueue::Edit> parts;
-  std::vector<OpenedKey> opened;
+  std::vector<Part> parts;
   uint64_t dots = 0;
   for (const ProgramOp::Key& key : program.keys()) {
     const auto changed = by_key.find(key.client_key);
     if (changed == by_key.end()) continue;
-    parts.push_back({.coordination = program.For(key), .words = types::PackEdits(changed->second)});
-    opened.push_back(key.opened);
+    parts.push_back(
+        {.edit = {.coordination = program.For(key), .words = types::PackEdits(changed->second)},
+         .opened = key.opened});
   }
   if (parts.empty() && program.coordination().one_order) {
     // What it has read may be a change that came to nothing, or not the last one: a vote tells.
     const ProgramOp::Key& key = program.keys().front();
-    parts.push_back({.coordination = program.For(key),
-                     .words = PackWords(std::vector<std::string_view>{types::kSeveral})});
-    opened.push_back(key.opened);
+    parts.push_back(
+        {.edit = {.coordination = program.For(key), .words = PackWords({&types::kSeveral, 1})},
+         .opened = key.opened});
   }
-  AddLargeParts(context, program, &parts, &opened);
-  for (const EditQueue::Edit& part : parts) dots += types::DotsFor(*UnpackWords(part.words));
+  AddLargeParts(context, program, &parts);
+  for (Part& part : parts) {
+    part.edit.dots = types::DotsFor(*UnpackWords(part.edit.words));
+    dots += part.edit.dots;
+  }
   const auto refuse = [&](const char* why) {
     EndProgram(context, id, {.error = Error{Code::kBusy, why}});
   };
@@ -193,9 +196,11 @@ void Node::Core::WriteProgram(OpContext& context, uint64_t id) {
   if (waits && program.coordination().origin.waits_since) {
     room_.Leave(program.coordination().origin.request, true);
   }
-  for (size_t i = 0; i < parts.size(); ++i) {
-    parts[i].coordination.op = operations_.NextId();
-    BeginEdit(context, std::move(parts[i]), &opened[i]);
+  for (Part& part : parts) {
+    part.edit.coordination.op = operations_.NextId();
+    const std::string chunk(storage::ChunkIn(part.edit.coordination.key));
+    const auto terms = BeginEdit(context, std::move(part.edit), &part.opened);
+    if (terms && part.large != nullptr) part.large->Minted(chunk, *terms);
   }
   if (!waits) return EndProgram(context, id, {.result = std::move(output.reply)});
   // The store joins what it has to what an edit builds on. Of a large key the next command sees

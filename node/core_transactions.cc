@@ -310,14 +310,14 @@ bool Node::Core::HoldUpProgram(OpContext& context, OpenedKey* opened, uint64_t i
       {.coordination = program.For(program.keys().front()), .words = {}, .program = id});
   Meet(context, opened->key, holder);
   const Coordination* const next = edits_.Release(opened->key);
-  if (next != nullptr) ReadForEdits(context, Coordination(*next));
+  if (next != nullptr) ReadForEdits(context, *next);
   return true;
 }
 
 void Node::Core::LetOn(OpContext& context, const std::string& key) {
   for (EditQueue::Edit& edit : edits_.TakeBack(key)) {
     Coordination read = edit.coordination;
-    if (edits_.Add(std::move(edit))) ReadForEdits(context, std::move(read));
+    if (edits_.Add(std::move(edit))) ReadForEdits(context, read);
   }
 }
 

@@ -54,9 +54,12 @@ enum class Count : uint8_t {
   kRestores,
   kHedgesRefused,
   kEdits,
+  kDigestReads,
+  kPatchesSent,
+  kPatchesRefused,
 };
 
-inline constexpr std::array<std::string_view, 43> kCountNames = {
+inline constexpr std::array<std::string_view, 46> kCountNames = {
     "gets",
     "puts",
     "deletes",
@@ -100,6 +103,9 @@ inline constexpr std::array<std::string_view, 43> kCountNames = {
     "restores",
     "hedges_refused",
     "edits",
+    "digest_reads",
+    "patches_sent",
+    "patches_refused",
 };
 
 using NodeCounters = CounterArray<Count, kCountNames.size()>;

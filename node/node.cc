@@ -50,6 +50,8 @@ void Node::PeerDown(Now now, NodeId peer) {
 
 void Node::NoRoom(bool refused) { core_->no_room = refused; }
 
+void Node::ReadSingly(bool singly) { core_->reads_singly = singly; }
+
 void Node::SetProgramRunner(ProgramRunner runner) { core_->run_program = std::move(runner); }
 
 void Node::Tick(Now now) { core_->Tick(now); }
@@ -65,6 +67,7 @@ void Node::BeginStop() { core_->BeginStop(); }
 
 void Node::TakeEffects(Effects* effects) {
   effects->clear();
+  core_->SendDigestReads();
   core_->NoteChanges();
   if (!core_->effects.empty()) effects->swap(core_->effects);
 }

@@ -61,6 +61,11 @@ struct NodeOptions {
   size_t recent_requests_max = 64 * 1024;  // remembered for retries
   size_t value_bytes_max = 16 * 1024 * 1024;
   types::ChunkLimits chunks;  // of collections
+  // Of a record with so many bytes an edit sends only what has changed (storage/record_patch.h).
+  size_t patch_bytes_min = 384;
+  // So many reads for edits in a turn go each by itself, and the others together
+  // (node/requests/digest_read.h). The first keep finding out which owner is quick.
+  size_t lone_reads = 1;
   storage::Durability durability = storage::Durability::kSync;
   BackgroundBudget::Options background;
   // How often each pair of owners compares each partition; zero: never.
@@ -141,6 +146,8 @@ class Node {
   void Receive(Now now, NodeId from, wire::PeerMessage message);
   // A result of a store verb that this node asked for.
   void Complete(Now now, storage::StoreResult result);
+  // Whether every key is read by messages of its own from now on, so that a trace can follow them.
+  void ReadSingly(bool singly);
   // A verb of somebody else has failed: the store may have forgotten what it took from this node.
   void StoreFailed(const Error& error);
   // From now on this node goes by that view, and says how far it has come.

@@ -44,6 +44,7 @@ struct OpenedKey {
   bool led = false;
   uint64_t remembered_since = 0;  // as the store said then
   uint64_t program = 0;  // that has asked for it, and holds the key that this is a chunk of
+  bool unread = false;   // a digest read could not tell: it is to be read by itself
 
   // What the next edit has to be told of it.
   std::string TakeNews() {

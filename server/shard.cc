@@ -93,6 +93,7 @@ void Shard::BeginTurn() {
 }
 
 bool Shard::RunEffects() {
+  node_.ReadSingly(tracer_.on());
   node_.TakeEffects(&effects_);
   if (effects_.empty()) return false;
   for (const wire::Send& send : effects_.sends) host_.Send(send);

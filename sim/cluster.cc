@@ -156,7 +156,7 @@ void Cluster::Answered(NodeIndex at, uint64_t ticket, wire::ClientReply reply) {
     if (!wrong.empty()) checker_.Fail(std::move(wrong));
     return;
   }
-  if (EditJudge::IsMine(ticket)) return edits_.Answered(ticket, reply, world_.now);
+  if (EditJudge::IsMine(ticket)) return EditAnswered(ticket, reply);
   if (QueueJudge::IsMine(ticket)) return queue_.Answered(ticket, reply, world_.now);
   workload_->Answered(at, ticket, std::move(reply));
 }

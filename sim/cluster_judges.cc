@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include <fmt/core.h>
+
 #include "sim/cluster_world.h"
 #include "storage/record_codec.h"
 #include "storage/voted.h"
@@ -22,12 +24,31 @@ void Cluster::AskEdits() {
   if (!edits_begun_) return;
   if (queue_.watches()) AskQueue();
   if (!plan_.edits) return;
-  for (uint64_t left = random_.Below(4); left > 0; --left) {
-    for (EditJudge::Ask& ask : edits_.Draw(world_.now)) {
+  const auto submit = [&](std::vector<EditJudge::Ask> asks) {
+    for (EditJudge::Ask& ask : asks) {
       const NodeIndex node{static_cast<uint8_t>(random_.Below(plan_.nodes))};
       if (!Submit(node, ask.ticket, std::move(ask.request))) edits_.Refused(ask.ticket);
     }
-  }
+  };
+  for (uint64_t left = random_.Below(4); left > 0; --left) submit(edits_.Draw(world_.now));
+  submit(edits_.DrawLocks());
+}
+
+void Cluster::EditAnswered(uint64_t ticket, const wire::ClientReply& reply) {
+  const std::string member(edits_.Answered(ticket, reply, world_.now));
+  if (member.empty() || plan_.MembersChange() || !KeptAllDisks()) return;
+  std::vector<NodeId> owners;
+  for (const auto& node : nodes_) owners.push_back(node->id());
+  const auto is_it = [&](const lattice::Sibling& sibling) {
+    return types::IsElement(sibling) && sibling.field.substr(1) == member;
+  };
+  const auto holders = std::ranges::count_if(nodes_, [&](const auto& node) {
+    return std::ranges::any_of(edits_.PlacesOf(member), [&](const std::string& key) {
+      return std::ranges::any_of(node->Kept(key, owners).siblings(), is_it);
+    });
+  });
+  if (holders > 1) return;
+  checker_.Fail(fmt::format("{} is acknowledged, and {} nodes hold it", member, holders));
 }
 
 void Cluster::AskQueue() {

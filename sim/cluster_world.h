@@ -111,6 +111,8 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   void CheckTransactions();
   // No disk was lost, nor anything on one.
   bool KeptAllDisks() const;
+  // An addition to the set lies on two disks when it is acknowledged.
+  void EditAnswered(uint64_t ticket, const wire::ClientReply& reply);
   // What all replicas hold together.
   std::string Joined(const std::string& key) const;
   // Lets nodes in that wait, some of them, or all.

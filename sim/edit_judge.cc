@@ -49,6 +49,8 @@ bool IsCalm(const Plan& plan) {
 EditJudge::EditJudge(const Plan& plan)
     : calm_(IsCalm(plan)),
       repeats_(!plan.network.ordered),
+      strict_(plan.seed % 3 != 0 && !plan.MembersChange() && !plan.replicas_change),
+      crowded_(plan.seed % 7 < 4),
       type_(kCollections[plan.seed % kCollections.size()]),
       random_(plan.seed ^ 0x65646974) {
   // One of the others could lose what was acknowledged without breaking a promise.
@@ -72,6 +74,13 @@ node::ProgramOutput EditJudge::RunTransfer(const node::ProgramInput& input) {
   return {};
 }
 
+std::string EditJudge::NewMember(uint64_t number) const {
+  for (unsigned attempt = 0;; ++attempt) {
+    std::string member = fmt::format("m{}.{}", number, attempt);
+    if (!crowded_ || types::ChunkOf(member, 1) == types::ChunkOf({}, 1)) return member;
+  }
+}
+
 // One whose addition was acknowledged; null: none of those drawn was.
 const std::string* EditJudge::DrawMember() {
   const auto drawn = edits_.lower_bound(random_.Between(kTickets, next_));
@@ -92,7 +101,8 @@ lattice::Record EditJudge::Whole(lattice::Record key,
     }
     for (const std::string& chunk : std::set<std::string>(whole.lacking().chunks)) {
       const auto found = chunks.find(chunk);
-      whole.Add(chunk, found == chunks.end() ? lattice::Record() : found->second);
+      whole.Add(chunk,
+                found == chunks.end() ? lattice::Excerpt() : lattice::Excerpt(found->second));
     }
   }
 }
@@ -115,10 +125,11 @@ std::vector<EditJudge::Ask> EditJudge::Draw(VirtualTime now) {
   switch (random_.Below(4)) {
     case 0:
       edit.by = amount;
+      if (strict_) ask.request.quorum.sloppy = false;
       command(kNames[0], {"INCRBY", digits});
       break;
     case 1:
-      edit.member = fmt::format("m{}", ticket - kTickets);
+      edit.member = NewMember(ticket - kTickets);
       if (type_ == kStream) command(kNames[1], {"XADD", kNames[1], "*", edit.member, ""});
       if (type_ == kSortedSet) command(kNames[1], {"ZADD", digits, edit.member});
       if (type_ == kSet) command(kNames[1], {"SADD", edit.member});
@@ -144,6 +155,24 @@ std::vector<EditJudge::Ask> EditJudge::Draw(VirtualTime now) {
   return asks;
 }
 
+std::vector<EditJudge::Ask> EditJudge::DrawLocks() {
+  if (!strict_) return {};
+  std::vector<Ask> asks;
+  const auto ask = [&](const Lock& lock, auto action) {
+    locks_[next_] = lock;
+    Ask& made = asks.emplace_back(
+        Ask{next_++, {.bucket = bucket_, .key = lock.name, .action = std::move(action)}});
+    made.request.quorum.sloppy = false;
+  };
+  for (const std::string& name : std::exchange(written_locks_, {})) {
+    ask({name, true}, wire::EditAction{PackWords(std::vector<std::string_view>{"SETNX", "mine"})});
+  }
+  const std::string name = fmt::format("lock{}", lock_keys_.size());
+  lock_keys_.insert(KeyOf(bucket_, name));
+  ask({name}, wire::PutAction{.value = "taken"});
+  return asks;
+}
+
 std::optional<EditJudge::Ask> EditJudge::DrawCount() {
   if (count_ticket_ != 0) return std::nullopt;
   count_ticket_ = next_;
@@ -160,21 +189,37 @@ EditJudge::Ask EditJudge::DrawEarlyCount() {
               .action = wire::GetAction{.words = PackWords(words)}}};
 }
 
-void EditJudge::Answered(uint64_t ticket, const wire::ClientReply& reply, VirtualTime now) {
+std::string_view EditJudge::Answered(uint64_t ticket, const wire::ClientReply& reply,
+                                     VirtualTime now) {
   if (ticket == count_ticket_ && !reply.error)
     counted_ = types::ReplyReader(reply.result).Next()->number;
+  if (const auto lock = locks_.extract(ticket); lock && !reply.error) {
+    const auto& [name, claimed] = lock.mapped();
+    if (!claimed) written_locks_.push_back(name);
+    if (claimed && types::ReplyReader(reply.result).Next()->number != 0) stolen_lock_ = name;
+  }
   const auto edit = edits_.find(ticket & ~kAgain);
-  if (edit == edits_.end()) return;
+  if (edit == edits_.end()) return {};
   if (!reply.error) {
-    if (edit->second.done) return;
+    if (edit->second.done) return {};
     const auto value = types::ReplyReader(reply.result).Next();
     edit->second.done = true;
     edit->second.done_at = now;
     edit->second.shown = value ? value->number : 0;
+    if (!edit->second.removes && type_ != types::Type::kStream) return edit->second.member;
   } else if (reply.error->code != Code::kUnknownOutcome && !calm_ && !repeats_) {
     // On a network that repeats messages, one that was refused may be done later.
     edits_.erase(edit);
   }
+  return {};
+}
+
+std::vector<std::string> EditJudge::PlacesOf(std::string_view member) const {
+  std::vector<std::string> places = {keys_[1]};
+  for (unsigned level = 1; level <= types::kChunkLevelsMax; ++level) {
+    places.push_back(storage::KeyOfChunk(keys_[1], types::ChunkOf(member, level)));
+  }
+  return places;
 }
 
 // Each shows the sum of itself and all before it, and none comes before one that had ended when it
@@ -197,6 +242,25 @@ std::string EditJudge::CheckOrder() const {
     }
     if (edit->done_at < asked_last) return "an increment counts one that came after it";
     asked_last = std::max(asked_last, edit->asked_at);
+  }
+  return {};
+}
+
+std::string EditJudge::CheckStrict() const {
+  if (!stolen_lock_.empty()) {
+    return fmt::format("SETNX has set {} after a write of it was acknowledged", stolen_lock_);
+  }
+  std::multimap<VirtualTime, int64_t> done;
+  for (const auto& [ticket, edit] : edits_) {
+    if (edit.done && edit.by > 0) done.emplace(edit.done_at, edit.by);
+  }
+  int64_t before = 0;
+  auto next = done.begin();
+  for (const auto& [ticket, edit] : edits_) {
+    for (; next != done.end() && next->first < edit.asked_at; ++next) before += next->second;
+    if (!edit.done || edit.by == 0 || edit.shown >= before + edit.by) continue;
+    return fmt::format("an increment by {} shows {}, and {} were acknowledged before it", edit.by,
+                       edit.shown, before);
   }
   return {};
 }
@@ -254,12 +318,13 @@ std::string EditJudge::CheckSet(std::string_view record, bool kept) const {
 }
 
 std::string EditJudge::Check(const std::array<std::string, kKeys>& records, bool kept) const {
-  for (std::string wrong :
+  for (std::string broken :
        {CheckSum(records[0], &Edit::by, 1, kept), CheckSet(records[1], kept),
         CheckSum(records[2], &Edit::paid, -1, kept), CheckSum(records[3], &Edit::paid, 1, kept)}) {
-    if (!wrong.empty()) return wrong;
+    if (!broken.empty()) return broken;
   }
-  return calm_ ? CheckOrder() : std::string();
+  const std::string wrong = strict_ && kept ? CheckStrict() : std::string();
+  return wrong.empty() && calm_ ? CheckOrder() : wrong;
 }
 
 }  // namespace eddy::sim

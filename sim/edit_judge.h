@@ -2,6 +2,8 @@
 // that are added to one set, and transfers between two accounts, through any node. In the end
 // nothing may be lost that was acknowledged, and nothing counted that was not asked for. While all
 // is well the increments have one order, as in Redis, and one that is sent twice counts once.
+// Without stand-ins, whatever breaks, each counts all that were acknowledged before it, and SETNX
+// gets no key whose plain write was.
 #pragma once
 
 #include <algorithm>
@@ -9,6 +11,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -35,7 +38,9 @@ class EditJudge {
   // That bucket; empty: there is none.
   const std::string& bucket() const { return bucket_; }
   static bool IsMine(uint64_t ticket) { return ticket >= kTickets; }
-  bool Names(std::string_view key) const { return std::ranges::find(keys_, key) != keys_.end(); }
+  bool Names(std::string_view key) const {
+    return std::ranges::find(keys_, key) != keys_.end() || lock_keys_.contains(key);
+  }
   // The runner of transfers, which are programs on both accounts (node/program.h).
   static node::ProgramOutput RunTransfer(const node::ProgramInput& input);
 
@@ -45,13 +50,18 @@ class EditJudge {
   };
   // One edit; now and then it comes as two requests, which are one to the cluster.
   std::vector<Ask> Draw(VirtualTime now);
+  // A plain write of a new key, and SETNX of those whose writes were acknowledged since the last call.
+  std::vector<Ask> DrawLocks();
   // In the end, once: how many members a client is told of. nullopt: that was asked before.
   std::optional<Ask> DrawCount();
   // The same while replicas differ: any answer is right, and it must not stick.
   Ask DrawEarlyCount();
   // Nobody has taken it.
   void Refused(uint64_t ticket) { edits_.erase(ticket); }
-  void Answered(uint64_t ticket, const wire::ClientReply& reply, VirtualTime now);
+  // The member whose addition to a set is acknowledged by this; empty: none.
+  std::string_view Answered(uint64_t ticket, const wire::ClientReply& reply, VirtualTime now);
+  // The record keys under which it may lie.
+  std::vector<std::string> PlacesOf(std::string_view member) const;
 
   // Record keys: of the number, the set, and the accounts that pay and are paid.
   static constexpr size_t kKeys = 4;
@@ -78,23 +88,36 @@ class EditJudge {
     int64_t shown = 0;  // the number after it
   };
 
+  struct Lock {
+    std::string name;
+    bool claimed = false;  // by this request, which follows the write
+  };
+
+  std::string NewMember(uint64_t number) const;
   const std::string* DrawMember();
   // Of a number that was to grow by the sum of a part of all edits.
   std::string CheckSum(std::string_view record, int64_t Edit::* part, int64_t sign,
                        bool kept) const;
   std::string CheckSet(std::string_view record, bool kept) const;
   std::string CheckOrder() const;
+  std::string CheckStrict() const;
 
   std::string bucket_;
   std::array<std::string, kKeys> keys_;
   bool calm_ = false;
   bool repeats_ = false;
+  bool strict_ = false;   // keys keep their owners, and nobody stands in for those of some
+  bool crowded_ = false;  // members share chunks, as those of a large set do
   types::Type type_;  // of the set: a plain one, a sorted one, or a stream, from which nothing goes
   uint64_t count_ticket_ = 0;
   std::optional<int64_t> counted_;
   Random random_;
   uint64_t next_ = kTickets;
   std::map<uint64_t, Edit> edits_;  // by ticket
+  std::map<uint64_t, Lock> locks_;  // likewise
+  std::set<std::string, std::less<>> lock_keys_;
+  std::vector<std::string> written_locks_;  // not claimed yet
+  std::string stolen_lock_;
 };
 
 }  // namespace eddy::sim

@@ -271,6 +271,9 @@ Plan DrawPlan(const PlanOptions& options) {
   plan.node.lease_wait = milliseconds(random.Between(100, 1'000));
   // So that the sets that clients make lie in several records.
   plan.node.chunks.elements = 4;
+  plan.node.patch_bytes_min = 0;
+  // Here a turn is one event, and seldom has a second read.
+  plan.node.lone_reads = options.seed % 5 == 0 ? 1 : 0;
   if (random.Chance(1, 6)) plan.node.operations_max = random.Between(8, 40);
   if (random.Chance(1, 6)) plan.node.recent_requests_max = random.Between(1, 40);
   plan.node.anti_entropy_period = Duration{};

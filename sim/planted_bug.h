@@ -78,6 +78,8 @@ enum class PlantedBug : uint8_t {
   kSessionForgotten,   // a node does not heed what a session has seen through others
   kChunksUnnoticed,    // a first owner keeps its counts when a hint or a repair brings it a chunk
   kReservedForEver,  // nobody is woken for an element that a client was told of and has left there
+  kDigestsUnheard,   // the others' digests are taken to be this node's own
+  kMisfitAcked,      // a patch of another record than is here is acknowledged
   kCount
 };
 
@@ -147,6 +149,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "outcomes-unread",
                         "session-forgotten",
                         "chunks-unnoticed",
-                        "reserved-for-ever"};
+                        "reserved-for-ever",
+                        "digests-unheard",
+                        "misfit-acked"};
 
 }  // namespace eddy::sim

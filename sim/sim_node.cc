@@ -356,6 +356,19 @@ std::string SimNode::RecordOf(const std::string& key) {
   return stored;
 }
 
+lattice::Record SimNode::Kept(const std::string& key, std::span<const NodeId> owners) const {
+  lattice::Record all;
+  const auto join = [&](storage::Space space, const std::string& name) {
+    const std::string* const stored = engine_.Peek(space, name);
+    std::string row = stored == nullptr ? std::string() : *stored;
+    if (storage::UnsealRecord(name, &row).has_value()) all.Join(*storage::DecodeRecord(row));
+  };
+  join(storage::Space::kData, key);
+  for (const NodeId owner : owners)
+    join(storage::Space::kHints, storage::EncodeHintKey(owner, key));
+  return all;
+}
+
 std::vector<std::string> SimNode::ChunksOf(const std::string& key) {
   std::vector<std::string> chunks;
   const auto list = [&](std::string_view chunk, std::string_view) {

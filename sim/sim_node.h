@@ -12,6 +12,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -157,6 +158,8 @@ class SimNode {
   // What a read of this replica would find now, as bytes; for the final comparison. One that has
   // rotted is like no other.
   std::string RecordOf(const std::string& key);
+  // The join of that and its hints for these owners, as far as they are sound. Meets no failure.
+  lattice::Record Kept(const std::string& key, std::span<const NodeId> owners) const;
   // The keys of the records that it has of a collection beside the key's own.
   std::vector<std::string> ChunksOf(const std::string& key);
 
@@ -296,6 +299,7 @@ class SimNode {
   std::map<std::string, std::string> stale_records_;
   bool tree_misses_ = false;                            // what the verb under way changes
   std::set<std::pair<NodeId, uint64_t>> reads_served_;  // by whose, and which operation
+  std::map<uint64_t, std::string> digests_asked_;       // the keys, by operation
 
   cluster::Effects cluster_effects_;  // scratch
   node::Effects effects_;

@@ -13,6 +13,7 @@
 #include "storage/identity.h"
 #include "storage/intent.h"
 #include "storage/record_codec.h"
+#include "storage/record_patch.h"
 #include "storage/voted.h"
 #include "types/chunk_edit.h"
 
@@ -54,11 +55,17 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
       if (join != nullptr && !join->record.empty()) {
         const auto theirs = storage::DecodeRecord(join->record);
         const auto ours = storage::DecodeRecord(RecordOf(verb->key));
-        if (!ours) return true;
+        if (!ours || !theirs) return true;
         lattice::CausalContext both = theirs->context();
         both.Join(ours->context());
         join->record =
             storage::EncodeRecord(*lattice::Record::FromParts(std::move(both), theirs->siblings()));
+      }
+      return true;
+    case PlantedBug::kMisfitAcked:
+      if (join != nullptr && storage::IsPatch(join->record) &&
+          !storage::ApplyPatch(join->record, RecordOf(verb->key))) {
+        join->record.clear();
       }
       return true;
     case PlantedBug::kEditForgets:
@@ -259,6 +266,10 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
     if (asked != nullptr && asked->as_owner) drop(asked->key);
     if (page != nullptr && page->durable) drop(page->from);
   }
+  if (setting_.bug == PlantedBug::kDigestsUnheard) {
+    const auto* const asked = std::get_if<wire::DigestRequest>(message);
+    if (asked != nullptr) digests_asked_[asked->op] = asked->keys;
+  }
   if (setting_.bug == PlantedBug::kSameAlways) {
     if (auto* reply = std::get_if<wire::ReadReply>(message)) {
       reply->same = true;
@@ -269,6 +280,13 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
 }
 
 void SimNode::PlantInMessage(NodeId from, wire::PeerMessage* message) {
+  auto* const told = std::get_if<wire::DigestReply>(message);
+  if (told != nullptr && digests_asked_.contains(told->op)) {
+    ByteReader keys(digests_asked_[told->op]);
+    for (Digest& digest : told->digests) {
+      digest = storage::RecordDigest(RecordOf(std::string(keys.Bytes())));
+    }
+  }
   if (setting_.bug != PlantedBug::kNoReadRepair) return;
   if (const auto* read = std::get_if<wire::ReadRequest>(message)) {
     if (!read->as_owner) reads_served_.emplace(from, read->op);

@@ -14,6 +14,7 @@
 #include "ring/layout_history.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
+#include "storage/record_patch.h"
 #include "wire/context_token.h"
 
 namespace eddy::sim {
@@ -128,6 +129,10 @@ void Trace::Mix(const wire::PeerMessage& message) {
           hash_ = Chain<1>(Hash64(body.channel, hash_), {kind}, body.message);
         } else if constexpr (std::is_same_v<Body, wire::WaitNotice>) {
           hash_ = Chain<3>(hash_, {kind, body.requests.size(), body.leave});
+        } else if constexpr (std::is_same_v<Body, wire::DigestRequest>) {
+          hash_ = Chain<2>(hash_, {kind, body.op}, body.keys);
+        } else if constexpr (std::is_same_v<Body, wire::DigestReply>) {
+          hash_ = Chain<3>(hash_, {kind, body.op, body.digests.size()});
         } else {
           static_assert(std::is_same_v<Body, wire::LeaseAnswer>);
           hash_ = Chain<3>(hash_, {kind, body.op, body.granted});
@@ -169,6 +174,7 @@ std::string Describe(const lattice::CausalContext& context) {
 
 std::string DescribeRecord(std::string_view encoded) {
   if (encoded.empty()) return "nothing";
+  if (storage::IsPatch(encoded)) return "a patch";
   const auto record = storage::DecodeRecord(encoded);
   if (!record) return "(malformed)";
   std::string text = Describe(record->context());
@@ -256,6 +262,12 @@ std::string Describe(const wire::PeerMessage& message) {
         } else if constexpr (std::is_same_v<Body, wire::WaitNotice>) {
           return fmt::format("{} clients {}", body.requests.size(),
                              body.leave ? "wait no more" : "wait");
+        } else if constexpr (std::is_same_v<Body, wire::DigestRequest>) {
+          std::string text = fmt::format("digests {:x}", body.op);
+          for (ByteReader keys(body.keys); !keys.AtEnd();) text += " " + DescribeKey(keys.Bytes());
+          return text;
+        } else if constexpr (std::is_same_v<Body, wire::DigestReply>) {
+          return fmt::format("digests reply {:x} of {} keys", body.op, body.digests.size());
         } else {
           return body.granted ? "lease granted" : "lease refused";
         }

@@ -12,8 +12,10 @@
 #include "storage/intent.h"
 #include "storage/outcomes.h"
 #include "storage/record_codec.h"
+#include "storage/record_patch.h"
 #include "storage/voted.h"
 #include "types/command.h"
+#include "types/excerpt_edit.h"
 #include "types/reply.h"
 
 namespace eddy::storage {
@@ -90,29 +92,44 @@ Result<std::string> ApplyDelete(const DeleteVerb& remove, std::string_view store
   return EncodeRecord(*record);
 }
 
-Result<std::string> RunEdit(EditVerb* edit, std::string_view packed, std::string_view stored,
-                            uint64_t remembered_since, std::string* reply) {
+// What is stored, joined with what the others hold.
+Result<lattice::Excerpt> OpenForEdit(const EditVerb& edit, std::string_view stored) {
+  // Mostly they hold the same, and one record has one encoding.
+  const bool same = std::ranges::count(edit.others, stored) == std::ssize(edit.others);
+  if (same && stored.size() >= edit.patch_bytes_min) return DecodeExcerpt(stored);
   Result<Record> record = DecodeRecord(stored);
   if (!record.has_value()) return std::unexpected(record.error());
-  for (const std::string& other : edit->others) {
-    // Mostly they hold the same, and one record has one encoding.
-    if (other == stored) continue;
+  for (const std::string& other : edit.others) {
+    if (same) break;
     const Result<Record> theirs = DecodeRecord(other);
     if (theirs.has_value()) record->Join(*theirs);
   }
+  return lattice::Excerpt(*std::move(record));
+}
+
+// `*patch`: is set where one makes the result of `stored`.
+Result<std::string> RunEdit(EditVerb* edit, std::string_view packed, std::string_view stored,
+                            uint64_t remembered_since, std::string* reply,
+                            std::string* patch = nullptr) {
+  Result<lattice::Excerpt> key = OpenForEdit(*edit, stored);
+  if (!key.has_value()) return std::unexpected(key.error());
   types::EditTerms& terms = edit->terms;
-  if (record->context().LastOf(terms.author.actor).last >= terms.first_counter) return HasTwin();
+  if (key->record().context().LastOf(terms.author.actor).last >= terms.first_counter) {
+    return HasTwin();
+  }
   terms.author.history.begin = std::max(terms.author.history.begin, remembered_since);
   const auto words = UnpackWords(packed);
   if (!words.has_value()) return Fail(Code::kInvalidArgument, "a command that is damaged");
   if (words->front() == kJoinCommand) {
     const Result<Record> joined = DecodeRecord(words->back());
     if (!joined.has_value()) return Fail(Code::kInvalidArgument, joined.error().text);
-    record->Join(*joined);
+    key->ReadAll().Join(*joined);
   } else {
-    *reply = types::Edit(*words, terms, &*record);
+    *reply = types::EditExcerpt(*words, terms, &*key);
   }
-  std::string encoded = EncodeRecord(*record);
+  std::optional<std::string> change = EncodePatch(*key, stored);
+  std::string encoded = change ? *ApplyPatch(*change, stored) : EncodeRecord(key->ReadAll());
+  if (change && patch != nullptr) *patch = *std::move(change);
   if (encoded.size() > kWrittenRecordBytesMax && encoded.size() > stored.size()) {
     return Fail(Code::kTooLarge,
                 fmt::format("the key would have {} bytes, and a key may have {}: spread what is in "
@@ -310,7 +327,7 @@ Result<std::string> ApplyVotedEdit(EditVerb* edit, std::string_view stored,
 Result<std::string> ApplyEdit(EditVerb* edit, std::string_view stored, uint64_t remembered_since,
                               Applied* applied) {
   if (edit->round.has_value()) return ApplyVotedEdit(edit, stored, remembered_since, applied);
-  return RunEdit(edit, edit->words, stored, remembered_since, &applied->reply);
+  return RunEdit(edit, edit->words, stored, remembered_since, &applied->reply, &applied->patch);
 }
 
 Result<std::string> ApplyPromise(const PromiseVerb& promise, std::string_view stored,
@@ -332,22 +349,23 @@ std::string ApplyRemove(const RemoveVerb& remove, std::string_view stored) {
 }  // namespace
 
 Result<std::string> ApplyJoin(JoinVerb* join, std::string_view stored, const Dot& newest) {
+  if (IsPatch(join->record)) {
+    Result<std::string> whole = ApplyPatch(join->record, stored);
+    if (!whole.has_value()) return whole;
+    join->record = *std::move(whole);
+  }
   // One record has one encoding, so equal bytes need no decoding.
   if (join->record == stored) return std::move(join->record);
   if (IsVoted(join->record) || IsVoted(stored)) return JoinVoted(join->record, stored);
   if (join->record.empty()) return std::string(stored);
-  const Result<BorrowedRecord> theirs = BorrowRecord(join->record);
+  const Result<Succession> theirs = CompareRecords(join->record, stored);
   if (!theirs.has_value()) return Fail(Code::kInvalidArgument, theirs.error().text);
   if (theirs->context.LastOf(newest.actor).last > newest.counter) {
     return Fail(Code::kConflict,
                 "the record names writes of this node that it has not made: another node runs on a "
                 "copy of its data directory, or whoever sent the record is broken");
   }
-  if (stored.empty()) return std::move(join->record);
-  const Result<BorrowedRecord> ours = BorrowRecord(stored);
-  if (!ours.has_value()) return std::unexpected(ours.error());
-  // Mostly a write that follows ours.
-  if (theirs->Includes(*ours)) return std::move(join->record);
+  if (theirs->includes) return std::move(join->record);
   Result<Record> joined = DecodeRecord(stored);
   const Result<Record> other = DecodeRecord(join->record);
   if (!joined.has_value()) return std::unexpected(joined.error());

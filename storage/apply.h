@@ -22,6 +22,7 @@ bool ReplacesAll(const StoreVerb& verb, const lattice::Record& stored);
 struct Applied {
   uint32_t siblings = 0;  // after a put, those that a reader is shown
   std::string reply;      // of an edit
+  std::string patch;      // likewise, if there is one (storage/record_patch.h)
   bool unseen = false;    // with kConflict: there is no twin, but something that was not seen
 };
 

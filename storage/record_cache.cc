@@ -14,9 +14,9 @@ namespace eddy::storage {
 namespace {
 
 constexpr size_t kSlotsMin = 8;
-// Of the processor's caches; and how many of them a small record with its key begins or ends in.
+// Of the processor's caches; and after how many of them it reads ahead by itself.
 constexpr size_t kLineBytes = 64;
-constexpr size_t kLinesUsual = 4;
+constexpr size_t kLinesMax = 16;
 
 // What the allocator gives for so many bytes: four sizes to a doubling. So a record may grow a
 // little where it is, for nothing.
@@ -68,8 +68,12 @@ void RecordCache::Fetch(std::span<const std::string_view> keys) const {
     const uint32_t hash = HashOf(key);
     const Part& part = PartOf(hash);
     if (part.slots.empty()) continue;
-    const auto* entry = reinterpret_cast<const char*>(part.slots[part.HomeOf(hash)].entry);
-    for (size_t line = 0; entry != nullptr && line < kLinesUsual; ++line) {
+    size_t slot = part.HomeOf(hash);
+    while (part.slots[slot].entry != nullptr && part.slots[slot].hash != hash) {
+      slot = (slot + 1) & part.mask();
+    }
+    const auto* entry = reinterpret_cast<const char*>(part.slots[slot].entry);
+    for (size_t line = 0; line < part.slots[slot].lines; ++line) {
       __builtin_prefetch(entry + line * kLineBytes);
     }
   }
@@ -123,8 +127,10 @@ void RecordCache::Put(std::string_view key, std::string_view record, uint64_t re
   };
   std::memcpy(entry->key(), key.data(), key.size());
   entry->Set(record, remembered_since, is_outline);
+  const auto lines = static_cast<uint8_t>(std::min(wanted / kLineBytes + 1, kLinesMax));
   // Others may have moved since.
-  part.slots[Seek(part, key, hash)] = Slot{.entry = entry, .hash = hash, .found = before.found};
+  part.slots[Seek(part, key, hash)] =
+      Slot{.entry = entry, .hash = hash, .found = before.found, .lines = lines};
   ++part.records;
   ++records_;
   bytes_ += wanted;

@@ -86,6 +86,7 @@ class RecordCache {
     Entry* entry = nullptr;  // null: free
     uint32_t hash = 0;
     bool found = false;  // since the hand came by
+    uint8_t lines = 0;   // of the processor's cache, that are fetched ahead
   };
   // A table of its own for the keys with these first bits of their hash.
   struct Part {

@@ -1,11 +1,16 @@
 #include "storage/record_codec.h"
 
 #include <algorithm>
+#include <bit>
+#include <cstring>
+#include <span>
 #include <utility>
 #include <vector>
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "lattice/sibling_bytes.h"
+#include "storage/record_patch.h"
 #include "storage/voted.h"
 #include "types/chunks.h"
 
@@ -14,38 +19,20 @@ namespace eddy::storage {
 namespace {
 
 using lattice::CausalContext;
-using lattice::Dot;
+using lattice::Excerpt;
 using lattice::Interval;
 using lattice::Mark;
 using lattice::Record;
 using lattice::Sibling;
+using lattice::SiblingView;
 
 constexpr uint8_t kPlainFormat = 1;
 constexpr uint8_t kFieldsFormat = 2;
 constexpr uint8_t kChunksFormat = 5;
 constexpr size_t kRememberedSinceBytes = sizeof(uint64_t);
 constexpr size_t kChecksumBytes = sizeof(uint64_t);
-// Index, counter, timestamp, expiry and the length of an empty value.
-constexpr size_t kSiblingBytesMin = 1 + 1 + 8 + 1 + 1;
-// Without its value and field. The index and two lengths are below 2^35.
-constexpr size_t kSiblingBytesMax = 3 * 5 + 3 * kVarintBytesMax + sizeof(Timestamp);
 // So that encoding allocates once.
 constexpr size_t kIntervalBytesUsual = 32;
-
-uint64_t ExpiryToVarint(WallTime expires_at) {
-  if (expires_at == Sibling::kNever) return 0;
-  const WallTime::rep ms = expires_at.time_since_epoch().count();
-  CHECK(ms >= 0);
-  return static_cast<uint64_t>(ms) + 1;
-}
-
-bool ExpiryFromVarint(uint64_t varint, WallTime* expires_at) {
-  // kNever has the short form only.
-  if (varint > static_cast<uint64_t>(Sibling::kNever.time_since_epoch().count())) return false;
-  *expires_at = varint == 0 ? Sibling::kNever
-                            : WallTime(WallTime::duration(static_cast<WallTime::rep>(varint - 1)));
-  return true;
-}
 
 std::unexpected<Error> Malformed() { return Fail(Code::kCorruption, "malformed record"); }
 
@@ -89,26 +76,32 @@ std::vector<Mark> ReadMarks(ByteReader* reader) {
   return marks;
 }
 
-void WriteSiblings(const Record& record, uint8_t format, ByteWriter* out) {
-  // A copy stays in a register, though bytes may alias anything.
-  ByteWriter writer = *out;
-  // Siblings are in the order of their actors, and so is the context.
-  auto interval = record.context().intervals().begin();
-  uint64_t actor_index = 0;
-  for (const Sibling& sibling : record.siblings()) {
-    for (; interval->actor != sibling.dot.actor; ++interval) {
-      actor_index += std::next(interval)->actor != interval->actor;
+size_t BytesMaxOf(std::span<const Sibling> siblings) {
+  size_t bytes = 0;
+  for (const Sibling& sibling : siblings) bytes += lattice::EncodedBytesMax(sibling);
+  return bytes;
+}
+
+void AppendRecordHead(std::string* out, uint8_t format, const CausalContext& context,
+                      size_t siblings) {
+  AppendU8(out, format);
+  context.AppendTo(out);
+  AppendVarint(out, siblings);
+}
+
+[[gnu::flatten]] void AppendSiblings(std::string* out, uint8_t format, const CausalContext& context,
+                                     std::span<const Sibling> siblings) {
+  AppendAtMost(out, BytesMaxOf(siblings), [&](ByteWriter* writer) {
+    // Siblings are in the order of their actors, and so is the context.
+    auto interval = context.intervals().begin();
+    uint64_t actor_index = 0;
+    for (const Sibling& sibling : siblings) {
+      for (; interval->actor != sibling.dot.actor; ++interval) {
+        actor_index += std::next(interval)->actor != interval->actor;
+      }
+      lattice::WriteSibling(sibling, actor_index, format != kPlainFormat, writer);
     }
-    writer.Varint(actor_index);
-    writer.Varint(sibling.dot.counter);
-    writer.U64(sibling.timestamp.value);
-    writer.Varint(ExpiryToVarint(sibling.expires_at));
-    writer.Bytes(sibling.value);
-    if (format == kPlainFormat) continue;
-    writer.Bytes(sibling.field);
-    writer.Varint(sibling.chain);
-  }
-  *out = writer;
+  });
 }
 
 }  // namespace
@@ -116,19 +109,11 @@ void WriteSiblings(const Record& record, uint8_t format, ByteWriter* out) {
 std::string EncodeRecord(const Record& record) {
   std::string encoded;
   if (record.empty()) return encoded;
-  size_t bytes_max = 0;
-  for (const Sibling& sibling : record.siblings()) {
-    bytes_max += kSiblingBytesMax + sibling.value.size() + sibling.field.size();
-  }
-  encoded.reserve(record.context().intervals().size() * kIntervalBytesUsual + bytes_max +
-                  kRecordSealBytes);
-
+  encoded.reserve(record.context().intervals().size() * kIntervalBytesUsual +
+                  BytesMaxOf(record.siblings()) + kRecordSealBytes);
   const uint8_t format = FormatOf(record);
-  AppendU8(&encoded, format);
-  record.context().AppendTo(&encoded);
-  AppendVarint(&encoded, record.siblings().size());
-  AppendAtMost(&encoded, bytes_max,
-               [&](ByteWriter* writer) { WriteSiblings(record, format, writer); });
+  AppendRecordHead(&encoded, format, record.context(), record.siblings().size());
+  AppendSiblings(&encoded, format, record.context(), record.siblings());
   if (format != kPlainFormat) AppendMarks(&encoded, record.marks());
   return encoded;
 }
@@ -163,69 +148,118 @@ uint32_t FormatNeeded(std::string_view encoded) {
 
 namespace {
 
-// A sibling where it lies in its record.
-struct SiblingBytes {
-  Dot dot;
-  std::string_view content;  // all but the dot
-  Timestamp timestamp;
-  WallTime expires_at;
-  std::string_view value;
-  std::string_view field;
-  uint64_t chain = 0;
-};
-
 // What precedes the siblings.
 struct RecordHead {
   uint8_t format = 0;
   CausalContext context;
   uint64_t siblings = 0;
+  std::string_view rest;
+
+  // Whether a sibling has the same bytes in a record with this format and context, which covers
+  // this one's: it names its actor by a number.
+  bool EncodesAs(uint8_t later_format, const CausalContext& later) const {
+    const auto actors = [](std::span<const Interval> intervals) {
+      size_t count = 1;
+      for (size_t i = 1; i < intervals.size(); ++i) {
+        count += intervals[i].actor != intervals[i - 1].actor;
+      }
+      return count;
+    };
+    return format == later_format && actors(context.intervals()) == actors(later.intervals());
+  }
 };
 
-Result<RecordHead> ReadRecordHead(ByteReader* reader) {
-  const uint8_t format = reader->U8();
+Result<RecordHead> ReadRecordHead(std::string_view encoded) {
+  ByteReader reader(encoded);
+  const uint8_t format = reader.U8();
   if (format != kPlainFormat && format != kFieldsFormat && format != kChunksFormat) {
     return Malformed();
   }
-  Result<CausalContext> context = CausalContext::ReadFrom(reader);
+  Result<CausalContext> context = CausalContext::ReadFrom(&reader);
   if (!context.has_value()) return std::unexpected(context.error());
-  if (context->empty()) return Malformed();
-  const uint64_t siblings = reader->Varint();
-  if (siblings > reader->rest().size() / kSiblingBytesMin) return Malformed();
-  return RecordHead{.format = format, .context = *std::move(context), .siblings = siblings};
+  const uint64_t siblings = reader.Varint();
+  if (context->empty() || !reader.ok() ||
+      siblings > reader.rest().size() / lattice::kSiblingBytesMin) {
+    return Malformed();
+  }
+  return RecordHead{format, *std::move(context), siblings, reader.rest()};
 }
 
-// `take(SiblingBytes)` for each. False: they are malformed. Left to itself, g++ makes a call of
-// each small read.
-template <class Take>
-[[gnu::flatten]] bool ReadSiblings(const RecordHead& head, ByteReader* reader, Take take) {
-  // Siblings are in the order of their actors, and so is the context.
-  const auto intervals = head.context.intervals();
-  auto interval = intervals.begin();
-  uint64_t actor_index = 0;
-  for (uint64_t i = 0; i < head.siblings; ++i) {
-    const uint64_t wanted_index = reader->Varint();
-    if (wanted_index < actor_index) return false;
-    while (actor_index < wanted_index) {
-      const auto next = std::next(interval);
-      if (next == intervals.end()) return false;
-      actor_index += next->actor != interval->actor;
-      interval = next;
+// Goes through what follows a head, which it borrows, and checks it.
+class SiblingCursor {
+ public:
+  explicit SiblingCursor(const RecordHead& head)
+      : head_(&head),
+        rest_(head.rest),
+        left_(head.siblings),
+        actors_(head.context.intervals()),
+        walk_(head.context) {}
+
+  // False: there is no more, or it is malformed.
+  bool Next(SiblingView* sibling) {
+    if (left_ == 0 || !sound_) return false;
+    --left_;
+    const auto [bytes, index, view] = lattice::ParseSibling(rest_, head_->format != kPlainFormat);
+    rest_.remove_prefix(bytes);
+    *sibling = view;
+    // Siblings are in the order of their actors, and so is the context.
+    for (; actor_index_ < index && actors_.size() > 1; actors_ = actors_.subspan(1)) {
+      actor_index_ += actors_[1].actor != actors_[0].actor;
     }
-    SiblingBytes sibling;
-    sibling.dot = {interval->actor, reader->Varint()};
-    const std::string_view rest = reader->rest();
-    sibling.timestamp.value = reader->U64();
-    if (!ExpiryFromVarint(reader->Varint(), &sibling.expires_at)) return false;
-    sibling.value = reader->Bytes();
-    if (head.format != kPlainFormat) {
-      sibling.field = reader->Bytes();
-      sibling.chain = reader->Varint();
-    }
-    if (!reader->ok()) return false;
-    sibling.content = rest.substr(0, rest.size() - reader->rest().size());
-    take(sibling);
+    sibling->dot.actor = actors_[0].actor;
+    sound_ = index == actor_index_ && bytes > 0 && walk_.Reach(sibling->dot) &&
+             sibling->chain <= sibling->dot.counter;
+    is_plain_ = is_plain_ && sibling->field.empty() && sibling->chain == 0;
+    return sound_;
   }
-  return true;
+  // Past one that has a field, and is known to have so many bytes. False: there is no more.
+  bool Skip(size_t bytes) {
+    if (left_ == 0) return false;
+    --left_;
+    rest_.remove_prefix(bytes);
+    is_plain_ = false;
+    return true;
+  }
+  std::string_view rest() const { return rest_; }
+
+  // Behind the last one: the marks. nullopt: anything was malformed.
+  std::optional<std::vector<Mark>> End() const {
+    return sound_ ? ReadEnd(*head_, ByteReader(rest_), is_plain_) : std::nullopt;
+  }
+
+ private:
+  [[gnu::noinline]] static std::optional<std::vector<Mark>> ReadEnd(const RecordHead& head,
+                                                                    ByteReader reader,
+                                                                    bool is_plain) {
+    std::vector<Mark> marks;
+    if (head.format != kPlainFormat) marks = ReadMarks(&reader);
+    // A record has one form only.
+    const bool sound = reader.AtEnd() &&
+                       FormatFor(head.context, is_plain && marks.empty()) == head.format &&
+                       (marks.empty() || Record::FromParts(head.context, {}, marks).has_value());
+    return sound ? std::optional(std::move(marks)) : std::nullopt;
+  }
+
+  const RecordHead* head_;
+  std::string_view rest_;
+  uint64_t left_;
+  std::span<const Interval> actors_;  // from that of the last sibling on
+  uint64_t actor_index_ = 0;
+  lattice::DotWalk walk_;
+  bool sound_ = true;
+  bool is_plain_ = true;
+};
+
+// `take(SiblingView, its bytes)` for each; then as SiblingCursor::End. Left to itself, g++ makes a
+// call of each small read.
+template <class Take>
+[[gnu::flatten]] std::optional<std::vector<Mark>> ReadSiblings(const RecordHead& head, Take take) {
+  SiblingCursor cursor(head);
+  SiblingView sibling;
+  for (const char* at = head.rest.data(); cursor.Next(&sibling); at = cursor.rest().data()) {
+    take(sibling, std::string_view(at, cursor.rest().data()));
+  }
+  return cursor.End();
 }
 
 enum class Values : uint8_t { kCopied, kLeftOut };
@@ -237,74 +271,126 @@ Result<Record> Decode(std::string_view encoded, Values values) {
     if (!voted.has_value()) return std::unexpected(voted.error());
     return Decode(voted->record, values);
   }
-  ByteReader reader(encoded);
-  Result<RecordHead> head = ReadRecordHead(&reader);
+  Result<RecordHead> head = ReadRecordHead(encoded);
   if (!head.has_value()) return std::unexpected(head.error());
   std::vector<Sibling> siblings;
   // An edit mostly adds one, which must not move all others.
   siblings.reserve(head->siblings + (head->format == kPlainFormat ? 0 : 1));
-  const bool sound = ReadSiblings(*head, &reader, [&](const SiblingBytes& bytes) {
-    Sibling& sibling = siblings.emplace_back();
-    sibling.dot = bytes.dot;
-    sibling.timestamp = bytes.timestamp;
-    sibling.expires_at = bytes.expires_at;
-    if (!bytes.field.empty()) sibling.field.append(bytes.field);
-    sibling.chain = bytes.chain;
-    const bool copies = values == Values::kCopied || bytes.chain != 0;
-    if (copies && !bytes.value.empty()) sibling.value.append(bytes.value);
+  auto marks = ReadSiblings(*head, [&](SiblingView sibling, std::string_view /*bytes*/) {
+    if (values == Values::kLeftOut && sibling.chain == 0) sibling.value = {};
+    sibling.CopyTo(&siblings.emplace_back());
   });
-  if (!sound) return Malformed();
-  const uint8_t format = head->format;
-  std::optional<Record> record;
-  if (format == kPlainFormat) {
-    record = Record::FromParts(std::move(head->context), std::move(siblings));
-  } else {
-    std::vector<Mark> marks = ReadMarks(&reader);
-    record = Record::FromParts(std::move(head->context), std::move(siblings), std::move(marks));
+  if (!marks) return Malformed();
+  return *Record::FromParts(std::move(head->context), std::move(siblings), *std::move(marks));
+}
+
+// How many first bytes of the two are equal.
+size_t EqualBytes(std::string_view a, std::string_view b) {
+  const size_t size = std::min(a.size(), b.size());
+  size_t equal = 0;
+  for (; equal + sizeof(uint64_t) <= size; equal += sizeof(uint64_t)) {
+    uint64_t of_a = 0;
+    uint64_t of_b = 0;
+    std::memcpy(&of_a, a.data() + equal, sizeof(of_a));
+    std::memcpy(&of_b, b.data() + equal, sizeof(of_b));
+    if (of_a != of_b) return equal + static_cast<size_t>(std::countr_zero(of_a ^ of_b)) / 8;
   }
-  // A record has one form only.
-  if (record && FormatOf(*record) != format) return Malformed();
-  if (!reader.AtEnd() || !record.has_value()) return Malformed();
-  return *std::move(record);
+  while (equal < size && a[equal] == b[equal]) ++equal;
+  return equal;
+}
+
+// Whether `earlier` holds this sibling as it is, or has not seen it. Goes past those up to it.
+[[gnu::noinline, gnu::flatten]] bool Admits(const RecordHead& earlier, SiblingCursor* cursor,
+                                            SiblingView sibling) {
+  if (!earlier.context.Covers(sibling.dot)) return true;
+  for (SiblingView held; cursor->Next(&held);) {
+    if (held.dot >= sibling.dot) return held == sibling;
+  }
+  return false;
+}
+
+// Of a record whose context covers the earlier one's; nullopt: it is malformed.
+std::optional<bool> IncludesSiblings(const RecordHead& later, const RecordHead& earlier) {
+  SiblingCursor cursor(earlier);
+  const bool alike = later.format != kPlainFormat && earlier.EncodesAs(later.format, later.context);
+  bool includes = true;
+  size_t equal = 0;  // bytes ahead of both, in which the earlier one need not be read
+  const auto marks = ReadSiblings(later, [&](const SiblingView& sibling, std::string_view bytes) {
+    if (equal < bytes.size() && alike && includes) {
+      equal = EqualBytes({bytes.begin(), later.rest.end()}, cursor.rest());
+    }
+    if (equal >= bytes.size() && !sibling.field.empty() && cursor.Skip(bytes.size())) {
+      equal -= bytes.size();
+    } else {
+      equal = 0;
+      includes = includes && Admits(earlier, &cursor, sibling);
+    }
+  });
+  if (!marks) return std::nullopt;
+  for (SiblingView replaced; cursor.Next(&replaced);) continue;
+  const auto before = cursor.End();
+  return includes && before && (before->empty() || before == marks);
 }
 
 }  // namespace
 
-Result<BorrowedRecord> BorrowRecord(std::string_view encoded) {
-  ByteReader reader(encoded);
-  Result<RecordHead> head = ReadRecordHead(&reader);
+Result<Succession> CompareRecords(std::string_view later, std::string_view earlier) {
+  Result<RecordHead> head = ReadRecordHead(later);
   if (!head.has_value()) return std::unexpected(head.error());
-  BorrowedRecord record;
-  record.siblings.reserve(head->siblings);
-  lattice::DotWalk walk(head->context);
-  bool in_order = true;
-  bool is_plain = true;
-  const bool sound = ReadSiblings(*head, &reader, [&](const SiblingBytes& bytes) {
-    in_order = in_order && walk.Reach(bytes.dot) && bytes.chain <= bytes.dot.counter;
-    is_plain = is_plain && bytes.field.empty() && bytes.chain == 0;
-    record.siblings.push_back({.dot = bytes.dot, .content = bytes.content});
-  });
-  if (!sound || !in_order) return Malformed();
-  if (head->format != kPlainFormat) record.marks = ReadMarks(&reader);
-  const bool marks_sound =
-      record.marks.empty() || Record::FromParts(head->context, {}, record.marks).has_value();
-  const uint8_t format = FormatFor(head->context, is_plain && record.marks.empty());
-  if (!reader.AtEnd() || !marks_sound || format != head->format) return Malformed();
-  record.context = std::move(head->context);
-  return record;
+  const Result<RecordHead> before = earlier.empty() ? RecordHead() : ReadRecordHead(earlier);
+  std::optional<bool> includes;
+  if (!earlier.empty() && before.has_value() && head->context.Covers(before->context)) {
+    includes = IncludesSiblings(*head, *before);
+  } else if (ReadSiblings(*head, [](const SiblingView&, std::string_view) {})) {
+    includes = earlier.empty();
+  }
+  if (!includes) return Malformed();
+  return Succession{.context = std::move(head->context), .includes = *includes};
 }
 
-bool BorrowedRecord::Includes(const BorrowedRecord& other) const {
-  if (!context.Covers(other.context)) return false;
-  if (!other.marks.empty() && marks != other.marks) return false;
-  auto theirs = other.siblings.begin();
-  return std::ranges::all_of(siblings, [&](const BorrowedSibling& mine) {
-    while (theirs != other.siblings.end() && theirs->dot < mine.dot) ++theirs;
-    if (theirs == other.siblings.end() || mine.dot < theirs->dot) {
-      return !other.context.Covers(mine.dot);
-    }
-    return mine.content == theirs->content;
+Result<Excerpt> DecodeExcerpt(std::string_view encoded) {
+  if (encoded.empty() || IsVoted(encoded)) {
+    Result<Record> record = DecodeRecord(encoded);
+    if (!record.has_value()) return std::unexpected(record.error());
+    return Excerpt(*std::move(record));
+  }
+  Result<RecordHead> head = ReadRecordHead(encoded);
+  if (!head.has_value()) return std::unexpected(head.error());
+  std::vector<Sibling> read;
+  std::vector<Excerpt::Run> unread;
+  auto marks = ReadSiblings(*head, [&](const SiblingView& sibling, std::string_view bytes) {
+    sibling.field.empty() ? sibling.CopyTo(&read.emplace_back())
+                          : Excerpt::Append(sibling.dot, bytes, &unread);
   });
+  if (!marks) return Malformed();
+  return Excerpt(*Record::FromParts(std::move(head->context), std::move(read), *std::move(marks)),
+                 std::move(unread));
+}
+
+std::optional<std::string> EncodePatch(const Excerpt& excerpt, std::string_view encoded) {
+  if (excerpt.whole()) return std::nullopt;
+  const CausalContext& context = excerpt.record().context();
+  const uint8_t format = FormatFor(context, false);
+  if (!ReadRecordHead(encoded)->EncodesAs(format, context)) return std::nullopt;
+  std::span<const Sibling> read = excerpt.record().siblings();
+  size_t siblings = read.size();
+  for (const Excerpt::Run& run : excerpt.unread()) siblings += run.siblings;
+
+  PatchWriter patch(encoded);
+  std::string fresh;
+  fresh.reserve(context.intervals().size() * kIntervalBytesUsual + BytesMaxOf(read));
+  AppendRecordHead(&fresh, format, context, siblings);
+  // A fresh dot is the last of its actor, so none falls into a run.
+  for (const Excerpt::Run& run : excerpt.unread()) {
+    const auto behind = std::ranges::lower_bound(read, run.first, {}, &Sibling::dot);
+    AppendSiblings(&fresh, format, context, {read.begin(), behind});
+    read = {behind, read.end()};
+    patch.Add(fresh, run.bytes);
+    fresh.clear();
+  }
+  AppendSiblings(&fresh, format, context, read);
+  AppendMarks(&fresh, excerpt.record().marks());
+  return std::move(patch).Finish(fresh);
 }
 
 Result<Record> DecodeRecord(std::string_view encoded) { return Decode(encoded, Values::kCopied); }

@@ -19,14 +19,15 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "base/hash.h"
 #include "base/status.h"
 #include "lattice/causal_context.h"
 #include "lattice/dot.h"
+#include "lattice/excerpt.h"
 #include "lattice/record.h"
 
 namespace eddy::storage {
@@ -38,22 +39,20 @@ std::string EncodeRecord(const lattice::Record& record);
 // record that it replaces, however large that is.
 [[nodiscard]] Result<lattice::Record> DecodeOutline(std::string_view encoded);
 
-// An encoded record, borrowed: nothing of its siblings is copied. Enough to see that one record
-// follows another, as nearly every write does, for a fraction of what decoding both would cost.
-struct BorrowedSibling {
-  lattice::Dot dot;
-  std::string_view content;  // all but the dot, as bytes
-};
-struct BorrowedRecord {
-  lattice::CausalContext context;
-  std::vector<BorrowedSibling> siblings;
-  std::vector<lattice::Mark> marks;
+// Borrows the siblings that have fields, and reads the others. Refuses what DecodeRecord refuses.
+[[nodiscard]] Result<lattice::Excerpt> DecodeExcerpt(std::string_view encoded);
+// The patch (storage/record_patch.h) that makes of `encoded` what an excerpt of it has become.
+// nullopt: nothing of it can stay as it is.
+std::optional<std::string> EncodePatch(const lattice::Excerpt& excerpt, std::string_view encoded);
 
+// Nearly every write follows what is stored, and to see that takes no decoding.
+struct Succession {
+  lattice::CausalContext context;  // of the later one
   // As Record::Includes; false also where only decoding both could tell.
-  bool Includes(const BorrowedRecord& other) const;
+  bool includes = false;
 };
-// Refuses what DecodeRecord refuses. Requires neither the empty record nor a vote.
-[[nodiscard]] Result<BorrowedRecord> BorrowRecord(std::string_view encoded);
+// Refuses of `later` what DecodeRecord refuses. Requires that it is not empty, and neither a vote.
+[[nodiscard]] Result<Succession> CompareRecords(std::string_view later, std::string_view earlier);
 
 // Whether it has fields or numbers.
 bool HasFields(std::string_view encoded);

@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/words.h"
 #include "storage/apply.h"
 #include "storage/hint_key.h"
 #include "storage/key.h"
@@ -38,14 +39,6 @@ std::string Take(std::string_view record, std::string* row, Fetch* fetch) {
     return taken;
   }
   return std::string(record);
-}
-
-std::optional<Digest> DigestOf(std::string_view record) {
-  return record.empty() ? std::nullopt : std::optional(RecordDigest(record));
-}
-
-std::unexpected<Error> NoTrees() {
-  return Fail(Code::kUnsupported, "this store keeps no hash trees");
 }
 
 }  // namespace
@@ -103,44 +96,6 @@ bool Store::Execute(const Call& call, PutMetaVerb* meta) {
   return true;
 }
 
-bool Store::Execute(const Call& call, const TreeVerb* asked) {
-  StoreResult result{call.verb->id, Stage::kApplied, std::string()};
-  const HashTree* tree = trees_ == nullptr ? nullptr : trees_->Find(asked->partition, asked->n);
-  if (trees_ == nullptr) result.record = NoTrees();
-  if (tree != nullptr) {
-    const auto below = asked->inner ? tree->LeavesOf(*asked->inner) : tree->inner();
-    result.hashes.push_back(asked->inner ? tree->inner()[*asked->inner] : tree->root());
-    result.hashes.insert(result.hashes.end(), below.begin(), below.end());
-  }
-  return call.Answer(std::move(result));
-}
-
-bool Store::Execute(const Call& call, const BuildVerb* build) {
-  StoreResult result{call.verb->id, Stage::kApplied, std::string()};
-  const Status built = trees_ == nullptr ? NoTrees() : Build(*build, &result.damage);
-  if (!built.has_value()) result.record = std::unexpected(built.error());
-  return call.Answer(std::move(result));
-}
-
-bool Store::Execute(const Call& call, const MendVerb* mend) {
-  const bool all = damage_.End(TokenRangeOf(mend->first), TokenRangeOf(mend->last), mend->as_of,
-                               [&](TokenRange range, const std::set<std::string>& bad) {
-                                 StageMeta(DamageRowKey(range), std::nullopt);
-                                 for (const std::string& key : bad) {
-                                   if (mend->drop_bad) DropIfBad(key);
-                                 }
-                               });
-  if (!all) return call.Refuse({Code::kBusy, "more damage was found meanwhile"});
-  return call.Answer({call.verb->id, Stage::kApplied, std::string()});
-}
-
-bool Store::Execute(const Call& call, const CheckVerb* /*check*/) {
-  StoreResult result{call.verb->id, Stage::kApplied, std::string()};
-  std::optional<Digest> sound;
-  if (!LookAgain(call.verb->key, call.fetch, &sound, &result.damage)) return false;
-  return call.Answer(std::move(result));
-}
-
 bool Store::Execute(const Call& call, const ReadVerb* read) {
   const StoreVerb& verb = *call.verb;
   if (std::optional<Error> refuses = Refuses(verb)) return call.Refuse(*std::move(refuses));
@@ -170,6 +125,36 @@ bool Store::Execute(const Call& call, const ReadVerb* read) {
   const Durability until = unsynced ? Durability::kSync : Durability::kOs;
   staged_.push_back(Waiting{verb.id, until, {}, std::move(record), {}, {}});
   return true;
+}
+
+bool Store::Execute(const Call& call, const GlanceVerb* glance) {
+  const auto keys = UnpackWords(glance->keys);
+  CHECK(keys.has_value());
+  StoreResult result{call.verb->id, Stage::kApplied, std::string()};
+  result.hashes.resize(keys->size());
+  result.rows.resize(glance->records ? keys->size() : 0);
+  for (size_t i = 0; i < keys->size(); ++i) {
+    if (i % kExpectedMax == 0) {
+      cache_.Fetch(std::span(*keys).subspan(i, std::min(kExpectedMax, keys->size() - i)));
+    }
+    std::string row;
+    const std::optional<std::string_view> record = AtHand((*keys)[i], &row);
+    if (!record) continue;
+    result.hashes[i] = RecordDigest(*record);
+    if (glance->records) result.rows[i].record = Take(*record, &row, call.fetch);
+  }
+  return call.Answer(std::move(result));
+}
+
+std::optional<std::string_view> Store::AtHand(std::string_view key, std::string* row) {
+  const uint64_t token = TokenOfKey(key);
+  if ((damage_.any() && damage_.Holds(token)) || unsynced_tokens_.contains(token) ||
+      turn_records_[static_cast<size_t>(Space::kData)].contains(key)) {
+    return std::nullopt;
+  }
+  Fetch lacking;
+  const auto loaded = Load({Space::kData, key}, &lacking, row);
+  return loaded.has_value() && *loaded ? std::optional((*loaded)->record) : std::nullopt;
 }
 
 bool Store::Execute(const Call& /*call*/, const ScanVerb* /*scan*/) {
@@ -258,6 +243,7 @@ bool Store::ExecuteWrite(const Call& call) {
     result.record = *record;
     result.siblings = applied.siblings;
     result.reply = std::move(applied.reply);
+    result.patch = std::move(applied.patch);
     result.remembered_since = remembered_since;
   }
   Await(verb, found.damage, removes ? std::optional(*record) : std::nullopt);
@@ -302,110 +288,6 @@ void Store::Await(const StoreVerb& verb, const std::optional<FoundDamage>& damag
   const uint64_t token = TokenOfKey(verb.key);
   ++unsynced_tokens_[token];
   waiting.token = token;
-}
-
-void Store::DropIfBad(const std::string& key) {
-  std::string row;
-  const auto now = Load(Place{Space::kData, key}, nullptr, &row);
-  if (now.has_value()) {
-    // A disk may read well today what it could not read yesterday.
-    const auto record = DigestOf((*now)->record);
-    if (trees_ != nullptr) trees_->Change(key, record, record);
-  } else if (now.error().code == Code::kCorruption) {
-    if (trees_ != nullptr) trees_->Change(key, {}, {});
-    StageRecord(Place{Space::kData, key}, {}, 0, Logging::kLogged, 0);
-  }
-}
-
-std::optional<FoundDamage> Store::NoteBad(std::string_view key) {
-  // The outline of what cannot be read any more is of no record, and trees leave that out.
-  cache_.Erase(key);
-  if (trees_ != nullptr) {
-    trees_->FoundRotten(key);
-    if (trees_->ReplicasOf(key) <= 1) return std::nullopt;
-  }
-  bool to_write = false;
-  const FoundDamage found = damage_.Found(key, &to_write);
-  const TokenRange range = TokenRangeOf(found.token);
-  if (to_write) StageMeta(DamageRowKey(range), DamageRowValue(range));
-  return found;
-}
-
-bool Store::LookAgain(const std::string& key, Fetch* fetch, std::optional<Digest>* sound,
-                      std::optional<FoundDamage>* damage) {
-  // What this turn has written takes the row's place, and is newer than what the cache has.
-  const auto& staged = turn_records_[static_cast<size_t>(Space::kData)];
-  if (const auto found = staged.find(key); found != staged.end()) {
-    const auto& value = turn_[found->second].write.value;
-    if (value.has_value()) *sound = RecordDigest(*value);
-    return true;
-  }
-  RecordCache::Found cached;
-  if (cache_.Find(key, &cached) && !cached.is_outline) {
-    *sound = RecordDigest(cached.record);
-    StageRecord(Place{Space::kData, key}, std::string(cached.record), cached.remembered_since,
-                Logging::kLogged, 0);
-    return true;
-  }
-  std::string row;
-  const auto now = Load(Place{Space::kData, key}, fetch, &row);
-  if (!now.has_value()) {
-    if (now.error().code != Code::kCorruption) return true;
-    if (const auto found = NoteBad(key)) *damage = found;
-    return true;
-  }
-  if (!now->has_value()) return false;
-  if (!(*now)->record.empty()) *sound = RecordDigest((*now)->record);
-  return true;
-}
-
-std::optional<Error> Store::Refuses(const StoreVerb& verb) const {
-  if (!damage_.any() || verb.hint_owner.has_value()) return std::nullopt;
-  // It may have forgotten what it has promised.
-  bool answers = !std::holds_alternative<PromiseVerb>(verb.action);
-  if (const auto* join = std::get_if<JoinVerb>(&verb.action)) {
-    answers = verb.background || !IsVoted(join->record);
-  }
-  if (const auto* read = std::get_if<ReadVerb>(&verb.action)) answers = read->despite_damage;
-  if (const auto* remove = std::get_if<DeleteVerb>(&verb.action))
-    answers = remove->seen.has_value();
-  if (answers || !damage_.Holds(TokenOfKey(verb.key))) return std::nullopt;
-  return Error{Code::kUnavailable,
-               "this replica has lost something near this key and is being mended from the others"};
-}
-
-Status Store::Build(const BuildVerb& build, std::optional<FoundDamage>* damage) {
-  switch (build.step) {
-    case BuildVerb::Step::kBegin: {
-      // What this turn has staged, a scan does not see yet.
-      TreeKeeper::Changes changing;
-      for (const StagedWrite& staged : turn_) {
-        if (staged.write.space != Space::kData) continue;
-        changing.emplace(staged.write.key,
-                         staged.write.value ? DigestOf(*staged.write.value) : std::nullopt);
-      }
-      trees_->Begin(build.partition, changing);
-      return {};
-    }
-    case BuildVerb::Step::kFeed: {
-      std::vector<TreeKeeper::Row> rows;
-      for (const ScannedRow& row : build.rows) {
-        std::optional<Digest> sound;
-        if (row.record.has_value()) {
-          sound = row.digest;
-        } else {
-          CHECK(LookAgain(row.key, nullptr, &sound, damage));
-        }
-        if (sound.has_value()) rows.push_back({row.key, *sound});
-      }
-      trees_->Feed(build.partition, rows, build.next);
-      return {};
-    }
-    case BuildVerb::Step::kFinish:
-      if (trees_->Finish(build.partition)) return {};
-      return Fail(Code::kBusy, "too much changed while the partition was read");
-  }
-  return {};
 }
 
 Result<bool> Store::JoinHints(const StoreVerb& verb, Fetch* fetch, std::string* record) {

@@ -160,6 +160,7 @@ class Store {
   bool Execute(const Call& call, const MendVerb* mend);
   bool Execute(const Call& call, const CheckVerb* check);
   bool Execute(const Call& call, const ReadVerb* read);
+  bool Execute(const Call& call, const GlanceVerb* glance);
   bool Execute(const Call& call, const ScanVerb* scan);
   bool Execute(const Call& call, const PutVerb* /*put*/) { return ExecuteWrite(call); }
   bool Execute(const Call& call, const DeleteVerb* /*remove*/) { return ExecuteWrite(call); }
@@ -175,6 +176,8 @@ class Store {
   void Await(const StoreVerb& verb, const std::optional<FoundDamage>& damage,
              std::optional<std::string> left);
 
+  // As hash trees know it; nullopt: there is no record.
+  static std::optional<Digest> DigestOf(std::string_view record);
   // `*hint_key`: holds the key of a hint.
   static Place PlaceOf(const StoreVerb& verb, std::string* hint_key);
   // The stored record as this turn's earlier verbs left it; nullopt when it has to be fetched
@@ -183,6 +186,8 @@ class Store {
   // reads all of it.
   Result<std::optional<Stored>> Load(const Place& place, Fetch* fetch, std::string* row,
                                      const StoreVerb* verb = nullptr);
+  // What a read would show of the key at once; nullopt: it would wait or fail. `row`: as for Load.
+  std::optional<std::string_view> AtHand(std::string_view key, std::string* row);
   // Whether the verb reads what this turn has staged and the engine may refuse yet.
   bool ReadsStaged(const StoreVerb& verb) const;
   // Joins the hints of the owners into the record; false when one has to be fetched first.

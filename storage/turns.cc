@@ -6,6 +6,7 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
+#include "storage/record_patch.h"
 #include "storage/scan.h"
 
 namespace eddy::storage {
@@ -20,12 +21,13 @@ bool IsRead(const StoreVerb& verb) {
          std::holds_alternative<BuildVerb>(verb.action);
 }
 
-// Of the record or value that it brings.
+// Of the record or value that it brings; a patch counts as the record that it becomes.
 size_t BytesOf(const StoreVerb& verb) {
   if (const auto* put = std::get_if<PutVerb>(&verb.action)) return put->sibling.value.size();
   if (const auto* edit = std::get_if<EditVerb>(&verb.action)) return edit->words.size();
   const auto* join = std::get_if<JoinVerb>(&verb.action);
-  return join == nullptr ? 0 : join->record.size();
+  if (join == nullptr) return 0;
+  return IsPatch(join->record) ? PatchedBytes(join->record) : join->record.size();
 }
 
 // What a client may wait for, here or at another node.
@@ -74,7 +76,11 @@ void Turns::Execute(std::vector<StoreVerb>* verbs, std::vector<StoreResult>* res
       continue;
     }
     if (IsOfRequest(verb)) turns_alone_ = 0;
-    if (verb.background) {
+    if (const auto* glance = std::get_if<GlanceVerb>(&verb.action)) {
+      // After the commit it sees more, and an answer to another node leaves no sooner.
+      const bool waits = uncommitted_ && !glance->records;
+      waits ? glances_.push_back(std::move(verb)) : Glance(std::move(verb), results);
+    } else if (verb.background) {
       background_.push_back(std::move(verb));
     } else {
       ExecuteNext(std::move(verb), results);
@@ -166,6 +172,17 @@ void Turns::Read(std::string key, Fetch fetch) {
   reads_.push_back({.key = std::move(key), .fetch = std::move(fetch)});
 }
 
+void Turns::Glance(StoreVerb verb, std::vector<StoreResult>* results) {
+  Fetch none;
+  CHECK(Run(&verb, &none, results));
+  if (waiting_count_ == 0) return;
+  // It must not overtake a write that waits for its row.
+  const std::vector<RowName> rows = RowsOf(verb);
+  for (size_t i = 0; i < rows.size(); ++i) {
+    if (waiting_.contains(rows[i].key)) results->back().hashes[i] = {};
+  }
+}
+
 void Turns::Scan(StoreVerb verb, std::vector<StoreResult>* results) {
   if (scans_under_way_ >= limits_.scans_waiting_max) {
     ++counters_.refused_busy;
@@ -216,6 +233,7 @@ std::optional<SyncRequest> Turns::Commit(std::vector<StoreResult>* results) {
     last_commit_ = commit;
     if (failure_) store_->Synced(commit, std::unexpected(*failure_), results);
   }
+  for (StoreVerb& glance : std::exchange(glances_, {})) Glance(std::move(glance), results);
   if (!std::exchange(wants_sync_, false) || failure_) return std::nullopt;
   return SyncRequest{.commit = last_commit_,
                      .writes = store_->waiting(),

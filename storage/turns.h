@@ -136,6 +136,7 @@ class Turns {
   bool RefuseIfFull(const StoreVerb& verb, std::vector<StoreResult>* results);
   void Wait(std::deque<StoreVerb>* behind, StoreVerb verb);
   void Read(std::string key, Fetch fetch);
+  void Glance(StoreVerb verb, std::vector<StoreResult>* results);
   void Scan(StoreVerb verb, std::vector<StoreResult>* results);
 
   Engine* const engine_;
@@ -148,6 +149,7 @@ class Turns {
   size_t waiting_bytes_ = 0;
   size_t scans_under_way_ = 0;
   std::vector<DiskRead> reads_;       // not taken yet
+  std::vector<StoreVerb> glances_;    // that wait for the end of the turn
   std::deque<StoreVerb> background_;  // as much as the node's budget has under way
   size_t turns_alone_ = 0;            // since the last request
   bool uncommitted_ = false;

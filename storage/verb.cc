@@ -1,8 +1,10 @@
 #include "storage/verb.h"
 
+#include "base/bytes.h"
 #include "base/words.h"
 #include "storage/hint_key.h"
 #include "storage/record_codec.h"
+#include "storage/record_patch.h"
 #include "types/command.h"
 
 namespace eddy::storage {
@@ -16,13 +18,19 @@ bool NeedsRoom(const StoreVerb& verb) {
   }
   const auto* join = std::get_if<JoinVerb>(&verb.action);
   if (join == nullptr) return false;
+  // Whoever is refused sends the record, which tells.
+  if (IsPatch(join->record)) return true;
   const Result<lattice::Record> record = DecodeOutline(join->record);
   return record.has_value() && !record->siblings().empty();
 }
 
 std::vector<RowName> RowsOf(const StoreVerb& verb) {
   std::vector<RowName> rows;
-  if (verb.hint_owner.has_value()) {
+  if (const auto* glance = std::get_if<GlanceVerb>(&verb.action)) {
+    for (ByteReader keys(glance->keys); !keys.AtEnd();) {
+      rows.push_back({Space::kData, std::string(keys.Bytes())});
+    }
+  } else if (verb.hint_owner.has_value()) {
     rows.push_back({Space::kHints, EncodeHintKey(*verb.hint_owner, verb.key)});
   } else {
     rows.push_back({Space::kData, verb.key});

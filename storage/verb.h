@@ -49,6 +49,15 @@ struct ReadVerb {
   bool despite_damage = false;
 };
 
+// Reads several records as far as that takes no waiting. Result: kApplied, with a hash for each
+// key: the digest of what a ReadVerb would show; zero where that would fail, or wait for the disk,
+// a commit or a sync.
+struct GlanceVerb {
+  std::string keys;  // encoded, and packed (base/words.h)
+  // And a row for each, with its record. Without, it may wait for the end of the turn.
+  bool records = false;
+};
+
 // A write coordinated here: Record::Put on what is stored. Results: kApplied with the joined
 // record, then kDurable. kConflict if the stored record or `seen` already holds the sibling's actor
 // at or beyond its counter: the actor has a twin, or the context is forged. kTooLarge if the record
@@ -75,6 +84,8 @@ struct EditVerb {
   std::string words;                // packed (base/words.h)
   std::vector<std::string> others;  // what other replicas hold of the key, joined first
   types::EditTerms terms;
+  // Of a record with so many bytes it decodes what the command reaches for, and makes a patch.
+  size_t patch_bytes_min = 0;
   // Of a key of a linearizable bucket (storage/voted.h): the round that this node changes it in.
   // `others` is then the last change that a majority knew of when it promised the round, or nothing
   // where that is known here. kBusy: another round was promised since.
@@ -115,9 +126,9 @@ inline constexpr std::string_view kJoinCommand = "EDDY.JOIN";
 // has rotted is as one that was lost: the record takes its place, and its range is damaged.
 // kInvalidArgument for bytes that are no record. kConflict, once, for one with writes of our actor
 // that it has not made: the actor has a twin, and must not be used any more; when the record is
-// sent again it is as good as any.
+// sent again it is as good as any. kBusy for a patch of another record than is here.
 struct JoinVerb {
-  std::string record;  // encoded
+  std::string record;  // encoded, or a patch (storage/record_patch.h)
 };
 
 // Removes the record if it is still the one with this digest. Result: kDurable, with the record
@@ -186,7 +197,7 @@ struct StoreVerb {
   std::string key;  // encoded record key (storage/key.h), or a meta row's name
   Durability durability = Durability::kSync;
   std::variant<ReadVerb, PutVerb, DeleteVerb, EditVerb, JoinVerb, RemoveVerb, ScanVerb, TreeVerb,
-               BuildVerb, CheckVerb, MendVerb, PutMetaVerb, PromiseVerb>
+               BuildVerb, CheckVerb, MendVerb, PutMetaVerb, PromiseVerb, GlanceVerb>
       action;
   // Set: the verb is about the hint that is kept for this owner, not about the record itself.
   std::optional<NodeId> hint_owner = {};
@@ -207,7 +218,7 @@ struct StoreResult {
   // Of a scan: the page, and the key at which the next one begins (empty: that was the last).
   std::vector<ScannedRow> rows = {};
   std::string next = {};
-  // Of a tree: the node asked for, then those below it.
+  // Of a tree: the node asked for, then those below it. Of a glance: see there.
   std::vector<Digest> hashes = {};
   // Of a put, with its record: how many siblings that has now, but for those that have expired.
   uint32_t siblings = 0;
@@ -215,6 +226,8 @@ struct StoreResult {
   bool chunk_changed = false;
   // Of an edit, with its record: what the command answers (types/reply.h).
   std::string reply = {};
+  // Likewise: the record as a patch of what was stored (storage/record_patch.h); empty: none.
+  std::string patch = {};
   // Of a hint that was written or removed: its owner. Scans from now on see it.
   std::optional<NodeId> hint_owner = {};
   // A bad row was met, whatever became of the verb. kCorruption with it is no sign that anything

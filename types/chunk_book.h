@@ -31,8 +31,8 @@ class ChunkBook {
   void BecomeWhole() {
     if (!std::exchange(whole_, true)) state_ = kept_state_ = totals_.state;
   }
-  // Another one after each change of the chunks or expiry of a field. That of `totals` changes with
-  // a mere look too, since an element gets its real dot after it was booked.
+  // Another one after each change of the chunks or expiry of a field. That of `totals` changes once
+  // more when an element gets its real dot, after it was booked.
   uint64_t state() const { return chunks_.empty() ? 0 : state_ + totals_.counts[Type::kHash]; }
   void NoteChange() { state_ += uint64_t{1} << 32; }
 

@@ -76,9 +76,19 @@ uint64_t DotsOfChunkEdit(std::span<const std::string_view> words) {
 }
 
 void EditChunk(std::span<const std::string_view> words, const EditTerms& terms,
-               lattice::Record* record) {
-  const auto edit = words.size() == 3 ? ReadChunkEdit(words[2]) : std::nullopt;
+               lattice::Excerpt* excerpt) {
+  auto edit = words.size() == 3 ? ReadChunkEdit(words[2]) : std::nullopt;
   if (!edit || edit->added.size() > terms.dots) return;
+  std::ranges::sort(edit->dropped);
+  const bool adds = std::ranges::any_of(edit->added, &ChunkEdit::Added::adds);
+  if (adds || !edit->dropped.empty()) {
+    excerpt->Read([&](const lattice::SiblingView& sibling) {
+      const auto is_of = [&](const ChunkEdit::Added& each) { return each.field == sibling.field; };
+      return std::ranges::binary_search(edit->dropped, sibling.dot) ||
+             (adds && sibling.chain != 0 && std::ranges::any_of(edit->added, is_of));
+    });
+  }
+  lattice::Record* const record = &excerpt->record();
   const std::vector<Sibling>& siblings = record->siblings();
   std::vector<size_t> dropped;
   for (const lattice::Dot& dot : edit->dropped) {
@@ -108,7 +118,7 @@ void EditChunk(std::span<const std::string_view> words, const EditTerms& terms,
   dropped.erase(std::ranges::unique(dropped).begin(), dropped.end());
   record->Edit(terms.author, dropped, std::move(added));
   if (edit->levels == 0) return;
-  record->Join(*lattice::Record::FromParts(ContextOfLevels(edit->levels), {}));
+  excerpt->ReadAll().Join(*lattice::Record::FromParts(ContextOfLevels(edit->levels), {}));
 }
 
 }  // namespace eddy::types

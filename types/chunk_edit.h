@@ -11,6 +11,7 @@
 
 #include "base/time.h"
 #include "lattice/dot.h"
+#include "lattice/excerpt.h"
 #include "lattice/record.h"
 #include "types/elements.h"
 
@@ -36,10 +37,10 @@ struct ChunkEdit {
 // The words, packed.
 std::string PackChunkEdit(const ChunkEdit& edit);
 
-// For types/command.cc: how many fresh dots it takes, and its execution. What was not packed here
+// How many fresh dots it takes, and its execution. What was not packed here
 // changes nothing.
 uint64_t DotsOfChunkEdit(std::span<const std::string_view> words);
 void EditChunk(std::span<const std::string_view> words, const EditTerms& terms,
-               lattice::Record* record);
+               lattice::Excerpt* excerpt);
 
 }  // namespace eddy::types

@@ -2,15 +2,13 @@
 
 #include <algorithm>
 #include <array>
-#include <iterator>
-#include <tuple>
 
 #include <fmt/format.h>
 
-#include "base/check.h"
 #include "base/hash.h"
 #include "base/random.h"
 #include "base/text.h"
+#include "types/chunked_fields.h"
 #include "types/command.h"
 #include "types/reach.h"
 #include "types/reply.h"
@@ -20,41 +18,11 @@ namespace eddy::types {
 
 namespace {
 
-using lattice::Dot;
 using lattice::Record;
 using lattice::Sibling;
 
-// Of the sibling that names the book by which the key was edited last.
-constexpr std::string_view kBookField = "c";
 constexpr std::string_view kExpiryField = "e";
 constexpr unsigned kBytesPerMegabyteBits = 20;
-
-bool IsOfBook(const Sibling& sibling) { return sibling.field == kBookField; }
-
-std::string_view NameIn(const Sibling& sibling) {
-  return std::string_view(sibling.field).substr(1);
-}
-
-bool HasPosition(const Sibling& sibling) { return sibling.field[0] == 'l'; }
-
-bool HasName(const Sibling& sibling) {
-  return IsElement(sibling) && !HasPosition(sibling) && !IsStreamEntry(sibling);
-}
-
-// Of what a collection can be, the first that there is: that shows (types/elements.h).
-Type ShownOf(const TypeCounts& counts) {
-  for (const Type type : {Type::kHash, Type::kSet, Type::kSortedSet, Type::kList, Type::kStream}) {
-    if (counts[type] > 0) return type;
-  }
-  return Type::kNone;
-}
-
-std::vector<Dot> DotsOf(const Record& record) {
-  std::vector<Dot> dots;
-  dots.reserve(record.siblings().size());
-  for (const Sibling& sibling : record.siblings()) dots.push_back(sibling.dot);
-  return dots;
-}
 
 std::string TooLargeText(const Contents& total) {
   return fmt::format(
@@ -83,7 +51,7 @@ ChunkedKey::ChunkedKey(Record root, ChunkBook* book, const ChunkLimits& limits,
   terms_.first_counter = 1;
   Row& own = rows_[""];
   own.contents = ContentsOf(root.siblings(), terms_.now);
-  own.record = std::move(root);
+  own.excerpt = lattice::Excerpt(std::move(root));
 }
 
 bool ChunkedKey::IsCurrent(const ChunkBook& book, const Record& root) {
@@ -115,14 +83,15 @@ Contents ChunkedKey::Total() const {
   return total;
 }
 
-bool ChunkedKey::Has(const std::string& chunk) {
-  if (rows_.contains(chunk)) return true;
-  if (cleared_.contains(chunk)) {
-    rows_.try_emplace(chunk);
-    return true;
-  }
+ChunkedKey::Rows::value_type* ChunkedKey::Need(const std::string& chunk) {
+  if (const auto row = rows_.find(chunk); row != rows_.end()) return &*row;
+  if (cleared_.contains(chunk)) return RowOf(chunk);
   lacking_.chunks.insert(chunk);
-  return false;
+  return nullptr;
+}
+
+bool ChunkedKey::HasAll(const std::set<std::string>& chunks) {
+  return std::ranges::count(chunks, nullptr, [&](const auto& chunk) { return Need(chunk); }) == 0;
 }
 
 bool ChunkedKey::HasCounts() {
@@ -134,13 +103,9 @@ bool ChunkedKey::HasCounts() {
   }
   bool has = true;
   for (const std::string& chunk : book_->Outdated(terms_.now)) {
-    const auto row = rows_.find(chunk);
-    if (row == rows_.end()) {
-      has = Has(chunk) && has;
-    } else {
-      row->second.contents = ContentsOf(row->second.record.siblings(), terms_.now);
-      Book(chunk, row->second.record, row->second.contents);
-    }
+    Rows::value_type* const row = Need(chunk);
+    if (row != nullptr) Recount(row);
+    has = has && row != nullptr;
   }
   return has && Settle();
 }
@@ -151,28 +116,33 @@ void ChunkedKey::Book(const std::string& chunk, const Record& record, const Cont
   book_->order().Set(chunk, ByScore(Elements(record, terms_.now)));
 }
 
-void ChunkedKey::Add(const std::string& chunk, Record record) {
+void ChunkedKey::Recount(Rows::value_type* row) {
+  const Record& record = row->second.excerpt.ReadAll();
+  row->second.contents = ContentsOf(record.siblings(), terms_.now);
+  if (row != own_row() && book_->whole()) Book(row->first, record, row->second.contents);
+}
+
+void ChunkedKey::Add(const std::string& chunk, lattice::Excerpt record) {
   lacking_.chunks.erase(chunk);
-  Row& row = rows_[chunk];
-  row.record = std::move(record);
-  const bool is_booked = book_ != nullptr && book_->whole();
-  if (is_booked) {
-    // Mostly it is as this node has left it.
-    const auto known = book_->chunks().find(chunk);
-    if (known != book_->chunks().end() && known->second.AreOf(row.record.siblings(), terms_.now) &&
-        row.record.marks().empty()) {
-      row.contents = known->second;
-      return;
-    }
+  Rows::value_type* const row = RowOf(chunk);
+  lattice::Excerpt& excerpt = row->second.excerpt = std::move(record);
+  if (book_ == nullptr) return;
+  // Mostly it is as this node has left it.
+  const auto known = book_->chunks().find(chunk);
+  if (!book_->whole() || known == book_->chunks().end() ||
+      !known->second.AreOf(excerpt, terms_.now) || !excerpt.record().marks().empty()) {
+    return Recount(row);
   }
-  row.contents = ContentsOf(row.record.siblings(), terms_.now);
-  if (is_booked) Book(chunk, row.record, row.contents);
+  row->second.contents = known->second;
+  if (IsOfList(chunk) || IsOfStream(chunk) || HasSeveralTypes(known->second.counts)) {
+    excerpt.ReadAll();
+  }
 }
 
 void ChunkedKey::Count(const std::string& chunk, const Record& record) {
   Book(chunk, record, ContentsOf(record.siblings(), terms_.now));
   if (counted_.empty()) {
-    for (const Sibling& sibling : root().record.siblings()) {
+    for (const Sibling& sibling : root().record().siblings()) {
       if (HasName(sibling)) counted_.insert(Hash64(sibling.field));
     }
   }
@@ -195,171 +165,6 @@ void ChunkedKey::Counted() {
   if (std::exchange(suspects_, false) && book_->chunks().empty()) levels_ = levels_before_;
 }
 
-// --- What a command sees
-
-bool ChunkedKey::Gather(const Reach& reach, uint64_t random, std::vector<Seen>* seen) {
-  switch (reach.kind) {
-    case Reach::Kind::kAll:
-      return GatherAll(seen);
-    case Reach::Kind::kNames:
-    case Reach::Kind::kRanks:
-      return GatherNames(reach.names, seen);
-    case Reach::Kind::kSize:
-    case Reach::Kind::kEntries:
-      return true;
-    case Reach::Kind::kEnds:
-      return GatherEnds(reach.left, reach.right, seen);
-    case Reach::Kind::kSome:
-      return GatherSome(reach.count, random, seen);
-    case Reach::Kind::kPage:
-      return GatherPage(reach.count, reach.cursor, seen);
-  }
-  return true;
-}
-
-template <class Wanted>
-bool ChunkedKey::GatherRows(const std::set<std::string>& chunks, bool with_root,
-                            std::vector<Seen>* seen, Wanted wanted) {
-  bool has = true;
-  for (const std::string& chunk : chunks) has = Has(chunk) && has;
-  if (!has) return false;
-  const auto take = [&](Rows::value_type* row) {
-    for (const Sibling& sibling : row->second.record.siblings()) {
-      if (wanted(sibling)) seen->push_back({&sibling, row});
-    }
-  };
-  if (with_root) take(RowOf(""));
-  for (const std::string& chunk : chunks) take(RowOf(chunk));
-  return true;
-}
-
-bool ChunkedKey::GatherAll(std::vector<Seen>* seen) {
-  std::set<std::string> chunks;
-  for (const auto& [chunk, contents] : book_->chunks()) chunks.insert(chunk);
-  return GatherRows(chunks, true, seen, IsElement);
-}
-
-bool ChunkedKey::GatherNames(std::span<const std::string_view> names, std::vector<Seen>* seen) {
-  std::set<std::string> chunks;
-  for (const std::string_view name : names) {
-    for (unsigned level = 1; level <= levels_; ++level) chunks.insert(ChunkOf(name, level));
-  }
-  constexpr size_t kFewNames = 4;
-  std::unordered_set<std::string_view> many;  // lookup only
-  if (names.size() > kFewNames) many.insert(names.begin(), names.end());
-  return GatherRows(chunks, true, seen, [&](const Sibling& sibling) {
-    if (!HasName(sibling)) return false;
-    const std::string_view name = NameIn(sibling);
-    return many.empty() ? std::ranges::find(names, name) != names.end() : many.contains(name);
-  });
-}
-
-bool ChunkedKey::GatherEnds(size_t left, size_t right, std::vector<Seen>* seen) {
-  std::set<std::string> chunks;
-  const auto take = [&](const auto& in_order, size_t wanted) {
-    for (const auto& [chunk, contents] : in_order) {
-      if (wanted == 0 || !IsOfList(chunk)) break;
-      chunks.insert(chunk);
-      wanted -= std::min(wanted, contents.counts[Type::kList]);
-    }
-  };
-  const auto first = book_->chunks().lower_bound(ChunkAt(UINT64_MAX));
-  take(std::ranges::subrange(first, book_->chunks().end()), left);
-  take(std::ranges::subrange(std::make_reverse_iterator(book_->chunks().end()),
-                             std::make_reverse_iterator(first)),
-       right);
-  std::vector<Seen> all;
-  if (!GatherRows(chunks, true, &all, HasPosition)) return false;
-  if (left + right >= all.size()) {
-    seen->insert(seen->end(), all.begin(), all.end());
-    return true;
-  }
-  // Those of the key's own record may lie anywhere between, so they are no end for that.
-  const auto place = [](const Seen& one) { return std::tie(one.sibling->field, one.sibling->dot); };
-  const auto middle = all.begin() + static_cast<std::ptrdiff_t>(left);
-  std::ranges::partial_sort(all, middle, {}, place);
-  std::ranges::partial_sort(all.rbegin(), all.rbegin() + static_cast<std::ptrdiff_t>(right),
-                            std::reverse_iterator(middle), std::ranges::greater(), place);
-  seen->insert(seen->end(), all.begin(), middle);
-  seen->insert(seen->end(), all.end() - static_cast<std::ptrdiff_t>(right), all.end());
-  return true;
-}
-
-bool ChunkedKey::GatherSome(size_t count, uint64_t random, std::vector<Seen>* seen) {
-  const Contents total = Total();
-  const Type type = ShownOf(total.counts);
-  Random draws(random);
-  std::set<uint64_t> ranks;
-  while (ranks.size() < count) ranks.insert(draws.Below(total.counts[type]));
-  std::set<std::string> chunks;
-  bool with_root = false;
-  auto rank = ranks.begin();
-  size_t before = root().contents.counts[type];
-  for (; rank != ranks.end() && *rank < before; ++rank) with_root = true;
-  for (auto chunk = book_->chunks().begin(); rank != ranks.end(); ++chunk) {
-    CHECK(chunk != book_->chunks().end());
-    before += chunk->second.counts[type];
-    for (; rank != ranks.end() && *rank < before; ++rank) chunks.insert(chunk->first);
-  }
-  return GatherRows(chunks, with_root, seen, IsElement);
-}
-
-bool ChunkedKey::GatherPage(size_t count, uint64_t cursor, std::vector<Seen>* seen) {
-  next_page_ = 0;
-  std::set<std::string> chunks;
-  size_t found = cursor == 0 ? root().contents.siblings : 0;
-  auto next = book_->chunks().lower_bound(ChunkAt(cursor));
-  const auto at_end = [&] {
-    return next == book_->chunks().end() || IsOfList(next->first) || IsOfStream(next->first);
-  };
-  for (; found < count && !at_end(); ++next) {
-    chunks.insert(next->first);
-    found += next->second.siblings;
-  }
-  if (!GatherRows(chunks, cursor == 0, seen, IsElement)) return false;
-  if (!at_end()) next_page_ = CursorAt(next->first);
-  return true;
-}
-
-void ChunkedKey::View(std::vector<Seen> seen) {
-  Rows::value_type* const own = RowOf("");
-  std::set<Rows::value_type*> rows = {own};
-  for (const Seen& one : seen) rows.insert(one.row);
-  for (const Sibling& sibling : own->second.record.siblings()) {
-    if (!IsElement(sibling) && !IsOfBook(sibling)) seen.push_back({&sibling, own});
-  }
-  std::ranges::sort(seen, {}, [](const Seen& one) { return one.sibling->dot; });
-  origins_.clear();
-  std::vector<Sibling> siblings;
-  siblings.reserve(seen.size());
-  for (const Seen& one : seen) {
-    origins_.emplace_back(one.sibling->dot, one.row);
-    if (siblings.empty() || siblings.back().dot != one.sibling->dot) {
-      siblings.push_back(*one.sibling);
-    }
-  }
-  lattice::CausalContext context;
-  std::vector<lattice::Mark> marks;
-  for (const Rows::value_type* row : rows) {
-    context.Join(row->second.record.context());
-    const auto& own_marks = row->second.record.marks();
-    marks.insert(marks.end(), own_marks.begin(), own_marks.end());
-  }
-  const auto chain = [](const lattice::Mark& mark) {
-    return std::tie(mark.field, mark.seen.actor, mark.chain);
-  };
-  // Of one chain the later one.
-  std::ranges::sort(marks, [&](const lattice::Mark& a, const lattice::Mark& b) {
-    return std::tuple(chain(a), b.seen.counter) < std::tuple(chain(b), a.seen.counter);
-  });
-  marks.erase(std::ranges::unique(marks, {}, chain).begin(), marks.end());
-  auto view = Record::FromParts(std::move(context), std::move(siblings), std::move(marks));
-  CHECK(view.has_value());
-  view_ = *std::move(view);
-  beyond_ = Total();
-  beyond_.Subtract(ContentsOf(view_.siblings(), terms_.now));
-}
-
 // --- Commands
 
 bool ChunkedKey::Grows(std::string_view command) {
@@ -380,7 +185,7 @@ void ChunkedKey::Foresee(std::span<const std::string_view> words) {
   if (levels_ == 0 || !HasCounts()) return;
   const Reach reach = ReachOf(words, 0);
   for (const std::string_view name : reach.names) {
-    for (unsigned level = 1; level <= levels_; ++level) Has(ChunkOf(name, level));
+    for (unsigned level = 1; level <= levels_; ++level) Need(ChunkOf(name, level));
   }
 }
 
@@ -438,7 +243,7 @@ void ChunkedKey::Finish(Elements* key) {
 
 std::optional<std::string> ChunkedKey::RunByRanks(std::span<const std::string_view> words,
                                                   uint64_t random) {
-  book_->order().Set("", ByScore(Elements(root().record, terms_.now)));
+  book_->order().Set("", ByScore(Elements(root().record(), terms_.now)));
   OrderedKey ordered{book_->order()};
   Elements key(view_, terms_, beyond_);
   std::string reply = RunOn(words, &key, random, &ordered);
@@ -489,149 +294,6 @@ bool ChunkedKey::Settle() {
   settled_ = true;
   Finish(&key);
   return true;
-}
-
-// --- Changes
-
-void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
-  Record& record = row->second.record;
-  if (!row->second.before) row->second.before = DotsOf(record);
-  std::vector<size_t> places;
-  for (const Dot& dot : changes.dropped) {
-    const auto place = std::ranges::lower_bound(record.siblings(), dot, {}, &Sibling::dot);
-    places.push_back(static_cast<size_t>(place - record.siblings().begin()));
-  }
-  record.Edit(terms_.author, places, std::move(changes.added));
-  row->second.contents = ContentsOf(record.siblings(), terms_.now);
-  if (row->first.empty()) return;
-  Book(row->first, record, row->second.contents);
-  book_->NoteChange();
-}
-
-void ChunkedKey::ClearAll() {
-  Rows::value_type* const own = RowOf("");
-  if (!own->second.record.siblings().empty()) Change(own, {.dropped = DotsOf(own->second.record)});
-  ClearChunks();
-}
-
-void ChunkedKey::ClearChunks() {
-  for (auto& row : rows_) {
-    if (row.first.empty() || row.second.record.siblings().empty()) continue;
-    Change(&row, {.dropped = DotsOf(row.second.record)});
-  }
-  std::vector<std::string> others;
-  for (const auto& [chunk, contents] : book_->chunks()) others.push_back(chunk);
-  for (const std::string& chunk : others) {
-    cleared_.insert(chunk);
-    Book(chunk, {}, {});
-  }
-}
-
-void ChunkedKey::Scatter(bool cleared) {
-  ChangesOf changes;
-  if (cleared) {
-    ClearAll();
-  } else {
-    auto left = view_.siblings().begin();
-    for (const auto& [dot, row] : origins_) {
-      while (left != view_.siblings().end() && left->dot < dot) ++left;
-      if (left == view_.siblings().end() || left->dot != dot) changes[row].dropped.push_back(dot);
-    }
-  }
-  for (const Sibling& sibling : view_.siblings()) {
-    const Dot& dot = sibling.dot;
-    if (dot.actor != terms_.author.actor || dot.counter < terms_.first_counter) continue;
-    Changes& place = changes[PlaceOf(sibling, cleared, changes)];
-    place.added.push_back(sibling);
-    place.bytes += BytesOf(sibling);
-  }
-  for (auto& [row, change] : changes) Change(row, std::move(change));
-}
-
-bool ChunkedKey::HasRoom(const Rows::value_type& row, size_t elements,
-                         const ChangesOf& changes) const {
-  const auto pending = changes.find(const_cast<Rows::value_type*>(&row));
-  const Changes none;
-  const Changes& more = pending == changes.end() ? none : pending->second;
-  return row.second.contents.siblings + more.added.size() < elements + more.dropped.size() &&
-         row.second.contents.bytes + more.bytes < limits_.bytes();
-}
-
-ChunkedKey::Rows::value_type* ChunkedKey::PlaceOf(const Sibling& added, bool cleared,
-                                                  const ChangesOf& changes) {
-  Rows::value_type* const own = RowOf("");
-  if (!IsElement(added) || limits_.elements == 0) return own;
-  if (IsStreamEntry(added)) return PlaceOfEntry(IdOfEntry(added), changes);
-  if (!HasName(added)) {
-    if (HasRoom(*own, limits_.elements, changes)) return own;
-    levels_ = std::max(levels_, 1U);
-    return RowOf(ChunkOfPosition(NameIn(added)));
-  }
-  const std::string_view name = NameIn(added);
-  // It stays where it is.
-  for (unsigned level = 0; level <= levels_ && !cleared; ++level) {
-    const auto row = rows_.find(level == 0 ? std::string() : ChunkOf(name, level));
-    const auto is_same = [&](const Sibling& there) { return there.field == added.field; };
-    if (row != rows_.end() && std::ranges::any_of(row->second.record.siblings(), is_same)) {
-      return &*row;
-    }
-  }
-  if (HasRoom(*own, limits_.elements, changes)) return own;
-  for (unsigned level = 1;; ++level) {
-    Rows::value_type* const row = RowOf(ChunkOf(name, level));
-    if (level < kChunkLevelsMax && !HasRoom(*row, limits_.elements, changes)) continue;
-    levels_ = std::max(levels_, level);
-    return row;
-  }
-}
-
-// The book's id stands in the key's own record as long as there is a key.
-void ChunkedKey::Mark() {
-  if (levels_ == 0 || book_ == nullptr) return;
-  Rows::value_type* const own = RowOf("");
-  const std::vector<Sibling>& siblings = own->second.record.siblings();
-  const bool is_there =
-      !book_->chunks().empty() ||
-      std::ranges::any_of(siblings, [](const Sibling& s) { return !IsOfBook(s); });
-  const auto right = std::ranges::count_if(siblings, [&](const Sibling& sibling) {
-    return IsOfBook(sibling) && sibling.value == book_->id();
-  });
-  const auto all = std::ranges::count_if(siblings, IsOfBook);
-  if (all == right && all == (is_there ? 1 : 0)) return;
-  Changes changes;
-  for (const Sibling& sibling : siblings) {
-    if (IsOfBook(sibling)) changes.dropped.push_back(sibling.dot);
-  }
-  if (is_there) {
-    Sibling& mark = changes.added.emplace_back();
-    mark.dot = {terms_.author.actor, terms_.first_counter++};
-    mark.timestamp = terms_.timestamp;
-    mark.value = book_->id();
-    mark.field = kBookField;
-  }
-  Change(own, std::move(changes));
-}
-
-std::vector<ChunkedKey::Edit> ChunkedKey::Edits() {
-  Mark();
-  std::vector<Edit> edits;
-  for (const auto& [chunk, row] : rows_) {
-    Edit edit{.chunk = chunk, .edit = {}};
-    if (chunk.empty() && levels_ > levels_before_) edit.edit.levels = levels_;
-    if (row.before) {
-      const std::vector<Dot> now = DotsOf(row.record);
-      std::ranges::set_difference(*row.before, now, std::back_inserter(edit.edit.dropped));
-      for (const Sibling& sibling : row.record.siblings()) {
-        if (sibling.dot.actor != terms_.author.actor) continue;
-        edit.edit.added.push_back({.field = sibling.field,
-                                   .value = sibling.value,
-                                   .expires_at = sibling.expires_at,
-                                   .adds = sibling.chain != 0});
-      }
-    }
-    if (!edit.edit.empty()) edits.push_back(std::move(edit));
-  }
-  return edits;
 }
 
 }  // namespace eddy::types

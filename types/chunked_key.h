@@ -22,6 +22,7 @@
 
 #include "base/limits.h"
 #include "base/status.h"
+#include "lattice/excerpt.h"
 #include "lattice/record.h"
 #include "types/chunk_book.h"
 #include "types/chunk_edit.h"
@@ -82,8 +83,8 @@ class ChunkedKey {
     bool any() const { return count || !chunks.empty(); }
   };
   const Lacking& lacking() const { return lacking_; }
-  // What a quorum holds of a chunk that was lacking.
-  void Add(const std::string& chunk, lattice::Record record);
+  // What a quorum holds of a chunk that was lacking. What it borrows stays until Edits.
+  void Add(const std::string& chunk, lattice::Excerpt record);
   // Of a chunk, in the order of their names; then that these were all.
   void Count(const std::string& chunk, const lattice::Record& record);
   void Counted();
@@ -96,18 +97,31 @@ class ChunkedKey {
   };
   // What is to be done to each record, once. The book goes by it when it is kept.
   std::vector<Edit> Edits();
+  // The edit of this chunk is made on these terms: the book knows it again by their dots, and says
+  // of it what counting it anew would.
+  void Minted(std::string_view chunk, const EditTerms& terms);
 
  private:
   struct Row {
-    lattice::Record record = {};
-    Contents contents = {};
-    std::optional<std::vector<lattice::Dot>> before = {};  // of its siblings, once it has changed
+    // Whole, but for a chunk of named elements of one type that is as it was booked. Of an element
+    // all siblings are read, or none.
+    lattice::Excerpt excerpt = {};
+    Contents contents = {};                  // of all of it
+    std::vector<lattice::Dot> dropped = {};  // of those that it came with
+
+    const lattice::Record& record() const { return excerpt.record(); }
   };
   using Rows = std::map<std::string, Row, std::less<>>;  // by chunk
   // A sibling that a command sees.
   struct Seen {
     const lattice::Sibling* sibling;
     Rows::value_type* row;
+  };
+  // Of the key's own record, which every command looks into; made anew when that changes.
+  struct RootIndex {
+    std::vector<Seen> others;     // that are no elements
+    std::vector<uint64_t> names;  // the hashes of those that have one, by place
+    std::vector<Seen> ends;       // of a list: the first and the last
   };
   struct Changes {
     std::vector<lattice::Dot> dropped = {};
@@ -116,25 +130,38 @@ class ChunkedKey {
   };
   using ChangesOf = std::map<Rows::value_type*, Changes>;
 
-  const Row& root() const { return rows_.find("")->second; }
+  const Row& root() const { return rows_.begin()->second; }
   // What there is, wherever it lies.
   Contents Total() const;
-  // Whether this is here; else it is noted as lacking.
-  bool Has(const std::string& chunk);
+  // Null: it is not here, and is noted as lacking.
+  Rows::value_type* Need(const std::string& chunk);
+  // Likewise.
+  bool HasAll(const std::set<std::string>& chunks);
   bool HasCounts();
   void Book(const std::string& chunk, const lattice::Record& record, const Contents& contents);
+  // Reads all of it for that.
+  void Recount(Rows::value_type* row);
+
+  // --- What a command sees (chunked_view.cc).
+
   // The elements that a command reaches for; false: something is lacking.
   bool Gather(const Reach& reach, uint64_t random, std::vector<Seen>* seen);
   bool GatherAll(std::vector<Seen>* seen);
+  bool GatherName(std::string_view name, std::vector<Seen>* seen);
   bool GatherNames(std::span<const std::string_view> names, std::vector<Seen>* seen);
   bool GatherEnds(size_t left, size_t right, std::vector<Seen>* seen);
+  static void KeepEnds(size_t left, size_t right, std::vector<Seen>* list);
   bool GatherSome(size_t count, uint64_t random, std::vector<Seen>* seen);
   bool GatherPage(size_t count, uint64_t cursor, std::vector<Seen>* seen);
   template <class Wanted>
   bool GatherRows(const std::set<std::string>& chunks, bool with_root, std::vector<Seen>* seen,
                   Wanted wanted);
+  const RootIndex& root_index();
   // Makes `view_` of them, and of what is no element.
   void View(std::vector<Seen> seen);
+
+  // --- Commands.
+
   bool Tend();
   // On the view and the order of a sorted set; as Run.
   std::optional<std::string> RunByRanks(std::span<const std::string_view> words, uint64_t random);
@@ -147,12 +174,16 @@ class ChunkedKey {
   void Finish(Elements* key);
   // One element that several rows hold, as replicas that were apart have made it, is in one again.
   bool Settle();
+
+  // --- What they change (chunked_changes.cc).
+
   // Gives the rows what was made of the view. `cleared`: and all that was there before has gone.
   void Scatter(bool cleared);
   void ClearAll();
   void ClearChunks();
   Rows::value_type* PlaceOf(const lattice::Sibling& added, bool cleared, const ChangesOf& changes);
   bool HasRoom(const Rows::value_type& row, size_t elements, const ChangesOf& changes) const;
+  Rows::value_type* own_row() { return &*rows_.begin(); }
   Rows::value_type* RowOf(const std::string& chunk) { return &*rows_.try_emplace(chunk).first; }
   void Change(Rows::value_type* row, Changes changes);
   void Mark();
@@ -164,6 +195,7 @@ class ChunkedKey {
   unsigned levels_;
   bool suspects_ = false;
   Rows rows_;
+  std::optional<RootIndex> root_index_;
   Lacking lacking_;
   std::set<std::string> cleared_;
   std::unordered_set<uint64_t> counted_;  // lookup only: hashes of the first rows' fields

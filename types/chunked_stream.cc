@@ -35,9 +35,7 @@ std::optional<std::string> ChunkedKey::RunOnEntries(std::span<const std::string_
     size_t bytes = 0;
     for (const std::string& chunk : chunks) bytes += book_->chunks().at(chunk).bytes;
     if (bytes > kWholeBytesMax) return TooManyEntries(bytes);
-    if (std::ranges::count_if(chunks, [&](const std::string& chunk) { return !Has(chunk); }) > 0) {
-      return std::nullopt;
-    }
+    if (!HasAll(chunks)) return std::nullopt;
     std::vector<Seen> seen;
     for (const StreamRange& range : ranges) GatherEntries(range, &seen);
     std::ranges::sort(seen, {}, &Seen::sibling);
@@ -57,13 +55,13 @@ std::optional<std::string> ChunkedKey::RunOnEntries(std::span<const std::string_
 void ChunkedKey::GatherEntries(const StreamRange& range, std::vector<Seen>* seen) {
   std::vector<Seen> within;
   const auto take = [&](Rows::value_type* row) {
-    for (const lattice::Sibling& sibling : row->second.record.siblings()) {
+    for (const lattice::Sibling& sibling : row->second.record().siblings()) {
       if (!IsStreamEntry(sibling)) continue;
       const StreamId id = IdOfEntry(sibling);
       if (id >= range.first && id <= range.last) within.push_back({&sibling, row});
     }
   };
-  take(RowOf(""));
+  take(own_row());
   for (const std::string& chunk : book_->ChunksOf(range)) take(RowOf(chunk));
   const auto end =
       within.begin() + static_cast<std::ptrdiff_t>(std::min(range.count, within.size()));

@@ -123,10 +123,6 @@ std::string RunOn(std::span<const std::string_view> words, Elements* key, uint64
 
 std::string Edit(std::span<const std::string_view> words, const EditTerms& terms,
                  lattice::Record* record) {
-  if (words.front() == kChunkEdit) {
-    EditChunk(words, terms, record);
-    return {};
-  }
   if (words.front() == kSeveral) {
     EditSeries series(record, terms);
     ForEach(words, [&](uint64_t random, auto one) { series.Run(one, random); });

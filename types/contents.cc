@@ -13,18 +13,7 @@ namespace {
 using lattice::Sibling;
 
 Type TypeOfElement(const Sibling& sibling) {
-  switch (sibling.field.empty() ? '\0' : sibling.field.front()) {
-    case 'h':
-      return Type::kHash;
-    case 's':
-      return Type::kSet;
-    case 'z':
-      return Type::kSortedSet;
-    case 'l':
-      return Type::kList;
-    default:
-      return IsStreamEntry(sibling) ? Type::kStream : Type::kNone;
-  }
+  return IsStreamEntry(sibling) ? Type::kStream : CollectionOf(sibling.field);
 }
 
 // What the siblings of one field say: as Elements shows it, without its value.
@@ -66,19 +55,25 @@ class Fields {
   std::vector<uint32_t> slots_;  // counted from 1
 };
 
+}  // namespace
+
 // Mixed, or the dots 1 and 4 would add up to the same as 2 and 3.
-uint64_t StateOf(const Sibling& sibling) {
-  const uint64_t spread = (sibling.dot.actor.low ^ sibling.dot.counter) * 0x9e3779b97f4a7c15;
+uint64_t StateOf(const lattice::Dot& dot) {
+  const uint64_t spread = (dot.actor.low ^ dot.counter) * 0x9e3779b97f4a7c15;
   const uint64_t mixed = (spread ^ spread >> 32) * 0xbf58476d1ce4e5b9;
   return mixed ^ mixed >> 29;
 }
 
-}  // namespace
-
-bool Contents::AreOf(std::span<const Sibling> these, WallTime now) const {
+bool Contents::AreOf(const lattice::Excerpt& record, WallTime now) const {
+  size_t count = 0;
   uint64_t theirs = 0;
-  for (const Sibling& sibling : these) theirs += StateOf(sibling);
-  return these.size() == siblings && theirs == state && now < until;
+  const auto take = [&](const auto& sibling) {
+    ++count;
+    theirs += StateOf(sibling.dot);
+  };
+  std::ranges::for_each(record.record().siblings(), take);
+  record.Skim(take);
+  return count == siblings && theirs == state && now < until;
 }
 
 size_t BytesOf(const Sibling& sibling) {
@@ -105,6 +100,7 @@ void Contents::Subtract(const Contents& less) {
 
 Contents ContentsOf(std::span<const Sibling> siblings, WallTime now) {
   Contents contents;
+  if (std::ranges::none_of(siblings, IsElement)) return contents;
   Fields fields(siblings.size());
   for (const Sibling& sibling : siblings) {
     const Type type = TypeOfElement(sibling);
@@ -114,7 +110,7 @@ Contents ContentsOf(std::span<const Sibling> siblings, WallTime now) {
     fields.Take(sibling, type == Type::kList || type == Type::kStream);
     ++contents.siblings;
     contents.bytes += BytesOf(sibling);
-    contents.state += StateOf(sibling);
+    contents.state += StateOf(sibling.dot);
     contents.written_at = std::max(contents.written_at, sibling.timestamp);
   }
   for (const Field& field : fields.all()) {

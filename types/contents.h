@@ -8,9 +8,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <span>
+#include <string_view>
 
 #include "base/hybrid_clock.h"
 #include "base/time.h"
+#include "lattice/excerpt.h"
 #include "lattice/record.h"
 #include "types/stream_id.h"
 
@@ -43,8 +45,8 @@ struct Contents {
   StreamId last_entry = {};  // of a stream
 
   bool empty() const { return siblings == 0; }
-  // Whether ContentsOf these would come to the same, by their dots.
-  bool AreOf(std::span<const lattice::Sibling> these, WallTime now) const;
+  // Whether ContentsOf its siblings would come to the same, by their dots.
+  bool AreOf(const lattice::Excerpt& record, WallTime now) const;
   // `until`, `written_at` and `last_entry` stay where they are.
   void Add(const Contents& more);
   void Subtract(const Contents& less);
@@ -55,10 +57,27 @@ struct Contents {
 // Of the elements of hashes, sets, sorted sets and lists, and the entries of streams, among them.
 Contents ContentsOf(std::span<const lattice::Sibling> siblings, WallTime now);
 
-// Whether it is such an element, which may lie in a chunk.
+// What a sibling adds to `state`.
+uint64_t StateOf(const lattice::Dot& dot);
+
+// The hash, set, sorted set or list that has such fields; kNone for any other field.
+inline Type CollectionOf(std::string_view field) {
+  switch (field.empty() ? '\0' : field.front()) {
+    case 'h':
+      return Type::kHash;
+    case 's':
+      return Type::kSet;
+    case 'z':
+      return Type::kSortedSet;
+    case 'l':
+      return Type::kList;
+    default:
+      return Type::kNone;
+  }
+}
+// Whether it is an element, which may lie in a chunk.
 inline bool IsElement(const lattice::Sibling& sibling) {
-  const char tag = sibling.field[0];
-  return tag == 'h' || tag == 's' || tag == 'z' || tag == 'l' || IsStreamEntry(sibling);
+  return CollectionOf(sibling.field) != Type::kNone || IsStreamEntry(sibling);
 }
 // About what it takes.
 size_t BytesOf(const lattice::Sibling& sibling);

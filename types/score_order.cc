@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
-#include <map>
+#include <iterator>
+#include <optional>
+#include <ranges>
+#include <unordered_map>
 #include <utility>
 
 #include <ext/pb_ds/assoc_container.hpp>
@@ -28,33 +31,40 @@ struct ScoreOrder::Tree {
                        __gnu_pbds::tree_order_statistics_node_update>;
   using Row = std::vector<Entries::iterator>;  // in order
 
-  // Touches only the entries that differ.
-  void Replace(const std::string& chunk, const std::vector<Ranked>& members) {
-    const Row old = std::move(rows[chunk]);
-    Row row;
-    row.reserve(members.size());
-    auto next = old.begin();
-    const auto drop_next = [&] {
-      bytes -= (*next)->bytes();
-      entries.erase(*next++);
-    };
-    for (const Ranked& member : members) {
-      while (next != old.end() && (*next)->ranked() < member) drop_next();
-      if (next != old.end() && (*next)->ranked() == member) {
-        row.push_back(*next++);
-        continue;
-      }
-      row.push_back(entries.insert({member.score, std::string(member.name), ++made}).first);
-      bytes += row.back()->bytes();
-    }
-    while (next != old.end()) drop_next();
-    rows[chunk] = std::move(row);
-    if (members.empty()) rows.erase(chunk);
+  // For taking it back.
+  struct Change {
+    enum class Kind : uint8_t { kAdded, kRemoved, kBegun };  // the last: all of its row is new
+    Kind kind;
+    std::string chunk;
+    double score = 0;
+    std::string name = {};
+  };
+
+  static Ranked RankedOf(const Entries::iterator& entry) { return entry->ranked(); }
+
+  void Add(Row* row, const Ranked& member) {
+    const auto entry = entries.insert({member.score, std::string(member.name), ++made}).first;
+    bytes += entry->bytes();
+    row->insert(std::ranges::lower_bound(*row, member, {}, RankedOf), entry);
+  }
+
+  // The score that it had; nullopt: it was not there.
+  std::optional<double> Remove(Row* row, const Ranked& member) {
+    const auto is_it = [&](const Entries::iterator& entry) { return entry->name == member.name; };
+    auto place = std::ranges::lower_bound(*row, member, {}, RankedOf);
+    // A sum of increments may differ in its last digit, by the order of their dots.
+    if (place == row->end() || !is_it(*place)) place = std::ranges::find_if(*row, is_it);
+    if (place == row->end()) return std::nullopt;
+    const double score = (*place)->score;
+    bytes -= (*place)->bytes();
+    entries.erase(*place);
+    row->erase(place);
+    return score;
   }
 
   Entries entries;
-  std::map<std::string, Row> rows;
-  std::map<std::string, std::vector<Entry>> kept;  // of the rows that have changed since
+  std::unordered_map<std::string, Row> rows;  // lookup only
+  std::vector<Change> changes;                // since the last Keep
   size_t bytes = 0;
   uint64_t made = 0;
 };
@@ -67,30 +77,54 @@ size_t ScoreOrder::bytes() const { return tree_ == nullptr ? 0 : tree_->bytes; }
 Ranked ScoreOrder::At(size_t rank) const { return tree_->entries.find_by_order(rank)->ranked(); }
 
 void ScoreOrder::Set(const std::string& chunk, const std::vector<Ranked>& members) {
-  if (members.empty() && (tree_ == nullptr || !tree_->rows.contains(chunk))) return;
-  if (tree_ == nullptr) tree_ = std::make_unique<Tree>();
-  const Tree::Row& row = tree_->rows[chunk];
-  if (std::ranges::equal(row, members, {}, [](const auto& entry) { return entry->ranked(); }))
-    return;
-  if (const auto [kept, is_first] = tree_->kept.try_emplace(chunk); is_first) {
-    kept->second.reserve(row.size());
-    for (const auto& entry : row) kept->second.push_back(*entry);
+  std::vector<Ranked> before;
+  if (tree_ != nullptr && tree_->rows.contains(chunk)) {
+    std::ranges::transform(tree_->rows[chunk], std::back_inserter(before), Tree::RankedOf);
   }
-  tree_->Replace(chunk, members);
+  Replace(chunk, before, members);
+}
+
+void ScoreOrder::Replace(const std::string& chunk, const std::vector<Ranked>& before,
+                         const std::vector<Ranked>& after) {
+  if (before == after) return;
+  if (tree_ == nullptr) tree_ = std::make_unique<Tree>();
+  using enum Tree::Change::Kind;
+  std::vector<Ranked> gone;
+  std::vector<Ranked> come;
+  std::ranges::set_difference(before, after, std::back_inserter(gone));
+  std::ranges::set_difference(after, before, std::back_inserter(come));
+  Tree::Row& row = tree_->rows[chunk];
+  for (const Ranked& member : gone) {
+    std::string name(member.name);  // which may be borrowed from the entry
+    if (const auto score = tree_->Remove(&row, member)) {
+      tree_->changes.push_back({kRemoved, chunk, *score, std::move(name)});
+    }
+  }
+  // So a set that is being counted is not in memory twice.
+  const bool begins = row.empty();
+  if (begins) tree_->changes.push_back({kBegun, chunk});
+  for (const Ranked& member : come) {
+    tree_->Add(&row, member);
+    if (!begins) tree_->changes.push_back({kAdded, chunk, member.score, std::string(member.name)});
+  }
+  if (row.empty()) tree_->rows.erase(chunk);
 }
 
 void ScoreOrder::TakeBack() {
   if (tree_ == nullptr) return;
-  for (const auto& [chunk, entries] : tree_->kept) {
-    std::vector<Ranked> members;
-    for (const Tree::Entry& entry : entries) members.push_back(entry.ranked());
-    tree_->Replace(chunk, members);
+  using enum Tree::Change::Kind;
+  for (const Tree::Change& change : std::views::reverse(tree_->changes)) {
+    Tree::Row& row = tree_->rows[change.chunk];
+    if (change.kind == kRemoved) tree_->Add(&row, {change.score, change.name});
+    if (change.kind == kAdded) tree_->Remove(&row, {change.score, change.name});
+    while (change.kind == kBegun && !row.empty()) tree_->Remove(&row, row.back()->ranked());
+    if (row.empty()) tree_->rows.erase(change.chunk);
   }
   Keep();
 }
 
 void ScoreOrder::Keep() {
-  if (tree_ != nullptr) tree_->kept.clear();
+  if (tree_ != nullptr) tree_->changes = std::vector<Tree::Change>();
 }
 
 }  // namespace eddy::types

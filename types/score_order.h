@@ -32,6 +32,9 @@ class ScoreOrder {
 
   // This record holds just these members, which are in order.
   void Set(const std::string& chunk, const std::vector<Ranked>& members);
+  // Of its members it has `after` in place of `before`; both are in order.
+  void Replace(const std::string& chunk, const std::vector<Ranked>& before,
+               const std::vector<Ranked>& after);
   // What was set since the last Keep is as it was; or it stays.
   void TakeBack();
   void Keep();

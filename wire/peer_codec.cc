@@ -105,7 +105,16 @@ Offset<flat::ReadRequest> ToBody(FlatBufferBuilder* builder, const ReadRequest& 
 Offset<flat::ReadReply> ToBody(FlatBufferBuilder* builder, const ReadReply& reply) {
   const auto record = ToBytes(builder, reply.record);
   const auto error = ToError(builder, reply.error);
-  return flat::CreateReadReply(*builder, error, reply.same, record);
+  return flat::CreateReadReply(*builder, error, reply.same, record, reply.takes_brief);
+}
+Offset<flat::DigestRequest> ToBody(FlatBufferBuilder* builder, const DigestRequest& request) {
+  const auto keys = ToBytesAlways(builder, request.keys);
+  return flat::CreateDigestRequest(*builder, keys);
+}
+Offset<flat::DigestReply> ToBody(FlatBufferBuilder* builder, const DigestReply& reply) {
+  const auto digests = builder->CreateVectorOfStructs<flat::Digest>(
+      reply.digests.size(), [&](size_t i, flat::Digest* to) { *to = ToDigest(reply.digests[i]); });
+  return flat::CreateDigestReply(*builder, digests);
 }
 Offset<flat::WriteRequest> ToBody(FlatBufferBuilder* builder, const WriteRequest& request) {
   const auto record = ToBytes(builder, request.record);
@@ -263,10 +272,24 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::ReadReply& flat) {
   ReadReply reply{.op = op,
                   .error = std::nullopt,
                   .same = flat.same(),
-                  .record = std::string(FromBytes(flat.record()))};
+                  .record = std::string(FromBytes(flat.record())),
+                  .takes_brief = flat.takes_brief()};
   if (Status status = FromError(flat.error(), &reply.error); !status) {
     return std::unexpected(status.error());
   }
+  return reply;
+}
+Result<PeerMessage> FromBody(uint64_t op, const flat::DigestRequest& flat) {
+  const std::string_view keys = FromBytes(flat.keys());
+  if (keys.size() > kDigestKeysMax * kRecordKeyBytesMax) return Malformed("digest request");
+  return DigestRequest{.op = op, .keys = std::string(keys)};
+}
+Result<PeerMessage> FromBody(uint64_t op, const flat::DigestReply& flat) {
+  DigestReply reply{.op = op, .digests = {}};
+  if (flat.digests() == nullptr) return reply;
+  if (flat.digests()->size() > kDigestKeysMax) return Malformed("digest reply");
+  reply.digests.reserve(flat.digests()->size());
+  for (const flat::Digest* digest : *flat.digests()) reply.digests.push_back(FromDigest(digest));
   return reply;
 }
 // A record that goes to the store next, which adds a seal of so many bytes to it, and would have to
@@ -572,6 +595,10 @@ Result<PeerMessage> DecodePeerMessage(std::string_view payload) {
       return FromBody(op, *message.body_as_Publication());
     case flat::PeerBody::WaitNotice:
       return FromBody(op, *message.body_as_WaitNotice());
+    case flat::PeerBody::DigestRequest:
+      return FromBody(op, *message.body_as_DigestRequest());
+    case flat::PeerBody::DigestReply:
+      return FromBody(op, *message.body_as_DigestReply());
     case flat::PeerBody::NONE:
       break;
   }

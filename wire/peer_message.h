@@ -41,11 +41,31 @@ struct ReadReply {
   std::optional<Error> error;
   bool same = false;
   std::string record;  // empty: absent (or same)
+  // The sender is of a version that knows DigestRequest, and patches in a WriteRequest.
+  bool takes_brief = false;
 
   friend bool operator==(const ReadReply&, const ReadReply&) = default;
 };
 
-// Join this record, and say when it is durable.
+// "What are the digests of your records under these keys?" (node/requests/digest_read.h)
+struct DigestRequest {
+  uint64_t op = 0;
+  std::string keys;  // packed (base/words.h)
+
+  friend bool operator==(const DigestRequest&, const DigestRequest&) = default;
+};
+inline constexpr size_t kDigestKeysMax = 128;
+
+struct DigestReply {
+  uint64_t op = 0;
+  // One for each key, zero where the sender cannot tell at once; or none at all.
+  std::vector<Digest> digests;
+
+  friend bool operator==(const DigestReply&, const DigestReply&) = default;
+};
+
+// Join this record, or the one that this patch makes (storage/record_patch.h), and say when it is
+// durable.
 struct WriteRequest {
   uint64_t op = 0;  // 0: a repair that wants no reply
   std::string key;
@@ -326,6 +346,6 @@ using PeerMessage =
                  LeaseAnnouncement, LeaseAnswer, TreeRequest, TreeReply, SegmentRequest,
                  SegmentReply, JoinRequest, JoinReply, LayoutNews, LayoutBallot, LayoutVote,
                  GossipPacket, GossipState, QuietRequest, QuietReply, FencePassed, ReapRequest,
-                 Publication, WaitNotice>;
+                 Publication, WaitNotice, DigestRequest, DigestReply>;
 
 }  // namespace eddy::wire

@@ -44,6 +44,7 @@ EditQueue::Turn EditQueue::Take(const std::string& key) {
     served.erase(left, served.end());
     turn.edits = std::move(served);
   }
+  turn.last = waiting.later.empty();
   if (!waiting.held) Serve(found);
   return turn;
 }

@@ -30,11 +30,13 @@ class EditQueue {
     std::optional<wire::GetAction> look = {};
     // Its read serves no other.
     bool alone = false;
+    uint64_t dots = 0;  // that it takes at most; 0: not counted yet
   };
   // What a read serves: edits to run now, in their order, or a program.
   struct Turn {
     std::vector<Edit> edits;
     uint64_t program = 0;  // holds the key until Release
+    bool last = false;     // nobody waits behind it
   };
 
   // What the read is for that is to begin now; null: the edit waits for one that is under way.

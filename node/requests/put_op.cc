@@ -207,7 +207,7 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
     context.effects.crowded.push_back(
         {coordination_.bucket, coordination_.client_key, result.siblings});
   }
-  Replicate(context);
+  Replicate(context, result.patch);
   return Progress(context);
 }
 
@@ -218,7 +218,7 @@ bool PutOp::OnStoreLate(const storage::StoreResult& result) {
   return true;
 }
 
-void PutOp::Replicate(OpContext& context) {
+void PutOp::Replicate(OpContext& context, std::string_view patch) {
   replicated_ = true;
   sent_at_ = context.now.monotonic;
   InlineVector<PeerIndex, Placement::kPlacesMax> reachable;
@@ -233,18 +233,24 @@ void PutOp::Replicate(OpContext& context) {
       away |= PlaceBit(place);
     }
   }
-  Ask(context, reachable, coordination_.op, NodeId{});
+  // While data moves, some owners have nothing to patch yet.
+  if (!patch.empty() && patch.size() < record_.size() && placement().write_sets.size() == 1 &&
+      std::ranges::all_of(reachable, [&](PeerIndex to) { return context.peers.TakesBrief(to); })) {
+    patched_ = owners_.asked;
+    context.counters.Add(Count::kPatchesSent, reachable.size());
+  }
+  Ask(context, reachable, patched_ != 0 ? patch : record_, coordination_.op);
   for (size_t place = 0; place < placement().replicas.size(); ++place) {
     if ((away & PlaceBit(place)) != 0) StandIn(context, place, true);
   }
 }
 
-void PutOp::Ask(OpContext& context, std::span<const PeerIndex> peers, uint64_t op,
-                NodeId hint_for) {
+void PutOp::Ask(OpContext& context, std::span<const PeerIndex> peers, std::string_view record,
+                uint64_t op, NodeId hint_for) {
   context.SendAll(peers, wire::WriteRequest{
                              .op = op,
                              .key = coordination_.key,
-                             .record = record_,
+                             .record = std::string(record),
                              .durability = static_cast<uint8_t>(coordination_.durability),
                              .budget = op == 0 ? context.options.deadline_max
                                                : context.Left(coordination_.deadline),
@@ -278,7 +284,8 @@ void PutOp::StandIn(OpContext& context, size_t place, bool count) {
       stand_ins_.asked |= PlaceBit(place);
       stand_in_at_[place] = peer;
     }
-    Ask(context, std::span(&peer, 1), count ? coordination_.op : 0, context.peers.IdOf(owner));
+    Ask(context, std::span(&peer, 1), record_, count ? coordination_.op : 0,
+        context.peers.IdOf(owner));
     return;
   }
   kept_here_ |= PlaceBit(place);
@@ -296,6 +303,12 @@ bool PutOp::OnWriteReply(OpContext& context, PeerIndex from, const wire::WriteRe
   if (!reply.error) {
     const MonotonicTime now = context.now.monotonic;
     context.peers.Took(from, Work::kWrite, now - sent_at_, now);
+  } else if (const size_t place = placement().PlaceOf(from);
+             place < placement().replicas.size() && (patched_ & PlaceBit(place)) != 0) {
+    patched_ &= ~PlaceBit(place);
+    context.counters.Add(Count::kPatchesRefused);
+    Ask(context, std::span(&from, 1), record_, coordination_.op);
+    return false;
   }
   return PeerSettled(context, from, !reply.error);
 }

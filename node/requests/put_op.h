@@ -26,6 +26,7 @@
 #include <cstdint>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -101,8 +102,10 @@ class PutOp {
   bool NotDone(OpContext& context, Error error);
   // What the store says after the deadline: the end.
   bool OnStoreLate(const storage::StoreResult& result);
-  void Replicate(OpContext& context);
-  void Ask(OpContext& context, std::span<const PeerIndex> peers, uint64_t op, NodeId hint_for);
+  // `patch`: of the record (storage/record_patch.h); empty: there is none.
+  void Replicate(OpContext& context, std::string_view patch = {});
+  void Ask(OpContext& context, std::span<const PeerIndex> peers, std::string_view record,
+           uint64_t op, NodeId hint_for = {});
   // Finds somebody to keep the record for the owner of this place. `count`: and counts it.
   void StandIn(OpContext& context, size_t place, bool count);
   PeerIndex NextStandIn(const OpContext& context);
@@ -144,6 +147,7 @@ class PutOp {
   Places owners_;
   Places stand_ins_;
   PlaceMask kept_here_ = 0;  // this node keeps a hint for them, uncounted
+  PlaceMask patched_ = 0;    // were sent a patch, and get the record if they refuse it
   bool patient_ = true;      // owners that say nothing have no stand-ins yet
   size_t next_stand_in_ = 0;
   std::array<PeerIndex, Placement::kPlacesMax> stand_in_at_{};  // by place, where one was asked

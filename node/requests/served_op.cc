@@ -44,7 +44,7 @@ bool ServedRead::OnStore(OpContext& context, storage::StoreResult result) {
     context.counters.Add(Count::kDroppedTooLate);
     return true;
   }
-  wire::ReadReply reply{.op = their_op_};
+  wire::ReadReply reply{.op = their_op_, .takes_brief = true};
   if (!result.record) {
     reply.error = result.record.error();
   } else if (have_ && storage::RecordDigest(*result.record) == *have_) {
@@ -54,6 +54,19 @@ bool ServedRead::OnStore(OpContext& context, storage::StoreResult result) {
     reply.record = std::move(*result.record);
   }
   context.Send(from_, std::move(reply));
+  return true;
+}
+
+ServedDigests::ServedDigests(OpContext& context, uint64_t op, PeerIndex from,
+                             wire::DigestRequest&& request)
+    : from_(from), their_op_(request.op) {
+  context.effects.verbs.push_back(
+      storage::StoreVerb{.id = op, .action = storage::GlanceVerb{.keys = std::move(request.keys)}});
+}
+
+bool ServedDigests::OnStore(OpContext& context, storage::StoreResult&& result) {
+  context.counters.Add(Count::kReplicaReads, result.hashes.size());
+  context.Send(from_, wire::DigestReply{.op = their_op_, .digests = std::move(result.hashes)});
   return true;
 }
 

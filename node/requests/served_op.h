@@ -32,6 +32,17 @@ class ServedRead {
   std::string promised_;  // the record, which waits for the disk
 };
 
+class ServedDigests {
+ public:
+  // Requires that the keys are record keys.
+  ServedDigests(OpContext& context, uint64_t op, PeerIndex from, wire::DigestRequest&& request);
+  bool OnStore(OpContext& context, storage::StoreResult&& result);
+
+ private:
+  PeerIndex from_;
+  uint64_t their_op_;
+};
+
 class ServedWrite {
  public:
   // `to`: none of a hint.

@@ -180,7 +180,7 @@ void RespPipeline::Open(RespGather gather, size_t operations, RespRender render)
   place.render = render;
   place.operations = 0;
   place.open = static_cast<uint32_t>(operations);
-  place.results.resize(operations);
+  if (gather != RespGather::kOne) place.results.resize(operations);
 }
 
 void RespPipeline::Add(wire::ClientRequest request) {
@@ -314,7 +314,8 @@ void RespPipeline::End(uint32_t index, wire::ClientReply reply) {
     place.reply = std::move(reply);
   } else {
     bytes = reply.result.size();
-    place.results[operation.part] = std::move(reply.result);
+    (place.results.empty() ? place.reply.result : place.results[operation.part]) =
+        std::move(reply.result);
   }
   place.held_bytes += bytes;
   held_bytes_ += bytes;
@@ -383,7 +384,7 @@ void RespPipeline::Render(Place* place) {
   switch (place->gather) {
     case RespGather::kOne:
       outlet_->out()->append(place->bytes);
-      if (!place->results.empty()) RespWriteReply(place->results[0], &writer);
+      if (place->operations > 0) RespWriteReply(place->reply.result, &writer);
       break;
     case RespGather::kValues:
       writer.Array(place->results.size());

@@ -144,9 +144,9 @@ class RespPipeline {
     bool unknown = false;  // whether `error` is of unknown outcome
     std::string error;     // the gravest of those that failed
     RespRender render = nullptr;
-    wire::ClientReply reply;           // for `render`
+    wire::ClientReply reply;           // of one operation
     std::string bytes;                 // or the reply as it will be sent
-    std::vector<std::string> results;  // by part
+    std::vector<std::string> results;  // of several, by part
     std::optional<uint8_t> answered;   // the fewest replicas that acknowledged one of its writes
     size_t held_bytes = 0;
     const RespCommand* command = nullptr;  // that takes since then; null: nobody asks how long

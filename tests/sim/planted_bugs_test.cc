@@ -65,7 +65,9 @@ INSTANTIATE_TEST_SUITE_P(
         Planted{PlantedBug::kCommitUnwritten, 45}, Planted{PlantedBug::kOutcomesUnread, 60},
         Planted{PlantedBug::kSessionForgotten, 100},
         Planted{PlantedBug::kChunksUnnoticed, 2000, 675},
-        Planted{PlantedBug::kReservedForEver, 700, 222}),
+        Planted{PlantedBug::kReservedForEver, 700, 222},
+        Planted{PlantedBug::kDigestsUnheard, 650, 212},
+        Planted{PlantedBug::kMisfitAcked, 1200, 406}),
     [](const auto& planted) {
       std::string name(kPlantedBugNames[static_cast<size_t>(planted.param.bug)]);
       std::erase(name, '-');
@@ -80,7 +82,7 @@ TEST(PlantedBugs, WhatIsNotThereIsNotFound) {
 
 TEST(PlantedBugs, NoneIsLeftOut) {
   // The list above has every bug that there is.
-  EXPECT_EQ(static_cast<size_t>(PlantedBug::kCount), 66u);
+  EXPECT_EQ(static_cast<size_t>(PlantedBug::kCount), 68u);
 }
 
 }  // namespace

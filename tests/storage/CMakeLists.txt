@@ -1,6 +1,6 @@
 eddy_test(storage_test
   SOURCES change_log_test.cc hash_tree_test.cc identity_test.cc key_test.cc memory_engine_test.cc record_cache_test.cc record_codec_test.cc
-          store_cache_test.cc store_damage_test.cc store_fetch_test.cc store_test.cc turns_test.cc voted_test.cc
+          store_cache_test.cc store_damage_test.cc store_fetch_test.cc store_test.cc turns_test.cc voted_test.cc record_patch_test.cc
   LINKS eddy_storage)
 
 # Debian's RocksDB is not instrumented, so a thread sanitizer reports races in it that are none.

@@ -103,25 +103,27 @@ RC_GTEST_PROP(RecordCodec, AcceptsNoBytesThatItWouldNotHaveWritten, (const Recor
         RC_ASSERT(accepted.error().code == Code::kCorruption);
       }
       if (IsVoted(changed)) continue;
-      RC_ASSERT(BorrowRecord(changed).has_value() == DecodeRecord(changed).has_value());
+      const bool sound = DecodeRecord(changed).has_value();
+      RC_ASSERT(CompareRecords(changed, encoded).has_value() == sound);
+      RC_ASSERT(DecodeExcerpt(changed).has_value() == sound);
     }
   }
 }
 
 // A replica that stores what it was sent, since it follows what it has, stores what joining both
 // would have given.
-RC_GTEST_PROP(BorrowedRecord, IncludesWhatTheRecordIncludes, (const Record& a, const Record& b)) {
+RC_GTEST_PROP(ComparedRecord, IncludesWhatTheRecordIncludes, (const Record& a, const Record& b)) {
   Record joined = a;
   joined.Join(b);
   for (const Record& record : {a, joined}) {
     if (record.empty() || b.empty()) continue;
     const std::string bytes = EncodeRecord(record);
     const std::string other_bytes = EncodeRecord(b);
-    if (BorrowRecord(bytes)->Includes(*BorrowRecord(other_bytes))) RC_ASSERT(record.Includes(b));
+    if (CompareRecords(bytes, other_bytes)->includes) RC_ASSERT(record.Includes(b));
   }
 }
 
-TEST(BorrowedRecord, SeesThatAnEditFollows) {
+TEST(ComparedRecord, SeesThatAnEditFollows) {
   Record before;
   std::vector<Sibling> fields;
   for (uint64_t i = 1; i <= 3; ++i) {
@@ -134,8 +136,8 @@ TEST(BorrowedRecord, SeesThatAnEditFollows) {
   after.Edit({.actor = Actor(1), .history = {}}, dropped,
              {{.dot = {Actor(1), 4}, .timestamp = {4}, .value = "w", .field = "h2"}});
   const std::string bytes_before = EncodeRecord(before), bytes_after = EncodeRecord(after);
-  EXPECT_TRUE(BorrowRecord(bytes_after)->Includes(*BorrowRecord(bytes_before)));
-  EXPECT_FALSE(BorrowRecord(bytes_before)->Includes(*BorrowRecord(bytes_after)));
+  EXPECT_TRUE(CompareRecords(bytes_after, bytes_before)->includes);
+  EXPECT_FALSE(CompareRecords(bytes_before, bytes_after)->includes);
 }
 
 TEST(RecordCodec, RefusesMalformedBytes) {

@@ -1,6 +1,7 @@
 // What waits for what, as nobody but the test drives it: order per key, bounds, refusals.
 #include "storage/turns.h"
 
+#include <array>
 #include <memory>
 #include <optional>
 #include <string>
@@ -11,9 +12,11 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/words.h"
 #include "storage/key.h"
 #include "storage/memory_engine.h"
 #include "storage/record_codec.h"
+#include "storage/record_patch.h"
 
 namespace eddy::storage {
 namespace {
@@ -153,6 +156,27 @@ TEST_F(TurnsTest, KeepTheOrderOfVerbsOnAKeyThatIsBeingRead) {
   EXPECT_EQ(turns_->counters().disk_reads, 1u);
 }
 
+TEST_F(TurnsTest, GlanceAtWhatIsAtHandAndWaitForNothing) {
+  Open();
+  StoreOnDisk("cold", "v");
+  StoreOnDisk("written", "old");
+  Execute({Put(1, "warm", "v")});
+  const std::string warm = *Next().record;
+  CommitAndSync();
+  results_.clear();
+  Execute({Put(2, "written", "new")});
+  // Its row comes into memory while the write waits for it still.
+  std::vector<DiskRead> reads = turns_->TakeReads();
+  reads.at(0).Run(&engine_);
+  const std::array keys = {Key("warm"), Key("absent"), Key("cold"), Key("written")};
+  const std::vector<std::string_view> words(keys.begin(), keys.end());
+  Execute({{.id = 3, .action = GlanceVerb{.keys = PackWords(words), .records = true}}});
+  const StoreResult glance = Next();
+  EXPECT_EQ(glance.hashes, (std::vector<Digest>{RecordDigest(warm), RecordDigest(""), {}, {}}));
+  EXPECT_EQ(glance.rows.at(0).record, warm);
+  EXPECT_TRUE(turns_->TakeReads().empty());
+}
+
 TEST_F(TurnsTest, RefuseVerbsBeyondTheReadsThatMayWait) {
   Open({.reads_waiting_max = 2});
   StoreOnDisk("k", "v");
@@ -168,6 +192,18 @@ TEST_F(TurnsTest, RefuseVerbsBeyondTheReadsThatMayWait) {
 TEST_F(TurnsTest, RefuseWritesBeyondThoseThatMayWaitForTheDisk) {
   Open({.writes_waiting_max = 2});
   Execute({Put(1, "a", "v"), Put(2, "b", "v"), Put(3, "c", "v"), Read(4, "d")});
+  EXPECT_EQ(Refused(Code::kBusy), std::vector<uint64_t>{3});
+}
+
+TEST_F(TurnsTest, CountAPatchAsTheRecordThatItBecomes) {
+  Open({.bytes_waiting_max = 10'000});
+  Execute({Put(1, "a", std::string(20'000, 'v'))});
+  const std::string record = *Next().record;
+  CommitAndSync();
+  PatchWriter patch(record);
+  patch.Add({}, record);
+  Execute({{.id = 2, .key = Key("a"), .action = JoinVerb{std::move(patch).Finish({})}},
+           Put(3, "b", "v")});
   EXPECT_EQ(Refused(Code::kBusy), std::vector<uint64_t>{3});
 }
 

@@ -13,6 +13,7 @@
 
 #include "base/random.h"
 #include "base/words.h"
+#include "storage/record_codec.h"
 #include "types/command.h"
 #include "types/reply.h"
 
@@ -34,21 +35,26 @@ class ChunkedReplica {
       : limits_(limits), actor_{.high = 0, .low = number} {}
 
   std::string Run(const Words& words, bool is_written = true) {
+    return RunTurn({words}, is_written).front();
+  }
+
+  std::vector<std::string> RunTurn(const std::vector<Words>& commands, bool is_written = true) {
     if (!book_ || !(ChunkedKey::IsCurrent(*book_, rows[""]) || rows[""].siblings().empty())) {
       book_ =
           std::make_unique<ChunkBook>(std::to_string(actor_.low) + "." + std::to_string(++books_));
     }
     ChunkedKey key(rows[""], book_.get(), limits_, Terms(0));
-    const uint64_t random = ++randoms_;
-    std::optional<std::string> reply;
-    while (!(reply = key.Run(Views(words), random))) {
-      EXPECT_TRUE(key.lacking().any());
-      if (!key.lacking().any()) return {};
-      Bring(&key);
+    std::vector<std::string> replies;
+    for (const Words& words : commands) {
+      const uint64_t random = ++randoms_;
+      std::optional<std::string> reply;
+      while (!(reply = key.Run(Views(words), random)) && key.lacking().any()) Bring(&key);
+      EXPECT_TRUE(reply.has_value());
+      replies.push_back(reply.value_or(""));
     }
     if (!is_written) {
       book_->TakeBack();
-      return *reply;
+      return replies;
     }
     for (const std::string& chunk : key.cleared()) {
       Record& record = rows[chunk];
@@ -59,13 +65,18 @@ class ChunkedReplica {
       const auto change = *UnpackWords(packed);
       const EditTerms terms = Terms(DotsFor(change));
       counter_ += terms.dots;
-      Edit(change, terms, &rows[edit.chunk]);
+      lattice::Excerpt excerpt = ExcerptOf(edit.chunk);
+      EditChunk(change, terms, &excerpt);
+      rows[edit.chunk] = excerpt.ReadAll();
+      key.Minted(edit.chunk, terms);
       ++edits;
     }
     book_->Keep();
     book_->doubled().clear();
-    return *reply;
+    return replies;
   }
+
+  Timestamp booked_written_at() const { return book_->totals().written_at; }
 
   // Every record for itself, some of them.
   void Join(const ChunkedReplica& other, Random* random) {
@@ -88,6 +99,9 @@ class ChunkedReplica {
             .now = kChunkedNow,
             .random = ++randoms_};
   }
+  lattice::Excerpt ExcerptOf(const std::string& chunk) {
+    return *storage::DecodeExcerpt(encoded_[chunk] = storage::EncodeRecord(rows[chunk]));
+  }
   void Bring(ChunkedKey* key) {
     if (key->lacking().count) {
       for (const auto& [chunk, record] : rows) {
@@ -96,7 +110,7 @@ class ChunkedReplica {
       key->Counted();
     }
     for (const std::string& chunk : std::set<std::string>(key->lacking().chunks)) {
-      key->Add(chunk, rows[chunk]);
+      key->Add(chunk, ExcerptOf(chunk));
       ++reads;
     }
   }
@@ -108,6 +122,7 @@ class ChunkedReplica {
   uint64_t randoms_ = 0;
   inline static uint64_t clock_ = 0;
   std::unique_ptr<ChunkBook> book_;
+  std::map<std::string, std::string> encoded_;  // which excerpts borrow
 };
 
 // The values, those of what has no order sorted.
@@ -135,9 +150,22 @@ std::set<std::string> SetOf(const std::string& reply) {
   return members;
 }
 
+// One of sixty that share a few chunks, as the elements of a large collection do.
+std::string CrowdedName(Random* random) {
+  static const Words kNames = [] {
+    Words names;
+    for (int i = 0; names.size() < 60; ++i) {
+      const std::string name = "e" + std::to_string(i);
+      if (CursorAt(ChunkOf(name, 2)) % 4096 < 3) names.push_back(name);
+    }
+    return names;
+  }();
+  return kNames[random->Below(kNames.size())];
+}
+
 Words RandomCommand(Random* random) {
-  const std::string name = "e" + std::to_string(random->Below(60));
-  const std::string other = "e" + std::to_string(random->Below(60));
+  const std::string name = CrowdedName(random);
+  const std::string other = CrowdedName(random);
   const std::string number = std::to_string(random->Below(20));
   const std::string least = std::to_string(static_cast<int64_t>(random->Below(60)) - 30);
   const std::string most = std::to_string(static_cast<int64_t>(random->Below(60)) - 30);
@@ -182,6 +210,16 @@ Words RandomCommand(Random* random) {
                                : commands[random->Below(commands.size())];
 }
 
+TEST(ChunkedKey, BooksTheTimeOfTheWriteAndNotThatOfTheCommand) {
+  ChunkedReplica replica(1);
+  for (int i = 0; i < 20; ++i) replica.Run({"SADD", std::to_string(i)});
+  const Timestamp booked = replica.booked_written_at();
+  // It forgets its book, and counts anew.
+  replica.Join(ChunkedReplica(2), nullptr);
+  replica.Run({"SCARD"});
+  EXPECT_EQ(replica.booked_written_at(), booked);
+}
+
 TEST(ChunkedKey, AnswersWhatOneRecordWould) {
   for (uint64_t seed = 0; seed < 150; ++seed) {
     Random random(seed);
@@ -192,6 +230,26 @@ TEST(ChunkedKey, AnswersWhatOneRecordWould) {
       const bool ordered = words[0][0] == 'L' || words[0][0] == 'Z' || words[0][0] == 'R';
       ASSERT_EQ(ValuesOf(chunked.Run(words), ordered), ValuesOf(whole.Run(words), ordered))
           << "seed " << seed << ", step " << step << ": " << words[0];
+    }
+  }
+}
+
+TEST(ChunkedKey, AnswersTheSameWithManyCommandsInATurnAndTurnsThatAreTakenBack) {
+  for (uint64_t seed = 0; seed < 150; ++seed) {
+    Random random(seed);
+    ChunkedReplica chunked(1);
+    ChunkedReplica whole(2, {.elements = 0});
+    for (int step = 0; step < 60; ++step) {
+      std::vector<Words> turn(1 + random.Below(12));
+      std::ranges::generate(turn, [&] { return RandomCommand(&random); });
+      const bool is_written = random.Chance(7, 8);
+      const auto replies = chunked.RunTurn(turn, is_written);
+      const auto expected = whole.RunTurn(turn, is_written);
+      for (size_t i = 0; i < turn.size(); ++i) {
+        const bool ordered = turn[i][0][0] != 'S' && turn[i][0][0] != 'H';
+        ASSERT_EQ(ValuesOf(replies[i], ordered), ValuesOf(expected[i], ordered))
+            << "seed " << seed << ", step " << step << ": " << turn[i][0];
+      }
     }
   }
 }

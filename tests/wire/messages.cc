@@ -217,7 +217,7 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
     }
     case 1:
       return ReadReply{op, MakeOptionalError(random), random->Chance(1, 2),
-                       MakeBytes(random, 0, 3000)};
+                       MakeBytes(random, 0, 3000), random->Chance(1, 2)};
     case 2:
       return WriteRequest{op,
                           MakeBytes(random, 1, 1000),
@@ -316,6 +316,13 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
         notice.requests.push_back({MakeNumber(random), MakeNumber(random)});
       }
       return notice;
+    }
+    case 25:
+      return DigestRequest{op, MakeBytes(random, 0, 3000)};
+    case 26: {
+      DigestReply reply{op, {}};
+      for (uint64_t i = random->Below(4); i > 0; --i) reply.digests.push_back(MakeDigest(random));
+      return reply;
     }
     default: {
       CHECK(index == 11);

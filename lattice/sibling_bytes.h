@@ -1,0 +1,105 @@
+// Siblings as they lie in an encoded record (storage/record_codec.h has the grammar): looked at in
+// place, without a copy.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <string_view>
+
+#include "base/bytes.h"
+#include "base/check.h"
+#include "lattice/record.h"
+
+namespace eddy::lattice {
+
+// As a Sibling, borrowed.
+struct SiblingView {
+  Dot dot;
+  Timestamp timestamp;
+  WallTime expires_at;
+  std::string_view value;
+  std::string_view field;
+  uint64_t chain = 0;
+
+  // Into one that is new.
+  void CopyTo(Sibling* sibling) const {
+    sibling->dot = dot;
+    sibling->timestamp = timestamp;
+    sibling->expires_at = expires_at;
+    if (!value.empty()) sibling->value.append(value);
+    if (!field.empty()) sibling->field.append(field);
+    sibling->chain = chain;
+  }
+
+  friend bool operator==(const SiblingView&, const SiblingView&) = default;
+};
+
+// Index, counter, timestamp, expiry and the length of an empty value.
+inline constexpr size_t kSiblingBytesMin = 1 + 1 + 8 + 1 + 1;
+
+inline size_t EncodedBytesMax(const Sibling& sibling) {
+  // The index and two lengths are below 2^35.
+  constexpr size_t kAround = 3 * 5 + 3 * kVarintBytesMax + sizeof(Timestamp);
+  return kAround + sibling.value.size() + sibling.field.size();
+}
+
+// `actor_index`: which of the context's actors its own is.
+inline void WriteSibling(const Sibling& sibling, uint64_t actor_index, bool has_fields,
+                         ByteWriter* writer) {
+  const WallTime::rep expiry = sibling.expires_at.time_since_epoch().count();
+  CHECK(expiry >= 0);
+  writer->Varint(actor_index);
+  writer->Varint(sibling.dot.counter);
+  writer->U64(sibling.timestamp.value);
+  writer->Varint(sibling.expires_at == Sibling::kNever ? 0 : static_cast<uint64_t>(expiry) + 1);
+  writer->Bytes(sibling.value);
+  if (!has_fields) return;
+  writer->Bytes(sibling.field);
+  writer->Varint(sibling.chain);
+}
+
+struct ParsedSibling {
+  size_t bytes = 0;  // 0: it is malformed
+  uint64_t actor_index = 0;
+  SiblingView view = {};  // without its actor
+};
+
+// The sibling that the bytes begin with.
+ParsedSibling ParseAnySibling(std::string_view bytes, bool has_fields);
+
+// The same. Collections are gone through for every command, so the usual element has a short way:
+// it never expires, is no running total, and its lengths take one byte each.
+[[gnu::always_inline]] inline ParsedSibling ParseSibling(std::string_view bytes, bool has_fields) {
+  constexpr size_t kCounterBytesMax = 7;
+  constexpr size_t kHeadBytesMax = 1 + kCounterBytesMax + sizeof(Timestamp) + 2;
+  constexpr size_t kMore = 0x80;
+  const auto byte = [&](size_t at) -> size_t { return static_cast<uint8_t>(bytes.data()[at]); };
+  if (has_fields && bytes.size() >= kHeadBytesMax) [[likely]] {
+    size_t last = 1;  // of the counter
+    uint64_t counter = byte(last) % kMore;
+    for (; byte(last) >= kMore && last < kCounterBytesMax; ++last) {
+      counter |= byte(last + 1) % kMore << 7 * last;
+    }
+    const size_t value = last + sizeof(Timestamp) + 3;
+    const size_t field = value + byte(value - 1) + 1;
+    const size_t chain = field + (field < bytes.size() ? byte(field - 1) : 0);
+    if (chain < bytes.size() && (byte(value - 2) | byte(chain)) == 0 && byte(last) != 0 &&
+        (byte(0) | byte(last) | byte(value - 1) | byte(field - 1)) < kMore) [[likely]] {
+      uint64_t timestamp = 0;
+      std::memcpy(&timestamp, bytes.data() + last + 1, sizeof(timestamp));
+      return {chain + 1,
+              byte(0),
+              {.dot = {{}, counter},
+               .timestamp = {timestamp},
+               .expires_at = Sibling::kNever,
+               .value = {bytes.data() + value, byte(value - 1)},
+               .field = {bytes.data() + field, byte(field - 1)}}};
+    }
+  }
+  // A copy, so that the result above can stay in registers.
+  const ParsedSibling any = ParseAnySibling(bytes, has_fields);
+  return {any.bytes, any.actor_index, any.view};
+}
+
+}  // namespace eddy::lattice

@@ -1,0 +1,45 @@
+// An encoded record, told by how it differs from another one: what the other owners are sent of a
+// collection that has gained or lost an element. It is a shorter spelling and no part of the
+// lattice. Whoever holds exactly its base makes the whole record of it, and joins that; whoever
+// holds anything else is sent the whole record. Patches are never stored.
+//
+//   patch = format(1 byte, = 128) digest-of-base(u64 u64) piece*
+//   piece = fresh(varint length, bytes) dropped(varint) kept(varint)
+//
+// Each piece goes on in the base where the last one ended: past `dropped` bytes, and with `kept`.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "base/status.h"
+
+namespace eddy::storage {
+
+// No record has this format, so a version that knows no patches refuses them.
+inline constexpr char kPatchFormat = '\x80';
+
+inline bool IsPatch(std::string_view bytes) { return bytes.starts_with(kPatchFormat); }
+
+class PatchWriter {
+ public:
+  // Borrows the base.
+  explicit PatchWriter(std::string_view base);
+
+  // Requires that `kept` lies in the base, behind what was kept before.
+  void Add(std::string_view fresh, std::string_view kept);
+  std::string Finish(std::string_view fresh) &&;
+
+ private:
+  const char* at_;  // in the base
+  std::string patch_;
+};
+
+// Of the record that it makes, if it is sound.
+size_t PatchedBytes(std::string_view patch);
+
+// kBusy: it is the patch of another record. kInvalidArgument: it is malformed.
+[[nodiscard]] Result<std::string> ApplyPatch(std::string_view patch, std::string_view base);
+
+}  // namespace eddy::storage

@@ -1,0 +1,202 @@
+// Promises of commands at a key's first owner: they build on what a quorum holds, however briefly
+// that is asked for, and every owner gets what they make, however briefly that is told.
+#include "base/words.h"
+#include "storage/record_patch.h"
+#include "tests/node/bench.h"
+#include "types/command.h"
+#include "types/reply.h"
+
+namespace eddy::node {
+namespace {
+
+class FirstOwner : public ::testing::Test {
+ protected:
+  // `brief`: the others are of a version that knows digest reads and patches.
+  void Start(bool brief = true) {
+    bench_.GrantLeases();
+    for (const uint64_t peer : {2, 3}) {
+      bench_.Receive(Bench::Peer(peer), wire::ReadReply{.takes_brief = brief});
+    }
+    const ring::Layout& layout = bench_.layout();
+    for (int i = 0; keys_.size() < 2; ++i) {
+      const std::string key = "k" + std::to_string(i);
+      const auto list = layout.PreferenceList(layout.PartitionOf(ring::TokenOf("b", key)), 3);
+      if (layout.member(list[0]).id == Bench::Self() && layout.member(list[1]).id == second_) {
+        keys_.push_back(key);
+      }
+    }
+  }
+
+  // On each of the first keys, in one turn.
+  void Submit(const std::vector<std::string_view>& words, size_t keys = 1) {
+    for (size_t i = 0; i < keys; ++i) {
+      bench_.node().Submit(
+          bench_.now(), ++ticket_,
+          {.bucket = "b", .key = keys_[i], .action = wire::EditAction{.words = PackWords(words)}});
+    }
+    bench_.Pump();
+  }
+
+  // The second owner tells that it holds these.
+  void TellDigests(const std::vector<std::string>& records) {
+    wire::DigestReply reply{.op = bench_.Sent<wire::DigestRequest>(second_).at(0).op};
+    for (const std::string& record : records) {
+      reply.digests.push_back(storage::RecordDigest(record));
+    }
+    bench_.Receive(second_, std::move(reply));
+  }
+
+  void AcknowledgeWrites() {
+    for (const NodeId peer : {second_, third_}) {
+      for (const auto& write : bench_.Sent<wire::WriteRequest>(peer)) {
+        bench_.Receive(peer, wire::WriteReply{.op = write.op});
+      }
+    }
+    bench_.Sync();
+  }
+
+  // Of those that the owner was asked for one by one.
+  std::vector<std::string> KeysRead(NodeId owner) {
+    std::vector<std::string> keys;
+    for (const auto& read : bench_.Sent<wire::ReadRequest>(owner)) keys.push_back(read.key);
+    return keys;
+  }
+
+  int64_t NumberIn(uint64_t ticket) const {
+    const wire::ClientReply* const reply = bench_.Reply(ticket);
+    return reply == nullptr || reply->error ? -1 : types::ReplyReader(reply->result).Next()->number;
+  }
+
+  std::string Stored() { return storage::EncodeRecord(bench_.Stored(RecordKeyOf(keys_[0]))); }
+
+  // All owners hold a set of several members, and another one is being added.
+  void AddToASet() {
+    Submit({"SADD", "one", "two", "three", "four", "five", "six"});
+    TellDigests({""});
+    AcknowledgeWrites();
+    before_ = Stored();
+    Submit({"SADD", "seven"});
+  }
+
+  const NodeId second_ = Bench::Peer(2);
+  const NodeId third_ = Bench::Peer(3);
+  Bench bench_{3, {.patch_bytes_min = 0, .lone_reads = 0}};
+  std::vector<std::string> keys_;
+  uint64_t ticket_ = 0;
+  std::string before_;
+};
+
+TEST_F(FirstOwner, AsksForAllKeysOfATurnInOneMessage) {
+  Start();
+  Submit({"INCR"}, 2);
+  EXPECT_FALSE(bench_.HasSent<wire::WriteRequest>(second_)) << "before a quorum was read";
+  TellDigests({"", ""});
+  EXPECT_FALSE(bench_.HasSent<wire::DigestRequest>(third_));
+  EXPECT_EQ(KeysRead(second_).size() + KeysRead(third_).size(), 0U);
+  AcknowledgeWrites();
+  EXPECT_EQ(NumberIn(1), 1);
+  EXPECT_EQ(NumberIn(2), 1);
+  EXPECT_EQ(bench_.node().operations_in_flight(), 0U);
+}
+
+TEST_F(FirstOwner, BuildsOnWhatOnlyAnotherOwnerHolds) {
+  Start();
+  const std::string theirs = storage::EncodeRecord(RecordOf(2, 1, "41"));
+  Submit({"INCR"}, 2);
+  TellDigests({theirs, ""});
+  const auto reads = bench_.Sent<wire::ReadRequest>(second_);
+  ASSERT_EQ(reads.size(), 1U);
+  EXPECT_EQ(reads[0].key, RecordKeyOf(keys_[0]));
+  bench_.Receive(second_, wire::ReadReply{.op = reads[0].op, .record = theirs});
+  bench_.Sync();
+  AcknowledgeWrites();
+  EXPECT_EQ(NumberIn(1), 42);
+  EXPECT_EQ(NumberIn(2), 1);
+}
+
+TEST_F(FirstOwner, ReadsEachKeyByItselfWhereNoDigestsAreTold) {
+  Start();
+  Submit({"INCR"}, 2);
+  TellDigests({});
+  EXPECT_EQ(KeysRead(second_).size(), 2U);
+  EXPECT_FALSE(bench_.HasSent<wire::WriteRequest>(second_));
+}
+
+TEST_F(FirstOwner, TurnsToTheThirdOwnerWhenTheSecondDies) {
+  Start();
+  Submit({"INCR"}, 2);
+  bench_.PeerDown(second_);
+  EXPECT_EQ(KeysRead(third_).size(), 2U);
+}
+
+TEST_F(FirstOwner, TurnsToTheThirdOwnerWhenTheSecondIsSlow) {
+  Start();
+  Submit({"INCR"}, 2);
+  for (int tick = 0; tick < 10; ++tick) bench_.Advance(std::chrono::milliseconds(10));
+  for (const auto& read : bench_.Sent<wire::ReadRequest>(third_)) {
+    bench_.Receive(third_, wire::ReadReply{.op = read.op, .same = true});
+  }
+  // What comes late changes nothing.
+  TellDigests({"", ""});
+  AcknowledgeWrites();
+  EXPECT_EQ(NumberIn(1), 1);
+  EXPECT_EQ(NumberIn(2), 1);
+}
+
+TEST_F(FirstOwner, AsksAnOlderVersionAsThatKnowsIt) {
+  Start(false);
+  Submit({"INCR"}, 2);
+  EXPECT_FALSE(bench_.HasSent<wire::DigestRequest>(second_));
+  EXPECT_EQ(KeysRead(second_).size(), 2U);
+}
+
+TEST_F(FirstOwner, SendsAPatchAndTheRecordToWhoeverRefusesThat) {
+  Start();
+  AddToASet();
+  TellDigests({before_});
+  bench_.Sync();
+  const wire::WriteRequest brief = bench_.Sent<wire::WriteRequest>(third_).at(0);
+  EXPECT_EQ(storage::ApplyPatch(brief.record, before_), Stored());
+
+  const wire::WriteReply refusal{.op = brief.op, .error = Error{Code::kBusy, "another record"}};
+  bench_.Receive(third_, refusal);
+  EXPECT_EQ(bench_.Reply(2), nullptr);
+  EXPECT_EQ(bench_.Sent<wire::WriteRequest>(third_).at(0).record, Stored());
+  bench_.Receive(third_, refusal);
+  EXPECT_FALSE(bench_.HasSent<wire::WriteRequest>(third_)) << "it is sent once";
+  AcknowledgeWrites();
+  EXPECT_EQ(NumberIn(2), 1);
+}
+
+TEST_F(FirstOwner, SendsNoPatchToOneThatMayHaveComeBackAsAnOlderVersion) {
+  Start();
+  AddToASet();
+  bench_.PeerDown(third_);
+  bench_.PeerUp(third_);
+  TellDigests({before_});
+  bench_.Sync();
+  EXPECT_EQ(bench_.Sent<wire::WriteRequest>(third_).at(0).record, Stored());
+}
+
+TEST_F(FirstOwner, TellsNoDigestOfWhatACrashCouldTakeBack) {
+  Start();
+  const std::string key = RecordKeyOf("theirs");
+  const std::string record = storage::EncodeRecord(RecordOf(2, 1, "v"));
+  const auto told = [&] {
+    bench_.Receive(second_, wire::DigestRequest{
+                                .op = 8, .keys = PackWords(std::vector<std::string_view>{key})});
+    return bench_.Sent<wire::DigestReply>(second_).at(0).digests.at(0);
+  };
+  bench_.Receive(second_,
+                 wire::WriteRequest{.op = 7,
+                                    .key = key,
+                                    .record = record,
+                                    .durability = static_cast<uint8_t>(storage::Durability::kSync),
+                                    .budget = std::chrono::seconds(1)});
+  EXPECT_EQ(told(), Digest());
+  bench_.Sync();
+  EXPECT_EQ(told(), storage::RecordDigest(record));
+}
+
+}  // namespace
+}  // namespace eddy::node

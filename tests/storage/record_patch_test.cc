@@ -1,0 +1,158 @@
+// An edit of an excerpt makes the bytes that one of the whole record would, and so does its patch.
+#include "storage/record_patch.h"
+
+#include <array>
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "base/random.h"
+#include "base/words.h"
+#include "storage/apply.h"
+#include "storage/record_codec.h"
+#include "types/command.h"
+
+namespace eddy::storage {
+namespace {
+
+using CommandWords = std::vector<std::string>;
+
+CommandWords DrawCommand(Random* random, size_t type) {
+  const auto name = [&] { return std::string(random->Below(24), 'e'); };
+  const auto number = [&] { return std::to_string(random->Below(20)); };
+  const auto index = [&] { return std::to_string(static_cast<int>(random->Below(6)) - 3); };
+  const std::vector<std::vector<CommandWords>> commands = {
+      {{"SADD", name()}, {"SADD", name(), name()}, {"SREM", name(), name()}, {"SPOP"}},
+      {{"HSET", name(), number(), name(), name()},
+       {"HSETNX", name(), number()},
+       {"HINCRBY", name(), number()},
+       {"HINCRBYFLOAT", name(), "0.1"},
+       {"HDEL", name(), name()},
+       {"HPERSIST", "FIELDS", "1", name()}},
+      {{"ZADD", number(), name()},
+       {"ZADD", "GT", "CH", number(), name(), number(), name()},
+       {"ZINCRBY", number(), name()},
+       {"GEOADD", "1", number(), name()},
+       {"ZREM", name()},
+       {"ZPOPMIN"}},
+      {{"LPUSH", name(), name(), name()},
+       {"RPUSH", name(), name(), name()},
+       {"LPUSHX", name()},
+       {"LPOP"},
+       {"RPOP", "1"},
+       {"LPOP", "2"},
+       {"LSET", index(), name()},
+       {"LTRIM", "1", "-2"},
+       {"LMOVE", "LEFT", "RIGHT"},
+       {"LINSERT", "AFTER", name(), name()}},
+      {{"DEL"},
+       {"PEXPIRE", number()},
+       {"PERSIST"},
+       {"INCR"},
+       {"SET", "1", "PX", "5"},
+       {"SETNX", "1"},
+       {"PFADD", name()},
+       {"LTRIM", index(), index()},
+       {"LSET", "-900", name()},
+       {"HPEXPIRE", number(), "FIELDS", "1", name()}}};
+  const auto& some = commands[random->Chance(1, 15)   ? 4
+                              : random->Chance(1, 15) ? random->Below(4)
+                                                      : type];
+  return some[random->Below(some.size())];
+}
+
+// Returns the patch.
+std::string EditBothWays(const CommandWords& command, uint64_t actor, uint64_t step,
+                         std::string* stored) {
+  const std::vector<std::string_view> words(command.begin(), command.end());
+  const types::EditTerms terms{.author = {.actor = {0, actor}, .history = {}},
+                               .first_counter = 100 * step,
+                               .dots = types::DotsFor(words),
+                               .timestamp = {step},
+                               .now = WallTime(std::chrono::milliseconds(step)),
+                               .random = step};
+  lattice::Record whole = *DecodeRecord(*stored);
+  const std::string reply = types::Edit(words, terms, &whole);
+  StoreVerb verb{.action = EditVerb{.words = PackWords(words), .terms = terms}};
+  Applied applied;
+  *stored = *Apply(&verb, *stored, 0, {}, &applied);
+  EXPECT_EQ(applied.reply, reply);
+  EXPECT_EQ(*stored, EncodeRecord(whole));
+  return applied.patch;
+}
+
+Result<std::string> JoinedWith(std::string sent, std::string_view stored) {
+  JoinVerb join{std::move(sent)};
+  return ApplyJoin(&join, stored, {});
+}
+
+TEST(RecordPatch, MakesWhatAnEditOfTheWholeRecordMakes) {
+  size_t patches = 0;
+  for (uint64_t seed = 0; seed < 400; ++seed) {
+    Random random(seed);
+    std::array<std::string, 3> replicas;
+    for (uint64_t step = 1; step < 200; ++step) {
+      const size_t side = random.Below(replicas.size());
+      std::string& stored = replicas[side];
+      if (random.Chance(1, 4)) {
+        const std::string sent = replicas[random.Below(replicas.size())];
+        lattice::Record joined = *DecodeRecord(stored);
+        joined.Join(*DecodeRecord(sent));
+        stored = *JoinedWith(sent, stored);
+        EXPECT_EQ(stored, EncodeRecord(joined));
+      }
+      const std::string before = stored;
+      const CommandWords command = DrawCommand(&random, seed % 4);
+      if (const std::string patch = EditBothWays(command, side + 1, step, &stored);
+          !patch.empty()) {
+        ++patches;
+        EXPECT_EQ(JoinedWith(patch, before), stored);
+      }
+      ASSERT_FALSE(HasFailure()) << "seed " << seed << ", step " << step << ": " << command[0];
+    }
+  }
+  EXPECT_GT(patches, 20'000U);
+}
+
+class PatchOfAHash : public testing::Test {
+ protected:
+  void SetUp() override {
+    for (uint64_t i = 1; i <= 100; ++i)
+      EditBothWays({"HSET", std::to_string(i), "v"}, 1, i, &before_);
+    after_ = before_;
+    patch_ = EditBothWays({"HSET", "50", "w"}, 1, 101, &after_);
+  }
+
+  std::string before_;
+  std::string after_;
+  std::string patch_;
+};
+
+TEST_F(PatchOfAHash, IsSmallAndNeedsNoDecodingWhereItArrives) {
+  EXPECT_LT(patch_.size(), 100U);
+  EXPECT_EQ(ApplyPatch(patch_, before_), after_);
+  EXPECT_EQ(PatchedBytes(patch_), after_.size());
+  EXPECT_TRUE(CompareRecords(after_, before_)->includes);
+}
+
+TEST_F(PatchOfAHash, FitsNoOtherRecordAndIsNoRecord) {
+  EXPECT_EQ(JoinedWith(patch_, after_).error().code, Code::kBusy);
+  EXPECT_EQ(JoinedWith(patch_, "").error().code, Code::kBusy);
+  EXPECT_FALSE(DecodeRecord(patch_).has_value());
+}
+
+TEST_F(PatchOfAHash, NeverLeavesAMalformedRecord) {
+  for (size_t bit = 0; bit < 8 * patch_.size(); ++bit) {
+    std::string changed = patch_;
+    changed[bit / 8] = static_cast<char>(changed[bit / 8] ^ (1 << bit % 8));
+    EXPECT_TRUE(DecodeRecord(JoinedWith(changed, before_).value_or("")).has_value()) << bit;
+  }
+  for (size_t size = 1; size < patch_.size(); ++size) {
+    EXPECT_FALSE(JoinedWith(patch_.substr(0, size), before_).has_value()) << size;
+  }
+}
+
+}  // namespace
+}  // namespace eddy::storage
