@@ -44,10 +44,7 @@ uint32_t Load32(const char* bytes) {
 
 void Flip(char* byte, uint32_t by) { *byte = static_cast<char>(*byte ^ static_cast<char>(by)); }
 
-}  // namespace
-
-uint32_t Crc32c(std::string_view bytes) {
-  uint32_t crc = ~uint32_t{0};
+uint32_t CrcByTables(std::string_view bytes, uint32_t crc) {
   for (; bytes.size() >= 8; bytes.remove_prefix(8)) {
     const uint32_t low = crc ^ Load32(bytes.data());
     const uint32_t high = Load32(bytes.data() + 4);
@@ -60,7 +57,27 @@ uint32_t Crc32c(std::string_view bytes) {
   for (const char c : bytes) {
     crc = (crc >> 8) ^ kCrcTables[0][(crc ^ static_cast<uint8_t>(c)) & 0xff];
   }
-  return ~crc;
+  return crc;
+}
+
+#if defined(__x86_64__)
+[[gnu::target("sse4.2")]] uint32_t CrcByProcessor(std::string_view bytes, uint32_t before) {
+  uint64_t wide = before;
+  for (uint64_t word = 0; bytes.size() >= sizeof(word); bytes.remove_prefix(sizeof(word))) {
+    std::memcpy(&word, bytes.data(), sizeof(word));
+    wide = __builtin_ia32_crc32di(wide, word);
+  }
+  return CrcByTables(bytes, static_cast<uint32_t>(wide));
+}
+#endif
+
+}  // namespace
+
+uint32_t Crc32c(std::string_view bytes, uint32_t before) {
+#if defined(__x86_64__)
+  if (__builtin_cpu_supports("sse4.2")) return ~CrcByProcessor(bytes, ~before);
+#endif
+  return ~CrcByTables(bytes, ~before);
 }
 
 bool MendByte(char* covered, size_t covered_bytes, char* checksum) {
@@ -87,3 +104,14 @@ bool MendByte(char* covered, size_t covered_bytes, char* checksum) {
 }
 
 }  // namespace eddy::storage
+
+#if defined(__x86_64__)
+// RocksDB chooses when it is compiled whether it uses the processor's instruction, and Debian's
+// does not: that took a tenth of a write of 3 KiB. The shared library calls this function by its
+// name, so it gets the program's. Where it does not, it computes the same with its own.
+namespace rocksdb::crc32c {
+uint32_t Extend(uint32_t before, const char* bytes, size_t size) {
+  return eddy::storage::Crc32c({bytes, size}, before);
+}
+}  // namespace rocksdb::crc32c
+#endif

@@ -8,7 +8,8 @@
 
 namespace eddy::storage {
 
-uint32_t Crc32c(std::string_view bytes);
+// `before`: that of the bytes before these.
+uint32_t Crc32c(std::string_view bytes, uint32_t before = 0);
 
 // Stored checksums are masked, since the CRC of what holds a CRC tells little.
 constexpr uint32_t MaskCrc(uint32_t crc) { return ((crc >> 15) | (crc << 17)) + 0xa282ead8u; }
