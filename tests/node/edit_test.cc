@@ -3,7 +3,7 @@
 #include "base/words.h"
 #include "storage/record_patch.h"
 #include "tests/node/bench.h"
-#include "types/command.h"
+#include "types/chunks.h"
 #include "types/reply.h"
 
 namespace eddy::node {
@@ -53,6 +53,33 @@ class FirstOwner : public ::testing::Test {
       }
     }
     bench_.Sync();
+  }
+
+  // The others say that they hold the same and take every write, until the client is answered.
+  int64_t Agreed(wire::ClientRequest request) {
+    bench_.node().Submit(bench_.now(), ++ticket_, std::move(request));
+    bench_.Pump();
+    for (int round = 0; round < 20 && bench_.Reply(ticket_) == nullptr; ++round) {
+      if (bench_.HasSent<wire::DigestRequest>(second_)) TellDigests({});
+      for (const auto& read : bench_.Sent<wire::ReadRequest>(second_)) {
+        bench_.Receive(second_, wire::ReadReply{.op = read.op, .same = true});
+      }
+      for (const auto& page : bench_.Sent<wire::SegmentRequest>(second_)) {
+        bench_.Receive(second_, wire::SegmentReply{.op = page.op});
+      }
+      AcknowledgeWrites();
+    }
+    return NumberIn(ticket_);
+  }
+
+  // As from the second owner.
+  void ReceiveWrite(const std::string& key, const std::string& record) {
+    bench_.Receive(
+        second_, wire::WriteRequest{.op = 7,
+                                    .key = key,
+                                    .record = record,
+                                    .durability = static_cast<uint8_t>(storage::Durability::kSync),
+                                    .budget = std::chrono::seconds(1)});
   }
 
   // Of those that the owner was asked for one by one.
@@ -178,6 +205,26 @@ TEST_F(FirstOwner, SendsNoPatchToOneThatMayHaveComeBackAsAnOlderVersion) {
   EXPECT_EQ(bench_.Sent<wire::WriteRequest>(third_).at(0).record, Stored());
 }
 
+TEST_F(FirstOwner, CountsAnewWhenAChunkComesLate) {
+  Start();
+  std::vector<std::string> members = {"SADD"};
+  for (int i = 0; i < 130; ++i) members.push_back("a member, number " + std::to_string(i));
+  const std::string add = PackWords(std::vector<std::string_view>(members.begin(), members.end()));
+  ASSERT_EQ(Agreed({.bucket = "b", .key = keys_[0], .action = wire::EditAction{add}}), 130);
+  const wire::ClientRequest count{
+      .bucket = "b",
+      .key = keys_[0],
+      .action = wire::GetAction{.words = PackWords(std::vector<std::string_view>{"SCARD"})}};
+  EXPECT_EQ(Agreed(count), 130);
+
+  lattice::Record chunk;
+  chunk.Edit({.actor = {9, 2}}, {}, {{.dot = {ActorId{9, 2}, 1}, .field = "slate"}});
+  ReceiveWrite(storage::KeyOfChunk(RecordKeyOf(keys_[0]), types::ChunkOf("late", 1)),
+               storage::EncodeRecord(chunk));
+  bench_.Sync();
+  EXPECT_EQ(Agreed(count), 131);
+}
+
 TEST_F(FirstOwner, TellsNoDigestOfWhatACrashCouldTakeBack) {
   Start();
   const std::string key = RecordKeyOf("theirs");
@@ -187,12 +234,7 @@ TEST_F(FirstOwner, TellsNoDigestOfWhatACrashCouldTakeBack) {
                                 .op = 8, .keys = PackWords(std::vector<std::string_view>{key})});
     return bench_.Sent<wire::DigestReply>(second_).at(0).digests.at(0);
   };
-  bench_.Receive(second_,
-                 wire::WriteRequest{.op = 7,
-                                    .key = key,
-                                    .record = record,
-                                    .durability = static_cast<uint8_t>(storage::Durability::kSync),
-                                    .budget = std::chrono::seconds(1)});
+  ReceiveWrite(key, record);
   EXPECT_EQ(told(), Digest());
   bench_.Sync();
   EXPECT_EQ(told(), storage::RecordDigest(record));

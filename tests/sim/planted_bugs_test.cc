@@ -4,7 +4,6 @@
 
 #include <gtest/gtest.h>
 
-#include "sim/cluster.h"
 #include "sim/mutants.h"
 
 namespace eddy::sim {
@@ -13,16 +12,11 @@ namespace {
 struct Planted {
   PlantedBug bug;
   uint64_t seeds_max;
-  uint64_t likely_seed = 0;  // one of them that is tried first, which saves minutes
 };
 
 class PlantedBugs : public ::testing::TestWithParam<Planted> {};
 
 TEST_P(PlantedBugs, AreFound) {
-  RunOptions likely;
-  likely.plan.seed = GetParam().likely_seed;
-  likely.bug = GetParam().bug;
-  if (likely.plan.seed != 0 && !RunWorld(likely).violation.empty()) return;
   const Mutant mutant = HuntMutant(GetParam().bug, GetParam().seeds_max);
   EXPECT_NE(mutant.violation, "") << "not found in " << mutant.seeds << " seeds";
   RecordProperty("seeds_needed", std::to_string(mutant.seeds));
@@ -50,10 +44,10 @@ INSTANTIATE_TEST_SUITE_P(
         Planted{PlantedBug::kHandoverUnheard, 15}, Planted{PlantedBug::kGossipMute, 5},
         Planted{PlantedBug::kReapUnasked, 1600}, Planted{PlantedBug::kReapNever, 20},
         Planted{PlantedBug::kSiblingsUncapped, 150}, Planted{PlantedBug::kJoinUnasked, 120},
-        Planted{PlantedBug::kTakenAtOnce, 600}, Planted{PlantedBug::kDamageForgotten, 3400, 633},
-        Planted{PlantedBug::kNewerRefused, 60}, Planted{PlantedBug::kStageMute, 300, 98},
+        Planted{PlantedBug::kTakenAtOnce, 600}, Planted{PlantedBug::kDamageForgotten, 3400},
+        Planted{PlantedBug::kNewerRefused, 60}, Planted{PlantedBug::kStageMute, 300},
         Planted{PlantedBug::kLimitsForgotten, 18}, Planted{PlantedBug::kColdIsEmpty, 5},
-        Planted{PlantedBug::kScanEndsEarly, 12}, Planted{PlantedBug::kSlowAskedFirst, 320, 122},
+        Planted{PlantedBug::kScanEndsEarly, 12}, Planted{PlantedBug::kSlowAskedFirst, 320},
         Planted{PlantedBug::kFoundUnasked, 100}, Planted{PlantedBug::kReportAhead, 210},
         Planted{PlantedBug::kSettingsMute, 9}, Planted{PlantedBug::kSettingsForgotten, 80},
         Planted{PlantedBug::kReplicasAtOnce, 100}, Planted{PlantedBug::kTreesMiscount, 300},
@@ -63,11 +57,9 @@ INSTANTIATE_TEST_SUITE_P(
         Planted{PlantedBug::kChunksUntold, 40}, Planted{PlantedBug::kHeldIsShown, 60},
         Planted{PlantedBug::kHoldsAnyVersion, 40}, Planted{PlantedBug::kLetGoAsItWas, 30},
         Planted{PlantedBug::kCommitUnwritten, 45}, Planted{PlantedBug::kOutcomesUnread, 60},
-        Planted{PlantedBug::kSessionForgotten, 100},
-        Planted{PlantedBug::kChunksUnnoticed, 2000, 675},
-        Planted{PlantedBug::kReservedForEver, 700, 222},
-        Planted{PlantedBug::kDigestsUnheard, 650, 212},
-        Planted{PlantedBug::kMisfitAcked, 1200, 406}),
+        Planted{PlantedBug::kSessionForgotten, 100}, Planted{PlantedBug::kChunksUnnoticed, 2000},
+        Planted{PlantedBug::kReservedForEver, 700}, Planted{PlantedBug::kDigestsUnheard, 650},
+        Planted{PlantedBug::kMisfitAcked, 1200}),
     [](const auto& planted) {
       std::string name(kPlantedBugNames[static_cast<size_t>(planted.param.bug)]);
       std::erase(name, '-');

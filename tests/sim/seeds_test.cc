@@ -30,7 +30,8 @@ TEST(Seeds, KeepEveryPromise) {
   for (size_t kind = 0; kind < kFaults; ++kind)
     EXPECT_GT(sum.faults[kind], 20u) << kFaultNames[kind];
   for (const char* name : {"forwards", "read_repairs", "hedges", "retries_recognised",
-                           "reads_diverged", "store_errors", "histories_begun", "late_replies"}) {
+                           "reads_diverged", "store_errors", "histories_begun", "late_replies",
+                           "digest_reads", "patches_sent", "patches_refused"}) {
     EXPECT_GT(sum.counters[name], 0u) << name;
   }
 }
