@@ -15,6 +15,7 @@ import sys
 
 sys.dont_write_bytecode = True
 
+import bench_against
 import bench_commands
 import bench_cores
 import bench_fault
@@ -27,7 +28,8 @@ from bench_servers import Eddy, Floor, Redis, settle
 
 # Measurements of another kind, each with options of its own.
 OTHERS = {"--commands": bench_commands.main, "--scaling": bench_scaling.main, "--fault": bench_fault.main,
-          "--moves": bench_moves.main, "--cores": bench_cores.main, "--one-order": bench_order.main}
+          "--moves": bench_moves.main, "--cores": bench_cores.main, "--one-order": bench_order.main,
+          "--against": bench_against.main}
 
 
 def kinds_of(options, durability):

@@ -37,6 +37,14 @@ class Commands(unittest.TestCase):
         self.assertEqual(measured - {("etcd", "SET")},
                          {(store, name) for store in ("eventual", "linearizable") for name in ("SET", "INCR", "EVAL")})
 
+    def test_one_build_stands_beside_another(self):
+        done = commands(os.environ["EDDY_BIN"], "--json", "--quick", "--depth", "4", "--keys", "50", "--requests", "2000", kind="--against")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        rows = json.loads(done.stdout)["rows"]
+        self.assertEqual([row["command"] for row in rows if min(row["us"], row["other_us"], row["ratio"]) > 0], ["SET", "GET"])
+        with tempfile.TemporaryDirectory() as empty:
+            self.assertIn("there is no eddyd in " + empty, commands(empty, kind="--against").stderr)
+
     def test_usage(self):
         done = commands("--command", "GETX")
         self.assertEqual(done.returncode, 2)

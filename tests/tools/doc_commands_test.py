@@ -191,7 +191,7 @@ class DocCommandsTest(unittest.TestCase):
                     program, below = rest_goes_to[verb]
                     options |= help_of(program, *below).options.keys()
                 elif verb == "bench":
-                    kind = [word for word in command if word in ("--scaling", "--fault", "--moves", "--cores")]
+                    kind = [word for word in command if word in ("--scaling", "--fault", "--moves", "--cores", "--commands", "--against")]
                     text = say(sys.executable, str(ROOT / "tools/bench.py"), BIN, *kind, "--help").stdout
                     options |= set(re.findall(r"--[a-z][-a-z]*", text))
                 for word in command[2:]:
