@@ -41,6 +41,11 @@ function(eddy_library name)
   add_library(${name} STATIC ${ARG_SOURCES})
   target_link_libraries(${name} PUBLIC eddy_options ${ARG_LINKS})
 
+  # g++ lets a unit grow by 40 % for inlining. Eight sources in one have used that up before a string's move is inlined.
+  if(CMAKE_UNITY_BUILD AND name MATCHES "^eddy_(node|resp|server|storage|wire)$")
+    target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=150>)
+  endif()
+
   cmake_path(GET CMAKE_CURRENT_SOURCE_DIR FILENAME folder)
   if(NOT name STREQUAL "eddy_${folder}")
     return()

@@ -216,7 +216,7 @@ std::vector<NodeId> Node::Core::HintOwnersOf(const OpContext& context,
   return placed ? context.HintOwners(placed->placement) : std::vector<NodeId>();
 }
 
-void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ReadRequest request) {
+void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ReadRequest&& request) {
   const auto key = storage::DecodeKey(request.key);
   if (!key) {
     counters.Add(Count::kRefusedMalformed);
@@ -256,7 +256,7 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::WriteRequest&&
   }
 }
 
-void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ReadReply reply) {
+void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ReadReply&& reply) {
   if (reply.takes_brief) peers.NoteTakesBrief(from);
   if (Background::IsMine(reply.op)) return background.Receive(context, from, std::move(reply));
   const Operation* operation = operations_.Find(reply.op);
@@ -288,7 +288,7 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::WriteRep
   }
 }
 
-void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ForwardRequest request) {
+void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ForwardRequest&& request) {
   if (request.request.deadline <= Duration{}) {
     counters.Add(Count::kDroppedTooLate);
     return;
@@ -303,7 +303,7 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ForwardRequest
   Coordinate(context.now, origin, std::move(request.request));
 }
 
-void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ForwardReply reply) {
+void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ForwardReply&& reply) {
   if (TakeLateAnswer(context, from, &reply)) return;
   With<ForwardOp>(
       reply.op, [&](ForwardOp& op) { return op.OnForwardReply(context, from, std::move(reply)); });

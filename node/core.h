@@ -91,6 +91,7 @@ class Node::Core {
   bool reads_singly = false;
   ProgramRunner run_program;  // null: there is none
 
+  void Expect(uint64_t op) const { operations_.Fetch(op); }
   size_t operations() const { return operations_.size() + unsettled_.size(); }
   std::array<TableSize, kTables> Tables() const;
   NodeId id() const { return peers.IdOf(kSelf); }
@@ -127,15 +128,15 @@ class Node::Core {
                      staleness, effects,  opened_, parts_,   unsettled_, large_, pages_};
   }
 
-  void Handle(OpContext& context, PeerIndex from, wire::ReadRequest request);
-  void Handle(OpContext& context, PeerIndex from, wire::ReadReply reply);
+  void Handle(OpContext& context, PeerIndex from, wire::ReadRequest&& request);
+  void Handle(OpContext& context, PeerIndex from, wire::ReadReply&& reply);
   void Handle(OpContext& context, PeerIndex from, wire::DigestRequest request);
   void Handle(OpContext& context, PeerIndex from, wire::DigestReply reply);
   void Handle(OpContext& context, PeerIndex from, wire::WriteRequest&& request);
   void Handle(OpContext& context, PeerIndex from, const wire::WriteReply& reply);
   void Handle(OpContext& context, PeerIndex from, wire::SegmentReply reply);
-  void Handle(OpContext& context, PeerIndex from, wire::ForwardRequest request);
-  void Handle(OpContext& context, PeerIndex from, wire::ForwardReply reply);
+  void Handle(OpContext& context, PeerIndex from, wire::ForwardRequest&& request);
+  void Handle(OpContext& context, PeerIndex from, wire::ForwardReply&& reply);
   void Handle(OpContext& context, PeerIndex from, const wire::WaitNotice& notice);
   void Handle(OpContext& context, PeerIndex from, const wire::LeaseAnnouncement& announced);
   void Handle(OpContext& context, PeerIndex from, const wire::LeaseAnswer& answer);

@@ -247,7 +247,7 @@ void Node::Core::EndCommands(OpContext& context, uint64_t id, wire::ClientReply&
       if (own.error) {
         AnswerError(context, origin, *own.error, own.needed, own.answered);
       } else {
-        Answer(context, origin, own);
+        Answer(context, origin, wire::ClientReply(own));
       }
     };
     std::ranges::for_each(edit.more, answer);

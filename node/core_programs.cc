@@ -261,7 +261,7 @@ void Node::Core::AnswerProgram(OpContext& context, uint64_t id, const std::vecto
     if (reply.error) {
       AnswerError(context, origin, *reply.error, reply.needed, reply.answered);
     } else {
-      Answer(context, origin, reply);
+      Answer(context, origin, wire::ClientReply(reply));
     }
   }
 }

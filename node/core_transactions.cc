@@ -280,7 +280,7 @@ bool Node::Core::HoldUp(OpContext& context, const OpenedKey& opened, EditQueue::
   if (hold && hold->transaction == holder) return false;
   const auto answer = [&](const wire::ClientReply& reply) {
     edit->more.push_back(edit->coordination.origin);
-    for (const Origin& origin : edit->more) Answer(context, origin, reply);
+    for (const Origin& origin : edit->more) Answer(context, origin, wire::ClientReply(reply));
     return true;
   };
   if (hold && hold->transaction > holder) {

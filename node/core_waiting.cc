@@ -284,7 +284,7 @@ void Node::Core::SleepProgram(OpContext& context, uint64_t id, ProgramOutput&& o
   room_.Sleep(name, std::move(again), std::move(keys), std::move(output.rivals));
   // Who has asked again waits for an answer.
   if (told && !other && origins.size() == 1) return;
-  for (const Origin& origin : origins) Answer(context, origin, reply);
+  for (const Origin& origin : origins) Answer(context, origin, wire::ClientReply(reply));
 }
 
 void Node::Core::WakeWaiting(OpContext& context) {

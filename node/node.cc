@@ -12,7 +12,7 @@ Node::Node(NodeOptions options, BucketTable buckets, ring::Member self, cluster:
                                    std::move(view), std::move(identity), random)) {}
 Node::~Node() = default;
 
-void Node::Submit(Now now, uint64_t ticket, wire::ClientRequest request) {
+void Node::Submit(Now now, uint64_t ticket, wire::ClientRequest&& request) {
   const Origin origin{
       .forwarder = std::nullopt, .id = ticket, .request = request.id, .since = now.monotonic};
   core_->Coordinate(now, origin, std::move(request));
@@ -24,13 +24,15 @@ void Node::Block(Now now, uint64_t ticket, wire::ClientRequest request, Duration
 
 void Node::Unblock(Now now, uint64_t ticket) { core_->Unblock(now, ticket); }
 
-void Node::Receive(Now now, NodeId from, wire::PeerMessage message) {
+void Node::Receive(Now now, NodeId from, wire::PeerMessage&& message) {
   core_->Receive(now, from, std::move(message));
 }
 
-void Node::Complete(Now now, storage::StoreResult result) {
+void Node::Complete(Now now, storage::StoreResult&& result) {
   core_->Complete(now, std::move(result));
 }
+
+void Node::Expect(const storage::StoreResult& result) const { core_->Expect(result.id); }
 
 void Node::StoreFailed(const Error& error) { core_->StoreFailed(error); }
 

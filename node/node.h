@@ -134,7 +134,7 @@ class Node {
 
   // A client's request. Answered under `ticket` in some later effects: done, not done, or outcome
   // unknown.
-  void Submit(Now now, uint64_t ticket, wire::ClientRequest request);
+  void Submit(Now now, uint64_t ticket, wire::ClientRequest&& request);
   // A program (node/program.h) that may wait until there is something in its keys: so long at most;
   // zero: for ever. Answered likewise; with wire::Waiting::kOver where it has done nothing, since
   // its time is over or after Unblock. `ticket` is never used again.
@@ -143,9 +143,11 @@ class Node {
   void Unblock(Now now, uint64_t ticket);
   // A message from a member, none of the cluster's own (cluster/messages.h). Anything malformed is
   // counted and dropped.
-  void Receive(Now now, NodeId from, wire::PeerMessage message);
+  void Receive(Now now, NodeId from, wire::PeerMessage&& message);
   // A result of a store verb that this node asked for.
-  void Complete(Now now, storage::StoreResult result);
+  void Complete(Now now, storage::StoreResult&& result);
+  // Such a result comes soon: the memory of its operation is fetched meanwhile. Changes nothing.
+  void Expect(const storage::StoreResult& result) const;
   // Whether every key is read by messages of its own from now on, so that a trace can follow them.
   void ReadSingly(bool singly);
   // A verb of somebody else has failed: the store may have forgotten what it took from this node.

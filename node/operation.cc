@@ -2,7 +2,7 @@
 
 namespace eddy::node {
 
-void Answer(OpContext& context, const Origin& origin, wire::ClientReply reply) {
+void Answer(OpContext& context, const Origin& origin, wire::ClientReply&& reply) {
   reply.id = origin.request;
   if (origin.program != 0) {
     context.parts.push_back({origin.program, std::move(reply)});

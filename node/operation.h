@@ -114,14 +114,14 @@ struct OpContext {
 
   // `message`: any that a wire::PeerMessage can hold.
   template <class Message>
-  void Send(PeerIndex to, Message message) {
-    effects.sends.emplace_back(peers.IdOf(to), std::move(message));
+  void Send(PeerIndex to, Message&& message) {
+    effects.sends.emplace_back(peers.IdOf(to), std::forward<Message>(message));
   }
   // To each of them; to nobody where there is none.
   template <class Message>
-  void SendAll(std::span<const PeerIndex> to, Message message) {
+  void SendAll(std::span<const PeerIndex> to, Message&& message) {
     if (to.empty()) return;
-    Send(to.front(), std::move(message));
+    Send(to.front(), std::forward<Message>(message));
     for (const PeerIndex peer : to.subspan(1)) {
       effects.sends.back().also_to.push_back(peers.IdOf(peer));
     }
@@ -155,7 +155,7 @@ struct OpContext {
   }
 };
 
-void Answer(OpContext& context, const Origin& origin, wire::ClientReply reply);
+void Answer(OpContext& context, const Origin& origin, wire::ClientReply&& reply);
 // An answer that carries an error; counts its class.
 void AnswerError(OpContext& context, const Origin& origin, Error error, uint8_t needed,
                  uint8_t answered);

@@ -46,6 +46,16 @@ class OperationTable {
     return generations_[index] == id >> 32 && slots_[index] ? &*slots_[index] : nullptr;
   }
 
+  // Has the processor fetch what Find and a small operation touch: a slot's beginning, and its end,
+  // which says what is in it. Any id will do.
+  void Fetch(uint64_t id) const {
+    const uint64_t index = (id & 0xffffffff) - base_ - 1;
+    if (index >= slots_.size()) return;
+    const auto* const slot = reinterpret_cast<const char*>(&slots_[index]);
+    const char* const last = slot + sizeof(slots_[index]) - 1;
+    for (const char* line : {slot, last - kLineBytes, last}) __builtin_prefetch(line);
+  }
+
   void Erase(uint64_t id) {
     const auto index = static_cast<uint32_t>((id & 0xffffffff) - base_ - 1);
     slots_[index].reset();
@@ -74,6 +84,7 @@ class OperationTable {
 
  private:
   static constexpr uint32_t kWordBits = 64;
+  static constexpr size_t kLineBytes = 64;
 
   uint64_t IdOf(uint32_t index) const {
     return uint64_t{generations_[index]} << 32 | (base_ + index + 1);

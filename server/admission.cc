@@ -40,12 +40,12 @@ bool Admission::MayBegin() const {
   return under_way_ == 0 && account.bytes() - under_way_share_.bytes() < account.bytes_max();
 }
 
-std::optional<Admission::Request> Admission::Admit(Request request) {
-  if (waiting_.empty() && MayBegin()) return request;
-  waiting_share_.Add(WaitingBytesOf(request.request));
-  waiting_.push_back(std::move(request));
+bool Admission::Admit(Request* request) {
+  if (waiting_.empty() && MayBegin()) return true;
+  waiting_share_.Add(WaitingBytesOf(request->request));
+  waiting_.push_back(std::move(*request));
   NoteWaiting();
-  return std::nullopt;
+  return false;
 }
 
 std::optional<Admission::Request> Admission::Next() {

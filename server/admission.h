@@ -35,8 +35,8 @@ class Admission {
 
   explicit Admission(size_t bytes_max);
 
-  // The request back where it may begin now; nullopt: it waits.
-  [[nodiscard]] std::optional<Request> Admit(Request request);
+  // Whether it may begin now. If not it is taken, and waits.
+  [[nodiscard]] bool Admit(Request* request);
   // The next of those that wait, if it may begin now.
   [[nodiscard]] std::optional<Request> Next();
   // Whether Next would give one.

@@ -19,7 +19,7 @@ class DoorFront final : public Front {
   DoorFront(Front* process, const std::unique_ptr<Shard>* shard, KeyWatch* watch, Door door)
       : process_(*process), shard_(*shard), watch_(*watch), door_(door) {}
 
-  void Submit(wire::ClientRequest request, Done done) override {
+  void Submit(wire::ClientRequest&& request, Done done) override {
     done = watch_.Watch(request, std::move(done));
     shard_->Submit(std::move(request), std::move(done), door_);
   }

@@ -18,12 +18,12 @@ namespace eddy::server {
 
 class Front {
  public:
-  using Done = std::move_only_function<void(wire::ClientReply)>;
+  using Done = std::move_only_function<void(wire::ClientReply&&)>;
 
   virtual ~Front() = default;
   // `done` is called exactly once, never from inside Submit. A door whose client has left drops
   // what it gets then.
-  virtual void Submit(wire::ClientRequest request, Done done) = 0;
+  virtual void Submit(wire::ClientRequest&& request, Done done) = 0;
   // A program that waits for its keys, so long at most (zero: for ever), as node::Node::Block has
   // it. Returns its ticket, good until `done` was called.
   virtual uint64_t Block(wire::ClientRequest request, Duration wait_max, Done done) = 0;

@@ -404,7 +404,7 @@ void Process::OnPeerDown(NodeId peer) {
   shard_->node().PeerDown(now(), peer);
 }
 
-void Process::OnPeerMessage(NodeId from, wire::PeerMessage message) {
+void Process::OnPeerMessage(NodeId from, wire::PeerMessage&& message) {
   if (const auto* publication = std::get_if<wire::Publication>(&message)) {
     resp_clients_.channels().Deliver(publication->channel, publication->message,
                                      publication->sharded);

@@ -96,7 +96,7 @@ class Process final : private Front, private PeerHandler, private ShardHost, pri
   enum class Stage { kServing, kDraining, kLeaving, kClosed };
 
   // Front
-  void Submit(wire::ClientRequest request, Done done) override {
+  void Submit(wire::ClientRequest&& request, Done done) override {
     done = key_watch_.Watch(request, std::move(done));
     shard_->Submit(std::move(request), std::move(done));
   }
@@ -124,7 +124,7 @@ class Process final : private Front, private PeerHandler, private ShardHost, pri
   // PeerHandler
   void OnPeerUp(NodeId peer) override;
   void OnPeerDown(NodeId peer) override;
-  void OnPeerMessage(NodeId from, wire::PeerMessage message) override;
+  void OnPeerMessage(NodeId from, wire::PeerMessage&& message) override;
   void OnPeerAsks(NodeId from, wire::AdminRequest request) override;
   void OnPeerAnswers(NodeId from, wire::AdminReply reply) override;
   MonotonicTime clock() override { return now().monotonic; }

@@ -116,7 +116,10 @@ bool Shard::Commit() {
 
 bool Shard::CompleteResults() {
   const bool any = !results_.empty();
-  for (storage::StoreResult& result : results_) {
+  constexpr size_t kAhead = 4;
+  for (size_t i = 0; i < results_.size(); ++i) {
+    if (i + kAhead < results_.size()) node_.Expect(results_[i + kAhead]);
+    storage::StoreResult& result = results_[i];
     if (cluster::Cluster::IsMine(result.id)) {
       if (!result.record) node_.StoreFailed(result.record.error());
       host_.ClusterStored(result);
@@ -154,7 +157,7 @@ void Shard::ChooseReads() {
   reads_.Look(buckets_, node_.staleness(), node_.layout().members().size(), node_.WhyApart());
 }
 
-void Shard::Receive(NodeId from, wire::PeerMessage message) {
+void Shard::Receive(NodeId from, wire::PeerMessage&& message) {
   // Of what others ask for a client, the node does nothing once no time is left.
   if (auto* forward = std::get_if<wire::ForwardRequest>(&message)) {
     forward->request.deadline -= host_.InputWaited();
@@ -189,7 +192,7 @@ void Shard::AnswerRefused() {
   }
 }
 
-void Shard::Submit(wire::ClientRequest request, Front::Done done, Door door) {
+void Shard::Submit(wire::ClientRequest&& request, Front::Done done, Door door) {
   if (const Duration waited = host_.InputWaited(); waited > Duration::zero()) {
     const Duration wait =
         request.deadline == Duration::zero() ? Duration(config_.deadline) : request.deadline;
@@ -208,8 +211,8 @@ void Shard::Submit(wire::ClientRequest request, Front::Done done, Door door) {
   const MonotonicTime since = clock();
   const Duration wait =
       request.deadline == Duration::zero() ? Duration(config_.deadline) : request.deadline;
-  auto begins = admission_.Admit({std::move(request), std::move(done), since, since + wait, door});
-  if (begins) Begin(*std::move(begins));
+  Admission::Request asked{std::move(request), std::move(done), since, since + wait, door};
+  if (admission_.Admit(&asked)) Begin(std::move(asked));
 }
 
 void Shard::BeginWaiting() {
@@ -247,7 +250,7 @@ void Shard::Refuse(const wire::ClientRequest& request, Front::Done done, Door do
                       std::move(error)});
 }
 
-void Shard::Begin(Admission::Request begun) {
+void Shard::Begin(Admission::Request&& begun) {
   if (free_tickets_.empty()) {
     free_tickets_.push_back(static_cast<uint32_t>(tickets_.size()));
     tickets_.emplace_back();
@@ -288,7 +291,7 @@ uint64_t Shard::Block(wire::ClientRequest request, Duration wait_max, Front::Don
   return ticket;
 }
 
-void Shard::Answer(node::ClientAnswer answer) {
+void Shard::Answer(node::ClientAnswer&& answer) {
   if (answer.ticket >= kBlockedTickets) {
     auto blocked = blocked_.extract(answer.ticket);
     return blocked.mapped()(std::move(answer.reply));

@@ -76,11 +76,11 @@ class Shard {
         unsigned partition_bits, Random random);
 
   // As Front has it.
-  void Submit(wire::ClientRequest request, Front::Done done, Door door = Door::kNative);
+  void Submit(wire::ClientRequest&& request, Front::Done done, Door door = Door::kNative);
   uint64_t Block(wire::ClientRequest request, Duration wait_max, Front::Done done);
   void Unblock(uint64_t ticket) { node_.Unblock(host_.now(), ticket); }
   // From another node, for this shard's.
-  void Receive(NodeId from, wire::PeerMessage message);
+  void Receive(NodeId from, wire::PeerMessage&& message);
   // Verbs of the cluster's, whose results go to the host.
   void Execute(std::vector<storage::StoreVerb>* verbs);
 
@@ -148,12 +148,12 @@ class Shard {
   MonotonicTime clock() { return host_.now().monotonic; }
   bool CompleteResults();
   void AnswerRefused();
-  void Begin(Admission::Request begun);
+  void Begin(Admission::Request&& begun);
   void Refuse(const wire::ClientRequest& request, Front::Done done, Door door, MonotonicTime since,
               Error error);
   void BeginWaiting();
   void RefuseWaitedTooLong(MonotonicTime now);
-  void Answer(node::ClientAnswer answer);
+  void Answer(node::ClientAnswer&& answer);
   // Notes what took long.
   void LookAtEnded(const Ticket& ticket, const wire::ClientReply& reply,
                    const node::AwaitedLast& awaited);

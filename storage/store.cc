@@ -43,7 +43,7 @@ std::string Take(std::string_view record, std::string* row, Fetch* fetch) {
 
 }  // namespace
 
-bool Store::Call::Answer(StoreResult result) const {
+bool Store::Call::Answer(StoreResult&& result) const {
   results->push_back(std::move(result));
   return true;
 }

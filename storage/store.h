@@ -138,7 +138,7 @@ class Store {
     std::vector<StoreResult>* results;
 
     // Both true: the verb was executed.
-    bool Answer(StoreResult result) const;
+    bool Answer(StoreResult&& result) const;
     bool Refuse(Error error) const;
   };
   // What a write finds in its place.

@@ -29,7 +29,9 @@ uint8_t TreeKeeper::ReplicasOf(std::string_view key) const {
 
 void TreeKeeper::Fetch(std::span<const std::string_view> keys) const {
   for (const std::string_view key : keys) {
-    for (const auto& [n, tree] : partitions_[PartitionOf(key)].trees) {
+    const Partition& partition = partitions_[PartitionOf(key)];
+    __builtin_prefetch(&partition.rotten);
+    for (const auto& [n, tree] : partition.trees) {
       tree.Fetch(LeafOf(TokenOfKey(key), options_.partition_bits));
     }
   }

@@ -103,7 +103,7 @@ void Turns::ExecuteBackground(std::vector<StoreResult>* results) {
   }
 }
 
-void Turns::ExecuteNext(StoreVerb verb, std::vector<StoreResult>* results) {
+void Turns::ExecuteNext(StoreVerb&& verb, std::vector<StoreResult>* results) {
   if (waiting_count_ > 0) {
     if (const auto behind = waiting_.find(verb.key); behind != waiting_.end()) {
       if (!RefuseIfFull(verb, results)) Wait(&behind->second, std::move(verb));

@@ -128,7 +128,7 @@ class Turns {
 
  private:
   // Behind those that wait for the same record.
-  void ExecuteNext(StoreVerb verb, std::vector<StoreResult>* results);
+  void ExecuteNext(StoreVerb&& verb, std::vector<StoreResult>* results);
   // False: it has to wait for the rows that `fetch` names now.
   [[nodiscard]] bool ExecuteOne(StoreVerb* verb, Fetch* fetch, std::vector<StoreResult>* results);
   // Why this write is not taken; nullopt: it is.

@@ -10,6 +10,9 @@ namespace {
 
 constexpr uint8_t kVersion = 1;
 constexpr size_t kChecksumBytes = 8;
+// So that a token of one or two actors takes one allocation.
+constexpr size_t kBytesUsual = 63;
+
 uint64_t Checksum(std::string_view bytes, std::string_view bucket, std::string_view key) {
   return Hash64(bytes, Hash64(key, Hash64(bucket)));
 }
@@ -20,6 +23,7 @@ std::string EncodeContextToken(const lattice::CausalContext& context, std::strin
                                std::string_view key) {
   std::string token;
   if (context.empty()) return token;
+  token.reserve(kBytesUsual);
   AppendU8(&token, kVersion);
   context.AppendTo(&token);
   AppendU64(&token, Checksum(token, bucket, key));

@@ -115,7 +115,7 @@ void Coordinator::Perform() {
       const bool meta = std::holds_alternative<storage::PutMetaVerb>(verb.action);
       const bool reads = std::holds_alternative<storage::ReadVerb>(verb.action);
       storage::StoreResult result{.id = verb.id, .record = record_};
-      if (!joins && !meta) node_->Complete(now(), result);
+      if (!joins && !meta) node_->Complete(now(), storage::StoreResult(result));
       result.stage = storage::Stage::kDurable;
       result.record = std::string();
       if (!reads) node_->Complete(now(), std::move(result));

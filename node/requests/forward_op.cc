@@ -113,7 +113,7 @@ void ForwardOp::Hand(OpContext& context, PeerIndex to) {
   context.Send(to, std::move(forward));
 }
 
-bool ForwardOp::OnForwardReply(OpContext& context, PeerIndex from, wire::ForwardReply reply) {
+bool ForwardOp::OnForwardReply(OpContext& context, PeerIndex from, wire::ForwardReply&& reply) {
   const auto tried = std::ranges::find(tries_, from, &Try::peer);
   if (tried == tries_.end()) return false;
   tried->answered = true;

@@ -27,7 +27,7 @@ class ForwardOp {
 
   // True from any of these: the operation has ended.
   bool Begin(OpContext& context);
-  bool OnForwardReply(OpContext& context, PeerIndex from, wire::ForwardReply reply);
+  bool OnForwardReply(OpContext& context, PeerIndex from, wire::ForwardReply&& reply);
   bool OnPeerDown(OpContext& context, PeerIndex peer);
   bool OnTick(OpContext& context);
 

@@ -138,7 +138,7 @@ Error GetOp::HoldsAnotherType(types::Type type) {
                       types::NameOf(type))};
 }
 
-void GetOp::AnswerParts(OpContext& context, wire::ClientReply reply) {
+void GetOp::AnswerParts(OpContext& context, wire::ClientReply&& reply) {
   const types::Elements key(*join_, context.now.wall);
   const bool has_text = key.type() == types::Type::kString;
   const bool is_there = key.type() != types::Type::kNone;

@@ -56,7 +56,7 @@ bool GetOp::Begin(OpContext& context) {
   return false;
 }
 
-bool GetOp::OnStore(OpContext& context, storage::StoreResult result) {
+bool GetOp::OnStore(OpContext& context, storage::StoreResult&& result) {
   const size_t self = PlaceOf(kSelf);
   Replica& replica = replicas_[self];
   if (result.stage == storage::Stage::kDurable) {
@@ -70,7 +70,7 @@ bool GetOp::OnStore(OpContext& context, storage::StoreResult result) {
   return Progress(context);
 }
 
-bool GetOp::OnReadReply(OpContext& context, PeerIndex from, wire::ReadReply reply) {
+bool GetOp::OnReadReply(OpContext& context, PeerIndex from, wire::ReadReply&& reply) {
   const size_t place = PlaceOf(from);
   if (place == candidates_.size()) return false;
   Replica& replica = replicas_[place];
@@ -433,7 +433,7 @@ Duration GetOp::HedgeAfter(const OpContext& context) const {
   return std::max(after, context.options.hedge_min);
 }
 
-bool GetOp::Take(size_t place, std::string record) {
+bool GetOp::Take(size_t place, std::string&& record) {
   const Digest digest = storage::RecordDigest(record);
   replicas_[place].holds = digest;
   if (read_any_ && digest == digest_) return true;

@@ -44,8 +44,8 @@ class GetOp {
 
   // True from any of these: the operation has ended.
   bool Begin(OpContext& context);
-  bool OnStore(OpContext& context, storage::StoreResult result);
-  bool OnReadReply(OpContext& context, PeerIndex from, wire::ReadReply reply);
+  bool OnStore(OpContext& context, storage::StoreResult&& result);
+  bool OnReadReply(OpContext& context, PeerIndex from, wire::ReadReply&& reply);
   bool OnWriteReply(OpContext& context, PeerIndex from, const wire::WriteReply& reply);
   bool OnPeerDown(OpContext& context, PeerIndex peer);
   bool OnTick(OpContext& context);
@@ -146,7 +146,7 @@ class GetOp {
   // An answer of a replica that was asked: how long it took counts where it brought something.
   void Answered(OpContext& context, size_t place, bool taken);
   // What the replica at `place` holds: joins it. False if it cannot be decoded.
-  bool Take(size_t place, std::string record);
+  bool Take(size_t place, std::string&& record);
   // Sends the join to every replica that answered and is behind; `wait`: the answer waits for them.
   void RepairAllBehind(OpContext& context, bool wait);
   void Repair(OpContext& context, size_t place, bool wait);
@@ -159,7 +159,7 @@ class GetOp {
   // Whether that is not to be waited for.
   bool LooksAtOnce() const;
   // Where the siblings are parts of one value: that, as a reader sees it.
-  void AnswerParts(OpContext& context, wire::ClientReply reply);
+  void AnswerParts(OpContext& context, wire::ClientReply&& reply);
   void AnswerWith(OpContext& context, Error error);
   // Whether the first owner to answer knew what all do who have answered.
   void TellStaleness(OpContext& context) const;

@@ -9,7 +9,7 @@
 
 namespace eddy::node {
 
-ServedRead::ServedRead(OpContext& context, uint64_t op, PeerIndex from, wire::ReadRequest request,
+ServedRead::ServedRead(OpContext& context, uint64_t op, PeerIndex from, wire::ReadRequest&& request,
                        std::vector<NodeId> hint_owners)
     : from_(from),
       their_op_(request.op),
@@ -31,7 +31,7 @@ ServedRead::ServedRead(OpContext& context, uint64_t op, PeerIndex from, wire::Re
                                                      .despite_damage = request.as_owner}});
 }
 
-bool ServedRead::OnStore(OpContext& context, storage::StoreResult result) {
+bool ServedRead::OnStore(OpContext& context, storage::StoreResult&& result) {
   if (promises_ && result.record) {
     // A promise that could be forgotten is none.
     if (result.stage == storage::Stage::kApplied) {

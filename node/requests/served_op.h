@@ -19,9 +19,9 @@ struct WrittenTo {
 class ServedRead {
  public:
   // `hint_owners`: for whom this replica may hold hints of the key.
-  ServedRead(OpContext& context, uint64_t op, PeerIndex from, wire::ReadRequest request,
+  ServedRead(OpContext& context, uint64_t op, PeerIndex from, wire::ReadRequest&& request,
              std::vector<NodeId> hint_owners);
-  bool OnStore(OpContext& context, storage::StoreResult result);
+  bool OnStore(OpContext& context, storage::StoreResult&& result);
 
  private:
   PeerIndex from_;

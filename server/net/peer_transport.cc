@@ -584,7 +584,7 @@ std::map<std::string, ring::Doors> PeerTransport::FoundedApart(MonotonicTime now
   return apart;
 }
 
-void PeerTransport::OnMessage(Link* link, wire::PeerMessage message) {
+void PeerTransport::OnMessage(Link* link, wire::PeerMessage&& message) {
   if (options_.faults != nullptr) {
     // Of a connection that was closed by a fault some messages may still be in the input.
     if (link->connection == nullptr || link->connection->closed()) return;
@@ -593,7 +593,7 @@ void PeerTransport::OnMessage(Link* link, wire::PeerMessage message) {
   ReceiveNow(link, std::move(message));
 }
 
-void PeerTransport::ReceiveNow(Link* link, wire::PeerMessage message) {
+void PeerTransport::ReceiveNow(Link* link, wire::PeerMessage&& message) {
   ++counters_.messages_received;
   link->asked = false;
   link->silent_since.reset();

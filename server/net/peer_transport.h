@@ -46,7 +46,7 @@ class PeerHandler {
   virtual ~PeerHandler() = default;
   virtual void OnPeerUp(NodeId peer) = 0;
   virtual void OnPeerDown(NodeId peer) = 0;
-  virtual void OnPeerMessage(NodeId from, wire::PeerMessage message) = 0;
+  virtual void OnPeerMessage(NodeId from, wire::PeerMessage&& message) = 0;
   // An admin call that a node asks for a client of its own, and the answer to one of ours.
   virtual void OnPeerAsks(NodeId /*from*/, wire::AdminRequest /*request*/) {}
   virtual void OnPeerAnswers(NodeId /*from*/, wire::AdminReply /*reply*/) {}
@@ -193,7 +193,7 @@ class PeerTransport {
   void SendTo(NodeId to, const wire::PeerMessage& message, std::string_view* frame);
   // The part of SendTo and OnMessage that no fault keeps from its work.
   void SendNow(Link* link, const wire::PeerMessage& message, std::string_view* frame);
-  void ReceiveNow(Link* link, wire::PeerMessage message);
+  void ReceiveNow(Link* link, wire::PeerMessage&& message);
   // Whether the message passes now; if not, its gate has seen to it.
   bool Passes(Link* link, FaultTable::Direction direction, wire::PeerMessage* message);
   void TickFaults(Link* link, MonotonicTime now);
@@ -210,7 +210,7 @@ class PeerTransport {
   // Null: this connection is one too many, and is to be closed without a word.
   Result<Link*> OnHello(TcpConnection* connection, Target* dialled, const wire::Hello& theirs);
   bool IsMeant(const Target& dialled, const wire::Hello& theirs) const;
-  void OnMessage(Link* link, wire::PeerMessage message);
+  void OnMessage(Link* link, wire::PeerMessage&& message);
   void OnClosed(TcpConnection* connection, Link* link, Target* dialled, std::string_view reason);
   void Refused(std::string_view by, std::string_view text);
 

@@ -1,6 +1,7 @@
 #include "server/resp/resp_pipeline.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include <fmt/format.h>
@@ -168,7 +169,7 @@ void RespPipeline::PushBehind(uint64_t places, const Write& write) {
   write(&writer);
 }
 
-void RespPipeline::Run(wire::ClientRequest request, RespRender render) {
+void RespPipeline::Run(wire::ClientRequest&& request, RespRender render) {
   Open(RespGather::kOne, 1, render);
   Add(std::move(request));
 }
@@ -183,7 +184,7 @@ void RespPipeline::Open(RespGather gather, size_t operations, RespRender render)
   if (gather != RespGather::kOne) place.results.resize(operations);
 }
 
-void RespPipeline::Add(wire::ClientRequest request) {
+void RespPipeline::Add(wire::ClientRequest&& request) {
   const uint64_t number = end_place_ - 1;
   Place& place = PlaceAt(number);
   const size_t bytes = BytesOf(request);
@@ -281,12 +282,12 @@ void RespPipeline::Start(uint32_t index) {
 void RespPipeline::Submit(uint32_t index) {
   ++operations_submitted_;
   front_->Submit(std::move(operations_[index].request),
-                 [anchor = anchor_, index](wire::ClientReply reply) {
+                 [anchor = anchor_, index](wire::ClientReply&& reply) {
                    if (RespPipeline* pipeline = *anchor) pipeline->OnReply(index, std::move(reply));
                  });
 }
 
-void RespPipeline::OnReply(uint32_t index, wire::ClientReply reply) {
+void RespPipeline::OnReply(uint32_t index, wire::ClientReply&& reply) {
   --operations_submitted_;
   if (closed_) return;
   End(index, std::move(reply));
@@ -298,7 +299,7 @@ void RespPipeline::OnReply(uint32_t index, wire::ClientReply reply) {
   if (open) outlet_->Wake();
 }
 
-void RespPipeline::End(uint32_t index, wire::ClientReply reply) {
+void RespPipeline::End(uint32_t index, wire::ClientReply&& reply) {
   Operation& operation = operations_[index];
   Place& place = PlaceAt(operation.place);
   --place.open;
@@ -410,8 +411,10 @@ bool RespPipeline::Flush() {
     held_bytes_ -= place.held_bytes;
     std::string bytes = std::move(place.bytes);
     std::string sketch = std::move(place.sketch);
-    place = Place{};
-    if (bytes.capacity() <= kKeptBytesMax) {
+    // Cheaper than to assign a new one, text by text.
+    std::destroy_at(&place);
+    std::construct_at(&place);
+    if (bytes.capacity() > place.bytes.capacity() && bytes.capacity() <= kKeptBytesMax) {
       bytes.clear();
       place.bytes = std::move(bytes);
     }

@@ -106,10 +106,10 @@ class RespPipeline {
   void PushBehind(uint64_t places, const Write& write);
   // A command of one operation. Where nothing renders the reply, it is what the key's command
   // answers.
-  void Run(wire::ClientRequest request, RespRender render = nullptr);
+  void Run(wire::ClientRequest&& request, RespRender render = nullptr);
   // A command of many: Open, then Add so many times. `operations` is at least 1.
   void Open(RespGather gather, size_t operations, RespRender render = nullptr);
-  void Add(wire::ClientRequest request);
+  void Add(wire::ClientRequest&& request);
   // Answers with the number of replicas, other than the coordinator, that had acknowledged the last
   // write before this place.
   void AnswerReplicas();
@@ -191,8 +191,8 @@ class RespPipeline {
   void LeaveLane(uint16_t number);
   void Start(uint32_t index);
   void Submit(uint32_t index);
-  void OnReply(uint32_t index, wire::ClientReply reply);
-  void End(uint32_t index, wire::ClientReply reply);
+  void OnReply(uint32_t index, wire::ClientReply&& reply);
+  void End(uint32_t index, wire::ClientReply&& reply);
   void Fail(Place* place, const wire::ClientReply& reply);
   // It has all that its reply is made of.
   void Complete(Place* place);

@@ -49,7 +49,7 @@ class RespProgramDoor final : public Front, public Outlet {
   }
   std::vector<wire::Publication> TakePublished() { return std::move(published_); }
 
-  void Submit(wire::ClientRequest request, Done done) override {
+  void Submit(wire::ClientRequest&& request, Done done) override {
     asked_.emplace_back(std::move(request), std::move(done));
   }
   // Nothing in a program waits.

@@ -79,8 +79,9 @@ void RespRunSlowLogGet(const RespCall& call) {
     writer.Integer(static_cast<int64_t>(each.id));
     writer.Integer(each.at.time_since_epoch().count() / 1000);
     writer.Integer(each.took.count());
-    writer.Array(each.words.size());
-    for (const std::string& word : each.words) writer.Bulk(word);
+    const std::vector<std::string> words = each.Words();
+    writer.Array(words.size());
+    for (const std::string& word : words) writer.Bulk(word);
     writer.Bulk(each.peer_address);
     writer.Bulk(each.client_name);
   }

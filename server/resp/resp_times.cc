@@ -30,15 +30,16 @@ size_t TakeLength(std::string_view* sketch) {
   return length;
 }
 
-// What Sketch has written, as Redis shows it.
-std::vector<std::string> SketchedWords(std::string_view sketch) {
-  const size_t count = TakeLength(&sketch);
+}  // namespace
+
+std::vector<std::string> RespTimes::SlowCommand::Words() const {
+  std::string_view rest = sketch;
+  const size_t count = TakeLength(&rest);
   std::vector<std::string> words;
-  while (!sketch.empty()) {
-    const size_t size = TakeLength(&sketch);
-    std::string& word =
-        words.emplace_back(sketch.substr(0, std::min(size, RespTimes::kWordBytesMax)));
-    sketch.remove_prefix(word.size());
+  while (!rest.empty()) {
+    const size_t size = TakeLength(&rest);
+    std::string& word = words.emplace_back(rest.substr(0, std::min(size, kWordBytesMax)));
+    rest.remove_prefix(word.size());
     if (size > word.size()) word += fmt::format("... ({} more bytes)", size - word.size());
   }
   if (count > words.size()) {
@@ -46,8 +47,6 @@ std::vector<std::string> SketchedWords(std::string_view sketch) {
   }
   return words;
 }
-
-}  // namespace
 
 size_t RespSecretsFrom(const RespCommand& command, std::span<const std::string_view> words) {
   if (command.name == "AUTH") return std::min<size_t>(1, words.size());
@@ -113,12 +112,15 @@ void RespTimes::Note(const RespCommand& command, Duration took, WallTime at,
                      std::string_view sketch, const RespClient& client) {
   if (IsEvent(took)) NoteEvent(command, took.count() / 1000, at);
   if (!limits_.IsSlow(took)) return;
-  slow_.push_front({.id = slow_total_++,
-                    .at = at,
-                    .took = took,
-                    .words = SketchedWords(sketch),
-                    .peer_address = client.peer_address,
-                    .client_name = client.name});
+  // Under overload every command is slow: then it takes the buffers of the oldest.
+  const bool full = !slow_.empty() && slow_.size() >= limits_.entries_max;
+  SlowCommand& noted = slow_.emplace_front(full ? std::move(slow_.back()) : SlowCommand());
+  noted.id = slow_total_++;
+  noted.at = at;
+  noted.took = took;
+  noted.sketch = sketch;
+  noted.peer_address = client.peer_address;
+  noted.client_name = client.name;
   if (slow_.size() > limits_.entries_max) slow_.pop_back();
 }
 

@@ -39,9 +39,12 @@ class RespTimes {
     uint64_t id = 0;
     WallTime at;
     Duration took{};
-    std::vector<std::string> words;
+    std::string sketch;
     std::string peer_address;
     std::string client_name;
+
+    // As Redis shows them.
+    std::vector<std::string> Words() const;
   };
   // How many calls took less than 2^n microseconds and not less than half of it, by n.
   struct Figures {

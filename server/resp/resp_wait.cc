@@ -95,9 +95,9 @@ void RespWait::GoOn() {
   if (due != sources_.end() && !ending_ && !is_unblocked_) {
     due->is_due = false;
     takes_ = true;
-    return front_.Submit(due->take, [self = shared_from_this()](wire::ClientReply reply) {
-      self->Taken(std::move(reply));
-    });
+    return front_.Submit(
+        wire::ClientRequest(due->take),
+        [self = shared_from_this()](wire::ClientReply reply) { self->Taken(std::move(reply)); });
   }
   if (!streams_.empty()) return End({.result = JoinedStreams(streams_)});
   if (ending_) return End(*ending_);

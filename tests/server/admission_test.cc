@@ -33,6 +33,11 @@ class AdmissionTest : public testing::Test {
   }
 
   MonotonicTime now_{seconds(1000)};
+  // The request back where it may begin now.
+  std::optional<Admission::Request> Admit(Admission::Request request) {
+    return admission_.Admit(&request) ? std::optional(std::move(request)) : std::nullopt;
+  }
+
   Admission admission_{kMax};
 };
 
@@ -40,7 +45,7 @@ TEST_F(AdmissionTest, BeginsUntilMemoryIsShortAndThenInOrderAsOthersEnd) {
   std::vector<size_t> held;
   size_t begun = 0;
   for (int i = 0; i < 10; ++i) {
-    const auto now = admission_.Admit(Put("k" + std::to_string(i), 100'000));
+    const auto now = Admit(Put("k" + std::to_string(i), 100'000));
     if (!now) continue;
     EXPECT_EQ(admission_.waiting(), 0u);
     held.push_back(admission_.Began(now->request));
@@ -67,20 +72,20 @@ TEST_F(AdmissionTest, BeginsUntilMemoryIsShortAndThenInOrderAsOthersEnd) {
 }
 
 TEST_F(AdmissionTest, NobodyOvertakesThoseWhoWait) {
-  const auto large = admission_.Admit(Put("large", kMax));
+  const auto large = Admit(Put("large", kMax));
   ASSERT_TRUE(large.has_value()) << "one of any size goes through";
   const size_t held = admission_.Began(large->request);
-  EXPECT_FALSE(admission_.Admit(Put("first", 1)).has_value());
+  EXPECT_FALSE(Admit(Put("first", 1)).has_value());
   admission_.Ended(held);
-  EXPECT_FALSE(admission_.Admit(Put("second", 1)).has_value());
+  EXPECT_FALSE(Admit(Put("second", 1)).has_value());
   EXPECT_EQ(admission_.Next()->request.key, "first");
   EXPECT_EQ(admission_.Next()->request.key, "second");
 }
 
 TEST_F(AdmissionTest, GivesBackWhoHasWaitedTooLong) {
   const size_t held = admission_.Began(Put("large", kMax).request);
-  EXPECT_FALSE(admission_.Admit(Put("patient", 10, seconds(5))).has_value());
-  EXPECT_FALSE(admission_.Admit(Put("hasty", 10, seconds(1))).has_value());
+  EXPECT_FALSE(Admit(Put("patient", 10, seconds(5))).has_value());
+  EXPECT_FALSE(Admit(Put("hasty", 10, seconds(1))).has_value());
   EXPECT_TRUE(admission_.TakeExpired(now_ + seconds(1) - Duration(1)).empty());
   const auto expired = admission_.TakeExpired(now_ + seconds(1));
   ASSERT_EQ(expired.size(), 1u);
@@ -94,7 +99,7 @@ TEST_F(AdmissionTest, GivesBackWhoHasWaitedTooLong) {
 TEST_F(AdmissionTest, BeginsNothingWhileClientsHoldItAllByNotReading) {
   MemoryShare replies(&admission_.memory().under_way);
   replies.Set(kMax / 2);
-  EXPECT_FALSE(admission_.Admit(Get()).has_value());
+  EXPECT_FALSE(Admit(Get()).has_value());
   EXPECT_FALSE(admission_.HasNext());
   replies.Set(0);
   EXPECT_TRUE(admission_.Next().has_value());

@@ -15,7 +15,7 @@ class FakeFront final : public Front {
  public:
   FakeFront() : layout_(LayoutOf({Seed{"n1", "127.0.0.1", 7401, ""}})) {}
 
-  void Submit(wire::ClientRequest request, Done done) override {
+  void Submit(wire::ClientRequest&& request, Done done) override {
     waiting.emplace_back(std::move(request), std::move(done));
   }
   uint64_t Block(wire::ClientRequest request, Duration, Done done) override {

@@ -30,7 +30,7 @@ ring::Layout FakeLayout(size_t count, unsigned partition_bits) {
   return *std::move(layout);
 }
 
-void FakeFront::Submit(wire::ClientRequest request, Done done) {
+void FakeFront::Submit(wire::ClientRequest&& request, Done done) {
   requests_.push_back(request);
   pending_.push_back({std::move(request), std::move(done), std::nullopt});
   if (!scripted_.empty()) {

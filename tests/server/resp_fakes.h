@@ -30,7 +30,7 @@ class FakeFront final : public Front {
  public:
   explicit FakeFront(uint64_t seed) : random_(seed), layout_(FakeLayout(3)) {}
 
-  void Submit(wire::ClientRequest request, Done done) override;
+  void Submit(wire::ClientRequest&& request, Done done) override;
   uint64_t Block(wire::ClientRequest request, Duration wait_max, Done done) override;
   void Unblock(uint64_t ticket) override { unblocked_.push_back(ticket); }
   // No Redis command lists keys by way of the front.
