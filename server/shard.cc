@@ -201,7 +201,9 @@ void Shard::Submit(wire::ClientRequest&& request, Front::Done done, Door door) {
       log_.Log(clock(), "too late", LogLevel::kWarning,
                "this process stood still, and requests that had waited for too long were "
                "not done: was it paused, or does its machine swap?");
-      return Refuse(request, std::move(done), door, host_.now().monotonic - waited,
+      // Or its value would stay with the door, where nobody counts it.
+      const wire::ClientRequest late = std::move(request);
+      return Refuse(late, std::move(done), door, host_.now().monotonic - waited,
                     Error{Code::kUnavailable,
                           "not done: this node stood still for longer than the request could "
                           "wait; try again"});

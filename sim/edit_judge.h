@@ -50,7 +50,7 @@ class EditJudge {
   };
   // One edit; now and then it comes as two requests, which are one to the cluster.
   std::vector<Ask> Draw(VirtualTime now);
-  // A plain write of a new key, and SETNX of those whose writes were acknowledged since the last call.
+  // A plain write of a new key, and SETNX of those whose writes were acknowledged since.
   std::vector<Ask> DrawLocks();
   // In the end, once: how many members a client is told of. nullopt: that was asked before.
   std::optional<Ask> DrawCount();
