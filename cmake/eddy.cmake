@@ -42,7 +42,7 @@ function(eddy_library name)
   target_link_libraries(${name} PUBLIC eddy_options ${ARG_LINKS})
 
   # g++ lets a unit grow by 40 % for inlining. Eight sources in one have used that up before a string's move is inlined.
-  if(CMAKE_UNITY_BUILD AND name MATCHES "^eddy_(node|resp|server|storage|wire)$")
+  if(CMAKE_UNITY_BUILD AND name MATCHES "^eddy_(lattice|node|resp|server|storage|types|wire)$")
     target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=150>)
   endif()
 
