@@ -102,10 +102,10 @@ class HttpTest(unittest.TestCase):
         self.stored(self.put(self.n1, "/kv/listed/gone", b"v"))
         self.assertEqual(self.curl(self.n2, "/kv/listed/gone", "-X", "DELETE").status, 204)
 
-        def walk(query):
+        def walk(query, bucket="listed"):
             found, after, pages = [], "", 0
             while after is not None:
-                page = self.curl(self.cluster.nodes[pages % 3], "/kv/listed/?%s%s" % (query, after))
+                page = self.curl(self.cluster.nodes[pages % 3], "/kv/%s/?%s%s" % (bucket, query, after))
                 self.assertEqual(page.status, 200, page.body)
                 found += page.json()["keys"]
                 after = "&after=" + page.json()["next"] if "next" in page.json() else None
@@ -120,7 +120,7 @@ class HttpTest(unittest.TestCase):
         self.assertEqual(found, sorted(key for key in keys if key.startswith(b"cart/2")))
         self.assertLessEqual(pages, 1 + time.monotonic() - began, "a page that is not full ends only after a second")
         self.assertEqual(walk("prefix=%FF")[0], [b"\xff"])
-        self.assertEqual(self.curl(self.n1, "/kv/nothing/").json(), {"keys": []})
+        self.assertEqual(walk("", "nothing")[0], [])
 
     def test_the_metrics_are_as_prometheus_wants_them(self):
         metrics = self.curl(self.n1, "/metrics")
