@@ -49,7 +49,7 @@ eddy_library(eddy_server
           http/http_admin.cc http/http_changes.cc http/http_conditions.cc http/http_browser.cc http/http_door.cc http/http_hosts.cc http/http_json.cc http/http_keys.cc http/http_kv.cc http/http_message.cc
           http/http_page.cc http/http_transaction.cc ${page}
           net/fault_gate.cc net/fault_table.cc net/gossip_door.cc net/handshake.cc net/input_buffer.cc
-          net/native_door.cc net/peer_transport.cc net/refusals.cc net/socket_address.cc net/tcp_connection.cc
+          net/native_door.cc net/peer_dialling.cc net/peer_transport.cc net/refusals.cc net/socket_address.cc net/tcp_connection.cc
           net/tcp_listener.cc
           config/cores.cc core_processes.cc event_log.cc process_events.cc
   LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_tls

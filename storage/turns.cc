@@ -21,13 +21,18 @@ bool IsRead(const StoreVerb& verb) {
          std::holds_alternative<BuildVerb>(verb.action);
 }
 
-// Of the record or value that it brings; a patch counts as the record that it becomes.
+// Of the record, patch or value that it brings.
 size_t BytesOf(const StoreVerb& verb) {
   if (const auto* put = std::get_if<PutVerb>(&verb.action)) return put->sibling.value.size();
   if (const auto* edit = std::get_if<EditVerb>(&verb.action)) return edit->words.size();
   const auto* join = std::get_if<JoinVerb>(&verb.action);
-  if (join == nullptr) return 0;
-  return IsPatch(join->record) ? PatchedBytes(join->record) : join->record.size();
+  return join == nullptr ? 0 : join->record.size();
+}
+
+// Once it is executed: a patch has become a record then.
+size_t BytesWritten(const StoreVerb& verb) {
+  const auto* join = std::get_if<JoinVerb>(&verb.action);
+  return join != nullptr && IsPatch(join->record) ? PatchedBytes(join->record) : BytesOf(verb);
 }
 
 // What a client may wait for, here or at another node.
@@ -117,8 +122,13 @@ void Turns::ExecuteNext(StoreVerb&& verb, std::vector<StoreResult>* results) {
   Read(key, std::move(fetch));
 }
 
+bool Turns::IsFull() const {
+  return largest_.Besides(waiting_bytes_) + uncommitted_bytes_ >= limits_.bytes_waiting_max;
+}
+
 bool Turns::RefuseIfFull(const StoreVerb& verb, std::vector<StoreResult>* results) {
-  if (waiting_count_ < limits_.reads_waiting_max && bytes_waiting() < limits_.bytes_waiting_max) {
+  if (uncommitted_bytes_ > 0 && IsFull()) WriteExecuted(results);
+  if (waiting_count_ < limits_.reads_waiting_max && !IsFull()) {
     return false;
   }
   ++counters_.refused_busy;
@@ -131,6 +141,7 @@ bool Turns::RefuseIfFull(const StoreVerb& verb, std::vector<StoreResult>* result
 
 void Turns::Wait(std::deque<StoreVerb>* behind, StoreVerb verb) {
   ++waiting_count_;
+  largest_.Note(waiting_bytes_, BytesOf(verb));
   waiting_bytes_ += BytesOf(verb);
   behind->push_back(std::move(verb));
 }
@@ -152,12 +163,13 @@ std::optional<Error> Turns::Refuses(const StoreVerb& verb) {
 
 bool Turns::ExecuteOne(StoreVerb* verb, Fetch* fetch, std::vector<StoreResult>* results) {
   if (!IsRead(*verb)) {
+    if (uncommitted_bytes_ >= limits_.bytes_waiting_max) WriteExecuted(results);
     if (std::optional<Error> refused = Refuses(*verb)) {
       results->push_back(Refusal(*verb, *std::move(refused)));
       return true;
     }
   }
-  const size_t bytes = BytesOf(*verb);
+  const size_t bytes = BytesWritten(*verb);
   const size_t waiting = store_->waiting();
   if (!Run(verb, fetch, results)) return false;
   awaited_ = awaited_ || (!verb->background && store_->waiting() > waiting);
@@ -218,21 +230,24 @@ void Turns::Arrived(DiskRead read, std::vector<StoreResult>* results) {
   waiting_.erase(waited);
 }
 
-std::optional<SyncRequest> Turns::Commit(std::vector<StoreResult>* results) {
-  bool awaited = false;
+void Turns::WriteExecuted(std::vector<StoreResult>* results) {
   // A write now would wait for the engine's flushes; the caller comes again. Where those fail, it
   // is refused at once.
-  const EngineHealth health = uncommitted_ ? engine_->Health() : EngineHealth();
-  if (uncommitted_ && (!health.stalled || health.refuses_writes)) {
-    uncommitted_ = false;
-    uncommitted_bytes_ = 0;
-    ++counters_.commits;
-    awaited = std::exchange(awaited_, false);
-    const uint64_t commit = store_->Commit(results);
-    wants_sync_ = wants_sync_ || commit != last_commit_;
-    last_commit_ = commit;
-    if (failure_) store_->Synced(commit, std::unexpected(*failure_), results);
-  }
+  const EngineHealth health = engine_->Health();
+  if (health.stalled && !health.refuses_writes) return;
+  uncommitted_ = false;
+  uncommitted_bytes_ = 0;
+  ++counters_.commits;
+  sync_awaited_ |= std::exchange(awaited_, false);
+  const uint64_t commit = store_->Commit(results);
+  wants_sync_ = wants_sync_ || commit != last_commit_;
+  last_commit_ = commit;
+  if (failure_) store_->Synced(commit, std::unexpected(*failure_), results);
+}
+
+std::optional<SyncRequest> Turns::Commit(std::vector<StoreResult>* results) {
+  if (uncommitted_) WriteExecuted(results);
+  const bool awaited = std::exchange(sync_awaited_, false);
   for (StoreVerb& glance : std::exchange(glances_, {})) Glance(std::move(glance), results);
   if (!std::exchange(wants_sync_, false) || failure_) return std::nullopt;
   return SyncRequest{.commit = last_commit_,

@@ -22,6 +22,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "base/largest_waiting.h"
 #include "base/status.h"
 #include "storage/engine.h"
 #include "storage/fetch.h"
@@ -57,7 +58,8 @@ struct TurnLimits {
   size_t reads_waiting_max = 16 * 1024;
   size_t writes_waiting_max = 256 * 1024;
   size_t scans_waiting_max = 64;
-  // What those hold that wait for a read or, executed, for an engine that takes nothing.
+  // What those hold that wait for a read, besides the largest, or, executed, for an engine that
+  // takes nothing. One that takes it is given a turn with more in several writes.
   size_t bytes_waiting_max = 128 * 1024 * 1024;
   // How much of the background one turn does: half a millisecond's work or so, which is many times
   // what a turn costs by itself.
@@ -133,7 +135,10 @@ class Turns {
   [[nodiscard]] bool ExecuteOne(StoreVerb* verb, Fetch* fetch, std::vector<StoreResult>* results);
   // Why this write is not taken; nullopt: it is.
   std::optional<Error> Refuses(const StoreVerb& verb);
+  bool IsFull() const;
   bool RefuseIfFull(const StoreVerb& verb, std::vector<StoreResult>* results);
+  // Gives the engine what was executed since the last time, unless it stalls.
+  void WriteExecuted(std::vector<StoreResult>* results);
   void Wait(std::deque<StoreVerb>* behind, StoreVerb verb);
   void Read(std::string key, Fetch fetch);
   void Glance(StoreVerb verb, std::vector<StoreResult>* results);
@@ -147,6 +152,7 @@ class Turns {
   std::unordered_map<std::string, std::deque<StoreVerb>> waiting_;  // lookup only
   size_t waiting_count_ = 0;
   size_t waiting_bytes_ = 0;
+  LargestWaiting largest_;
   size_t scans_under_way_ = 0;
   std::vector<DiskRead> reads_;       // not taken yet
   std::vector<StoreVerb> glances_;    // that wait for the end of the turn
@@ -157,7 +163,8 @@ class Turns {
   size_t uncommitted_bytes_ = 0;
   uint64_t last_commit_ = 0;
   uint64_t synced_commit_ = 0;
-  bool wants_sync_ = false;  // something new, or one has ended and not covered all
+  bool wants_sync_ = false;    // something new, or one has ended and not covered all
+  bool sync_awaited_ = false;  // by a client, some of what is new
   std::optional<Error> failure_;
   std::optional<Error> no_room_;
   Counters counters_;

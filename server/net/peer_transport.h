@@ -23,6 +23,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "base/largest_waiting.h"
 #include "base/random.h"
 #include "base/status.h"
 #include "base/time.h"
@@ -68,8 +69,9 @@ struct PeerOptions {
   // A peer that was asked something and has said nothing for so long is as good as gone (it may be
   // paused, and its kernel still accept bytes): the connection is closed and dialled again.
   Duration silence_max = std::chrono::seconds(3);
-  // Bytes waiting for all peers. Beyond, messages to those are dropped, and counted, for whom more
-  // waits than for the others: who does not listen takes no room from those who do.
+  // Bytes waiting for all peers, besides the largest message for each. Beyond, messages to those
+  // are dropped, and counted, for whom more waits than for the others: who does not listen takes no
+  // room from those who do.
   size_t queues_bytes_max = 64 * 1024 * 1024;
   InputAge* input_age = nullptr;  // as of TcpShared
   // Whoever is dialled or dials shows a certificate of eddy://CLUSTER/NODE. Where it is not
@@ -171,6 +173,7 @@ class PeerTransport {
     // Set once hellos are exchanged.
     TcpConnection* connection = nullptr;
     bool ours = false;  // we dialled it
+    LargestWaiting largest;
     MonotonicTime down_since;
     // Something that wants an answer was sent, and nothing heard since.
     bool asked = false;
@@ -197,6 +200,10 @@ class PeerTransport {
   // Whether the message passes now; if not, its gate has seen to it.
   bool Passes(Link* link, FaultTable::Direction direction, wire::PeerMessage* message);
   void TickFaults(Link* link, MonotonicTime now);
+  // `dialled` is null on a connection that came in.
+  std::unique_ptr<Session> MakeSession(TcpConnection* connection, Target* dialled);
+
+  // Dialling (peer_dialling.cc).
   void TickDials(MonotonicTime now);
   void Dial(Target* target, MonotonicTime now);
   void DialAddresses(Target* target, std::vector<sockaddr_storage> addresses);
@@ -206,7 +213,7 @@ class PeerTransport {
   // Whether one of the known members is meant.
   bool IsMember(const Target& seed) const;
 
-  // From sessions. `dialled` is null on a connection that came in.
+  // From sessions.
   // Null: this connection is one too many, and is to be closed without a word.
   Result<Link*> OnHello(TcpConnection* connection, Target* dialled, const wire::Hello& theirs);
   bool IsMeant(const Target& dialled, const wire::Hello& theirs) const;

@@ -218,9 +218,26 @@ TEST_F(PeerTransportTest, DropsWhatAPeerIsTooSlowToTake) {
   // Nothing moves while the loop stands still.
   const wire::WriteRequest message{.op = 1, .key = "k", .record = std::string(100'000, 'r')};
   for (int i = 0; i < 100; ++i) a->transport->Send(b->id, message);
-  EXPECT_EQ(a->transport->counters().messages_sent, 10u);
-  EXPECT_EQ(a->transport->counters().messages_dropped, 90u);
-  EXPECT_TRUE(loop_.Until([&] { return b->received.size() == 10; }));
+  EXPECT_EQ(a->transport->counters().messages_sent, 11u);
+  EXPECT_EQ(a->transport->counters().messages_dropped, 89u);
+  EXPECT_TRUE(loop_.Until([&] { return b->received.size() == 11; }));
+}
+
+TEST_F(PeerTransportTest, HasRoomForOthersBehindALargeMessageWhileThatWaits) {
+  Peer* a = Start(0, {.queues_bytes_max = 1'000'000});
+  Peer* b = Start(1);
+  ASSERT_TRUE(Connect(a, b));
+  const auto send = [&](size_t bytes, int times) {
+    const wire::WriteRequest message{.op = 1, .key = "k", .record = std::string(bytes, 'r')};
+    for (int i = 0; i < times; ++i) a->transport->Send(b->id, message);
+  };
+  send(5'000'000, 1);
+  send(100'000, 20);
+  EXPECT_EQ(a->transport->counters().messages_sent, 11u);
+  ASSERT_TRUE(loop_.Until([&] { return b->received.size() == 11; }));
+  ASSERT_TRUE(loop_.Until([&] { return a->transport->unsent_bytes() == 0; }));
+  send(100'000, 100);
+  EXPECT_EQ(a->transport->counters().messages_sent, 22u);
 }
 
 TEST_F(PeerTransportTest, ConnectsAgainAfterAPeerWasGone) {

@@ -1,6 +1,7 @@
 // What waits for what, as nobody but the test drives it: order per key, bounds, refusals.
 #include "storage/turns.h"
 
+#include <algorithm>
 #include <array>
 #include <memory>
 #include <optional>
@@ -202,9 +203,36 @@ TEST_F(TurnsTest, CountAPatchAsTheRecordThatItBecomes) {
   CommitAndSync();
   PatchWriter patch(record);
   patch.Add({}, record);
+  engine_.stalled = true;
   Execute({{.id = 2, .key = Key("a"), .action = JoinVerb{std::move(patch).Finish({})}},
            Put(3, "b", "v")});
   EXPECT_EQ(Refused(Code::kBusy), std::vector<uint64_t>{3});
+}
+
+TEST_F(TurnsTest, WriteALargeTurnInPartsAndRefuseNothing) {
+  Open({.bytes_waiting_max = 10'000});
+  std::vector<StoreVerb> puts;
+  for (uint64_t id = 1; id <= 9; ++id) {
+    puts.push_back(Put(id, std::to_string(id), std::string(4'000, 'v')));
+  }
+  Execute(std::move(puts));
+  EXPECT_LE(turns_->bytes_waiting(), 12'000u);
+  const auto sync = Commit();
+  ASSERT_TRUE(sync.has_value());
+  EXPECT_TRUE(sync->awaited);
+  EXPECT_EQ(turns_->counters().commits, 3u);
+  EXPECT_EQ(std::ranges::count(results_, Stage::kDurable, &StoreResult::stage), 0);
+  turns_->Synced(sync->commit, engine_.Sync(), &results_);
+  EXPECT_TRUE(Refused(Code::kBusy).empty());
+  EXPECT_EQ(std::ranges::count(results_, Stage::kDurable, &StoreResult::stage), 9);
+}
+
+TEST_F(TurnsTest, HaveRoomForOthersBesideOneLargeWriteThatWaitsForItsRow) {
+  Open({.bytes_waiting_max = 10'000});
+  for (const char* key : {"a", "b", "c", "d"}) StoreOnDisk(key, "v");
+  Execute({Put(1, "a", std::string(50'000, 'v')), Put(2, "b", "v"),
+           Put(3, "c", std::string(10'000, 'v')), Put(4, "d", "v")});
+  EXPECT_EQ(Refused(Code::kBusy), std::vector<uint64_t>{4});
 }
 
 TEST_F(TurnsTest, RefuseScansBeyondThoseThatMayBeUnderWay) {

@@ -1,0 +1,141 @@
+// Whom the transport dials, when, and at which of its addresses (server/net/peer_transport.h).
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "server/net/peer_transport.h"
+#include "server/net/socket_address.h"
+
+namespace eddy::server {
+
+// A name that the system is looking up for a dial.
+struct PeerTransport::Lookup {
+  uv_getaddrinfo_t request;
+  PeerTransport* transport;
+  Target* target;
+};
+
+void PeerTransport::TickDials(MonotonicTime now) {
+  for (auto& [id, link] : links_) {
+    Target& target = link.target;
+    if (!target.is_member || link.connection != nullptr || target.dialling) continue;
+    const bool ours = Smaller(id) || now >= std::max(link.down_since, *began_at_) +
+                                                options_.dial_out_of_turn_after;
+    if (ours && now >= target.dial_at) Dial(&target, now);
+  }
+  for (size_t i = 0; i < seeds_.size(); ++i) {
+    Target& seed = seeds_[i];
+    if (seed.dialling || now < seed.dial_at) continue;
+    // Members are dialled as such.
+    const Link* link = seed.node ? Find(*seed.node) : nullptr;
+    if (seed.node == options_.hello.node ||
+        (link != nullptr && (link->connection != nullptr || link->target.is_member))) {
+      continue;
+    }
+    const bool connected = std::ranges::any_of(links_, [&](const auto& entry) {
+      const Link& other = entry.second;
+      return other.connection != nullptr && other.doors.host == seed.host &&
+             other.doors.peer == seed.port;
+    });
+    const bool ours =
+        i < options_.seeds_dialled || now >= *began_at_ + options_.dial_out_of_turn_after;
+    if (ours && !connected) Dial(&seed, now);
+  }
+}
+
+void PeerTransport::Dial(Target* target, MonotonicTime now) {
+  target->dialling = true;
+  // Half of the pause is drawn, so that nodes that started together do not dial together.
+  const auto half = static_cast<uint64_t>(target->backoff.count()) / 2;
+  target->dial_at = now + Duration(half + random_.Below(half + 1));
+  // Where the members are known, a seed that cannot be reached is nobody that is missed.
+  const Duration most = target->is_seed && members_ > 0 ? kSeedRedialMax : options_.redial_max;
+  target->backoff = std::min(2 * target->backoff, most);
+  if (options_.faults != nullptr && options_.faults->Cuts(target->host, target->port)) {
+    return DialFailed(target, "a fault that was asked for");
+  }
+
+  sockaddr_storage address{};
+  if (NumericAddress(target->host, target->port, &address)) {
+    return DialAddresses(target, {address});
+  }
+  auto lookup = std::make_unique<Lookup>(Lookup{.transport = this, .target = target});
+  lookup->request.data = lookup.get();
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_STREAM;
+  const int failed = uv_getaddrinfo(
+      shared_.loop, &lookup->request,
+      [](uv_getaddrinfo_t* request, int status, addrinfo* found) {
+        const std::unique_ptr<Lookup> owned(static_cast<Lookup*>(request->data));
+        PeerTransport* self = owned->transport;
+        --self->lookups_;
+        if (status != 0) {
+          self->DialFailed(owned->target, uv_strerror(status));
+        } else if (!self->closing_) {
+          self->DialAddresses(owned->target, AddressesOf(found));
+        }
+        uv_freeaddrinfo(found);
+      },
+      target->host.c_str(), std::to_string(target->port).c_str(), &hints);
+  if (failed != 0) return DialFailed(target, uv_strerror(failed));
+  ++lookups_;
+  static_cast<void>(lookup.release());  // the callback owns it
+}
+
+void PeerTransport::DialAddresses(Target* target, std::vector<sockaddr_storage> addresses) {
+  std::ranges::reverse(addresses);
+  target->untried = std::move(addresses);
+  if (!DialNext(target)) DialFailed(target, "the name has no address");
+}
+
+bool PeerTransport::DialNext(Target* target) {
+  if (target->untried.empty() || closing_) return false;
+  const sockaddr_storage address = target->untried.back();
+  target->untried.pop_back();
+  auto made = std::make_unique<TcpConnection>(
+      &shared_, options_.hello_max, [this](TcpConnection* closed) { dialled_.erase(closed); });
+  TcpConnection* connection = made.get();
+  dialled_.emplace(connection, std::move(made));
+  target->dialling = true;
+  target->connection = connection;
+  const TlsGate* const tls = options_.tls;
+  if (tls != nullptr && tls->context != nullptr && (tls->required || !target->plainly)) {
+    connection->UseTls(std::make_unique<tls::Session>(*tls->context, tls::Session::Side::kDials));
+  }
+  connection->Connect(reinterpret_cast<const sockaddr*>(&address), MakeSession(connection, target),
+                      handler_->clock());
+  return true;
+}
+
+bool PeerTransport::IsMember(const Target& seed) const {
+  return std::ranges::any_of(links_, [&](const auto& entry) {
+    const Target& member = entry.second.target;
+    return member.is_member &&
+           (member.name == seed.name || (member.host == seed.host && member.port == seed.port));
+  });
+}
+
+void PeerTransport::DialFailed(Target* target, std::string_view why) {
+  target->dialling = false;
+  if (closing_) return;
+  if (target->is_seed && members_ > 0) {
+    // A member is dialled as such, too, and whoever is none is not missed: it has left, or never
+    // came.
+    if (target->told || IsMember(*target)) return;
+    target->told = true;
+    log_.Log(
+        handler_->clock(), fmt::format("dial {}", target->name), LogLevel::kWarning,
+        fmt::format("{} at {} port {} is on the seed list, no member, and cannot be reached: if "
+                    "it has left for good, take it off the list (this is said once)",
+                    target->name, target->host, target->port));
+    return;
+  }
+  log_.Log(handler_->clock(), fmt::format("dial {}", target->name), LogLevel::kWarning,
+           fmt::format("cannot reach {} at {} port {}: {}; trying on: start it if it is down, else "
+                       "look at the network between the two (TCP and UDP on that port)",
+                       target->name, target->host, target->port, why));
+}
+
+}  // namespace eddy::server
