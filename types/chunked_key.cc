@@ -224,15 +224,29 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
   const std::vector<std::string_view> instead(reach.words.begin(), reach.words.end());
   std::string reply = RunOn(instead.empty() ? words : instead, &key, random);
   if (MannerOf(words) == Manner::kLooks) return reply;
-  if (key.type() == Type::kSortedSet && key.size() > total.counts[Type::kSortedSet] &&
-      book_->order().bytes() > limits_.order_bytes) {
-    return RefusalOf(fmt::format(
-        "the order of this sorted set takes {} MiB, a quarter of its first owner's memory_limit: "
-        "remove members, spread them over several keys, or raise the limit",
-        limits_.order_bytes >> kBytesPerMegabyteBits));
+  if (key.type() != Type::kNone && key.size() > total.counts[key.type()]) {
+    if (const auto why = WhyNoMore(key)) return RefusalOf(*why);
   }
   Finish(&key);
   return reply;
+}
+
+std::optional<std::string> ChunkedKey::WhyNoMore(const Elements& key) const {
+  const Type type = key.type();
+  const bool is_named = type == Type::kHash || type == Type::kSet || type == Type::kSortedSet;
+  if (is_named && key.size() > limits_.named_max) {
+    return fmt::format(
+        "nothing written: a hash, set or sorted set takes up to {} elements: remove some, or "
+        "spread them over several keys",
+        limits_.named_max);
+  }
+  if (type == Type::kSortedSet && book_->order().bytes() > limits_.order_bytes) {
+    return fmt::format(
+        "the order of this sorted set takes {} MiB, a quarter of its first owner's memory_limit: "
+        "remove members, spread them over several keys, or raise the limit",
+        limits_.order_bytes >> kBytesPerMegabyteBits);
+  }
+  return std::nullopt;
 }
 
 void ChunkedKey::Finish(Elements* key) {

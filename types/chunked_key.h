@@ -170,6 +170,8 @@ class ChunkedKey {
   // Requires that its chunks are here.
   void GatherEntries(const StreamRange& range, std::vector<Seen>* seen);
   Rows::value_type* PlaceOfEntry(StreamId id, const ChangesOf& changes);
+  // A command has made it larger, and it is to stay as it was.
+  std::optional<std::string> WhyNoMore(const Elements& key) const;
   // Makes the changes of a command that has run on the view.
   void Finish(Elements* key);
   // One element that several rows hold, as replicas that were apart have made it, is in one again.

@@ -30,6 +30,9 @@ struct ChunkLimits {
   // From so many elements on a collection gets chunks, and a chunk on the first level is full with
   // as many; 0: it is one record, however large.
   uint32_t elements = 128;
+  // From so many on a hash, set or sorted set takes no new ones: a chunk of the last level, which a
+  // write stores whole, has 512 then.
+  size_t named_max = size_t{1} << 22;
   // For the orders of all sorted sets at a node. One that needs it alone takes no new members.
   size_t order_bytes = size_t{64} << 20;
 

@@ -379,6 +379,21 @@ TEST(ChunkedKey, ASortedSetReadsNoChunkForARangeAndHasALimit) {
   EXPECT_EQ(IntegerIn(set.Run({"ZCARD"})), size - 1);
 }
 
+TEST(ChunkedKey, AFullHashTakesNoNewFieldAndAllElse) {
+  ChunkedReplica hash(1, {.elements = 4, .named_max = 100});
+  for (int i = 0; i < 99; ++i) hash.Run({"HSET", std::to_string(i), "1"});
+  EXPECT_TRUE(hash.Run({"HSET", "0", "2", "a", "1", "b", "1"}).contains("up to 100 elements"));
+  EXPECT_EQ(IntegerIn(hash.Run({"HLEN"})), 99);
+  EXPECT_EQ(IntegerIn(hash.Run({"HSET", "a", "1"})), 1);
+  EXPECT_TRUE(hash.Run({"HINCRBY", "b", "1"}).contains("up to 100 elements"));
+  EXPECT_EQ(IntegerIn(hash.Run({"HINCRBY", "0", "1"})), 2);
+  EXPECT_EQ(IntegerIn(hash.Run({"HDEL", "a"})), 1);
+  EXPECT_EQ(IntegerIn(hash.Run({"HSET", "b", "1"})), 1);
+
+  ChunkedReplica list(1, {.elements = 4, .named_max = 100});
+  for (int i = 1; i <= 200; ++i) ASSERT_EQ(IntegerIn(list.Run({"RPUSH", "e"})), i);
+}
+
 TEST(ChunkedKey, DrawsAndWalksComeToAllElements) {
   ChunkedReplica set(1);
   std::set<std::string> added;
