@@ -208,6 +208,11 @@ class Node::Core {
   // Of `key`, which lies where that of `read` does. `program`: as in OpenedKey. False: it cannot.
   bool ReadWithOthers(OpContext& context, const Coordination& read, std::string_view key,
                       uint64_t program);
+  // Asks the others again for a key whose read is under way, where that costs little.
+  void CheckForEdits(OpContext& context, const Coordination& read);
+  // The operation that does; 0: none can.
+  uint64_t AskDigests(OpContext& context, const Coordination& read, std::string_view key,
+                      DigestRead::Purpose purpose);
   void ReadAlone(OpContext& context, Coordination read, uint64_t program);
   static Error TooManyOperations() {
     return {Code::kBusy, "too many operations are in flight on this node; slow down"};
@@ -374,6 +379,7 @@ class Node::Core {
   std::map<std::string, uint64_t> contested_;
   std::vector<uint64_t> unsent_reads_;  // digest reads that this turn has begun
   size_t turn_reads_ = 0;               // for edits, in this turn
+  size_t busy_turns_ = 0;               // in a row, with more of them than lone_reads
   std::vector<OpenedKey> opened_;
   std::vector<EndedPart> parts_;
   std::vector<LargeRequest> large_;

@@ -104,8 +104,9 @@ void Node::Core::Queue(OpContext& context, EditQueue::Edit&& edit) {
         context, edit.coordination.origin,
         {Code::kBusy, "nothing done: too many commands wait on this node; slow down"}, 0, 0);
   }
-  const Coordination* const read = edits_.Add(std::move(edit));
+  const auto [read, check] = edits_.Add(std::move(edit));
   if (read != nullptr) ReadForEdits(context, *read);
+  if (check != nullptr) CheckForEdits(context, *check);
 }
 
 void Node::Core::CoordinateVoted(OpContext& context, Coordination&& coordination,
@@ -189,6 +190,9 @@ void Node::Core::LevelDue(OpContext& context) {
 }
 
 void Node::Core::BeginOpened(OpContext& context) {
+  for (const OpenedKey& opened : opened_) {
+    if (opened.program == 0) edits_.Expect(opened.key);
+  }
   while (HasEnded()) {
     for (EndedPart& part : std::exchange(parts_, {})) EndPart(context, std::move(part));
     for (LargeRequest& large : std::exchange(large_, {})) TakeLarge(context, std::move(large));
@@ -201,11 +205,17 @@ void Node::Core::BeginOpened(OpContext& context) {
       TakeChunk(context, std::move(opened));
       continue;
     }
+    if (opened.is_check) {
+      const std::vector<EditQueue::Edit>* const edits = edits_.Checked(&opened);
+      if (edits == nullptr) continue;
+      // Commands on a large key see only the record that they are given, and this one is behind.
+      opened.unread = opened.unread || IsLarge(opened.record, *edits);
+    }
     if (opened.unread) {
       ReadAlone(context, *edits_.Next(opened.key), 0);
       continue;
     }
-    EditQueue::Turn turn = edits_.Take(opened.key);
+    EditQueue::Turn turn = edits_.Take(opened);
     if (turn.program != 0) {
       if (HoldUpProgram(context, &opened, turn.program)) continue;
       // Whoever waits for the read to end waits for what is made of it.

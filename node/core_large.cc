@@ -59,9 +59,9 @@ void Node::Core::TakeLarge(OpContext& context, LargeRequest&& request) {
       counters.Add(Count::kRefusedBusy);
       return AnswerError(context, origin, TooManyOperations(), 0, 0);
     }
-    const bool begins =
+    const EditQueue::Wanted wanted =
         edits_.Add({.coordination = coordination, .words = {}, .look = std::move(request.look)});
-    if (begins) ReadForEdits(context, coordination);
+    if (wanted.read != nullptr) ReadForEdits(context, coordination);
     return;
   }
   const auto key = storage::DecodeKey(coordination.key);

@@ -16,18 +16,35 @@ void Node::Core::ReadForEdits(OpContext& context, const Coordination& read) {
 
 bool Node::Core::ReadWithOthers(OpContext& context, const Coordination& read, std::string_view key,
                                 uint64_t program) {
-  if (++turn_reads_ <= options_.lone_reads || reads_singly || operations_.full()) return false;
-  const DigestRead::Partners partners = DigestRead::PartnersFor(context, read);
-  if (partners.empty()) return false;
+  // A lone read keeps finding out which owner is quick. But it may ask another one than the rest,
+  // and then its edit takes a round of packets and log writes for itself.
+  constexpr size_t kBusyTurnsPerLoneRead = 16;
+  const bool is_lone =
+      ++turn_reads_ <= options_.lone_reads && busy_turns_ % kBusyTurnsPerLoneRead == 0;
+  return !is_lone && AskDigests(context, read, key, {.program = program}) != 0;
+}
+
+void Node::Core::CheckForEdits(OpContext& context, const Coordination& read) {
+  // A message of its own would cost more than the wait.
+  if (busy_turns_ == 0) return;
+  const uint64_t op = AskDigests(context, read, read.key, {.is_check = true});
+  if (op != 0) edits_.BeganCheck(read.key, op);
+}
+
+uint64_t Node::Core::AskDigests(OpContext& context, const Coordination& read, std::string_view key,
+                                DigestRead::Purpose purpose) {
+  if (reads_singly || operations_.full()) return 0;
+  const auto choice = DigestRead::ChoiceFor(context, read);
+  if (!choice) return 0;
   for (const uint64_t id : std::views::reverse(unsent_reads_)) {
     auto* const others = std::get_if<DigestRead>(operations_.Find(id));
-    if (others == nullptr || !others->Takes(read.epoch, partners)) continue;
-    others->Add(key, program, read.deadline);
-    return true;
+    if (others == nullptr || !others->Takes(read.epoch, *choice)) continue;
+    others->Add(key, purpose, read.deadline);
+    return id;
   }
   const uint64_t id = unsent_reads_.emplace_back(operations_.NextId());
-  Make<DigestRead>(context, id, read.epoch, partners).Add(key, program, read.deadline);
-  return true;
+  Make<DigestRead>(context, id, read.epoch, *choice).Add(key, purpose, read.deadline);
+  return id;
 }
 
 void Node::Core::SendDigestReads() {
@@ -36,6 +53,8 @@ void Node::Core::SendDigestReads() {
     if (read != nullptr) read->Send(peers, &effects);
   }
   unsent_reads_.clear();
+  edits_.NoteSent();
+  if (turn_reads_ > 0) busy_turns_ = turn_reads_ > options_.lone_reads ? busy_turns_ + 1 : 0;
   turn_reads_ = 0;
 }
 

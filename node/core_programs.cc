@@ -60,7 +60,7 @@ void Node::Core::OpenKeys(OpContext& context, uint64_t id) {
   const ProgramOp& program = std::get<ProgramOp>(*operations_.Find(id));
   for (const ProgramOp::Key& key : program.keys()) {
     const Coordination* const read =
-        edits_.Add({.coordination = program.For(key), .words = {}, .program = id});
+        edits_.Add({.coordination = program.For(key), .words = {}, .program = id}).read;
     if (read != nullptr) reads.push_back(*read);
   }
   for (const Coordination& read : reads) ReadForEdits(context, read);

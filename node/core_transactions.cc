@@ -317,7 +317,7 @@ bool Node::Core::HoldUpProgram(OpContext& context, OpenedKey* opened, uint64_t i
 void Node::Core::LetOn(OpContext& context, const std::string& key) {
   for (EditQueue::Edit& edit : edits_.TakeBack(key)) {
     Coordination read = edit.coordination;
-    if (edits_.Add(std::move(edit))) ReadForEdits(context, read);
+    if (edits_.Add(std::move(edit)).read != nullptr) ReadForEdits(context, read);
   }
 }
 

@@ -64,7 +64,7 @@ struct NodeOptions {
   // Of a record with so many bytes an edit sends only what has changed (storage/record_patch.h).
   size_t patch_bytes_min = 384;
   // So many reads for edits in a turn go each by itself, and the others together
-  // (node/requests/digest_read.h). The first keep finding out which owner is quick.
+  // (node/requests/digest_read.h). Where turns have more than that, only in some of them.
   size_t lone_reads = 1;
   storage::Durability durability = storage::Durability::kSync;
   BackgroundBudget::Options background;

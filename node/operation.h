@@ -43,8 +43,10 @@ struct OpenedKey {
   std::optional<lattice::Round> round = {};
   bool led = false;
   uint64_t remembered_since = 0;  // as the store said then
-  uint64_t program = 0;  // that has asked for it, and holds the key that this is a chunk of
-  bool unread = false;   // a digest read could not tell: it is to be read by itself
+  uint64_t program = 0;   // that has asked for it, and holds the key that this is a chunk of
+  bool unread = false;    // a digest read could not tell: it is to be read by itself
+  bool is_check = false;  // of a read that was under way (node/requests/edit_queue.h)
+  Digest agreed = {};     // what all have said whom a digest read has asked; zero: they have not
 
   // What the next edit has to be told of it.
   std::string TakeNews() {

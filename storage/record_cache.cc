@@ -111,6 +111,17 @@ void RecordCache::Put(std::string_view key, std::string_view record, uint64_t re
   const uint32_t hash = HashOf(key);
   Part& part = PartOf(hash);
   Slot before;
+  const auto fill = [&](size_t slot) {
+    auto* entry = new (::operator new(wanted)) Entry{
+        .pieces_after_first = static_cast<uint16_t>(wanted / 16 - 1),
+        .key_bytes = static_cast<uint16_t>(key.size()),
+    };
+    std::memcpy(entry->key(), key.data(), key.size());
+    entry->Set(record, remembered_since, is_outline);
+    const auto lines = static_cast<uint8_t>(std::min(wanted / kLineBytes + 1, kLinesMax));
+    part.slots[slot] = Slot{.entry = entry, .hash = hash, .found = before.found, .lines = lines};
+    bytes_ += wanted;
+  };
   if (part.records > 0) {
     const size_t slot = Seek(part, key, hash);
     before = part.slots[slot];
@@ -118,22 +129,19 @@ void RecordCache::Put(std::string_view key, std::string_view record, uint64_t re
       before.entry->Set(record, remembered_since, is_outline);
       return;
     }
+    if (before.entry != nullptr && bytes_ - before.entry->bytes() + wanted <= bytes_max_) {
+      // A collection that grows or shrinks keeps its slot.
+      bytes_ -= before.entry->bytes();
+      ::operator delete(before.entry);
+      return fill(slot);
+    }
     if (before.entry != nullptr) EraseSlot(&part, slot);
   }
   if (!MakeRoom(&part, wanted)) return;
-  auto* entry = new (::operator new(wanted)) Entry{
-      .pieces_after_first = static_cast<uint16_t>(wanted / 16 - 1),
-      .key_bytes = static_cast<uint16_t>(key.size()),
-  };
-  std::memcpy(entry->key(), key.data(), key.size());
-  entry->Set(record, remembered_since, is_outline);
-  const auto lines = static_cast<uint8_t>(std::min(wanted / kLineBytes + 1, kLinesMax));
   // Others may have moved since.
-  part.slots[Seek(part, key, hash)] =
-      Slot{.entry = entry, .hash = hash, .found = before.found, .lines = lines};
+  fill(Seek(part, key, hash));
   ++part.records;
   ++records_;
-  bytes_ += wanted;
 }
 
 bool RecordCache::MakeRoom(Part* part, size_t bytes) {

@@ -8,7 +8,8 @@
 
 namespace eddy::node {
 
-DigestRead::Partners DigestRead::PartnersFor(const OpContext& context, const Coordination& read) {
+std::optional<DigestRead::Choice> DigestRead::ChoiceFor(const OpContext& context,
+                                                        const Coordination& read) {
   const Placement& placement = read.placement;
   if (read.one_order || placement.write_sets.size() > 1 || !placement.IsReplica(kSelf)) return {};
   const Peers& peers = context.peers;
@@ -17,28 +18,28 @@ DigestRead::Partners DigestRead::PartnersFor(const OpContext& context, const Coo
     return owner != kSelf && peers.Reachable(owner) && !peers.Silent(owner) &&
            peers.TakesBrief(owner) && !context.hints.MayHold(peers.IdOf(owner));
   };
+  Partners well;
   Duration quickest = Duration::max();
   for (const PeerIndex owner : placement.replicas) {
-    if (is_well(owner)) quickest = std::min(quickest, usual(owner));
+    if (!is_well(owner)) continue;
+    well.push_back(owner);
+    quickest = std::min(quickest, usual(owner));
   }
   const Duration slow_from = AnswerTime::SlowFrom(quickest, context.options.slack);
-  const size_t needed = std::max(read.quorum.r, read.quorum.pr) - size_t{1};
-  Partners partners;
-  for (const PeerIndex owner : placement.replicas) {
-    if (partners.size() < needed && is_well(owner) && usual(owner) <= slow_from) {
-      partners.push_back(owner);
-    }
+  Choice choice{.able = {}, .needed = std::max(read.quorum.r, read.quorum.pr) - size_t{1}};
+  for (const PeerIndex owner : well) {
+    if (usual(owner) <= slow_from) choice.able.push_back(owner);
   }
-  return partners.size() == needed ? partners : Partners();
+  if (choice.needed == 0 || choice.able.size() < choice.needed) return {};
+  return choice;
 }
 
-DigestRead::DigestRead(const OpContext& context, uint64_t op, uint64_t epoch,
-                       const Partners& partners)
+DigestRead::DigestRead(const OpContext& context, uint64_t op, uint64_t epoch, const Choice& choice)
     : op_(op),
       epoch_(epoch),
-      partners_(partners),
-      awaited_(PlaceBit(partners.size()) - 1),
+      awaited_(PlaceBit(choice.needed) - 1),
       begun_at_(context.now.monotonic) {
+  for (size_t i = 0; i < choice.needed; ++i) partners_.push_back(choice.able[i]);
   // Later than a read would hedge, since all of its keys are asked for again.
   Duration slow = context.options.hedge_min;
   for (const PeerIndex partner : partners_) {
@@ -48,13 +49,17 @@ DigestRead::DigestRead(const OpContext& context, uint64_t op, uint64_t epoch,
   give_up_at_ = begun_at_ + 3 * slow;
 }
 
-bool DigestRead::Takes(uint64_t epoch, const Partners& partners) const {
-  return programs_.size() < wire::kDigestKeysMax && epoch == epoch_ && partners == partners_;
+bool DigestRead::Takes(uint64_t epoch, const Choice& choice) const {
+  const auto is_able = [&](PeerIndex partner) {
+    return std::ranges::count(choice.able, partner) > 0;
+  };
+  return purposes_.size() < wire::kDigestKeysMax && epoch == epoch_ &&
+         partners_.size() == choice.needed && std::ranges::all_of(partners_, is_able);
 }
 
-void DigestRead::Add(std::string_view key, uint64_t program, MonotonicTime deadline) {
+void DigestRead::Add(std::string_view key, Purpose purpose, MonotonicTime deadline) {
   AppendBytes(&keys_, key);
-  programs_.push_back(program);
+  purposes_.push_back(purpose);
   // Leaves time for another read and a write.
   give_up_at_ = std::min(give_up_at_, begun_at_ + (deadline - begun_at_) / 3);
 }
@@ -74,7 +79,7 @@ bool DigestRead::OnDigestReply(OpContext& context, PeerIndex from, wire::DigestR
   if (BitOf(from) == 0) return false;
   awaited_ &= ~BitOf(from);
   context.peers.Answered(from);
-  if (reply.digests.size() != programs_.size()) return GiveUp(context);
+  if (reply.digests.size() != purposes_.size()) return GiveUp(context);
   context.peers.Took(from, Work::kRead, context.now.monotonic - begun_at_, context.now.monotonic);
   for (size_t i = 0; i < digests_.size(); ++i) {
     if (digests_[i] != reply.digests[i]) reply.digests[i] = {};
@@ -89,15 +94,17 @@ bool DigestRead::OnDigestReply(OpContext& context, PeerIndex from, wire::DigestR
 
 bool DigestRead::OnStore(OpContext& context, storage::StoreResult&& result) {
   ByteReader keys(keys_);
-  for (size_t i = 0; i < programs_.size(); ++i) {
+  for (size_t i = 0; i < purposes_.size(); ++i) {
     OpenedKey& opened = context.opened.emplace_back();
     opened.op = op_;
     opened.key = keys.Bytes();
-    opened.program = programs_[i];
-    opened.unread =
-        result.hashes.empty() || digests_[i] == Digest() || digests_[i] != result.hashes[i];
+    opened.program = purposes_[i].program;
+    opened.is_check = purposes_[i].is_check;
+    opened.unread = result.hashes.empty() || digests_[i] == Digest() ||
+                    (!opened.is_check && digests_[i] != result.hashes[i]);
     if (opened.unread) continue;
-    opened.record = *std::move(result.rows[i].record);
+    opened.agreed = digests_[i];
+    if (!opened.is_check) opened.record = *std::move(result.rows[i].record);
     context.counters.Add(Count::kDigestReads);
     context.hedges.Earn();
   }
@@ -112,7 +119,7 @@ bool DigestRead::OnTick(OpContext& context) {
   if (context.now.monotonic < give_up_at_) return false;
   for (const PeerIndex partner : partners_) {
     // As often as if each key had been asked for by itself: so the reads that follow ask another.
-    for (size_t i = 0; BitOf(partner) != 0 && i < programs_.size(); ++i) {
+    for (size_t i = 0; BitOf(partner) != 0 && i < purposes_.size(); ++i) {
       context.peers.LeftUnanswered(partner);
     }
   }

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,14 +23,25 @@ namespace eddy::node {
 class DigestRead {
  public:
   using Partners = InlineVector<PeerIndex, ring::kWalkMax>;
-  // The owners who make a read quorum with this node. None: all is not so well that this will do.
-  static Partners PartnersFor(const OpContext& context, const Coordination& read);
+  // Any `needed` of these owners make a read quorum with this node.
+  struct Choice {
+    Partners able;
+    size_t needed = 0;
+  };
+  // nullopt: all is not so well that this will do.
+  static std::optional<Choice> ChoiceFor(const OpContext& context, const Coordination& read);
 
-  DigestRead(const OpContext& context, uint64_t op, uint64_t epoch, const Partners& partners);
+  DigestRead(const OpContext& context, uint64_t op, uint64_t epoch, const Choice& choice);
 
-  // Until it is sent. `program`: as in OpenedKey.
-  bool Takes(uint64_t epoch, const Partners& partners) const;
-  void Add(std::string_view key, uint64_t program, MonotonicTime deadline);
+  // Until it is sent, it takes each key for which its partners will do. Keys that are answered
+  // together are written together, and their clients get one packet.
+  bool Takes(uint64_t epoch, const Choice& choice) const;
+  // As in OpenedKey.
+  struct Purpose {
+    uint64_t program = 0;
+    bool is_check = false;
+  };
+  void Add(std::string_view key, Purpose purpose, MonotonicTime deadline);
   // Behind the writes of its turn, so that the others have those when they answer.
   void Send(const Peers& peers, Effects* effects) const;
 
@@ -53,9 +65,9 @@ class DigestRead {
   PlaceMask awaited_;  // of them
   MonotonicTime begun_at_;
   MonotonicTime give_up_at_;
-  std::string keys_;                // packed
-  std::vector<uint64_t> programs_;  // by key
-  std::vector<Digest> digests_;     // by key: what all have said so far; zero: not the same
+  std::string keys_;               // packed
+  std::vector<Purpose> purposes_;  // by key
+  std::vector<Digest> digests_;    // by key: what all have said so far; zero: not the same
 };
 
 }  // namespace eddy::node

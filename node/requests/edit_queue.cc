@@ -6,7 +6,18 @@
 
 namespace eddy::node {
 
-const Coordination* EditQueue::Add(Edit&& edit) {
+namespace {
+
+// The first so many.
+void MoveEdits(std::vector<EditQueue::Edit>* from, size_t count, std::vector<EditQueue::Edit>* to) {
+  const auto end = from->begin() + static_cast<std::ptrdiff_t>(count);
+  to->insert(to->end(), std::move_iterator(from->begin()), std::move_iterator(end));
+  from->erase(from->begin(), end);
+}
+
+}  // namespace
+
+EditQueue::Wanted EditQueue::Add(Edit&& edit) {
   Waiting& waiting = waiting_[edit.coordination.key];
   const RequestId request = edit.coordination.origin.request;
   for (std::vector<Edit>* edits : {&waiting.served, &waiting.later}) {
@@ -14,19 +25,63 @@ const Coordination* EditQueue::Add(Edit&& edit) {
     for (Edit& before : *edits) {
       if (before.coordination.origin.request != request) continue;
       before.more.push_back(edit.coordination.origin);
-      return nullptr;
+      return {};
     }
   }
   ++size_;
-  const bool first = waiting.served.empty() && !waiting.held;
-  (first ? waiting.served : waiting.later).push_back(std::move(edit));
-  return first ? &waiting.served.front().coordination : nullptr;
+  waiting.plain &= edit.program == 0 && !edit.look && !edit.alone && !edit.coordination.one_order;
+  if (waiting.served.empty() && !waiting.held) {
+    waiting.leaves_with = sends_;
+    return {.read = &waiting.served.emplace_back(std::move(edit)).coordination};
+  }
+  const bool is_in_time = waiting.plain && waiting.leaves_with == sends_;
+  const bool joins_read = is_in_time && waiting.later.empty();
+  const Edit& added = (joins_read ? waiting.served : waiting.later).emplace_back(std::move(edit));
+  if (waiting.check != nullptr && is_in_time && !joins_read) ++waiting.check->edits;
+  if (waiting.check != nullptr || joins_read || !waiting.plain) return {};
+  return {.check = &added.coordination};
 }
 
-EditQueue::Turn EditQueue::Take(const std::string& key) {
+void EditQueue::BeganCheck(const std::string& key, uint64_t op) {
+  Waiting& waiting = waiting_.find(key)->second;
+  waiting.check = std::make_unique<Check>(Check{.op = op, .edits = waiting.later.size()});
+  waiting.leaves_with = sends_;
+}
+
+const std::vector<EditQueue::Edit>* EditQueue::Checked(OpenedKey* opened) {
+  const auto found = waiting_.find(opened->key);
+  if (found == waiting_.end()) return nullptr;
+  Waiting& waiting = found->second;
+  if (waiting.check == nullptr || waiting.check->op != opened->op) return nullptr;
+  if (waiting.check->edits > 0) {
+    waiting.check->agreed = opened->agreed;
+    return nullptr;
+  }
+  const std::unique_ptr<Check> check = std::move(waiting.check);
+  opened->unread = opened->agreed != check->agreed;
+  opened->record = std::move(check->record);
+  return &waiting.served;
+}
+
+void EditQueue::Expect(const std::string& key) const {
+  constexpr size_t kLineBytes = 64;
   const auto found = waiting_.find(key);
+  if (found == waiting_.end() || found->second.served.empty()) return;
+  const auto* const edit = reinterpret_cast<const char*>(found->second.served.data());
+  for (size_t at = 0; at < sizeof(Edit); at += kLineBytes) __builtin_prefetch(edit + at);
+}
+
+EditQueue::Turn EditQueue::Take(const OpenedKey& opened) {
+  const auto found = waiting_.find(opened.key);
   if (found == waiting_.end()) return {};
   Waiting& waiting = found->second;
+  // A check asks the others only: this node must have been one of the quorum, and agreed.
+  std::unique_ptr<Check> check = std::move(waiting.check);
+  if (opened.agreed == Digest()) check.reset();
+  if (check != nullptr && check->agreed) {
+    if (check->agreed == opened.agreed) MoveEdits(&waiting.later, check->edits, &waiting.served);
+    check.reset();
+  }
   std::vector<Edit> served = std::exchange(waiting.served, {});
   Turn turn;
   // A program must see what the edits before it have done.
@@ -45,18 +100,28 @@ EditQueue::Turn EditQueue::Take(const std::string& key) {
     turn.edits = std::move(served);
   }
   turn.last = waiting.later.empty();
-  if (!waiting.held) Serve(found);
+  if (check != nullptr) {
+    MoveEdits(&waiting.later, std::exchange(check->edits, 0), &waiting.served);
+    check->agreed = opened.agreed;
+    check->record = opened.record;
+    waiting.check = std::move(check);
+  } else if (!waiting.held) {
+    Serve(found);
+  }
   return turn;
 }
 
 void EditQueue::Serve(WaitingKeys::iterator key) {
   std::swap(key->second.served, key->second.later);
+  key->second.leaves_with = sends_;
   if (key->second.served.empty()) waiting_.erase(key);
 }
 
 void EditQueue::Hold(const std::string& key) {
   Waiting& waiting = waiting_[key];
   waiting.held = true;
+  waiting.plain = false;
+  waiting.check.reset();
   std::vector<Edit> served = std::exchange(waiting.served, {});
   waiting.later.insert(waiting.later.begin(), std::move_iterator(served.begin()),
                        std::move_iterator(served.end()));
@@ -83,8 +148,10 @@ std::vector<EditQueue::Edit> EditQueue::TakeBack(const std::string& key) {
 
 const Coordination* EditQueue::Next(const std::string& key) const {
   const auto found = waiting_.find(key);
-  const bool nobody = found == waiting_.end() || found->second.served.empty();
-  return nobody ? nullptr : &found->second.served.front().coordination;
+  if (found == waiting_.end()) return nullptr;
+  const Waiting& waiting = found->second;
+  const bool is_checked = waiting.check != nullptr && waiting.check->edits == 0;
+  return waiting.served.empty() || is_checked ? nullptr : &waiting.served.front().coordination;
 }
 
 }  // namespace eddy::node

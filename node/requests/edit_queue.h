@@ -1,19 +1,22 @@
 // Commands that depend on what a key holds (types/command.h) run at its first owner that can be
 // reached, one after the other. Each must find what was acknowledged before it, by whomever, so the
-// key is first read from a quorum. One read serves all edits that had come when it began; those
-// that come while it is under way wait for the next. A program on several keys
-// (node/requests/program_op.h) waits in the queue of each, in the same order everywhere. Part of
-// the node, on its thread.
+// key is first read from a quorum. One read serves all edits that had come when it left the node.
+// Those that come while it is under way wait for the next one; or the others are asked for their
+// digests again at once, and if that check finds what the read has found, the read serves them too.
+// A program on several keys (node/requests/program_op.h) waits in the queue of each, in the same
+// order everywhere. Part of the node, on its thread.
 #pragma once
 
 #include <cstddef>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <unordered_map>
 #include <vector>
 
 #include "node/operation.h"
+#include "storage/key.h"
 
 namespace eddy::node {
 
@@ -38,16 +41,29 @@ class EditQueue {
     uint64_t program = 0;  // holds the key until Release
     bool last = false;     // nobody waits behind it
   };
+  // What is to begin for an edit that has come; neither: it waits for what is under way.
+  struct Wanted {
+    const Coordination* read = nullptr;
+    const Coordination* check = nullptr;  // may be left out
+  };
 
-  // What the read is for that is to begin now; null: the edit waits for one that is under way.
-  const Coordination* Add(Edit&& edit);
+  Wanted Add(Edit&& edit);
+  // The check that Add has just asked for is a part of this operation.
+  void BeganCheck(const std::string& key, uint64_t op);
+  // All reads and checks that were begun have left the node.
+  void NoteSent() { ++sends_; }
+  // Take comes soon: what it gives has left the processor's cache while the read was under way.
+  void Expect(const std::string& key) const;
+  // A check has ended. Null: nobody waits for just that. Else it counts as a read for these edits,
+  // `unread` or with the record as it was before the edits that went before them.
+  const std::vector<Edit>* Checked(OpenedKey* opened);
   // The read has ended.
-  Turn Take(const std::string& key);
+  Turn Take(const OpenedKey& opened);
   // What Take has given needs the key for longer, as a program does.
   void Hold(const std::string& key);
   // Whoever held the key has done with it. As Next.
   const Coordination* Release(const std::string& key);
-  // After that: what the next read is for, which is to begin now; null: nobody waits.
+  // After that: what the next read is for, which is to begin now; null: nobody waits for one.
   const Coordination* Next(const std::string& key) const;
 
   // What Take has given waits for a transaction that holds the key, and is added again after that.
@@ -59,12 +75,28 @@ class EditQueue {
   size_t size() const { return size_; }
 
  private:
+  struct Check {
+    uint64_t op = 0;
+    size_t edits = 0;  // the first so many of `later`; 0: the read has ended, and it is `served`
+    // What the one of the two has found that has ended first: the check, or the read.
+    std::optional<Digest> agreed = {};
+    std::string record = {};
+  };
   struct Waiting {
     std::vector<Edit> served;  // by the read that is under way
     std::vector<Edit> later;
-    bool held = false;  // by a program
+    std::unique_ptr<Check> check;
+    uint64_t leaves_with = 0;  // the read or check that was begun last, as `sends_` counts
+    bool held = false;         // by a program
+    // None has come that must be shown what the edits before it have done: the others find that in
+    // the store.
+    bool plain = true;
   };
-  using WaitingKeys = std::unordered_map<std::string, Waiting>;  // lookup only
+  // Its token is the hash of a key. Not noexcept, so that the table keeps it beside the key.
+  struct ByToken {
+    size_t operator()(const std::string& key) const { return storage::TokenOfKey(key); }
+  };
+  using WaitingKeys = std::unordered_map<std::string, Waiting, ByToken>;  // lookup only
 
   // The next read serves who has waited for it.
   void Serve(WaitingKeys::iterator key);
@@ -72,6 +104,7 @@ class EditQueue {
   WaitingKeys waiting_;
   std::map<std::string, std::vector<Edit>> aside_;  // by key
   size_t size_ = 0;
+  uint64_t sends_ = 0;
 };
 
 }  // namespace eddy::node

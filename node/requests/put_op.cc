@@ -417,9 +417,10 @@ void PutOp::TellStaleness(OpContext& context) const {
 }
 
 void PutOp::TellOfLarge(OpContext& context) const {
+  if (is_edit_ || is_delete_) return;
   const bool is_large = storage::HasChunks(record_) ||
                         (restores_ && storage::DecodeKey(coordination_.key)->IsChunk());
-  if (is_edit_ || is_delete_ || !is_large) return;
+  if (!is_large) return;
   // A text may have taken the place of a collection, of which something lies beside it still.
   const std::string_view words = restores_ ? kRestoredCommand : types::kTend;
   context.large.push_back({.coordination = {.key = storage::KeyWithoutChunk(coordination_.key)},

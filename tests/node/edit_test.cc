@@ -11,6 +11,9 @@ namespace {
 
 class FirstOwner : public ::testing::Test {
  protected:
+  explicit FirstOwner(size_t lone_reads = 0)
+      : bench_(3, {.patch_bytes_min = 0, .lone_reads = lone_reads}) {}
+
   // `brief`: the others are of a version that knows digest reads and patches.
   void Start(bool brief = true) {
     bench_.GrantLeases();
@@ -18,21 +21,24 @@ class FirstOwner : public ::testing::Test {
       bench_.Receive(Bench::Peer(peer), wire::ReadReply{.takes_brief = brief});
     }
     const ring::Layout& layout = bench_.layout();
-    for (int i = 0; keys_.size() < 2; ++i) {
+    // All are this node's first; of the last one the third node is the next owner.
+    for (int i = 0; keys_.size() < 3; ++i) {
+      const NodeId next = keys_.size() < 2 ? second_ : third_;
       const std::string key = "k" + std::to_string(i);
       const auto list = layout.PreferenceList(layout.PartitionOf(ring::TokenOf("b", key)), 3);
-      if (layout.member(list[0]).id == Bench::Self() && layout.member(list[1]).id == second_) {
+      if (layout.member(list[0]).id == Bench::Self() && layout.member(list[1]).id == next) {
         keys_.push_back(key);
       }
     }
   }
 
   // On each of the first keys, in one turn.
-  void Submit(const std::vector<std::string_view>& words, size_t keys = 1) {
-    for (size_t i = 0; i < keys; ++i) {
-      bench_.node().Submit(
-          bench_.now(), ++ticket_,
-          {.bucket = "b", .key = keys_[i], .action = wire::EditAction{.words = PackWords(words)}});
+  void Submit(const std::vector<std::string_view>& words, size_t keys = 1, size_t times = 1) {
+    for (size_t i = 0; i < keys * times; ++i) {
+      bench_.node().Submit(bench_.now(), ++ticket_,
+                           {.bucket = "b",
+                            .key = keys_[i % keys],
+                            .action = wire::EditAction{.words = PackWords(words)}});
     }
     bench_.Pump();
   }
@@ -107,7 +113,7 @@ class FirstOwner : public ::testing::Test {
 
   const NodeId second_ = Bench::Peer(2);
   const NodeId third_ = Bench::Peer(3);
-  Bench bench_{3, {.patch_bytes_min = 0, .lone_reads = 0}};
+  Bench bench_;
   std::vector<std::string> keys_;
   uint64_t ticket_ = 0;
   std::string before_;
@@ -115,15 +121,49 @@ class FirstOwner : public ::testing::Test {
 
 TEST_F(FirstOwner, AsksForAllKeysOfATurnInOneMessage) {
   Start();
-  Submit({"INCR"}, 2);
+  Submit({"INCR"}, 3);
   EXPECT_FALSE(bench_.HasSent<wire::WriteRequest>(second_)) << "before a quorum was read";
-  TellDigests({"", ""});
+  TellDigests({"", "", ""});
   EXPECT_FALSE(bench_.HasSent<wire::DigestRequest>(third_));
   EXPECT_EQ(KeysRead(second_).size() + KeysRead(third_).size(), 0U);
   AcknowledgeWrites();
-  EXPECT_EQ(NumberIn(1), 1);
-  EXPECT_EQ(NumberIn(2), 1);
+  for (const uint64_t ticket : {1, 2, 3}) EXPECT_EQ(NumberIn(ticket), 1);
   EXPECT_EQ(bench_.node().operations_in_flight(), 0U);
+}
+
+class FirstOwnerWithLoneReads : public FirstOwner {
+ protected:
+  FirstOwnerWithLoneReads() : FirstOwner(1) {}
+
+  // Of a turn with so many commands, which are seen through to their end.
+  size_t LoneReadsOf(size_t commands) {
+    Submit({"INCR"}, commands);
+    size_t lone = 0;
+    for (const NodeId peer : {second_, third_}) {
+      for (const auto& read : bench_.Sent<wire::ReadRequest>(peer)) {
+        bench_.Receive(peer, wire::ReadReply{.op = read.op, .same = true, .takes_brief = true});
+        ++lone;
+      }
+    }
+    std::vector<std::string> records;
+    for (size_t i = lone; i < commands; ++i) {
+      records.push_back(storage::EncodeRecord(bench_.Stored(RecordKeyOf(keys_[i]))));
+    }
+    if (!records.empty()) TellDigests(records);
+    AcknowledgeWrites();
+    EXPECT_GT(NumberIn(ticket_), 0);
+    return lone;
+  }
+};
+
+TEST_F(FirstOwnerWithLoneReads, ReadsAloneWhenQuietAndNowAndThenWhenBusy) {
+  Start();
+  for (int turn = 0; turn < 3; ++turn) EXPECT_EQ(LoneReadsOf(1), 1U);
+  size_t lone = 0;
+  for (int turn = 0; turn < 40; ++turn) lone += LoneReadsOf(2);
+  EXPECT_EQ(lone, 3U);
+  LoneReadsOf(1);
+  EXPECT_EQ(LoneReadsOf(1), 1U);
 }
 
 TEST_F(FirstOwner, BuildsOnWhatOnlyAnotherOwnerHolds) {
@@ -139,6 +179,88 @@ TEST_F(FirstOwner, BuildsOnWhatOnlyAnotherOwnerHolds) {
   AcknowledgeWrites();
   EXPECT_EQ(NumberIn(1), 42);
   EXPECT_EQ(NumberIn(2), 1);
+}
+
+TEST_F(FirstOwner, ReadsOnceForAllCommandsOfATurnOnOneKey) {
+  Start();
+  Submit({"INCR"}, 1, 3);
+  TellDigests({""});
+  EXPECT_FALSE(bench_.HasSent<wire::DigestRequest>(second_));
+  AcknowledgeWrites();
+  for (const int64_t ticket : {1, 2, 3}) EXPECT_EQ(NumberIn(ticket), ticket);
+}
+
+// A second command has come while the read of the first was under way. The parameter: the answer
+// to its check overtakes that to the read.
+class FirstOwnerWithCheck : public FirstOwner, public ::testing::WithParamInterface<bool> {
+ protected:
+  void Tell(const std::string& read, const std::string& checked) {
+    const auto asked = bench_.Sent<wire::DigestRequest>(second_);
+    ASSERT_EQ(asked.size(), 2U);
+    std::vector<wire::DigestReply> replies = {
+        {.op = asked[0].op, .digests = {storage::RecordDigest(read)}},
+        {.op = asked[1].op, .digests = {storage::RecordDigest(checked)}}};
+    if (GetParam()) std::ranges::reverse(replies);
+    for (wire::DigestReply& reply : replies) bench_.Receive(second_, std::move(reply));
+  }
+
+  // The second owner holds this, however it is asked from now on.
+  void AnswerReads(const std::string& record) {
+    for (int round = 0; round < 3; ++round) {
+      if (bench_.HasSent<wire::DigestRequest>(second_)) TellDigests({record});
+      for (const auto& read : bench_.Sent<wire::ReadRequest>(second_)) {
+        bench_.Receive(second_, wire::ReadReply{.op = read.op, .record = record});
+      }
+      AcknowledgeWrites();
+    }
+  }
+};
+INSTANTIATE_TEST_SUITE_P(InAnyOrder, FirstOwnerWithCheck, ::testing::Bool());
+
+TEST_P(FirstOwnerWithCheck, ServesBothWithOneReadWhereNothingHasChanged) {
+  Start();
+  Submit({"INCR"});
+  Submit({"INCR"});
+  Tell("", "");
+  EXPECT_FALSE(bench_.HasSent<wire::DigestRequest>(second_));
+  AcknowledgeWrites();
+  EXPECT_EQ(NumberIn(1), 1);
+  EXPECT_EQ(NumberIn(2), 2);
+  EXPECT_EQ(bench_.node().operations_in_flight(), 0U);
+}
+
+TEST_P(FirstOwnerWithCheck, ShowsTheSecondWhatWasWrittenBetweenThem) {
+  Start();
+  const std::string theirs = storage::EncodeRecord(RecordOf(2, 1, "theirs"));
+  Submit({"PERSIST"});
+  Submit({"SETNX", "mine"});
+  Tell("", theirs);
+  AnswerReads(theirs);
+  EXPECT_EQ(NumberIn(2), 0);
+}
+
+TEST_P(FirstOwnerWithCheck, DoesNotServeWhoCameAfterTheCheckHadLeft) {
+  Start();
+  const std::string theirs = storage::EncodeRecord(RecordOf(2, 1, "theirs"));
+  Submit({"PERSIST"});
+  Submit({"PERSIST"});
+  Submit({"SETNX", "mine"});
+  Tell("", "");
+  AnswerReads(theirs);
+  EXPECT_EQ(NumberIn(3), 0);
+}
+
+TEST_P(FirstOwnerWithCheck, ShowsASetThatBecomesLargeWhatTheFirstHasAdded) {
+  Start();
+  std::vector<std::string> members = {"SADD"};
+  for (int i = 0; i < 130; ++i) members.push_back("a member, number " + std::to_string(i));
+  Submit({"SADD", members.back()});
+  Submit({members.begin(), members.end()});
+  Tell("", "");
+  AcknowledgeWrites();
+  AnswerReads(Stored());
+  EXPECT_EQ(NumberIn(1), 1);
+  EXPECT_EQ(NumberIn(2), 129);
 }
 
 TEST_F(FirstOwner, ReadsEachKeyByItselfWhereNoDigestsAreTold) {
