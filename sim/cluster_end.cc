@@ -121,11 +121,7 @@ void Cluster::OnPhase() {
         break;
       }
       EnterPhase(Phase::kDelivering, kDeliverMax);
-      if (plan_.transactions) {
-        for (TransactionJudge::Ask& ask : transactions_.DrawLast(world_.now)) {
-          AskTransaction(std::move(ask));
-        }
-      }
+      if (plan_.transactions) ReadAfterTransactions();
       break;
     case Phase::kLimping:
       if (world_.now >= limp_known_at_ && !workload_->counts_waits()) {

@@ -10,6 +10,7 @@
 #include <fmt/core.h>
 
 #include "sim/cluster_world.h"
+#include "storage/intent.h"
 #include "storage/record_codec.h"
 #include "storage/voted.h"
 
@@ -98,8 +99,19 @@ void Cluster::CountWhileHintsTravel() {
 bool Cluster::AskForCount() {
   // Only there have replicas become equal in what nobody has read.
   const bool compares = plan_.node.anti_entropy_period > Duration{};
-  auto ask = plan_.edits && edits_.watches() && compares ? edits_.DrawCount() : std::nullopt;
-  return ask && Submit(NodeIndex{0}, ask->ticket, std::move(ask->request));
+  if (!plan_.edits || !edits_.watches() || !compares) return false;
+  auto ask = edits_.DrawCount();
+  return ask ? Submit(NodeIndex{0}, ask->ticket, std::move(ask->request)) : BringLateChunk();
+}
+
+bool Cluster::BringLateChunk() {
+  std::optional<wire::WriteRequest> late;
+  for (size_t i = 0; i < nodes_.size(); ++i) {
+    const std::string root = nodes_[i]->RecordOf(edits_.keys()[1]);
+    if (!late) late = edits_.DrawLateChunk(root);
+    if (late && !root.empty()) nodes_[i]->Receive(nodes_[(i + 1) % nodes_.size()]->id(), *late);
+  }
+  return late.has_value();
 }
 
 void Cluster::CheckEdits() {
@@ -143,6 +155,23 @@ void Cluster::AskTransactions() {
 void Cluster::AskTransaction(TransactionJudge::Ask&& ask) {
   const NodeIndex node{static_cast<uint8_t>(random_.Below(plan_.nodes))};
   if (!Submit(node, ask.ticket, std::move(ask.request))) transactions_.Refused(ask.ticket);
+}
+
+void Cluster::ReadAfterTransactions() {
+  const node::BucketTable buckets = BucketsOf(buckets_, nodes_.front()->settings());
+  const size_t owners = std::min<size_t>(buckets.Find(kRegisterBucket).n, nodes_.size());
+  std::vector<std::string> of_majority;
+  for (const std::string& key : transactions_.keys()) {
+    std::string& holder = of_majority.emplace_back();
+    std::map<std::string, size_t> votes;
+    for (const auto& node : nodes_) {
+      const std::string own(storage::HolderIn(node->RecordOf(key)));
+      if (2 * ++votes[own] > owners && !own.empty()) holder = own;
+    }
+  }
+  for (TransactionJudge::Ask& ask : transactions_.DrawLast(world_.now, std::move(of_majority))) {
+    AskTransaction(std::move(ask));
+  }
 }
 
 void Cluster::CheckTransactions() {

@@ -99,6 +99,8 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   void AskQueue();
   // False: nothing is left to ask.
   bool AskForCount();
+  // To all owners of the set; false: there is none to bring.
+  bool BringLateChunk();
   void CountWhileHintsTravel();
   // What is wrong with what they have come to.
   void CheckEdits();
@@ -108,6 +110,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   void AskSessions();
   void AskTransactions();
   void AskTransaction(TransactionJudge::Ask&& ask);
+  void ReadAfterTransactions();
   void CheckTransactions();
   // No disk was lost, nor anything on one.
   bool KeptAllDisks() const;

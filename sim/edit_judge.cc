@@ -179,6 +179,20 @@ std::optional<EditJudge::Ask> EditJudge::DrawCount() {
   return DrawEarlyCount();
 }
 
+std::optional<wire::WriteRequest> EditJudge::DrawLateChunk(std::string_view root) {
+  const bool is_large = type_ == types::Type::kSet && storage::HasChunks(root);
+  if (!is_large || counted_.value_or(0) == 0 || counted_before_late_) return std::nullopt;
+  counted_before_late_ = std::exchange(counted_, {});
+  count_ticket_ = 0;
+  const std::string& member = edits_[next_++].member = "late";
+  const ActorId away{kTickets, 1};
+  lattice::Record chunk;
+  chunk.Edit({.actor = away}, {}, {{.dot = {away, 1}, .field = "s" + member}});
+  return wire::WriteRequest{.key = storage::KeyOfChunk(keys_[1], types::ChunkOf(member, 1)),
+                            .record = storage::EncodeRecord(chunk),
+                            .budget = std::chrono::seconds(1)};
+}
+
 EditJudge::Ask EditJudge::DrawEarlyCount() {
   std::vector<std::string_view> words = {"SCARD"};
   if (type_ == types::Type::kSortedSet) words = {"ZCOUNT", "-inf", "+inf"};
@@ -305,6 +319,10 @@ std::string EditJudge::CheckSet(std::string_view record, bool kept) const {
   const auto all = reader.Next();
   if (kept && counted_ && all && all->number != *counted_) {
     return fmt::format("a set has {} members, and a client is told of {}", all->number, *counted_);
+  }
+  if (kept && counted_before_late_ && all && all->number != *counted_before_late_ + 1) {
+    return fmt::format("a set has {} members with a late one, and a client was told of {} before",
+                       all->number, *counted_before_late_);
   }
   while (const auto member = reader.Next()) {
     if (type_ == types::Type::kStream && !member->text.starts_with('m')) continue;

@@ -24,6 +24,7 @@
 #include "sim/plan.h"
 #include "types/contents.h"
 #include "wire/client_message.h"
+#include "wire/peer_message.h"
 
 namespace eddy::sim {
 
@@ -52,8 +53,12 @@ class EditJudge {
   std::vector<Ask> Draw(VirtualTime now);
   // A plain write of a new key, and SETNX of those whose writes were acknowledged since.
   std::vector<Ask> DrawLocks();
-  // In the end, once: how many members a client is told of. nullopt: that was asked before.
+  // In the end, once, and again after a late chunk: how many members a client is told of. nullopt:
+  // that was asked before.
   std::optional<Ask> DrawCount();
+  // After that, once: a member of a large set that a node has kept which nobody could ask, as its
+  // hint brings it. `root`: the set's own record.
+  std::optional<wire::WriteRequest> DrawLateChunk(std::string_view root);
   // The same while replicas differ: any answer is right, and it must not stick.
   Ask DrawEarlyCount();
   // Nobody has taken it.
@@ -111,6 +116,7 @@ class EditJudge {
   types::Type type_;  // of the set: a plain one, a sorted one, or a stream, from which nothing goes
   uint64_t count_ticket_ = 0;
   std::optional<int64_t> counted_;
+  std::optional<int64_t> counted_before_late_;
   Random random_;
   uint64_t next_ = kTickets;
   std::map<uint64_t, Edit> edits_;  // by ticket

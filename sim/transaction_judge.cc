@@ -121,7 +121,9 @@ TransactionJudge::Ask TransactionJudge::Draw(VirtualTime now) {
   return ask;
 }
 
-std::vector<TransactionJudge::Ask> TransactionJudge::DrawLast(VirtualTime now) {
+std::vector<TransactionJudge::Ask> TransactionJudge::DrawLast(VirtualTime now,
+                                                              std::vector<std::string> holders) {
+  last_holders_ = std::move(holders);
   std::vector<Ask> asks;
   for (size_t key = 0; key < kKeys; ++key) {
     const uint64_t ticket = next_++;
@@ -253,7 +255,9 @@ std::string TransactionJudge::Check(const std::vector<std::string>& records, boo
     const bool was_read = std::ranges::any_of(asked_, [&](const auto& each) {
       return each.second.last && each.second.done && each.second.reads == key;
     });
-    if (!voted->holder.empty() && was_read) return ListName(key) + " is held after it was read";
+    if (was_read && !voted->holder.empty() && voted->holder == last_holders_[key]) {
+      return ListName(key) + " is held after it was read";
+    }
     const std::string look =
         types::Look(std::vector<std::string_view>{"GET"}, *record, WallTime(), 0);
     orders.push_back(OrderIn(TextOf(look)));

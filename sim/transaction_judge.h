@@ -36,8 +36,9 @@ class TransactionJudge {
     wire::ClientRequest request;
   };
   Ask Draw(VirtualTime now);
-  // When faults have stopped: a read of each key, which must be answered.
-  std::vector<Ask> DrawLast(VirtualTime now);
+  // When faults have stopped: a read of each key, which must be answered, and must end the hold of
+  // `holders`, by key. That of a transaction which only a minority has heard of it may not meet.
+  std::vector<Ask> DrawLast(VirtualTime now, std::vector<std::string> holders);
   // Nobody has taken it.
   void Refused(uint64_t ticket) { asked_.erase(ticket); }
   // What is wrong with that; empty: nothing.
@@ -74,6 +75,7 @@ class TransactionJudge {
   const bool repeats_;
   Random random_;
   std::vector<std::string> keys_;
+  std::vector<std::string> last_holders_;
   uint64_t next_ = kTickets;
   std::map<uint64_t, Transaction> asked_;  // by ticket
 };

@@ -57,7 +57,7 @@ INSTANTIATE_TEST_SUITE_P(
         Planted{PlantedBug::kChunksUntold, 40}, Planted{PlantedBug::kHeldIsShown, 60},
         Planted{PlantedBug::kHoldsAnyVersion, 40}, Planted{PlantedBug::kLetGoAsItWas, 30},
         Planted{PlantedBug::kCommitUnwritten, 45}, Planted{PlantedBug::kOutcomesUnread, 60},
-        Planted{PlantedBug::kSessionForgotten, 100}, Planted{PlantedBug::kChunksUnnoticed, 2000},
+        Planted{PlantedBug::kSessionForgotten, 100}, Planted{PlantedBug::kChunksUnnoticed, 100},
         Planted{PlantedBug::kReservedForEver, 700}, Planted{PlantedBug::kDigestsUnheard, 650},
         Planted{PlantedBug::kMisfitAcked, 1200}),
     [](const auto& planted) {
