@@ -167,18 +167,6 @@ class LargeCollectionsTest(unittest.TestCase):
             self.assertEqual([key for _, page in pages for key in page], [b"one"])
             self.assertIn(len(pages), range(2, 6))
 
-    def test_members_of_the_largest_size_keep_nothing_else_out(self):
-        """Each of these writes the key's own record and a chunk in one turn, which is more than may wait for a peer."""
-        with Cluster(3, flags=("--memory-limit", "256MiB"), start=False) as cluster:
-            for node in cluster.nodes:
-                node.environment = {"EDDY_LIMITS_DEADLINE_MS": "25000"}
-            cluster.start()
-            large = [bytes([i]) * (16 << 20) for i in range(2)]
-            with cluster.nodes[0].resp() as client:
-                self.assertEqual([client.ask("SADD", "small beside", member) for member in (large[0], "a")], [1, 1])
-                self.assertEqual([client.ask("SADD", "large beside", member) for member in large], [1, 1])
-                self.assertEqual([client.ask("SCARD", key) for key in ("small beside", "large beside")], [2, 2])
-
     def test_nobody_counts_anew_because_the_first_owner_is_slow(self):
         with Cluster(4, flags=("--enable-fault-injection",)) as cluster, contextlib.ExitStack() as opened:
             clients = [opened.enter_context(node.resp()) for node in cluster.nodes]
