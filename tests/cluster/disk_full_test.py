@@ -3,6 +3,7 @@ on through every node, nothing that was acknowledged is lost, and with room agai
 
 import json
 import os
+import shutil
 import subprocess
 import time
 import unittest
@@ -30,6 +31,14 @@ class DiskFullTest(unittest.TestCase):
     def disk(self, node):
         """The node's data directory as it sees it."""
         return "/proc/%d/root%s" % (node.process.pid, node.directory)
+
+    def kill_and_restart(self, node):
+        """The tmpfs goes with the process, unless somebody has it open; the next process gets a copy on the machine's disk."""
+        disk = os.open(self.disk(node), os.O_RDONLY | os.O_DIRECTORY)
+        self.addCleanup(os.close, disk)
+        node.kill()
+        shutil.copytree("/proc/self/fd/%d" % disk, node.directory, dirs_exist_ok=True)
+        node.restart()
 
     def now(self, asked, node, name):
         status = json.loads(asked.ctl("status", "--json").stdout)
@@ -141,8 +150,7 @@ class DiskFullTest(unittest.TestCase):
                 except AssertionError:
                     # Now and then RocksDB waits for ever, and the manual says what to do: docs/OPERATIONS.md.
                     print("started anew")
-                    alone.kill()
-                    alone.restart()
+                    self.kill_and_restart(alone)
             with alone.resp() as client:
                 self.assertEqual(client.ask("SET", "after", "x"), b"OK")
                 for i in range(stored):
