@@ -160,16 +160,15 @@ void Cluster::AskTransaction(TransactionJudge::Ask&& ask) {
 void Cluster::ReadAfterTransactions() {
   const node::BucketTable buckets = BucketsOf(buckets_, nodes_.front()->settings());
   const size_t owners = std::min<size_t>(buckets.Find(kRegisterBucket).n, nodes_.size());
-  std::vector<std::string> of_majority;
+  TransactionJudge::Holds of_minority;
   for (const std::string& key : transactions_.keys()) {
-    std::string& holder = of_majority.emplace_back();
     std::map<std::string, size_t> votes;
-    for (const auto& node : nodes_) {
-      const std::string own(storage::HolderIn(node->RecordOf(key)));
-      if (2 * ++votes[own] > owners && !own.empty()) holder = own;
+    for (const auto& node : nodes_) ++votes[std::string(storage::HolderIn(node->RecordOf(key)))];
+    for (const auto& [holder, count] : votes) {
+      if (2 * count <= owners) of_minority.emplace(key, holder);
     }
   }
-  for (TransactionJudge::Ask& ask : transactions_.DrawLast(world_.now, std::move(of_majority))) {
+  for (TransactionJudge::Ask& ask : transactions_.DrawLast(world_.now, std::move(of_minority))) {
     AskTransaction(std::move(ask));
   }
 }

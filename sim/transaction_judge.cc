@@ -121,9 +121,8 @@ TransactionJudge::Ask TransactionJudge::Draw(VirtualTime now) {
   return ask;
 }
 
-std::vector<TransactionJudge::Ask> TransactionJudge::DrawLast(VirtualTime now,
-                                                              std::vector<std::string> holders) {
-  last_holders_ = std::move(holders);
+std::vector<TransactionJudge::Ask> TransactionJudge::DrawLast(VirtualTime now, Holds of_minority) {
+  of_minority_ = std::move(of_minority);
   std::vector<Ask> asks;
   for (size_t key = 0; key < kKeys; ++key) {
     const uint64_t ticket = next_++;
@@ -255,7 +254,8 @@ std::string TransactionJudge::Check(const std::vector<std::string>& records, boo
     const bool was_read = std::ranges::any_of(asked_, [&](const auto& each) {
       return each.second.last && each.second.done && each.second.reads == key;
     });
-    if (was_read && !voted->holder.empty() && voted->holder == last_holders_[key]) {
+    if (was_read && !voted->holder.empty() &&
+        !of_minority_.contains({keys_[key], std::string(voted->holder)})) {
       return ListName(key) + " is held after it was read";
     }
     const std::string look =

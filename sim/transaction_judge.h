@@ -7,8 +7,10 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/random.h"
@@ -36,9 +38,11 @@ class TransactionJudge {
     wire::ClientRequest request;
   };
   Ask Draw(VirtualTime now);
-  // When faults have stopped: a read of each key, which must be answered, and must end the hold of
-  // `holders`, by key. That of a transaction which only a minority has heard of it may not meet.
-  std::vector<Ask> DrawLast(VirtualTime now, std::vector<std::string> holders);
+  // By key and transaction.
+  using Holds = std::set<std::pair<std::string, std::string>>;
+  // When faults have stopped: a read of each key, which must be answered and leave the key free.
+  // `of_minority`: holds that only a minority of the owners has, so that the read may miss them.
+  std::vector<Ask> DrawLast(VirtualTime now, Holds of_minority);
   // Nobody has taken it.
   void Refused(uint64_t ticket) { asked_.erase(ticket); }
   // What is wrong with that; empty: nothing.
@@ -75,7 +79,7 @@ class TransactionJudge {
   const bool repeats_;
   Random random_;
   std::vector<std::string> keys_;
-  std::vector<std::string> last_holders_;
+  Holds of_minority_;
   uint64_t next_ = kTickets;
   std::map<uint64_t, Transaction> asked_;  // by ticket
 };
