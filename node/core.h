@@ -210,7 +210,7 @@ class Node::Core {
                       uint64_t program);
   // Asks the others again for a key whose read is under way, where that costs little.
   void CheckForEdits(OpContext& context, const Coordination& read);
-  // The operation that does; 0: none can.
+  // Adds the key to a digest read that has not left yet, and returns its id; 0: none can take it.
   uint64_t AskDigests(OpContext& context, const Coordination& read, std::string_view key,
                       DigestRead::Purpose purpose);
   void ReadAlone(OpContext& context, Coordination read, uint64_t program);

@@ -11,6 +11,8 @@
 #include <variant>
 #include <vector>
 
+#include "base/prefetch.h"
+
 namespace eddy::node {
 
 template <class Op>
@@ -53,7 +55,7 @@ class OperationTable {
     if (index >= slots_.size()) return;
     const auto* const slot = reinterpret_cast<const char*>(&slots_[index]);
     const char* const last = slot + sizeof(slots_[index]) - 1;
-    for (const char* line : {slot, last - kLineBytes, last}) __builtin_prefetch(line);
+    for (const char* line : {slot, last - kCacheLineBytes, last}) __builtin_prefetch(line);
   }
 
   void Erase(uint64_t id) {
@@ -84,7 +86,6 @@ class OperationTable {
 
  private:
   static constexpr uint32_t kWordBits = 64;
-  static constexpr size_t kLineBytes = 64;
 
   uint64_t IdOf(uint32_t index) const {
     return uint64_t{generations_[index]} << 32 | (base_ + index + 1);

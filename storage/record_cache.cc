@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "base/prefetch.h"
 #include "storage/key.h"
 
 namespace eddy::storage {
@@ -14,8 +15,7 @@ namespace eddy::storage {
 namespace {
 
 constexpr size_t kSlotsMin = 8;
-// Of the processor's caches; and after how many of them it reads ahead by itself.
-constexpr size_t kLineBytes = 64;
+// After so many lines of its cache the processor reads ahead by itself.
 constexpr size_t kLinesMax = 16;
 
 // What the allocator gives for so many bytes: four sizes to a doubling. So a record may grow a
@@ -72,10 +72,7 @@ void RecordCache::Fetch(std::span<const std::string_view> keys) const {
     while (part.slots[slot].entry != nullptr && part.slots[slot].hash != hash) {
       slot = (slot + 1) & part.mask();
     }
-    const auto* entry = reinterpret_cast<const char*>(part.slots[slot].entry);
-    for (size_t line = 0; line < part.slots[slot].lines; ++line) {
-      __builtin_prefetch(entry + line * kLineBytes);
-    }
+    Prefetch(part.slots[slot].entry, part.slots[slot].lines * kCacheLineBytes);
   }
 }
 
@@ -118,7 +115,7 @@ void RecordCache::Put(std::string_view key, std::string_view record, uint64_t re
     };
     std::memcpy(entry->key(), key.data(), key.size());
     entry->Set(record, remembered_since, is_outline);
-    const auto lines = static_cast<uint8_t>(std::min(wanted / kLineBytes + 1, kLinesMax));
+    const auto lines = static_cast<uint8_t>(std::min(wanted / kCacheLineBytes + 1, kLinesMax));
     part.slots[slot] = Slot{.entry = entry, .hash = hash, .found = before.found, .lines = lines};
     bytes_ += wanted;
   };

@@ -170,7 +170,7 @@ class ChunkedKey {
   // Requires that its chunks are here.
   void GatherEntries(const StreamRange& range, std::vector<Seen>* seen);
   Rows::value_type* PlaceOfEntry(StreamId id, const ChangesOf& changes);
-  // A command has made it larger, and it is to stay as it was.
+  // Of a view that a command has enlarged: the limit that refuses it, for people; nullopt: none.
   std::optional<std::string> WhyNoMore(const Elements& key) const;
   // Makes the changes of a command that has run on the view.
   void Finish(Elements* key);

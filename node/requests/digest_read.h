@@ -5,7 +5,8 @@
 //   Add(key)* ── Send ──▶ their digests ──▶ a glance at the store ──▶ all equal: the key is opened
 //
 // It repairs nobody and waits for no disk. Where a digest differs, is not told or comes late, the
-// key is opened as `unread`, and a GetOp reads it.
+// key is opened as `unread`, and a GetOp reads it. Of a key that is only checked
+// (node/requests/edit_queue.h) it tells the others' digest, whatever this node holds.
 #pragma once
 
 #include <cstdint>

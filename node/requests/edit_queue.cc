@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "base/prefetch.h"
+
 namespace eddy::node {
 
 namespace {
@@ -64,11 +66,9 @@ const std::vector<EditQueue::Edit>* EditQueue::Checked(OpenedKey* opened) {
 }
 
 void EditQueue::Expect(const std::string& key) const {
-  constexpr size_t kLineBytes = 64;
   const auto found = waiting_.find(key);
   if (found == waiting_.end() || found->second.served.empty()) return;
-  const auto* const edit = reinterpret_cast<const char*>(found->second.served.data());
-  for (size_t at = 0; at < sizeof(Edit); at += kLineBytes) __builtin_prefetch(edit + at);
+  Prefetch(found->second.served.data(), sizeof(Edit));
 }
 
 EditQueue::Turn EditQueue::Take(const OpenedKey& opened) {

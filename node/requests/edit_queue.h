@@ -47,6 +47,7 @@ class EditQueue {
     const Coordination* check = nullptr;  // may be left out
   };
 
+  // The pointers hold until the next edit comes or is taken.
   Wanted Add(Edit&& edit);
   // The check that Add has just asked for is a part of this operation.
   void BeganCheck(const std::string& key, uint64_t op);
@@ -54,8 +55,8 @@ class EditQueue {
   void NoteSent() { ++sends_; }
   // Take comes soon: what it gives has left the processor's cache while the read was under way.
   void Expect(const std::string& key) const;
-  // A check has ended. Null: nobody waits for just that. Else it counts as a read for these edits,
-  // `unread` or with the record as it was before the edits that went before them.
+  // A check has ended. Returns the edits for which it counts as a read; null: none, so far. Then
+  // `*opened` is `unread`, or has the checked record, which lacks what earlier edits have made.
   const std::vector<Edit>* Checked(OpenedKey* opened);
   // The read has ended.
   Turn Take(const OpenedKey& opened);
