@@ -29,6 +29,7 @@ class Scaling(unittest.TestCase):
                        "--connections", "1,9", "--svg", picture, "--dir", self.folder, *SHORT)
         self.assertEqual(done.returncode, 0, done.stderr)
         answer = json.loads(done.stdout)
+        self.assertEqual(answer["left_out"], [])
         points = {(row["series"], row[row["series"]], row["op"]) for row in answer["rows"]}
         self.assertEqual(points, {(series, point, op) for op in ("set", "get") for series, points in (
             ("nodes", (3, 4)), ("keys", (200, 400)), ("value_bytes", (16, 70000)), ("depth", (2,)), ("connections", (1, 9)))
@@ -41,7 +42,6 @@ class Scaling(unittest.TestCase):
             self.assertEqual({name: row[name] for name in others}, {name: base[name] for name in others})
         self.assertEqual((answer["idle"]["nodes"], answer["idle"]["keys"]), (3, 400))
         self.assertLess(answer["idle"]["percent_of_a_core"], 300)
-        self.assertEqual(answer["left_out"], [])
 
         self.assertEqual(os.listdir(self.folder), ["scaling.svg"], "the data is gone")
         drawn = xml.etree.ElementTree.parse(picture).getroot()

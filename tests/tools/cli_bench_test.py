@@ -33,6 +33,12 @@ class BenchTest(CliTest):
             self.assertIn(column, head)
         self.assertTrue(row.endswith("none"), row)
 
+    def test_an_operation_that_takes_longer_than_the_duration_is_waited_for(self):
+        row, = self.ctl_json("bench", "--op", "set", "--door", "native", "--keys", "1", "--no-fill", "--bucket", self.key(),
+                             "--value-bytes", "1000000", "--connections", "1", "--depth", "1", "--duration", "1ms",
+                             "--warm-up", "0ms")["rows"]
+        self.assertGreater(row["operations"], 0)
+
     def test_a_process_that_is_not_there(self):
         ended = self.run_ctl("bench", "--door", "native", "--keys", "10", "--pids", "999999999")
         self.assertEqual(ended.returncode, USAGE)
@@ -40,7 +46,8 @@ class BenchTest(CliTest):
 
     def test_ycsbs_workloads(self):
         short = ("--keys", "200", "--value-bytes", "100", "--duration", "200ms", "--warm-up", "20ms")
-        rows = self.ctl_json("bench", "--workload", "a,b,c,d,e,f", *short)["rows"]
+        # At a rate, there are enough requests for the rare kinds however slow the machine is.
+        rows = self.ctl_json("bench", "--workload", "a,b,c,d,e,f", "--rate", "1000", *short)["rows"]
         kinds = {"ycsb-a": {"read", "update"}, "ycsb-b": {"read", "update"}, "ycsb-c": {"read"},
                  "ycsb-d": {"read", "insert"}, "ycsb-e": {"scan", "insert"}, "ycsb-f": {"read", "rmw"}}
         self.assertEqual({row["op"]: set(row["kinds"]) for row in rows}, kinds)
@@ -62,7 +69,8 @@ class BenchTest(CliTest):
         bucket = self.key()
         self.ctl("put", "key:000000000000", "to be replaced", "--bucket", bucket)
         row, = self.ctl_json("bench", "--mix", "rmw=1", "--bucket", bucket, "--keys", "1", "--no-fill", "--value-bytes", "10",
-                             "--connections", "1", "--duration", "100ms", "--warm-up", "0ms")["rows"]
+                             "--connections", "1", "--depth", "1", "--rate", "100", "--duration", "100ms",
+                             "--warm-up", "0ms")["rows"]
         self.assertGreater(row["kinds"]["rmw"]["operations"], 1)
         self.assertEqual(len(self.ctl("get", "key:000000000000", "--bucket", bucket)), 10)
 

@@ -255,7 +255,7 @@ Result<BenchRow> Measure(const Output& output, const BenchCell& cell, const Load
     }
     return Fail(Code::kUnavailable,
                 text + (load->unsent > 0 ? ": ask for a lower --rate, or see eddyctl status"
-                                         : ": see eddyctl status, or give more --duration"));
+                                         : ": see eddyctl status, or give more --timeout"));
   }
   BenchRow row{.cell = cell,
                .load = std::move(*load),

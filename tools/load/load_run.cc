@@ -139,7 +139,14 @@ class Load {
     tally_.Begin(false, now_);
     events_.measuring();
     asked_until_ = now_ + options_.duration;
-    return TurnUntil(asked_until_);
+    if (const Status measured = TurnUntil(asked_until_); !measured) return measured;
+    // Servers that take longer for an answer than the measurement lasts are slow, not dead.
+    const MonotonicTime given_up = asked_until_ + options_.timeout;
+    while (tally_.operations() == 0 && now_ < given_up && !events_.stop()) {
+      if (const Status turned = Turn(given_up); !turned) return turned;
+      asked_until_ = now_;
+    }
+    return {};
   }
 
   Status RunOpen() {

@@ -41,7 +41,8 @@ struct LoadOptions {
   size_t value_bytes = 100;
   uint64_t seed = 1;
   // True: every key is written once, in order, and the run ends. Otherwise the run takes warm-up
-  // and duration; in an open loop then `timeout` at most for what is outstanding.
+  // and duration, and then `timeout` at most: in an open loop for what is outstanding, in a closed
+  // one for the first answer, if none has come.
   bool fill = false;
   Duration warm_up{};
   Duration duration{};

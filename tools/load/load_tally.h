@@ -88,6 +88,8 @@ class LoadTally {
   // The seconds that are over by `now`, those alone that no call gave before.
   std::vector<LoadSecond> TakeSeconds(MonotonicTime now);
 
+  uint64_t operations() const { return result_.operations; }
+
   // `asked_until`, at most `now`: since then nothing was asked, so that silence is no pause.
   LoadResult End(MonotonicTime now, MonotonicTime asked_until);
 
