@@ -69,7 +69,7 @@ class FaultsTest(unittest.TestCase):
             try:
                 client.send("SET", "k", "stale")
                 # Which takes n2 longer than a request may take.
-                harness.wait_until(lambda: other.ask("SET", "k", "new") and self.is_missed(n2, "n1"), "n1 to be missed")
+                harness.wait_until(lambda: write_all(other, {"k": "new"}) and self.is_missed(n2, "n1"), "n1 to be missed")
             finally:
                 n1.signal(signal.SIGCONT)
             with self.assertRaisesRegex(harness.RespError, "stood still"):

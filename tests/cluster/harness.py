@@ -125,6 +125,9 @@ class Node:
 
     def signal(self, number):
         self.process.send_signal(number)
+        if number == signal.SIGSTOP:
+            # Until one thread has taken the signal the others go on, and might answer what the test sends next.
+            os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def end(self):
         """Waits for the process to end and gives its exit code."""
