@@ -410,6 +410,8 @@ void Process::OnPeerMessage(NodeId from, wire::PeerMessage&& message) {
                                      publication->sharded);
   } else if (cluster::IsOfCluster(message)) {
     cluster_->Receive(now(), from, std::move(message));
+    // At once: a command of the same turn would go by settings that the cluster has left behind.
+    ExchangeViews();
   } else {
     shard_->Receive(from, std::move(message));
   }

@@ -1,6 +1,8 @@
 // ACL SETUSER and DELUSER: the members decide on users together, and the answer comes when they
 // have.
+#include <algorithm>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -22,14 +24,44 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-// A rule as Redis has it, with passwords hashed: they go no further than this.
-Status ApplyRule(std::string_view rule, access::User* user) {
-  if (rule.starts_with('>')) return user->Apply(access::HashChosen(rule.substr(1)));
-  if (!rule.starts_with('<')) return user->Apply(rule);
-  for (const std::string& hash : user->passwords()) {
-    if (access::PasswordIs(rule.substr(1), hash)) return user->Apply("!" + hash);
+// Null: the user has no such password.
+const std::string* HashOf(std::string_view password, const access::User& user) {
+  const auto found = std::ranges::find_if(user.passwords(), [&](const std::string& hash) {
+    return access::PasswordIs(password, hash);
+  });
+  return found == user.passwords().end() ? nullptr : &*found;
+}
+
+// A rule as Redis has it, with passwords hashed: they go no further than this. One that the user
+// had `before` keeps its salt, so that the same rules make the same user again.
+Status ApplyRule(std::string_view rule, const access::User& before, access::User* user) {
+  if (!rule.starts_with('>') && !rule.starts_with('<')) return user->Apply(rule);
+  const std::string_view password = rule.substr(1);
+  if (rule.starts_with('>')) {
+    const std::string* const known = HashOf(password, before);
+    const bool is_salted = known != nullptr && access::IsSlow(*known);
+    return user->Apply(is_salted ? *known : access::HashChosen(password));
   }
+  if (const std::string* const hash = HashOf(password, *user)) return user->Apply("!" + *hash);
   return Fail(Code::kInvalidArgument, "the user has no such password to take back");
+}
+
+// What the user's rules are after these; an error has the text for the client.
+Result<std::string> RulesAfter(const Authority& authority, std::string_view name,
+                               std::span<const std::string> rules) {
+  const auto known = authority.users().find(name);
+  const access::User before = known != authority.users().end() ? known->second
+                              : name == kDefaultUser           ? *access::User::Parse(kOpenDefault)
+                                                               : access::User();
+  access::User user = before;
+  for (const std::string_view rule : rules) {
+    if (const Status ok = ApplyRule(rule, before, &user); !ok) {
+      return Fail(Code::kInvalidArgument,
+                  fmt::format("ERR Error in ACL SETUSER modifier '{}': {}",
+                              rule.starts_with('>') ? ">.." : rule, ok.error().text));
+    }
+  }
+  return user.Rules();
 }
 
 cluster::SettingsChange ChangeOf(const Authority& authority, std::string_view user,
@@ -53,31 +85,36 @@ void RespRunAclSetUser(const RespCall& call) {
   const Authority& authority = *call.options.authority;
   const std::string_view name = call.arguments[2];
   if (!IsText(name)) return call.Error("ERR Usernames can't contain spaces or null characters");
-  const auto known = authority.users().find(name);
-  access::User user = known != authority.users().end() ? known->second
-                      : name == kDefaultUser           ? *access::User::Parse(kOpenDefault)
-                                                       : access::User();
-  for (const std::string_view rule : call.arguments.subspan(3)) {
-    if (const Status ok = ApplyRule(rule, &user); !ok) {
-      return call.Error(fmt::format("ERR Error in ACL SETUSER modifier '{}': {}",
-                                    rule.starts_with('>') ? ">.." : rule, ok.error().text));
-    }
-  }
-  const std::string rules = user.Rules();
-  if (!IsUtf8(rules)) return call.Error("ERR Error in ACL SETUSER: rules are text in UTF-8");
-  RespDecide(call, {ChangeOf(authority, name, Json(rules).dump())}, RespWriteOk);
+  std::vector<std::string> given(call.arguments.begin() + 3, call.arguments.end());
+  const auto rules = RulesAfter(authority, name, given);
+  if (!rules) return call.Error(rules.error().text);
+  if (!IsUtf8(*rules)) return call.Error("ERR Error in ACL SETUSER: rules are text in UTF-8");
+  RespDecide(call, {ChangeOf(authority, name, Json(*rules).dump())}, RespWriteOk,
+             [&authority, name = std::string(name), given = std::move(given)] {
+               const auto known = authority.users().find(name);
+               return known != authority.users().end() &&
+                      RulesAfter(authority, name, given).value_or("") == known->second.Rules();
+             });
 }
 
 void RespRunAclDelUser(const RespCall& call) {
   if (call.options.authority == nullptr) return call.Error(kRespNoAuthority);
   const Authority& authority = *call.options.authority;
   std::vector<cluster::SettingsChange> changes;
+  std::vector<std::string> names;
   for (const std::string_view name : call.arguments.subspan(2)) {
     if (name == kDefaultUser) return call.Error("ERR The 'default' user cannot be removed");
-    if (authority.users().contains(name)) changes.push_back(ChangeOf(authority, name, {}));
+    if (!authority.users().contains(name)) continue;
+    changes.push_back(ChangeOf(authority, name, {}));
+    names.emplace_back(name);
   }
   const auto count = static_cast<int64_t>(changes.size());
-  RespDecide(call, changes, [count](RespWriter* writer) { writer->Integer(count); });
+  RespDecide(
+      call, changes, [count](RespWriter* writer) { writer->Integer(count); },
+      [&authority, names = std::move(names)] {
+        return std::ranges::none_of(
+            names, [&](const std::string& name) { return authority.users().contains(name); });
+      });
 }
 
 }  // namespace eddy::server

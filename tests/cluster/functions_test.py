@@ -1,6 +1,7 @@
 """Libraries of functions: loaded through one node, called through all, and kept by the members."""
 
 import concurrent.futures
+import signal
 import unittest
 
 import harness
@@ -86,6 +87,17 @@ class FunctionsTest(unittest.TestCase):
             for words, reply in ((("LOAD", library("a", 1)), b"a"), (("DELETE", "a"), b"OK")):
                 for _ in range(2):
                     self.assertEqual(list(pool.map(lambda client: client.ask("FUNCTION", *words), self.clients)), [reply] * 3)
+
+    def test_a_node_may_be_told_in_the_turn_in_which_it_hears_that_it_is_so(self):
+        late = self.cluster.nodes[2]
+        for words, reply in ((("LOAD", library("a", 1)), b"a"), (("DELETE", "a"), b"OK")):
+            late.signal(signal.SIGSTOP)
+            try:
+                self.assertEqual(self.ask("FUNCTION", *words), reply)
+                self.clients[2].send("FUNCTION", *words)
+            finally:
+                late.signal(signal.SIGCONT)
+            self.assertEqual(self.clients[2].receive(), reply)
 
     def test_a_file_is_read_as_editors_save_it_or_refused_with_the_cause(self):
         for code in ("\ufeff" + SHOP, SHOP.replace("\n", "\r\n"), "\n" + SHOP, SHOP + "-- " + "x" * 200_000):

@@ -1,5 +1,6 @@
 """Users and what they may do, at every door, with the clients that people have."""
 
+import concurrent.futures
 import hashlib
 import json
 import os
@@ -86,6 +87,20 @@ class UsersTest(unittest.TestCase):
         with self.assertRaisesRegex(redis.ResponseError, "cannot be removed"):
             root.acl_deluser("default")
         self.assertIn("root at ", self.as_root(self.n2, "settings", "history").stdout.decode())
+
+    def test_a_cluster_client_may_tell_all_nodes_at_once(self):
+        roots = [self.client(node, username="root", password=self.root[1]["EDDY_PASSWORD"]) for node in self.cluster.nodes]
+        with concurrent.futures.ThreadPoolExecutor(3) as pool:
+            for _ in range(2):
+                told = pool.map(lambda root: root.execute_command("ACL SETUSER", "eve", "on", ">one", "~eve:*", "+get"), roots)
+                self.assertEqual(list(told), [True] * 3)
+            # It has the password once, however often it was given.
+            roots[0].execute_command("ACL SETUSER", "eve", "<one")
+            with self.assertRaisesRegex(redis.ResponseError, "WRONGPASS"):
+                self.client(self.n1, username="eve", password="one").ping()
+            harness.wait_until(lambda: len({self.as_root(node, "user", "list", "--json").stdout for node in self.cluster.nodes}) == 1,
+                               "all to know it")
+            self.assertIn(1, list(pool.map(lambda root: root.acl_deluser("eve"), roots)))
 
     def test_http_asks_for_a_password(self):
         self.assertEqual(self.curl("/kv/shop/a"), 401)
