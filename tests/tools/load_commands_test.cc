@@ -1,11 +1,14 @@
 #include "tools/backup/load_commands.h"
 
 #include <algorithm>
+#include <cmath>
+#include <set>
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include "base/words.h"
+#include "types/chunks.h"
 #include "types/command.h"
 
 namespace eddy::tools {
@@ -21,7 +24,8 @@ Collection LargeCollection(Type type, int elements) {
   for (int i = 0; i < elements; ++i) {
     Collection::Element& element = collection.elements.emplace_back();
     if (type != Type::kList) element.name = fmt::format("element {}", i);
-    if (type != Type::kSet) element.value = fmt::format("value {}", i % 7);
+    if (type == Type::kHash || type == Type::kList) element.value = fmt::format("value {}", i % 7);
+    if (type == Type::kSortedSet) element.score = i == 0 ? INFINITY : i % 11 / 3.0;
     if (type == Type::kHash && i % 3 == 0) {
       element.expires_at = kLoadTime + std::chrono::hours(1 + i % 2);
     }
@@ -47,7 +51,7 @@ lattice::Record Loaded(const std::vector<std::string>& commands) {
 }
 
 TEST(LoadCommands, MakeTheCollectionInSeveralSteps) {
-  for (const Type type : {Type::kHash, Type::kSet, Type::kList}) {
+  for (const Type type : {Type::kHash, Type::kSet, Type::kSortedSet, Type::kList}) {
     const Collection collection = LargeCollection(type, 12'000);
     ASSERT_TRUE(IsMadeByCommands(collection));
     const auto commands = LoadCommands(collection, kLoadTime + std::chrono::days(1));
@@ -55,19 +59,30 @@ TEST(LoadCommands, MakeTheCollectionInSeveralSteps) {
     const lattice::Record record = Loaded(commands);
     const types::Elements key(record, kLoadTime);
     EXPECT_EQ(key.expires_at(), kLoadTime + std::chrono::days(1));
-    // Fields come in the order in which they were changed last, and an expiry is a change.
     const auto sorted = [&](Collection whole) {
-      if (type == Type::kHash) std::ranges::sort(whole.elements, {}, &Collection::Element::name);
+      if (type != Type::kList) std::ranges::sort(whole.elements, {}, &Collection::Element::name);
       return whole;
     };
     EXPECT_TRUE(sorted(types::CollectionOf(key)) == sorted(collection)) << types::NameOf(type);
   }
 }
 
-TEST(LoadCommands, LeaveSmallOnesAndThoseWithoutChunksAlone) {
+TEST(LoadCommands, LeaveSmallOnesAndStreamsAlone) {
   EXPECT_FALSE(IsMadeByCommands(LargeCollection(Type::kSet, 1000)));
-  EXPECT_FALSE(IsMadeByCommands(LargeCollection(Type::kSortedSet, 12'000)));
+  EXPECT_FALSE(IsMadeByCommands(LargeCollection(Type::kStream, 12'000)));
   EXPECT_FALSE(IsMadeByCommands({}));
+}
+
+TEST(LoadCommands, ComeToEachChunkAboutOnce) {
+  const auto commands = LoadCommands(LargeCollection(Type::kSet, 50'000), lattice::Sibling::kNever);
+  size_t chunks = 0;
+  for (const std::string& command : commands) {
+    std::set<std::string> named;
+    const auto words = UnpackWords(command);
+    for (const auto word : *words) named.insert(types::ChunkOf(word, types::kChunkLevelsMax));
+    chunks += named.size();
+  }
+  EXPECT_LT(chunks, 8192 + 2 * commands.size());
 }
 
 TEST(LoadCommands, TakeALargeElementAtATime) {

@@ -1,6 +1,7 @@
-// The commands that put a large hash, set or list together, part by part. So its elements lie in
-// chunks (types/chunks.h), and no node is held up by all of them at once, as by a record that comes
-// back whole. Between the first one and the last a reader sees a part of it. Pure.
+// The commands that put a large hash, set, sorted set or list together, part by part. So its
+// elements lie in chunks (types/chunks.h), and no node is held up by all of them at once, as by a
+// record that comes back whole. Between the first one and the last a reader sees a part of it.
+// Pure.
 #pragma once
 
 #include <cstddef>
@@ -12,7 +13,7 @@
 
 namespace eddy::tools {
 
-// Whether a collection is better made so. Sorted sets and streams have no chunks.
+// Whether a collection is better made so. A stream comes whole, with its groups.
 bool IsMadeByCommands(const types::Collection& collection);
 
 // Each packed (base/words.h), for wire::EditAction. The first one replaces what there was. Requires

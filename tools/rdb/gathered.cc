@@ -15,8 +15,8 @@ void Gathered::Refuse(std::string text) {
 }
 
 size_t Gathered::bytes_max() const {
-  const bool is_one_record = type_ == types::Type::kSortedSet || type_ == types::Type::kStream;
-  return is_one_record ? kWrittenRecordBytesMax : kRecordBytesMax;
+  // A stream comes as one record (tools/backup/load_commands.h).
+  return type_ == types::Type::kStream ? kWrittenRecordBytesMax : kRecordBytesMax;
 }
 
 void Gathered::Count(size_t bytes) {
