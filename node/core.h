@@ -323,6 +323,8 @@ class Node::Core {
   bool LookByNames(OpContext& context, const LargeRequest& request);
   void RunCommands(OpContext& context, uint64_t program);
   bool RunCommand(WallTime now, const ProgramOp::Key& key, LargeCommand* command);
+  // Those for which their turn had no room are the first of the next one.
+  void PutBackCommands(OpContext& context, ProgramOp& program);
   void EndCommands(OpContext& context, uint64_t program, wire::ClientReply&& reply);
   void OpenLarge(OpContext& context, ProgramOp& program, ProgramOp::Key* key);
   // What the operation's keys are lacking, or have to empty, is asked for; false: that is nothing.

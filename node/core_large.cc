@@ -8,6 +8,7 @@
 // looks at some elements by their names needs no turn.
 #include <algorithm>
 #include <limits>
+#include <ranges>
 #include <utility>
 
 #include "base/check.h"
@@ -24,20 +25,28 @@ namespace {
 
 // Chunks that are read side by side for one operation.
 constexpr size_t kChunksAtOnce = 1024;
-// Where a look needs more than so many, they are read a page at a time.
+// Where a look needs more than so many that lie close together, they are read a page at a time.
 constexpr size_t kChunksByName = 8;
+// A look that names elements of more takes its turn at the first owner, who knows how large they
+// are.
+constexpr size_t kChunksWithoutBook = 64;
 // No element takes less in a record.
 constexpr size_t kElementBytesMin = 16;
 
 // One that only looks like it costs a look at the key's chunks.
 bool IsTend(const EditQueue::Edit& edit) { return edit.words.ends_with(types::kTend); }
 
+// A collection may take longer than one request.
+void Prolong(Coordination* coordination, const OpContext& context) {
+  coordination->deadline =
+      std::max(coordination->deadline, context.now.monotonic + context.options.deadline_default);
+}
+
 Coordination OfChunk(const ProgramOp& program, const ProgramOp::Key& key, std::string_view chunk,
                      const OpContext& context) {
   Coordination one = program.For(key);
   if (!chunk.empty()) one.key = storage::KeyOfChunk(key.key, chunk);
-  // A collection may take longer than one request.
-  one.deadline = std::max(one.deadline, context.now.monotonic + context.options.deadline_default);
+  Prolong(&one, context);
   one.origin.since = context.now.monotonic;
   return one;
 }
@@ -140,6 +149,7 @@ bool Node::Core::LookByNames(OpContext& context, const LargeRequest& request) {
   const auto words = UnpackWords(request.look.words);
   if (types::MannerOf(*words) != types::Manner::kLooks) return false;
   if (!key.Run(*words, command.random) && !key.lacking().any()) return false;
+  if (key.lacking().chunks.size() > kChunksWithoutBook) return false;
   program.commands().push_back(std::move(command));
   Make<ProgramOp>(std::move(program));
   RunCommands(context, id);
@@ -204,6 +214,13 @@ void Node::Core::RunCommands(OpContext& context, uint64_t id) {
       operations_.Erase(id);
       return TakeLarge(context, std::move(request));
     }
+    // The turn is full: what is left waits for the next one, unless it is too much by itself.
+    const bool is_first = &command == &program.commands().front();
+    if (!is_first && chunked.reached().bytes > options_.chunks.reach_bytes) break;
+    if (auto error = WhyTooFar(chunked.reached(), options_.chunks); error && is_first) {
+      command.reply = wire::ClientReply{.error = *std::move(error)};
+      break;
+    }
     for (const LargeCommand& later : program.commands()) {
       if (!later.reply && !later.edit.words.empty()) {
         chunked.Foresee(*UnpackWords(later.edit.words));
@@ -212,7 +229,23 @@ void Node::Core::RunCommands(OpContext& context, uint64_t id) {
     FetchChunks(context, id);
     return;
   }
+  program.large().has_run = true;
   if (!ClearChunks(context, id)) WriteProgram(context, id);
+}
+
+void Node::Core::PutBackCommands(OpContext& context, ProgramOp& program) {
+  if (!program.large().has_run) return;
+  std::vector<LargeCommand>& commands = program.commands();
+  const auto rest = std::ranges::find_if(commands, [](const auto& one) { return !one.reply; });
+  std::vector<EditQueue::Edit> edits;
+  for (LargeCommand& command : std::ranges::subrange(rest, commands.end())) {
+    Coordination& coordination = command.edit.coordination;
+    if (!command.edit.look) recent_.Forget(coordination.origin.request);
+    Prolong(&coordination, context);
+    edits.push_back(std::move(command.edit));
+  }
+  commands.erase(rest, commands.end());
+  if (!edits.empty()) edits_.PutBack(program.keys().front().key, std::move(edits));
 }
 
 void Node::Core::EndCommands(OpContext& context, uint64_t id, wire::ClientReply&& reply) {
@@ -328,7 +361,8 @@ bool Node::Core::FetchChunks(OpContext& context, uint64_t id) {
     if (!key.large) continue;
     const auto& lacking = key.large->chunked->lacking();
     // What this node has begun to write is not in a page yet. Who only looks need not see it.
-    if (lacking.count || (looks && lacking.chunks.size() > kChunksByName)) {
+    const bool are_many = looks && lacking.chunks.size() > kChunksByName;
+    if (lacking.count || (are_many && key.large->chunked->LacksDensely())) {
       work.awaited = 1;
       work.counts = lacking.count;
       BeginScan(context, id, key.key, lacking.count ? std::string() : *lacking.chunks.begin());

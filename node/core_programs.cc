@@ -133,6 +133,9 @@ void Node::Core::RunProgram(OpContext& context, uint64_t id) {
       one_order ? std::vector<std::string>() : overlay.Outgrown(options_.chunks);
   for (const std::string& key : outgrown) OpenLarge(context, program, program.Find(key));
   if (!outgrown.empty()) return RunProgram(context, id);
+  if (auto error = WhyTooFar(program.NoteReached(), options_.chunks)) {
+    return EndProgram(context, id, {.error = std::move(error)});
+  }
   if (FetchChunks(context, id)) return;
   if (output.waits_as) return SleepProgram(context, id, std::move(output));
   if (output.reserves_for > Duration{}) {
@@ -229,6 +232,7 @@ void Node::Core::EndPart(OpContext& context, EndedPart&& part) {
 }
 
 void Node::Core::EndProgram(OpContext& context, uint64_t id, wire::ClientReply&& reply) {
+  PutBackCommands(context, std::get<ProgramOp>(*operations_.Find(id)));
   LetGo(context, id);
   if (!std::get<ProgramOp>(*operations_.Find(id)).commands().empty()) {
     return EndCommands(context, id, std::move(reply));

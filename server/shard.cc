@@ -40,6 +40,8 @@ node::NodeOptions OptionsOf(const Config& config, unsigned partition_bits) {
   options.operations_max = config.operations_max;
   options.value_bytes_max = config.value_bytes_max;
   options.chunks.order_bytes = *config.memory_limit_bytes / 4;
+  options.chunks.reach_bytes =
+      std::max<size_t>(options.chunks.reach_bytes, *config.memory_limit_bytes / 8);
   options.durability = config.durability;
   options.background.bytes_per_second = config.background_bytes_per_second;
   options.background.foreground_p99_max = config.foreground_p99_max;

@@ -86,8 +86,25 @@ Contents ChunkedKey::Total() const {
 ChunkedKey::Rows::value_type* ChunkedKey::Need(const std::string& chunk) {
   if (const auto row = rows_.find(chunk); row != rows_.end()) return &*row;
   if (cleared_.contains(chunk)) return RowOf(chunk);
-  lacking_.chunks.insert(chunk);
+  if (lacking_.chunks.insert(chunk).second) {
+    ++reached_.chunks;
+    reached_.bytes += BytesIn(chunk);
+  }
   return nullptr;
+}
+
+size_t ChunkedKey::BytesIn(const std::string& chunk) const {
+  if (book_ == nullptr) return 0;
+  const auto booked = book_->chunks().find(chunk);
+  return booked == book_->chunks().end() ? 0 : booked->second.bytes;
+}
+
+bool ChunkedKey::LacksDensely() const {
+  if (book_ == nullptr || lacking_.chunks.empty()) return false;
+  // A chunk in a page costs about half as much as one that is asked for by name.
+  auto next = book_->chunks().lower_bound(*lacking_.chunks.begin());
+  std::ranges::advance(next, std::ssize(lacking_.chunks) * 2, book_->chunks().end());
+  return next == book_->chunks().end() || next->first > *lacking_.chunks.rbegin();
 }
 
 bool ChunkedKey::HasAll(const std::set<std::string>& chunks) {
@@ -101,13 +118,16 @@ bool ChunkedKey::HasCounts() {
     lacking_.count = true;
     return false;
   }
+  const Reached by_commands = reached_;
   bool has = true;
   for (const std::string& chunk : book_->Outdated(terms_.now)) {
     Rows::value_type* const row = Need(chunk);
     if (row != nullptr) Recount(row);
     has = has && row != nullptr;
   }
-  return has && Settle();
+  has = has && Settle();
+  reached_ = by_commands;
+  return has;
 }
 
 void ChunkedKey::Book(const std::string& chunk, const Record& record, const Contents& contents) {
@@ -185,7 +205,11 @@ void ChunkedKey::Foresee(std::span<const std::string_view> words) {
   if (levels_ == 0 || !HasCounts()) return;
   const Reach reach = ReachOf(words, 0);
   for (const std::string_view name : reach.names) {
-    for (unsigned level = 1; level <= levels_; ++level) Need(ChunkOf(name, level));
+    for (unsigned level = 1; level <= levels_; ++level) {
+      const std::string chunk = ChunkOf(name, level);
+      if (reached_.bytes + BytesIn(chunk) > limits_.reach_bytes) return;
+      Need(chunk);
+    }
   }
 }
 
@@ -221,7 +245,9 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
   terms_.random = random;
   terms_.dots = DotsFor(words);
   Elements key(view_, terms_, beyond_, next_page_);
-  const std::vector<std::string_view> instead(reach.words.begin(), reach.words.end());
+  const std::vector<std::string> for_view =
+      reach.figures == 0 ? std::vector<std::string>() : WordsForView(words, reach, skipped_);
+  const std::vector<std::string_view> instead(for_view.begin(), for_view.end());
   std::string reply = RunOn(instead.empty() ? words : instead, &key, random);
   if (MannerOf(words) == Manner::kLooks) return reply;
   if (key.type() != Type::kNone && key.size() > total.counts[key.type()]) {

@@ -73,7 +73,8 @@ class ChunkedKey {
   void Suspect();
   // Whether a command can make a collection so large that it gets chunks.
   static bool Grows(std::string_view command);
-  // The chunks that this command names are noted as lacking, as far as they are.
+  // The chunks that this command names are noted as lacking, as far as they are and `reached` stays
+  // within the limit.
   void Foresee(std::span<const std::string_view> words);
 
   struct Lacking {
@@ -83,6 +84,15 @@ class ChunkedKey {
     bool any() const { return count || !chunks.empty(); }
   };
   const Lacking& lacking() const { return lacking_; }
+  // Whether those chunks lie so close together that it is best to read all from the first on.
+  bool LacksDensely() const;
+  // The chunks that were lacking for commands so far, by the book. Not those that are needed to
+  // count right: no command could do without them.
+  struct Reached {
+    size_t chunks = 0;
+    size_t bytes = 0;
+  };
+  const Reached& reached() const { return reached_; }
   // What a quorum holds of a chunk that was lacking. What it borrows stays until Edits.
   void Add(const std::string& chunk, lattice::Excerpt record);
   // Of a chunk, in the order of their names; then that these were all.
@@ -138,6 +148,8 @@ class ChunkedKey {
   // Likewise.
   bool HasAll(const std::set<std::string>& chunks);
   bool HasCounts();
+  // By the book; 0 without one.
+  size_t BytesIn(const std::string& chunk) const;
   void Book(const std::string& chunk, const lattice::Record& record, const Contents& contents);
   // Reads all of it for that.
   void Recount(Rows::value_type* row);
@@ -151,6 +163,7 @@ class ChunkedKey {
   bool GatherNames(std::span<const std::string_view> names, std::vector<Seen>* seen);
   bool GatherEnds(size_t left, size_t right, std::vector<Seen>* seen);
   static void KeepEnds(size_t left, size_t right, std::vector<Seen>* list);
+  bool GatherStretch(size_t first, size_t count, std::vector<Seen>* seen);
   bool GatherSome(size_t count, uint64_t random, std::vector<Seen>* seen);
   bool GatherPage(size_t count, uint64_t cursor, std::vector<Seen>* seen);
   template <class Wanted>
@@ -199,6 +212,7 @@ class ChunkedKey {
   Rows rows_;
   std::optional<RootIndex> root_index_;
   Lacking lacking_;
+  Reached reached_;
   std::set<std::string> cleared_;
   std::unordered_set<uint64_t> counted_;  // lookup only: hashes of the first rows' fields
   bool settled_ = false;
@@ -207,6 +221,7 @@ class ChunkedKey {
   std::vector<std::pair<lattice::Dot, Rows::value_type*>> origins_;  // of its siblings
   Contents beyond_;                                                  // the view
   uint64_t next_page_ = 0;
+  size_t skipped_ = 0;  // elements before the stretch of a list that the view lacks
 };
 
 }  // namespace eddy::types

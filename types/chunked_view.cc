@@ -29,6 +29,8 @@ bool ChunkedKey::Gather(const Reach& reach, uint64_t random, std::vector<Seen>* 
       return true;
     case Reach::Kind::kEnds:
       return GatherEnds(reach.left, reach.right, seen);
+    case Reach::Kind::kStretch:
+      return GatherStretch(reach.left, reach.count, seen);
     case Reach::Kind::kSome:
       return GatherSome(reach.count, random, seen);
     case Reach::Kind::kPage:
@@ -145,6 +147,23 @@ bool ChunkedKey::GatherEnds(size_t left, size_t right, std::vector<Seen>* seen) 
   return true;
 }
 
+bool ChunkedKey::GatherStretch(size_t first, size_t count, std::vector<Seen>* seen) {
+  // Those of the key's own record may all lie before the stretch, or all behind it.
+  const size_t from = first - std::min(first, root().contents.counts[Type::kList]);
+  std::set<std::string> chunks;
+  size_t before = skipped_ = 0;
+  auto next = book_->chunks().lower_bound(ChunkAt(UINT64_MAX));
+  for (; next != book_->chunks().end() && before < first + count; ++next) {
+    before += next->second.counts[Type::kList];
+    if (before <= from) {
+      skipped_ = before;
+    } else {
+      chunks.insert(next->first);
+    }
+  }
+  return GatherRows(chunks, true, seen, HasPosition);
+}
+
 bool ChunkedKey::GatherSome(size_t count, uint64_t random, std::vector<Seen>* seen) {
   const Contents total = Total();
   const Type type = ShownOf(total.counts);
@@ -172,8 +191,11 @@ bool ChunkedKey::GatherPage(size_t count, uint64_t cursor, std::vector<Seen>* se
   const auto at_end = [&] {
     return next == book_->chunks().end() || IsOfList(next->first) || IsOfStream(next->first);
   };
-  for (; found < count && !at_end(); ++next) {
+  // COUNT is a wish: a page may be shorter.
+  constexpr size_t kPageBytesMax = size_t{4} << 20;
+  for (size_t bytes = 0; found < count && bytes < kPageBytesMax && !at_end(); ++next) {
     chunks.insert(next->first);
+    bytes += next->second.bytes;
     found += next->second.siblings;
   }
   if (!GatherRows(chunks, cursor == 0, seen, IsElement)) return false;

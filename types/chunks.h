@@ -35,6 +35,8 @@ struct ChunkLimits {
   size_t named_max = size_t{1} << 22;
   // For the orders of all sorted sets at a node. One that needs it alone takes no new members.
   size_t order_bytes = size_t{64} << 20;
+  // Of chunks that a node reads for one command or program, which it holds until that is written.
+  size_t reach_bytes = size_t{64} << 20;
 
   // Either counts as full with so many bytes, too.
   size_t bytes() const { return size_t{512} * elements; }

@@ -45,7 +45,7 @@ struct Survey {
 bool IsNarrow(const Reach& reach) {
   if (reach.kind == Reach::Kind::kNames) return reach.names.size() <= kNamesSoughtMax;
   if (reach.kind != Reach::Kind::kEnds) return reach.kind == Reach::Kind::kSize;
-  return reach.left <= 1 && reach.right <= 1 && reach.words.empty();
+  return reach.left <= 1 && reach.right <= 1 && reach.figures == 0;
 }
 
 // nullopt: it takes all of the record, and has changed nothing.

@@ -1,8 +1,10 @@
 // Commands on lists.
 #include <algorithm>
 #include <array>
+#include <span>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "types/list_position.h"
 #include "types/run.h"
@@ -77,6 +79,27 @@ const Element* ElementAt(const std::vector<const Element*>& all, int64_t index) 
                                                                 : all[static_cast<size_t>(index)];
 }
 
+// Gives the value a position of its own behind `position`, and before the elements `behind`. Those
+// that have the same position, as concurrent pushes do, move on to make room.
+void PutBehind(std::string position, std::string_view value, std::span<const Element* const> behind,
+               Elements* key) {
+  // A command has dots for so many (DotsFor). Beyond five sides, some stay before the value.
+  constexpr size_t kMovedMax = 4;
+  const auto other = std::ranges::find_if(behind, [&](auto* one) { return one->name != position; });
+  const std::string limit =
+      other == behind.end() ? PositionAfter(position) : std::string((*other)->name);
+  std::vector<std::string> values = {std::string(value)};
+  const auto same = std::span(behind.begin(), other);
+  for (const Element* const moved : same.last(std::min(same.size(), kMovedMax))) {
+    values.emplace_back(moved->value);
+    key->Remove(moved);
+  }
+  for (std::string& each : values) {
+    position = PositionBetween(position, limit);
+    key->Set(Type::kList, position, std::move(each));
+  }
+}
+
 void RunLIndex(const Call& call) {
   if (!call.Is(Type::kList)) return;
   if (call.key.size() == 0) return call.reply.Null();
@@ -91,11 +114,19 @@ void RunLSet(const Call& call) {
   if (call.key.size() == 0) return call.reply.Error("ERR no such key");
   const auto index = call.Integer(call.words[1]);
   if (!index) return;
-  const Element* const element = ElementAt(call.key.All(), *index);
+  const auto all = call.key.All();
+  const Element* const element = ElementAt(all, *index);
   if (element == nullptr) return call.reply.Error("ERR index out of range");
   const std::string position(element->name);
+  const bool is_shared = std::ranges::count(all, position, &Element::name) > 1;
   call.key.Remove(element);
-  call.key.Set(Type::kList, position, std::string(call.words[2]));
+  if (is_shared) {
+    // Its new dot would give it another place among them.
+    const auto next = std::next(std::ranges::find(all, element));
+    PutBehind(position, call.words[2], {next, all.end()}, &call.key);
+  } else {
+    call.key.Set(Type::kList, position, std::string(call.words[2]));
+  }
   call.reply.Status("OK");
 }
 
@@ -107,16 +138,14 @@ void RunLInsert(const Call& call) {
   if (all.empty()) return call.reply.Integer(0);
   const auto pivot = std::ranges::find(all, call.words[2], &Element::value);
   if (pivot == all.end()) return call.reply.Integer(-1);
-  std::string position;
-  if (before) {
-    position = pivot == all.begin() ? PositionBefore((*pivot)->name)
-                                    : PositionBetween((*std::prev(pivot))->name, (*pivot)->name);
+  const auto next = before ? pivot : std::next(pivot);
+  if (next == all.begin() || next == all.end()) {
+    const std::string_view end = (*pivot)->name;
+    call.key.Set(Type::kList, before ? PositionBefore(end) : PositionAfter(end),
+                 std::string(call.words[3]));
   } else {
-    const auto next = std::next(pivot);
-    position = next == all.end() ? PositionAfter((*pivot)->name)
-                                 : PositionBetween((*pivot)->name, (*next)->name);
+    PutBehind(std::string((*std::prev(next))->name), call.words[3], {next, all.end()}, &call.key);
   }
-  call.key.Set(Type::kList, position, std::string(call.words[3]));
   call.reply.Integer(static_cast<int64_t>(call.key.size()));
 }
 

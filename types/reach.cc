@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <cstdlib>
 #include <utility>
 
 #include "base/text.h"
@@ -29,6 +30,7 @@ enum class Way : uint8_t {
   kPopRight,
   kBothEnds,
   kIndex,
+  kReplace,
   kRange,
   kTrim,
   kDraw,
@@ -103,7 +105,7 @@ constexpr auto kWays = std::to_array<WayOf>({
     {"LPUSH", Way::kPushLeft},
     {"LPUSHX", Way::kPushLeft},
     {"LRANGE", Way::kRange},
-    {"LSET", Way::kIndex},
+    {"LSET", Way::kReplace},
     {"LTRIM", Way::kTrim},
     {"MEMORY|USAGE", Way::kSize},
     {"MGET", Way::kSize},
@@ -199,21 +201,23 @@ Reach Named(std::vector<std::string_view> names) {
   return {.kind = Reach::Kind::kNames, .names = std::move(names)};
 }
 
-// LINDEX, LSET and LRANGE: from the nearer end, with the figures counted from there. `figures`:
-// how many of the arguments say where.
-Reach ReachOfRange(Words words, size_t figures, size_t size) {
+// LINDEX, LSET and LRANGE. An end is less to read than a stretch, which has its neighbours too.
+Reach ReachOfRange(Words words, size_t figures, size_t size, bool needs_neighbours = false) {
   const auto start = ParseInteger(words[1]);
   const auto stop = ParseInteger(words[figures]);
   if (!start || !stop) return EndsOf(0, 0);
   const Range range = RangeOf(*start, *stop, size);
   if (range.size() == 0 || range.first < 0) return EndsOf(0, 0);
-  const auto all = static_cast<int64_t>(size);
-  const bool from_left = range.last + 1 <= all - range.first;
-  Reach reach = from_left ? EndsOf(static_cast<size_t>(range.last) + 1, 0)
-                          : EndsOf(0, static_cast<size_t>(all - range.first));
-  reach.words.assign(words.begin(), words.end());
-  reach.words[1] = std::to_string(from_left ? range.first : range.first - all);
-  reach.words[figures] = std::to_string(from_left ? range.last : range.last - all);
+  const auto first = static_cast<size_t>(range.first);
+  const auto count = static_cast<size_t>(range.size());
+  Reach reach{.kind = Reach::Kind::kStretch, .left = first};
+  if (first == 0 && !needs_neighbours) {
+    reach = EndsOf(count, 0);
+  } else if (first + count == size && !needs_neighbours) {
+    reach = EndsOf(0, count);
+  }
+  reach.count = count;
+  reach.figures = figures;
   return reach;
 }
 
@@ -270,7 +274,8 @@ Reach ReachBy(Way way, Words words, size_t size) {
     case Way::kBothEnds:
       return EndsOf(1, 1);
     case Way::kIndex:
-      return words.size() < 2 ? EndsOf(0, 0) : ReachOfRange(words, 1, size);
+    case Way::kReplace:
+      return words.size() < 2 ? EndsOf(0, 0) : ReachOfRange(words, 1, size, way == Way::kReplace);
     case Way::kRange:
       return words.size() < 3 ? EndsOf(0, 0) : ReachOfRange(words, 2, size);
     case Way::kTrim: {
@@ -279,9 +284,9 @@ Reach ReachBy(Way way, Words words, size_t size) {
       return EndsOf(static_cast<size_t>(kept.first), size - static_cast<size_t>(kept.last) - 1);
     }
     case Way::kDraw: {
-      // A negative count draws with repetition, from all.
-      const int64_t count = arguments.empty() ? 1 : number(0);
-      if (count < 0 || std::cmp_greater_equal(count, size)) return {};
+      // A negative count draws with repetition.
+      const int64_t count = arguments.empty() ? 1 : std::abs(std::max(number(0), -INT64_MAX));
+      if (std::cmp_greater_equal(count, size)) return {};
       return {.kind = Reach::Kind::kSome, .count = static_cast<size_t>(count)};
     }
     case Way::kScan:
@@ -305,6 +310,16 @@ Reach ReachOf(Words words, size_t size) {
   });
   const auto entry = std::ranges::lower_bound(kWays, std::string_view(name), {}, &WayOf::name);
   return entry == kWays.end() || entry->name != name ? Reach() : ReachBy(entry->way, words, size);
+}
+
+std::vector<std::string> WordsForView(Words words, const Reach& reach, size_t skipped) {
+  const int64_t first = reach.kind == Reach::Kind::kStretch
+                            ? static_cast<int64_t>(reach.left - skipped)
+                            : -static_cast<int64_t>(reach.right);
+  std::vector<std::string> instead(words.begin(), words.end());
+  instead[1] = std::to_string(first);
+  instead[reach.figures] = std::to_string(first + static_cast<int64_t>(reach.count) - 1);
+  return instead;
 }
 
 }  // namespace eddy::types

@@ -17,6 +17,7 @@ struct Reach {
     kNames,    // these elements, if they are there
     kSize,     // which type the key has, its expiry, and how many elements
     kEnds,     // of a list: so many elements from the left, and from the right
+    kStretch,  // of a list: `count` elements, behind the first `left`
     kSome,     // so many elements, whichever
     kPage,     // about so many, from the cursor on
     kRanks,    // of a sorted set: the order of its members, and those named
@@ -28,11 +29,16 @@ struct Reach {
   size_t right = 0;
   size_t count = 0;
   uint64_t cursor = 0;
-  // Not empty: says the same as the command's own words, which count from the other end of a list.
-  std::vector<std::string> words = {};
+  // Of a command that says by indexes which elements of a list it means: how many arguments do.
+  size_t figures = 0;
 };
 
 // The command's name first. `size`: of the key. Of a command that is wrong, or unknown, anything.
 Reach ReachOf(std::span<const std::string_view> words, size_t size);
+
+// Of one with `figures`: the same command for a view that has what it reaches for, and lacks the
+// first `skipped` elements of a stretch.
+std::vector<std::string> WordsForView(std::span<const std::string_view> words, const Reach& reach,
+                                      size_t skipped);
 
 }  // namespace eddy::types

@@ -127,6 +127,13 @@ void EditQueue::Hold(const std::string& key) {
                        std::move_iterator(served.end()));
 }
 
+void EditQueue::PutBack(const std::string& key, std::vector<Edit> edits) {
+  size_ += edits.size();
+  std::vector<Edit>& later = waiting_.find(key)->second.later;
+  MoveEdits(&later, later.size(), &edits);
+  later = std::move(edits);
+}
+
 const Coordination* EditQueue::Release(const std::string& key) {
   const auto found = waiting_.find(key);
   found->second.held = false;

@@ -62,6 +62,8 @@ class EditQueue {
   Turn Take(const OpenedKey& opened);
   // What Take has given needs the key for longer, as a program does.
   void Hold(const std::string& key);
+  // While it is held: some of what Take has given comes first in the next turn.
+  void PutBack(const std::string& key, std::vector<Edit> edits);
   // Whoever held the key has done with it. As Next.
   const Coordination* Release(const std::string& key);
   // After that: what the next read is for, which is to begin now; null: nobody waits for one.

@@ -57,7 +57,13 @@ struct LargeWork {
   std::optional<ChunkPage> page = {};  // whose records are being completed
   bool counts = false;                 // that page is counted; else it is what somebody looks at
   bool clears = false;
-  std::set<std::string> cleared = {};  // encoded keys
+  std::set<std::string> cleared = {};       // encoded keys
+  types::ChunkedKey::Reached reached = {};  // by a program
+  bool has_run = false;  // of commands: those without a reply are left for the next turn
 };
+
+// The refusal of a command or program that needs so much; nullopt: there is room for it.
+std::optional<Error> WhyTooFar(const types::ChunkedKey::Reached& reached,
+                               const types::ChunkLimits& limits);
 
 }  // namespace eddy::node

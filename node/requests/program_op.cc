@@ -62,8 +62,18 @@ Coordination ProgramOp::For(const Key& key) const {
   return one;
 }
 
+const types::ChunkedKey::Reached& ProgramOp::NoteReached() {
+  for (const Key& key : keys_) {
+    if (!key.large) continue;
+    large_.reached.chunks += key.large->chunked->reached().chunks;
+    large_.reached.bytes += key.large->chunked->reached().bytes;
+  }
+  return large_.reached;
+}
+
 void ProgramOp::LetGo() {
   held_ = 0;
+  large_.reached = {};
   for (Key& key : keys_) {
     key.held = false;
     key.opened = {};

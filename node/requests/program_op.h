@@ -89,6 +89,8 @@ class ProgramOp {
   // The draws of each of its runs are the same.
   uint64_t random() const { return random_; }
   void set_random(uint64_t random) { random_ = random; }
+  // After each run of a program: what all runs have asked for of its large keys.
+  const types::ChunkedKey::Reached& NoteReached();
   LargeWork& large() { return large_; }
   Outcome& outcome() { return outcome_; }
 

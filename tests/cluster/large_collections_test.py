@@ -153,6 +153,24 @@ class LargeCollectionsTest(unittest.TestCase):
                 self.assertEqual([client.ask("XTRIM", "log", "MAXLEN", "~", 1, "LIMIT", 500) for _ in range(9)], [500] * 8 + [499])
                 self.assertEqual(waiting.ask("XRANGE", "log", "-", "+"), [[last, [b"text", b"last"]]])
 
+    def test_a_node_holds_only_so_much_of_a_collection_at_a_time(self):
+        fields, value = [name(i) for i in range(1_500)], b"v" * 50_000
+        with Cluster(1, flags=("--memory-limit", "256MiB")) as cluster, cluster.nodes[0].resp() as client:
+            for field in fields:
+                client.ask("HSET", "hash", field, value)
+            for words in (("HDEL", "hash", *fields), ("HMGET", "hash", *fields)):
+                with self.assertRaisesRegex(RespError, "nothing done: .* take fewer at a time"):
+                    client.ask(*words)
+            client.ask("MULTI")
+            pipelined(client, [("HDEL", "hash", field) for field in fields])
+            with self.assertRaisesRegex(RespError, "nothing done: .* take fewer at a time"):
+                client.ask("EXEC")
+            self.assertEqual(client.ask("HLEN", "hash"), len(fields))
+            self.assertLess(len(client.ask("HSCAN", "hash", 0, "COUNT", len(fields))[1]), len(fields))
+            # As the error proposes, and all of them at once.
+            self.assertEqual(pipelined(client, [("HDEL", "hash", *fields[at:at + 100]) for at in range(0, len(fields), 100)]), [100] * 15)
+            self.assertEqual(client.ask("EXISTS", "hash"), 0)
+
     def test_walks_are_bounded_and_wait_for_each_other(self):
         with Cluster(2) as cluster, contextlib.ExitStack() as opened:
             clients = [opened.enter_context(cluster.nodes[0].resp()) for _ in range(8)]

@@ -11,8 +11,8 @@ namespace {
 
 class FirstOwner : public ::testing::Test {
  protected:
-  explicit FirstOwner(size_t lone_reads = 0)
-      : bench_(3, {.patch_bytes_min = 0, .lone_reads = lone_reads}) {}
+  explicit FirstOwner(size_t lone_reads = 0, const types::ChunkLimits& chunks = {})
+      : bench_(3, {.chunks = chunks, .patch_bytes_min = 0, .lone_reads = lone_reads}) {}
 
   // `brief`: the others are of a version that knows digest reads and patches.
   void Start(bool brief = true) {
@@ -64,18 +64,26 @@ class FirstOwner : public ::testing::Test {
   // The others say that they hold the same and take every write, until the client is answered.
   int64_t Agreed(wire::ClientRequest request) {
     bench_.node().Submit(bench_.now(), ++ticket_, std::move(request));
-    bench_.Pump();
-    for (int round = 0; round < 20 && bench_.Reply(ticket_) == nullptr; ++round) {
-      if (bench_.HasSent<wire::DigestRequest>(second_)) TellDigests({});
-      for (const auto& read : bench_.Sent<wire::ReadRequest>(second_)) {
-        bench_.Receive(second_, wire::ReadReply{.op = read.op, .same = true});
-      }
-      for (const auto& page : bench_.Sent<wire::SegmentRequest>(second_)) {
-        bench_.Receive(second_, wire::SegmentReply{.op = page.op});
-      }
-      AcknowledgeWrites();
-    }
+    return Agreed();
+  }
+  // The last one who has asked.
+  int64_t Agreed() {
+    for (int round = 0; round < 100 && bench_.Reply(ticket_) == nullptr; ++round) AgreeOnce();
     return NumberIn(ticket_);
+  }
+  void AgreeOnce() {
+    bench_.Pump();
+    for (const auto& digests : bench_.Sent<wire::DigestRequest>(second_)) {
+      bench_.Receive(second_, wire::DigestReply{.op = digests.op});
+    }
+    for (const auto& read : bench_.Sent<wire::ReadRequest>(second_)) {
+      bench_.Receive(second_, wire::ReadReply{.op = read.op, .same = true});
+    }
+    for (const auto& page : bench_.Sent<wire::SegmentRequest>(second_)) {
+      bench_.Receive(second_, wire::SegmentReply{.op = page.op});
+      ++pages_;
+    }
+    AcknowledgeWrites();
   }
 
   // As from the second owner.
@@ -116,6 +124,7 @@ class FirstOwner : public ::testing::Test {
   Bench bench_;
   std::vector<std::string> keys_;
   uint64_t ticket_ = 0;
+  size_t pages_ = 0;  // that the second owner was asked for
   std::string before_;
 };
 
@@ -345,6 +354,74 @@ TEST_F(FirstOwner, CountsAnewWhenAChunkComesLate) {
                storage::EncodeRecord(chunk));
   bench_.Sync();
   EXPECT_EQ(Agreed(count), 131);
+}
+
+// Members of a set, by their numbers.
+std::string CommandOn(std::string_view command, int from, int count) {
+  std::vector<std::string> words = {std::string(command)};
+  for (int i = from; i < from + count; ++i) words.push_back("member number " + std::to_string(i));
+  return PackWords(std::vector<std::string_view>(words.begin(), words.end()));
+}
+
+class FirstOwnerOfALargeSet : public FirstOwner {
+ protected:
+  static constexpr int kMembers = 1000;
+
+  explicit FirstOwnerOfALargeSet(const types::ChunkLimits& chunks = {}) : FirstOwner(0, chunks) {}
+
+  void SetUp() override {
+    Start();
+    ASSERT_EQ(Agreed(Edit("SADD", 0, kMembers)), kMembers);
+  }
+  wire::ClientRequest Edit(std::string_view command, int from, int count) const {
+    return {.id = {1, ticket_ + 1},
+            .bucket = "b",
+            .key = keys_[0],
+            .action = wire::EditAction{CommandOn(command, from, count)}};
+  }
+  wire::ClientRequest Look(std::string_view command, int count = 0) const {
+    return {.bucket = "b",
+            .key = keys_[0],
+            .action = wire::GetAction{.words = CommandOn(command, 0, count)}};
+  }
+};
+
+TEST_F(FirstOwnerOfALargeSet, ReadsPagesOnlyForWhoLooksAtMostChunks) {
+  pages_ = 0;
+  for (const int named : {10, 100}) EXPECT_EQ(Agreed(Look("SMISMEMBER", named)), named);
+  EXPECT_EQ(pages_, 0U);
+  Agreed(Look("SMEMBERS"));
+  EXPECT_GT(pages_, 0U);
+}
+
+class FirstOwnerWithLittleRoom : public FirstOwnerOfALargeSet {
+ protected:
+  // For some tens of chunks.
+  FirstOwnerWithLittleRoom() : FirstOwnerOfALargeSet({.reach_bytes = 4000}) {}
+};
+
+TEST_F(FirstOwnerWithLittleRoom, RefusesACommandThatReachesTooFarAndDoesTheNext) {
+  for (wire::ClientRequest request : {Edit("SREM", 0, 500), Look("SMISMEMBER", 500)}) {
+    bench_.node().Submit(bench_.now(), ++ticket_, std::move(request));
+    EXPECT_EQ(Agreed(Look("SCARD")), kMembers);
+    EXPECT_EQ(bench_.Reply(ticket_ - 1)->error.value().code, Code::kTooLarge);
+  }
+}
+
+TEST_F(FirstOwnerWithLittleRoom, RunsCommandsThatDoNotFitOneTurnInSeveralAndInTheirOrder) {
+  const uint64_t first = ticket_ + 1;
+  // Each removes half of what the one before has named.
+  for (int from = 200; from < 300; from += 5) {
+    wire::ClientRequest request = Edit("SREM", from, 10);
+    bench_.node().Submit(bench_.now(), ++ticket_, std::move(request));
+  }
+  for (int round = 0; round < 100 && bench_.Reply(first) == nullptr; ++round) AgreeOnce();
+  EXPECT_EQ(bench_.Reply(ticket_), nullptr);
+  EXPECT_EQ(Agreed(), 5);
+  for (uint64_t ticket = first; ticket < ticket_; ++ticket) {
+    EXPECT_EQ(NumberIn(ticket), ticket == first ? 10 : 5);
+  }
+  EXPECT_EQ(Agreed(Look("SCARD")), kMembers - 105);
 }
 
 TEST_F(FirstOwner, TellsNoDigestOfWhatACrashCouldTakeBack) {

@@ -3,12 +3,14 @@
 #include "types/chunked_key.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
 #include <vector>
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "base/random.h"
@@ -254,6 +256,53 @@ TEST(ChunkedKey, AnswersTheSameWithManyCommandsInATurnAndTurnsThatAreTakenBack) 
   }
 }
 
+// The command that makes what a reader is shown of the key.
+Words LoadOf(ChunkedReplica* replica) {
+  const std::string dump = replica->Run({"EDDY.DUMP"});
+  ReplyReader reader(dump);
+  reader.Next();
+  Words load = {"EDDY.LOAD"};
+  while (const auto word = reader.Next()) {
+    const bool is_number = word->kind == ReplyKind::kInteger;
+    load.push_back(is_number ? std::to_string(word->number) : std::string(word->text));
+  }
+  return load;
+}
+
+TEST(ChunkedKey, WhatWasMergedGoesOnAsIfOneClientHadMadeIt) {
+  for (uint64_t seed = 0; seed < 300; ++seed) {
+    Random random(seed);
+    const ChunkLimits limits{.elements = seed % 2 == 0 ? 4U : 0U};
+    ChunkedReplica sides[] = {ChunkedReplica(1, limits), ChunkedReplica(2, limits),
+                              ChunkedReplica(3, limits)};
+    // Mostly of one type: where there are several, a hash hides the others.
+    const std::string_view initials = std::array{"S", "H", "Z", "LR", "SHZLRTEDP"}[seed % 5];
+    const auto draw = [&] {
+      Words words;
+      do {
+        words = RandomCommand(&random);
+      } while (!initials.contains(words[0][0]));
+      return words;
+    };
+    for (int step = 0; step < 80; ++step) {
+      const size_t side = random.Below(3);
+      if (random.Chance(1, 10)) sides[side].Join(sides[(side + 1) % 3], nullptr);
+      sides[side].Run(draw());
+    }
+    ChunkedReplica& merged = sides[0];
+    merged.Join(sides[1], nullptr);
+    merged.Join(sides[2], nullptr);
+    ChunkedReplica clean(4, {.elements = 0});
+    clean.Run(LoadOf(&merged));
+    for (int step = 0; step < 60; ++step) {
+      const Words words = draw();
+      const bool ordered = words[0][0] != 'S' && words[0][0] != 'H';
+      ASSERT_EQ(ValuesOf(merged.Run(words), ordered), ValuesOf(clean.Run(words), ordered))
+          << "seed " << seed << ", step " << step << ": " << testing::PrintToString(words);
+    }
+  }
+}
+
 Words RandomStreamCommand(Random* random, uint64_t newest) {
   const auto id = [&] { return std::to_string(random->Below(newest + 2)); };
   const auto few = [&] { return std::to_string(1 + random->Below(9)); };
@@ -415,6 +464,9 @@ TEST(ChunkedKey, DrawsAndWalksComeToAllElements) {
   } while (cursor != "0");
   EXPECT_EQ(walked, added);
   EXPECT_GT(pages, 10);
+  set.reads = 0;
+  EXPECT_EQ(IntegerIn(set.Run({"SRANDMEMBER", "-5"})), 5);
+  EXPECT_LE(set.reads, 5U);
   std::set<std::string> popped;
   for (size_t left = 500; left > 0; --left) {
     ASSERT_EQ(IntegerIn(set.Run({"SCARD"})), static_cast<int64_t>(left));
@@ -435,6 +487,61 @@ TEST(ChunkedKey, AnAddReadsAndWritesAFewRecordsHoweverLargeTheSet) {
   size_t most = 0;
   for (const auto& [chunk, record] : set.rows) most = std::max(most, record.siblings().size());
   EXPECT_LE(most, 130u) << "elements, the expiry and the book";
+}
+
+TEST(ChunkedKey, TheMiddleOfAListTakesAFewRecordsHoweverLongItIs) {
+  ChunkedReplica list(1, ChunkLimits());
+  for (int i = 0; i < 20'000; ++i) list.Run({"RPUSH", std::to_string(i)});
+  for (const Words& words : std::vector<Words>{
+           {"LSET", "9000", "set"}, {"LINDEX", "-11000"}, {"LRANGE", "9000", "9010"}}) {
+    list.reads = 0;
+    EXPECT_THAT(list.Run(words), testing::HasSubstr(words[0] == "LSET" ? "OK" : "set"));
+    EXPECT_LE(list.reads, 4U) << words[0];
+  }
+}
+
+// The key's own record gets room again and again, and fills it from all over the list.
+TEST(ChunkedKey, IndexesOfAListAreThoseOfAllOfItAlsoAfterReplicasWereApart) {
+  for (uint64_t seed = 0; seed < 12; ++seed) {
+    Random random(seed);
+    const ChunkLimits limits{.elements = seed % 2 == 0 ? 4U : 100U};
+    ChunkedReplica sides[] = {ChunkedReplica(1, limits), ChunkedReplica(2, limits)};
+    int pushed = 0;
+    for (int step = 0; step < 160; ++step) {
+      const size_t side = random.Chance(seed % 3, 5) ? 1 : 0;
+      ChunkedReplica& list = sides[side];
+      if (random.Chance(1, 30)) list.Join(sides[1 - side], nullptr);
+      Words push = {random.Chance(1, 2) ? "LPUSH" : "RPUSH"};
+      for (uint64_t left = 1 + random.Below(9); left > 0; --left) {
+        push.push_back(std::to_string(++pushed));
+      }
+      list.Run(push);
+      if (random.Chance(1, 4)) list.Run({"LREM", "0", std::to_string(random.Below(20 + step))});
+
+      std::vector<std::string> all = ValuesOf(list.Run({"LRANGE", "0", "-1"}), true);
+      if (all.size() == 1) continue;
+      const size_t first = random.Below(all.size() - 1);
+      const size_t last = std::min<size_t>(first + random.Below(80), all.size() - 2);
+      const auto some =
+          ValuesOf(list.Run({"LRANGE", std::to_string(first), std::to_string(last)}), true);
+      // Behind the array's length.
+      ASSERT_TRUE(std::ranges::equal(std::span(some).subspan(1),
+                                     std::span(all).subspan(1 + first, last - first + 1)))
+          << "seed " << seed << ", step " << step;
+      const std::string value = "set at " + std::to_string(step);
+      list.Run({"LSET", std::to_string(first), value});
+      all[1 + first] = ValuesOf(list.Run({"LINDEX", std::to_string(first)}), true).front();
+      ASSERT_THAT(all[1 + first], testing::HasSubstr(value));
+      ASSERT_EQ(ValuesOf(list.Run({"LRANGE", "0", "-1"}), true), all);
+    }
+  }
+}
+
+TEST(ChunkedKey, APageOfAWalkIsShorterThanAskedForWhereElementsAreLarge) {
+  ChunkedReplica hash(1);
+  const std::string value(200'000, 'v');
+  for (int i = 0; i < 60; ++i) hash.Run({"HSET", std::to_string(i), value});
+  EXPECT_LT(hash.Run({"HSCAN", "0", "COUNT", "1000000"}).size(), 6'000'000U);
 }
 
 // Two sides of a partition, which may both have chunks, or one of them: what either has added is

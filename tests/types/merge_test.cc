@@ -219,6 +219,40 @@ TEST(Merge, BothSidesAddsStayAndARemovalTakesWhatItHasSeen) {
   EXPECT_EQ(joined, other);
 }
 
+TEST(Merge, AListThatAllSidesHavePushedToTakesAnElementWhereItIsTold) {
+  const auto values_of = [](Replica* list) {
+    const std::string reply = list->Run({"LRANGE", "0", "-1"});
+    ReplyReader reader(reply);
+    reader.Next();
+    std::vector<std::string> values;
+    while (const auto value = reader.Next()) values.emplace_back(value->text);
+    return values;
+  };
+  for (uint64_t seed = 0; seed < 200; ++seed) {
+    Random random(seed);
+    std::vector<Replica> sides = {Replica(1), Replica(2), Replica(3), Replica(4), Replica(5)};
+    int made = 0;
+    for (size_t i = 0; i < 2 * sides.size(); ++i)
+      sides[i / 2].Run({"RPUSH", std::to_string(++made)});
+    Replica& list = sides[random.Below(sides.size())];
+    for (const Replica& side : sides) list.record.Join(Record(side.record));
+    std::vector<std::string> expected = values_of(&list);
+    for (int step = 0; step < 10; ++step) {
+      const auto at = static_cast<std::ptrdiff_t>(random.Below(expected.size()));
+      const std::string value = std::to_string(++made);
+      if (random.Chance(1, 2)) {
+        list.Run({"LSET", std::to_string(at), value});
+        expected.begin()[at] = value;
+      } else {
+        const bool before = random.Chance(1, 2);
+        list.Run({"LINSERT", before ? "BEFORE" : "AFTER", expected.begin()[at], value});
+        expected.insert(expected.begin() + at + (before ? 0 : 1), value);
+      }
+      ASSERT_EQ(values_of(&list), expected) << "seed " << seed << ", step " << step;
+    }
+  }
+}
+
 TEST(Merge, ADeleteLeavesWhatItHasNotSeen) {
   Replica a(1);
   Replica b(2);
