@@ -63,7 +63,8 @@ Cluster::Cluster(const RunOptions& options)
       registers_(plan_),
       sessions_(plan_),
       transactions_(plan_),
-      queue_(plan_, edits_.bucket(), edits_.calm()) {
+      queue_(plan_, edits_.bucket(), edits_.calm()),
+      locks_(edits_.bucket()) {
   checker_.SetRottenNow([this](KeyIndex key) {
     uint64_t copies = 0;
     for (const auto& node : nodes_) copies += node->RottenCopies(keys_[key.value].encoded);
@@ -127,6 +128,8 @@ void Cluster::Dispatch(const Event& event) {
     case Event::Kind::kClient:
     case Event::Kind::kPatience:
       return workload_->OnEvent(event);
+    case Event::Kind::kLockWritten:
+      return ClaimLock(event.argument);
     case Event::Kind::kFaultBegins:
     case Event::Kind::kFaultEnds:
       return faults_->OnEvent(event);
@@ -158,6 +161,11 @@ void Cluster::Answered(NodeIndex at, uint64_t ticket, wire::ClientReply reply) {
   }
   if (EditJudge::IsMine(ticket)) return EditAnswered(ticket, reply);
   if (QueueJudge::IsMine(ticket)) return queue_.Answered(ticket, reply, world_.now);
+  if (LockJudge::IsMine(ticket)) {
+    if (!locks_.Answered(ticket, reply)) return;
+    return world_.Schedule(
+        {}, Event{.kind = Event::Kind::kLockWritten, .node = {}, .peer = {}, .argument = ticket});
+  }
   workload_->Answered(at, ticket, std::move(reply));
 }
 
@@ -168,7 +176,8 @@ void Cluster::Applied(NodeIndex at, const AppliedWrite& write) {
                       DescribeRecord(write.record));
   }
   // The others' chunks are emptied by deletes.
-  if (edits_.Names(storage::KeyWithoutChunk(write.key)) || IsOfAnotherBucket(write.key)) return;
+  if (edits_.Names(storage::KeyWithoutChunk(write.key))) return;
+  if (locks_.Names(write.key) || IsOfAnotherBucket(write.key)) return;
   checker_.Applied(at, nodes_[at.value]->life(), write);
 }
 
@@ -178,8 +187,8 @@ void Cluster::Reaped(NodeIndex at, std::string_view key, std::string_view tombst
                       DescribeRecord(tombstone));
   }
   const std::string own = storage::KeyWithoutChunk(key);
-  const bool judged = edits_.Names(own) || registers_.Names(key) || transactions_.Names(key) ||
-                      own == queue_.key() || IsOfAnotherBucket(key);
+  const bool judged = edits_.Names(own) || locks_.Names(key) || registers_.Names(key) ||
+                      transactions_.Names(key) || own == queue_.key() || IsOfAnotherBucket(key);
   if (!judged) {
     checker_.Reaped(key, tombstone);
   }

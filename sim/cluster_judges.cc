@@ -25,14 +25,33 @@ void Cluster::AskEdits() {
   if (!edits_begun_) return;
   if (queue_.watches()) AskQueue();
   if (!plan_.edits) return;
-  const auto submit = [&](std::vector<EditJudge::Ask> asks) {
-    for (EditJudge::Ask& ask : asks) {
+  for (uint64_t left = random_.Below(4); left > 0; --left) {
+    for (EditJudge::Ask& ask : edits_.Draw(world_.now)) {
       const NodeIndex node{static_cast<uint8_t>(random_.Below(plan_.nodes))};
       if (!Submit(node, ask.ticket, std::move(ask.request))) edits_.Refused(ask.ticket);
     }
-  };
-  for (uint64_t left = random_.Below(4); left > 0; --left) submit(edits_.Draw(world_.now));
-  submit(edits_.DrawLocks());
+  }
+  if (edits_.strict()) RaceForLock();
+}
+
+void Cluster::RaceForLock() {
+  auto [write, read] = locks_.Draw();
+  const NodeIndex first = FirstOwnerOf(read.key);
+  faults_->Jostle(first);
+  Submit(first, read.ticket, std::move(read.request));
+  const NodeIndex node{static_cast<uint8_t>(random_.Below(plan_.nodes))};
+  Submit(node, write.ticket, std::move(write.request));
+}
+
+void Cluster::ClaimLock(uint64_t written) {
+  LockJudge::Ask claim = locks_.Claim(written);
+  Submit(FirstOwnerOf(claim.key), claim.ticket, std::move(claim.request));
+}
+
+NodeIndex Cluster::FirstOwnerOf(const std::string& key) const {
+  SimKey named{.key = {}, .encoded = key, .walk = {}};
+  PutOnRing(&named, layout_);
+  return named.walk.front();
 }
 
 void Cluster::EditAnswered(uint64_t ticket, const wire::ClientReply& reply) {
@@ -120,6 +139,7 @@ void Cluster::CheckEdits() {
     if (!wrong.empty()) return checker_.Fail(wrong);
   }
   if (!plan_.edits || !edits_.watches()) return;
+  if (KeptAllDisks() && !locks_.wrong().empty()) return checker_.Fail(locks_.wrong());
   std::array<std::string, EditJudge::kKeys> records;
   std::ranges::transform(edits_.keys(), records.begin(),
                          [&](const std::string& key) { return Joined(key); });

@@ -16,6 +16,7 @@
 #include "sim/cluster.h"
 #include "sim/edit_judge.h"
 #include "sim/faults.h"
+#include "sim/lock_judge.h"
 #include "sim/machines.h"
 #include "sim/queue_judge.h"
 #include "sim/register_judge.h"
@@ -97,6 +98,10 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   // Now and then clients count, collect and wait for work, from when the cluster stands.
   void AskEdits();
   void AskQueue();
+  void RaceForLock();
+  void ClaimLock(uint64_t written);
+  // In a run whose members stay.
+  NodeIndex FirstOwnerOf(const std::string& key) const;
   // False: nothing is left to ask.
   bool AskForCount();
   // To all owners of the set; false: there is none to bring.
@@ -158,6 +163,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   SessionJudge sessions_;
   TransactionJudge transactions_;
   QueueJudge queue_;
+  LockJudge locks_;
   bool edits_begun_ = false;
 
   std::unique_ptr<Workload> workload_;

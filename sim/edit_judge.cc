@@ -155,24 +155,6 @@ std::vector<EditJudge::Ask> EditJudge::Draw(VirtualTime now) {
   return asks;
 }
 
-std::vector<EditJudge::Ask> EditJudge::DrawLocks() {
-  if (!strict_) return {};
-  std::vector<Ask> asks;
-  const auto ask = [&](const Lock& lock, auto action) {
-    locks_[next_] = lock;
-    Ask& made = asks.emplace_back(
-        Ask{next_++, {.bucket = bucket_, .key = lock.name, .action = std::move(action)}});
-    made.request.quorum.sloppy = false;
-  };
-  for (const std::string& name : std::exchange(written_locks_, {})) {
-    ask({name, true}, wire::EditAction{PackWords(std::vector<std::string_view>{"SETNX", "mine"})});
-  }
-  const std::string name = fmt::format("lock{}", lock_keys_.size());
-  lock_keys_.insert(KeyOf(bucket_, name));
-  ask({name}, wire::PutAction{.value = "taken"});
-  return asks;
-}
-
 std::optional<EditJudge::Ask> EditJudge::DrawCount() {
   if (count_ticket_ != 0) return std::nullopt;
   count_ticket_ = next_;
@@ -207,11 +189,6 @@ std::string_view EditJudge::Answered(uint64_t ticket, const wire::ClientReply& r
                                      VirtualTime now) {
   if (ticket == count_ticket_ && !reply.error)
     counted_ = types::ReplyReader(reply.result).Next()->number;
-  if (const auto lock = locks_.extract(ticket); lock && !reply.error) {
-    const auto& [name, claimed] = lock.mapped();
-    if (!claimed) written_locks_.push_back(name);
-    if (claimed && types::ReplyReader(reply.result).Next()->number != 0) stolen_lock_ = name;
-  }
   const auto edit = edits_.find(ticket & ~kAgain);
   if (edit == edits_.end()) return {};
   if (!reply.error) {
@@ -261,9 +238,6 @@ std::string EditJudge::CheckOrder() const {
 }
 
 std::string EditJudge::CheckStrict() const {
-  if (!stolen_lock_.empty()) {
-    return fmt::format("SETNX has set {} after a write of it was acknowledged", stolen_lock_);
-  }
   std::multimap<VirtualTime, int64_t> done;
   for (const auto& [ticket, edit] : edits_) {
     if (edit.done && edit.by > 0) done.emplace(edit.done_at, edit.by);

@@ -2,8 +2,7 @@
 // that are added to one set, and transfers between two accounts, through any node. In the end
 // nothing may be lost that was acknowledged, and nothing counted that was not asked for. While all
 // is well the increments have one order, as in Redis, and one that is sent twice counts once.
-// Without stand-ins, whatever breaks, each counts all that were acknowledged before it, and SETNX
-// gets no key whose plain write was.
+// Without stand-ins, whatever breaks, each counts all that were acknowledged before it.
 #pragma once
 
 #include <algorithm>
@@ -11,7 +10,6 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,12 +34,12 @@ class EditJudge {
   bool watches() const { return !bucket_.empty(); }
   // Whether nothing will go wrong in this run, so that order is demanded too.
   bool calm() const { return calm_; }
+  // Whether keys keep their owners, and nobody stands in for those of some.
+  bool strict() const { return strict_; }
   // That bucket; empty: there is none.
   const std::string& bucket() const { return bucket_; }
   static bool IsMine(uint64_t ticket) { return ticket >= kTickets; }
-  bool Names(std::string_view key) const {
-    return std::ranges::find(keys_, key) != keys_.end() || lock_keys_.contains(key);
-  }
+  bool Names(std::string_view key) const { return std::ranges::find(keys_, key) != keys_.end(); }
   // The runner of transfers, which are programs on both accounts (node/program.h).
   static node::ProgramOutput RunTransfer(const node::ProgramInput& input);
 
@@ -51,8 +49,6 @@ class EditJudge {
   };
   // One edit; now and then it comes as two requests, which are one to the cluster.
   std::vector<Ask> Draw(VirtualTime now);
-  // A plain write of a new key, and SETNX of those whose writes were acknowledged since.
-  std::vector<Ask> DrawLocks();
   // In the end, once, and again after a late chunk: how many members a client is told of. nullopt:
   // that was asked before.
   std::optional<Ask> DrawCount();
@@ -93,11 +89,6 @@ class EditJudge {
     int64_t shown = 0;  // the number after it
   };
 
-  struct Lock {
-    std::string name;
-    bool claimed = false;  // by this request, which follows the write
-  };
-
   std::string NewMember(uint64_t number) const;
   const std::string* DrawMember();
   // Of a number that was to grow by the sum of a part of all edits.
@@ -111,7 +102,7 @@ class EditJudge {
   std::array<std::string, kKeys> keys_;
   bool calm_ = false;
   bool repeats_ = false;
-  bool strict_ = false;   // keys keep their owners, and nobody stands in for those of some
+  bool strict_ = false;
   bool crowded_ = false;  // members share chunks, as those of a large set do
   types::Type type_;  // of the set: a plain one, a sorted one, or a stream, from which nothing goes
   uint64_t count_ticket_ = 0;
@@ -120,10 +111,6 @@ class EditJudge {
   Random random_;
   uint64_t next_ = kTickets;
   std::map<uint64_t, Edit> edits_;  // by ticket
-  std::map<uint64_t, Lock> locks_;  // likewise
-  std::set<std::string, std::less<>> lock_keys_;
-  std::vector<std::string> written_locks_;  // not claimed yet
-  std::string stolen_lock_;
 };
 
 }  // namespace eddy::sim

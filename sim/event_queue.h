@@ -54,6 +54,7 @@ struct Event {
     // Of the clients: `argument` is the client.
     kClient,
     kPatience,
+    kLockWritten,  // `argument` is the ticket of the write
     // Of the world; `argument` is the fault.
     kFaultBegins,
     kFaultEnds,

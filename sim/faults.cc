@@ -55,6 +55,20 @@ void Faults::OnEvent(const Event& event) {
   ScheduleNext(fault);
 }
 
+void Faults::Jostle(NodeIndex node) {
+  constexpr Duration kMoment = milliseconds(25);
+  if (!plan_.faults.every[static_cast<size_t>(Fault::kClog)] || healed_) return;
+  for (uint8_t i = 0; i < plan_.nodes; ++i) {
+    if (i == node.value) continue;
+    const Active clog{.fault = Fault::kClog,
+                      .node = NodeIndex{i},
+                      .peer = node,
+                      .slowed = Duration(random_.Below(static_cast<uint64_t>(kMoment.count())))};
+    target_->network().Slow(clog.node, clog.peer, clog.slowed);
+    Hold(clog, kMoment);
+  }
+}
+
 bool Faults::Inject(Fault fault) {
   Active active{.fault = fault, .node = DrawNode(), .peer = DrawNode()};
   const auto least = static_cast<uint64_t>(plan_.faults.lasts.least.count());

@@ -47,6 +47,10 @@ class Faults {
   // Ends every fault, and lets none begin any more.
   void Heal();
 
+  // In a run with clogs: for a moment each link to this node has one of its own, about as long as a
+  // sync. So messages overtake each other, and the node gives up on nobody.
+  void Jostle(NodeIndex node);
+
   // kFaultBegins, kFaultEnds.
   void OnEvent(const Event& event);
 

@@ -271,6 +271,8 @@ Plan DrawPlan(const PlanOptions& options) {
   plan.node.lease_wait = milliseconds(random.Between(100, 1'000));
   // So that the sets that clients make lie in several records.
   plan.node.chunks.elements = 4;
+  // And that a turn has no room for all commands on one.
+  if (options.seed % 11 < 5) plan.node.chunks.reach_bytes = 0;
   plan.node.patch_bytes_min = 0;
   // Here a turn is one event, and seldom has a second read.
   plan.node.lone_reads = options.seed % 5 == 0 ? 1 : 0;

@@ -80,6 +80,7 @@ enum class PlantedBug : uint8_t {
   kReservedForEver,  // nobody is woken for an element that a client was told of and has left there
   kDigestsUnheard,   // the others' digests are taken to be this node's own
   kMisfitAcked,      // a patch of another record than is here is acknowledged
+  kChecksUnheard,    // who is asked for a digest again before it answers is taken to say the same
   kCount
 };
 
@@ -151,6 +152,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "chunks-unnoticed",
                         "reserved-for-ever",
                         "digests-unheard",
-                        "misfit-acked"};
+                        "misfit-acked",
+                        "checks-unheard"};
 
 }  // namespace eddy::sim

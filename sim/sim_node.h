@@ -240,6 +240,7 @@ class SimNode {
   void PlantInTransaction(const std::string& key, std::string* packed);
   void PlantInPage(const storage::StoreVerb& scan, storage::StoreResult* page) const;
   bool PlantInSend(NodeId to, wire::PeerMessage* message);
+  void PlantInDigests(wire::DigestReply* reply);
   void PlantInMessage(NodeId from, wire::PeerMessage* message);
   bool PlantInAnswer(uint64_t ticket, wire::ClientReply* reply);
   // The runner of programs: transfers, and those who wait for work.
@@ -299,7 +300,16 @@ class SimNode {
   std::map<std::string, std::string> stale_records_;
   bool tree_misses_ = false;                            // what the verb under way changes
   std::set<std::pair<NodeId, uint64_t>> reads_served_;  // by whose, and which operation
-  std::map<uint64_t, std::string> digests_asked_;       // the keys, by operation
+  struct DigestsAsked {
+    std::string keys;  // packed
+    VirtualTime at;
+  };
+  struct DigestTold {
+    Digest digest;
+    VirtualTime at;
+  };
+  std::map<uint64_t, DigestsAsked> digests_asked_;  // by operation
+  std::map<std::string, DigestTold> digests_told_;  // last, by key
 
   cluster::Effects cluster_effects_;  // scratch
   node::Effects effects_;

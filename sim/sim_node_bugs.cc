@@ -266,9 +266,9 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
     if (asked != nullptr && asked->as_owner) drop(asked->key);
     if (page != nullptr && page->durable) drop(page->from);
   }
-  if (setting_.bug == PlantedBug::kDigestsUnheard) {
+  if (setting_.bug == PlantedBug::kDigestsUnheard || setting_.bug == PlantedBug::kChecksUnheard) {
     const auto* const asked = std::get_if<wire::DigestRequest>(message);
-    if (asked != nullptr) digests_asked_[asked->op] = asked->keys;
+    if (asked != nullptr) digests_asked_[asked->op] = {asked->keys, world_->now};
   }
   if (setting_.bug == PlantedBug::kSameAlways) {
     if (auto* reply = std::get_if<wire::ReadReply>(message)) {
@@ -279,14 +279,24 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
   return true;
 }
 
-void SimNode::PlantInMessage(NodeId from, wire::PeerMessage* message) {
-  auto* const told = std::get_if<wire::DigestReply>(message);
-  if (told != nullptr && digests_asked_.contains(told->op)) {
-    ByteReader keys(digests_asked_[told->op]);
-    for (Digest& digest : told->digests) {
-      digest = storage::RecordDigest(RecordOf(std::string(keys.Bytes())));
+void SimNode::PlantInDigests(wire::DigestReply* reply) {
+  const auto asked = digests_asked_.find(reply->op);
+  if (asked == digests_asked_.end()) return;
+  ByteReader keys(asked->second.keys);
+  for (Digest& digest : reply->digests) {
+    const std::string key(keys.Bytes());
+    if (setting_.bug == PlantedBug::kDigestsUnheard) {
+      digest = storage::RecordDigest(RecordOf(key));
+    } else if (DigestTold& last = digests_told_[key]; last.at > asked->second.at) {
+      digest = last.digest;
+    } else {
+      last = {digest, world_->now};
     }
   }
+}
+
+void SimNode::PlantInMessage(NodeId from, wire::PeerMessage* message) {
+  if (auto* const told = std::get_if<wire::DigestReply>(message)) PlantInDigests(told);
   if (setting_.bug != PlantedBug::kNoReadRepair) return;
   if (const auto* read = std::get_if<wire::ReadRequest>(message)) {
     if (!read->as_owner) reads_served_.emplace(from, read->op);
