@@ -323,7 +323,7 @@ class Node::Core {
   bool LookByNames(OpContext& context, const LargeRequest& request);
   void RunCommands(OpContext& context, uint64_t program);
   bool RunCommand(WallTime now, const ProgramOp::Key& key, LargeCommand* command);
-  // Those for which their turn had no room are the first of the next one.
+  // Those for which their turn had no room are the first of the next one, if they have time left.
   void PutBackCommands(OpContext& context, ProgramOp& program);
   void EndCommands(OpContext& context, uint64_t program, wire::ClientReply&& reply);
   void OpenLarge(OpContext& context, ProgramOp& program, ProgramOp::Key* key);

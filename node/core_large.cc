@@ -8,7 +8,6 @@
 // looks at some elements by their names needs no turn.
 #include <algorithm>
 #include <limits>
-#include <ranges>
 #include <utility>
 
 #include "base/check.h"
@@ -36,17 +35,12 @@ constexpr size_t kElementBytesMin = 16;
 // One that only looks like it costs a look at the key's chunks.
 bool IsTend(const EditQueue::Edit& edit) { return edit.words.ends_with(types::kTend); }
 
-// A collection may take longer than one request.
-void Prolong(Coordination* coordination, const OpContext& context) {
-  coordination->deadline =
-      std::max(coordination->deadline, context.now.monotonic + context.options.deadline_default);
-}
-
 Coordination OfChunk(const ProgramOp& program, const ProgramOp::Key& key, std::string_view chunk,
                      const OpContext& context) {
   Coordination one = program.For(key);
   if (!chunk.empty()) one.key = storage::KeyOfChunk(key.key, chunk);
-  Prolong(&one, context);
+  // A collection may take longer than one request.
+  one.deadline = std::max(one.deadline, context.now.monotonic + context.options.deadline_default);
   one.origin.since = context.now.monotonic;
   return one;
 }
@@ -236,15 +230,22 @@ void Node::Core::RunCommands(OpContext& context, uint64_t id) {
 void Node::Core::PutBackCommands(OpContext& context, ProgramOp& program) {
   if (!program.large().has_run) return;
   std::vector<LargeCommand>& commands = program.commands();
-  const auto rest = std::ranges::find_if(commands, [](const auto& one) { return !one.reply; });
   std::vector<EditQueue::Edit> edits;
-  for (LargeCommand& command : std::ranges::subrange(rest, commands.end())) {
-    Coordination& coordination = command.edit.coordination;
+  for (LargeCommand& command : commands) {
+    if (command.reply) continue;
+    const Coordination& coordination = command.edit.coordination;
+    // Its client has gone on without it, and a late write would pass for the latest.
+    if (coordination.deadline <= context.now.monotonic) {
+      command.reply = wire::ClientReply{
+          .error = Error{Code::kTimeout,
+                         "nothing done: the commands before it on this large collection took "
+                         "until its deadline; send fewer at a time"}};
+      continue;
+    }
     if (!command.edit.look) recent_.Forget(coordination.origin.request);
-    Prolong(&coordination, context);
     edits.push_back(std::move(command.edit));
   }
-  commands.erase(rest, commands.end());
+  std::erase_if(commands, [](const LargeCommand& command) { return !command.reply; });
   if (!edits.empty()) edits_.PutBack(program.keys().front().key, std::move(edits));
 }
 
@@ -256,10 +257,14 @@ void Node::Core::EndCommands(OpContext& context, uint64_t id, wire::ClientReply&
     EditQueue::Edit& edit = command.edit;
     const RequestId request = edit.coordination.origin.request;
     wire::ClientReply own = command.reply ? std::move(*command.reply) : wire::ClientReply();
-    if (reply.error) own.error = reply.error;
-    own.needed = reply.error || reply.needed > 0 ? reply.needed : edit.coordination.quorum.r;
-    own.answered = reply.error || reply.needed > 0 ? reply.answered : edit.coordination.quorum.r;
-    own.primaries = reply.primaries;
+    // One that was refused has no part in what the others have come to.
+    if (!own.error) {
+      own.error = reply.error;
+      const bool has_written = reply.error || reply.needed > 0;
+      own.needed = has_written ? reply.needed : edit.coordination.quorum.r;
+      own.answered = has_written ? reply.answered : edit.coordination.quorum.r;
+      own.primaries = reply.primaries;
+    }
     RecentWrite* const recent = edit.look ? nullptr : recent_.Find(request);
     if (recent != nullptr && recent->op == id) {
       if (!own.error) {

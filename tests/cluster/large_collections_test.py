@@ -167,8 +167,8 @@ class LargeCollectionsTest(unittest.TestCase):
                 client.ask("EXEC")
             self.assertEqual(client.ask("HLEN", "hash"), len(fields))
             self.assertLess(len(client.ask("HSCAN", "hash", 0, "COUNT", len(fields))[1]), len(fields))
-            # As the error proposes, and all of them at once.
-            self.assertEqual(pipelined(client, [("HDEL", "hash", *fields[at:at + 100]) for at in range(0, len(fields), 100)]), [100] * 15)
+            # As the error proposes.
+            self.assertEqual([client.ask("HDEL", "hash", *fields[at:at + 50]) for at in range(0, len(fields), 50)], [50] * 30)
             self.assertEqual(client.ask("EXISTS", "hash"), 0)
 
     def test_walks_are_bounded_and_wait_for_each_other(self):

@@ -72,6 +72,10 @@ class FirstOwner : public ::testing::Test {
     return NumberIn(ticket_);
   }
   void AgreeOnce() {
+    AnswerReads();
+    AcknowledgeWrites();
+  }
+  void AnswerReads() {
     bench_.Pump();
     for (const auto& digests : bench_.Sent<wire::DigestRequest>(second_)) {
       bench_.Receive(second_, wire::DigestReply{.op = digests.op});
@@ -83,7 +87,6 @@ class FirstOwner : public ::testing::Test {
       bench_.Receive(second_, wire::SegmentReply{.op = page.op});
       ++pages_;
     }
-    AcknowledgeWrites();
   }
 
   // As from the second owner.
@@ -422,6 +425,20 @@ TEST_F(FirstOwnerWithLittleRoom, RunsCommandsThatDoNotFitOneTurnInSeveralAndInTh
     EXPECT_EQ(NumberIn(ticket), ticket == first ? 10 : 5);
   }
   EXPECT_EQ(Agreed(Look("SCARD")), kMembers - 105);
+}
+
+TEST_F(FirstOwnerWithLittleRoom, BeginsNoCommandThatHasWaitedForRoomPastItsDeadline) {
+  for (const int from : {200, 300, 400, 500}) {
+    wire::ClientRequest request = Edit("SREM", from, 20);
+    if (from == 500) request.deadline = std::chrono::milliseconds(20);
+    bench_.node().Submit(bench_.now(), ++ticket_, std::move(request));
+  }
+  const uint64_t late = ticket_;
+  for (int round = 0; round < 10; ++round) AnswerReads();
+  bench_.Advance(std::chrono::milliseconds(30));
+  Agreed();
+  EXPECT_EQ(bench_.Reply(late)->error.value().code, Code::kTimeout);
+  EXPECT_EQ(Agreed(Look("SCARD")), kMembers - 60);
 }
 
 TEST_F(FirstOwner, TellsNoDigestOfWhatACrashCouldTakeBack) {
