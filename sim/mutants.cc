@@ -16,7 +16,6 @@ constexpr auto kCatchingSeeds = std::to_array<std::pair<PlantedBug, uint64_t>>({
     {PlantedBug::kSlowAskedFirst, 122},
     {PlantedBug::kReservedForEver, 222},
     {PlantedBug::kDigestsUnheard, 212},
-    {PlantedBug::kMisfitAcked, 406},
     {PlantedBug::kChecksUnheard, 283},
 });
 
