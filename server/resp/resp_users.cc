@@ -89,12 +89,14 @@ void RespRunAclSetUser(const RespCall& call) {
   const auto rules = RulesAfter(authority, name, given);
   if (!rules) return call.Error(rules.error().text);
   if (!IsUtf8(*rules)) return call.Error("ERR Error in ACL SETUSER: rules are text in UTF-8");
-  RespDecide(call, {ChangeOf(authority, name, Json(*rules).dump())}, RespWriteOk,
-             [&authority, name = std::string(name), given = std::move(given)] {
-               const auto known = authority.users().find(name);
-               return known != authority.users().end() &&
-                      RulesAfter(authority, name, given).value_or("") == known->second.Rules();
-             });
+  // By a change that came meanwhile: what a node that is cut off has known before proves nothing.
+  auto is_so = [&authority, name = std::string(name), seen = authority.VersionOf(name),
+                given = std::move(given)] {
+    const auto known = authority.users().find(name);
+    return known != authority.users().end() && authority.VersionOf(name) != seen &&
+           RulesAfter(authority, name, given).value_or("") == known->second.Rules();
+  };
+  RespDecide(call, {ChangeOf(authority, name, Json(*rules).dump())}, RespWriteOk, std::move(is_so));
 }
 
 void RespRunAclDelUser(const RespCall& call) {

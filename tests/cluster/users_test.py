@@ -102,6 +102,16 @@ class UsersTest(unittest.TestCase):
                                "all to know it")
             self.assertIn(1, list(pool.map(lambda root: root.acl_deluser("eve"), roots)))
 
+    def test_a_node_that_is_cut_off_does_not_say_that_a_user_is_as_wanted(self):
+        with Cluster(3) as cluster:
+            alone = redis.Redis(cluster.nodes[0].address, harness.RESP, socket_timeout=120)
+            self.addCleanup(alone.close)
+            alone.execute_command("ACL SETUSER", "eve", "off")
+            for node in cluster.nodes[1:]:
+                node.kill()
+            with self.assertRaisesRegex(redis.ResponseError, "majority"):
+                alone.execute_command("ACL SETUSER", "eve", "off")
+
     def test_http_asks_for_a_password(self):
         self.assertEqual(self.curl("/kv/shop/a"), 401)
         self.assertEqual(self.curl("/kv/shop/a", "-u", "ann:guess"), 401)
