@@ -101,7 +101,7 @@ size_t ChunkedKey::BytesIn(const std::string& chunk) const {
 
 bool ChunkedKey::LacksDensely() const {
   if (book_ == nullptr || lacking_.chunks.empty()) return false;
-  // A chunk in a page costs about half as much as one that is asked for by name.
+  // A chunk in a page is cheaper than one that is asked for by name: half of a page may be waste.
   auto next = book_->chunks().lower_bound(*lacking_.chunks.begin());
   std::ranges::advance(next, std::ssize(lacking_.chunks) * 2, book_->chunks().end());
   return next == book_->chunks().end() || next->first > *lacking_.chunks.rbegin();

@@ -2,6 +2,8 @@
 // for, put together as one record.
 #include <algorithm>
 #include <iterator>
+#include <map>
+#include <ranges>
 #include <tuple>
 
 #include "base/check.h"
@@ -170,17 +172,37 @@ bool ChunkedKey::GatherSome(size_t count, uint64_t random, std::vector<Seen>* se
   Random draws(random);
   std::set<uint64_t> ranks;
   while (ranks.size() < count) ranks.insert(draws.Below(total.counts[type]));
-  std::set<std::string> chunks;
-  bool with_root = false;
+  std::map<std::string, std::vector<size_t>> places;  // of those elements, by chunk
   auto rank = ranks.begin();
-  size_t before = root().contents.counts[type];
-  for (; rank != ranks.end() && *rank < before; ++rank) with_root = true;
+  size_t before = 0;
+  const auto pass = [&](const std::string& chunk, const Contents& contents) {
+    const size_t behind = before + contents.counts[type];
+    for (; rank != ranks.end() && *rank < behind; ++rank) places[chunk].push_back(*rank - before);
+    before = behind;
+  };
+  pass({}, root().contents);
   for (auto chunk = book_->chunks().begin(); rank != ranks.end(); ++chunk) {
     CHECK(chunk != book_->chunks().end());
-    before += chunk->second.counts[type];
-    for (; rank != ranks.end() && *rank < before; ++rank) chunks.insert(chunk->first);
+    pass(chunk->first, chunk->second);
   }
-  return GatherRows(chunks, with_root, seen, IsElement);
+  const auto chunks = std::views::keys(places);
+  if (!HasAll({chunks.begin(), chunks.end()})) return false;
+  // These alone: a command that saw their neighbours would favour those of full records.
+  for (const auto& [chunk, drawn] : places) {
+    Rows::value_type* const row = RowOf(chunk);
+    const Record& record = row->second.excerpt.ReadAll();
+    const Elements own(record, terms_.now);
+    const auto all = own.All();
+    std::set<std::string_view> names;
+    for (const size_t place : drawn) {
+      // The record of a key that has expired shows none.
+      if (place < all.size()) names.insert(all[place]->name);
+    }
+    for (const Sibling& sibling : record.siblings()) {
+      if (HasName(sibling) && names.contains(NameIn(sibling))) seen->push_back({&sibling, row});
+    }
+  }
+  return true;
 }
 
 bool ChunkedKey::GatherPage(size_t count, uint64_t cursor, std::vector<Seen>* seen) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
-#include <cstdlib>
 #include <utility>
 
 #include "base/text.h"
@@ -284,9 +283,9 @@ Reach ReachBy(Way way, Words words, size_t size) {
       return EndsOf(static_cast<size_t>(kept.first), size - static_cast<size_t>(kept.last) - 1);
     }
     case Way::kDraw: {
-      // A negative count draws with repetition.
-      const int64_t count = arguments.empty() ? 1 : std::abs(std::max(number(0), -INT64_MAX));
-      if (std::cmp_greater_equal(count, size)) return {};
+      // A negative count draws with repetition, from all.
+      const int64_t count = arguments.empty() ? 1 : number(0);
+      if (count < 0 || std::cmp_greater_equal(count, size)) return {};
       return {.kind = Reach::Kind::kSome, .count = static_cast<size_t>(count)};
     }
     case Way::kScan:

@@ -464,9 +464,6 @@ TEST(ChunkedKey, DrawsAndWalksComeToAllElements) {
   } while (cursor != "0");
   EXPECT_EQ(walked, added);
   EXPECT_GT(pages, 10);
-  set.reads = 0;
-  EXPECT_EQ(IntegerIn(set.Run({"SRANDMEMBER", "-5"})), 5);
-  EXPECT_LE(set.reads, 5U);
   std::set<std::string> popped;
   for (size_t left = 500; left > 0; --left) {
     ASSERT_EQ(IntegerIn(set.Run({"SCARD"})), static_cast<int64_t>(left));
@@ -475,6 +472,20 @@ TEST(ChunkedKey, DrawsAndWalksComeToAllElements) {
   }
   EXPECT_EQ(popped, added);
   EXPECT_EQ(IntegerIn(set.Run({"EXISTS"})), 0);
+}
+
+TEST(ChunkedKey, ADrawFavoursNoRecordForBeingFull) {
+  ChunkedReplica set(1, ChunkLimits());
+  for (int i = 0; i < 1000; ++i) set.Run({"SADD", std::to_string(i)});
+  for (const int count : {20, -20}) {
+    int of_own_record = 0;
+    for (int draw = 0; draw < 50; ++draw) {
+      const std::string reply = set.Run({"SRANDMEMBER", std::to_string(count)});
+      ASSERT_EQ(IntegerIn(reply), 20);
+      for (const std::string& member : SetOf(reply)) of_own_record += std::stoi(member) < 128;
+    }
+    EXPECT_NEAR(of_own_record, 128, 40) << count;
+  }
 }
 
 TEST(ChunkedKey, AnAddReadsAndWritesAFewRecordsHoweverLargeTheSet) {
