@@ -355,7 +355,7 @@ void ExamineReplicas(Diagnosis* diagnosis, std::string& good) {
     if (!node.process || !node.process->contains("hints_for")) continue;
     for (const Json& owner : node.process->at("hints_for")) {
       const auto is_owner = [&](const NodeFacts& other) {
-        return other.view.member.name == owner && other.view.ready();
+        return owner == other.view.member.name && other.view.ready();
       };
       if (std::ranges::none_of(diagnosis->nodes(), is_owner)) continue;
       diagnosis->Warning(fmt::format("{} still keeps writes for {}, which is ready",

@@ -245,7 +245,7 @@ AdminAnswer ExplainToAll(const ClusterSubject& subject, const Json& arguments,
 Result<MemberQuestions> SiblingsOfNode(std::vector<wire::MemberStatus> members, Json arguments) {
   const Json name = arguments.at("node");
   arguments.erase("node");
-  std::erase_if(members, [&](const wire::MemberStatus& each) { return each.name != name; });
+  std::erase_if(members, [&](const wire::MemberStatus& each) { return name != each.name; });
   if (members.empty()) {
     return Fail(Code::kInvalidArgument, fmt::format("no member is called {}", name.dump()));
   }
