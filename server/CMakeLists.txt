@@ -7,11 +7,7 @@ eddy_library(eddy_authority
   SOURCES authority.cc
   LINKS eddy_access eddy_password eddy_cluster eddy_base fmt::fmt)
 
-# Lua as it was built as C++: its errors unwind our frames.
-find_package(OpenSSL REQUIRED)
-find_path(LUA_HEADERS lua.h PATH_SUFFIXES lua5.1 REQUIRED)
-find_library(LUA_LIBRARY liblua5.1-c++.a REQUIRED)
-find_library(LUA_CJSON_LIBRARY liblua5.1-cjson.a REQUIRED)
+add_subdirectory(script)
 eddy_library(eddy_process_figures SOURCES process_figures.cc)
 
 # The RESP door knows no socket, so it is tested, and fuzzed, without libuv.
@@ -19,14 +15,13 @@ eddy_library(eddy_resp
   SOURCES resp/resp_access.cc resp/resp_acl.cc resp/resp_call.cc resp/resp_channels.cc resp/resp_clients.cc resp/resp_cluster.cc resp/resp_command.cc resp/resp_connection.cc resp/resp_data.cc
           resp/resp_eddy.cc resp/resp_error.cc resp/resp_info.cc resp/resp_introspection.cc resp/resp_keyspace.cc resp/resp_many.cc
           resp/resp_parser.cc resp/resp_pipeline.cc resp/resp_pubsub.cc resp/resp_program.cc resp/resp_reply.cc resp/resp_scripts.cc resp/resp_session.cc resp/resp_steps.cc resp/resp_transaction.cc resp/resp_users.cc resp/resp_walk.cc
-          resp/resp_writer.cc script/lua.cc script/lua_replies.cc
+          resp/resp_writer.cc
           resp/resp_geo.cc resp/resp_hyperloglog.cc resp/resp_lcs.cc resp/resp_monitors.cc resp/resp_move.cc resp/resp_slowlog.cc resp/resp_sort.cc resp/resp_streams.cc resp/resp_blocking.cc resp/resp_config.cc resp/resp_events.cc resp/resp_times.cc
-          resp/resp_eval.cc resp/resp_functions.cc resp/resp_libraries.cc resp/resp_settings.cc script/lua_header.cc script/lua_sandbox.cc
-          resp/resp_caching.cc resp/resp_tracking.cc resp/resp_wait.cc script/lua_guards.cc script/lua_struct.cc
-          script/lua_bit.cc script/lua_json.cc script/lua_message_pack.cc script/lua_patterns.cc resp/resp_program_run.cc resp/resp_script_batch.cc
-  LINKS eddy_authority eddy_access eddy_password eddy_process_figures eddy_base eddy_lattice eddy_ring eddy_types eddy_wire nlohmann_json::nlohmann_json
-        OpenSSL::Crypto ${LUA_CJSON_LIBRARY} ${LUA_LIBRARY} ${CMAKE_DL_LIBS})
-target_include_directories(eddy_resp SYSTEM PRIVATE ${LUA_HEADERS})
+          resp/resp_eval.cc resp/resp_functions.cc resp/resp_libraries.cc resp/resp_settings.cc
+          resp/resp_caching.cc resp/resp_tracking.cc resp/resp_wait.cc
+          resp/resp_program_run.cc resp/resp_script_batch.cc
+  LINKS eddy_authority eddy_access eddy_password eddy_process_figures eddy_base eddy_lattice eddy_ring eddy_types eddy_wire eddy_lua
+        nlohmann_json::nlohmann_json)
 
 file(GLOB page_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/http/page/*)
 set(page ${CMAKE_CURRENT_BINARY_DIR}/page_html.cc)
