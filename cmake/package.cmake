@@ -44,7 +44,7 @@ install(FILES README.md LICENSE docker/alerts.yml docker/grafana.json DESTINATIO
 install(FILES LICENSE DESTINATION share/doc/eddy RENAME copyright)
 install(FILES LICENSE DESTINATION share/doc/libeddy0 RENAME copyright COMPONENT library)
 install(FILES LICENSE DESTINATION share/doc/libeddy-dev RENAME copyright COMPONENT development)
-install(DIRECTORY docs DESTINATION share/doc/eddy FILES_MATCHING PATTERN "*.md" PATTERN "*.svg")
+install(DIRECTORY docs DESTINATION share/doc/eddy FILES_MATCHING PATTERN "*.md" PATTERN "*.svg" PATTERN "*.webp")
 
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME eddy)

@@ -153,7 +153,7 @@ class HttpTest(unittest.TestCase):
         self.assertGreater(count("put", "ok")["sum"], before["put", "ok"]["sum"])
 
     def test_the_manual_has_every_admin_call_with_its_arguments(self):
-        with open(os.path.join(os.environ["EDDY_ROOT"], "docs", "ADMIN.md"), encoding="utf-8") as page:
+        with open(os.path.join(os.environ["EDDY_ROOT"], "docs", "reference", "admin-api.md"), encoding="utf-8") as page:
             table = page.read().split("| call | arguments |")[1].split("\n\n")[0].split("\n")[2:]
         manual = {}
         for row in table:

@@ -1,11 +1,11 @@
-"""The include table of docs/ARCHITECTURE.md: the one place that says which part of the tree may use which other.
+"""The include table of docs/internals/architecture.md: the one place that says which part of the tree may use which other.
 
 A part is a path prefix; a file belongs to the longest one that fits."""
 
 import re
 from dataclasses import dataclass
 
-PAGE = "docs/ARCHITECTURE.md"
+PAGE = "docs/internals/architecture.md"
 HEADING = ["part", "holds", "may include", "from outside", "pure"]
 EVERYTHING = "everything"
 

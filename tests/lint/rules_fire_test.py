@@ -26,8 +26,8 @@ HEADER = "// What it is.\n#pragma once\n\n"
 
 GOOD = {
     ".clang-format": (Path(__file__).resolve().parents[2] / ".clang-format").read_text(encoding="utf-8"),
-    "docs/ARCHITECTURE.md": ARCHITECTURE,
-    "README.md": "[pages](docs/ARCHITECTURE.md#architecture)\n",
+    "docs/internals/architecture.md": ARCHITECTURE,
+    "README.md": "[pages](docs/internals/architecture.md#architecture)\n",
     "CMakeLists.txt": "foreach(folder base core shell tests)\nendforeach()\n",
     "base/CMakeLists.txt": "eddy_library(eddy_base SOURCES base.cc LINKS fmt::fmt)\n",
     "base/base.h": HEADER + "#include <string>\n\nint F();\n",
@@ -85,7 +85,7 @@ class Rules(unittest.TestCase):
                    "eddy_library(eddy_shell SOURCES shell.cc\n  LINKS eddy_core_disk)\n", "may not link eddy_core_disk")
 
     def test_a_table_that_names_no_part(self):
-        self.fires(include_table_test, "docs/ARCHITECTURE.md",
+        self.fires(include_table_test, "docs/internals/architecture.md",
                    ARCHITECTURE.replace("sockets | `base/`", "sockets | `bass/` `base/`"), "is no part")
 
     def test_impure_code_in_a_pure_part(self):
@@ -129,7 +129,7 @@ class Rules(unittest.TestCase):
 
     def test_a_page_that_leads_nowhere(self):
         self.fires(doc_links_test, "README.md", "[x](docs/NOWHERE.md)\n", "leads nowhere")
-        self.fires(doc_links_test, "README.md", "[x](docs/ARCHITECTURE.md#nothing)\n", "has no heading")
+        self.fires(doc_links_test, "README.md", "[x](docs/internals/architecture.md#nothing)\n", "has no heading")
         self.fires(doc_links_test, "README.md", "see `core/gone.h`\n", "does not exist")
         fenced = "```\n[x](not/a/link)\n```\n[y](https://a.b)\n"
         self.assertEqual(self.findings(doc_links_test, {"README.md": fenced}), [])

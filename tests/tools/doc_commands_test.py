@@ -12,8 +12,7 @@ import unittest
 
 ROOT = pathlib.Path(os.environ["EDDY_ROOT"])
 BIN = os.environ["EDDY_BIN"]
-PAGES = ["README.md", "CONTRIBUTING.md", *("docs/%s.md" % name for name in (
-    "ADMIN", "CHAOS", "EDDYCTL", "HTTP", "LOST_NODES", "MIGRATING", "OPERATIONS", "PERFORMANCE", "PROTOCOL", "RESP", "SECURITY", "SIMULATOR"))]
+PAGES = ["README.md", "CONTRIBUTING.md", *sorted(str(page.relative_to(ROOT)) for page in (ROOT / "docs").rglob("*.md"))]
 NOWHERE = "127.0.0.1:1"
 USAGE = 2
 # They begin something here, or look at this machine's files, before a node is asked. (With --watch one goes on.)
