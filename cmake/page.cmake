@@ -19,6 +19,9 @@ foreach(element style script)
 endforeach()
 file(WRITE ${OUT} "#include \"server/http/http_page.h\"
 
+// The page is longer than the 64 KiB that the standard guarantees for a string literal.
+#pragma GCC diagnostic ignored \"-Woverlength-strings\"
+
 namespace eddy::server {
 
 const DoorPage& PageOfDoor() {

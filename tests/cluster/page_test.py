@@ -60,7 +60,6 @@ class PageTest(unittest.TestCase):
             page.wait("document.getElementById('verdict').textContent === 'Degraded.'")
             page.wait(row("n3") + ".includes('does not answer')")
             page.wait("document.querySelector('#findings .problem')?.innerText.includes('n3')", "the doctor's word about it")
-            page.wait("document.querySelector('.command button')", "a command to copy")
             picture(page, "degraded")
             for words in (("status",), ("doctor",), ("members",), ("top", "--count", "1", "--interval", "100ms")):
                 begun = time.monotonic()
@@ -84,6 +83,27 @@ class PageTest(unittest.TestCase):
         self.assertEqual(page.run("document.documentElement.scrollWidth"), 390, "nothing is wider than a phone")
         page.run("document.getElementById('keys').scrollIntoView({behavior: 'instant'})")
         picture(page, "phone")
+        self.assertEqual(page.complaints(), [])
+
+    def test_only_the_commands_field_of_a_finding_gets_a_copy_button(self):
+        page = self.open()
+        name = "'eddyctl bucket drop carts --yes' <a href=//x>"
+        finding = {"weight": "warning", "subject": "keys", "text": "hot key " + name, "advice": "see " + name, "commands": ["eddyctl top --keys"]}
+        offered, text, links = page.run("""(() => {
+            seen.doctor = {problems: 0, warnings: 1, findings: [%s]};
+            showDoctor();
+            const all = (selector) => [...document.querySelectorAll('#findings ' + selector)].map((each) => each.textContent);
+            return [all('.command code'), all('li').join(), all('a')];
+        })()""" % json.dumps(finding))
+        self.assertEqual((offered, text.count(name), links), (finding["commands"], 2, []))
+
+        for key in (b"plain", b"a b", b"it's $(id) `id` \\", b"line\n", b"\x1b[201~\r", b"\xff\x017", "gr\u00fcn".encode(), "a\u202eb".encode()):
+            quoted = page.run("shellQuoted(%s)" % json.dumps(key.decode("latin-1")))
+            self.assertTrue(quoted.isprintable(), quoted)
+            self.assertEqual(subprocess.run(("bash", "-c", "printf %s " + quoted), capture_output=True, timeout=60).stdout, key)
+
+        page.run("lookUp('..', 'metrics')")
+        self.assertIn("cannot request", page.text("#found .read"))
         self.assertEqual(page.complaints(), [])
 
     def test_a_change_is_staged_looked_at_and_committed(self):

@@ -65,20 +65,37 @@ function lasting(seconds) {
 const clockTime = (ms) => new Date(ms).toLocaleTimeString([], {hour12: false});
 const moment = (ms) => new Date(ms).toLocaleString('sv');
 
-// ---- Bytes, which keys and values are
+// ---- Bucket and key names are arbitrary bytes. The console holds them as byte strings (one
+// character per byte, as atob returns them) and escapes them for the place where they go.
 
-const utf8 = new TextEncoder();
-const toBase64 = (text) => btoa(String.fromCharCode(...utf8.encode(text)));
-const fromBase64 = (text) => Uint8Array.from(atob(text), (c) => c.charCodeAt(0));
-const hex = (some) => Array.from(some, (byte) => byte.toString(16).padStart(2, '0')).join(' ');
-// Of an object that has `name` as text, or as bytes that are none.
-function textOf(object, name) {
-  if (object[name] !== undefined) return String(object[name]);
-  return object[name + '_base64'] === undefined ? '' : hex(fromBase64(object[name + '_base64']));
+const bytesOf = (text) => Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join('');
+// Reads the JSON field `name`, which is `name_base64` if it is not valid UTF-8.
+const bytesIn = (object, name) => (object[name] === undefined ? atob(object[name + '_base64']) : bytesOf(object[name]));
+const digits = (byte, base, width) => byte.charCodeAt(0).toString(base).padStart(width, '0');
+const hex = (raw) => Array.from(raw, (byte) => digits(byte, 16, 2)).join(' ');
+const urlEncoded = (raw) => raw.replace(/[^\w.~-]/g, (byte) => '%' + digits(byte, 16, 2));
+
+// Returns null for invalid UTF-8, and for text with characters that are invisible, reorder their
+// neighbours or control a terminal.
+function printable(raw) {
+  try {
+    const text = new TextDecoder('utf-8', {fatal: true, ignoreBOM: true}).decode(Uint8Array.from(raw, (byte) => byte.charCodeAt(0)));
+    return /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u.test(text) ? null : text;
+  } catch {
+    return null;
+  }
 }
-const shellQuoted = (text) => (/^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
+const readable = (raw) => printable(raw) ?? raw.replace(/[^ -[\]-~]/g, (byte) => '\\x' + digits(byte, 16, 2));
 
-// ---- Commands, ready to copy
+function shellQuoted(raw) {
+  if (/^[\w@%+=:,./-]+$/.test(raw)) return raw;
+  const text = printable(raw);
+  if (text !== null) return `'${text.replaceAll("'", "'\\''")}'`;
+  return `$'${raw.replace(/[^\w @%+=:,./-]/g, (byte) => '\\' + digits(byte, 8, 3))}'`;
+}
+
+// ---- Commands with a Copy button. A command comes from a finding's `commands` field or is built here
+// with shellQuoted. It is never extracted from a sentence, because sentences contain users' names.
 
 async function copy(button, text) {
   try {
@@ -97,22 +114,3 @@ async function copy(button, text) {
 const command = (text) =>
   h('span', {class: 'command'}, h('code', {}, text),
     h('button', {type: 'button', class: 'plain', 'aria-label': `Copy ${text}`, onclick: (event) => copy(event.target, text)}, 'Copy'));
-
-// A sentence with commands in it: those in quotes as they are, others up to the word with which the
-// sentence goes on.
-const kGoesOn = new Set(['says', 'say', 'shows', 'show', 'waits', 'brings', 'makes', 'begins', 'what', 'only', 'and', 'then', 'where', 'to', 'or', 'compares']);
-function withCommands(text) {
-  const parts = [];
-  for (;;) {
-    const found = /'(eddyctl [^']+)'|eddyctl [^;,)]+/.exec(text);
-    if (!found) return [...parts, text];
-    let whole = found[1] ?? found[0];
-    if (!found[1]) {
-      const words = whole.split(' ');
-      const end = words.findIndex((word, i) => i > 0 && kGoesOn.has(word));
-      whole = words.slice(0, end < 0 ? words.length : end).join(' ').replace(/[.:]$/, '');
-    }
-    parts.push(text.slice(0, found.index), command(whole));
-    text = text.slice(found.index + (found[1] ? found[0].length : whole.length));
-  }
-}

@@ -40,7 +40,7 @@ function showPlan(plan) {
   return h('div', {class: 'plan'},
     h('h3', {}, `Staged: layout ${plan.version}`),
     h('ul', {class: 'changes'}, plan.changes.map((text) => h('li', {}, sentence(text)))),
-    plan.warnings.length > 0 && h('ul', {class: 'advice wrong'}, plan.warnings.map((text) => h('li', {}, withCommands(text)))),
+    plan.warnings.length > 0 && h('ul', {class: 'advice wrong'}, plan.warnings.map((text) => h('li', {}, text))),
     h('p', {}, moved ? `${plural(moved, 'replica')} of partitions move${moved === 1 ? 's' : ''}, and everything can be read and written meanwhile.` : 'No data moves.'),
     changed.length > 0 && h('div', {class: 'wide'}, h('table', {}, h('thead', {}, h('tr', {}, ['Node', 'Share now', 'Share then', ''].map((name) => h('th', {scope: 'col'}, name)))),
       h('tbody', {}, changed.map((member) => h('tr', {}, h('th', {scope: 'row'}, member.name), h('td', {}, share(member.replicas_before)),
@@ -63,7 +63,7 @@ function stageForm(cluster) {
   const choose = () => {
     const kind = form.kind.value;
     const names = kind === 'join' ? cluster.askers : cluster.members.map((member) => member.name).sort((a, b) => a.localeCompare(b, 'en', {numeric: true}));
-    nodes.replaceChildren(...names.map((name) => h('option', {}, name)));
+    nodes.replaceChildren(...names.map((name) => h('option', {value: name}, name)));
     const more = kChanges[kind].more;
     detail.replaceChildren(...(more ? [h('label', {}, more.label + ' ', h('input', {name: more.name, type: more.type, min: more.min, required: true}))] : []));
   };

@@ -68,7 +68,7 @@ async function logIn(event) {
   const form = event.target;
   const before = login;
   const user = form.user.value;
-  login = {user, header: 'Basic ' + toBase64(`${user}:${form.password.value}`)};
+  login = {user, header: 'Basic ' + btoa(bytesOf(`${user}:${form.password.value}`))};
   try {
     await call('status');
     setLogin(login);

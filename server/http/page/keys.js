@@ -4,18 +4,23 @@ const kValueShownMax = 4096;
 const kValuesMax = 1 << 20;  // of all siblings together; beyond, only their sizes are shown
 const kElementsShownMax = 200;
 
-const keyPath = (bucket, key) => `/kv/${encodeURIComponent(bucket)}/${encodeURIComponent(key)}`;
+// A browser resolves "." and ".." in a URL path even if they are percent-encoded, so a request for
+// such a name would go to another route.
+function keyPath(bucket, key) {
+  if ([bucket, key].some((name) => name === '.' || name === '..')) throw new Error('A browser cannot request the name "." or "..". Use eddyctl.');
+  return `/kv/${urlEncoded(bucket)}/${urlEncoded(key)}`;
+}
 
 function showBytes(sibling) {
   if (sibling.value === undefined && sibling.value_base64 === undefined) return h('p', {class: 'quiet'}, `${bytes(sibling.bytes)}, which are not shown here`);
   if (typeof sibling.value === 'object') return showElements(sibling);
   const isText = sibling.value !== undefined;
-  const whole = isText ? String(sibling.value) : hex(fromBase64(sibling.value_base64));
+  const whole = isText ? String(sibling.value) : hex(atob(sibling.value_base64));
   const shown = whole.slice(0, kValueShownMax);
   return [h('pre', {class: isText ? '' : 'hex', tabindex: 0}, shown || ' '),
     whole.length > shown.length && h('p', {class: 'quiet'}, `The first ${bytes(isText ? shown.length : shown.length / 3)} of ${bytes(sibling.bytes)}`)];
 }
-const element = (value) => (value !== null && typeof value === 'object' ? hex(fromBase64(value.base64)) : String(value));
+const element = (value) => (value !== null && typeof value === 'object' ? hex(atob(value.base64)) : String(value));
 function showElements(sibling) {
   const value = sibling.value;
   const list = Array.isArray(value) ? value : Object.entries(value);
@@ -47,11 +52,13 @@ function holds(record) {
   return record.siblings.length === 0 ? 'a tombstone' : record.type === 'string' ? 'a number that several nodes may add to' :
     record.siblings.length === 1 ? 'one value' : `${record.siblings.length} siblings`;
 }
-function showReplicas(explained) {
+function showReplicas(bucket, key, explained) {
+  const versions = new Set(explained.nodes.filter((node) => node.owner && !node.error).map((node) => node.record?.digest));
   const held = explained.nodes.filter((node) => node.owner || node.record || node.hints?.length);
   return h('div', {class: 'replicas'},
     h('h3', {}, explained.converged ? 'All replicas hold the same' : 'The replicas differ'),
-    explained.verdict.length > 0 && h('ul', {class: explained.converged ? '' : 'advice'}, explained.verdict.map((text) => h('li', {}, withCommands(text)))),
+    explained.verdict.length > 0 && h('ul', {class: explained.converged ? '' : 'advice'}, explained.verdict.map((text) => h('li', {}, text))),
+    versions.size > 1 && h('p', {}, command(`eddyctl repair --key=${shellQuoted(key)} --bucket=${shellQuoted(bucket)} --wait`)),
     h('div', {class: 'wide'}, h('table', {}, h('thead', {}, h('tr', {}, ['Node', 'Holds', 'Record', 'Size'].map((name) => h('th', {scope: 'col'}, name)))),
       h('tbody', {}, held.flatMap((node) => [
         h('tr', {class: node.error ? 'gone' : ''}, h('th', {scope: 'row'}, node.name, !node.owner && h('small', {}, ' no owner')),
@@ -75,30 +82,29 @@ async function readKey(bucket, key) {
 async function lookUp(bucket, key) {
   const found = $('found');
   found.setAttribute('aria-busy', 'true');
-  const query = `?bucket=${encodeURIComponent(bucket)}&key=${encodeURIComponent(key)}`;
+  const query = `?bucket=${urlEncoded(bucket)}&key=${urlEncoded(key)}`;
   const [read, explained] = await Promise.allSettled([readKey(bucket, key), call('key.explain', query)]);
   ring.key = explained.status === 'fulfilled' ? explained.value.partition : null;
   showSpoke();
   found.replaceChildren(
-    h('div', {class: 'read'}, h('h3', {}, h('code', {}, key)), read.status === 'fulfilled' ? showSiblings(read.value) : whyNot(read.reason)),
-    explained.status === 'fulfilled' ? showReplicas(explained.value) : h('div', {class: 'replicas'}, whyNot(explained.reason)));
+    h('div', {class: 'read'}, h('h3', {}, h('code', {}, readable(key))), read.status === 'fulfilled' ? showSiblings(read.value) : whyNot(read.reason)),
+    explained.status === 'fulfilled' ? showReplicas(bucket, key, explained.value) : h('div', {class: 'replicas'}, whyNot(explained.reason)));
   found.removeAttribute('aria-busy');
 }
 
-const keyButton = (bucket, name, key) => h('button', {type: 'button', class: 'plain key', disabled: key === undefined,
+const keyButton = (bucket, key) => h('button', {type: 'button', class: 'plain key',
   onclick: () => {
-    $('find').bucket.value = bucket;
-    $('find').key.value = key;
+    $('find').bucket.value = printable(bucket) ?? '';
+    $('find').key.value = printable(key) ?? '';
     lookUp(bucket, key);
     $('find').scrollIntoView({block: 'nearest'});
-  }}, name);
+  }}, readable(key));
 
 async function listKeys(bucket, prefix, after) {
-  const query = new URLSearchParams({limit: '50', ...(prefix && {prefix}), ...(after && {after})}).toString().replaceAll('+', '%20');
-  const page = await ask(`/kv/${encodeURIComponent(bucket)}/?${query}`);
+  const page = await ask(`${keyPath(bucket, '')}?limit=50${prefix && `&prefix=${urlEncoded(prefix)}`}${after && `&after=${after}`}`);
   return [
-    page.keys.length === 0 && !page.next && h('p', {class: 'answer'}, after ? 'No more keys.' : `The bucket ${bucket} has no keys.`),
-    h('ul', {class: 'list'}, page.keys.map((each) => h('li', {}, keyButton(bucket, textOf(each, 'key'), each.key),
+    page.keys.length === 0 && !page.next && h('p', {class: 'answer'}, after ? 'No more keys.' : `The bucket ${readable(bucket)} has no keys.`),
+    h('ul', {class: 'list'}, page.keys.map((each) => h('li', {}, keyButton(bucket, bytesIn(each, 'key')),
       h('small', {}, `${each.siblings > 1 ? `${each.siblings} siblings, ` : ''}${bytes(each.bytes)}`)))),
     page.next && h('button', {type: 'button', onclick: (event) => listInto(event.target, bucket, prefix, page.next)}, 'More')];
 }
@@ -113,8 +119,8 @@ async function listInto(place, bucket, prefix, after) {
 async function find(event) {
   event.preventDefault();
   const form = event.target;
-  const bucket = form.bucket.value || 'default';
-  if (form.key.value !== '') return lookUp(bucket, form.key.value);
+  const bucket = bytesOf(form.bucket.value || 'default');
+  if (form.key.value !== '') return lookUp(bucket, bytesOf(form.key.value));
   ring.key = null;
   showSpoke();
   const place = h('p', {class: 'quiet'}, 'Looking.');
@@ -153,19 +159,8 @@ async function findCrowds() {
   }
   button.disabled = false;
   const top = [...crowds.values()].sort((a, b) => b.siblings - a.siblings || b.bytes - a.bytes).slice(0, 20);
-  const name = (object, of) => {
-    const some = fromBase64(object[of + '_base64']);
-    try {
-      return {text: new TextDecoder('utf-8', {fatal: true}).decode(some), isText: true};
-    } catch {
-      return {text: hex(some), isText: false};
-    }
-  };
   $('crowds').replaceChildren(
-    top.length ? h('ul', {class: 'list'}, top.map((key) => {
-      const [bucket, of] = [name(key, 'bucket'), name(key, 'key')];
-      return h('li', {}, keyButton(bucket.text, of.text, bucket.isText && of.isText ? of.text : undefined),
-        h('small', {}, `${key.siblings} siblings in ${bucket.text}, ${bytes(key.bytes)}`));
-    })) : h('p', {}, 'No key has more than one value.'),
+    top.length ? h('ul', {class: 'list'}, top.map((key) => h('li', {}, keyButton(bytesIn(key, 'bucket'), bytesIn(key, 'key')),
+      h('small', {}, `${key.siblings} siblings in ${readable(bytesIn(key, 'bucket'))}, ${bytes(key.bytes)}`)))) : h('p', {}, 'No key has more than one value.'),
     silent.length ? h('p', {class: 'wrong'}, `Not asked to the end: ${silent.join(', ')}.`) : '');
 }

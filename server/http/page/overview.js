@@ -26,7 +26,7 @@ function showSafety(status) {
   say($('verdict'), word.charAt(0).toUpperCase() + word.slice(1) + '.');
   document.documentElement.dataset.verdict = status.verdict;
   say($('headline'), sentence(status.headline.slice(end + 2)));
-  render($('advice'), status.advice, () => status.advice.map((text) => h('li', {}, withCommands(text))));
+  render($('advice'), status.advice, () => status.advice.map((text) => h('li', {}, text)));
   const damaged = status.nodes.filter(damageOf);
   const facts = [
     ['May fail', status.sentences.serving],
@@ -35,7 +35,7 @@ function showSafety(status) {
     ['Kept for others', status.sentences.hints],
     ['Damaged', damaged.length ? damaged.map((node) => `${plural(damageOf(node), 'partition')} at ${node.name}`).join(', ') : 'none'],
   ];
-  render($('safety'), facts, () => facts.map(([term, text]) => h('div', {}, h('dt', {}, term), h('dd', {}, withCommands(sentence(text))))));
+  render($('safety'), facts, () => facts.map(([term, text]) => h('div', {}, h('dt', {}, term), h('dd', {}, sentence(text)))));
 }
 
 // ---- What is slow?
@@ -185,8 +185,9 @@ function showDoctor() {
     const good = doctor.findings.filter((finding) => finding.weight === 'good');
     return [
       bad.length > 0 && h('ul', {class: 'findings'}, bad.map((finding) => h('li', {class: finding.weight},
-        h('span', {class: 'weight'}, finding.weight), h('div', {}, h('h3', {}, finding.subject), h('p', {}, withCommands(sentence(finding.text))),
-          finding.advice && h('p', {class: 'do'}, withCommands(sentence(finding.advice))))))),
+        h('span', {class: 'weight'}, finding.weight), h('div', {}, h('h3', {}, finding.subject), h('p', {}, sentence(finding.text)),
+          finding.advice && h('p', {class: 'do'}, sentence(finding.advice)),
+          (finding.commands ?? []).map((text) => h('p', {class: 'do'}, command(text))))))),
       good.length > 0 && h('details', {open: bad.length === 0}, h('summary', {}, `${plural(good.length, 'subject is', 'subjects are')} good`),
         h('dl', {class: 'goods'}, good.map((finding) => h('div', {}, h('dt', {}, finding.subject), h('dd', {}, finding.text)))))];
   });

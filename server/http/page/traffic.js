@@ -5,7 +5,7 @@ const kLooksMax = 150;
 const looks = [];  // {at, nodes: {NAME: what requests.show said}}, oldest first
 
 function noteRequests(at, nodes) {
-  const now = {};
+  const now = Object.create(null);
   for (const node of nodes) if (node.requests) now[node.name] = node.requests;
   looks.push({at, nodes: now});
   if (looks.length > kLooksMax) looks.shift();
