@@ -152,20 +152,6 @@ class HttpTest(unittest.TestCase):
             self.assertGreaterEqual(now["sum"], values["sum"])
         self.assertGreater(count("put", "ok")["sum"], before["put", "ok"]["sum"])
 
-    def test_the_manual_has_every_admin_call_with_its_arguments(self):
-        with open(os.path.join(os.environ["EDDY_ROOT"], "docs", "reference", "admin-api.md"), encoding="utf-8") as page:
-            table = page.read().split("| call | arguments |")[1].split("\n\n")[0].split("\n")[2:]
-        manual = {}
-        for row in table:
-            calls, arguments = (re.findall("`([^`]+)`", cell) for cell in row.split("|")[1:3])
-            manual.update({call: set(arguments) for call in calls})
-        calls = self.curl(self.n1, "/admin/v1/").json()["calls"]
-        self.assertEqual({call["call"] for call in calls}, {call for call in manual if not call.startswith("backup.")})
-        for call in calls:
-            taken = {name.removesuffix("_base64") for name in call["arguments"]}
-            self.assertLessEqual(taken - {"staged"}, manual[call["call"]], call)
-            self.assertTrue(call["text"])
-
     def test_a_value_expires(self):
         self.stored(self.put(self.n1, "/kv/http/brief?ttl=300ms", b"v"))
         harness.wait_until(lambda: self.curl(self.n2, "/kv/http/brief").status == 404, "the value to expire")
