@@ -1,23 +1,57 @@
 #include "tls/context.h"
 
+#include <algorithm>
+#include <cstring>
+#include <limits>
 #include <utility>
 
 #include <fmt/core.h>
 #include <openssl/x509.h>
 #include <openssl/x509v3.h>
 
+#include "tls/chain.h"
 #include "tls/openssl_error.h"
 
 namespace eddy::tls {
 
 namespace {
 
-int DaysLeft(const X509* certificate) {
-  int days = 0;
-  int seconds = 0;
-  if (ASN1_TIME_diff(&days, &seconds, nullptr, X509_get0_notAfter(certificate)) != 1) return -1;
-  return days;
+int DaysUntil(std::optional<std::time_t> expiry) {
+  constexpr std::time_t kSecondsPerDay = 24 * 3600;
+  if (!expiry) return -1;
+  return static_cast<int>(std::max<std::time_t>(0, *expiry - std::time(nullptr)) / kSecondsPerDay);
 }
+
+// OpenSSL verifies no certificate when it resumes a session, so each ticket records when the
+// client's chain expires. A resumed session has no chain and passes the recorded time on.
+int RecordExpiryInTicket(SSL* ssl, void*) {
+  const STACK_OF(X509)* const chain = SSL_get0_verified_chain(ssl);
+  if (SSL_session_reused(ssl) == 1 || chain == nullptr) return 1;
+  std::time_t expiry = std::numeric_limits<std::time_t>::max();
+  for (int i = 0; i < sk_X509_num(chain); ++i) {
+    expiry = std::min(expiry, ExpiryOf(sk_X509_value(chain, i)));
+  }
+  return SSL_SESSION_set1_ticket_appdata(SSL_get_session(ssl), &expiry, sizeof(expiry));
+}
+
+// An ignored ticket leads to a full handshake, which verifies the certificate.
+SSL_TICKET_RETURN CheckExpiryInTicket(SSL*, SSL_SESSION* session, const unsigned char*, size_t,
+                                      SSL_TICKET_STATUS status, void*) {
+  if (status != SSL_TICKET_SUCCESS && status != SSL_TICKET_SUCCESS_RENEW) {
+    return SSL_TICKET_RETURN_IGNORE_RENEW;
+  }
+  if (SSL_SESSION_get0_peer(session) != nullptr) {
+    void* recorded = nullptr;
+    size_t size = 0;
+    std::time_t expiry = 0;
+    SSL_SESSION_get0_ticket_appdata(session, &recorded, &size);
+    if (size == sizeof(expiry)) std::memcpy(&expiry, recorded, size);
+    if (expiry <= std::time(nullptr)) return SSL_TICKET_RETURN_IGNORE_RENEW;
+  }
+  return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
+}
+
+int RefusePassphrase(char*, int, int, void*) { return -1; }
 
 }  // namespace
 
@@ -27,10 +61,23 @@ Result<std::unique_ptr<Context>> Context::Load(const Files& files, Trust trust) 
   return context;
 }
 
-Status Context::Reload() {
+Status Context::Reload(const Check& check) {
   auto made = Make();
   if (!made) return std::unexpected(made.error());
+  if (check) {
+    if (Status checked = check(made->get(), context_.get()); !checked) return checked;
+  }
   context_ = *std::move(made);
+  authority_expiry_ = intermediate_expiry_ = std::nullopt;
+  if (trust_ == Trust::kServer) return {};
+  const Chain chain(context_.get(), std::time(nullptr));
+  for (X509* const issuer : chain.certificates()) {
+    if (issuer == chain.leaf()) continue;
+    const std::time_t expiry = ExpiryOf(issuer);
+    authority_expiry_ = std::min(authority_expiry_.value_or(expiry), expiry);
+    if (X509_self_signed(issuer, 0) == 1) continue;
+    intermediate_expiry_ = std::min(intermediate_expiry_.value_or(expiry), expiry);
+  }
   return {};
 }
 
@@ -43,30 +90,39 @@ Result<Context::Owned> Context::Make() const {
   SSL_CTX_set_mode(made, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
   // Clients are many, and most of them say nothing most of the time.
   if (trust_ == Trust::kClients) SSL_CTX_set_mode(made, SSL_MODE_RELEASE_BUFFERS);
+  // A running process must not stop at a prompt for an encrypted key.
+  if (context_ != nullptr) SSL_CTX_set_default_passwd_cb(made, RefusePassphrase);
   const auto wrong = [](const std::string& file, std::string_view what) {
     return Fail(Code::kInvalidArgument, fmt::format("{}: {} ({})", file, what, TakeOpenSslError()));
   };
   if (!files_.authority.empty()) {
     if (SSL_CTX_load_verify_file(made, files_.authority.c_str()) != 1) {
-      return wrong(files_.authority, "no certificate of an authority can be read there");
+      return wrong(
+          files_.authority,
+          "cannot read a CA certificate; check that the file is complete and in PEM format");
     }
   } else if (trust_ == Trust::kServer) {
     SSL_CTX_set_default_verify_paths(made);
   }
   if (!files_.certificate.empty()) {
     if (SSL_CTX_use_certificate_chain_file(made, files_.certificate.c_str()) != 1) {
-      return wrong(files_.certificate, "no certificate can be read there");
+      return wrong(files_.certificate,
+                   "cannot read a certificate; check that the file is complete and in PEM format");
     }
-    if (SSL_CTX_use_PrivateKey_file(made, files_.key.c_str(), SSL_FILETYPE_PEM) != 1) {
-      return wrong(files_.key, "no key can be read there that belongs to the certificate");
+    // OpenSSL keeps one certificate and key per algorithm, and loading compares only within one.
+    if (SSL_CTX_use_PrivateKey_file(made, files_.key.c_str(), SSL_FILETYPE_PEM) != 1 ||
+        SSL_CTX_check_private_key(made) != 1) {
+      return wrong(files_.key,
+                   "cannot read a private key that matches the certificate; install the "
+                   "certificate and its key together");
     }
   } else if (trust_ != Trust::kServer) {
     return Fail(Code::kInvalidArgument,
-                "a node needs a certificate and its key: 'eddyctl cert node NAME' makes them");
+                "a node needs a certificate and its key: 'eddyctl cert node NAME' creates them");
   }
   if (trust_ == Trust::kPeers && files_.authority.empty()) {
     return Fail(Code::kInvalidArgument,
-                "nodes need the certificate of their authority: 'eddyctl cert ca' makes one");
+                "TLS between nodes needs a CA certificate: 'eddyctl cert ca' creates one");
   }
   const int verify = trust_ == Trust::kPeers ? SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT
                      : trust_ == Trust::kServer || !files_.authority.empty() ? SSL_VERIFY_PEER
@@ -75,25 +131,20 @@ Result<Context::Owned> Context::Make() const {
   // Tickets of one process are nobody else's, and a session needs a name to be taken up again.
   static constexpr unsigned char kName[] = "eddy";
   SSL_CTX_set_session_id_context(made, kName, sizeof(kName) - 1);
+  // Sessions resume by ticket only. Each context has its own ticket key, so a reload that drops a
+  // CA also ends the sessions of its clients.
+  SSL_CTX_set_session_cache_mode(made, SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_session_ticket_cb(made, RecordExpiryInTicket, CheckExpiryInTicket, nullptr);
   return context;
 }
 
 int Context::days_left() const {
   const X509* const certificate = SSL_CTX_get0_certificate(context_.get());
-  return certificate == nullptr ? -1 : DaysLeft(certificate);
+  return certificate == nullptr ? -1 : DaysUntil(ExpiryOf(certificate));
 }
 
-int Context::authority_days_left() const {
-  X509* const certificate = SSL_CTX_get0_certificate(context_.get());
-  const STACK_OF(X509_OBJECT)* const known =
-      X509_STORE_get0_objects(SSL_CTX_get_cert_store(context_.get()));
-  for (int i = 0; certificate != nullptr && i < sk_X509_OBJECT_num(known); ++i) {
-    X509* const authority = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(known, i));
-    if (authority != nullptr && X509_check_issued(authority, certificate) == X509_V_OK) {
-      return DaysLeft(authority);
-    }
-  }
-  return -1;
-}
+int Context::authority_days_left() const { return DaysUntil(authority_expiry_); }
+
+int Context::intermediate_days_left() const { return DaysUntil(intermediate_expiry_); }
 
 }  // namespace eddy::tls

@@ -3,7 +3,10 @@
 // go on with what they began with. One thread.
 #pragma once
 
+#include <ctime>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include <openssl/ssl.h>
@@ -33,15 +36,19 @@ class Context {
  public:
   // kInvalidArgument names the file that cannot be read, or does not belong to the others.
   static Result<std::unique_ptr<Context>> Load(const Files& files, Trust trust);
-  // Where anything is wrong with the files of now, all stays as it was.
-  Status Reload();
+  // Reads the files again. Nothing changes if they cannot be loaded or `check` refuses them.
+  using Check = std::function<Status(SSL_CTX* next, SSL_CTX* current)>;
+  Status Reload(const Check& check = {});
 
   Trust trust() const { return trust_; }
   SSL_CTX* get() const { return context_.get(); }
   // Of the certificate; -1: it has none.
   int days_left() const;
-  // Of the authority that has signed it; -1: it is not among those of the file.
+  // Of the CA certificate in its chain that expires first; 0 if it has expired, -1 if none is
+  // known.
   int authority_days_left() const;
+  // The same, of the intermediate certificates only.
+  int intermediate_days_left() const;
 
  private:
   struct Free {
@@ -55,6 +62,8 @@ class Context {
   const Files files_;
   const Trust trust_;
   Owned context_;
+  std::optional<std::time_t> authority_expiry_;
+  std::optional<std::time_t> intermediate_expiry_;
 };
 
 }  // namespace eddy::tls

@@ -73,7 +73,9 @@ void ReadAlternativeNames(const X509* certificate, Subject* subject) {
       X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
   for (int i = 0; names != nullptr && i < sk_GENERAL_NAME_num(names.get()); ++i) {
     const GENERAL_NAME* const name = sk_GENERAL_NAME_value(names.get(), i);
-    if (name->type == GEN_URI) subject->uri = BytesOfString(name->d.uniformResourceIdentifier);
+    if (name->type == GEN_URI && subject->uri.empty()) {
+      subject->uri = BytesOfString(name->d.uniformResourceIdentifier);
+    }
     if (name->type == GEN_DNS) subject->hosts.push_back(BytesOfString(name->d.dNSName));
     if (name->type != GEN_IPADD) continue;
     const std::string address = BytesOfString(name->d.iPAddress);
@@ -228,6 +230,12 @@ Result<Subject> SubjectOf(const std::string& certificate,
                   .hosts = {},
                   .serves = (X509_get_extended_key_usage(read.get()) & XKU_SSL_SERVER) != 0};
   ReadAlternativeNames(read.get(), &subject);
+  return subject;
+}
+
+Subject NamesIn(const X509* certificate) {
+  Subject subject{.name = CommonNameOf(certificate), .uri = {}, .hosts = {}};
+  ReadAlternativeNames(certificate, &subject);
   return subject;
 }
 

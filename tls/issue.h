@@ -6,6 +6,8 @@
 #include <string_view>
 #include <vector>
 
+#include <openssl/types.h>
+
 #include "base/status.h"
 
 namespace eddy::tls {
@@ -39,6 +41,8 @@ std::vector<std::string> SplitCertificates(std::string_view certificates);
 // of these authorities has signed it.
 Result<Subject> SubjectOf(const std::string& certificate,
                           const std::vector<std::string>& authorities);
+// The names in a certificate, without verifying it. `uri` is the first URI, which peers compare.
+Subject NamesIn(const X509* certificate);
 // 0 on its last day and afterwards, and for what cannot be read.
 int DaysLeftOf(const std::string& certificate);
 

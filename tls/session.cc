@@ -64,7 +64,7 @@ Status Session::Fail(int result) {
   if (verified != X509_V_OK) {
     ERR_clear_error();
     return eddy::Fail(Code::kDenied,
-                      fmt::format("the certificate of the other side is not good: {}",
+                      fmt::format("the certificate of the other side was rejected: {}",
                                   X509_verify_cert_error_string(verified)));
   }
   return eddy::Fail(Code::kDenied, fmt::format("no TLS connection: {}", TakeOpenSslError()));

@@ -1,3 +1,3 @@
 eddy_test(tls_test
-  SOURCES datagram_test.cc session_test.cc
+  SOURCES datagram_test.cc node_certificates_test.cc session_test.cc
   LINKS eddy_tls)

@@ -113,7 +113,7 @@ TEST_F(TlsTest, NobodyElseIsLetIn) {
     Session b(*good, Session::Side::kAccepts);
     EXPECT_THAT(Talk(&a, &b), HasSubstr(text));
   };
-  expect(Node("n2", foreign), "not good");
+  expect(Node("n2", foreign), "was rejected");
   expect(Node("n3", authority_, -1), "expired");
   // A client's may not serve.
   const auto client = Issue(authority_, {.name = "ann"}, 30);
