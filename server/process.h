@@ -58,6 +58,7 @@
 #include "server/watchdog.h"
 #include "storage/engine.h"
 #include "tls/datagram.h"
+#include "tls/node_certificates.h"
 
 namespace eddy::server {
 
@@ -149,6 +150,7 @@ class Process final : private Front, private PeerHandler, private ShardHost, pri
   std::optional<Problem> LoadCertificates();
   // Reads them again when their files have changed.
   void WatchCertificates(MonotonicTime now);
+  void ReloadCertificates();
   std::optional<Problem> OpenDoors(const wire::Hello& hello);
   std::unique_ptr<Session> MakeResp(TcpConnection* connection);
   std::optional<Problem> OpenDoor(ListenerOptions options, TcpListener::MakeSession make_session);
@@ -267,13 +269,11 @@ class Process final : private Front, private PeerHandler, private ShardHost, pri
   bool beyond_machine_ = false;  // whether other machines reach the doors
   Authority authority_;
   // Null where there is no TLS.
-  std::unique_ptr<tls::Context> tls_clients_;
-  std::unique_ptr<tls::Context> tls_peers_;
+  std::unique_ptr<tls::NodeCertificates> certificates_;
   TlsGate peer_gate_;
   TlsGate native_gate_;
   TlsGate resp_gate_;
   TlsGate http_gate_;
-  std::string certificates_as_;  // the files' times
   MonotonicTime certificates_checked_at_;
   TcpShared clients_;
   std::unique_ptr<NativeDoor> native_;

@@ -185,11 +185,8 @@ wire::NodeStatus Process::Status() {
   add("now_founded_apart", transport_->FoundedApart(clock()).size());
   add("now_open_to_clients", IsOpenToClients() ? 1 : 0);
   add("now_open_to_peers", IsOpenToPeers() ? 1 : 0);
-  if (const tls::Context* context = tls_peers_ ? tls_peers_.get() : tls_clients_.get()) {
-    add("now_certificate_days_left", static_cast<uint64_t>(std::max(0, context->days_left())));
-    if (const int days = context->authority_days_left(); days >= 0) {
-      add("now_authority_days_left", static_cast<uint64_t>(days));
-    }
+  if (certificates_ != nullptr) {
+    for (const auto& [name, value] : certificates_->Gauges()) add(std::string(name), value);
   }
   add("now_damaged_partitions", shard_->node().damaged_partitions());
   add("now_damaged_ranges", shard_->node().damaged_ranges());

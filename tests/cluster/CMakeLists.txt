@@ -1,5 +1,6 @@
 # Real processes, each suite on loopback addresses of its own.
 eddy_python_test(any_keys_test SCRIPT any_keys_test.py)
+eddy_python_test(certificate_renewal_test SCRIPT certificate_renewal_test.py)
 eddy_python_test(chaos_test SCRIPT chaos_test.py TIMEOUT 400)
 set_tests_properties(chaos_test PROPERTIES LABELS chaos)
 eddy_python_test(bench_faults_test SCRIPT bench_faults_test.py)

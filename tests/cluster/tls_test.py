@@ -106,7 +106,7 @@ class TlsTest(unittest.TestCase):
         # What passes between them is nothing that anybody else understands.
         with socket.create_connection((n2.address, harness.PEER), timeout=20) as plain:
             plain.sendall(b"\0" * 16)
-            self.assertIn(b"takes TLS alone", plain.recv(4096))
+            self.assertIn(b"accepts only TLS", plain.recv(4096))
 
         # Neither their datagrams, which go on, and of which a stranger can make none.
         def counters():
