@@ -53,19 +53,19 @@ std::string Text(const std::optional<Json>& object, const char* name) {
 
 // What to do about nodes that do not answer. Who takes a lost one's place is voted on, so without a
 // majority the lost ones must be given up first.
-std::string AdviseSilent(const std::string& name, const std::vector<std::string>& silent,
-                         size_t members) {
+Advice AdviseSilent(const std::string& name, const std::vector<std::string>& silent,
+                    size_t members) {
   if (2 * silent.size() < members) {
-    return fmt::format(
-        "start it again, and what it missed is repaired; if its disk is lost for ever, start its "
-        "successor with an empty directory and --replace {}",
-        name);
+    return {
+        "restart the node and it catches up by itself; if its disk is lost, start a replacement "
+        "with an empty data directory and --replace {}",
+        ShellQuoted(name)};
   }
-  return fmt::format(
-      "start it again, and what it missed is repaired; if so many are lost for ever that no "
-      "majority is left, give them up: eddyctl cluster force-layout --lost {} --yes; then start "
-      "their successors with empty directories and without --replace",
-      fmt::join(silent, ","));
+  return {
+      "restart the node and it catches up by itself; if a majority of the nodes is permanently "
+      "lost, remove them: {}; then start their replacements with empty data directories and "
+      "without --replace",
+      Command("eddyctl cluster force-layout --lost {} --yes", fmt::join(silent, ","))};
 }
 
 void ExamineNodes(Diagnosis* diagnosis, std::string& good) {
@@ -73,7 +73,7 @@ void ExamineNodes(Diagnosis* diagnosis, std::string& good) {
   for (const NodeFacts& node : diagnosis->nodes()) {
     if (!node.view.status) silent.push_back(node.view.member.name);
   }
-  good = fmt::format("all {} answer and are ready", diagnosis->nodes().size());
+  good = fmt::format("all {} nodes are up and ready", diagnosis->nodes().size());
   for (const NodeFacts& node : diagnosis->nodes()) {
     const wire::MemberStatus& member = node.view.member;
     if (!node.view.status) {
@@ -81,7 +81,12 @@ void ExamineNodes(Diagnosis* diagnosis, std::string& good) {
                          AdviseSilent(member.name, silent, diagnosis->nodes().size()));
     } else if (!node.view.status->ready) {
       diagnosis->Problem(fmt::format("{} is not ready: {}", member.name, node.view.status->reason),
-                         "its log says since when and why");
+                         "check the node's log for the cause");
+    } else if (!node.process || !node.config || !node.cluster) {
+      diagnosis->Warning(
+          fmt::format("{} did not answer every request, so some checks leave it out", member.name),
+          {"the node may be overloaded; try again with a longer timeout: {}",
+           Command("eddyctl doctor --timeout 10s")});
     }
   }
 }
@@ -100,15 +105,14 @@ void ExamineClusters(Diagnosis* diagnosis, std::string&) {
   std::vector<std::string> names;
   for (const auto& [name, address] : apart) names.push_back(name);
   diagnosis->Problem(
-      fmt::format("{} {} to another cluster of this name, founded apart: what is written to one is "
-                  "not in the other",
+      fmt::format("{} {} to another cluster with the same name that was bootstrapped separately: "
+                  "the two do not share data",
                   Listed(names), names.size() == 1 ? "belongs" : "belong"),
-      fmt::format(
-          "look at both, here and with eddyctl status --node {}; 'eddyctl export' what only "
-          "the one that is to go has; stop its nodes, empty their data directories, and "
-          "start them with the seeds of the other: with --replace NAME where a member there "
-          "has their name",
-          apart.begin()->second));
+      {"inspect the other cluster with '{}' and decide which one to keep; save any data that only "
+       "the other one has with '{}'; then stop its nodes, empty their data directories and start "
+       "them with the seeds of the cluster you keep (add --replace NAME if it has a member of the "
+       "same name)",
+       Command("eddyctl status --node {}", apart.begin()->second), Command("eddyctl export")});
 }
 
 void ExamineVersions(Diagnosis* diagnosis, std::string_view version, std::string& good) {
@@ -121,14 +125,15 @@ void ExamineVersions(Diagnosis* diagnosis, std::string_view version, std::string
     for (const auto& [software, names] : nodes) {
       parts.push_back(fmt::format("{} runs {}", Listed(names), software));
     }
-    diagnosis->Warning(fmt::format("{}", fmt::join(parts, "; ")),
-                       "two versions serve together while a cluster is upgraded: end the upgrade");
+    diagnosis->Warning(
+        fmt::format("{}", fmt::join(parts, "; ")),
+        "mixed versions are supported only during a rolling upgrade: finish the upgrade");
   } else if (!nodes.empty()) {
-    good = fmt::format("all run {}", nodes.begin()->first);
+    good = fmt::format("all nodes run {}", nodes.begin()->first);
     if (!nodes.begin()->first.ends_with(fmt::format(" {}", version))) {
       diagnosis->Warning(
           fmt::format("the nodes run {}, and this is eddyctl {}", nodes.begin()->first, version),
-          "use the eddyctl that came with the nodes");
+          "use the same version of eddyctl as the nodes");
     }
   }
 }
@@ -141,19 +146,22 @@ void ExamineClocks(Diagnosis* diagnosis, std::string& good) {
     if (first == nullptr || node.clock->ahead < first->clock->ahead) first = &node;
     if (last == nullptr || node.clock->ahead > last->clock->ahead) last = &node;
   }
-  if (first == nullptr) return diagnosis->Warning("no node told the time", "upgrade the nodes");
+  if (first == nullptr) {
+    return diagnosis->Warning("not checked: no node reported its time",
+                              "check that the nodes are up, then try again");
+  }
   const milliseconds apart = last->clock->ahead - first->clock->ahead;
   const milliseconds uncertain = first->clock->uncertain + last->clock->uncertain;
-  good =
-      fmt::format("within {} ms of each other (known to {} ms)", apart.count(), uncertain.count());
+  good = fmt::format("within {} ms of each other (measured to within {} ms)", apart.count(),
+                     uncertain.count());
   const milliseconds at_least = apart - uncertain;
   if (at_least < kClocksApartWarning) return;
   const std::string text =
-      fmt::format("{} is {} ms ahead of {} (known to {} ms)", last->view.member.name, apart.count(),
-                  first->view.member.name, uncertain.count());
-  const std::string advice =
-      "let each machine follow a time server (chrony, or timedatectl set-ntp true): where the last "
-      "writer wins the wrong one may win, and values expire too early or late";
+      fmt::format("{} is {} ms ahead of {} (measured to within {} ms)", last->view.member.name,
+                  apart.count(), first->view.member.name, uncertain.count());
+  const Advice advice =
+      "synchronise the clocks with NTP (chrony, or timedatectl set-ntp true): with clock skew, "
+      "last-writer-wins can keep the older write and keys expire early or late";
   if (at_least < kClocksApartProblem) return diagnosis->Warning(text, advice);
   diagnosis->Problem(text, advice);
 }
@@ -166,11 +174,12 @@ void ExamineDisks(Diagnosis* diagnosis, std::string& good) {
     if (const std::string refuses = Text(node.process, "store_refuses"); !refuses.empty()) {
       diagnosis->Problem(
           fmt::format("{} refuses writes: {}", name, refuses),
-          "look at its disk; if it is going, replace the node with --replace " + name);
+          {"check its disk; if the disk is failing, start a replacement node with --replace {}",
+           ShellQuoted(name)});
     }
     if (node.process && node.process->value("store_stalled", false)) {
       diagnosis->Warning(fmt::format("the disk of {} does not keep up with its writes", name),
-                         "send less, add nodes, or give it a faster disk");
+                         "reduce the write load, add nodes, or use a faster disk");
     }
     const auto disk = node.process ? node.process->find("disk") : Json::const_iterator();
     if (!node.process || disk == node.process->end() || !disk->is_object()) continue;
@@ -186,15 +195,14 @@ void ExamineDisks(Diagnosis* diagnosis, std::string& good) {
     const std::string text =
         fmt::format("{} has {} free of {} ({}%) at {}", name, FormatBytes(*free),
                     FormatBytes(*bytes), percent, Text(node.process, "data_dir"));
-    const std::string advice = fmt::format(
-        "make room or give it a larger disk; or let other nodes take more: eddyctl cluster "
-        "set-weight {} {}",
-        name, std::max(node.view.member.weight / 2, 1U));
+    const Advice advice("free disk space, enlarge the disk, or move data to other nodes: {}",
+                        Command("eddyctl cluster set-weight {} {}", name,
+                                std::max(node.view.member.weight / 2, 1U)));
     percent < kDiskPercentProblem ? diagnosis->Problem(text, advice)
                                   : diagnosis->Warning(text, advice);
   }
-  good = known ? fmt::format("at least {}% free everywhere", least_percent)
-               : "nothing is kept on disk";
+  good = known ? fmt::format("at least {}% free on every node", least_percent)
+               : "no node reported a data disk";
 }
 
 void ExamineFiles(Diagnosis* diagnosis, std::string&) {
@@ -210,7 +218,7 @@ void ExamineFiles(Diagnosis* diagnosis, std::string&) {
     const uint64_t clients =
         Figure(node.process, "clients_max").value_or(*most - std::min(*most, kOtherFiles));
     if (clients >= connections) continue;
-    diagnosis->Warning(fmt::format("{} may open {} files: enough for {} clients, and "
+    diagnosis->Warning(fmt::format("{} may open {} files: enough for {} clients, but "
                                    "connections_max is {}",
                                    node.view.member.name, *most, clients, connections),
                        "raise the limit (LimitNOFILE= in the unit, ulimit -n in a shell), or lower "
@@ -236,42 +244,48 @@ void ExamineLayout(Diagnosis* diagnosis, std::string& good) {
       if (!node.cluster || !node.cluster->contains(list)) continue;
       for (const Json& name : node.cluster->at(list)) {
         const std::string text = name.get<std::string>();
-        diagnosis->Warning(
-            std::string_view(list) == "orders"
-                ? fmt::format("{} has an order that is not done: {}", member.name, text)
-                : fmt::format("{} asks to join", text),
-            std::string_view(list) == "orders"
-                ? "a majority of the members must be up to vote on it"
-                : fmt::format("let it in: eddyctl cluster join {}", text));
+        if (std::string_view(list) == "orders") {
+          diagnosis->Warning(
+              fmt::format("{} has a pending membership change: {}", member.name, text),
+              "a majority of the members must be up to commit it");
+        } else {
+          diagnosis->Warning(fmt::format("{} asks to join", text),
+                             {"to admit it, run: {}", Command("eddyctl cluster join {}", text)});
+        }
       }
     }
   }
   if (!newest.empty() &&
       (reading.size() > 1 || newest.size() > 1 || *reading.begin() != *newest.rbegin())) {
     diagnosis->Warning(
-        fmt::format("a change is under way: layout {} is being filled, reads go by {}",
-                    *newest.rbegin(), fmt::join(reading, " and ")),
-        "eddyctl members says who is waited for; eddyctl cluster wait waits");
+        fmt::format(
+            "rebalancing is in progress: data is streaming to layout {}, and reads use layout {}",
+            *newest.rbegin(), fmt::join(reading, " and ")),
+        {"'{}' shows which nodes are not done yet; '{}' waits until all are",
+         Command("eddyctl members"), Command("eddyctl cluster wait")});
   }
   if (members < 3) {
     diagnosis->Warning(
-        fmt::format("{} member{} cannot keep three copies", members, members == 1 ? "" : "s"),
-        "three nodes or more keep three copies of each key: add some");
+        fmt::format("{} member{} cannot hold three replicas", members, members == 1 ? "" : "s"),
+        "add nodes: three replicas of each key need at least three nodes");
   } else if (weight_of_zone.size() - weight_of_zone.contains("") == 0) {
-    diagnosis->Warning("no member has a zone",
-                       fmt::format("say of each member what fails together with it, such as its "
-                                   "rack: eddyctl cluster set-zone {} rack1",
-                                   without_zone.front()));
+    diagnosis->Warning(
+        "no member has a zone",
+        {"give each member its failure domain, such as a rack or an availability zone: {}",
+         Command("eddyctl cluster set-zone {} rack1", without_zone.front())});
   } else if (!without_zone.empty()) {
-    diagnosis->Warning(fmt::format("{} without a zone, and others with one", Listed(without_zone)),
-                       fmt::format("say where it is: eddyctl cluster set-zone {} {}",
-                                   without_zone.front(), weight_of_zone.rbegin()->first));
+    diagnosis->Warning(
+        fmt::format("no zone is set for {}, although other members have one", Listed(without_zone)),
+        {"set the zone, for example: {}",
+         Command("eddyctl cluster set-zone {} {}", without_zone.front(),
+                 weight_of_zone.rbegin()->first)});
   } else if (weight_of_zone.size() < 3) {
-    diagnosis->Warning(fmt::format("{} zones hold three copies of each key: one has two of them",
-                                   weight_of_zone.size()),
-                       "with three zones or more the loss of a whole zone stops nobody");
+    diagnosis->Warning(
+        fmt::format("the three replicas of each key are in only {} zone{}", weight_of_zone.size(),
+                    weight_of_zone.size() == 1 ? "" : "s"),
+        "use at least three zones, so that all keys stay available when a whole zone fails");
   }
-  good = fmt::format("version {} everywhere, {} members in {} zones",
+  good = fmt::format("version {} on every node, {} members in {} zones",
                      newest.empty() ? 0 : *newest.begin(), members, weight_of_zone.size());
 }
 
@@ -295,30 +309,33 @@ void ExamineConfiguration(Diagnosis* diagnosis, std::string& good) {
                          section == "background" || section == "storage" || key == "auto_join";
       if (alike) settings[section + "." + key].nodes[value.dump()].push_back(name);
       if (section == "storage" && key == "engine" && value == "memory") {
-        diagnosis->Warning(fmt::format("{} keeps everything in memory", name),
-                           "engine = \"memory\" is for tests: a restart loses what it held");
+        diagnosis->Warning(
+            fmt::format("{} keeps everything in memory", name),
+            "engine = \"memory\" is for tests: the node loses its data when it restarts");
       }
       if (section == "storage" && key == "durability" && value != "sync") {
         diagnosis->Warning(
             fmt::format("{} acknowledges writes before they are on its disk (durability = {})",
                         name, value.dump()),
-            "right only where losing the last moments of several machines at once is acceptable; "
-            "else durability = \"sync\"");
+            "set durability = \"sync\", unless you can accept losing the most recent writes when "
+            "several machines fail at once");
       }
       if (key == "anti_entropy_seconds" && value == 0) {
-        diagnosis->Warning(fmt::format("{} never compares its replicas", name),
-                           "set anti_entropy_seconds in [background], such as 60");
+        diagnosis->Warning(fmt::format("anti-entropy is turned off on {}", name),
+                           "set anti_entropy_seconds in [background], for example to 60");
       }
     }
     for (const Json& differing : node.config->value("not_obeyed", Json::array())) {
       diagnosis->Warning(
           fmt::format("{}'s configuration is not obeyed: {}", name, differing.get<std::string>()),
-          "take it out of that node's configuration, or say 'eddyctl bucket set' to "
-          "have it so everywhere");
+          {"the cluster-wide setting overrides it; remove it from the node's configuration, or "
+           "apply it to the whole cluster with '{}'",
+           Command("eddyctl bucket set")});
     }
     if (node.config->value("fault_injection", false)) {
-      diagnosis->Problem(fmt::format("{} lets whoever reaches it break its network", name),
-                         "start it without --enable-fault-injection, unless it is for tests");
+      diagnosis->Problem(
+          fmt::format("fault injection is enabled on {}: clients can break its network", name),
+          "restart it without --enable-fault-injection, unless this is a test cluster");
     }
   }
   for (const auto& [setting, seen] : settings) {
@@ -334,12 +351,16 @@ void ExamineConfiguration(Diagnosis* diagnosis, std::string& good) {
     if (missing) parts.push_back("not set on the others");
     const std::string text = fmt::format("{} is {}", setting, fmt::join(parts, ", "));
     if (setting.starts_with("bucket") && setting.ends_with(".n")) {
-      diagnosis->Problem(text, "n says who owns a key: give all nodes the same, and restart them");
+      diagnosis->Problem(text,
+                         "n decides which nodes are replicas of a key: set the same value on all "
+                         "nodes and restart them");
     } else {
-      diagnosis->Warning(text, "give all nodes the same, unless it is meant so");
+      diagnosis->Warning(text,
+                         "set the same value on all nodes, unless the difference is intended");
     }
   }
-  good = fmt::format("{} nodes are told the same", nodes);
+  good = nodes == 0 ? "not checked: no node reported its configuration"
+                    : fmt::format("consistent on {} node{}", nodes, nodes == 1 ? "" : "s");
 }
 
 void ExamineReplicas(Diagnosis* diagnosis, std::string& good) {
@@ -358,26 +379,28 @@ void ExamineReplicas(Diagnosis* diagnosis, std::string& good) {
         return owner == other.view.member.name && other.view.ready();
       };
       if (std::ranges::none_of(diagnosis->nodes(), is_owner)) continue;
-      diagnosis->Warning(fmt::format("{} still keeps writes for {}, which is ready",
+      diagnosis->Warning(fmt::format("{} still holds hints for {}, which is ready",
                                      node.view.member.name, owner.get<std::string>()),
-                         "they are on their way if this was just back; if not, look whether the "
-                         "two reach each other: eddyctl members --node " +
-                             node.view.member.doors.host);
+                         {"this is normal shortly after a node returns; otherwise check that the "
+                          "two nodes can reach each other: {}",
+                          Command("eddyctl members --node {}", node.view.member.doors.host)});
     }
   }
   if (!unproven.empty() && diagnosis->nodes().size() > 1) {
     diagnosis->Warning(
-        fmt::format("{} {} not found everything equal to other owners since {} start",
-                    Listed(unproven), unproven.size() == 1 ? "has" : "have",
-                    unproven.size() == 1 ? "its" : "their"),
-        "soon after a start this passes; eddyctl repair status says which partitions, and eddyctl "
-        "repair --all --wait compares now");
+        fmt::format("{} {} not completed an anti-entropy round since {} started", Listed(unproven),
+                    unproven.size() == 1 ? "has" : "have", unproven.size() == 1 ? "it" : "they"),
+        {"this is normal shortly after a start; '{}' shows the progress, and '{}' runs a repair "
+         "now",
+         Command("eddyctl repair status"), Command("eddyctl repair --all --wait")});
   } else if (oldest && *oldest > kUnprovenSecondsWarning) {
     diagnosis->Warning(
-        fmt::format("not all replicas were found equal for {}", FormatSeconds(*oldest)),
-        "eddyctl repair status --partitions says where; mostly an owner is away");
+        fmt::format("some replicas have not been verified in sync for {}", FormatSeconds(*oldest)),
+        {"usually a replica is down; to list the partitions, run: {}",
+         Command("eddyctl repair status --partitions")});
   }
-  good = fmt::format("all were found equal {} ago", FormatSeconds(oldest.value_or(0)));
+  good = oldest ? fmt::format("all verified in sync {} ago", FormatSeconds(*oldest))
+                : "no replicas have been compared";
 }
 
 void ExamineNetwork(Diagnosis* diagnosis, std::string&) {
@@ -390,18 +413,18 @@ void ExamineNetwork(Diagnosis* diagnosis, std::string&) {
       if (seen.reachable || std::ranges::none_of(diagnosis->nodes(), is_it)) continue;
       diagnosis->Problem(
           fmt::format("{} cannot reach {}, which is ready", node.view.member.name, seen.name),
-          fmt::format("look at the network and the firewall between them: TCP and UDP on port {}",
-                      seen.doors.peer));
+          {"check the network and the firewall between them: TCP and UDP on port {}",
+           seen.doors.peer});
     }
     uint64_t by_connection = 0;
     for (const wire::Counter& counter : node.view.status->counters) {
       if (counter.name == "gossip_answers_by_connection") by_connection = counter.value;
     }
     if (by_connection == 0) continue;
-    diagnosis->Warning(
-        fmt::format("{} got {} answers to its probes by TCP alone since its start",
-                    node.view.member.name, by_connection),
-        "if that grows, UDP is lost on the peer port: open it, and the dead are found sooner");
+    diagnosis->Warning(fmt::format("{} got {} answers to its probes by TCP only since it started",
+                                   node.view.member.name, by_connection),
+                       "if this number grows, UDP is blocked on the peer port: open it, so that "
+                       "failed nodes are detected sooner");
   }
 }
 
@@ -467,7 +490,7 @@ void ExamineSpeed(Diagnosis* diagnosis, std::string&) {
     if (slow.observers.empty()) continue;
     std::vector<std::string> waits;
     for (const auto& [work, wait] : slow.waits) {
-      waits.push_back(fmt::format("{:.1f} ms for its {} ({:.1f} ms for those of others)",
+      waits.push_back(fmt::format("{:.1f} ms for its {} ({:.1f} ms for other nodes)",
                                   static_cast<double>(wait.time) / 1'000, work,
                                   static_cast<double>(wait.others) / 1'000));
     }
@@ -477,12 +500,11 @@ void ExamineSpeed(Diagnosis* diagnosis, std::string&) {
     diagnosis->Warning(
         fmt::format("{} is slow: {} wait{} {}", name, Listed(slow.observers),
                     slow.observers.size() == 1 ? "s" : "", fmt::join(waits, " and ")),
-        one_way ? fmt::format("nobody else finds it slow: look at the network between {} and {}",
-                              first, name)
-                : fmt::format("clients wait for it only where the quorum needs it; look at its "
-                              "disk, its load and its network, and if that does not help, let "
-                              "others take its data: eddyctl cluster set-weight {} 50",
-                              name));
+        one_way ? Advice("no other node finds it slow: check the network between {} and {}", first,
+                         name)
+                : Advice("clients wait for it only when a quorum needs it; check its disk, load "
+                         "and network, and if that does not help, move data to other nodes: {}",
+                         Command("eddyctl cluster set-weight {} 50", name)));
   }
 }
 
@@ -515,23 +537,23 @@ std::vector<Finding> Diagnose(const std::vector<NodeFacts>& nodes, std::string_v
   diagnosis.Subject("nodes", "", [&](std::string& good) { ExamineNodes(&diagnosis, good); });
   diagnosis.Subject("network", "every node reaches every other",
                     [&](std::string& good) { ExamineNetwork(&diagnosis, good); });
-  diagnosis.Subject("speed", "no node answers much later than the others",
+  diagnosis.Subject("speed", "no node is much slower than the others",
                     [&](std::string& good) { ExamineSpeed(&diagnosis, good); });
-  diagnosis.Subject("keys", "no key takes a large part of the requests",
+  diagnosis.Subject("keys", "no hot keys",
                     [&](std::string& good) { ExamineKeys(&diagnosis, good); });
-  diagnosis.Subject("clusters", "no node of a cluster that was founded apart has called",
+  diagnosis.Subject("clusters", "no contact from a separately bootstrapped cluster",
                     [&](std::string& good) { ExamineClusters(&diagnosis, good); });
   diagnosis.Subject("replicas", "", [&](std::string& good) { ExamineReplicas(&diagnosis, good); });
   diagnosis.Subject("layout", "", [&](std::string& good) { ExamineLayout(&diagnosis, good); });
   diagnosis.Subject("clocks", "", [&](std::string& good) { ExamineClocks(&diagnosis, good); });
   diagnosis.Subject("disk", "", [&](std::string& good) { ExamineDisks(&diagnosis, good); });
-  diagnosis.Subject("files", "each node may open as many as its connections need",
+  diagnosis.Subject("files", "open-file limits are high enough",
                     [&](std::string& good) { ExamineFiles(&diagnosis, good); });
-  diagnosis.Subject("versions", "no node told its version",
+  diagnosis.Subject("versions", "not checked: no node reported its version",
                     [&](std::string& good) { ExamineVersions(&diagnosis, version, good); });
   diagnosis.Subject("configuration", "",
                     [&](std::string& good) { ExamineConfiguration(&diagnosis, good); });
-  diagnosis.Subject("access", "who comes from another machine is asked who he is",
+  diagnosis.Subject("access", "connections from other machines must authenticate",
                     [&](std::string& good) { ExamineAccess(&diagnosis, good); });
   return diagnosis.Take();
 }
@@ -545,7 +567,8 @@ Json ToJson(const std::vector<Finding>& findings) {
     rows.push_back({{"weight", WeightName(finding.weight)},
                     {"subject", finding.subject},
                     {"text", finding.text},
-                    {"advice", finding.advice}});
+                    {"advice", finding.advice},
+                    {"commands", finding.commands}});
   }
   return {{"problems", count(Weight::kProblem)},
           {"warnings", count(Weight::kWarning)},

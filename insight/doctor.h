@@ -44,12 +44,15 @@ struct Finding {
   std::string subject;  // nodes, versions, clocks, disk, memory, layout, configuration, ..
   std::string text;     // what is so
   std::string advice;   // what to do; empty where it is good
+  // The shell commands that `advice` proposes, each exactly as it appears there. Only these may be
+  // offered for copying, because any other part of a finding can hold names that users chose.
+  std::vector<std::string> commands = {};
 };
 
 // In the order of the subjects; each subject has at least one. `version`: eddyctl's own.
 std::vector<Finding> Diagnose(const std::vector<NodeFacts>& nodes, std::string_view version);
 
-// `problems`, `warnings`, and `findings` with weight, subject, text and advice.
+// `problems`, `warnings`, and `findings` with weight, subject, text, advice and commands.
 nlohmann::ordered_json ToJson(const std::vector<Finding>& findings);
 
 }  // namespace eddy::insight

@@ -29,11 +29,11 @@ bool IsMeant(const NodeFacts& node) {
 }
 
 void ExamineDaysLeft(Diagnosis* diagnosis, std::optional<uint64_t> days, const std::string& whose,
-                     const std::string& advice) {
+                     const Advice& advice) {
   if (!days || *days >= kDaysLeftWarning) return;
   const std::string text =
-      *days == 0 ? fmt::format("{} is good for less than a day", whose)
-                 : fmt::format("{} is good for {} more day{}", whose, *days, *days == 1 ? "" : "s");
+      *days == 0 ? fmt::format("{} has expired or expires in less than a day", whose)
+                 : fmt::format("{} expires in {} day{}", whose, *days, *days == 1 ? "" : "s");
   if (*days < kDaysLeftProblem) {
     diagnosis->Problem(text, advice);
   } else {
@@ -45,14 +45,29 @@ void ExamineCertificates(Diagnosis* diagnosis, const NodeView& view) {
   const std::string& name = view.member.name;
   ExamineDaysLeft(diagnosis, CounterOf(view, "now_certificate_days_left"),
                   fmt::format("{}'s certificate", name),
-                  fmt::format("'eddyctl cert rotate --dir DIR', where ca.key is, makes new ones of "
-                              "all that are there: put {0}.crt and {0}.key in the place of the old "
-                              "ones, and the node reads them within seconds",
-                              name));
-  ExamineDaysLeft(diagnosis, CounterOf(view, "now_authority_days_left"),
-                  fmt::format("the authority that has signed {}'s certificate", name),
-                  "'eddyctl cert rotate --authority add --dir DIR', where ca.key is, begins with "
-                  "another one, and says how to go on");
+                  {"run '{0}' on the directory that holds ca.key, then copy {1}.crt and {1}.key "
+                   "over the node's files; the node reloads them within seconds",
+                   Command("eddyctl cert rotate --dir DIR"), name});
+  const auto intermediate = CounterOf(view, "now_intermediate_days_left");
+  ExamineDaysLeft(diagnosis, intermediate,
+                  fmt::format("an intermediate CA certificate in {}'s chain", name),
+                  "get a renewed intermediate certificate from your CA and put it after the node's "
+                  "certificate in the certificate file; the node reloads it within seconds");
+  // The gauge covers the whole chain, so it repeats the intermediate's if that expires first.
+  if (const auto authority = CounterOf(view, "now_authority_days_left");
+      authority != intermediate) {
+    ExamineDaysLeft(diagnosis, authority,
+                    fmt::format("the CA certificate that signed {}'s certificate", name),
+                    {"start a CA rotation with '{}' on the directory that holds ca.key; it prints "
+                     "the next steps",
+                     Command("eddyctl cert rotate --authority add --dir DIR")});
+  }
+  if (CounterOf(view, "now_certificate_renewal_refused").value_or(0) > 0) {
+    diagnosis->Problem(
+        fmt::format("{} refused its new certificate files and still uses the previous ones", name),
+        "the node's log says what is wrong; fix the files before the node restarts, because it "
+        "loads them at startup");
+  }
 }
 
 }  // namespace
@@ -72,27 +87,25 @@ void ExamineAccess(Diagnosis* diagnosis, std::string& good) {
     if (clients) to_clients.push_back(node.view.member.name);
     if (peers) to_peers.push_back(node.view.member.name);
   }
-  constexpr std::string_view kMeant =
-      "; or, where only your own machines reach them, insecure = true in [doors]";
+  constexpr std::string_view kMeant = "; or, on a trusted network, set insecure = true in [doors]";
   if (!to_clients.empty()) {
     diagnosis->Warning(
-        fmt::format("whoever reaches {} may read and change everything",
+        fmt::format("anyone who can reach {} can read and change everything without a login",
                     fmt::join(to_clients, ", ")),
-        fmt::format("'eddyctl user set admin on allkeys allcommands --new-password', and then, as "
-                    "admin, 'eddyctl user set default off'{}",
-                    kMeant));
+        {"create an administrator with '{}', then log in as admin and run '{}'{}",
+         Command("eddyctl user set admin on allkeys allcommands --new-password"),
+         Command("eddyctl user set default off"), kMeant});
   }
   if (!to_peers.empty()) {
-    diagnosis->Warning(
-        fmt::format("whoever reaches the peer port of {} may speak as a node",
-                    fmt::join(to_peers, ", ")),
-        fmt::format("certificates by 'eddyctl cert ca' and 'eddyctl cert node NAME', and peers = "
-                    "\"require\" in [tls], as docs/SECURITY.md has it{}",
-                    kMeant));
+    diagnosis->Warning(fmt::format("anyone who can reach the peer port of {} can act as a node",
+                                   fmt::join(to_peers, ", ")),
+                       {"create certificates with '{}' and '{}', and set peers = \"require\" in "
+                        "[tls] (see docs/operate/security.md){}",
+                        Command("eddyctl cert ca"), Command("eddyctl cert node NAME"), kMeant});
   }
   if (meant > 0) {
-    good = fmt::format("{} node{} let in whoever reaches them, and are meant to (insecure)", meant,
-                       meant == 1 ? "" : "s");
+    good = fmt::format("{} node{} unauthenticated connections, as configured (insecure = true)",
+                       meant, meant == 1 ? " accepts" : "s accept");
   }
 }
 

@@ -27,10 +27,11 @@ void ExamineKeys(Diagnosis* diagnosis, std::string& good) {
                     100 * loads.ShareOf(key), Quoted(key.key), Quoted(key.bucket),
                     FormatCount(static_cast<uint64_t>(key.reads)),
                     FormatCount(static_cast<uint64_t>(key.writes))),
-        "its owners alone do that work, and more nodes do not help: let clients keep what they "
-        "read for a moment, or spread it over several keys; eddyctl top --keys shows others");
+        {"only its replicas serve this key, so more nodes do not help: cache it in the clients or "
+         "split it into several keys; to list other hot keys, run: {}",
+         Command("eddyctl top --keys")});
   }
-  if (answers.empty()) good = "no node told which keys are asked for";
+  if (answers.empty()) good = "not checked: no node reported its busiest keys";
 }
 
 }  // namespace eddy::insight

@@ -65,6 +65,12 @@ std::string Complaints(const std::vector<NodeFacts>& nodes, std::string_view sub
       continue;
     }
     EXPECT_FALSE(finding.advice.empty()) << finding.text;
+    for (const std::string& command : finding.commands) {
+      EXPECT_THAT(finding.advice, HasSubstr(command));
+    }
+    EXPECT_EQ(finding.commands.empty(),
+              !finding.advice.contains("eddyctl ") || subject == "versions")
+        << finding.advice;
     EXPECT_EQ(finding.subject, subject) << finding.text;
     if (worst != nullptr) *worst = std::max(*worst, finding.weight);
     text += finding.text + "; ";
@@ -90,8 +96,8 @@ TEST(Doctor, NamesDoorsThatAskNobodyWhoHeIsUnlessTheyAreMeantTo) {
   }
   Weight worst = Weight::kGood;
   const std::string said = Complaints(nodes, "access", &worst);
-  EXPECT_THAT(said, HasSubstr("whoever reaches n1, n2, n3 may read and change everything"));
-  EXPECT_THAT(said, HasSubstr("may speak as a node"));
+  EXPECT_THAT(said, HasSubstr("anyone who can reach n1, n2, n3 can read and change everything"));
+  EXPECT_THAT(said, HasSubstr("can act as a node"));
   EXPECT_EQ(worst, Weight::kWarning);
   for (NodeFacts& node : nodes) {
     (*node.config)["settings"].push_back(Setting("doors", "insecure", true));
@@ -135,14 +141,42 @@ TEST(Doctor, SeesACertificateThatRunsOut) {
   EXPECT_THAT(Complaints(nodes, "access"), IsEmpty());
   left(29);
   Weight worst = Weight::kGood;
-  EXPECT_THAT(Complaints(nodes, "access", &worst), HasSubstr("n2's certificate is good for 29"));
+  EXPECT_THAT(Complaints(nodes, "access", &worst), HasSubstr("n2's certificate expires in 29"));
   EXPECT_EQ(worst, Weight::kWarning);
   left(0);
   EXPECT_THAT(Complaints(nodes, "access", &worst), HasSubstr("less than a day"));
   EXPECT_EQ(worst, Weight::kProblem);
   nodes[1].view.status->counters = {{"now_certificate_days_left", 300},
                                     {"now_authority_days_left", 20}};
-  EXPECT_THAT(Complaints(nodes, "access"), HasSubstr("the authority that has signed n2's"));
+  EXPECT_THAT(Complaints(nodes, "access"), HasSubstr("the CA certificate that signed n2's"));
+}
+
+TEST(Doctor, SeesAnExpiringIntermediateOnceAndARefusedRenewal) {
+  std::vector<NodeFacts> nodes = GoodNodes();
+  nodes[1].view.status->counters = {{"now_authority_days_left", 3},
+                                    {"now_intermediate_days_left", 3}};
+  EXPECT_EQ(Complaints(nodes, "access"),
+            "an intermediate CA certificate in n2's chain expires in 3 days; ");
+  nodes[1].view.status->counters = {{"now_certificate_renewal_refused", 1}};
+  EXPECT_THAT(Complaints(nodes, "access"), HasSubstr("n2 refused its new certificate files"));
+}
+
+TEST(Doctor, ListsOnlyItsOwnCommandsAndQuotesTheNamesInThem) {
+  std::vector<NodeFacts> nodes = GoodNodes();
+  (*nodes[0].cluster)["askers"].push_back("n4; eddyctl cluster leave n1 {}");
+  (*nodes[0].cluster)["orders"].push_back("'eddyctl user set default on'");
+  Json commands = Json::array();
+  const Json report = ToJson(Diagnose(nodes, "1.2"));
+  for (const Json& finding : report.at("findings")) {
+    for (const Json& command : finding.at("commands")) commands.push_back(command);
+  }
+  EXPECT_EQ(commands, Json::array({"eddyctl cluster join 'n4; eddyctl cluster leave n1 {}'"}));
+}
+
+TEST(Doctor, SaysWhichNodesItCouldNotCheck) {
+  std::vector<NodeFacts> nodes = GoodNodes();
+  nodes[1].process.reset();
+  EXPECT_THAT(Complaints(nodes, "nodes"), HasSubstr("n2 did not answer every request"));
 }
 
 TEST(Doctor, FindsNothingWhereAllIsGoodAndSaysWhatItLookedAt) {
@@ -203,10 +237,10 @@ TEST(Doctor, SeesTwoVersions) {
 TEST(Doctor, SeesALayoutThatMovesAndMembersThatFailTogether) {
   auto nodes = GoodNodes();
   for (NodeFacts& node : nodes) node.view.status->layout_newest = 5;
-  EXPECT_THAT(Complaints(nodes, "layout"), HasSubstr("layout 5 is being filled"));
+  EXPECT_THAT(Complaints(nodes, "layout"), HasSubstr("streaming to layout 5"));
   nodes = GoodNodes();
   nodes[0].view.member.zone = "z2";
-  EXPECT_THAT(Complaints(nodes, "layout"), HasSubstr("2 zones hold three copies"));
+  EXPECT_THAT(Complaints(nodes, "layout"), HasSubstr("in only 2 zones"));
   for (NodeFacts& node : nodes) node.view.member.zone = "";
   EXPECT_THAT(Complaints(nodes, "layout"), HasSubstr("no member has a zone"));
   nodes = GoodNodes();
@@ -214,9 +248,9 @@ TEST(Doctor, SeesALayoutThatMovesAndMembersThatFailTogether) {
   (*nodes[0].cluster)["orders"].push_back("leave n2");
   const std::string text = Complaints(nodes, "layout");
   EXPECT_THAT(text, HasSubstr("n4 asks to join"));
-  EXPECT_THAT(text, HasSubstr("n1 has an order that is not done: leave n2"));
+  EXPECT_THAT(text, HasSubstr("n1 has a pending membership change: leave n2"));
   nodes.pop_back();
-  EXPECT_THAT(Complaints({nodes[1]}, "layout"), HasSubstr("1 member cannot keep three copies"));
+  EXPECT_THAT(Complaints({nodes[1]}, "layout"), HasSubstr("1 member cannot hold three replicas"));
 }
 
 TEST(Doctor, SeesConfigurationsThatDifferAndWhatIsRisky) {
@@ -241,7 +275,7 @@ TEST(Doctor, SeesConfigurationsThatDifferAndWhatIsRisky) {
   const std::string text = Complaints(nodes, "configuration");
   EXPECT_THAT(text, HasSubstr("in memory"));
   EXPECT_THAT(text, HasSubstr("before they are on its disk"));
-  EXPECT_THAT(text, HasSubstr("never compares"));
+  EXPECT_THAT(text, HasSubstr("anti-entropy is turned off"));
   EXPECT_THAT(text, HasSubstr("break its network"));
 }
 
@@ -254,12 +288,13 @@ TEST(Doctor, SeesTooFewFiles) {
 TEST(Doctor, SeesReplicasThatNobodyComparedAndHintsThatDoNotLeave) {
   auto nodes = GoodNodes();
   nodes[1].view.status->equal_seconds_ago.reset();
-  EXPECT_THAT(Complaints(nodes, "replicas"), HasSubstr("n2 has not found everything equal"));
+  EXPECT_THAT(Complaints(nodes, "replicas"),
+              HasSubstr("n2 has not completed an anti-entropy round"));
   nodes[1].view.status->equal_seconds_ago = 7 * 3600;
   EXPECT_THAT(Complaints(nodes, "replicas"), HasSubstr("for 7 h"));
   nodes = GoodNodes();
   (*nodes[0].process)["hints_for"].push_back("n3");
-  EXPECT_THAT(Complaints(nodes, "replicas"), HasSubstr("n1 still keeps writes for n3"));
+  EXPECT_THAT(Complaints(nodes, "replicas"), HasSubstr("n1 still holds hints for n3"));
 }
 
 TEST(Doctor, SeesNodesThatDoNotReachEachOther) {
@@ -288,7 +323,7 @@ TEST(Doctor, NamesTheNodeThatIsSlowAndTheWayThatIs) {
   // It has asked n1 before its network got slow, and n2 since.
   (*nodes[2].cluster)["members"] = times({500, 50'200, 20});
   EXPECT_EQ(Complaints(nodes, "speed"),
-            "n3 is slow: n1 and n2 wait 50.6 ms for its reads (0.4 ms for those of others); ");
+            "n3 is slow: n1 and n2 wait 50.6 ms for its reads (0.4 ms for other nodes); ");
 
   (*nodes[1].cluster)["members"] = times({400, 20, 500});
   (*nodes[2].cluster)["members"] = times({50'200, 500, 20});

@@ -28,11 +28,13 @@ milliseconds TimeHere() {
 }
 
 // One node after the other, so that nothing but the way there and back is in the reading.
-void ReadProcess(const GlobalOptions& global, insight::NodeFacts* node) {
+Status ReadProcess(const GlobalOptions& global, insight::NodeFacts* node) {
   const milliseconds before = TimeHere();
   auto said = AskJson(global, AddressOf(node->view.member), "process.show", Json::object());
   const milliseconds after = TimeHere();
+  if (IsRefusal(said)) return std::unexpected(said.error());
   if (said) insight::TakeProcess(*std::move(said), before, after, node);
+  return {};
 }
 
 Result<std::vector<insight::NodeFacts>> Gather(const GlobalOptions& global) {
@@ -60,11 +62,16 @@ Result<std::vector<insight::NodeFacts>> Gather(const GlobalOptions& global) {
   auto configs = AskEachJson(global, answering, "config.show", Json::object());
   auto clusters = AskEachJson(global, answering, "cluster.show", Json::object());
   auto keys = AskEachJson(global, answering, "keys.top", Json::object());
+  for (const auto* answers : {&configs, &clusters, &keys}) {
+    if (const auto refusal = RefusalAmong(*answers)) return std::unexpected(*refusal);
+  }
   for (size_t i = 0; i < who.size(); ++i) {
     if (keys[i]) who[i]->keys = *std::move(keys[i]);
     if (configs[i]) who[i]->config = *std::move(configs[i]);
     if (clusters[i]) who[i]->cluster = *std::move(clusters[i]);
-    ReadProcess(global, who[i]);
+    if (const Status read = ReadProcess(global, who[i]); !read) {
+      return std::unexpected(read.error());
+    }
   }
   return nodes;
 }
@@ -82,13 +89,17 @@ ExitCode Doctor(const GlobalOptions& global) {
   try {
     findings = insight::Diagnose(*nodes, EDDY_VERSION);
   } catch (const Json::exception&) {
-    return output.Fail({Code::kCorruption, "a node answers what this eddyctl cannot read"});
+    return output.Fail({Code::kCorruption, "this version of eddyctl cannot read a node's reply"});
   }
   const auto count = [&](insight::Weight weight) {
     return std::ranges::count(findings, weight, &insight::Finding::weight);
   };
   if (output.json()) {
-    for (insight::Finding& finding : findings) finding.advice = output.Typed(finding.advice);
+    for (insight::Finding& finding : findings) {
+      const std::string advice = std::exchange(finding.advice, output.Typed(finding.advice));
+      if (advice == finding.advice) continue;
+      for (std::string& command : finding.commands) command = output.Typed(command);
+    }
     output.Json(insight::ToJson(findings));
   } else {
     for (const insight::Finding& finding : findings) {
@@ -112,8 +123,7 @@ ExitCode Doctor(const GlobalOptions& global) {
 }  // namespace
 
 void AddDoctorCommand(Verb app) {
-  const Verb doctor =
-      app.Add("doctor", "What is wrong with the cluster, or soon will be, and what to do about it");
+  const Verb doctor = app.Add("doctor", "Check the cluster for problems and suggest fixes");
   doctor.Does([](const GlobalOptions& global) { return Doctor(global); });
 }
 

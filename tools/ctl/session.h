@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -44,5 +45,20 @@ std::vector<Result<std::string>> AskAdminOfAll(const GlobalOptions& global,
                                                const std::vector<client::Address>& nodes,
                                                const std::string& call,
                                                const std::string& arguments);
+
+// Whether a node refused the request for lack of a login or of rights. Unlike a node that is down,
+// this is never something to skip: the answer would look complete and be wrong.
+template <class Answer>
+bool IsRefusal(const Result<Answer>& answer) {
+  return !answer && answer.error().code == Code::kDenied;
+}
+
+template <class Answer>
+std::optional<Error> RefusalAmong(const std::vector<Result<Answer>>& answers) {
+  for (const Result<Answer>& answer : answers) {
+    if (IsRefusal(answer)) return answer.error();
+  }
+  return std::nullopt;
+}
 
 }  // namespace eddy::tools
