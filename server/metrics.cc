@@ -1,5 +1,8 @@
 #include "server/metrics.h"
 
+#include <algorithm>
+#include <array>
+
 #include <fmt/core.h>
 
 namespace eddy::server {
@@ -9,6 +12,171 @@ namespace {
 // Bounds of the buckets of every histogram, as powers of two of a microsecond: 64 us to 8.4 s.
 constexpr unsigned kLeastBits = 6;
 constexpr unsigned kMostBits = 23;
+
+struct CounterDescription {
+  std::string_view counter;
+  std::string_view help;
+};
+
+constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
+    {"gets", "Client reads that this node coordinated."},
+    {"puts", "Client writes of a whole value that this node coordinated."},
+    {"deletes", "Client deletes that this node coordinated."},
+    {"edits",
+     "Read-modify-write operations, such as INCR or HSET, that this node ran as key leader."},
+    {"restores", "Records from a backup that this node wrote as coordinator."},
+    {"forwards", "Client requests that this node forwarded to a replica of the key."},
+    {"not_done",
+     "Requests that failed without changing anything, for example for lack of a quorum."},
+    {"unknown_outcomes", "Writes that failed after they may have reached some replicas."},
+    {"read_timeouts", "Reads that did not reach their quorum before the deadline."},
+    {"reads_diverged", "Reads in which the replicas returned different versions of the key."},
+    {"read_repairs", "Writes sent by read repair to replicas that were out of date."},
+    {"hedges",
+     "Hedged requests: extra requests sent to another replica because the first was late."},
+    {"hedges_refused", "Hedged reads that were not sent because the hedging budget was used up."},
+    {"digest_reads", "Quorum reads before a read-modify-write that only had to compare digests."},
+    {"patches_sent", "Replica writes sent as a patch instead of the whole record."},
+    {"patches_refused",
+     "Patches that a replica did not accept, so that the whole record was sent."},
+    {"late_replies", "Replies that arrived after their operation had finished."},
+    {"retries_recognised",
+     "Client retries that were recognised by their request id and not applied twice."},
+    {"crowded_writes", "Writes that left a key with 25 or more siblings."},
+    {"replica_reads", "Reads that this node served as a replica for other coordinators."},
+    {"replica_reads_same",
+     "Replica reads answered without data because the coordinator had the same version."},
+    {"replica_writes", "Writes that this node received as a replica from other nodes."},
+    {"dropped_too_late",
+     "Requests from other nodes that were dropped because their deadline had passed."},
+    {"refused_busy", "Requests refused because too many operations were in progress on this node."},
+    {"refused_malformed", "Messages from other nodes that were rejected as invalid."},
+    {"refused_strangers",
+     "Messages rejected because the sender or this node is not a member of the cluster."},
+    {"store_errors",
+     "Storage operations that failed, for example with an I/O error or corruption."},
+    {"histories_begun",
+     "Storage errors after which this node assumed that it may have lost its own writes."},
+    {"leases_granted", "Leases of write counters that this node recorded for other nodes."},
+    {"leases_refused",
+     "Leases of write counters refused to other nodes: a sign of a copied data directory."},
+    {"actors_taken",
+     "Times this node took a new actor id because its write counters were already in use."},
+    {"hints_sent", "Writes sent to a fallback node because a primary replica was unreachable."},
+    {"hints_kept", "Hinted writes that this node was asked to store for unreachable replicas."},
+    {"hints_delivered", "Hints that this node delivered to their replica."},
+    {"hints_corrupt",
+     "Hints discarded because they were corrupt. Anti-entropy repairs the replica instead."},
+    {"hints_refused",
+     "Hints not stored because the hints for that replica had reached hint_bytes_max."},
+    {"trees_built", "Times this node built the Merkle trees of a partition by scanning its data."},
+    {"syncs_equal", "Anti-entropy comparisons that found both replicas equal."},
+    {"syncs_levelled", "Anti-entropy comparisons that found differences and repaired them."},
+    {"syncs_fruitless",
+     "Anti-entropy comparisons that could not confirm equality, usually because of writes in "
+     "progress."},
+    {"syncs_failed", "Anti-entropy comparisons that ended with an error or a timeout."},
+    {"sync_pulled", "Records fetched from other nodes by anti-entropy and data transfers."},
+    {"sync_pushed",
+     "Records sent to other nodes by anti-entropy comparisons that this node started."},
+    {"handed_over", "Records deleted from this node after their new replicas had stored them."},
+    {"tombstones_reaped", "Tombstones and expired records whose removal this node coordinated."},
+    {"bad_records_found", "Times this node found corrupt data and marked a hash slot as damaged."},
+    {"partitions_mended", "Damaged partitions that this node repaired from the other replicas."},
+    {"clusters_founded", "Times this node bootstrapped a new cluster."},
+    {"layout_ballots",
+     "Paxos ballots that this node sent to change the layout or the cluster settings."},
+    {"layouts_chosen", "New layouts decided in a Paxos round that this node led."},
+    {"layouts_forced", "Layouts that an operator forced on this node without a majority."},
+    {"layouts_refused",
+     "Layouts from other nodes rejected because they contradict this node's layouts."},
+    {"settings_chosen",
+     "Changes of the cluster settings decided in a Paxos round that this node led."},
+    {"clocks_far_off", "Times this node found a peer's wall clock far from its own."},
+    {"gossip_packets_sent", "Gossip packets sent, over UDP or a peer connection."},
+    {"gossip_packets_received", "Gossip packets received, over UDP or a peer connection."},
+    {"gossip_packets_malformed", "Gossip packets dropped because they could not be decoded."},
+    {"gossip_packets_of_another_cluster",
+     "Gossip packets dropped because they came from another cluster."},
+    {"gossip_packets_misdirected",
+     "Gossip packets dropped because they named the wrong sender or receiver."},
+    {"gossip_answers_late", "Replies to gossip probes that arrived after the probe had ended."},
+    {"gossip_answers_by_connection",
+     "Gossip probes answered over TCP first. Steady growth means that UDP is blocked."},
+    {"gossip_probes", "Gossip probes that this node started to check whether a member is alive."},
+    {"gossip_probes_indirect",
+     "Gossip probes retried through other members because no direct reply came."},
+    {"gossip_probes_failed", "Gossip probes that got neither a direct nor an indirect reply."},
+    {"gossip_relays", "Indirect gossip probes that this node made for other members."},
+    {"gossip_relays_refused", "Indirect gossip probes refused because too many were in progress."},
+    {"gossip_suspicions", "Times this node began to suspect that a member is down."},
+    {"gossip_deaths", "Times this node marked a member as down."},
+    {"gossip_refutations",
+     "Times this node refuted gossip about itself, such as a suspicion that it is down."},
+    {"gossip_irrefutable",
+     "Gossip about this node that it could not refute because the incarnation number was at its "
+     "limit."},
+    {"gossip_members_refused",
+     "Members named in gossip that were ignored because the member table was full."},
+    {"gossip_stalls",
+     "Times the gossip timer ran 200 ms or more late, for example because the process was paused."},
+    {"gossip_syncs_started", "Exchanges of the full gossip state that this node started."},
+    {"gossip_syncs_merged", "Full gossip states from other nodes that this node merged."},
+    {"gossip_syncs_refused", "Full gossip states from other nodes that were rejected as invalid."},
+    {"gossip_datagrams_sent", "UDP datagrams sent from the peer port."},
+    {"gossip_datagrams_received", "UDP datagrams received on the peer port."},
+    {"gossip_datagrams_dropped", "UDP datagrams that could not be sent from the peer port."},
+    {"gossip_datagrams_refused", "UDP datagrams rejected because they failed authentication."},
+    {"peer_messages_sent", "Messages sent to other nodes."},
+    {"peer_messages_received", "Messages received from other nodes."},
+    {"peer_messages_dropped",
+     "Messages to other nodes dropped for lack of a connection, a full send queue, or their size."},
+    {"peer_connections_made", "Connections established with other nodes."},
+    {"peer_connections_lost", "Connections with other nodes that were lost."},
+    {"peer_refusals",
+     "Handshakes with other nodes that either side refused. The log has the reason."},
+    {"peer_bytes_read", "Bytes received over connections with other nodes."},
+    {"peer_bytes_written", "Bytes sent over connections with other nodes."},
+    {"client_bytes_read", "Bytes received from clients."},
+    {"client_bytes_written", "Bytes sent to clients."},
+    {"client_requests_too_late",
+     "Client requests refused because their deadline passed before the node could start them."},
+    {"client_requests_crowded_out",
+     "Client requests refused as busy after waiting too long for memory."},
+    {"client_connections_accepted",
+     "Client connections accepted on the native, Redis and HTTP ports."},
+    {"client_connections_refused",
+     "Client connections refused at the limit of connections or open files."},
+    {"freed_memory_returned",
+     "Times the process was over memory_limit and returned free memory to the operating system."},
+    {"loop_hangs", "Times the watchdog found the event loop stalled."},
+    {"sync_hangs", "Times the watchdog found a sync of the write-ahead log stalled."},
+    {"store_verbs",
+     "Storage operations submitted on this node, including those of background work."},
+    {"store_disk_reads", "Storage reads that had to go to disk."},
+    {"store_commits", "Write batches committed to the storage engine."},
+    {"store_syncs", "Syncs of the write-ahead log. One sync covers many writes."},
+    {"store_refused_busy", "Storage operations refused because the storage queues were full."},
+    {"store_refused_no_room",
+     "Writes refused because free disk space was below disk_reserve_percent."},
+    {"now_disk_free_percent", "Free space on the file system of the data directory, in percent."},
+    {"now_out_of_room",
+     "1 while the node accepts only deletes because free disk space is below "
+     "disk_reserve_percent."},
+    {"now_founded_apart",
+     "Nodes in contact that belong to a separately bootstrapped cluster of the same name."},
+    {"now_open_to_clients",
+     "1 if clients on other machines have full access without authentication."},
+    {"now_open_to_peers",
+     "1 if other machines can connect to the peer port without a certificate."},
+    {"now_certificate_days_left",
+     "Days until this node's TLS certificate expires. Absent without TLS."},
+    {"now_authority_days_left", "Days until the CA certificate expires. Absent without TLS."},
+    {"now_damaged_partitions",
+     "Partitions with corrupt data on this node that are not repaired yet."},
+    {"now_damaged_ranges",
+     "Hash slots for which this node serves no reads until it has repaired corrupt data."},
+});
 
 // A label's value, escaped as Prometheus wants it.
 std::string Escaped(std::string_view text) {
@@ -80,31 +248,41 @@ void MetricsPage::CounterSeconds(std::string_view name, std::string_view help,
   SampleSeconds({}, microseconds);
 }
 
+std::string_view CounterHelp(std::string_view counter) {
+  const auto* const found =
+      std::ranges::find(kCounterDescriptions, counter, &CounterDescription::counter);
+  return found == kCounterDescriptions.end() ? std::string_view() : found->help;
+}
+
 void AddStatus(MetricsPage* page, const wire::NodeStatus& status) {
-  page->Family("eddy_node_info", "gauge", "Always 1: which node this is.");
+  page->Family("eddy_node_info", "gauge",
+               "Always 1. Identifies the node. Labels: cluster, node, software.");
   page->Sample({{"cluster", status.cluster}, {"node", status.name}, {"software", status.software}},
                1);
-  page->Gauge("eddy_ready", "Whether this node serves requests.", status.ready ? 1 : 0);
-  page->Gauge("eddy_uptime_seconds", "Time since the start of the process.", status.uptime_seconds);
-  page->Gauge("eddy_layout_version", "Version of the ring's layout by which reads go.",
+  page->Gauge("eddy_ready", "1 if this node is ready to serve requests.", status.ready ? 1 : 0);
+  page->Gauge("eddy_uptime_seconds", "Time since the process started.", status.uptime_seconds);
+  page->Gauge("eddy_layout_version", "Version of the ring layout that reads use.",
               status.layout_version);
-  page->Gauge("eddy_layout_newest", "Version of the newest layout; a greater one while data moves.",
-              status.layout_newest);
-  page->Gauge("eddy_partitions", "Partitions of the ring.", status.partitions);
-  page->Gauge("eddy_partitions_owned", "Partitions of which this node is the owner.",
+  page->Gauge(
+      "eddy_layout_newest",
+      "Version of the newest ring layout. Greater than eddy_layout_version while data moves.",
+      status.layout_newest);
+  page->Gauge("eddy_partitions", "Number of partitions in the ring.", status.partitions);
+  page->Gauge("eddy_partitions_owned",
+              "Partitions for which this node is first in the preference list.",
               status.partitions_owned);
-  page->Gauge("eddy_keys_estimate", "Records held here, replicas and tombstones included.",
+  page->Gauge("eddy_keys_estimate",
+              "Estimated number of records on this node, including tombstones.",
               status.keys_estimate);
-  page->Gauge("eddy_data_bytes", "Bytes of records held here.", status.data_bytes);
-  page->Gauge("eddy_operations_in_flight", "Operations that this node works on.",
+  page->Gauge("eddy_data_bytes", "Estimated size of the records on this node.", status.data_bytes);
+  page->Gauge("eddy_operations_in_flight", "Operations in progress on this node.",
               status.operations_in_flight);
-  if (status.equal_seconds_ago) {
-    page->Gauge("eddy_equal_seconds_ago",
-                "Time since the least lately compared of what this node shares with other owners "
-                "was found equal on both; absent while something never was since the start.",
-                *status.equal_seconds_ago);
-  }
-  page->Family("eddy_peer_reachable", "gauge", "Whether messages to the member have a way.");
+  page->Family("eddy_equal_seconds_ago", "gauge",
+               "Time since anti-entropy last found all of this node's partitions equal on the "
+               "other replicas. Absent until that has happened once since the start.");
+  if (status.equal_seconds_ago) page->Sample(*status.equal_seconds_ago);
+  page->Family("eddy_peer_reachable", "gauge",
+               "1 if this node can send messages to the peer. Labels: peer, zone.");
   for (const wire::MemberStatus& member : status.members) {
     if (member.id == status.node) continue;
     page->Sample({{"peer", member.name}, {"zone", member.zone}}, member.reachable ? 1 : 0);
@@ -113,12 +291,11 @@ void AddStatus(MetricsPage* page, const wire::NodeStatus& status) {
     // Not a total, but how it is now.
     if (constexpr std::string_view kNow = "now_"; counter.name.starts_with(kNow)) {
       const std::string what = counter.name.substr(kNow.size());
-      page->Gauge(fmt::format("eddy_{}", what), fmt::format("How much of {} there is now.", what),
-                  counter.value);
+      page->Gauge(fmt::format("eddy_{}", what), CounterHelp(counter.name), counter.value);
       continue;
     }
-    page->Counter(fmt::format("eddy_{}_total", counter.name),
-                  fmt::format("Total of {} since the start.", counter.name), counter.value);
+    page->Counter(fmt::format("eddy_{}_total", counter.name), CounterHelp(counter.name),
+                  counter.value);
   }
 }
 

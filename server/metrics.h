@@ -43,6 +43,10 @@ class MetricsPage {
   std::string text_;
 };
 
+// The help text for a counter in a node's status; empty if the counter has none. Every counter
+// needs one: tests/server/metrics_test.cc and tools/reference.py fail otherwise.
+std::string_view CounterHelp(std::string_view counter);
+
 // What a node says of itself, counters included.
 void AddStatus(MetricsPage* page, const wire::NodeStatus& status);
 

@@ -20,16 +20,16 @@ namespace eddy::server {
 namespace {
 
 constexpr std::string_view kFooter =
-    R"(Flags go over environment variables, and those over the configuration file. Each key of the
-file has a variable: EDDY_, its section and its name in capitals, such as EDDY_STORAGE_DURABILITY;
-the file's name may be in EDDY_CONFIG. Without seeds the node is a cluster of one.
+    R"(Flags override environment variables, which override the configuration file. Each setting
+has a variable named EDDY_SECTION_KEY, such as EDDY_STORAGE_DURABILITY. EDDY_CONFIG names the
+configuration file. Without seeds, the node runs as a single-node cluster.
 
 Exit codes:
-  0  stopped cleanly (or --help, --version, a good --check-config)
+  0  stopped cleanly (or --help, --version, a successful --check-config)
   1  stopped by an error, or before everything was on disk
-  2  wrong command line, environment or configuration file
-  3  a door could not be opened: its port is in use, or its address is not this machine's
-  4  the data directory cannot be used: another cluster's or node's, a newer format, in use
+  2  invalid command line, environment or configuration file
+  3  cannot listen: a port is in use, or the address does not belong to this machine
+  4  the data directory is in use, has a newer format, or belongs to another node or cluster
 )";
 
 // What was given; nothing where a flag was left out.
@@ -45,37 +45,46 @@ struct Flags {
 
 void Define(CLI::App* app, Flags* flags) {
   app->add_option("--config", flags->config_file, "Configuration file (TOML)");
-  app->add_option("--name", flags->name, "This node's name, no other member's");
-  app->add_option("--host", flags->host, "Where others reach this node (default: the seed's host)");
+  app->add_option("--name", flags->name, "Name of this node, unique in the cluster");
+  app->add_option("--host", flags->host,
+                  "Address at which other nodes reach this node (default: from its seed entry)");
   app->add_option("--listen", flags->listen,
-                  "The address at which doors are opened, such as 0.0.0.0 (default: the host)");
-  app->add_option("--zone", flags->zone, "What it fails together with (seeds name their own)");
-  app->add_option("--data-dir", flags->data_dir, "Where the data is (default: eddy-data)");
-  app->add_option("--cluster", flags->cluster, "The cluster's name (default: eddy)");
+                  "Address to listen on, such as 0.0.0.0 (default: the host)");
+  app->add_option("--zone", flags->zone,
+                  "Failure domain of this node, such as a rack or an availability zone (default: "
+                  "from its seed entry)");
+  app->add_option("--data-dir", flags->data_dir, "Data directory (default: eddy-data)");
+  app->add_option("--cluster", flags->cluster, "Name of the cluster (default: eddy)");
   app->add_option("--seeds", flags->seeds,
-                  "Where to find other nodes: n1@127.0.0.1:7401/z1,n2@... (peer port; /zone "
-                  "optional); the first founds a new cluster");
+                  "Nodes to contact at startup, as NAME@HOST:PEER_PORT[/ZONE] separated by commas; "
+                  "the first seed bootstraps a new cluster");
   app->add_option("--replace", flags->replaces,
-                  "Come in place of this member, which is lost for ever");
-  app->add_option("--native-port", flags->native, "Native door (default: 7400; 0: closed)");
-  app->add_option("--peer-port", flags->peer, "Peer door (default: the seed's port, or 7401)");
-  app->add_option("--resp-port", flags->resp, "Redis protocol door (default: 7379; 0: closed)");
-  app->add_option("--http-port", flags->http, "HTTP door (default: 7480; 0: closed)");
-  app->add_option("--engine", flags->engine, "rocksdb (default) or memory (for tests)");
+                  "Name of a permanently lost member that this node replaces");
+  app->add_option("--native-port", flags->native,
+                  "Port of the native protocol (default: 7400; 0 disables it)");
+  app->add_option("--peer-port", flags->peer,
+                  "Port for other nodes (default: from its seed entry, or 7401)");
+  app->add_option("--resp-port", flags->resp,
+                  "Port of the Redis API (default: 7379; 0 disables it)");
+  app->add_option("--http-port", flags->http,
+                  "Port of the HTTP API (default: 7480; 0 disables it)");
+  app->add_option("--engine", flags->engine,
+                  "Storage engine: rocksdb (default) or memory (for tests)");
   app->add_option("--durability", flags->durability,
                   "When a write is acknowledged: sync (default), os, memory");
   app->add_option("--memory-limit", flags->memory_limit,
-                  "Memory of the whole process, such as 1GiB (default: a quarter of the "
-                  "machine's or its control group's, and 256MiB at least)");
+                  "Memory budget of the process, such as 1GiB (default: a quarter of the machine's "
+                  "or cgroup's memory, at least 256MiB)");
   app->add_option("--cores", flags->cores,
-                  "How many to use: each is a member, its doors 100 ports further (default: 1)")
+                  "CPU cores to use; each runs as a member, with ports 100 above the previous one "
+                  "(default: 1)")
       ->check(CLI::Range(1U, kCoresMax));
-  app->add_option("--pid-file", flags->pid_file, "Where to write the process id");
-  app->add_option("--log-format", flags->log_format, "auto (default), text or json");
+  app->add_option("--pid-file", flags->pid_file, "File to write the process id to");
+  app->add_option("--log-format", flags->log_format, "Log format: auto (default), text or json");
   app->add_flag("--enable-fault-injection", flags->fault_injection,
-                "Let eddyctl chaos cut and slow this node's network: for test clusters only");
-  app->add_flag("--check-config", flags->check, "Check flags and file, and exit");
-  app->add_flag("--describe-config", flags->describe, "List every setting as JSON, and exit");
+                "Let clients inject network, clock and disk faults; for test clusters only");
+  app->add_flag("--check-config", flags->check, "Validate the configuration and exit");
+  app->add_flag("--describe-config", flags->describe, "List every setting as JSON and exit");
   app->set_version_flag("--version", std::string(kSoftware));
   app->footer(std::string(kFooter));
 }
@@ -151,9 +160,10 @@ void ReadFile(const std::string& path, Config* config, std::vector<ConfigError>*
   std::ostringstream bytes;
   bytes << file.rdbuf();
   if (!file) {
-    errors->push_back({"", fmt::format("cannot read '{}': does it exist, and may this "
-                                       "user read it?",
-                                       path)});
+    errors->push_back(
+        {"",
+         fmt::format("cannot read '{}': check that the file exists and that this user may read it",
+                     path)});
     return;
   }
   for (ConfigError& error : ReadConfig(bytes.view(), path, config)) {

@@ -109,7 +109,7 @@ Field PartitionsField(std::string_view key, unsigned* bits) {
 }
 
 Field StalenessField(std::string_view key, std::optional<node::StalenessTarget>* target) {
-  return {key, "\"off\", or a share of 50 to 99.9 % and a time, such as \"99.9% @ 10ms\"",
+  return {key, "\"off\", or a percentage from 50 to 99.9 and a time, such as \"99.9% @ 10ms\"",
           [target](const toml::node& given) {
             const std::string text = given.value_exact<std::string>().value_or("");
             const auto read = node::StalenessTarget::Parse(text);
@@ -287,38 +287,36 @@ std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_
     if (config->host.empty()) config->host = "127.0.0.1";
     if (!config->peer) config->peer = 0;
   } else if (config->name.empty()) {
-    errors.push_back({"",
-                      "a node of a cluster needs a name: give it as --name, or as name in "
-                      "[node]"});
+    errors.push_back({"", "a node with seeds needs a name: pass --name, or set name in [node]"});
     return errors;
   } else if (const auto own = std::ranges::find(config->seeds, config->name, &Seed::name);
              own != config->seeds.end()) {
     if (config->host.empty()) config->host = own->host;
     if (!config->peer) config->peer = own->peer_port;
     if (!config->zone.empty() && config->zone != own->zone) {
-      errors.push_back({"", fmt::format("node '{}' has the zone '{}', and '{}' in its seed list: "
-                                        "correct one of them",
+      errors.push_back({"", fmt::format("node '{}' is configured with zone '{}', but its seed "
+                                        "entry says '{}': correct one of them",
                                         config->name, config->zone, own->zone)});
     }
     config->zone = own->zone;
   } else {
     if (config->host.empty()) {
-      errors.push_back({"", fmt::format("node '{}' is none of its seeds, so it must be told where "
-                                        "others reach it: give --host",
-                                        config->name)});
+      errors.push_back(
+          {"", fmt::format("node '{}' is not in the seed list, so it needs the address at which "
+                           "other nodes reach it: give --host, or set host in [node]",
+                           config->name)});
     }
     if (!config->peer) config->peer = 7401;
   }
   if (!config->seeds.empty() && (config->host == "0.0.0.0" || config->host == "::")) {
-    errors.push_back({"", fmt::format("others cannot reach a node at {0}: give --listen {0}, and "
-                                      "as --host a name or address of this machine",
+    errors.push_back({"", fmt::format("other nodes cannot connect to {0}: use --listen {0}, and "
+                                      "set --host to a name or address of this machine",
                                       config->host)});
   }
   if (config->listen.empty()) config->listen = config->host;
   if (!config->seeds.empty() && *config->peer == 0) {
-    errors.push_back({"",
-                      "the peer door of a node with other members cannot be closed: give "
-                      "--peer-port a port other than 0"});
+    errors.push_back(
+        {"", "a node with seeds needs a peer port: set --peer-port to a port other than 0"});
   }
   if (config->engine == EngineKind::kMemory && config->replaces.empty()) {
     // What it was before has gone with its memory.
@@ -337,9 +335,10 @@ std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_
   for (size_t i = 0; i < std::size(doors); ++i) {
     for (size_t j = 0; j < i; ++j) {
       if (doors[i].second == 0 || doors[i].second != doors[j].second) continue;
-      errors.push_back({"", fmt::format("the {} and the {} door have the same port {}: give one "
-                                        "of them another",
-                                        doors[j].first, doors[i].first, doors[i].second)});
+      errors.push_back(
+          {"", fmt::format(
+                   "the {} and {} listeners have the same port {}: change one of them in [doors]",
+                   doors[j].first, doors[i].first, doors[i].second)});
     }
   }
   if (!config->memory_limit_bytes) {
@@ -350,17 +349,17 @@ std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_
   }
   const bool tls = config->tls_clients != TlsMode::kOff || config->tls_peers != TlsMode::kOff;
   if (tls && (config->tls_certificate.empty() || config->tls_key.empty())) {
-    errors.push_back({"",
-                      "TLS needs a certificate and a key in [tls]: 'eddyctl cert node NAME' makes "
-                      "both"});
+    errors.push_back(
+        {"",
+         "TLS needs a certificate and a key in [tls]: create both with 'eddyctl cert node NAME'"});
   }
   if (config->tls_peers != TlsMode::kOff && config->tls_authority.empty()) {
     errors.push_back({"",
-                      "TLS between nodes needs the authority in [tls]: 'eddyctl cert ca' makes "
-                      "one"});
+                      "TLS between nodes needs a CA certificate: set authority in [tls], and "
+                      "create a CA with 'eddyctl cert ca' if you have none"});
   }
   if (config->deadline > config->deadline_max) {
-    errors.push_back({"", fmt::format("deadline_ms = {} is over deadline_max_ms = {}",
+    errors.push_back({"", fmt::format("deadline_ms = {} is greater than deadline_max_ms = {}",
                                       config->deadline.count(), config->deadline_max.count())});
   }
   return errors.empty() ? CheckCores(*config) : errors;

@@ -323,7 +323,7 @@ TEST(Config, RefusesTwoDoorsOnOnePort) {
   Config config;
   ErrorsOf("[doors]\nnative = 7000\nresp = 7000\n", &config);
   EXPECT_THAT(FormatErrors(CompleteConfig(&config)),
-              HasSubstr("the native and the resp door have the same port 7000"));
+              HasSubstr("the native and resp listeners have the same port 7000"));
 }
 
 TEST(Config, RefusesAZoneThatItsSeedContradicts) {

@@ -3,11 +3,15 @@
 #include <set>
 #include <sstream>
 #include <string>
+#include <string_view>
 
 #include <fmt/core.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "cluster/counters.h"
+#include "gossip/counters.h"
+#include "node/counters.h"
 #include "server/latencies.h"
 #include "server/net/loop_meter.h"
 
@@ -48,6 +52,29 @@ TEST(Metrics, AreEachDescribedOnceBeforeTheyAreGiven) {
     EXPECT_THAT(name, StartsWith("eddy_"));
   }
   EXPECT_GE(samples, 10);
+}
+
+// The counters of the process have no list: tools/reference.py checks them on a running node.
+TEST(Metrics, EveryCounterHasItsOwnHelpText) {
+  std::set<std::string> counters;
+  for (const std::string_view name : node::kCountNames) counters.emplace(name);
+  for (const std::string_view name : cluster::kCountNames) counters.emplace(name);
+  for (const std::string_view name : gossip::kCountNames)
+    counters.insert(fmt::format("gossip_{}", name));
+  std::set<std::string_view> texts;
+  for (const std::string& counter : counters) {
+    const std::string_view help = CounterHelp(counter);
+    EXPECT_THAT(std::string(help), testing::EndsWith("."))
+        << "describe " << counter << " in server/metrics.cc";
+    EXPECT_TRUE(texts.insert(help).second) << counter << " has the help text of another counter";
+  }
+}
+
+TEST(Metrics, CountersAndGaugesCarryTheirHelpText) {
+  MetricsPage page;
+  AddStatus(&page, ExampleStatus());
+  EXPECT_THAT(page.text(), HasSubstr("# HELP eddy_gets_total Client reads that this node"));
+  EXPECT_THAT(page.text(), HasSubstr("# HELP eddy_out_of_room 1 while the node accepts only"));
 }
 
 TEST(Metrics, EscapeLabelsAndCarryValues) {
