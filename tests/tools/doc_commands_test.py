@@ -66,6 +66,13 @@ def commands_of(page):
                 yield [os.path.basename(found[0]), *found[1:]]
 
 
+def is_mention(page, command):
+    """Whether the page only names a subcommand in a sentence, as in "`eddyctl txn` runs a transaction"."""
+    names, text = command[1:], (ROOT / page).read_text(encoding="utf-8")
+    only_names = all(name in help_of("eddyctl", *names[:i]).verbs for i, name in enumerate(names))
+    return only_names and command in (span.split() for span in SPAN.findall(FENCE.sub("", text)))
+
+
 def say(*words):
     return subprocess.run(words, cwd=ROOT, env=ENVIRONMENT, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
 
@@ -160,7 +167,7 @@ class DocCommandsTest(unittest.TestCase):
         ran = 0
         for page, command in self.each("eddyctl"):
             words = without(command[1:], "--node")
-            if not words or words[0] in NOT_RUN or words[0].startswith("-") or "--watch" in words:
+            if not words or words[0] in NOT_RUN or words[0].startswith("-") or "--watch" in words or is_mention(page, command):
                 continue
             with self.subTest(page=page, command=shlex.join(command)):
                 ended = say(os.path.join(BIN, "eddyctl"), "--node", NOWHERE, "--timeout", "1s", *without(words, "--timeout"))
