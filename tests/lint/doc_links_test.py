@@ -5,7 +5,7 @@ import re
 
 import tree
 
-FENCE = re.compile(r"^```.*?^```", re.MULTILINE | re.DOTALL)
+FENCE = re.compile(r"^ *```.*?^ *```", re.MULTILINE | re.DOTALL)
 LINK = re.compile(r"\]\(([^)\s]+)\)")
 # `ring/layout.h`, `tests/lint/`: a path below one of the tree's folders; with a _ at its end it is a prefix.
 PATH = re.compile(r"`([a-z_]+/[A-Za-z0-9_./-]+)`")

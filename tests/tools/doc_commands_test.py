@@ -19,7 +19,7 @@ USAGE = 2
 NOT_RUN = ("backup", "bench", "cert", "chaos", "completion", "config", "debug", "demo", "help", "import", "inspect", "man", "shell", "version")
 ENVIRONMENT = {name: text for name, text in os.environ.items() if not name.startswith("EDDY_")}
 
-FENCE = re.compile(r"^```\w*\n(.*?)^```", re.MULTILINE | re.DOTALL)
+FENCE = re.compile(r"^ *```\w*\n(.*?)^ *```", re.MULTILINE | re.DOTALL)
 SPAN = re.compile(r"`([^`]+)`")
 COMMAND = re.compile(r"^(?:\./dev|(?:\S*/)?(?:eddyctl|eddyd|eddy-sim))$")
 
@@ -48,7 +48,7 @@ def shell_commands(text):
 
 def ours(command):
     """The part of it that one of our programs gets, with its name; None where none does."""
-    while command and re.match(r"^\w+=", command[0]):
+    while command and re.match(r"^(\w+=|\$$)", command[0]):
         command = command[1:]
     if command and re.match(r"^(docker-compose|docker)$", command[0]) and "eddyctl" in command and "run" in command:
         command = command[command.index("eddyctl"):]
@@ -158,6 +158,7 @@ class DocCommandsTest(unittest.TestCase):
     def test_a_command_line_that_eddyctl_would_not_take_is_found(self):
         for text, said in (("eddyctl stattus", "no 'stattus'"), ("eddyctl status --everything", "no option --everything"),
                            ("eddyctl tasks want", "no 'want'"), ("eddyctl cluster leave n1 --yess", "no option --yess"),
+                           ("$ eddyctl stats", "no 'stats'"),
                            ("A=b eddyctl get k --all --jsn >file | wc -l", "no option --jsn"),
                            ("docker-compose -f x run --rm eddyctl statsu", "no 'statsu'")):
             (command,) = [found for found in map(ours, shell_commands(text)) if found]
