@@ -22,9 +22,9 @@ namespace {
 
 using Libraries = RespLibraries::ByName;
 
-// Returns its name.
+// Returns its name. The libraries of one command share a time limit, which counts from `began`.
 Result<std::string> AddLibrary(LuaInterpreter* lua, std::string_view code, bool replaces,
-                               Libraries* libraries) {
+                               MonotonicTime began, Libraries* libraries) {
   const auto refuse = [](std::string why) { return Fail(Code::kInvalidArgument, std::move(why)); };
   if (code.size() > RespLibrary::kCodeBytesMax) {
     return refuse(fmt::format("a library has {} KiB at most: make several of it",
@@ -42,7 +42,7 @@ Result<std::string> AddLibrary(LuaInterpreter* lua, std::string_view code, bool 
   if (there != libraries->end() && there->second.code != code && !replaces) {
     return refuse(fmt::format("Library '{}' already exists", name));
   }
-  auto functions = lua->FunctionsOf(code);
+  auto functions = lua->FunctionsOf(code, LuaInterpreter::SteadyNow() - began);
   if (!functions) return std::unexpected(functions.error());
   if (functions->empty()) return refuse("No functions registered");
   (*libraries)[name] = {.code = std::string(code), .functions = *std::move(functions)};
@@ -117,8 +117,8 @@ void RespRunFunctionLoad(const RespCall& call) {
       return call.Error("ERR Unknown option given: " + Quoted(option));
   }
   Libraries wanted = call.clients.libraries().all();
-  const auto name =
-      AddLibrary(&call.clients.lua(), call.arguments.back(), !options.empty(), &wanted);
+  const auto name = AddLibrary(&call.clients.lua(), call.arguments.back(), !options.empty(),
+                               LuaInterpreter::SteadyNow(), &wanted);
   if (!name) return call.Error("ERR " + name.error().text);
   DecideLibraries(call, wanted, [name](RespWriter* writer) { writer->Bulk(*name); });
 }
@@ -198,8 +198,9 @@ void RespRunFunctionRestore(const RespCall& call) {
         "WITHCODE shows");
   }
   Libraries wanted = policy == "flush" ? Libraries() : call.clients.libraries().all();
+  const MonotonicTime began = LuaInterpreter::SteadyNow();
   for (const std::string_view code : std::span(*words).subspan(1)) {
-    const auto added = AddLibrary(&call.clients.lua(), code, policy == "replace", &wanted);
+    const auto added = AddLibrary(&call.clients.lua(), code, policy == "replace", began, &wanted);
     if (!added) return call.Error("ERR " + added.error().text);
   }
   DecideLibraries(call, wanted, RespWriteOk);

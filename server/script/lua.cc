@@ -3,7 +3,7 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
-#include <cstdlib>
+#include <functional>
 #include <utility>
 
 #include <fmt/format.h>
@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "server/script/lua_header.h"
+#include "server/script/lua_internals.h"
 #include "server/script/lua_replies.h"
 #include "server/script/lua_sandbox.h"
 
@@ -18,32 +19,26 @@ namespace eddy::server {
 
 namespace {
 
-// Instructions between two looks at the clock. One may take 50 ms, where it copies a large value.
-constexpr int kLookEvery = 100;
 // A Lua that holds more after a run is closed, and its sources are compiled again as they come.
 constexpr size_t kLuaKeptBytesMax = size_t{8} << 20;
 constexpr size_t kCompiledMax = 1000;
-// At the bottom of the stack: the handler of errors, and the compiled sources by their text.
+// At the bottom of the stack: the handler of errors, and DoProtectedWork.
 constexpr int kHandlerAt = 1;
-constexpr int kCompiledAt = 2;
+constexpr int kWorkerAt = 2;
+// The upvalue of DoProtectedWork: the compiled sources by their text.
+constexpr int kCompiledAt = lua_upvalueindex(1);
 
-void* Allocate(void* data, void* block, size_t before, size_t after) {
-  auto* const run = static_cast<LuaRun*>(data);
-  if (after == 0) {
-    run->bytes -= before;
-    std::free(block);
-    return nullptr;
-  }
-  if (after > before && run->bytes + after - before > run->bytes_max) return nullptr;
-  void* const moved = std::realloc(block, after);
-  if (moved != nullptr) run->bytes += after - before;
-  return moved;
+int DoProtectedWork(lua_State* lua) {
+  (*static_cast<std::function<void()>*>(lua_touserdata(lua, 1)))();
+  return 0;
 }
 
 // The handler of errors, which runs before the stack unwinds.
 int NoteFailedLine(lua_State* lua) {
   lua_Debug frame;
   for (int level = 1; lua_getstack(lua, level, &frame) != 0; ++level) {
+    // Each tail call counts as a level.
+    LuaContext::Of(lua).Step(lua);
     lua_getinfo(lua, "Sl", &frame);
     if (frame.source[0] != '@') continue;
     LuaRun::Of(lua).failed_at_line = frame.currentline;
@@ -68,152 +63,182 @@ std::string WithoutErr(const std::string& text) {
   return text.substr(text.starts_with("ERR ") ? 4 : 0);
 }
 
+std::string WhyStopped(LuaLimit limit) {
+  switch (limit) {
+    case LuaLimit::kTime:
+      return fmt::format("took longer than {} ms", LuaInterpreter::kTimeMax.count());
+    case LuaLimit::kMemory:
+      return fmt::format("wanted more than {} MiB", LuaInterpreter::kMemoryBytesMax >> 20);
+    case LuaLimit::kKeyCollisions:
+      return "has a table with too many keys of the same hash; use other keys";
+  }
+  std::unreachable();
+}
+
 }  // namespace
 
 struct LuaInterpreter::State {
-  State() : lua(lua_newstate(Allocate, &run), lua_close) {
+  explicit State(const Clock& clock)
+      : context(clock),
+        lua(lua_newstate(LuaLimits::Allocate, static_cast<LuaLimits*>(&context)), lua_close) {
     CHECK(lua != nullptr);
+    CheckLuaLayout(lua.get());
     OpenSandbox(lua.get());
     lua_pushcfunction(lua.get(), NoteFailedLine);
     lua_newtable(lua.get());
+    lua_pushcclosure(lua.get(), DoProtectedWork, 1);
   }
 
-  LuaRun run;
+  LuaContext context;
   std::unique_ptr<lua_State, decltype(&lua_close)> lua;
   size_t compiled = 0;
 };
 
-// The interpreter for one run. Memory is limited only within Lua's protected calls: an error
-// outside of them would end the process.
+// The interpreter for one run.
 class LuaInterpreter::Lease {
  public:
-  explicit Lease(std::unique_ptr<State>* state) : state_(*state) {
-    if (state_ == nullptr) state_ = std::make_unique<State>();
-    run() = {.bytes = run().bytes, .until = std::chrono::steady_clock::now() + kTimeMax};
-    bytes_max_ = run().bytes + kMemoryBytesMax;
-    KeepToLuaTime(lua(), kLookEvery);
+  explicit Lease(LuaInterpreter* owner) : state_(owner->state_) {
+    if (state_ == nullptr) state_ = std::make_unique<State>(owner->clock_);
+    run() = {};
   }
   ~Lease() {
+    if (stopped_ || state_->context.bytes() > kLuaKeptBytesMax ||
+        state_->compiled >= kCompiledMax || run().leaves_traces) {
+      state_.reset();
+      return;
+    }
     for (const char* name : {"KEYS", "ARGV"}) {
       lua_pushnil(lua());
       SetSandboxGlobal(lua(), name);
     }
     PushWantedFunction(lua());
-    lua_settop(lua(), kCompiledAt);
-    if (stopped_ || run().bytes > kLuaKeptBytesMax || state_->compiled >= kCompiledMax ||
-        run().leaves_traces) {
-      state_.reset();
-    }
+    lua_settop(lua(), kWorkerAt);
   }
   Lease(const Lease&) = delete;
   Lease& operator=(const Lease&) = delete;
 
   lua_State* lua() { return state_->lua.get(); }
-  LuaRun& run() { return state_->run; }
+  LuaRun& run() { return state_->context.run; }
   bool stopped() const { return stopped_; }
 
-  // Pushes the source as a function.
+  // Does `work` under the limits, in one protected call. Returns its status or what Lua raised.
+  template <class Work>
+  Status Limited(Duration time_spent, Work work) {
+    LuaLimits& limits = state_->context;
+    Status done;
+    const auto checked_work = [&] {
+      done = work();
+      limits.CheckMemory(lua());
+    };
+    std::function<void()> call = std::cref(checked_work);
+    lua_pushvalue(lua(), kWorkerAt);
+    lua_pushlightuserdata(lua(), &call);
+    limits.Begin(lua(), kTimeMax - time_spent);
+    const int failed = lua_pcall(lua(), 1, 0, kHandlerAt);
+    limits.End();
+    if (limits.passed() || failed == LUA_ERRMEM) {
+      return Stop(WhyStopped(limits.passed().value_or(LuaLimit::kMemory)));
+    }
+    if (failed != 0) return Fail(Code::kInvalidArgument, RaisedText(lua()));
+    return done;
+  }
+
+  // Within Limited. Pushes the source as a function.
   Status Load(std::string_view source) {
     source = LuaBody(source);
-    lua_pushlstring(lua(), source.data(), source.size());
+    PushLuaText(lua(), source);
     lua_rawget(lua(), kCompiledAt);
     if (!lua_isnil(lua(), -1)) return {};
     // Bytecode begins so, and could do anything.
     if (source.starts_with('\x1b')) return Fail(Code::kInvalidArgument, "ERR a script is text");
-    const Status loaded = Limited(
-        [&] { return luaL_loadbuffer(lua(), source.data(), source.size(), "@user_script"); });
-    if (!loaded) {
+    if (luaL_loadbuffer(lua(), source.data(), source.size(), "@user_script") != 0) {
       return Fail(Code::kInvalidArgument,
-                  "ERR Error compiling script (new function): " + WithoutErr(loaded.error().text));
+                  "ERR Error compiling script (new function): " + WithoutErr(RaisedText(lua())));
     }
-    lua_pushlstring(lua(), source.data(), source.size());
+    PushLuaText(lua(), source);
     lua_pushvalue(lua(), -2);
     lua_rawset(lua(), kCompiledAt);
     ++state_->compiled;
     return {};
   }
 
-  // The function below its arguments; leaves what it returns.
-  Status Call(int arguments) {
-    return Limited([&] { return lua_pcall(lua(), arguments, 1, kHandlerAt); });
-  }
-
-  Status Run(const LuaScript& script, LuaHost* host) {
+  // Within Limited.
+  Status Run(const LuaScript& script, LuaHost* host, RespWriter* writer) {
     if (Status loaded = Load(script.source); !loaded) return loaded;
     const bool is_library = !script.function.empty();
     if (is_library) {
       // Anew for each call, so that its functions keep nothing in its variables.
       run().wanted = script.function;
-      if (Status registered = Call(0); !registered) return registered;
+      lua_call(lua(), 0, 0);
       PushWantedFunction(lua());
     }
     run().host = host;
     run().random = script.random;
     PushWords(lua(), script.keys);
     PushWords(lua(), script.arguments);
-    if (is_library) return Call(2);
-    SetSandboxGlobal(lua(), "ARGV");
-    SetSandboxGlobal(lua(), "KEYS");
-    return Call(0);
+    if (!is_library) {
+      SetSandboxGlobal(lua(), "ARGV");
+      SetSandboxGlobal(lua(), "KEYS");
+    }
+    lua_call(lua(), is_library ? 2 : 0, 1);
+    if (WriteLua(lua(), writer)) return {};
+    return Stop(fmt::format("returned more than {} MiB", kMemoryBytesMax >> 20));
   }
 
+ private:
   Status Stop(std::string_view why) {
     stopped_ = true;
     return Fail(Code::kTooLarge, fmt::format("ERR nothing written: the script {}", why));
   }
 
- private:
-  template <class Protected>
-  Status Limited(Protected work) {
-    run().bytes_max = bytes_max_;
-    const int failed = work();
-    run().bytes_max = SIZE_MAX;
-    if (run().too_long) return Stop(fmt::format("took longer than {} ms", kTimeMax.count()));
-    if (failed == LUA_ERRMEM)
-      return Stop(fmt::format("wanted more than {} MiB", kMemoryBytesMax >> 20));
-    if (failed != 0) return Fail(Code::kInvalidArgument, RaisedText(lua()));
-    return {};
-  }
-
   std::unique_ptr<State>& state_;
-  size_t bytes_max_;
   bool stopped_ = false;
 };
 
-LuaInterpreter::LuaInterpreter() = default;
+MonotonicTime LuaInterpreter::SteadyNow() {
+  return MonotonicTime(
+      std::chrono::duration_cast<Duration>(std::chrono::steady_clock::now().time_since_epoch()));
+}
+
+LuaInterpreter::LuaInterpreter() : LuaInterpreter(SteadyNow) {}
+LuaInterpreter::LuaInterpreter(Clock clock) : clock_(std::move(clock)) {}
 LuaInterpreter::~LuaInterpreter() = default;
 
 LuaResult LuaInterpreter::Run(const LuaScript& script, RespVersion version, LuaHost* host) {
-  Lease lease(&state_);
+  Lease lease(this);
   std::string reply;
   RespWriter writer(&reply, version);
-  Status ran = lease.Run(script, host);
-  if (ran && !WriteLua(lease.lua(), &writer)) {
-    reply.clear();
-    ran = lease.Stop(fmt::format("returned more than {} MiB", kMemoryBytesMax >> 20));
-  }
+  Status ran = lease.Limited(script.time_spent, [&] { return lease.Run(script, host, &writer); });
   if (const int line = lease.run().failed_at_line; !ran && !lease.stopped() && line > 0) {
     ran.error().text +=
         script.function.empty()
             ? fmt::format(" script: {}, on @user_script:{}.", LuaSha1(script.source), line)
             : fmt::format(" script: {}, on @user_function:{}.", script.function, line);
   }
-  if (!ran) writer.Error(ran.error().text);
+  if (!ran) {
+    reply.clear();
+    writer.Error(ran.error().text);
+  }
   return {.reply = std::move(reply), .stopped = lease.stopped()};
 }
 
-size_t LuaInterpreter::bytes() const { return state_ == nullptr ? 0 : state_->run.bytes; }
+size_t LuaInterpreter::bytes() const { return state_ == nullptr ? 0 : state_->context.bytes(); }
 
 Status LuaInterpreter::Compile(std::string_view source) {
-  const Status loaded = Lease(&state_).Load(source);
+  Lease lease(this);
+  const Status loaded = lease.Limited({}, [&] { return lease.Load(source); });
   if (!loaded) return Fail(loaded.error().code, WithoutErr(loaded.error().text));
   return {};
 }
 
-Result<std::vector<LuaFunction>> LuaInterpreter::FunctionsOf(std::string_view library) {
-  Lease lease(&state_);
-  Status ran = lease.Load(library);
-  if (ran) ran = lease.Call(0);
+Result<std::vector<LuaFunction>> LuaInterpreter::FunctionsOf(std::string_view library,
+                                                             Duration time_spent) {
+  Lease lease(this);
+  const Status ran = lease.Limited(time_spent, [&] {
+    Status loaded = lease.Load(library);
+    if (loaded) lua_call(lease.lua(), 0, 0);
+    return loaded;
+  });
   if (!ran) {
     return Fail(ran.error().code, "Error registering functions: " + WithoutErr(ran.error().text));
   }

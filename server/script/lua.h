@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -25,7 +26,8 @@ struct LuaScript {
   std::string_view function = {};
   std::span<const std::string_view> keys = {};
   std::span<const std::string_view> arguments = {};
-  uint64_t random = 0;  // seeds math.random
+  uint64_t random = 0;       // seeds math.random
+  Duration time_spent = {};  // by earlier scripts that share its time limit
 };
 
 struct LuaResult {
@@ -53,22 +55,28 @@ class LuaHost {
 
 class LuaInterpreter {
  public:
-  // Of one run. The node does nothing else meanwhile.
+  // Of one run, with its compilation and its reply. The node does nothing else meanwhile.
   static constexpr std::chrono::milliseconds kTimeMax{500};
-  static constexpr size_t kMemoryBytesMax = size_t{64} << 20;
+  static constexpr size_t kMemoryBytesMax = size_t{64} << 20;  // of live data
+
+  using Clock = std::function<MonotonicTime()>;
+  static MonotonicTime SteadyNow();
 
   LuaInterpreter();
+  explicit LuaInterpreter(Clock clock);
   ~LuaInterpreter();
 
   LuaResult Run(const LuaScript& script, RespVersion version, LuaHost* host);
   // Errors of this one and the next are in Redis's words, without "ERR".
   [[nodiscard]] Status Compile(std::string_view source);
-  [[nodiscard]] Result<std::vector<LuaFunction>> FunctionsOf(std::string_view library);
+  [[nodiscard]] Result<std::vector<LuaFunction>> FunctionsOf(std::string_view library,
+                                                             Duration time_spent = {});
   size_t bytes() const;
 
  private:
   class Lease;
   struct State;
+  const Clock clock_;
   std::unique_ptr<State> state_;  // null: the next run makes one
 };
 

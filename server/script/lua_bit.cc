@@ -15,9 +15,9 @@ namespace eddy::server {
 namespace {
 
 int32_t BitsAt(lua_State* lua, int index) {
-  const lua_Number number = luaL_checknumber(lua, index);
-  const lua_Number wrapped = std::fmod(std::floor(number + 0.5), 4294967296.0);
-  return static_cast<int32_t>(static_cast<uint32_t>(static_cast<int64_t>(wrapped)));
+  // The sum has the number in its lowest bits, rounded to the nearest integer and ties to even.
+  const lua_Number sum = luaL_checknumber(lua, index) + 0x1.8p52;
+  return static_cast<int32_t>(std::bit_cast<uint64_t>(sum));
 }
 
 int PushBits(lua_State* lua, uint32_t bits) {

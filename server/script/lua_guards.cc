@@ -1,5 +1,6 @@
 // Checks before functions of Lua's own libraries.
 #include <cmath>
+#include <string_view>
 
 #include "server/script/lua_libraries.h"
 #include "server/script/lua_sandbox.h"
@@ -19,26 +20,6 @@ int GuardUnpack(lua_State* lua) {
   return first > last ? 0 : luaL_error(lua, "too many results to unpack");
 }
 
-// By the function that is its upvalue, or by `<` where that is nil.
-int CompareInTime(lua_State* lua) {
-  KeepToLuaTime(lua);
-  if (lua_isnil(lua, lua_upvalueindex(1))) {
-    lua_pushboolean(lua, lua_lessthan(lua, 1, 2));
-    return 1;
-  }
-  lua_pushvalue(lua, lua_upvalueindex(1));
-  lua_insert(lua, 1);
-  lua_call(lua, 2, 1);
-  return 1;
-}
-
-// It runs no instruction unless it compares by a function in Lua.
-int GuardSort(lua_State* lua) {
-  lua_settop(lua, 2);
-  if (lua_isnil(lua, 2) || lua_iscfunction(lua, 2) != 0) lua_pushcclosure(lua, CompareInTime, 1);
-  return CallGuarded(lua);
-}
-
 // No limit of memory ends the repetition of nothing.
 int GuardRepeat(lua_State* lua) {
   luaL_checkstring(lua, 1);
@@ -47,11 +28,29 @@ int GuardRepeat(lua_State* lua) {
   return 1;
 }
 
-// It moves every index from the position on, however far below the first.
-int GuardInsert(lua_State* lua) {
-  luaL_argcheck(lua, lua_gettop(lua) != 3 || static_cast<int>(luaL_checkinteger(lua, 2)) >= 0, 2,
-                "position out of bounds");
+// The collector's settings would outlast the script.
+int GuardCollect(lua_State* lua) {
+  const std::string_view option = luaL_optstring(lua, 1, "collect");
+  if (option == "stop" || option.starts_with("set")) LuaRun::Of(lua).leaves_traces = true;
   return CallGuarded(lua);
+}
+
+// Pushes the table behind the first argument, if that is a facade (lua_sandbox.h).
+bool PushBehindFacade(lua_State* lua) { return luaL_getmetafield(lua, 1, "__behind") != 0; }
+
+// For functions that read a table and never hand it out.
+int ReadBehindFacade(lua_State* lua) {
+  if (PushBehindFacade(lua)) lua_replace(lua, 1);
+  return CallGuarded(lua);
+}
+
+// Its upvalues are `next` without and with the guard, which other tables need not pay for.
+int PairsBehindFacade(lua_State* lua) {
+  luaL_checktype(lua, 1, LUA_TTABLE);
+  lua_pushvalue(lua, lua_upvalueindex(PushBehindFacade(lua) ? 2 : 1));
+  lua_pushvalue(lua, 1);
+  lua_pushnil(lua);
+  return 3;
 }
 
 }  // namespace
@@ -65,9 +64,15 @@ void GuardLuaLibraries(lua_State* lua) {
     lua_pop(lua, 1);
   };
   guard("_G", "unpack", GuardUnpack);
-  guard("table", "insert", GuardInsert);
   guard("string", "rep", GuardRepeat);
-  guard("table", "sort", GuardSort);
+  guard("_G", "collectgarbage", GuardCollect);
+  guard("_G", "rawget", ReadBehindFacade);
+  guard("table", "foreach", ReadBehindFacade);
+  lua_getglobal(lua, "next");
+  guard("_G", "next", ReadBehindFacade);
+  lua_getglobal(lua, "next");
+  lua_pushcclosure(lua, PairsBehindFacade, 2);
+  lua_setglobal(lua, "pairs");
 }
 
 }  // namespace eddy::server

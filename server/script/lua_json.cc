@@ -1,9 +1,13 @@
 // The library `cjson`: Lua CJSON, which Redis has too, so that scripts get the same bytes. It takes
 // its memory beside Lua's and keeps its settings, so each function has a guard.
+#include <algorithm>
 #include <array>
-#include <cstdint>
-#include <utility>
+#include <cmath>
+#include <optional>
+#include <span>
+#include <string_view>
 
+#include "server/script/lua_internals.h"
 #include "server/script/lua_libraries.h"
 #include "server/script/lua_sandbox.h"
 
@@ -15,8 +19,6 @@ namespace {
 
 // The library's default. It recurses so deep on the node's stack.
 constexpr int kJsonDepthMax = 1000;
-// An array may have so many places for each of its values; the library writes null in the others.
-constexpr int kJsonHolesMax = 10;
 constexpr size_t kJsonKeptBytesMax = size_t{1} << 20;
 
 int CallJson(lua_State* lua) {
@@ -26,17 +28,35 @@ int CallJson(lua_State* lua) {
   return lua_gettop(lua);
 }
 
+// How many nulls the library writes for the holes of a table whose keys are all indexes.
+lua_Number JsonNulls(const LuaRun& run, lua_Number values, lua_Number last_index) {
+  const bool too_sparse = run.json_sparse_ratio > 0 && last_index > run.json_sparse_safe &&
+                          last_index > values * run.json_sparse_ratio;
+  return too_sparse ? 0 : last_index - values;
+}
+
 // Of the value on top.
 // NOLINTNEXTLINE(misc-no-recursion): as deep as kJsonDepthMax.
 void MeasureJson(lua_State* lua, int depth, CopyBudget* budget) {
   if (!budget->Take(lua, -1)) luaL_error(lua, "Cannot serialise, too large");
   if (!lua_istable(lua, -1)) return;
   if (depth > kJsonDepthMax) luaL_error(lua, "Cannot serialise, excessive nesting (%d)", depth);
-  KeepToLuaTime(lua);
   luaL_checkstack(lua, 2, "too deep");
-  for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) {
-    if (lua_type(lua, -2) == LUA_TSTRING) budget->Take(lua, -2);
+  bool is_array = true;
+  lua_Number values = 0;
+  lua_Number last_index = 0;
+  for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1), ++values) {
+    const int key_type = lua_type(lua, -2);
+    if (key_type == LUA_TSTRING) budget->Take(lua, -2);
+    const lua_Number key = key_type == LUA_TNUMBER ? lua_tonumber(lua, -2) : 0;
+    is_array = is_array && key >= 1 && key == std::floor(key);
+    last_index = std::max(last_index, key);
     MeasureJson(lua, depth + 1, budget);
+  }
+  if (!is_array) return;
+  const lua_Number nulls = std::min(JsonNulls(LuaRun::Of(lua), values, last_index), 0x1p32);
+  if (!budget->TakeBytes(static_cast<size_t>(nulls) * std::string_view("null,").size())) {
+    luaL_error(lua, "Cannot serialise, too large");
   }
 }
 
@@ -49,24 +69,33 @@ int EncodeJson(lua_State* lua) {
   return CallJson(lua);
 }
 
-// The library loses its copy of the text where Lua's memory ends while it reads. So what the values
-// will take is reckoned before, and it reads without a limit.
+// The library leaks its buffer if an error other than its own passes through it.
 int DecodeJson(lua_State* lua) {
-  constexpr size_t kTableBytes = 64;
-  constexpr size_t kEntryBytes = 48;
-  LuaRun& run = LuaRun::Of(lua);
-  size_t bytes = run.bytes;
-  for (const char letter : LuaTextAt(lua, 1)) {
-    const bool opens = letter == '[' || letter == '{';
-    bytes += opens ? kTableBytes : letter == ',' || letter == ':' ? kEntryBytes : 1;
-  }
-  if (bytes > run.bytes_max) return luaL_error(lua, "Cannot decode, too large");
+  const std::string_view text = LuaTextAt(lua, 1);
   lua_pushvalue(lua, lua_upvalueindex(1));
   lua_insert(lua, 1);
-  const size_t bytes_max = std::exchange(run.bytes_max, SIZE_MAX);
+  LuaLimits& limits = LuaContext::Of(lua);
+  // A Lua whose run was stopped is closed, so nothing reads the overwritten string.
+  limits.set_parser_input(std::span(const_cast<char*>(text.data()), text.size()));
   const int failed = lua_pcall(lua, lua_gettop(lua) - 1, 1, 0);
-  run.bytes_max = bytes_max;
+  limits.set_parser_input(std::nullopt);
+  if (limits.passed()) limits.CheckTime(lua);
   return failed != 0 ? lua_error(lua) : 1;
+}
+
+// The library answers with all three settings.
+int SetJsonSparseArrays(lua_State* lua) {
+  LuaRun& run = LuaRun::Of(lua);
+  if (lua_gettop(lua) > 0) run.leaves_traces = true;
+  // It may take the ratio and then refuse the third argument.
+  for (int index = 2; index <= 3; ++index) {
+    luaL_argcheck(lua, static_cast<int>(luaL_optinteger(lua, index, 0)) >= 0, index,
+                  "expected integer between 0 and 2147483647");
+  }
+  const int results = CallJson(lua);
+  run.json_sparse_ratio = lua_tonumber(lua, 2);
+  run.json_sparse_safe = lua_tonumber(lua, 3);
+  return results;
 }
 
 // Its numbers are 1 to `Most`.
@@ -97,7 +126,7 @@ constexpr auto kJsonGuards = std::to_array<luaL_Reg>({
     {"encode_keep_buffer", KeepJsonBuffer},
     {"encode_max_depth", SetJson<kJsonDepthMax>},
     {"encode_number_precision", SetJson<14>},
-    {"encode_sparse_array", SetJson<kJsonHolesMax>},
+    {"encode_sparse_array", SetJsonSparseArrays},
 });
 
 }  // namespace

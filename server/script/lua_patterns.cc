@@ -6,6 +6,7 @@
 #include <cstring>
 #include <string_view>
 
+#include "server/script/lua_internals.h"
 #include "server/script/lua_libraries.h"
 #include "server/script/lua_sandbox.h"
 
@@ -331,6 +332,8 @@ void AddReplacement(lua_State* lua, PatternMatcher* matcher, luaL_Buffer* out) {
     }
     return;
   }
+  // A function in C runs no instruction, however long it takes.
+  LuaContext::Of(lua).Step(lua);
   if (lua_istable(lua, 3)) {
     matcher->PushCapture(0);
     lua_gettable(lua, 3);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <charconv>
-#include <chrono>
 #include <cmath>
 #include <cstdint>
 #include <string>
@@ -43,13 +42,13 @@ void PushAggregate(lua_State* lua, char type, int size, std::string_view* reply)
   if (type != '*') WrapLuaValue(lua, type == '%' ? "map" : "set");
 }
 
-// Raises no error, and runs nothing of the script's, such as a metatable.
+// Runs nothing of the script's, such as a metatable.
 // NOLINTBEGIN(misc-no-recursion): as deep as kDepthMax.
 class ReturnedValue {
  public:
   ReturnedValue(lua_State* lua, RespWriter* writer) : lua_(lua), writer_(*writer) {}
 
-  bool whole() const { return !budget_.spent() && !late_; }
+  bool whole() const { return !budget_.spent(); }
 
   void Write(int index, int depth) {
     if (!budget_.Take(lua_, index)) return;
@@ -128,8 +127,6 @@ class ReturnedValue {
   }
 
   void WriteKeys(int table, bool with_values, int depth) {
-    // A table that was large once takes long to walk, however little it holds.
-    late_ = std::chrono::steady_clock::now() >= LuaRun::Of(lua_).until;
     size_t size = 0;
     for (lua_pushnil(lua_); lua_next(lua_, table) != 0; lua_pop(lua_, 1)) ++size;
     with_values ? writer_.Map(size) : writer_.Set(size);
@@ -142,7 +139,6 @@ class ReturnedValue {
   lua_State* const lua_;
   RespWriter& writer_;
   CopyBudget budget_;
-  bool late_ = false;
 };
 // NOLINTEND(misc-no-recursion)
 

@@ -12,7 +12,8 @@ namespace eddy::server {
 // was an error, {err = text}.
 bool PushReply(lua_State* lua, std::string_view* reply);
 // What a script returns, which is on top of the stack. False: it is larger than a script's memory,
-// as a table is that holds itself twice, and a part of it is written.
+// as a table is that holds itself twice, and a part of it is written. Raises an error if the run
+// is stopped meanwhile.
 bool WriteLua(lua_State* lua, RespWriter* writer);
 
 }  // namespace eddy::server

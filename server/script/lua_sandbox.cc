@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "server/script/lua_header.h"
+#include "server/script/lua_internals.h"
 #include "server/script/lua_libraries.h"
 #include "server/script/lua_replies.h"
 
@@ -32,6 +33,8 @@ local pcall, rawset, insert, setmetatable = pcall, rawset, table.insert, setmeta
 redis.LOG_DEBUG, redis.LOG_VERBOSE, redis.LOG_NOTICE, redis.LOG_WARNING = 0, 1, 2, 3
 redis.REPL_NONE, redis.REPL_AOF, redis.REPL_REPLICA, redis.REPL_ALL = 0, 1, 2, 3
 redis.REPL_SLAVE = redis.REPL_REPLICA
+redis.REDIS_VERSION, redis.REDIS_VERSION_NUM = '7.0.15', 0x07000f
+function redis.breakpoint() return false end
 
 local function caught(ok, ...)
   if ok or type((...)) ~= 'table' then return ok, ... end
@@ -50,7 +53,8 @@ function globals.xpcall(run, handler) return handled(handler, pcall(run)) end
 local function refuse() error('Attempt to modify a readonly table', 2) end
 local is_facade = {}
 local function facade(behind, shown)
-  local front = setmetatable({}, {__index = behind, __newindex = refuse, __metatable = shown})
+  local front = setmetatable({}, {
+    __index = behind, __behind = behind, __newindex = refuse, __metatable = shown})
   is_facade[front] = true
   return front
 end
@@ -246,6 +250,7 @@ constexpr auto kRedisFunctions = std::to_array<luaL_Reg>({
     {"acl_check_cmd", CheckCommand},
     {"sha1hex", PushSha1},
     {"log", DoNothing},
+    {"debug", DoNothing},
     {"setresp", SetResp},
     {"register_function", RegisterFunction},
     {"set_repl", DoNothing},
@@ -265,8 +270,8 @@ void OpenSafeLibraries(lua_State* lua) {
     lua_call(lua, 1, 0);
   }
   // What reads files or bytecode, writes to the node's output, or looks into other functions.
-  for (const char* name : {"collectgarbage", "dofile", "gcinfo", "getfenv", "load", "loadfile",
-                           "loadstring", "module", "newproxy", "print", "require", "setfenv"}) {
+  for (const char* name : {"dofile", "getfenv", "load", "loadfile", "loadstring", "module",
+                           "newproxy", "print", "require", "setfenv"}) {
     lua_pushnil(lua);
     lua_setglobal(lua, name);
   }
@@ -283,25 +288,9 @@ void OpenSafeLibraries(lua_State* lua) {
 
 }  // namespace
 
-LuaRun& LuaRun::Of(lua_State* lua) {
-  void* data = nullptr;
-  lua_getallocf(lua, &data);
-  return *static_cast<LuaRun*>(data);
-}
+LuaRun& LuaRun::Of(lua_State* lua) { return LuaContext::Of(lua).run; }
 
-void KeepToLuaTime(lua_State* lua) {
-  LuaRun& run = LuaRun::Of(lua);
-  if (std::chrono::steady_clock::now() < run.until) return;
-  run.too_long = true;
-  // Whoever catches this error gets the next at once.
-  KeepToLuaTime(lua, 1);
-  luaL_error(lua, "the script takes too long");
-}
-
-void KeepToLuaTime(lua_State* lua, int instructions) {
-  const auto hook = [](lua_State* thread, lua_Debug* /*where*/) { KeepToLuaTime(thread); };
-  lua_sethook(lua, hook, LUA_MASKCOUNT, instructions);
-}
+void KeepToLuaTime(lua_State* lua) { LuaContext::Of(lua).CheckTime(lua); }
 
 void OpenSandbox(lua_State* lua) {
   OpenSafeLibraries(lua);

@@ -1,10 +1,9 @@
 // What scripts find in their Lua, and how it is kept from them. Lua 5.1 has no tables that are only
 // read, so scripts see the globals and each library through an empty table that refuses writes.
-// rawset, setmetatable and table.insert, which would get past that, refuse these tables.
+// rawset, setmetatable and table.insert, which would get past that, refuse these facades; pairs,
+// next and rawget read the table behind them.
 #pragma once
 
-#include <chrono>
-#include <cstddef>
 #include <cstdint>
 #include <span>
 #include <string_view>
@@ -15,28 +14,25 @@
 
 namespace eddy::server {
 
-// What the functions of a Lua know of the run that is under way: the data of its allocator.
+// What the functions of a Lua know of the run that is under way.
 struct LuaRun {
   static LuaRun& Of(lua_State* lua);
 
-  size_t bytes = 0;  // of the whole Lua
-  size_t bytes_max = SIZE_MAX;
-  std::chrono::steady_clock::time_point until = {};
-  bool too_long = false;
   bool leaves_traces = false;  // in a library, so that the sandbox serves no other run
   uint64_t random = 0;
   RespVersion version = RespVersion::k2;  // in which commands answer
   int failed_at_line = 0;
+  // The settings of cjson.encode_sparse_array.
+  lua_Number json_sparse_ratio = 2;
+  lua_Number json_sparse_safe = 10;
   // Null while a library is loaded: then it may register functions, and run no commands.
   LuaHost* host = nullptr;
   std::vector<LuaFunction> registered = {};
   std::string_view wanted = {};  // of these, for PushWantedFunction
 };
 
-// Raises an error if the run has had its time. For work that runs no instruction.
+// Raises an error if the run has had its time. For loops that take no step (lua_limits.h).
 void KeepToLuaTime(lua_State* lua);
-// Does so every so many instructions.
-void KeepToLuaTime(lua_State* lua, int instructions);
 
 void OpenSandbox(lua_State* lua);
 

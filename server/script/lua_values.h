@@ -38,7 +38,11 @@ class CopyBudget {
   // False from the value on that is too much.
   bool Take(lua_State* lua, int index) {
     constexpr size_t kValueBytes = 32;
-    bytes_ += kValueBytes + (lua_type(lua, index) == LUA_TSTRING ? lua_objlen(lua, index) : 0);
+    return TakeBytes(kValueBytes +
+                     (lua_type(lua, index) == LUA_TSTRING ? lua_objlen(lua, index) : 0));
+  }
+  bool TakeBytes(size_t bytes) {
+    bytes_ += bytes;
     return !spent();
   }
   size_t bytes() const { return bytes_; }

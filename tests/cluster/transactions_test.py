@@ -56,6 +56,15 @@ SCRIPTS = (
     ("return {redis.error_reply('word').err, redis.error_reply('-TWO words').err, redis.acl_check_cmd('GET', 'a'), redis.REPL_ALL}", 0),
     ("redis.call('SET', 'new', 1) redis.call('DEL', 'n') return redis.call('SCAN', 0, 'MATCH', 'n*', 'COUNT', 99)", 0),
     ("return redis.call('SCAN', 0, 'TYPE', 'zset', 'COUNT', 99)", 0), ("return redis.call('SELECT', 99)", 0),
+    ("return {bit.tobit(2.5), bit.tobit(3.5), bit.tobit(-2.5), bit.tobit(2^40 + 5), bit.tobit(-1 / 0), bit.band(0.5, 1)}", 0),
+    ("return {cjson.encode_sparse_array(true, 2, 0)}", 0), ("return cjson.encode({[1] = 1, [5] = 2})", 0),
+    ("cjson.encode_sparse_array(false, 0) local text = cjson.encode({[30] = 1}) cjson.encode_sparse_array(false, 2, 10) return text", 0),
+    ("return {collectgarbage(), collectgarbage('count') > 0, gcinfo() > 0, type(collectgarbage('step')), (pcall(collectgarbage, 'x'))}", 0),
+    ("local names = {} for name in pairs(redis) do names[#names + 1] = name ~= 'register_function' and name or nil end "
+     "table.sort(names) return names", 0),
+    ("return {type(rawget(redis, 'call')), type(next(string)), type(rawget(_G, 'cjson')), type(rawget(_G, 'absent'))}", 0),
+    ("local t = {} for i = 1, 20 do t[('-'):rep(30) .. i .. ('-'):rep(i)] = i end return cjson.encode(t)", 0),
+    ("local t = {1, 2} table.insert(t, -1, 3) return {t[-1], t[0], t[1], t[2], t[3]}", 0),
     ("redis.call('SET', 'gone', 1) redis.call('FLUSHDB') redis.call('SET', 'left', 1) return redis.call('KEYS', '*')", 0),
 )
 
@@ -99,6 +108,11 @@ class TransactionsTest(unittest.TestCase):
             for script, keys, *words in SCRIPTS:
                 with self.subTest(script=script):
                     self.assertEqual(answer(eddy, ("EVAL", script, keys, *words)), answer(self.redis, ("EVAL", script, keys, *words)))
+
+    def test_a_script_sees_the_redis_version_that_info_names(self):
+        version = self.client().info("server")["redis_version"]
+        number = int.from_bytes(bytes(map(int, version.split("."))), "big")
+        self.assertEqual(self.client().eval("return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM}", 0), [version.encode(), number])
 
     def test_patterns_match_as_in_lua(self):
         script = """
@@ -299,7 +313,9 @@ class TransactionsTest(unittest.TestCase):
                             ("('a'):rep(99):find(('a*'):rep(30) .. 'b')", "took longer"), ("('a'):rep(1e6):gsub('.-b', '')", "took longer"),
                             ("local s, t = ('a'):rep(1e7), {} for i = 1, 1e5 do t[i] = s .. '' end table.sort(t)", "nothing written"),
                             ("local s = ('a'):rep(1e7) while true do s:upper() end", "nothing written"),
-                            ("cjson.decode('[' .. ('[],'):rep(2e6) .. '1]')", "too large|took longer"), ("cjson.encode_max_depth(1e9)", "between"),
+                            ("cjson.decode('[' .. ('[],'):rep(2e6) .. '1]')", "nothing written"), ("cjson.encode_max_depth(1e9)", "between"),
+                            ("table.remove({%s}, 1)" % ",".join(f"[{2 ** i}] = 1" for i in range(30)), "took longer"),
+                            ("local s = ('0'):rep(1e6) while true do local n = s + 1 end", "took longer"),
                             ("redis.call('SELECT', 2) redis.call('SET', 'half', 1)", "stays in its database"),
                             ("local function f() return f() + 1 end return f()", "stack overflow")):
             with self.subTest(script=script), self.assertRaisesRegex(redis.ResponseError, why):

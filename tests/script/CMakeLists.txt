@@ -1,0 +1,3 @@
+eddy_test(script_test
+  SOURCES lua_test.cc
+  LINKS eddy_resp)
