@@ -13,6 +13,6 @@ target_include_directories(eddy_lua SYSTEM PRIVATE ${LUA_HEADERS})
 # Calls of these functions go to lua_internals.cc, also the calls within Lua's static library.
 foreach(symbol _Z12luaS_newlstrP9lua_StatePKcm _Z13luaM_realloc_P9lua_StatePvmm _Z9luaC_stepP9lua_State
                _Z8luaH_setP9lua_StateP5TablePK10lua_TValue _Z11luaH_setnumP9lua_StateP5Tablei
-               lua_rawgeti lua_next lua_resume)
+               lua_rawgeti lua_next lua_tonumber lua_tointeger lua_resume)
   target_link_options(eddy_lua INTERFACE LINKER:--wrap=${symbol})
 endforeach()

@@ -78,6 +78,8 @@ EDDY_LUA_WRAP(SetKey, "_Z8luaH_setP9lua_StateP5TablePK10lua_TValue", lua_TValue*
 EDDY_LUA_WRAP(SetIndex, "_Z11luaH_setnumP9lua_StateP5Tablei", lua_TValue*, lua_State*, Table*, int);
 EDDY_LUA_WRAP(GetIndex, "lua_rawgeti", void, lua_State*, int, int);
 EDDY_LUA_WRAP(Next, "lua_next", int, lua_State*, int);
+EDDY_LUA_WRAP(ToNumber, "lua_tonumber", lua_Number, lua_State*, int);
+EDDY_LUA_WRAP(ToInteger, "lua_tointeger", lua_Integer, lua_State*, int);
 EDDY_LUA_WRAP(Resume, "lua_resume", int, lua_State*, int);
 
 namespace {
@@ -246,6 +248,17 @@ void WrappedGetIndex(lua_State* lua, int table, int index) {
 int WrappedNext(lua_State* lua, int table) {
   LuaContext::Of(lua).Step(lua);
   return RealNext(lua, table);
+}
+
+// Each of thousands of arguments may be a long string of digits.
+lua_Number WrappedToNumber(lua_State* lua, int index) {
+  LuaContext::Of(lua).Step(lua);
+  return RealToNumber(lua, index);
+}
+
+lua_Integer WrappedToInteger(lua_State* lua, int index) {
+  LuaContext::Of(lua).Step(lua);
+  return RealToInteger(lua, index);
 }
 
 int WrappedResume(lua_State* coroutine, int arguments) {

@@ -98,11 +98,11 @@ int SetJsonSparseArrays(lua_State* lua) {
   return results;
 }
 
-// Its numbers are 1 to `Most`.
+// Its one argument is a word, a boolean or a number from 1 to `Most`.
 template <int Most>
 int SetJson(lua_State* lua) {
-  for (int index = 1; index <= lua_gettop(lua); ++index) {
-    const lua_Number number = lua_isnumber(lua, index) != 0 ? lua_tonumber(lua, index) : 1;
+  if (lua_gettop(lua) > 0) {
+    const lua_Number number = lua_isnumber(lua, 1) != 0 ? lua_tonumber(lua, 1) : 1;
     if (!(number >= 1 && number <= Most)) {
       return luaL_error(lua, "expected integer between 1 and %d", Most);
     }

@@ -52,12 +52,11 @@ class LuaTest : public testing::Test, public LuaHost {
 
   std::string Call(std::span<const std::string_view> words, RespVersion /*version*/) override {
     ++calls_;
-    if (words[0] == "start the clock") tick_ = milliseconds(50);
-    return reply_;
+    if (words[0] == "start the clock") tick_ = milliseconds(words.size() > 1 ? 200 : 50);
+    return "+OK\r\n";
   }
   std::optional<bool> Allows(std::span<const std::string_view> /*words*/) override { return true; }
 
-  std::string reply_ = "+OK\r\n";
   int calls_ = 0;
   MonotonicTime now_;
   Duration tick_{};
@@ -74,7 +73,7 @@ TEST_F(LuaTest, StopsLibraryFunctionsThatRunNoInstruction) {
   const std::vector<std::pair<std::string, std::string>> cases = {
       {holes, "table.remove(t, 1)"},
       {holes, "table.insert(t, 1, 1)"},
-      {holes, "table.foreachi(t, rawequal)"},
+      {holes, "table.foreachi(t, redis.log)"},
       {"", "table.insert({}, -2^22, 1)"},
       {numbers, "table.sort(t)"},
       {numbers, "table.sort(t, rawequal)"},
@@ -95,6 +94,18 @@ TEST_F(LuaTest, StopsLibraryFunctionsThatRunNoInstruction) {
   for (const auto& [setup, work] : cases) {
     EXPECT_EQ(RunTimed(setup, work), kTooLong) << work;
     EXPECT_EQ(Run("return 1"), ":1\r\n");
+  }
+}
+
+TEST_F(LuaTest, StopsAFunctionAmongItsArguments) {
+  for (const char* function : {"math.max", "string.char", "bit.bor"}) {
+    EXPECT_EQ(Run(fmt::format(
+                      "local function last(...) redis.call('start the clock', 'fast') {}(...) end "
+                      "last(unpack(ARGV))",
+                      function),
+                  std::vector<std::string>(7000, "1")),
+              kTooLong)
+        << function;
   }
 }
 
@@ -156,7 +167,7 @@ class SlowHost final : public LuaHost {
       pthread_sigmask(SIG_SETMASK, &before, nullptr);
       now += LuaInterpreter::kTimeMax;
     }
-    return "+OK\r\n";
+    return ":1\r\n";
   }
   std::optional<bool> Allows(std::span<const std::string_view> /*words*/) override { return true; }
 
@@ -165,8 +176,8 @@ class SlowHost final : public LuaHost {
 };
 
 TEST(LuaAlarmTest, StopsAtTheFirstInstructionAfterTheDeadline) {
-  for (const char* source : {"local call = redis.call call(1) call(2)",
-                             "coroutine.wrap(function(call) call(1) call(2) end)(redis.call)"}) {
+  for (const char* source : {"local call = redis.call call('') call('')",
+                             "coroutine.wrap(function(call) call('') call('') end)(redis.call)"}) {
     SlowHost host;
     LuaInterpreter lua([&] { return host.now; });
     EXPECT_EQ(
