@@ -182,8 +182,8 @@ lua_TValue* SetInTable(lua_State* lua, Table* table, Key key) {
   context.Step(lua);
   if (table->nodes_log2 < kLargeTableLog2) return kRealSet(lua, table, key);
   struct Growing {
-    ~Growing() { table = nullptr; }
-    const Table*& table;
+    ~Growing() { noted = nullptr; }
+    const Table*& noted;
   };
   const Growing growing{context.growing = table};
   return kRealSet(lua, table, key);

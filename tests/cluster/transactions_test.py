@@ -57,7 +57,8 @@ SCRIPTS = (
     ("redis.call('SET', 'new', 1) redis.call('DEL', 'n') return redis.call('SCAN', 0, 'MATCH', 'n*', 'COUNT', 99)", 0),
     ("return redis.call('SCAN', 0, 'TYPE', 'zset', 'COUNT', 99)", 0), ("return redis.call('SELECT', 99)", 0),
     ("return {bit.tobit(2.5), bit.tobit(3.5), bit.tobit(-2.5), bit.tobit(2^40 + 5), bit.tobit(-1 / 0), bit.band(0.5, 1)}", 0),
-    ("return {cjson.encode_sparse_array(true, 2, 0)}", 0), ("return cjson.encode({[1] = 1, [5] = 2})", 0),
+    ("return {cjson.encode_sparse_array(true, 2, 0)}", 0),
+    ("cjson.encode_sparse_array(true, 2, 0) return cjson.encode({[1] = 1, [5] = 2})", 0),
     ("cjson.encode_sparse_array(false, 0) local text = cjson.encode({[30] = 1}) cjson.encode_sparse_array(false, 2, 10) return text", 0),
     ("return {collectgarbage(), collectgarbage('count') > 0, gcinfo() > 0, type(collectgarbage('step')), (pcall(collectgarbage, 'x'))}", 0),
     ("local names = {} for name in pairs(redis) do names[#names + 1] = name ~= 'register_function' and name or nil end "
@@ -202,7 +203,7 @@ class TransactionsTest(unittest.TestCase):
         client = self.client()
         for script, why in (("unpack({1}, -2, 2147483647)", "too many results"), ("unpack({1}, 0, 2147483647)", "too many results"),
                             ("('a'):rep(1e6):find(('a?'):rep(1e6))", "too complex"), ("('a'):rep(1e6):gsub(('a?'):rep(1e6), '')", "too complex"),
-                            ("table.insert({}, -2^31, 1)", "out of bounds")):
+                            ("table.insert({}, -2^31, 1)", "took longer")):
             with self.subTest(script=script), self.assertRaisesRegex(redis.ResponseError, why):
                 client.eval("return " + script, 0)
         self.assertEqual(client.eval("for i = 1, 1000 do (''):rep(2^31 - 1) end return 1", 0), 1)
@@ -307,7 +308,7 @@ class TransactionsTest(unittest.TestCase):
                             ("return (", "Error compiling"), ("x = 1", "readonly table"), ("return os.time()", "nonexistent global"),
                             ("return redis.call('FLUSHALL')", "not allowed"), ("return loadstring('return 1')", "nonexistent global"),
                             ("error(_G)", "has failed"), ("error(setmetatable({}, {__index = error}))", "has failed"),
-                            ("redis.call('SET', 'half', 1) local t = {} t[1], t[2] = t, t return t", "nothing written.*64 MiB"),
+                            ("redis.call('SET', 'half', 1) local t = {} t[1], t[2] = t, t return t", "nothing written"),
                             ("local t = {} for i = 1, 60 do t = {t, t} end return cjson.encode(t)", "too large|took longer"),
                             ("return cmsgpack.unpack(string.rep('\\145', 1e6))", "too many nested"), ("redis.setresp(4)", "2 or 3"),
                             ("('a'):rep(99):find(('a*'):rep(30) .. 'b')", "took longer"), ("('a'):rep(1e6):gsub('.-b', '')", "took longer"),

@@ -272,6 +272,11 @@ TEST_F(LuaTest, LiveDataIsLimited) {
   }
 }
 
+TEST_F(LuaTest, ASharedValueCountsEachTimeThatItIsReturned) {
+  EXPECT_THAT(Run("local t = {ARGV[1]} t[2], t[3] = t, t return t", {std::string(1 << 20, 'x')}),
+              HasSubstr("returned more than 64 MiB"));
+}
+
 // Lua grows the stack of a coroutine before it enters a protected call there.
 TEST_F(LuaTest, SurvivesTheMemoryLimitWhileItPassesArgumentsToACoroutine) {
   EXPECT_EQ(Run(R"(
