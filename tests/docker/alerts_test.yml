@@ -13,8 +13,8 @@ tests:
       - eval_time: 4m
         alertname: EddyNodeDown
         exp_alerts: [{exp_labels: {severity: warning, job: eddy, instance: n2},
-                      exp_annotations: {summary: "n2 does not answer",
-                                        description: "Others serve its keys meanwhile. Start it again; what it missed is repaired. If its disk is lost: docs/LOST_NODES.md."}}]
+                      exp_annotations: {summary: "n2 is down",
+                                        description: "The other replicas serve its keys. Restart it; it catches up by itself. If its disk is lost, see docs/operate/recovery.md."}}]
       - {eval_time: 10m, alertname: EddyNoNodeToSpare}
       - {eval_time: 10m, alertname: EddyPeerUnreachable}
 
@@ -28,8 +28,8 @@ tests:
       - eval_time: 3m
         alertname: EddyNoNodeToSpare
         exp_alerts: [{exp_labels: {severity: critical},
-                      exp_annotations: {summary: "2 nodes do not answer",
-                                        description: "Keys with two of their three replicas among them cannot be read or written by a majority. First of all start the nodes that are down; eddyctl status says which keys are affected."}}]
+                      exp_annotations: {summary: "2 nodes are down",
+                                        description: "Keys with two of their three replicas on these nodes have no quorum. Restart the nodes first; eddyctl status shows how many partitions are affected."}}]
 
   - name: a node is cut off, not ready, full, its disk fails, and its requests
     interval: 1m
@@ -55,38 +55,38 @@ tests:
       - eval_time: 3m
         alertname: EddyPeerUnreachable
         exp_alerts: [{exp_labels: {severity: warning, peer: n2},
-                      exp_annotations: {summary: "1 nodes cannot reach n2, and it runs",
-                                        description: "Check network and firewall between the nodes: TCP and UDP on the peer port."}}]
+                      exp_annotations: {summary: "1 nodes cannot reach n2, although it is running",
+                                        description: "Check the network and the firewall between the nodes: TCP and UDP on the peer port."}}]
       - eval_time: 3m
         alertname: EddyNodeNotReady
         exp_alerts: [{exp_labels: {severity: warning, instance: n2},
-                      exp_annotations: {summary: "n2 runs and does not serve",
-                                        description: "eddyctl health --node HOST says why, and its log since when."}}]
+                      exp_annotations: {summary: "n2 is running but not ready",
+                                        description: "eddyctl health --node HOST shows the reason, and the log shows since when."}}]
       - eval_time: 15m
         alertname: EddyRequestsNotDone
         exp_alerts: [{exp_labels: {severity: critical, instance: n2},
-                      exp_annotations: {summary: "n2 cannot do 2 requests a second",
-                                        description: "Too few replicas answer in time. Start what is down (eddyctl status), or look at disks and load."}}]
+                      exp_annotations: {summary: "2 requests a second fail on n2",
+                                        description: "Too few replicas answer in time. Restart nodes that are down (eddyctl status), or check disks and load."}}]
       - eval_time: 15m
         alertname: EddyRefusesForLoad
         exp_alerts: [{exp_labels: {severity: warning, instance: n1},
-                      exp_annotations: {summary: "n1 refuses 3 requests a second, since it is full",
-                                        description: "Its disk or processor does not keep up: add nodes, or send less. eddyctl members shows whether it has too great a share."}}]
+                      exp_annotations: {summary: "n1 is overloaded and rejects 3 requests a second",
+                                        description: "Its disk or CPU cannot keep up: add nodes, or reduce the load. eddyctl members shows whether its share of the data is too large."}}]
       - eval_time: 3m
         alertname: EddyDiskFull
         exp_alerts: [{exp_labels: {severity: critical, instance: n1},
-                      exp_annotations: {summary: "n1 has no room left and takes no more writes",
-                                        description: "Other nodes keep what is for it. Make room on its disk, or add nodes."}}]
+                      exp_annotations: {summary: "n1 is out of disk space and refuses writes",
+                                        description: "Other nodes hold hints for it. Free disk space, or add nodes."}}]
       - eval_time: 3m
         alertname: EddyDiskRots
         exp_alerts: [{exp_labels: {severity: warning, instance: n2},
-                      exp_annotations: {summary: "n2 has lost records to its disk",
-                                        description: "The other replicas answer for them. Start or replace the owners that are down, so that it can be mended. If it happens again, replace the disk."}}]
+                      exp_annotations: {summary: "n2 has corrupt records on its disk",
+                                        description: "The other replicas serve those keys. Restart or replace any replica that is down, because the repair needs all of them. If it happens again, replace the disk."}}]
       - eval_time: 12m
         alertname: EddyStoreFails
         exp_alerts: [{exp_labels: {severity: critical, instance: n1},
-                      exp_annotations: {summary: "n1 cannot read or write what is on its disk",
-                                        description: "Its log names the file. Other replicas answer meanwhile. If the disk is going, replace the node."}}]
+                      exp_annotations: {summary: "n1 has disk read or write errors",
+                                        description: "Its log names the file. The other replicas serve its keys meanwhile. If the disk is failing, replace the node."}}]
 
   - name: replicas are unproven, and a change is held up
     interval: 1m
@@ -101,14 +101,14 @@ tests:
       - eval_time: 7h
         alertname: EddyReplicasUnproven
         exp_alerts: [{exp_labels: {severity: warning, instance: n1},
-                      exp_annotations: {summary: "For 7h 0m 0s n1 was not seen to be equal to its peers",
-                                        description: "Usually an owner is away: eddyctl repair status --partitions says where, and eddyctl repair --all --wait compares now."}}]
+                      exp_annotations: {summary: "The replicas on n1 have not been verified in sync for 7h 0m 0s",
+                                        description: "Usually a replica is down: eddyctl repair status --partitions lists the partitions, and eddyctl repair --all --wait repairs them now."}}]
       - {eval_time: 50m, alertname: EddyChangeHeldUp}
       - eval_time: 2h
         alertname: EddyChangeHeldUp
         exp_alerts: [{exp_labels: {severity: warning},
-                      exp_annotations: {summary: "A change of the cluster has not ended for an hour",
-                                        description: "eddyctl members names who is waited for: start it, or remove it with eddyctl cluster leave NODE --force."}}]
+                      exp_annotations: {summary: "A membership change has been in progress for an hour",
+                                        description: "eddyctl members shows which node is not done: restart it, or remove it with eddyctl cluster leave NODE --force."}}]
 
   - name: a node is slow, and so are its loop and its disk
     interval: 1m
@@ -146,34 +146,34 @@ tests:
       - eval_time: 20m
         alertname: EddySlow
         exp_alerts: [{exp_labels: {severity: warning, instance: n1, operation: get},
-                      exp_annotations: {summary: "One in a hundred gets at n1 takes 1.043s or longer",
-                                        description: "eddyctl doctor names a slow node; the dashboard shows whether its loop or its disk's syncs are slow."}}]
+                      exp_annotations: {summary: "The p99 latency of get on n1 is 1.043s",
+                                        description: "eddyctl doctor names a slow node; the dashboard shows whether its event loop or its disk syncs are slow."}}]
       - {eval_time: 14m, alertname: EddyHangs}
       - eval_time: 20m
         alertname: EddyHangs
         exp_alerts: [{exp_labels: {severity: critical, instance: n1},
-                      exp_annotations: {summary: "n1 stood still for seconds",
-                                        description: "Its log says what stood still: the event loop for 2 s (top -H, gdb -p show where), or a sync for 10 s (replace a failing disk, and its node)."}}]
+                      exp_annotations: {summary: "n1 stalled for several seconds",
+                                        description: "Its log says what stalled: the event loop for 2 s (find where with top -H or gdb -p), or a disk sync for 10 s (replace a failing disk and its node)."}}]
       - eval_time: 20m
         alertname: EddyLoopBusy
         exp_alerts: [{exp_labels: {severity: warning, instance: n1},
-                      exp_annotations: {summary: "n1 does not look at its sockets for 130.4ms at a time",
-                                        description: "eddyctl top shows what it does: add nodes, or send less, or smaller values. Single pauses are the machine's: does it swap?"}}]
+                      exp_annotations: {summary: "The p99 event-loop iteration of n1 takes 130.4ms",
+                                        description: "eddyctl top shows its load. Add nodes, reduce the load, or use smaller values. For isolated pauses, check whether the machine swaps."}}]
       - eval_time: 20m
         alertname: EddySyncSlow
         exp_alerts: [{exp_labels: {severity: warning, instance: n1},
-                      exp_annotations: {summary: "The disk of n1 takes 1.043s and longer for a sync",
-                                        description: "Durable writes wait for it. Check that node's disk, and what else writes to it."}}]
+                      exp_annotations: {summary: "The p99 disk sync on n1 takes 1.043s",
+                                        description: "Durable writes wait for each sync. Check the node's disk, and other programs that write to it."}}]
       - eval_time: 10m
         alertname: EddyStoreStalls
         exp_alerts: [{exp_labels: {severity: warning, instance: n1},
-                      exp_annotations: {summary: "n1 holds writes back, since its disk does not keep up with rewriting files",
-                                        description: "Send less until it has caught up (eddy_engine_compaction_pending_bytes). If it never does, the disk is too slow."}}]
+                      exp_annotations: {summary: "n1 stalls writes because compaction cannot keep up",
+                                        description: "Reduce the write load until eddy_engine_compaction_pending_bytes falls. If it never does, the disk is too slow."}}]
       - eval_time: 10m
         alertname: EddyFilesNearlyOut
         exp_alerts: [{exp_labels: {severity: warning, job: eddy, instance: n1},
-                      exp_annotations: {summary: "n1 has 90% of the files open that it may have",
-                                        description: "Raise LimitNOFILE of its service (systemctl edit eddyd), or have clients keep fewer connections."}}]
+                      exp_annotations: {summary: "n1 uses 90% of its open-file limit",
+                                        description: "Raise LimitNOFILE of its service (systemctl edit eddyd), or have clients open fewer connections."}}]
 
   - name: a disk fills up
     interval: 1m
@@ -190,5 +190,48 @@ tests:
       - eval_time: 8h
         alertname: EddyDiskFillsUp
         exp_alerts: [{exp_labels: {severity: warning, instance: n1},
-                      exp_annotations: {summary: "The disk of n1 is full within three days, if it goes on so",
-                                        description: "Make room on it, or add nodes, before writes are refused; eddyctl members shows who holds how much."}}]
+                      exp_annotations: {summary: "The disk of n1 will be full within three days at this rate",
+                                        description: "Free disk space or add nodes before the node refuses writes; eddyctl members shows the share of each node."}}]
+
+  - name: certificates expire, a renewal is refused, and logins fail
+    interval: 1m
+    input_series:
+      - {series: 'eddy_certificate_days_left{instance="n1"}', values: '5x20'}
+      - {series: 'eddy_certificate_days_left{instance="n2"}', values: '60x20'}
+      # The intermediate of n1 expires first; n2 has none, and n3 has time.
+      - {series: 'eddy_intermediate_days_left{instance="n1"}', values: '3x20'}
+      - {series: 'eddy_authority_days_left{instance="n1"}', values: '3x20'}
+      - {series: 'eddy_authority_days_left{instance="n2"}', values: '20x20'}
+      - {series: 'eddy_intermediate_days_left{instance="n3"}', values: '300x20'}
+      - {series: 'eddy_authority_days_left{instance="n3"}', values: '300x20'}
+      - {series: 'eddy_certificate_renewal_refused{instance="n1"}', values: '1x20'}
+      # Caught between the copies of certificate and key.
+      - {series: 'eddy_certificate_renewal_refused{instance="n2"}', values: '0x14 1 0x5'}
+      - {series: 'eddy_logins_failed_total{instance="n1"}', values: '0+60x20'}
+      - {series: 'eddy_logins_failed_total{instance="n2"}', values: '0+1x20'}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: EddyCertificateExpires
+        exp_alerts: [{exp_labels: {severity: warning, instance: n1},
+                      exp_annotations: {summary: "The TLS certificate of n1 expires in 5 days",
+                                        description: "Renew it (eddyctl cert rotate) and copy the files to the node, which reloads them within seconds."}}]
+      - eval_time: 15m
+        alertname: EddyIntermediateExpires
+        exp_alerts: [{exp_labels: {severity: warning, instance: n1},
+                      exp_annotations: {summary: "An intermediate CA certificate of n1 expires in 3 days",
+                                        description: "Get a renewed intermediate certificate from your CA and put it after the node's certificate in the certificate file."}}]
+      - eval_time: 15m
+        alertname: EddyAuthorityExpires
+        exp_alerts: [{exp_labels: {severity: warning, instance: n2},
+                      exp_annotations: {summary: "The CA certificate of n2 expires in 20 days",
+                                        description: "Rotate the CA, starting with eddyctl cert rotate --authority add. See docs/operate/security.md."}}]
+      - eval_time: 15m
+        alertname: EddyCertificateRenewalRefused
+        exp_alerts: [{exp_labels: {severity: warning, instance: n1},
+                      exp_annotations: {summary: "n1 refused its new certificate files",
+                                        description: "It still uses the previous ones, and its log says what is wrong. Fix the files before the node restarts."}}]
+      - eval_time: 15m
+        alertname: EddyLoginsFail
+        exp_alerts: [{exp_labels: {severity: warning, instance: n1},
+                      exp_annotations: {summary: "60 logins a minute fail on n1",
+                                        description: "A client has an outdated password, or someone is guessing. The node's log and ACL LOG show the user and the address."}}]
