@@ -59,7 +59,7 @@ Json SafetyObject(const ClusterView& view, const Safety& safety) {
   for (const HintsAt& at : view.hints) {
     if (!at.owners.empty()) hints.push_back({{"at", at.node}, {"for", at.owners}});
   }
-  return {
+  Json object = {
       {"serving", ToleranceObject(safety.serving)},
       {"nothing_lost", ToleranceObject(safety.kept)},
       {"nothing_proven_lost", ToleranceObject(safety.kept_proven)},
@@ -67,6 +67,8 @@ Json SafetyObject(const ClusterView& view, const Safety& safety) {
       {"equal_seconds_ago", safety.equal_seconds_ago ? Json(*safety.equal_seconds_ago) : Json()},
       {"unproven", safety.unproven},
       {"hints", std::move(hints)}};
+  if (view.hints_refused) object["hints_refused"] = true;
+  return object;
 }
 
 }  // namespace

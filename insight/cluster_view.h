@@ -24,6 +24,7 @@ struct ClusterView {
   ring::Layout layout;  // that reads go by at that node
   std::vector<NodeView> members;
   std::vector<HintsAt> hints;  // of those members that say so
+  bool hints_refused = false;  // the user may not ask, so `hints` says nothing
 };
 
 // For whom a node keeps hints, by its answer to process.show.

@@ -20,14 +20,14 @@ eddy_library(eddy_tools
           chaos/chaos_processes.cc chaos/chaos_report.cc chaos/chaos_run.cc chaos/chaos_workload.cc
           ctl/admin_json.cc ctl/bundle.cc ctl/cluster_terms.cc ctl/command.cc ctl/command_again.cc ctl/command_tree.cc
           ctl/completion.cc ctl/each_member.cc ctl/exit_code.cc ctl/interrupt.cc
-          ctl/member_calls.cc ctl/neighbour.cc ctl/output.cc ctl/paint.cc ctl/progress.cc
+          ctl/member_calls.cc ctl/neighbour.cc ctl/output.cc ctl/progress.cc
           ctl/session.cc ctl/settings_calls.cc ctl/shell.cc ctl/staleness_calls.cc ctl/verb.cc ctl/wait.cc
           load/bench_report.cc load/demo_load.cc load/key_chooser.cc load/load_mix.cc load/load_protocol.cc
           load/load_run.cc load/load_schedule.cc load/load_socket.cc load/load_tally.cc load/permutation.cc
           load/process_cpu.cc load/rates.cc load/zipfian.cc
           migrate/http_client.cc migrate/rdb_source.cc migrate/redis_client.cc migrate/redis_source.cc migrate/riak_answer.cc
           migrate/riak_source.cc migrate/socket.cc migrate/url.cc
-          backup/load_commands.cc chaos/chaos_order.cc chaos/chaos_transactions.cc ctl/wrap.cc
+          backup/load_commands.cc chaos/chaos_order.cc chaos/chaos_transactions.cc ctl/wrap.cc ctl/terminal_text.cc json_input.cc
   LINKS eddy_rdb eddy_client eddy_insight eddy_rocks_engine eddy_storage eddy_types eddy_wire eddy_ring eddy_base CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::EDIT Threads::Threads)
 target_compile_definitions(eddy_tools PUBLIC EDDY_VERSION="${PROJECT_VERSION}")
 

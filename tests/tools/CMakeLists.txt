@@ -3,10 +3,11 @@ eddy_test(tools_test
           import_test.cc json_lines_test.cc json_reader_test.cc key_chooser_test.cc key_merge_test.cc line_reader_test.cc load_commands_test.cc load_mix_test.cc load_protocol_test.cc load_schedule_test.cc load_tally_test.cc
           migrate/riak_answer_test.cc migrate/url_test.cc
           permutation_test.cc progress_test.cc rates_test.cc restore_test.cc round_trip_test.cc run_program_test.cc shell_test.cc zipfian_test.cc
-          chaos_order_test.cc wrap_test.cc
+          chaos_order_test.cc wrap_test.cc json_input_test.cc terminal_text_test.cc
   LINKS eddy_tools TIMEOUT 900)
 eddy_python_test(cli_bench_test SCRIPT cli_bench_test.py)
 eddy_python_test(cert_test SCRIPT cert_test.py)
+eddy_python_test(cli_safety_test SCRIPT cli_safety_test.py)
 eddy_python_test(cli_test SCRIPT cli_test.py)
 eddy_python_test(shell_test SCRIPT shell_test.py)
 eddy_python_test(doc_commands_test SCRIPT doc_commands_test.py)

@@ -43,6 +43,9 @@ TEST(Bundle, LinesOfALogLoseWhatFollowsASecretsName) {
               HasSubstr(R"_("token":"(removed)","n":1)_"));
   EXPECT_EQ(WithoutSecrets("Authorization: Bearer abc.def"), "Authorization: (removed)");
   EXPECT_EQ(WithoutSecrets("from http://me:pw@host/x"), "from http://(removed)@host/x");
+  EXPECT_EQ(WithoutSecrets("redis://:a/b@c@host/0 x"), "redis://(removed)@host/0 x");
+  EXPECT_EQ(WithoutSecrets("password = 'a b' c"), "password = '(removed)' c");
+  EXPECT_EQ(WithoutSecrets("rule '>sesame' if a > b"), "rule '>(removed)' if a > b");
   EXPECT_EQ(WithoutSecrets("http://host/a@b"), "http://host/a@b");
   for (const char* same : {"", "the token of this read", "no password here", "tokens", "a:b"}) {
     EXPECT_EQ(WithoutSecrets(same), same);

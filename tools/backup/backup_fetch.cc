@@ -17,6 +17,7 @@
 #include "base/check.h"
 #include "base/ids.h"
 #include "tools/backup/backup_folder.h"
+#include "tools/json_input.h"
 
 namespace eddy::tools {
 
@@ -103,7 +104,7 @@ Status BackupFetch::Take(const wire::AdminReply& reply) {
 }
 
 Status BackupFetch::TakeList(const std::string& result) {
-  const Json object = Json::parse(result, nullptr, false);
+  const Json object = ParseNodeAnswer(result);
   std::set<std::string> names;
   try {
     for (const Json& entry : object.at("files")) {
@@ -126,7 +127,7 @@ Status BackupFetch::TakeList(const std::string& result) {
 Status BackupFetch::TakeDigest(size_t index, const std::string& result) {
   CHECK(std::exchange(waits_digest_, false));
   BackupFile& file = files_[index];
-  const Json object = Json::parse(result, nullptr, false);
+  const Json object = ParseNodeAnswer(result);
   Digest theirs;
   if (!object.is_object() || !object.contains("xxh3") || !object["xxh3"].is_string() ||
       !IdFromHex(object["xxh3"].get<std::string>(), &theirs.high, &theirs.low)) {

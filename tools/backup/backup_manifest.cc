@@ -8,6 +8,8 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "tools/json_input.h"
+
 namespace eddy::tools {
 
 namespace {
@@ -228,7 +230,9 @@ Result<BackupManifest> DecodeManifest(std::string_view text) {
   const auto damaged = [](const std::string& why) {
     return Fail(Code::kCorruption, fmt::format("{} is damaged ({})", kManifestName, why));
   };
-  Json object = Json::parse(text, nullptr, false);
+  auto parsed = ParseJsonInput(text, DocumentJsonLimits(kManifestBytesMax));
+  if (!parsed && parsed.error().code == Code::kTooLarge) return damaged(parsed.error().text);
+  Json object = std::move(parsed).value_or(Json());
   if (!object.is_object() || !object.contains("eddy_backup")) {
     return damaged("it is no manifest of a backup");
   }

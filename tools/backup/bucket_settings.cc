@@ -10,6 +10,8 @@
 
 #include "base/hash.h"
 #include "base/ids.h"
+#include "tools/backup/backup_manifest.h"
+#include "tools/json_input.h"
 
 namespace eddy::tools {
 
@@ -107,7 +109,12 @@ Result<BucketSettings> BucketSettings::Decode(std::string_view text) {
   const auto damaged = [] {
     return Fail(Code::kCorruption, fmt::format("{} is damaged", kBucketsFileName));
   };
-  Json object = Json::parse(text, nullptr, false);
+  auto parsed = ParseJsonInput(text, DocumentJsonLimits(kManifestBytesMax));
+  if (!parsed && parsed.error().code == Code::kTooLarge) {
+    return Fail(Code::kCorruption,
+                fmt::format("{} is damaged ({})", kBucketsFileName, parsed.error().text));
+  }
+  Json object = std::move(parsed).value_or(Json());
   if (!object.is_object()) return damaged();
   try {
     const auto format = object.at("eddy_buckets").get<uint64_t>();

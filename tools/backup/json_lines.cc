@@ -13,6 +13,7 @@
 #include "base/nearest.h"
 #include "base/text.h"
 #include "insight/collection_json.h"
+#include "tools/json_input.h"
 #include "types/number.h"
 
 namespace eddy::tools {
@@ -265,12 +266,17 @@ Json ValueMembers(const Entry::Value& value, Json object) {
 }
 
 Result<Parsed> ParseJson(std::string_view line) {
-  // The parser is iterative, so deep nesting costs memory in proportion to the line and no stack.
+  if (const Status within = CheckJsonLimits(line, CollectionJsonLimits(kJsonLineBytesMax));
+      !within) {
+    return std::unexpected(within.error());
+  }
   try {
     return Parsed::parse(line);
   } catch (const Parsed::exception& error) {
     // "[json.exception.parse_error.101] parse error at line 1, column 5: ...": from "column" on.
-    const std::string_view text = error.what();
+    // It ends with the token that was being read, which can be most of the line.
+    constexpr size_t kMessageBytesMax = 400;
+    const std::string_view text = std::string_view(error.what()).substr(0, kMessageBytesMax);
     const size_t column = text.find("column");
     return Malformed(
         fmt::format("not JSON: {}", column == std::string_view::npos ? text : text.substr(column)));
@@ -347,8 +353,8 @@ Result<Entry> ParseJsonLine(std::string_view line, std::string_view bucket_defau
 }
 
 bool NamesBucket(std::string_view line) {
-  const Parsed object = Parsed::parse(line, nullptr, false);
-  return object.is_object() && (object.contains("bucket") || object.contains("bucket_base64"));
+  const Result<Parsed> object = ParseJson(line);
+  return object && (object->contains("bucket") || object->contains("bucket_base64"));
 }
 
 uint64_t Entry::bytes() const {

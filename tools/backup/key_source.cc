@@ -39,6 +39,7 @@ KeysOfCluster::KeysOfCluster(const GlobalOptions& global,
 
 Result<KeySource::State> KeysOfCluster::Next(ListedKey* key) {
   while (const auto wanting = merge_.Wanting()) FetchPage(*wanting);
+  if (refusal_) return std::unexpected(*refusal_);
   auto next = merge_.Next();
   if (!next) return State::kEnd;
   *key = std::move(*next);
@@ -52,6 +53,7 @@ void KeysOfCluster::FetchPage(size_t source) {
   if (!reply) reply = Ask(&lister);
   if (reply && reply->error) reply = std::unexpected(*reply->error);
   if (!reply) {
+    if (IsRefusal(reply)) refusal_ = reply.error();
     left_out_.push_back(fmt::format("{}: {}", lister.name, reply.error().text));
     merge_.Add(source, {}, true);
     return;

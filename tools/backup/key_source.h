@@ -73,6 +73,7 @@ class KeysOfCluster final : public KeySource {
   KeyMerge merge_;
   uint64_t requests_ = 0;
   std::vector<std::string> left_out_;
+  std::optional<Error> refusal_;  // of a node that does not let this user list keys
 };
 
 }  // namespace eddy::tools

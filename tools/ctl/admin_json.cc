@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "tools/ctl/session.h"
+#include "tools/json_input.h"
 
 namespace eddy::tools {
 
@@ -18,7 +19,7 @@ std::vector<Result<Json>> AskEachJson(const GlobalOptions& global,
       answers.emplace_back(std::unexpected(said.error()));
       continue;
     }
-    Json json = Json::parse(*said, nullptr, false);
+    Json json = ParseNodeAnswer(*said);
     if (json.is_object()) {
       answers.emplace_back(std::move(json));
     } else {

@@ -89,12 +89,11 @@ class Creation {
     if (made) made = Finish();
     if (made) return Report();
     const ExitCode code = Interrupted() ? ExitCode::kInterrupted : ExitCodeOf(made.error().code);
-    Error error = made.error();
-    error.text += fmt::format(
-        "\nThis is no backup yet. What has arrived is in {}: the next `backup create` uses it, and "
-        "then removes it.",
-        partial_);
-    return global_.output.Fail(error, code);
+    return global_.output.Fail(
+        made.error(), code,
+        {fmt::format("The backup is incomplete. The files fetched so far are in {}; the next "
+                     "`backup create` reuses and then removes them.",
+                     partial_)});
   }
 
  private:
@@ -213,8 +212,8 @@ class Creation {
     if (!fetched && fetched.error().code == Code::kUnavailable && !Interrupted()) {
       return Fail(fetched.error().code,
                   fetched.error().text +
-                      "\nStart the node and try again, or leave it out with --without: what it "
-                      "alone holds will then be missing");
+                      "; start the node and try again, or skip it with --without (data that only "
+                      "this node holds will be missing)");
     }
     return fetched;
   }
@@ -239,8 +238,8 @@ class Creation {
         if (Interrupted()) return Fail(Code::kUnavailable, "interrupted");
         if (!checked) {
           return Fail(checked.error().code,
-                      fmt::format("node {}: {}\nIts files cannot be read as they arrived; leave it "
-                                  "out with --without {}",
+                      fmt::format("node {}: {}; the files fetched from it are unreadable: skip it "
+                                  "with --without {}",
                                   source.name, checked.error().text, source.name));
         }
         node.rows = checked->rows;

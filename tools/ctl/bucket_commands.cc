@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -14,6 +15,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include "base/base64.h"
 #include "base/figures.h"
 #include "base/table.h"
 #include "base/text.h"
@@ -22,6 +24,7 @@
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/confirm.h"
+#include "tools/ctl/each_member.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/live_keys.h"
 #include "tools/ctl/member_calls.h"
@@ -30,6 +33,7 @@
 #include "tools/ctl/session.h"
 #include "tools/ctl/settings_calls.h"
 #include "tools/ctl/staleness_calls.h"
+#include "tools/json_input.h"
 
 namespace eddy::tools {
 
@@ -40,6 +44,11 @@ using Json = nlohmann::ordered_json;
 constexpr const char* kBucketDefaults = "bucket_defaults";
 
 std::string SettingOf(const std::string& bucket) { return "bucket/" + bucket; }
+
+// The name as a positional argument of a proposed command.
+std::string BucketArgument(const std::string& bucket) {
+  return (bucket.starts_with('-') ? "-- " : "") + ShellQuoted(bucket);
+}
 
 // "n=5 conflict=lww"
 std::string InWords(const Json& properties) {
@@ -66,7 +75,7 @@ Result<Json> WithProperties(Json properties, const std::vector<std::string>& wor
       properties.erase(key);
       continue;
     }
-    const Json value = Json::parse(text, nullptr, false);
+    const Json value = ParseJsonInput(text, kArgumentJsonLimits).value_or(Json());
     properties[key] = value.is_number() || value.is_boolean() ? value : Json(text);
   }
   return properties;
@@ -104,6 +113,53 @@ Result<std::map<std::string, Usage>> CountUsage(const GlobalOptions& global) {
   return usage;
 }
 
+struct BucketsWithData {
+  std::set<std::string> names;
+  bool complete = true;  // false: there may be more
+};
+
+// Nodes keep no list of buckets, so this scans the beginning of each node's records. Keys are
+// stored in hash order, so that is a fair sample which misses only relatively small buckets.
+BucketsWithData FindBucketsWithData(const GlobalOptions& global) {
+  constexpr uint64_t kRecordsPerNode = 20'000;
+  constexpr int kPagesPerNode = 32;
+  const auto status = AskStatus(global);
+  if (!status) return {.names = {}, .complete = false};
+  BucketsWithData found;
+  for (const AskedMember& member : MembersOf(*status)) {
+    Json arguments = Json::object();
+    uint64_t records = 0;
+    const auto read_page = [&](const Json& page, size_t) {
+      for (const Json& bucket : page.at("buckets")) {
+        const auto name =
+            DecodeBase64(bucket.at("bucket_base64").get<std::string>(), Base64::kStandard);
+        if (name) found.names.insert(*name);
+      }
+      records += page.at("records").get<uint64_t>();
+      return page.value("cursor", Json());
+    };
+    // A member that hangs must not hold up the list.
+    GlobalOptions brief = global;
+    brief.timeout = std::min(global.timeout, 2 * global.member_timeout);
+    bool ended = false;
+    for (int page = 0; !ended && page < kPagesPerNode && records < kRecordsPerNode; ++page) {
+      const auto cursor =
+          AskEach<Json>(brief, {member}, "buckets.page", arguments, read_page).front();
+      if (!cursor) break;
+      ended = cursor->is_null();
+      arguments["cursor"] = *cursor;
+    }
+    found.complete = found.complete && ended;
+  }
+  return found;
+}
+
+Json JsonOf(const BucketsWithData& with_data) {
+  Json buckets = Json::array();
+  for (const std::string& name : with_data.names) SetBytes("name", name, &buckets.emplace_back());
+  return {{"buckets", std::move(buckets)}, {"complete", with_data.complete}};
+}
+
 struct ListOptions {
   bool usage = false;
   bool staleness = false;
@@ -116,7 +172,9 @@ ExitCode ListStaleness(const GlobalOptions& global) {
   if (!status) return output.Fail(status.error());
   Json listed = Json::array();
   std::vector<std::vector<std::string>> rows = {{"bucket", "stale reads"}};
-  for (const auto& [name, bucket] : AskStaleness(global, *status)) {
+  const auto staleness = AskStaleness(global, *status);
+  if (!staleness) return output.Fail(staleness.error());
+  for (const auto& [name, bucket] : *staleness) {
     Json object = Json::object();
     SetBytes("name", name, &object);
     object["staleness"] = insight::ToJson(bucket);
@@ -158,11 +216,18 @@ ExitCode ListBuckets(const GlobalOptions& global, const ListOptions& options) {
     usage = *std::move(counted);
     for (const auto& [name, of] : usage) buckets.try_emplace(name, Json::object());
   }
+  const BucketsWithData with_data = options.usage ? BucketsWithData() : FindBucketsWithData(global);
+  // In JSON they have a field of their own, because programs take `buckets` for the configured
+  // ones.
+  if (!output.json()) {
+    for (const std::string& name : with_data.names) buckets.try_emplace(name, Json::object());
+  }
   Json listed = Json::array();
   std::vector<std::vector<std::string>> rows = {{"bucket"}};
   if (options.usage) rows[0].insert(rows[0].end(), {"keys", "bytes", "with siblings"});
+  if (!options.usage) rows[0].emplace_back("has data");
   rows[0].emplace_back("properties");
-  if (!options.usage) rows.push_back({"(all others)", InWords(defaults)});
+  if (!options.usage) rows.push_back({"(all others)", "-", InWords(defaults)});
   for (const auto& [name, properties] : buckets) {
     Json object = Json::object();
     SetBytes("name", name, &object);
@@ -175,16 +240,25 @@ ExitCode ListBuckets(const GlobalOptions& global, const ListOptions& options) {
       object["keys_with_siblings"] = of.siblings;
       row.insert(row.end(),
                  {FormatCount(of.keys), FormatBytes(of.bytes), FormatCount(of.siblings)});
+    } else {
+      row.emplace_back(with_data.names.contains(name) ? "yes" : with_data.complete ? "no" : "?");
     }
     row.push_back(InWords(properties));
     listed.push_back(std::move(object));
     rows.push_back(std::move(row));
   }
   if (output.json()) {
-    output.Json({{"defaults", defaults}, {"buckets", std::move(listed)}});
+    Json answer = {{"defaults", defaults}, {"buckets", std::move(listed)}};
+    if (!options.usage) answer["with_data"] = JsonOf(with_data);
+    output.Json(answer);
     return ExitCode::kOk;
   }
   for (const std::string& line : FormatTable(rows)) output.Line(line);
+  if (!with_data.complete) {
+    output.Note(
+        "Not every record was scanned, so buckets with data may be missing; 'eddyctl bucket list "
+        "--usage' counts all keys.");
+  }
   output.Note("What is not named is as 'eddyctl config describe bucket' says.");
   return ExitCode::kOk;
 }
@@ -283,9 +357,8 @@ ExitCode CreateBucket(const GlobalOptions& global, const BucketOptions& options)
   if (seen.there) {
     return output.Fail(
         {Code::kConflict,
-         fmt::format("there is a bucket {}: 'eddyctl bucket set {} KEY=VALUE' changes "
-                     "it",
-                     options.bucket, options.bucket)});
+         fmt::format("bucket {} already exists; to change it: eddyctl bucket set {} KEY=VALUE",
+                     Quoted(options.bucket), BucketArgument(options.bucket))});
   }
   const auto properties = WithProperties(Json::object(), options.properties);
   if (!properties) return output.Fail(properties.error());
@@ -310,9 +383,9 @@ ExitCode SetBucket(const GlobalOptions& global, const BucketOptions& options) {
   // Redis clients' own is there without being named.
   if (!seen.there && options.bucket != "redis") {
     return output.Fail({Code::kInvalidArgument,
-                        fmt::format("there is no bucket {0} with properties of its own: 'eddyctl "
-                                    "bucket create {0} KEY=VALUE' makes one",
-                                    options.bucket)});
+                        fmt::format("bucket {} has no properties of its own; to create it: eddyctl "
+                                    "bucket create {} KEY=VALUE",
+                                    Quoted(options.bucket), BucketArgument(options.bucket))});
   }
   const auto properties = WithProperties(seen.value, options.properties);
   if (!properties) return output.Fail(properties.error());

@@ -16,6 +16,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr size_t kBlockBytes = 512;
+constexpr size_t kUrlBytesMax = 2048;
 constexpr std::string_view kRemoved = "(removed)";
 constexpr std::string_view kSecretWords[] = {
     "password", "passwd",      "secret",     "token",      "api_key",
@@ -51,6 +52,22 @@ std::string HeaderOf(const BundleFile& file, WallTime time) {
   SetOctal(header.data() + 148, 7, sum);
   header[154] = '\0';
   return header;
+}
+
+// How much of a URL after its "://" is the login; 0 if it has none. A password may hold slashes.
+size_t LoginBytes(std::string_view url) {
+  const size_t sign = url.rfind('@');
+  if (sign == std::string_view::npos) return 0;
+  const size_t slash = url.find('/');
+  return slash > sign || url.find(':') < slash ? sign : 0;
+}
+
+// An ACL rule that sets or removes a password: a word that begins with > or <.
+bool BeginsPasswordRule(std::string_view text, size_t at) {
+  constexpr std::string_view kBetweenWords = " \n\"'";
+  return (text[at] == '>' || text[at] == '<') &&
+         (at == 0 || kBetweenWords.contains(text[at - 1])) && at + 1 < text.size() &&
+         !kBetweenWords.contains(text[at + 1]) && text[at + 1] != '=';
 }
 
 bool EndsValue(char c) {
@@ -89,6 +106,8 @@ void RemoveSecrets(Json* json) {
     }
   } else if (json->is_array()) {
     for (Json& element : *json) RemoveSecrets(&element);
+  } else if (json->is_string()) {
+    *json = WithoutSecrets(json->get_ref<const std::string&>());
   }
 }
 
@@ -98,14 +117,19 @@ std::string WithoutSecrets(std::string_view text) {
   for (size_t at = 0; at < text.size();) {
     // scheme://user:password@host
     if (lower.compare(at, 3, "://") == 0) {
-      const size_t end = text.find_first_of(" \n\"'/", at + 3);
-      const size_t sign = text.find('@', at + 3);
-      if (sign != std::string_view::npos && sign < std::min(end, text.size())) {
+      const std::string_view url = text.substr(at + 3, kUrlBytesMax);
+      if (const size_t login = LoginBytes(url.substr(0, url.find_first_of(" \n\"'"))); login > 0) {
         clean += "://";
         clean += kRemoved;
-        at = sign;
+        at += 3 + login;
         continue;
       }
+    }
+    if (BeginsPasswordRule(text, at)) {
+      clean += text[at];
+      clean += kRemoved;
+      at = std::min(text.find_first_of(" \n\"'", at), text.size());
+      continue;
     }
     const auto word = std::ranges::find_if(kSecretWords, [&](std::string_view each) {
       return lower.compare(at, each.size(), each) == 0;
@@ -139,7 +163,11 @@ std::string WithoutSecrets(std::string_view text) {
       if (lower.compare(sign, kind.size(), kind) == 0) sign += kind.size();
     }
     at = sign;
-    while (at < text.size() && !EndsValue(text[at])) ++at;
+    const char quote = text[sign - 1] == '"' || text[sign - 1] == '\'' ? text[sign - 1] : '\0';
+    const auto ends = [&](char c) {
+      return quote == '\0' ? EndsValue(c) : c == quote || c == '\n';
+    };
+    while (at < text.size() && !ends(text[at])) ++at;
     if (at > sign) clean += kRemoved;
   }
   return clean;

@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "base/figures.h"
 #include "tls/issue.h"
 #include "tools/ctl/command.h"
 
@@ -78,10 +79,10 @@ ExitCode MakeCertificate(const GlobalOptions& global, const CertOptions& options
   const std::string ca = options.folder + "/ca";
   const tls::Issued authority{.certificate = ReadAll(ca + ".crt"), .key = ReadAll(ca + ".key")};
   if (authority.key.empty()) {
-    return output.Fail({Code::kInvalidArgument,
-                        fmt::format("there is no {0}.key: 'eddyctl cert ca --dir {1}' makes an "
-                                    "authority",
-                                    ca, options.folder)});
+    return output.Fail(
+        {Code::kInvalidArgument,
+         fmt::format("{}.key does not exist; to create a CA: eddyctl cert ca --dir {}", ca,
+                     ShellQuoted(options.folder))});
   }
   tls::Subject subject{.name = options.name, .uri = {}, .hosts = options.hosts, .serves = node};
   if (node) {

@@ -310,10 +310,11 @@ ExitCode Found(const GlobalOptions& global, bool yes) {
   const auto status = AskStatus(global);
   if (!status) return output.Fail(status.error());
   if (!status->ready) {
-    output.Note(fmt::format(
-        "{} is {}.\nIf any node has data of cluster '{}', on a disk that is away now, this makes a "
-        "second cluster, which does not have that data and which the first refuses.",
-        status->name, status->reason, status->cluster));
+    output.Note(fmt::format("{} is {}.", status->name, status->reason));
+    output.Note(
+        fmt::format("If an offline node holds data of cluster '{}', this creates a second cluster "
+                    "that lacks that data and that the first one refuses.",
+                    status->cluster));
     if (const auto ended =
             AskToGoOn(output, yes, "Is this cluster new?", "start the missing seeds"))
       return *ended;

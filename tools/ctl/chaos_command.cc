@@ -17,6 +17,7 @@
 #include "tools/ctl/command.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/neighbour.h"
+#include "tools/ctl/terminal_text.h"
 
 namespace eddy::tools {
 
@@ -53,7 +54,7 @@ class Teller {
   void Tell(const std::string& line) {
     if (output_.quiet()) return;
     if (output_.err_is_terminal()) {
-      fmt::print(stderr, "\r\033[K{}", line.substr(0, 118));
+      fmt::print(stderr, "\r\033[K{}", TerminalText(line.substr(0, 118)));
       std::fflush(stderr);
       open_ = true;
       return;

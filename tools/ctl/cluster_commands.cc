@@ -13,9 +13,7 @@
 #include "insight/safety.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/command.h"
-#include "tools/ctl/paint.h"
 #include "tools/ctl/session.h"
-#include "tools/ctl/wrap.h"
 
 namespace eddy::tools {
 
@@ -25,9 +23,9 @@ using Json = nlohmann::ordered_json;
 
 using insight::ClusterView;
 
-// Of those members that can say so.
-std::vector<insight::HintsAt> AskHints(const GlobalOptions& global,
-                                       const std::vector<insight::NodeView>& members) {
+// Of those members that can say so. Fails only if a node refuses.
+Result<std::vector<insight::HintsAt>> AskHints(const GlobalOptions& global,
+                                               const std::vector<insight::NodeView>& members) {
   std::vector<client::Address> addresses;
   std::vector<std::string> names;
   for (const insight::NodeView& view : members) {
@@ -37,6 +35,7 @@ std::vector<insight::HintsAt> AskHints(const GlobalOptions& global,
   }
   std::vector<insight::HintsAt> hints;
   const auto answers = AskEachJson(global, addresses, "process.show", Json::object());
+  if (const auto refusal = RefusalAmong(answers)) return std::unexpected(*refusal);
   for (size_t i = 0; i < answers.size(); ++i) {
     if (!answers[i]) continue;
     hints.push_back(insight::ReadHints(names[i], *answers[i]));
@@ -58,7 +57,10 @@ Result<ClusterView> Look(const GlobalOptions& global) {
   for (size_t i = 0; i < members.size(); i++) {
     view.members.push_back({std::move(members[i]), std::move(answers[i])});
   }
-  view.hints = AskHints(global, view.members);
+  // Everything else is shown without a login, so that health checks need none.
+  const auto hints = AskHints(global, view.members);
+  view.hints_refused = !hints;
+  if (hints) view.hints = *hints;
   return view;
 }
 
@@ -77,13 +79,15 @@ Paint PaintOf(insight::Verdict verdict) {
 
 void ShowCluster(const Output& output, const ClusterView& view, const insight::Health& health,
                  const insight::Safety& safety) {
-  output.Line(Fitted(Painted(output, PaintOf(health.verdict), health.headline)));
-  for (const std::string& advice : health.advice) output.Line(Fitted(output.Typed("  " + advice)));
+  output.Paragraph(PaintOf(health.verdict), health.headline);
+  for (const std::string& advice : health.advice) output.Paragraph(output.Typed("  " + advice));
   output.Line("");
-  output.Line(Fitted("serving  " + insight::SayServing(safety)));
-  output.Line(Fitted("kept     " + insight::SayKept(safety)));
-  output.Line(Fitted(output.Typed("proven   " + insight::SayProven(safety))));
-  output.Line(Fitted("hints    " + insight::SayHints(view.hints)));
+  output.Paragraph("serving  " + insight::SayServing(safety));
+  output.Paragraph("kept     " + insight::SayKept(safety));
+  output.Paragraph(output.Typed("proven   " + insight::SayProven(safety)));
+  output.Paragraph("hints    " + (view.hints_refused
+                                      ? "unknown: refused; log in with --user to see them"
+                                      : insight::SayHints(view.hints)));
   output.Line("");
   output.Line(fmt::format("cluster {}, layout {}, {} partitions{}", view.first.cluster,
                           view.layout.version(), view.layout.partition_count(),

@@ -29,6 +29,9 @@ struct GlobalOptions {
   // is not held up by one that hangs.
   Duration member_timeout = timeout;
   Output output;
+  // --ca, --cert and --password-file as they were given, for the eddyctl processes that this one
+  // runs.
+  std::vector<std::string> credential_words;
 };
 
 // Declares an option that takes a duration (tools/text.h) and hands it over.

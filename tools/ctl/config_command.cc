@@ -3,6 +3,7 @@
 #include <cstdlib>
 #include <map>
 #include <memory>
+#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
@@ -103,6 +104,7 @@ ExitCode Effective(const GlobalOptions& global, const EffectiveOptions& options)
   std::vector<client::Address> addresses;
   for (const wire::MemberStatus& member : members) addresses.push_back(AddressOf(member));
   const auto answers = AskEachJson(global, addresses, "config.show", Json::object());
+  if (const auto refusal = RefusalAmong(answers)) return output.Fail(*refusal);
   try {
     std::vector<std::string> keys;
     std::map<std::string, Json> defaults;
@@ -167,10 +169,13 @@ ExitCode Check(const GlobalOptions& global, const std::string& file) {
   const Output& output = global.output;
   const auto ended = RunToEnd({NeighbourEddyd(), "--check-config", "--config", file});
   if (!ended) return output.Fail(ended.error());
-  std::string text = ended->out;
-  while (text.ends_with('\n')) text.pop_back();
   if (ended->exit_code != 0) {
-    return output.Fail(ExitCode::kUsage, CodeName(Code::kInvalidArgument), text);
+    std::istringstream said(ended->out);
+    std::string first;
+    std::getline(said, first);
+    std::vector<std::string> further;
+    for (std::string line; std::getline(said, line);) further.push_back(line);
+    return output.Fail(ExitCode::kUsage, CodeName(Code::kInvalidArgument), first, further);
   }
   if (output.json()) {
     output.Json({{"good", true}});
@@ -192,6 +197,7 @@ ExitCode LogLevelOf(const GlobalOptions& global, const std::string& level, bool 
   for (const wire::MemberStatus& member : members) addresses.push_back(AddressOf(member));
   const Json arguments = level.empty() ? Json::object() : Json{{"level", level}};
   const auto answers = AskEachJson(global, addresses, "log.level", arguments);
+  if (const auto refusal = RefusalAmong(answers)) return output.Fail(*refusal);
   Json nodes = Json::array();
   ExitCode exit = ExitCode::kOk;
   for (size_t i = 0; i < members.size(); ++i) {

@@ -136,6 +136,7 @@ ExitCode Bundle(const GlobalOptions& global, const BundleOptions& options) {
   for (const char* call : {"process.show", "config.show", "cluster.show", "cluster.ring",
                            "repair.status", "hints.show", "tasks.show", "fault.show"}) {
     auto answers = AskEachJson(global, addresses, call, Json::object());
+    if (const auto refusal = RefusalAmong(answers)) return output.Fail(*refusal);
     for (size_t i = 0; i < members.size(); ++i) {
       if (answers[i]) {
         files.push_back(JsonFile(fmt::format("nodes/{}/{}.json", members[i].name, call),

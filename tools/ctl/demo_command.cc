@@ -85,11 +85,12 @@ class Demo {
     shell.globals = GlobalWords(ours);
     for (const Verb& verb : kVerbs) shell.own_names.emplace_back(verb.name);
     shell.own = [this](const Words& words) { return Run(words); };
-    shell.greeting = fmt::format(
-        "{} nodes in three zones, {} keys, and clients that fill carts {} times a second.\n"
-        "Break it: \\kill 2, \\partition 1,2|3..., then status and \\siblings; \\heal mends it.\n"
-        "\\help lists more, Ctrl-D ends it all.",
-        options_.nodes, options_.keys, options_.rate);
+    shell.greeting = {fmt::format("{} nodes in three zones, {} keys, and clients that update "
+                                  "shopping carts {} times a second.",
+                                  options_.nodes, options_.keys, options_.rate),
+                      "Try \\kill 2 or \\partition 1,2|3..., then status and \\siblings; \\heal "
+                      "undoes the damage.",
+                      "\\help lists more commands; Ctrl-D ends the demo."};
     return RunShell(shell, output_);
   }
 
@@ -390,7 +391,7 @@ class Demo {
   }
 
   ExitCode Help(const Words&) {
-    output_.Line(kHelp);
+    output_.Page(kHelp);
     return ExitCode::kOk;
   }
 

@@ -11,9 +11,7 @@
 #include "insight/doctor.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/command.h"
-#include "tools/ctl/paint.h"
 #include "tools/ctl/session.h"
-#include "tools/ctl/wrap.h"
 
 namespace eddy::tools {
 
@@ -104,13 +102,11 @@ ExitCode Doctor(const GlobalOptions& global) {
   } else {
     for (const insight::Finding& finding : findings) {
       if (output.quiet() && finding.weight == insight::Weight::kGood) continue;
-      output.Line(
-          Fitted(fmt::format("{}  {:<14} {}",
-                             Painted(output, PaintOf(finding.weight),
-                                     fmt::format("{:<7}", insight::WeightName(finding.weight))),
-                             finding.subject, finding.text)));
+      output.Paragraph(PaintOf(finding.weight),
+                       fmt::format("{:<7}", insight::WeightName(finding.weight)),
+                       fmt::format("  {:<14} {}", finding.subject, finding.text));
       if (!finding.advice.empty())
-        output.Line(Fitted(output.Typed(fmt::format("{:24} > {}", "", finding.advice))));
+        output.Paragraph(output.Typed(fmt::format("{:24} > {}", "", finding.advice)));
     }
     output.Note(fmt::format("{} problem{}, {} warning{}", count(insight::Weight::kProblem),
                             count(insight::Weight::kProblem) == 1 ? "" : "s",

@@ -12,6 +12,7 @@
 #include "client/client.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/session.h"
+#include "tools/json_input.h"
 #include "wire/hello.h"
 
 namespace eddy::tools {
@@ -44,7 +45,8 @@ std::vector<Result<Answer>> AskEach(const GlobalOptions& global,
       answer = std::unexpected(answers[i].error());
     } else {
       try {
-        answer = read(Json::parse(*answers[i]), i);
+        if (Json json = ParseNodeAnswer(*answers[i]); !json.is_null())
+          answer = read(std::move(json), i);
       } catch (const Json::exception&) {
         // As it was.
       }

@@ -22,7 +22,7 @@
 #include "base/text.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/command_again.h"
-#include "tools/ctl/wrap.h"
+#include "tools/migrate/url.h"
 #include "wire/hello.h"
 
 namespace eddy::tools {
@@ -58,6 +58,12 @@ void AddGlobalOptions(Verb program, GlobalOptions* options, bool* json, bool* qu
       .Take("--node", &options->nodes,
             "A node to ask, HOST[:PORT]; several (repeated, or with commas) are tried in turn")
       .List()
+      .Check([](const std::string& node) {
+        return std::string(
+            node.contains('@')
+                ? "expected HOST[:PORT] without a login; pass that with --user and --password-file"
+                : "");
+      })
       .FromEnvironment("EDDY_NODE")
       .Value("HOST[:PORT] [127.0.0.1:7400] (env EDDY_NODE)");
   program
@@ -76,7 +82,8 @@ void AddGlobalOptions(Verb program, GlobalOptions* options, bool* json, bool* qu
   program
       .Read(
           "--ca",
-          [files, load](const std::string& file) {
+          [options, files, load](const std::string& file) {
+            options->credential_words.insert(options->credential_words.end(), {"--ca", file});
             files->authority = file == "system" ? std::string() : file;
             return load();
           },
@@ -87,7 +94,8 @@ void AddGlobalOptions(Verb program, GlobalOptions* options, bool* json, bool* qu
   program
       .Read(
           "--cert",
-          [files, load](const std::string& file) {
+          [options, files, load](const std::string& file) {
+            options->credential_words.insert(options->credential_words.end(), {"--cert", file});
             files->certificate = file;
             files->key = std::filesystem::path(file).replace_extension(".key");
             return load();
@@ -98,7 +106,11 @@ void AddGlobalOptions(Verb program, GlobalOptions* options, bool* json, bool* qu
   program
       .Read(
           "--password-file",
-          [options](const std::string& file) { return ReadPassword(file, &options->password); },
+          [options](const std::string& file) {
+            options->credential_words.insert(options->credential_words.end(),
+                                             {"--password-file", file});
+            return ReadPassword(file, &options->password);
+          },
           "A file whose first line is the password; otherwise it is in EDDY_PASSWORD")
       .Value("FILE");
   if (const char* const password = std::getenv("EDDY_PASSWORD")) options->password = password;
@@ -180,7 +192,9 @@ std::string ExplainExtra(const CommandTree& program, const CommandLine::Reading&
                          std::span<char* const> words) {
   const std::string& word = read.extras.front();
   if (word.size() > 1 && word.starts_with('-')) {
-    const std::string name = word.substr(0, word.find('='));
+    // Other clients take a password as -aPASSWORD or -pPASSWORD.
+    const bool may_hold_password = word.starts_with("-a") || word.starts_with("-p");
+    const std::string name = word.substr(0, may_hold_password ? 2 : word.find('='));
     if (StandsBehindDashes(words, word)) {
       return fmt::format("{} stands behind --, where nothing is an option: put it before the --",
                          Quoted(name));
@@ -190,16 +204,26 @@ std::string ExplainExtra(const CommandTree& program, const CommandLine::Reading&
                        name.starts_with("--") ? "" : " (a value that begins with - goes after --)");
   }
   if (read.verb.empty()) {
-    return fmt::format("unknown verb {}{}", Quoted(word), DidYouMean(word, NamesOf(program.parts)));
+    return fmt::format("unknown verb {}{}", Quoted(WithoutPassword(word)),
+                       DidYouMean(word, NamesOf(program.parts)));
   }
   return fmt::format("{} is one word too many for {}: put quotes around a value with spaces",
-                     Quoted(word), Joined(read.verb));
+                     Quoted(WithoutPassword(word)), Joined(read.verb));
+}
+
+// The option parser repeats words of the command line in its messages.
+std::string HidePasswords(std::string message, std::span<char* const> words) {
+  for (const std::string_view word : words) {
+    const std::string_view value = word.starts_with("--") ? word.substr(word.find('=') + 1) : word;
+    const size_t at = message.find(value);
+    if (at != std::string::npos) message.replace(at, value.size(), WithoutPassword(value));
+  }
+  return message;
 }
 
 ExitCode UsageError(const Output& output, const Words& verb, const std::string& text) {
-  return output.Fail(
-      ExitCode::kUsage, CodeName(Code::kInvalidArgument),
-      fmt::format("{}\nSee: eddyctl help{}{}", text, verb.empty() ? "" : " ", Joined(verb)));
+  return output.Fail(ExitCode::kUsage, CodeName(Code::kInvalidArgument), text,
+                     {fmt::format("See: eddyctl help{}{}", verb.empty() ? "" : " ", Joined(verb))});
 }
 
 ExitCode ShowHelp(const CommandLine& line, const Words& verb, const Output& output) {
@@ -210,7 +234,7 @@ ExitCode ShowHelp(const CommandLine& line, const Words& verb, const Output& outp
         output, {},
         fmt::format("unknown verb {}{}", Quoted(name), DidYouMean(name, NamesOf(program.parts))));
   }
-  output.Line(Fitted(line.Help(verb)));
+  output.Page(line.Help(verb));
   return ExitCode::kOk;
 }
 
@@ -312,7 +336,7 @@ ExitCode Main(int argc, char** argv) {
   if (!read.extras.empty()) {
     return UsageError(output, read.verb, ExplainExtra(program, read, words));
   }
-  if (!read.wrong.empty()) return UsageError(output, read.verb, read.wrong);
+  if (!read.wrong.empty()) return UsageError(output, read.verb, HidePasswords(read.wrong, words));
   if (version) return ShowVersion(output);
   if (read.verb.empty()) {
     return UsageError(output, {}, "no verb: say what to do, such as eddyctl status");

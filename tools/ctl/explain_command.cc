@@ -2,6 +2,7 @@
 // and whether that is all the same.
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -23,7 +24,6 @@
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
 #include "tools/ctl/staleness_calls.h"
-#include "tools/ctl/wrap.h"
 
 namespace eddy::tools {
 
@@ -105,8 +105,8 @@ void PrintRecord(const Output& output, const Json& record, std::string_view inde
   }
 }
 
-std::vector<NodeOfKey> AskNodes(const GlobalOptions& global, const wire::NodeStatus& status,
-                                const ExplainOptions& options, uint32_t partition) {
+Result<std::vector<NodeOfKey>> AskNodes(const GlobalOptions& global, const wire::NodeStatus& status,
+                                        const ExplainOptions& options, uint32_t partition) {
   std::vector<NodeOfKey> nodes;
   const std::vector<AskedMember> members = MembersOf(status);
   const Json key = {{"bucket_base64", EncodeBase64(options.bucket, Base64::kStandard)},
@@ -116,12 +116,14 @@ std::vector<NodeOfKey> AskNodes(const GlobalOptions& global, const wire::NodeSta
     static_cast<void>(json.at("hints"));
     return json;
   });
+  if (const auto refusal = RefusalAmong(shown)) return std::unexpected(*refusal);
   std::vector<AskedMember> answering;
   for (size_t i = 0; i < members.size(); ++i) {
     if (shown[i]) answering.push_back(members[i]);
   }
   const auto repair = AskEach<Json>(global, answering, "repair.status", Json::object(),
                                     [](Json json, size_t) { return json; });
+  if (const auto refusal = RefusalAmong(repair)) return std::unexpected(*refusal);
   size_t answered = 0;
   for (size_t i = 0; i < members.size(); ++i) {
     NodeOfKey node{.id = members[i].id, .name = members[i].name, .shown = std::move(shown[i])};
@@ -143,7 +145,9 @@ ExitCode Show(const GlobalOptions& global, const ExplainOptions& options) {
   const ring::Token token = ring::TokenOf(options.bucket, options.key);
   const uint32_t partition = layout->PartitionOf(token).value;
 
-  const std::vector<NodeOfKey> nodes = AskNodes(global, *status, options, partition);
+  const auto asked_nodes = AskNodes(global, *status, options, partition);
+  if (!asked_nodes) return output.Fail(asked_nodes.error());
+  const std::vector<NodeOfKey>& nodes = *asked_nodes;
   // Any of those that answer knows the bucket and the ring.
   const auto answers =
       std::ranges::find_if(nodes, [](const NodeOfKey& node) { return node.shown.has_value(); });
@@ -169,7 +173,8 @@ ExitCode Show(const GlobalOptions& global, const ExplainOptions& options) {
   const insight::KeyVerdict& verdict = explained.verdict;
   const std::optional<uint64_t>& proven = explained.proven_ms_ago;
 
-  const auto staleness = AskStaleness(global, *status);
+  const auto staleness =
+      AskStaleness(global, *status).value_or(std::map<std::string, insight::BucketStaleness>());
   const auto stale = staleness.find(options.bucket);
 
   if (output.json()) {
@@ -182,9 +187,9 @@ ExitCode Show(const GlobalOptions& global, const ExplainOptions& options) {
     return ExitCode::kOk;
   }
 
-  output.Line(Fitted(fmt::format("{} in bucket {}: token {:016x}, partition {} of {}, N = {}",
-                                 Quoted(options.key), Quoted(options.bucket), token.value,
-                                 partition, layout->partition_count(), asked.n)));
+  output.Paragraph(fmt::format("{} in bucket {}: token {:016x}, partition {} of {}, N = {}",
+                               Quoted(options.key), Quoted(options.bucket), token.value, partition,
+                               layout->partition_count(), asked.n));
   for (const OwnersOfKey::ByLayout& by : ring->layouts) {
     const bool changing = ring->layouts.size() > 1;
     output.Line(fmt::format("owners{}: {}",
@@ -230,17 +235,17 @@ ExitCode Show(const GlobalOptions& global, const ExplainOptions& options) {
     output.Line(fmt::format("The partition was found equal on all its owners {} ago.",
                             FormatSeconds(*proven / 1000)));
   } else {
-    output.Line(Fitted(all_answer
-                           ? "The partition has not been found equal on all its owners since one "
-                             "of them started."
-                           : "Whether the partition is equal on all its owners is not known while "
-                             "one of them does not answer."));
+    output.Paragraph(all_answer
+                         ? "The partition has not been found equal on all its owners since one "
+                           "of them started."
+                         : "Whether the partition is equal on all its owners is not known while "
+                           "one of them does not answer.");
   }
   output.Line(verdict.converged ? "Converged." : "Not converged.");
-  for (const std::string& sentence : verdict.sentences) output.Line(Fitted(output.Typed(sentence)));
+  for (const std::string& sentence : verdict.sentences) output.Paragraph(output.Typed(sentence));
   if (stale == staleness.end()) return ExitCode::kOk;
   if (const std::string said = insight::SayStaleness(stale->second); !said.empty()) {
-    output.Line(Fitted(fmt::format("In this bucket {}.", said)));
+    output.Paragraph(fmt::format("In this bucket {}.", said));
   }
   return ExitCode::kOk;
 }

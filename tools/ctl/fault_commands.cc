@@ -9,6 +9,7 @@
 
 #include "tools/ctl/command.h"
 #include "tools/ctl/session.h"
+#include "tools/json_input.h"
 
 namespace eddy::tools {
 
@@ -21,7 +22,7 @@ Result<Json> AskNode(const GlobalOptions& global, const std::string& call, const
   if (!addresses) return std::unexpected(addresses.error());
   const auto said = AskAdminOfAll(global, {addresses->front()}, call, arguments.dump());
   if (!said[0]) return std::unexpected(said[0].error());
-  return Json::parse(*said[0], nullptr, false);
+  return ParseNodeAnswer(*said[0]);
 }
 
 struct FaultOptions {
@@ -32,7 +33,9 @@ struct FaultOptions {
 
 ExitCode SetFaults(const GlobalOptions& global, const FaultOptions& options) {
   const Output& output = global.output;
-  const Json rules = Json::parse(options.rules, nullptr, false);
+  const auto parsed = ParseJsonInput(options.rules, kArgumentJsonLimits);
+  if (!parsed && parsed.error().code == Code::kTooLarge) return output.Fail(parsed.error());
+  const Json rules = parsed.value_or(Json());
   if (!rules.is_array()) {
     return output.Fail(ExitCode::kUsage, CodeName(Code::kInvalidArgument),
                        "RULES must be a JSON list, such as '[{\"peer\":\"n3\",\"drop\":true}]'; an "

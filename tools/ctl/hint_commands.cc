@@ -88,6 +88,7 @@ ExitCode ShowHints(const GlobalOptions& global) {
   const Owners owners(*status);
   const std::vector<AskedMember> members = MembersOf(*status);
   const auto said = AskHints(global, members);
+  if (const auto refusal = RefusalAmong(said)) return output.Fail(*refusal);
 
   Json rows = Json::array();
   Json silent = Json::array();
@@ -169,6 +170,7 @@ ExitCode WaitForHints(const GlobalOptions& global) {
   size_t total = 0;
   const auto waited = WaitFor(output, "owners", [&]() -> Result<HowFar> {
     const auto said = AskHints(global, members);
+    if (const auto refusal = RefusalAmong(said)) return std::unexpected(*refusal);
     size_t left = 0;
     for (size_t i = 0; i < members.size(); ++i) {
       if (!said[i]) {

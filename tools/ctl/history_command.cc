@@ -18,7 +18,6 @@
 #include "tools/ctl/member_calls.h"
 #include "tools/ctl/session.h"
 #include "tools/ctl/settings_calls.h"
-#include "tools/ctl/wrap.h"
 
 namespace eddy::tools {
 
@@ -70,6 +69,7 @@ ExitCode ShowAllHistory(const GlobalOptions& global) {
   const auto settings = AskJson(global, node, "settings.show", Json::object());
   if (!settings) return output.Fail(settings.error());
   const auto noted = AskJson(global, node, "cluster.events", Json::object());
+  if (IsRefusal(noted)) return output.Fail(noted.error());
   if (!noted) output.Note("without restarts and faults: " + noted.error().text);
   try {
     const Json events = noted ? noted->at("events") : Json::array();
@@ -96,7 +96,7 @@ ExitCode ShowAllHistory(const GlobalOptions& global) {
     if (rows.size() == 1) {
       output.Line("nothing was noted yet");
     } else {
-      for (const std::string& line : FormatTable(rows)) output.Line(Fitted(line));
+      for (const std::string& line : FormatTable(rows)) output.Paragraph(line);
     }
     return ExitCode::kOk;
   } catch (const Json::exception&) {

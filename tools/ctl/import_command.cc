@@ -210,7 +210,8 @@ Result<OpenedFile> OpenFile(const std::string& path, const Wait& wait) {
   OpenedFile file{
       .fd = Descriptor(is_input ? dup(STDIN_FILENO) : open(path.c_str(), O_RDONLY | O_CLOEXEC))};
   if (file.fd.get() < 0) {
-    return Fail(Code::kIo, fmt::format("cannot open {}: {}", path, std::strerror(errno)));
+    return Fail(Code::kIo,
+                fmt::format("cannot open {}: {}", WithoutPassword(path), std::strerror(errno)));
   }
   while (file.begun.size() < rdb::kMagicBytes) {
     if (wait != nullptr) {
@@ -371,9 +372,9 @@ class ImportCommand {
       from_.keys = *std::move(source);
       return {};
     }
-    return Fail(
-        Code::kInvalidArgument,
-        fmt::format("{}:// is not known: there are redis://, rediss:// and riak://", scheme));
+    return Fail(Code::kInvalidArgument,
+                fmt::format("{}:// is not known: there are redis://, rediss:// and riak://",
+                            WithoutPassword(scheme)));
   }
 
   void TellOfOthers() const {

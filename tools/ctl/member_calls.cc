@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <optional>
 #include <set>
 #include <thread>
 #include <utility>
@@ -12,6 +11,7 @@
 
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/wait.h"
+#include "tools/json_input.h"
 
 namespace eddy::tools {
 
@@ -28,17 +28,18 @@ struct Moving {
   std::set<std::string> awaited;
 };
 
-// Nothing, where nobody answers that is a member.
-std::optional<Moving> LookAtMoves(const GlobalOptions& global,
-                                  const std::vector<client::Address>& addresses) {
+// kUnavailable if no member answers.
+Result<Moving> LookAtMoves(const GlobalOptions& global,
+                           const std::vector<client::Address>& addresses) {
   Moving moving;
   std::vector<Json> answers;
   for (const auto& said : AskAdminOfAll(global, addresses, "cluster.show", "{}")) {
+    if (IsRefusal(said)) return std::unexpected(said.error());
     if (!said) continue;
-    Json json = Json::parse(*said, nullptr, false);
+    Json json = ParseNodeAnswer(*said);
     if (json.is_object() && json.value("member", false)) answers.push_back(std::move(json));
   }
-  if (answers.empty()) return std::nullopt;
+  if (answers.empty()) return Fail(Code::kUnavailable, "no member answers");
   const Json* newest = nullptr;
   for (const Json& answer : answers) {
     const uint64_t version = answer.at("versions").back().get<uint64_t>();
@@ -87,7 +88,7 @@ ExitCode WaitUntilSettled(const GlobalOptions& global,
   const auto waited = WaitFor(output, "comparisons", [&]() -> Result<HowFar> {
     try {
       auto now = LookAtMoves(global, addresses);
-      if (!now) return Fail(Code::kUnavailable, "no member answers");
+      if (!now) return std::unexpected(now.error());
       moving = *std::move(now);
     } catch (const Json::exception&) {
       return std::unexpected(kUnreadable);
@@ -120,11 +121,11 @@ ExitCode Watch(const GlobalOptions& global, const std::function<ExitCode()>& sho
   CatchInterrupt();
   for (bool first = true; !Interrupted(); first = false) {
     if (global.output.out_is_terminal() && !global.output.json()) {
-      fmt::print("\033[H\033[2J");  // an empty screen
+      global.output.ClearScreen();
     } else if (!first && !global.output.json()) {
       global.output.Line("");
     }
-    show();
+    if (show() == ExitCode::kRefused) return ExitCode::kRefused;
     std::fflush(stdout);
     for (int look = 0; look < kLooksBetween && !Interrupted(); ++look) {
       std::this_thread::sleep_for(kLookEvery);

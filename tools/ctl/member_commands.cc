@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "base/figures.h"
 #include "base/table.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/member_calls.h"
@@ -96,12 +97,12 @@ ExitCode ShowMembers(const GlobalOptions& global) {
         output.Advice(
             fmt::format("{0} asks to join, and there is a {0} already: if that one is lost "
                         "for ever, 'eddyctl cluster replace {0} {0} --force'",
-                        name));
+                        ShellQuoted(name)));
       } else {
         output.Advice(
             fmt::format("{0} asks to join: let it in with 'eddyctl cluster join {0}', or let it "
                         "take over from a member with 'eddyctl cluster replace' and both names",
-                        name));
+                        ShellQuoted(name)));
       }
     }
     return ExitCode::kOk;

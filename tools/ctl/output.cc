@@ -1,10 +1,12 @@
 #include "tools/ctl/output.h"
 
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
+#include <cstdlib>
 #include <cstring>
 #include <utility>
 
@@ -12,6 +14,8 @@
 #include <nlohmann/json.hpp>
 
 #include "tools/backup/json_lines.h"
+#include "tools/ctl/terminal_text.h"
+#include "tools/ctl/wrap.h"
 
 namespace eddy::tools {
 
@@ -21,19 +25,65 @@ void Write(std::FILE* stream, std::string_view text) {
   std::fwrite(text.data(), 1, text.size(), stream);
 }
 
+void WriteLine(std::FILE* stream, std::string_view text) {
+  Write(stream, text);
+  Write(stream, "\n");
+}
+
+std::string FitToTerminal(std::string_view text) {
+  winsize window{};
+  const bool known = ioctl(STDOUT_FILENO, TIOCGWINSZ, &window) == 0 && window.ws_col > 0;
+  return known ? Wrapped(text, window.ws_col) : std::string(text);
+}
+
+std::string Painted(Paint paint, std::string_view text) {
+  const char* const no_color = std::getenv("NO_COLOR");
+  if (no_color != nullptr && *no_color != '\0') return std::string(text);
+  const int code = paint == Paint::kGood ? 32 : paint == Paint::kWarning ? 33 : 31;
+  return fmt::format("\033[{}m{}\033[0m", code, text);
+}
+
+// A node refuses a failed TLS handshake and a missing right with the same code.
+std::string HowToGetAccess(std::string_view refusal) {
+  if (refusal.contains("TLS") || refusal.contains("certificate")) {
+    return "To connect with TLS, pass --ca FILE, and --cert FILE for a client certificate.";
+  }
+  return "The node refused the request. Log in as a user who has this right: --user NAME with "
+         "--password-file FILE or EDDY_PASSWORD, or --cert FILE.";
+}
+
 }  // namespace
 
 Output::Output()
     : out_is_terminal_(isatty(STDOUT_FILENO) == 1), err_is_terminal_(isatty(STDERR_FILENO) == 1) {}
 
 void Output::Value(std::string_view bytes) const {
-  Write(stdout, bytes);
-  if (out_is_terminal_ && !bytes.ends_with('\n')) Write(stdout, "\n");
+  if (!out_is_terminal_) return Write(stdout, bytes);
+  if (bytes.ends_with('\n')) bytes.remove_suffix(1);
+  WriteLine(stdout, TerminalText(bytes, LineBreaks::kKeep));
 }
 
 void Output::Line(std::string_view text) const {
-  Write(stdout, text);
-  Write(stdout, "\n");
+  if (!out_is_terminal_) return WriteLine(stdout, text);
+  WriteLine(stdout, TerminalText(text));
+}
+
+void Output::Paragraph(std::string_view text) const {
+  if (!out_is_terminal_) return WriteLine(stdout, text);
+  WriteLine(stdout, FitToTerminal(TerminalText(text)));
+}
+
+void Output::Paragraph(Paint paint, std::string_view head, std::string_view rest) const {
+  if (!out_is_terminal_) return WriteLine(stdout, fmt::format("{}{}", head, rest));
+  WriteLine(stdout, FitToTerminal(Painted(paint, TerminalText(head)) + TerminalText(rest)));
+}
+
+void Output::Page(std::string_view text) const {
+  WriteLine(stdout, FitToTerminal(TerminalText(text, LineBreaks::kKeep)));
+}
+
+void Output::ClearScreen() const {
+  if (out_is_terminal_) Write(stdout, "\033[H\033[J");
 }
 
 void Output::Json(const nlohmann::ordered_json& json) const { Line(ToText(json)); }
@@ -60,35 +110,38 @@ std::string Output::Typed(std::string_view text) const {
   return typed;
 }
 
-void Output::Aside(std::string_view text) const {
-  Write(stderr, Typed(text));
-  Write(stderr, "\n");
-}
+void Output::Aside(std::string_view text) const { WriteLine(stderr, TerminalText(Typed(text))); }
 
 void Output::Note(std::string_view text) const {
   if (!quiet_) Aside(text);
 }
 
-ExitCode Output::Fail(const Error& error, ExitCode exit_code) const {
-  return Fail(exit_code, CodeName(error.code), error.text);
+ExitCode Output::Fail(const Error& error, ExitCode exit_code,
+                      std::vector<std::string> details) const {
+  if (error.code == Code::kDenied) details.push_back(HowToGetAccess(error.text));
+  return Fail(exit_code, CodeName(error.code), error.text, details);
 }
 
-ExitCode Output::Fail(ExitCode exit_code, std::string_view code_name,
-                      std::string_view untyped) const {
-  const std::string text = Typed(untyped);
+ExitCode Output::Fail(ExitCode exit_code, std::string_view code_name, std::string_view untyped,
+                      const std::vector<std::string>& details) const {
+  std::string text = Typed(untyped);
+  std::string shown = TerminalText(text);
+  for (const std::string& detail : details) {
+    text += "\n" + Typed(detail);
+    shown += "\n" + TerminalText(Typed(detail));
+  }
   if (json_) {
     Json({{"error",
            {{"code", code_name}, {"exit_code", static_cast<int>(exit_code)}, {"text", text}}}});
   }
-  Write(stderr, fmt::format("eddyctl: {}\n", text));
+  Write(stderr, fmt::format("eddyctl: {}\n", shown));
   return exit_code;
 }
 
 ExitCode Output::Finish(ExitCode exit_code) const {
   const bool failed = std::ferror(stdout) != 0;
   if (std::fflush(stdout) == 0 && !failed) return exit_code;
-  Write(stderr,
-        fmt::format("eddyctl: the answer could not be written: {}\n", std::strerror(errno)));
+  Write(stderr, fmt::format("eddyctl: cannot write the output: {}\n", std::strerror(errno)));
   return exit_code == ExitCode::kOk ? ExitCode::kFailed : exit_code;
 }
 

@@ -1,6 +1,10 @@
 // Where a command's answer goes: values and results to standard output, everything else to standard
 // error. A value is written as it is when somebody else reads it, and gets a newline on a terminal.
 // With --json standard output carries JSON and nothing else, also for errors. One thread.
+//
+// This is the one place that keeps users' bytes from controlling a terminal: every text is escaped
+// (tools/ctl/terminal_text.h) on standard error, and on standard output if that is a terminal. So
+// callers pass names as they are, and never put line breaks or colours into a text themselves.
 #pragma once
 
 #include <string>
@@ -13,6 +17,8 @@
 #include "tools/ctl/exit_code.h"
 
 namespace eddy::tools {
+
+enum class Paint { kGood, kWarning, kBad };
 
 class Output {
  public:
@@ -31,11 +37,19 @@ class Output {
   void SetAdvice(std::string options, std::vector<std::string> verbs);
   std::string Typed(std::string_view text) const;
 
-  // A stored value, byte for byte.
+  // A stored value: byte for byte, except that a terminal gets no controls but line breaks.
   void Value(std::string_view bytes) const;
   // A line of the answer; Advice: one that may name commands.
   void Line(std::string_view text) const;
   void Advice(std::string_view text) const { Line(Typed(text)); }
+  // A line of prose, wrapped to the terminal's width. The overload colours its beginning, `head`,
+  // unless NO_COLOR is set.
+  void Paragraph(std::string_view text) const;
+  void Paragraph(Paint paint, std::string_view head, std::string_view rest = {}) const;
+  // Several lines that hold no user's text, such as help.
+  void Page(std::string_view text) const;
+  // On a terminal only.
+  void ClearScreen() const;
   void Json(const nlohmann::ordered_json& json) const;
   // What was asked for beside the answer, to standard error.
   void Aside(std::string_view text) const;
@@ -44,8 +58,11 @@ class Output {
 
   // Says what went wrong (with --json also as an object) and gives the exit code for it.
   ExitCode Fail(const Error& error) const { return Fail(error, ExitCodeOf(error.code)); }
-  ExitCode Fail(const Error& error, ExitCode exit_code) const;
-  ExitCode Fail(ExitCode exit_code, std::string_view code_name, std::string_view text) const;
+  // `details` are further lines, such as the next step. A refused login gets one by default.
+  ExitCode Fail(const Error& error, ExitCode exit_code,
+                std::vector<std::string> details = {}) const;
+  ExitCode Fail(ExitCode exit_code, std::string_view code_name, std::string_view text,
+                const std::vector<std::string>& details = {}) const;
 
   // Ends the answer: kFailed, with a word on standard error, where a part of it could not be
   // written (a full disk, a reader that left).

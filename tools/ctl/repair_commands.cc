@@ -49,6 +49,7 @@ ExitCode ShowRepair(const GlobalOptions& global, bool each) {
   if (!status) return output.Fail(status.error());
   const std::vector<AskedMember> members = MembersOf(*status);
   auto states = AskStates(global, members, {});
+  if (const auto refusal = RefusalAmong(states)) return output.Fail(*refusal);
   std::vector<insight::NodeRepair> said;
   for (size_t i = 0; i < members.size(); ++i) {
     said.push_back({.node = members[i].name, .state = std::move(states[i])});
@@ -119,6 +120,7 @@ ExitCode WaitUntilEqual(const GlobalOptions& global, std::optional<uint32_t> onl
   HowFar far;
   const auto waited = WaitFor(output, "partitions", [&]() -> Result<HowFar> {
     const auto said = AskStates(global, members, begun_at_us);
+    if (const auto refusal = RefusalAmong(said)) return std::unexpected(*refusal);
     for (size_t i = 0; i < members.size(); ++i) {
       if (said[i]) continue;
       return Fail(Code::kUnavailable, fmt::format("{} {}: what it owns cannot be compared",
@@ -131,6 +133,7 @@ ExitCode WaitUntilEqual(const GlobalOptions& global, std::optional<uint32_t> onl
     far.ended = far.done == far.total;
     return far;
   });
+  if (IsRefusal(waited)) return output.Fail(waited.error());
   if (!waited) return output.Fail(waited.error(), ExitCode::kUnhealthy);
   if (waited->interrupted) {
     output.Note(
@@ -182,6 +185,7 @@ ExitCode Repair(const GlobalOptions& global, const RepairOptions& options) {
         return Begun{json.at("begun").get<uint64_t>(), json.at("begun_at_us").get<int64_t>()};
       });
 
+  if (const auto refusal = RefusalAmong(said)) return output.Fail(*refusal);
   uint64_t comparisons = 0;
   std::vector<std::string> failed;
   std::optional<Code> code;

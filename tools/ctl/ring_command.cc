@@ -14,6 +14,7 @@
 #include "tools/ctl/command.h"
 #include "tools/ctl/member_calls.h"
 #include "tools/ctl/session.h"
+#include "tools/json_input.h"
 
 namespace eddy::tools {
 
@@ -145,7 +146,7 @@ ExitCode ShowPartitions(const GlobalOptions& global, const RingOptions& options)
       std::move(AskAdminOfAll(global, self, "cluster.ring", arguments.dump()).front());
   if (!answer) return output.Fail(answer.error());
   try {
-    const Json named = NamedRing(Json::parse(*answer));
+    const Json named = NamedRing(ParseNodeAnswer(*answer));
     if (output.json()) {
       output.Json(named);
     } else {

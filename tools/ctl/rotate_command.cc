@@ -22,6 +22,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include "base/figures.h"
 #include "tls/issue.h"
 #include "tools/ctl/command.h"
 
@@ -185,19 +186,19 @@ Result<Step> TakeStep(const RotateOptions& options, ReplacedFiles* files) {
   const std::string next_key = TextOfFile(folder / kNextKeyFile);
   if (authorities.empty() || key.empty()) {
     return Fail(Code::kInvalidArgument,
-                fmt::format("there is no authority in {0}: name the folder of ca.crt and ca.key by "
-                            "--dir, or make one by 'eddyctl cert ca --dir {0}'",
-                            options.folder));
+                fmt::format("there is no CA in {}; pass the directory of ca.crt and ca.key with "
+                            "--dir, or create a CA: eddyctl cert ca --dir {}",
+                            options.folder, ShellQuoted(options.folder)));
   }
-  const std::string again = fmt::format("--dir {}", options.folder);
+  const std::string again = fmt::format("--dir {}", ShellQuoted(options.folder));
   const std::string& current = authorities.front();
   if (options.authority.empty()) {
     auto renewed = RenewAll(options, {.certificate = current, .key = key}, authorities, files);
     if (!renewed) return std::unexpected(renewed.error());
     if (renewed->names.empty()) {
       return Fail(Code::kInvalidArgument,
-                  fmt::format("there is no certificate in {} that this authority has signed: "
-                              "'eddyctl cert node NAME {}' makes one",
+                  fmt::format("there is no certificate in {} that this CA signed; to issue one: "
+                              "eddyctl cert node NAME {}",
                               options.folder, again));
     }
     return Step{*std::move(renewed),
@@ -205,33 +206,30 @@ Result<Step> TakeStep(const RotateOptions& options, ReplacedFiles* files) {
   }
   if (options.authority == "add") {
     if (authorities.size() > 1) {
-      return NotYet(
-          fmt::format("another authority has been added already: go on with 'eddyctl "
-                      "cert rotate --authority {} {}'",
-                      next_key.empty() ? "drop" : "use", again));
+      return NotYet(fmt::format(
+          "a second CA was already added; continue with: eddyctl cert rotate --authority {} {}",
+          next_key.empty() ? "drop" : "use", again));
     }
     const auto next = tls::NextAuthority(current, kNextAuthorityDays);
     if (!next) return std::unexpected(next.error());
     files->Put(kNextKeyFile, next->key, 0600);
     files->Put(kAuthorityFile, current + next->certificate, 0644);
     return Step{{},
-                fmt::format("ca.crt has two authorities now: put it in the place of the old one at "
-                            "every node and client. When all have it: 'eddyctl cert rotate "
-                            "--authority use {}'",
+                fmt::format("ca.crt now holds two CAs. Copy it to every node and client, then run: "
+                            "eddyctl cert rotate --authority use {}",
                             again)};
   }
   if (authorities.size() != 2) {
-    return NotYet(
-        fmt::format("there is no second authority in ca.crt: 'eddyctl cert rotate "
-                    "--authority add {}' makes one",
-                    again));
+    return NotYet(fmt::format(
+        "there is no second CA in ca.crt; to add one: eddyctl cert rotate --authority add {}",
+        again));
   }
   const std::string& second = authorities.back();
   if (options.authority == "use") {
     if (next_key.empty()) {
       return NotYet(
-          fmt::format("the new authority signs already: when every node and client has "
-                      "its new files, 'eddyctl cert rotate --authority drop {}'",
+          fmt::format("the new CA already signs; when every node and client has its new files, "
+                      "run: eddyctl cert rotate --authority drop {}",
                       again));
     }
     auto renewed = RenewAll(options, {.certificate = second, .key = next_key}, authorities, files);
@@ -240,15 +238,14 @@ Result<Step> TakeStep(const RotateOptions& options, ReplacedFiles* files) {
     files->Put(kAuthorityFile, second + current, 0644);
     files->Remove(kNextKeyFile);
     return Step{*std::move(renewed),
-                fmt::format("The new authority has signed them: put them in the place of the old "
-                            "ones. When every node and client has its own: 'eddyctl cert rotate "
-                            "--authority drop {}'",
+                fmt::format("The new CA signed these certificates. Copy them to the nodes and "
+                            "clients, then run: eddyctl cert rotate --authority drop {}",
                             again)};
   }
   if (!next_key.empty()) {
     return NotYet(
-        fmt::format("the old authority has signed what nodes and clients show: first "
-                    "'eddyctl cert rotate --authority use {}'",
+        fmt::format("nodes and clients still use certificates of the old CA; first run: eddyctl "
+                    "cert rotate --authority use {}",
                     again));
   }
   files->Put(kAuthorityFile, current, 0644);

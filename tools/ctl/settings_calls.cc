@@ -90,6 +90,7 @@ Status WaitForSettings(const GlobalOptions& global, uint64_t version) {
        std::this_thread::sleep_for(kAskAgainEvery)) {
     // Of an order that nobody gave there is little to say but the version.
     const auto said = AskEachJson(global, addresses, "settings.show", {{"order", "none"}});
+    if (const auto refusal = RefusalAmong(said)) return std::unexpected(*refusal);
     const bool all = std::ranges::all_of(said, [&](const auto& settings) {
       return settings && settings->value("version", uint64_t{0}) >= version;
     });

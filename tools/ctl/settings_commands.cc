@@ -96,6 +96,7 @@ ExitCode ShowDifferences(const GlobalOptions& global) {
   const auto answers = AskEach<Json>(
       global, members, "config.show", Json::object(),
       [](const Json& config, size_t) { return config.value("not_obeyed", Json::array()); });
+  if (const auto refusal = RefusalAmong(answers)) return output.Fail(*refusal);
   Json nodes = Json::array();
   std::vector<std::string> lines;
   bool all = true;

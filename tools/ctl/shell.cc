@@ -17,6 +17,7 @@
 #include <fmt/format.h>
 
 #include "base/nearest.h"
+#include "tools/migrate/url.h"
 
 namespace eddy::tools {
 
@@ -76,6 +77,13 @@ int RunCommand(std::vector<std::string> words) {
   return WIFEXITED(status) ? WEXITSTATUS(status) : static_cast<int>(ExitCode::kInterrupted);
 }
 
+bool HoldsPassword(std::string_view line) {
+  const auto words = SplitWords(line);
+  return !words || std::ranges::any_of(*words, [](const std::string& word) {
+    return WithoutPassword(word) != word;
+  });
+}
+
 class Shell {
  public:
   Shell(const ShellOptions& options, const Output& output)
@@ -116,7 +124,7 @@ class Shell {
     using_history();
     stifle_history(kHistoryLinesMax);
     if (!options_.history.empty()) read_history(options_.history.c_str());
-    output_.Note(options_.greeting);
+    for (const std::string& line : options_.greeting) output_.Note(line);
   }
 
   void End() {
@@ -136,7 +144,7 @@ class Shell {
       if (read == nullptr) return std::nullopt;
       std::string line(read);
       std::free(read);
-      if (!line.empty() && line.front() != ' ') add_history(line.c_str());
+      if (!line.empty() && line.front() != ' ' && !HoldsPassword(line)) add_history(line.c_str());
       return line;
     }
     std::string line;
@@ -159,7 +167,7 @@ class Shell {
                         fmt::format("there is no {}{}; \\help lists what there is", verb,
                                     nearest ? fmt::format(", did you mean {}?", *nearest) : "")}));
     }
-    if (verb == "help" && words.size() == 1) output_.Line(kHelp);
+    if (verb == "help" && words.size() == 1) output_.Page(kHelp);
     if (verb == "use") return Use(words);
     if (verb == "shell" || verb == "demo") {
       return static_cast<int>(

@@ -27,8 +27,8 @@ struct ShellOptions {
   // (nullopt: it is none of them).
   std::vector<std::string> own_names;
   std::function<std::optional<ExitCode>(const std::vector<std::string>&)> own;
-  std::string greeting;
-  std::string history;  // a file; empty: none is kept
+  std::vector<std::string> greeting;  // lines, shown on a terminal
+  std::string history;                // a file; empty: none is kept
 };
 
 // The words of a line, as a shell of Unix splits it: single and double quotes, and backslashes.

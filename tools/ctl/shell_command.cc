@@ -43,8 +43,8 @@ void AddShellCommands(Verb app, const std::string& footer) {
     options.tree = app.Tree();
     options.globals = GlobalWords(global);
     options.history = HistoryFile();
-    options.greeting =
-        fmt::format("Asking {}. Type help, or Ctrl-D to leave.", fmt::join(global.nodes, ", "));
+    options.greeting = {
+        fmt::format("Using {}. Type help, or Ctrl-D to leave.", fmt::join(global.nodes, ", "))};
     return RunShell(options, global.output);
   });
 
@@ -72,6 +72,7 @@ std::vector<std::string> GlobalWords(const GlobalOptions& global) {
   }
   if (!global.cluster.empty()) words.insert(words.end(), {"--cluster", global.cluster});
   if (!global.user.empty()) words.insert(words.end(), {"--user", global.user});
+  words.insert(words.end(), global.credential_words.begin(), global.credential_words.end());
   if (global.output.json()) words.emplace_back("--json");
   if (global.output.quiet()) words.emplace_back("--quiet");
   return words;

@@ -86,6 +86,7 @@ ExitCode ShowTop(const GlobalOptions& global, const SiblingsOptions& options) {
             records += json.at("records").get<uint64_t>();
             return json;
           }).front());
+      if (IsRefusal(page)) return output.Fail(page.error());
       more = page && page->contains("cursor");
       if (more) arguments["cursor"] = page->at("cursor");
       if (!page) {
@@ -125,10 +126,10 @@ ExitCode ShowTop(const GlobalOptions& global, const SiblingsOptions& options) {
       }
       for (const std::string& line : FormatTable(rows)) output.Line(line);
       const auto& [bucket, key] = top.front().first;
-      output.Advice(fmt::format(
-          "To see the siblings of the first: eddyctl get --all --bucket {} -- {}\nA put or del "
-          "replaces them all",
-          ShellQuoted(bucket), ShellQuoted(key)));
+      output.Advice(
+          fmt::format("To see the siblings of the first key: eddyctl get --all --bucket {} -- {}",
+                      ShellQuoted(bucket), ShellQuoted(key)));
+      output.Line("A put or del replaces all siblings.");
     }
     for (const std::string& line : failed) output.Line(line);
   }

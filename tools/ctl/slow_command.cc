@@ -18,7 +18,6 @@
 #include "tools/ctl/command.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
-#include "tools/ctl/wrap.h"
 
 namespace eddy::tools {
 
@@ -113,6 +112,7 @@ ExitCode ShowSlow(const GlobalOptions& global, const SlowOptions& options) {
   }
   const auto said = AskEach<Json>(global, members, "slow.show", Json::object(),
                                   [](Json json, size_t) { return json; });
+  if (const auto refusal = RefusalAmong(said)) return output.Fail(*refusal);
   std::vector<SlowOne> all;
   Json silent = Json::array();
   uint64_t least_us = UINT64_MAX;
@@ -134,15 +134,15 @@ ExitCode ShowSlow(const GlobalOptions& global, const SlowOptions& options) {
       for (const SlowOne& one : all) operations.push_back(ObjectOf(one));
       output.Json({{"operations", std::move(operations)}, {"silent", silent}});
     } else if (all.empty()) {
-      output.Line(
-          Fitted(least_us == UINT64_MAX
-                     ? "nobody notes what is slow (CONFIG GET slowlog-log-slower-than)"
-                     : fmt::format("nothing took {} or longer of late", InMilliseconds(least_us))));
+      output.Paragraph(
+          least_us == UINT64_MAX
+              ? "nobody notes what is slow (CONFIG GET slowlog-log-slower-than)"
+              : fmt::format("nothing took {} or longer of late", InMilliseconds(least_us)));
     } else {
       std::vector<std::vector<std::string>> rows = {
           {"took", "at", "node", "door", "command", "bucket", "key", "size", "where"}};
       for (const SlowOne& one : all) rows.push_back(RowOf(one));
-      for (const std::string& line : FormatTable(rows)) output.Line(Fitted(line));
+      for (const std::string& line : FormatTable(rows)) output.Paragraph(line);
     }
   } catch (const Json::exception&) {
     return output.Fail(Error{Code::kCorruption, "a node answers what this eddyctl cannot read"});

@@ -8,12 +8,13 @@
 
 namespace eddy::tools {
 
-std::map<std::string, insight::BucketStaleness> AskStaleness(const GlobalOptions& global,
-                                                             const wire::NodeStatus& status) {
+Result<std::map<std::string, insight::BucketStaleness>> AskStaleness(
+    const GlobalOptions& global, const wire::NodeStatus& status) {
   using Json = nlohmann::ordered_json;
   std::vector<Json> answers;
   for (auto& said : AskEach<Json>(global, MembersOf(status), "staleness.show", Json::object(),
                                   [](Json json, size_t) { return json; })) {
+    if (IsRefusal(said)) return std::unexpected(said.error());
     if (said) answers.push_back(*std::move(said));
   }
   try {

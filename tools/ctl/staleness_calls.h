@@ -10,8 +10,9 @@
 
 namespace eddy::tools {
 
-// By bucket. Who is silent, or of a version that does not say, has no part in it.
-std::map<std::string, insight::BucketStaleness> AskStaleness(const GlobalOptions& global,
-                                                             const wire::NodeStatus& status);
+// By bucket. Who is silent, or of a version that does not say, has no part in it. Fails only
+// if a node refuses.
+Result<std::map<std::string, insight::BucketStaleness>> AskStaleness(
+    const GlobalOptions& global, const wire::NodeStatus& status);
 
 }  // namespace eddy::tools

@@ -30,10 +30,11 @@ struct TasksSeen {
   std::vector<std::pair<std::string, std::string>> silent;  // who did not answer, and why
 };
 
-TasksSeen Look(const GlobalOptions& global, const std::vector<AskedMember>& members) {
+Result<TasksSeen> Look(const GlobalOptions& global, const std::vector<AskedMember>& members) {
   const auto said = AskEach<std::vector<insight::LongTask>>(
       global, members, "tasks.show", Json::object(),
       [&](const Json& json, size_t i) { return insight::ReadTasks(members[i].name, json); });
+  if (const auto refusal = RefusalAmong(said)) return std::unexpected(*refusal);
   TasksSeen seen;
   for (size_t i = 0; i < members.size(); ++i) {
     if (said[i]) {
@@ -75,7 +76,9 @@ ExitCode List(const GlobalOptions& global) {
   const Output& output = global.output;
   const auto status = AskStatus(global);
   if (!status) return output.Fail(status.error());
-  const TasksSeen seen = Look(global, MembersOf(*status));
+  const auto looked = Look(global, MembersOf(*status));
+  if (!looked) return output.Fail(looked.error());
+  const TasksSeen& seen = *looked;
   if (output.json()) {
     Json tasks = Json::array();
     for (const insight::LongTask& task : seen.tasks) tasks.push_back(insight::ToJson(task));
@@ -136,7 +139,9 @@ ExitCode Wait(const GlobalOptions& global, const std::vector<std::string>& words
   size_t most = 0;
   Left left;
   const auto waited = WaitFor(output, "tasks", [&]() -> Result<HowFar> {
-    left = LeftOf(Look(global, members), *names);
+    const auto seen = Look(global, members);
+    if (!seen) return std::unexpected(seen.error());
+    left = LeftOf(*seen, *names);
     most = std::max(most, left.size());
     return HowFar{.done = most - left.size(), .total = most, .ended = left.size() == 0};
   });
@@ -171,6 +176,7 @@ ExitCode Cancel(const GlobalOptions& global, const std::string& word) {
   const auto said = AskEach<uint64_t>(
       global, asked, "tasks.cancel", {{"kind", name->kind}},
       [](const Json& json, size_t) { return json.at("cancelled").get<uint64_t>(); });
+  if (const auto refusal = RefusalAmong(said)) return output.Fail(*refusal);
   uint64_t cancelled = 0;
   std::vector<std::string> nodes;
   Json silent = Json::array();

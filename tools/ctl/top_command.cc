@@ -190,7 +190,7 @@ void Show(const Output& output, const Glance& before, const Glance& after) {
     rows.push_back(std::move(row));
   }
   if (output.json()) return output.Json({{"seconds", seconds}, {"nodes", std::move(nodes)}});
-  if (output.out_is_terminal()) output.Value("\033[H\033[J");
+  output.ClearScreen();
   output.Line(fmt::format("a second, over the last {:.1f} s; Ctrl-C ends this", seconds));
   for (const std::string& line : FormatTable(rows)) output.Line(line);
   for (const TimeColumn& column : kTimeColumns) {

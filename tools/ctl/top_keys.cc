@@ -68,6 +68,7 @@ ExitCode ShowTopKeys(const GlobalOptions& global, const TopKeysOptions& options)
       options.by == "size" ? std::max<size_t>(options.most, 200) : options.most;
   const auto said = AskEach<Json>(global, members, "keys.top", {{"most", looked_at}},
                                   [](Json json, size_t) { return json; });
+  if (const auto refusal = RefusalAmong(said)) return output.Fail(*refusal);
   std::vector<Json> answers;
   Json silent = Json::array();
   for (size_t i = 0; i < members.size(); ++i) {
@@ -115,7 +116,7 @@ ExitCode ShowTopKeys(const GlobalOptions& global, const TopKeysOptions& options)
                  {"silent", std::move(silent)}});
     return ExitCode::kOk;
   }
-  if (output.out_is_terminal()) output.Value("\033[H\033[J");
+  output.ClearScreen();
   output.Line(
       fmt::format("{} requests a second over the last minute, by samples", Rate(loads.requests)));
   std::vector<std::vector<std::string>> rows = {

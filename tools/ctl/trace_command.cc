@@ -23,7 +23,6 @@
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/session.h"
-#include "tools/ctl/wrap.h"
 
 namespace eddy::tools {
 
@@ -57,6 +56,7 @@ class Notes {
   insight::TraceNotes Ask() {
     const auto said = AskEach<Json>(global_, members_, "key.trace", arguments_,
                                     [](Json json, size_t) { return json; });
+    if (!refusal_) refusal_ = RefusalAmong(said);
     insight::TraceNotes notes;
     std::vector<AskedMember> answering;
     for (size_t i = 0; i < members_.size(); ++i) {
@@ -71,6 +71,7 @@ class Notes {
     return notes;
   }
   bool nobody() const { return members_.empty(); }
+  const std::optional<Error>& refusal() const { return refusal_; }
   const Json& silent() const { return silent_; }
 
  private:
@@ -78,6 +79,7 @@ class Notes {
   std::vector<AskedMember> members_;
   const Json arguments_;
   Json silent_ = Json::array();
+  std::optional<Error> refusal_;
 };
 
 // Of this program's own, by which its notes are found.
@@ -124,15 +126,14 @@ Result<Json> Follow(Notes* notes, const TraceOptions& options, const std::string
 void Print(const Output& output, const TraceOptions& options, const Json& requests) {
   for (const Json& request : requests) {
     const std::string ending = request.at("ending").get<std::string>();
-    output.Line(Fitted(fmt::format(
+    output.Paragraph(fmt::format(
         "{} of {} in bucket {}, by {}'s {} door: {}", request.at("command").get<std::string>(),
         Quoted(options.key), Quoted(options.bucket), request.at("node").get<std::string>(),
         request.at("door").get<std::string>(),
         request.at("us").is_null()
             ? "no answer yet"
-            : fmt::format("{} after {:.2f} ms", ending, request.at("us").get<double>() / 1000))));
-    for (const std::string& line : FormatTable(insight::SayTrace(request)))
-      output.Line(Fitted(line));
+            : fmt::format("{} after {:.2f} ms", ending, request.at("us").get<double>() / 1000)));
+    for (const std::string& line : FormatTable(insight::SayTrace(request))) output.Paragraph(line);
   }
 }
 
@@ -143,6 +144,7 @@ ExitCode Trace(const GlobalOptions& global, const TraceOptions& options) {
   CatchInterrupt();
   Notes notes(global, *status, options);
   notes.Ask();
+  if (notes.refusal()) return output.Fail(*notes.refusal());
   if (notes.nobody()) {
     return output.Fail(
         Error{Code::kUnavailable,

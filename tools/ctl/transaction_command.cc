@@ -15,6 +15,7 @@
 #include "tools/backup/json_lines.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/session.h"
+#include "tools/json_input.h"
 
 namespace eddy::tools {
 
@@ -90,8 +91,8 @@ Result<Json> ReadJson(const std::string& name) {
                   fmt::format("a transaction has {} bytes at most", wire::kWordsBytesMax));
     }
   }
-  Json json = Json::parse(text, nullptr, false);
-  if (json.is_discarded()) return Fail(Code::kInvalidArgument, name + " holds no JSON");
+  auto json = ParseJsonInput(text, DocumentJsonLimits(wire::kWordsBytesMax));
+  if (!json) return Fail(json.error().code, fmt::format("{}: {}", name, json.error().text));
   return json;
 }
 

@@ -10,6 +10,7 @@
 #include "tools/ctl/command.h"
 #include "tools/ctl/member_calls.h"
 #include "tools/ctl/session.h"
+#include "tools/json_input.h"
 
 namespace eddy::tools {
 
@@ -27,11 +28,11 @@ ExitCode ShowTransfers(const GlobalOptions& global) {
   const auto status = AskStatus(global);
   if (!status) return output.Fail(status.error());
   const auto said = AskAdminOfAll(global, AddressesOfMembers(*status), "cluster.transfers", "{}");
+  if (const auto refusal = RefusalAmong(said)) return output.Fail(*refusal);
   std::vector<std::pair<std::string, Json>> answers;
   const auto members = CurrentMembers(*status);
   for (size_t i = 0; i < said.size(); ++i) {
-    answers.emplace_back(members[i].name,
-                         said[i] ? Json::parse(*said[i], nullptr, false) : Json(nullptr));
+    answers.emplace_back(members[i].name, said[i] ? ParseNodeAnswer(*said[i]) : Json(nullptr));
   }
   try {
     const Json transfers = insight::MergeTransfers(answers);

@@ -1,8 +1,5 @@
 #include "tools/ctl/wrap.h"
 
-#include <sys/ioctl.h>
-#include <unistd.h>
-
 #include <algorithm>
 
 namespace eddy::tools {
@@ -67,12 +64,6 @@ std::string Wrapped(std::string_view text, size_t columns) {
   }
   WrapLine(text, columns, &wrapped);
   return wrapped;
-}
-
-std::string Fitted(std::string_view text) {
-  winsize window{};
-  const bool known = ioctl(STDOUT_FILENO, TIOCGWINSZ, &window) == 0 && window.ws_col > 0;
-  return known ? Wrapped(text, window.ws_col) : std::string(text);
 }
 
 }  // namespace eddy::tools

@@ -11,7 +11,4 @@ namespace eddy::tools {
 // command of eddyctl stays on one line, so that it can be copied. Colours take no room.
 std::string Wrapped(std::string_view text, size_t columns);
 
-// For standard output: wrapped where that is a terminal which knows its width, otherwise as it is.
-std::string Fitted(std::string_view text);
-
 }  // namespace eddy::tools

@@ -44,9 +44,8 @@ Result<RedisUrl> ParseRedisUrl(std::string_view url) {
   const auto [stop, error] = std::from_chars(parts->path.data(), end, database);
   if (error != std::errc() || stop != end) {
     return Fail(Code::kInvalidArgument,
-                fmt::format("{} is no database: write a number behind the last slash, or nothing "
-                            "for all of them",
-                            Quoted(parts->path)));
+                "the URL's path is no database number: write a number after the last slash, or "
+                "nothing for all databases");
   }
   parsed.database = database;
   return parsed;
@@ -65,7 +64,11 @@ Result<std::unique_ptr<RedisSource>> RedisSource::Open(const RedisUrl& url, Sour
   if (!url.password.empty()) {
     const auto known = url.user.empty() ? client->Ask({"AUTH", url.password})
                                         : client->Ask({"AUTH", url.user, url.password});
-    if (!known) return std::unexpected(known.error());
+    if (!known) {
+      // A server on which AUTH is renamed repeats its arguments.
+      const std::string& text = known.error().text;
+      return Fail(known.error().code, text.substr(0, text.find(", with args")));
+    }
   }
   std::unique_ptr<RedisSource> source(
       new RedisSource(std::move(client), std::move(tls), std::move(options)));

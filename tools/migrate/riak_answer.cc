@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/text.h"
+#include "tools/json_input.h"
 
 namespace eddy::tools {
 
@@ -124,6 +125,11 @@ Result<std::vector<std::string>> NamesIn(std::string_view body, const std::strin
     body.remove_prefix(body.find_first_not_of(" \r\n"));
     const size_t end = body.starts_with('{') ? EndOfObject(body) : std::string_view::npos;
     if (end == std::string_view::npos) return NotAsDocumented("names that are cut off");
+    if (const Status within =
+            CheckJsonLimits(body.substr(0, end), CollectionJsonLimits(HttpClient::kBodyBytesMax));
+        !within) {
+      return Fail(Code::kTooLarge, "cannot read Riak's answer: " + within.error().text);
+    }
     const auto object = nlohmann::json::parse(body.substr(0, end), nullptr, false);
     body.remove_prefix(end);
     const auto found = object.is_object() ? object.find(member) : object.end();

@@ -23,6 +23,19 @@ std::string_view SchemeOf(std::string_view text) {
   return end == std::string_view::npos ? std::string_view() : text.substr(0, end);
 }
 
+std::string WithoutPassword(std::string_view word) {
+  constexpr std::string_view kHidden = "***";
+  if (word.size() > 1 && (word.starts_with('>') || word.starts_with('<'))) {
+    return fmt::format("{}{}", word.front(), kHidden);
+  }
+  // Also a URL with a mistyped or missing scheme, such as redis:/:pw@host or :pw@host.
+  const size_t colon = word.find(':');
+  const size_t at = word.rfind('@');
+  if (at == std::string_view::npos || colon > at) return std::string(word);
+  const size_t kept = word.substr(colon).starts_with(kSchemeEnd) ? kSchemeEnd.size() : 1;
+  return fmt::format("{}{}{}", word.substr(0, colon + kept), kHidden, word.substr(at));
+}
+
 std::string Escaped(std::string_view bytes) {
   std::string text;
   for (const char c : bytes) {
@@ -56,7 +69,10 @@ std::optional<std::string> Unescaped(std::string_view text) {
 Result<Url> ParseUrl(std::string_view url, uint16_t port_default) {
   Url parsed{.scheme = std::string(SchemeOf(url))};
   std::string_view rest = url.substr(parsed.scheme.size() + kSchemeEnd.size());
-  const size_t slash = rest.find('/');
+  // The path of a Redis URL is a number, so a slash before the last @ belongs to the password.
+  const size_t last_at =
+      parsed.scheme.starts_with("redis") ? rest.rfind('@') : std::string_view::npos;
+  const size_t slash = rest.find('/', last_at == std::string_view::npos ? 0 : last_at);
   const auto path = Unescaped(slash == std::string_view::npos ? "" : rest.substr(slash + 1));
   rest = rest.substr(0, slash);
   const size_t at = rest.rfind('@');
@@ -67,11 +83,18 @@ Result<Url> ParseUrl(std::string_view url, uint16_t port_default) {
   if (!path || !user || !password) {
     return Fail(
         Code::kInvalidArgument,
-        "a % in an URL has two hexadecimal digits behind it: write %25 for the sign itself");
+        "a % in a URL must be followed by two hexadecimal digits: write %25 for the sign itself");
   }
   const std::string_view host = at == std::string_view::npos ? rest : rest.substr(at + 1);
   auto address = client::ParseAddress(host, port_default);
-  if (!address) return std::unexpected(address.error());
+  // Not the parser's message: it repeats the text, which may be a misplaced password.
+  if (!address || host.contains('?')) {
+    return Fail(
+        Code::kInvalidArgument,
+        fmt::format("the URL has no valid HOST[:PORT]: write {}://[USER:PASSWORD@]HOST[:PORT], "
+                    "with %2F for a slash in the password, or set REDISCLI_AUTH",
+                    parsed.scheme));
+  }
   parsed.user = *user;
   parsed.password = *password;
   parsed.address = *std::move(address);

@@ -22,6 +22,10 @@ struct Url {
 // kInvalidArgument says what is wrong, without the password.
 [[nodiscard]] Result<Url> ParseUrl(std::string_view url, uint16_t port_default);
 
+// A command-line word as it may be shown in a message: without the login of what looks like a URL,
+// and without the password of an ACL rule (>password, <password).
+std::string WithoutPassword(std::string_view word);
+
 // "SCHEME"; empty: the text is no URL.
 std::string_view SchemeOf(std::string_view text);
 

@@ -33,6 +33,27 @@ TEST(Url, OfRedisMayLackAlmostAll) {
   EXPECT_FALSE(ParseRedisUrl("redis://old/first"));
 }
 
+TEST(Url, APasswordMayHoldSlashesAndAtSigns) {
+  const auto url = ParseRedisUrl("redis://:Kq7/x@4+T=@old:7000/2");
+  ASSERT_TRUE(url.has_value()) << url.error().text;
+  EXPECT_EQ(url->password, "Kq7/x@4+T=");
+  EXPECT_EQ(url->address, (client::Address{"old", 7000}));
+  EXPECT_EQ(url->database, 2U);
+  EXPECT_EQ(ParseUrl("riak://old/a@b", 8098)->path, "a@b");
+}
+
+TEST(Url, NoErrorShowsAPassword) {
+  for (const char* url :
+       {"redis://:sesame", "redis://ann:sesame", "redis://ann:12/sesame", "redis://:sesame%@old",
+        "redis://old?password=sesame", "redis://old/0?password=sesame", "redis://:sesame@"}) {
+    EXPECT_FALSE(ParseRedisUrl(url).error().text.contains("sesame")) << url;
+  }
+  EXPECT_EQ(WithoutPassword("redis://ann:a/b@c@old/0"), "redis://***@old/0");
+  EXPECT_EQ(WithoutPassword("redis:/:sesame@old"), "redis:***@old");
+  EXPECT_EQ(WithoutPassword(">sesame"), ">***");
+  EXPECT_EQ(WithoutPassword("ann@example.org:7"), "ann@example.org:7");
+}
+
 RC_GTEST_PROP(Url, GivesBackWhatWasEscaped, (const std::string& bytes)) {
   RC_ASSERT(Unescaped(Escaped(bytes)) == bytes);
 }
