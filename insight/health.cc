@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "base/figures.h"
+
 namespace eddy::insight {
 
 namespace {
@@ -42,11 +44,10 @@ void AdviseOnReach(const std::vector<NodeView>& views, Health* health) {
   std::vector<std::string> sides;
   for (const std::set<NodeId>& side : reach) sides.push_back(JoinedNames(views, side));
   std::ranges::sort(sides);
-  health->advice.push_back(
-      fmt::format("Within reach of each other are only: {}. Look at the network between them (TCP "
-                  "and UDP on the peer port); what is written on one side meanwhile comes to the "
-                  "others once it is mended.",
-                  fmt::join(sides, " | ")));
+  health->advice.push_back(fmt::format(
+      "The network is partitioned; only these groups of nodes reach each other: {}. Check TCP and "
+      "UDP on the peer port. Writes on each side reach the others when the network recovers.",
+      fmt::join(sides, " | ")));
 }
 
 void Advise(const std::vector<NodeView>& views, Health* health) {
@@ -55,31 +56,27 @@ void Advise(const std::vector<NodeView>& views, Health* health) {
   for (const NodeView& view : views) {
     if (CounterOf(view, "now_out_of_room").value_or(0) > 0) {
       health->advice.push_back(
-          fmt::format("{} has {} % of its disk free and takes no more writes but deletes; other "
-                      "nodes keep what is for it. Make room, or add nodes.",
+          fmt::format("{} has {} % of its disk free and accepts only deletes; other nodes hold "
+                      "hints for it. Free disk space, or add nodes.",
                       view.member.name, CounterOf(view, "now_disk_free_percent").value_or(0)));
     }
     if (CounterOf(view, "now_founded_apart").value_or(0) > 0) {
       health->advice.push_back(
-          fmt::format("{} meets nodes of another cluster of this name, founded apart from its own: "
-                      "what is written to one is not in the other. 'eddyctl doctor' says what to "
-                      "do.",
+          fmt::format("{} is in contact with a separately bootstrapped cluster of the same name; "
+                      "the two do not share data. 'eddyctl doctor' says what to do.",
                       view.member.name));
     }
     if (const uint64_t damaged = CounterOf(view, "now_damaged_partitions").value_or(0);
         damaged > 0) {
       health->advice.push_back(
-          fmt::format("{} has lost records of {} to its disk: it does not answer for them until "
-                      "they are back from the other replicas, all of which it needs for that. Look "
-                      "after its disk.",
+          fmt::format("{} has corrupt records in {}. It does not serve them until it has repaired "
+                      "them, which needs all other replicas to be up. Check its disk.",
                       view.member.name, Plural(damaged, "partition", "partitions")));
     }
     if (!view.status) {
-      health->advice.push_back(
-          fmt::format("{} ({}:{}): {}. If it is down, start it again; what "
-                      "it missed is repaired as it is read.",
-                      view.member.name, view.member.doors.host, view.member.doors.native,
-                      view.status.error().text));
+      health->advice.push_back(fmt::format(
+          "{} ({}:{}): {}. If it is down, restart it; it catches up by itself.", view.member.name,
+          view.member.doors.host, view.member.doors.native, view.status.error().text));
     } else if (!view.status->ready) {
       health->advice.push_back(
           fmt::format("{} is not ready: {}.", view.member.name, view.status->reason));
@@ -92,8 +89,8 @@ void Advise(const std::vector<NodeView>& views, Health* health) {
   });
   if (!open.empty()) {
     health->advice.push_back(
-        fmt::format("Whoever reaches {} may read and change everything: 'eddyctl doctor' says how "
-                    "to close them.",
+        fmt::format("Anyone who can reach {} may read and change everything: 'eddyctl doctor' says "
+                    "how to require a login.",
                     fmt::join(open, ", ")));
   }
   const auto open_to_peers = NamesOf(views, [](const NodeView& view) {
@@ -102,14 +99,34 @@ void Advise(const std::vector<NodeView>& views, Health* health) {
   });
   if (!open_to_peers.empty()) {
     health->advice.push_back(
-        fmt::format("Whoever reaches the peer port of {} may speak as a node, and so change "
-                    "everything: 'eddyctl doctor' says how to close it.",
+        fmt::format("Anyone who can reach the peer port of {} can act as a node and change "
+                    "everything: 'eddyctl doctor' says how to secure it.",
                     fmt::join(open_to_peers, ", ")));
   }
   if (layouts.size() > 1) {
-    health->advice.push_back(fmt::format(
-        "The nodes have different layouts ({}): wait, and ask again.", fmt::join(layouts, ", ")));
+    health->advice.push_back(
+        fmt::format("The nodes use different layout versions ({}). Wait a moment and check again.",
+                    fmt::join(layouts, ", ")));
   }
+}
+
+// "n3 is down", "n1 and n2 are down".
+std::string NodesThat(const std::vector<std::string>& names, std::string_view state) {
+  return fmt::format("{} {} {}", Listed(names), names.size() == 1 ? "is" : "are", state);
+}
+
+// Requires a node that is not ready, or a cut network.
+std::string SayWhatFailed(const std::vector<NodeView>& views, bool cut) {
+  const auto down = NamesOf(views, [](const NodeView& view) { return !view.status; });
+  const auto unready =
+      NamesOf(views, [](const NodeView& view) { return view.status && !view.ready(); });
+  std::vector<std::string> parts;
+  if (!down.empty()) parts.push_back(NodesThat(down, "down"));
+  if (!unready.empty()) parts.push_back(NodesThat(unready, "not ready"));
+  if (parts.empty())
+    return fmt::format("all {} nodes are ready, but not all reach each other", views.size());
+  if (cut) parts.emplace_back("not all of the other nodes reach each other");
+  return fmt::format("{}", fmt::join(parts, ", and "));
 }
 
 }  // namespace
@@ -195,59 +212,42 @@ Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views) {
   const auto full = NamesOf(views, [](const NodeView& view) {
     return CounterOf(view, "now_out_of_room").value_or(0) > 0;
   });
-  std::string who;
-  if (!silent.empty()) {
-    who = fmt::format("{} of {} {} not ready ({})", silent.size(),
-                      Plural(views.size(), "node", "nodes"), silent.size() == 1 ? "is" : "are",
-                      fmt::join(silent, ", "));
-    if (cut) who += ", and not all of the others reach each other";
-  } else {
-    who = fmt::format("all {} nodes are ready, but not all reach each other", views.size());
-  }
-  const std::string more =
-      health.failures_tolerated == 0
-          ? "no node may fail now"
-          : fmt::format("any {} may fail", Plural(health.failures_tolerated, "node", "nodes"));
+  const std::string margin = health.failures_tolerated == 0
+                                 ? "One more failure would make some keys unavailable."
+                                 : fmt::format("They stay available if any {} fail{}.",
+                                               Plural(health.failures_tolerated, "node", "nodes"),
+                                               health.failures_tolerated == 1 ? "s" : "");
+  health.verdict = Verdict::kDegraded;
   if (health.partitions_impaired > 0) {
     health.verdict = Verdict::kImpaired;
     health.headline = fmt::format(
-        "NOT SAFE: {}; {} of {} partitions have fewer than {} of {} replicas{}, and their keys "
-        "cannot be read {} a majority.",
-        who, health.partitions_impaired, layout.partition_count(), majority, replicas,
-        cut ? " within reach of each node" : "", cut ? "everywhere with" : "with");
-  } else if (silent.empty() && !cut && !full.empty()) {
-    health.verdict = Verdict::kDegraded;
-    health.headline = fmt::format(
-        "DEGRADED: all {} are ready; {} no room left, and other nodes keep what is written to {}.",
-        Plural(views.size(), "node", "nodes"),
-        full.size() == 1 ? full.front() + " has" : fmt::format("{} have", fmt::join(full, ", ")),
-        full.size() == 1 ? "it" : "them");
-  } else if (silent.empty() && !cut && !damaged.empty()) {
-    health.verdict = Verdict::kDegraded;
-    health.headline = fmt::format(
-        "DEGRADED: all {} are ready; {} lost records to a bad disk, and mends "
-        "them from the others.",
-        Plural(views.size(), "node", "nodes"),
-        damaged.size() == 1 ? damaged.front() + " has"
-                            : fmt::format("{} have", fmt::join(damaged, ", ")));
+        "NOT SAFE: {}. {} of {} partitions have fewer than {} of {} replicas{}, so quorum reads "
+        "and writes of their keys can fail.",
+        SayWhatFailed(views, cut), health.partitions_impaired, layout.partition_count(), majority,
+        replicas, cut ? " within reach of some node" : "");
   } else if (!silent.empty() || cut) {
-    health.verdict = Verdict::kDegraded;
-    health.headline =
-        fmt::format("DEGRADED: {}; every key can be read and written, {}.", who, more);
-  } else if (health.failures_tolerated == 0) {
-    health.verdict = Verdict::kDegraded;
+    health.headline = fmt::format("DEGRADED: {}. All keys are readable and writable. {}",
+                                  SayWhatFailed(views, cut), margin);
+  } else if (!full.empty()) {
     health.headline = fmt::format(
-        "WORKING, with nothing to spare: {} ready, but {}.",
-        views.size() == 1 ? "the only node is" : fmt::format("all {} nodes are", views.size()),
-        more);
-    health.advice.push_back(
-        fmt::format("A cluster of {} keeps {} of each key: three nodes or more keep three.",
-                    Plural(views.size(), "node", "nodes"), Plural(replicas, "copy", "copies")));
+        "DEGRADED: {}. All nodes are ready, and writes for {} are stored as hints on other nodes.",
+        NodesThat(full, "out of disk space"), full.size() == 1 ? "it" : "them");
+  } else if (!damaged.empty()) {
+    health.headline =
+        fmt::format("DEGRADED: {}. All nodes are ready.",
+                    NodesThat(damaged, "repairing corrupt records from the other replicas"));
+  } else if (health.failures_tolerated == 0) {
+    health.headline = fmt::format(
+        "WORKING, with nothing to spare: {} ready. One failure would make keys unavailable.",
+        views.size() == 1 ? "the only node is" : fmt::format("all {} nodes are", views.size()));
+    health.advice.push_back(fmt::format(
+        "A cluster of {} holds {} of each key. Use at least three nodes for three replicas.",
+        Plural(views.size(), "node", "nodes"), Plural(replicas, "replica", "replicas")));
   } else {
     health.verdict = Verdict::kSafe;
-    health.headline = fmt::format(
-        "SAFE: all {} nodes are ready; {}, and every key can still be read and written.",
-        views.size(), more);
+    health.headline =
+        fmt::format("SAFE: all {} nodes are ready. All keys are readable and writable. {}",
+                    views.size(), margin);
   }
   Advise(views, &health);
   return health;

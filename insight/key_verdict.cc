@@ -26,15 +26,14 @@ KeyVerdict JudgeKey(const std::vector<OwnersCopy>& owners, const std::vector<Kep
   for (const OwnersCopy& owner : owners) {
     if (!owner.silence.empty()) {
       all_known = false;
-      verdict.sentences.push_back(fmt::format(
-          "{} does not answer ({}), so what it holds is not known.", owner.node, owner.silence));
+      verdict.sentences.push_back(fmt::format("{} does not answer ({}), so its copy is unknown.",
+                                              owner.node, owner.silence));
     } else if (!owner.rot.empty()) {
       all_known = false;
       rotten = true;
-      verdict.sentences.push_back(fmt::format(
-          "{} holds a row that cannot be trusted ({}): another owner's record takes its "
-          "place.",
-          owner.node, owner.rot));
+      verdict.sentences.push_back(
+          fmt::format("{} holds a corrupt record ({}); another replica's copy will replace it.",
+                      owner.node, owner.rot));
     } else if (owner.digest) {
       by_digest[*owner.digest].push_back(owner.node);
     } else {
@@ -58,29 +57,28 @@ KeyVerdict JudgeKey(const std::vector<OwnersCopy>& owners, const std::vector<Kep
         owner != owners.end() && owner->silence.empty() && owner->digest == hint.digest;
     const bool away = owner != owners.end() && !owner->silence.empty();
     verdict.sentences.push_back(
-        has_it ? fmt::format("{} keeps a hint for {}, which holds the same already; it goes with "
-                             "the next delivery.",
+        has_it ? fmt::format("{} holds a hint for {}, which already has the same record; the next "
+                             "handoff removes the hint.",
                              hint.holder, hint.owner)
-               : fmt::format("{} keeps a hint for {} and brings it{}.", hint.holder, hint.owner,
-                             away ? " when that is back" : ""));
+               : fmt::format("{} holds a hint for {} and will deliver it{}.", hint.holder,
+                             hint.owner, away ? " when that node returns" : ""));
   }
   if (differ || rotten) {
     verdict.sentences.push_back(
-        compares
-            ? fmt::format("The next read of the key levels the owners that answer, and so does "
-                          "the next comparison of its partition; '{}' does it now.",
-                          repair)
-            : "The next read of the key levels the owners that answer. Nothing else does: "
-              "anti-entropy is off (anti_entropy_seconds).");
+        compares ? fmt::format("The next read of the key repairs the replicas that answer, and so "
+                               "does anti-entropy; '{}' does it now.",
+                               repair)
+                 : "The next read of the key repairs the replicas that answer. Nothing else does, "
+                   "because anti-entropy is off (anti_entropy_seconds).");
   }
   verdict.converged = all_known && !differ && hints.empty();
   if (verdict.converged) {
     verdict.sentences.push_back(
         by_digest.empty()
-            ? fmt::format("None of the {} owners holds anything of it: it was never written, or "
-                          "was deleted so long ago that nobody need remember it.",
+            ? fmt::format("None of the {} replicas has the key: it was never written, or it was "
+                          "deleted and its tombstone has been removed.",
                           owners.size())
-            : fmt::format("All {} owners hold the same record.", owners.size()));
+            : fmt::format("All {} replicas hold the same record.", owners.size()));
   }
   return verdict;
 }

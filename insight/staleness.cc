@@ -91,11 +91,11 @@ std::string SayStaleness(const BucketStaleness& bucket) {
   }
   std::string text;
   if (!said.empty()) {
-    text = fmt::format("a read with r = 1 misses a write that was just answered: {}",
+    text = fmt::format("a read with r = 1 misses a write that was just acknowledged: {}",
                        fmt::join(said, ", "));
   }
   if (bucket.observed) {
-    text += fmt::format("{}{} of reads met an older value first", text.empty() ? "" : "; ",
+    text += fmt::format("{}{} of reads got an older value first", text.empty() ? "" : "; ",
                         Percent(*bucket.observed));
     if (bucket.behind_ms > 0) text += fmt::format(", by {} ms at most", bucket.behind_ms);
   }

@@ -59,8 +59,7 @@ Result<TaskName> ParseTaskName(std::string_view text, const std::vector<std::str
     const auto nearest = Nearest(std::string_view(name.kind).substr(0, 60), kKinds);
     return Fail(
         Code::kInvalidArgument,
-        fmt::format("{} is no task{}: name it NODE/KIND, or KIND for that of every node; "
-                    "kinds are {}",
+        fmt::format("{} is not a task{}: use NODE/KIND, or KIND for every node; the kinds are {}",
                     Quoted(text), nearest ? fmt::format(" (did you mean {}?)", *nearest) : "",
                     fmt::join(kKinds, ", ")));
   }

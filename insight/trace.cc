@@ -87,7 +87,7 @@ std::string SayStep(const Json& step) {
   const bool is_own = step.contains("taken_us");
   std::vector<std::string> parts;
   if (step.contains("nobody_waits")) {
-    parts.emplace_back("nobody waits for this");
+    parts.emplace_back("in the background");
   } else if (step.at("us").is_null()) {
     parts.emplace_back("no answer yet");
   } else if (is_own && what == "read") {
@@ -97,15 +97,15 @@ std::string SayStep(const Json& step) {
     parts.push_back(fmt::format("merged after {}, then on disk",
                                 Milliseconds(step.at("taken_us").get<int64_t>())));
   } else if (is_own) {
-    parts.emplace_back("until it was on disk");
+    parts.emplace_back("written to disk");
   } else if (step.contains("way_us")) {
-    parts.push_back(fmt::format("{} there, {} on the way",
+    parts.push_back(fmt::format("{} on the node, {} in the network",
                                 Milliseconds(step.at("there_us").get<int64_t>()),
                                 Milliseconds(step.at("way_us").get<int64_t>())));
   }
   if (!error.empty()) parts.push_back(error);
-  if (step.at("awaited").get<bool>()) parts.emplace_back("the answer waited for this");
-  const std::string named = what == "request" ? "the request, handed on"
+  if (step.at("awaited").get<bool>()) parts.emplace_back("the reply waited for this");
+  const std::string named = what == "request" ? "request forwarded"
                             : step.contains("hint_for")
                                 ? fmt::format("hint for {}, which does not answer",
                                               step.at("hint_for").get<std::string>())
@@ -161,7 +161,7 @@ std::vector<std::vector<std::string>> SayTrace(const Json& request) {
   std::vector<std::vector<std::string>> rows = {{"at", "took", "node", "step"}};
   const std::string node = request.at("node").get<std::string>();
   if (const auto queued = request.at("queued_us").get<int64_t>(); queued > 0) {
-    rows.push_back({Milliseconds(0), Milliseconds(queued), node, "waited for room"});
+    rows.push_back({Milliseconds(0), Milliseconds(queued), node, "queued"});
   }
   SaySteps(request.at("steps"), 0, "", &rows);
   return rows;

@@ -55,7 +55,7 @@ std::string DescribeReceiver(const Json& receiver) {
       fmt::format("{} {} {} of {} partitions, {} fetched", receiver.at("to").get<std::string>(),
                   Bar(copied, partitions), copied, partitions,
                   FormatBytes(receiver.at("bytes").get<uint64_t>()));
-  if (copied == partitions) return line + "; all is copied, and is compared once more";
+  if (copied == partitions) return line + "; copied, now being verified";
   const Json& bytes_left = receiver.at("bytes_left");
   if (bytes_left.is_number()) {
     line += fmt::format(", about {} left", FormatBytes(bytes_left.get<uint64_t>()));
@@ -67,7 +67,7 @@ std::string DescribeReceiver(const Json& receiver) {
     line += fmt::format(", about {} left", FormatSeconds(seconds_left.get<uint64_t>()));
   }
   const auto percent = receiver.at("background_percent").get<unsigned>();
-  if (percent < 100) line += fmt::format("; slowed down to {}% for clients", percent);
+  if (percent < 100) line += fmt::format("; throttled to {}% to protect clients", percent);
   return line;
 }
 
@@ -130,14 +130,13 @@ std::vector<std::string> DescribeTransfers(const Json& transfers) {
   for (const Json& giver : transfers.at("handing_over")) {
     const auto partitions = giver.at("partitions").get<uint64_t>();
     lines.push_back(
-        fmt::format("{} hands over what is not its own any more: {} partition{} to look "
-                    "through",
+        fmt::format("{} is handing over data that it no longer owns: {} partition{} left to scan",
                     giver.at("node").get<std::string>(), partitions, partitions == 1 ? "" : "s"));
   }
   for (const Json& silent : transfers.at("silent")) {
     lines.push_back(fmt::format("{} does not answer", silent.get<std::string>()));
   }
-  if (!transfers.at("moving").get<bool>()) lines.emplace_back("Nothing moves.");
+  if (!transfers.at("moving").get<bool>()) lines.emplace_back("No data is moving.");
   return lines;
 }
 

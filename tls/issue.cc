@@ -33,7 +33,7 @@ using Certificate = std::unique_ptr<X509, With<X509_free>>;
 using Memory = std::unique_ptr<BIO, With<BIO_free_all>>;
 
 std::unexpected<Error> Broken() {
-  return Fail(Code::kIo, fmt::format("no certificate could be made: {}", TakeOpenSslError()));
+  return Fail(Code::kIo, fmt::format("cannot create a certificate: {}", TakeOpenSslError()));
 }
 
 std::string TextOf(BIO* memory) {
@@ -215,7 +215,7 @@ std::vector<std::string> SplitCertificates(std::string_view certificates) {
 Result<Subject> SubjectOf(const std::string& certificate,
                           const std::vector<std::string>& authorities) {
   const Certificate read = CertificateOf(certificate);
-  if (read == nullptr) return Fail(Code::kInvalidArgument, "no certificate can be read there");
+  if (read == nullptr) return Fail(Code::kInvalidArgument, "cannot read a certificate");
   const bool is_ours = std::ranges::any_of(authorities, [&](const std::string& authority) {
     const Certificate issuer = CertificateOf(authority);
     return issuer != nullptr && X509_check_issued(issuer.get(), read.get()) == X509_V_OK &&
@@ -223,7 +223,7 @@ Result<Subject> SubjectOf(const std::string& certificate,
   });
   if (!is_ours) {
     static_cast<void>(TakeOpenSslError());
-    return Fail(Code::kDenied, "another authority has signed it");
+    return Fail(Code::kDenied, "it was signed by another CA");
   }
   Subject subject{.name = CommonNameOf(read.get()),
                   .uri = {},

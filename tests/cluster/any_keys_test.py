@@ -95,7 +95,7 @@ class AnyKeysTest(unittest.TestCase):
 
         txn(self.n1, "--if-version", "ann=none", "--put", "ann=5", "--put", "bob=0")
         self.assertEqual(txn(self.n2, "--if", "ann=5", "--put", "ann=2", "--put", "bob=3", "--get", "ann"), "ann=5\n")
-        self.assertIn("not as it must be", txn(self.n3, "--if", "ann=5", "--put", "ann=9", code=REFUSED))
+        self.assertIn("the condition on key 'ann' failed", txn(self.n3, "--if", "ann=5", "--put", "ann=9", code=REFUSED))
         self.assertEqual(json.loads(txn(self.n3, "--get", "ann", "--get", "bob", "--json"))["reads"][1]["value"], "3")
         self.assertIn("nothing to do", txn(self.n1, code=USAGE))
         self.assertIn("KEY=VALUE", txn(self.n1, "--put", "ann", code=USAGE))

@@ -140,7 +140,7 @@ class CollectionsTest(unittest.TestCase):
             n1, n2 = target.nodes
             self.done(n1.ctl("backup", "restore", self.folder))
             self.assertEqual(read_all(n2), before)
-            self.assertIn(b"no key came back", self.done(n2.ctl("backup", "restore", self.folder)))
+            self.assertIn(b"no keys restored", self.done(n2.ctl("backup", "restore", self.folder)))
             with n2.resp() as client:
                 client.ask("DEL", *KEYS)
             self.done(n1.ctl("backup", "restore", self.folder, "--over-deletes"))

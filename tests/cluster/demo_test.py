@@ -59,7 +59,7 @@ class DemoTest(unittest.TestCase):
         self.say(process, "\\partition 1,2|3,4,5", r"Cut off from each other: n1,n2 \| n3,n4,n5")
 
         def both_sides_have_written():
-            shown = self.say(process, "\\siblings", "^The sides write on")
+            shown = self.say(process, "\\siblings", "^Each side keeps accepting writes")
             rows = re.findall(r"^(cart:\d+) +by n(\d)  (.*)$", shown, re.M)
             values = {}
             for cart, node, text in rows:
@@ -69,25 +69,25 @@ class DemoTest(unittest.TestCase):
 
         harness.wait_until(both_sides_have_written, "the two sides to differ")
         self.say(process, "\\load 0", "^0 a second")
-        self.say(process, "\\heal", "The network is whole")
+        self.say(process, "\\heal", "The network is restored")
         harness.wait_until(lambda: "  |  " in self.say(process, "\\siblings", "^No cart|^The clients"),
                            "siblings once the two sides see each other")
         self.say(process, "\\load 300", "^300 a second")
-        harness.wait_until(lambda: re.search("[1-9][0-9,]* conflicts settled", self.say(process, "\\load", "a second")),
+        harness.wait_until(lambda: re.search("[1-9][0-9,]* conflicts resolved", self.say(process, "\\load", "a second")),
                            "a client to settle a conflict")
         self.say(process, "status", "SAFE|DEGRADED")
         self.end(process)
 
     def test_mistakes_are_said_and_break_nothing(self):
         process = self.demo("--nodes", "3", "--rate", "0")
-        for line, said in (("\\kill", "name nodes"), ("\\kill 4", "no node: they are 1 to 3"), ("\\kill x", "no node"),
-                           ("\\kill 1,1", "named twice"), ("\\start 1", "runs already"),
-                           ("\\continue 1", "not paused"), ("\\partition", "who is with whom"),
+        for line, said in (("\\kill", "name nodes"), ("\\kill 4", "not a node: the nodes are 1 to 3"), ("\\kill x", "not a node"),
+                           ("\\kill 1,1", "named twice"), ("\\start 1", "already running"),
+                           ("\\continue 1", "not paused"), ("\\partition", "name the sides"),
                            ("\\partition 1,2,3", "all nodes are on one side"),
-                           ("\\partition 1|1,2", "on two sides"), ("\\heal 1", "takes no words"),
-                           ("\\load 9999", "no number from 0"), ("\\load x", "no number"),
+                           ("\\partition 1|1,2", "on two sides"), ("\\heal 1", "takes no arguments"),
+                           ("\\load 9999", "not a number from 0"), ("\\load x", "not a number"),
                            ("\\siblings a b", "one key"), ("\\kil 1", r"did you mean \\kill"),
-                           ("shell", "a shell already"), ("demo", "a shell already")):
+                           ("shell", "already in a shell"), ("demo", "already in a shell")):
             self.say(process, line, said)
         self.say(process, "\\nodes", "^Every node reaches every other")
         process.stdin.write("health\n")

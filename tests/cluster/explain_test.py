@@ -17,8 +17,8 @@ class ExplainTest(unittest.TestCase):
     def test_hints_from_the_failure_to_the_delivery(self):
         with harness.Cluster(3) as cluster:
             n1, _, n3 = cluster.nodes
-            self.assertEqual(n1.ctl("hints").stdout, b"no node keeps anything for another\n")
-            self.assertEqual(n1.ctl("hints", "wait").stdout, b"no node kept anything for another\n")
+            self.assertEqual(n1.ctl("hints").stdout, b"no node holds hints\n")
+            self.assertEqual(n1.ctl("hints", "wait").stdout, b"no node held hints\n")
             n1.put("k", "before")
             shown = self.explain(n1, "k")
             self.assertTrue(shown["converged"], shown)
@@ -35,11 +35,11 @@ class ExplainTest(unittest.TestCase):
             self.assertEqual(sum(hint["keys"] for hint in hints), 1)
             shown = self.explain(n1, "k")
             self.assertFalse(shown["converged"])
-            self.assertIn("keeps a hint for n3 and brings it when that is back", " ".join(shown["verdict"]))
+            self.assertIn("holds a hint for n3 and will deliver it when that node returns", " ".join(shown["verdict"]))
             said = n1.ctl("explain", "k").stdout.decode()
             self.assertIn("n3  does not answer", said)
-            self.assertIn("keeps for n3: one value", said)
-            self.assertIn("is not known while one of them does not answer", said)
+            self.assertIn("hint for n3: one value", said)
+            self.assertIn("is unknown while a replica does not answer", said)
             self.assertIn("Not converged.", said)
 
             waiting = subprocess.Popen([harness.EDDYCTL, "--node", n1.address, "hints", "wait", "--json"],
@@ -56,7 +56,7 @@ class ExplainTest(unittest.TestCase):
             self.assertEqual(json.loads(n1.ctl("hints", "--json").stdout)["hints"], [])
             shown = self.explain(n1, "k")
             self.assertTrue(shown["converged"], shown["verdict"])
-            self.assertIn("All 3 owners hold the same record.", n1.ctl("explain", "k").stdout.decode())
+            self.assertIn("All 3 replicas hold the same record.", n1.ctl("explain", "k").stdout.decode())
             self.assertIn("never written", " ".join(self.explain(n1, "never")["verdict"]))
 
     def test_siblings_are_found_and_capped(self):

@@ -99,7 +99,7 @@ class FaultsTest(unittest.TestCase):
         harness.wait_until(lambda: out_of_room() == 1, "n1 to find its disk full")
         self.assertEqual(n1.put("k", "new"), OK)
         self.assertEqual(n2.get("k"), "new")
-        self.assertEqual(n1.ctl("faults", "set", "[]").stdout, b"no faults any more\n")
+        self.assertEqual(n1.ctl("faults", "set", "[]").stdout, b"all faults cleared\n")
         harness.wait_until(lambda: out_of_room() == 0, "n1 to find its disk empty")
         self.assertNotRegex(n2.ctl("doctor").stdout, rb"problem +clocks")
         self.assertEqual(n1.ctl("faults", "set", "[]", "--clock-offset", "soon").returncode, harness.USAGE)

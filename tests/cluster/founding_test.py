@@ -87,7 +87,7 @@ class FoundingTest(unittest.TestCase):
         for node, other in (cluster.nodes, reversed(cluster.nodes)):
             harness.wait_until(lambda node=node, text=("%s belongs to another cluster" % other.name).encode():
                                text in node.ctl("doctor").stdout, "the doctor to find it out")
-            self.assertIn(b"founded apart", node.ctl("status").stdout)
+            self.assertIn(b"separately bootstrapped", node.ctl("status").stdout)
 
 
 if __name__ == "__main__":

@@ -229,7 +229,7 @@ class MembershipTest(unittest.TestCase):
                 harness.wait_until(lambda: n1.ctl("cluster", "plan").stdout == b"Nothing is staged.\n", "n1 to hear")
                 shown = n1.ctl("transfers")
                 self.assertEqual(shown.returncode, OK, shown)
-                self.assertEqual(shown.stdout, b"Nothing moves.\n")
+                self.assertEqual(shown.stdout, b"No data is moving.\n")
                 self.assertFalse(json.loads(n1.ctl("transfers", "--json").stdout)["moving"])
             finally:
                 load.stop()

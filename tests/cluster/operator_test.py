@@ -47,10 +47,10 @@ class OperatorTest(unittest.TestCase):
         harness.wait_until(lambda: not self.ask_json("status")["safety"]["unproven"], "all to be found equal")
         lines = self.ask("status").splitlines()
         self.assertIn("SAFE: all 3 nodes are ready", lines[0])
-        self.assertTrue(lines[2].startswith("serving  any 1 node, or any 1 zone of 3 may fail"), lines)
-        self.assertTrue(lines[3].startswith("kept     any 1 node, or any 1 zone of 3 may be lost for ever"), lines)
+        self.assertTrue(lines[2].startswith("availability  any 1 node, or any 1 zone of 3 may fail"), lines)
+        self.assertTrue(lines[3].startswith("durability    any 1 node, or any 1 zone of 3 may be lost for ever"), lines)
         self.assertIn("any 2 nodes, or any 2 zones of 3 of what is proven", lines[3])
-        self.assertTrue(lines[4].startswith("proven   every partition was equal"), lines)
+        self.assertTrue(lines[4].startswith("repair        every partition was equal"), lines)
         self.assertEqual(lines[5], "hints    none")
         self.assertNotIn("\033", "".join(lines))
 
@@ -149,9 +149,9 @@ class OperatorTest(unittest.TestCase):
         self.assertEqual(json.loads(files["status.json"])["cluster"], "test")
         (kept,) = [content for name, content in files.items() if name.startswith("logs/")]
         self.assertEqual(kept, b"a line\npassword=(removed) and more\n")
-        self.assertIn("it is there already", self.refusal("debug", "bundle", "--file", path, code=harness.FAILED))
+        self.assertIn("already exists", self.refusal("debug", "bundle", "--file", path, code=harness.FAILED))
         self.assertIn("/no/such", self.refusal("debug", "bundle", "--log", "/no/such/log", code=harness.FAILED))
-        self.assertIn("cannot make", self.refusal("debug", "bundle", "--file", "/no/such/b.tar", code=harness.FAILED))
+        self.assertIn("cannot create", self.refusal("debug", "bundle", "--file", "/no/such/b.tar", code=harness.FAILED))
         self.assertIn("debug bundle", self.refusal("debug"))
 
     def http(self, node, call, body=None):
@@ -165,7 +165,7 @@ class OperatorTest(unittest.TestCase):
         # The first pass over all records begins by itself; the next one comes in an hour.
         self.ask("tasks", "wait", "scrub")
         harness.wait_until(lambda: self.ask_json("tasks") == {"tasks": [], "silent": []}, "the first pass to end")
-        self.assertIn("no node does anything that takes long", self.ask("tasks", "list"))
+        self.assertIn("no background tasks are running", self.ask("tasks", "list"))
         # Of two owners the one with the smaller id begins, so with this one away nobody else can end a repair.
         *others, away = sorted(self.cluster.nodes, key=lambda node: self.http(node, "status")["node"])
         asked = others[0]
@@ -180,7 +180,7 @@ class OperatorTest(unittest.TestCase):
             with subprocess.Popen([EDDYCTL, "tasks", "wait", asked.name + "/repair", "--node", asked.address,
                                    "--timeout", "1s"], stdout=subprocess.PIPE) as waiting:
                 said = self.ask("tasks", "cancel", asked.name + "/repair", node=asked)
-                self.assertIn("cancelled at %s: " % asked.name, said)
+                self.assertIn("cancelled on %s: " % asked.name, said)
                 self.assertEqual(waiting.wait(harness.END_SECONDS), OK)
             self.assertIn("there was no", self.ask("tasks", "cancel", asked.name + "/repair", node=asked))
             with subprocess.Popen([EDDYCTL, "tasks", "wait", "--node", asked.address, "--timeout", "1s"],

@@ -170,7 +170,7 @@ class RepairTest(unittest.TestCase):
             status = json.loads(n1.ctl("repair", "status", "--json").stdout)
             self.assertEqual(status["partitions_never_equal"], 0)
             self.assertEqual([node["trees_known"] for node in status["nodes"]], [256] * 3)
-            self.assertIn(b"all 256 partitions were found equal on all their owners",
+            self.assertIn(b"all 256 partitions were verified in sync on all their replicas",
                           n1.ctl("repair", "status").stdout)
             ended = n1.ctl("repair", "--key", "k", "--wait", "--json")
             self.assertEqual(json.loads(ended.stdout)["partitions"], 1, ended)

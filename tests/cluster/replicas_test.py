@@ -53,7 +53,7 @@ class ReplicasTest(unittest.TestCase):
         writer.start()
         try:
             shown = self.ask(self.n2, "bucket", "set", "carts", "n=5", "--yes", "--wait")
-            self.assertIn("n = 5, and 3 before", shown)
+            self.assertIn("n = 5 (was 3)", shown)
             self.assertIn("N = 5", self.ask(self.n1, "explain", "--bucket", "carts", "k1"))
             shown = self.ask(self.n1, "bucket", "set", "carts", "n=2", "--yes", "--wait")
             self.assertIn("(dropped)", shown)

@@ -110,7 +110,7 @@ class RotTest(unittest.TestCase):
             for i in range(0, KEYS, 100):
                 self.assertEqual(n3.get("k%d" % i, "-r", "1"), "%d-" % i + "x" * 500)
             shown = n1.ctl("status")
-            self.assertIn(b"n3 has lost records", shown.stdout)
+            self.assertIn(b"n3 has corrupt records", shown.stdout)
             n2.restart()
             harness.wait_until(lambda: self.mended(n3), "the mending", MEND_SECONDS)
             self.assert_all_there(n3)

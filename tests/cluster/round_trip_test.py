@@ -178,10 +178,10 @@ class RoundTripTest(unittest.TestCase):
             kept = n1.ctl("backup", "restore", self.folder)
             self.assertEqual(kept.returncode, harness.OK, kept)
             self.assertNotIn(b"restored", kept.stdout + kept.stderr)
-            self.assertIn(b"no key came back, 80 deleted since", kept.stdout)
+            self.assertIn(b"no keys restored, 80 deleted since", kept.stdout)
             self.assertEqual(read(cluster, names), {})
             # As it is proposed.
-            proposed = kept.stderr.decode().split("deleted since: ")[1].strip()
+            proposed = kept.stderr.decode().split("deleted since the backup: ")[1].strip()
             self.assertIn("--over-deletes", proposed)
             ended = subprocess.run(["sh", "-c", proposed], capture_output=True, timeout=60,
                                    env={**os.environ, "PATH": "%s:%s" % (harness.BIN, os.environ["PATH"])})

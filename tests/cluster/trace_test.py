@@ -71,7 +71,7 @@ class TraceTest(unittest.TestCase):
         self.assertEqual([each["name"] for each in traced["silent"]], ["n3"])
         shown = self.n1.ctl("trace", "k", "--direct", "--put", "w", "--wait", "100ms").stdout.decode()
         self.assertRegex(shown, r"n3 +write: no answer yet|hint for n3, which does not answer")
-        self.assertIn("n3 says nothing of its part", shown)
+        self.assertIn("n3 did not report its steps", shown)
 
     def test_an_owner_that_is_known_to_be_away_is_named_by_its_hint(self):
         self.n3.kill()

@@ -59,7 +59,9 @@ TEST(Health, OneOfThreeDownIsDegradedAndNamed) {
   const Health health = JudgeWithDown(3, 1);
   EXPECT_EQ(health.verdict, Verdict::kDegraded);
   EXPECT_EQ(health.failures_tolerated, 0U);
-  EXPECT_THAT(health.headline, HasSubstr("(n1)"));
+  EXPECT_THAT(health.headline,
+              HasSubstr("DEGRADED: n1 is down. All keys are readable and writable. One more "
+                        "failure would make some keys unavailable."));
   EXPECT_THAT(health.advice, ElementsAre(HasSubstr("connection refused")));
 }
 
@@ -149,8 +151,8 @@ TEST(Health, ANodeThatHasLostRecordsToItsDiskIsNamedAndNothingIsSafeMeanwhile) {
   }
   const Health health = Judge(*client::LayoutOf(status), views);
   EXPECT_EQ(health.verdict, Verdict::kDegraded);
-  EXPECT_THAT(health.headline, HasSubstr("n2 has lost records"));
-  EXPECT_THAT(health.advice, ElementsAre(HasSubstr("n2 has lost records of 2 partitions")));
+  EXPECT_THAT(health.headline, HasSubstr("n2 is repairing corrupt records"));
+  EXPECT_THAT(health.advice, ElementsAre(HasSubstr("n2 has corrupt records in 2 partitions")));
 }
 
 }  // namespace

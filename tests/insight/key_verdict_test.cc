@@ -25,7 +25,7 @@ KeyVerdict Judge(const std::vector<OwnersCopy>& owners, const std::vector<KeptHi
 TEST(KeyVerdict, EqualCopiesAreConverged) {
   const KeyVerdict verdict = Judge({Holds("n1", "a"), Holds("n2", "a")}, {});
   EXPECT_TRUE(verdict.converged);
-  EXPECT_THAT(verdict.sentences, ElementsAre("All 2 owners hold the same record."));
+  EXPECT_THAT(verdict.sentences, ElementsAre("All 2 replicas hold the same record."));
 }
 
 TEST(KeyVerdict, NothingAnywhereIsConvergedToo) {
@@ -40,7 +40,7 @@ TEST(KeyVerdict, SaysWhoDiffersAndWhatLevelsThem) {
   EXPECT_FALSE(verdict.converged);
   EXPECT_THAT(verdict.sentences,
               ElementsAre("n1 and n2 hold the record aaaaaaaa.", "n3 holds nothing.",
-                          AllOf(HasSubstr("next comparison"),
+                          AllOf(HasSubstr("so does anti-entropy"),
                                 HasSubstr("'eddyctl repair --key k --wait' does it now"))));
 }
 
@@ -54,15 +54,15 @@ TEST(KeyVerdict, AnOwnerThatIsSilentLeavesTheMatterOpen) {
                                    {{.holder = "n3", .owner = "n2", .digest = "a"}});
   EXPECT_FALSE(verdict.converged);
   EXPECT_THAT(verdict.sentences,
-              ElementsAre("n2 does not answer (no connection), so what it holds is not known.",
-                          "n3 keeps a hint for n2 and brings it when that is back."));
+              ElementsAre("n2 does not answer (no connection), so its copy is unknown.",
+                          "n3 holds a hint for n2 and will deliver it when that node returns."));
 }
 
 TEST(KeyVerdict, AHintThatItsOwnerNeedsNoMoreStillHasToGo) {
   const KeyVerdict verdict =
       Judge({Holds("n1", "a"), Holds("n2", "a")}, {{.holder = "n3", .owner = "n2", .digest = "a"}});
   EXPECT_FALSE(verdict.converged);
-  EXPECT_THAT(verdict.sentences, ElementsAre(HasSubstr("holds the same already")));
+  EXPECT_THAT(verdict.sentences, ElementsAre(HasSubstr("already has the same record")));
 }
 
 TEST(KeyVerdict, ARottenRowIsNoCopy) {

@@ -23,9 +23,10 @@ TEST(Staleness, IsTheMeanOfWhatNodesSeeByHowMuchTheySee) {
   EXPECT_EQ(bucket.predicted[0].r, 1u);
   EXPECT_DOUBLE_EQ(bucket.predicted[0].share, 0.15);
   EXPECT_EQ(bucket.observed, 0.02);
-  EXPECT_EQ(SayStaleness(bucket),
-            "a read with r = 1 misses a write that was just answered: 15.00 % at once; 2.00 % of "
-            "reads met an older value first, by 40 ms at most");
+  EXPECT_EQ(
+      SayStaleness(bucket),
+      "a read with r = 1 misses a write that was just acknowledged: 15.00 % at once; 2.00 % of "
+      "reads got an older value first, by 40 ms at most");
   EXPECT_EQ(SayStaleness({}), "");
 }
 

@@ -49,9 +49,10 @@ TEST(Trace, TellsWhatARequestWaitedForAndWhereThatTimeWent) {
 
   const auto rows = SayTrace(requests[0]);
   ASSERT_EQ(rows.size(), 6u);
-  EXPECT_EQ(rows[1][3], "waited for room");
-  EXPECT_EQ(rows[3][3], "read: 1.00 ms there, 0.37 ms on the way; the answer waited for this");
-  EXPECT_EQ(rows[4][3], "  read: waited for its disk; the answer waited for this");
+  EXPECT_EQ(rows[1][3], "queued");
+  EXPECT_EQ(rows[3][3],
+            "read: 1.00 ms on the node, 0.37 ms in the network; the reply waited for this");
+  EXPECT_EQ(rows[4][3], "  read: waited for its disk; the reply waited for this");
   EXPECT_EQ(rows[5][2], "n3");
   EXPECT_EQ(rows[5][3], "read: no answer yet");
 }
@@ -95,7 +96,7 @@ TEST(Trace, NamesTheOwnerThatAHintIsForAndWaitsForNobody) {
   EXPECT_EQ(requests[0]["steps"][0]["hint_for"], "n3");
   EXPECT_FALSE(IsUnderWay(requests));
   EXPECT_EQ(SayTrace(requests[0]).at(1).at(3),
-            "hint for n3, which does not answer: nobody waits for this");
+            "hint for n3, which does not answer: in the background");
 }
 
 }  // namespace

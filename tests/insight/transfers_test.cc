@@ -67,15 +67,15 @@ TEST(Transfers, TellsOfReceiversOfGiversAndOfTheSilent) {
       DescribeTransfers(merged),
       ElementsAre(HasSubstr("comparisons"), HasSubstr("2 of 8"),
                   "n4 [#####---------------] 2 of 8 partitions, 4.0 KiB fetched, about 12.0 KiB "
-                  "left; 2.0 KiB a second, about 6 s left; slowed down to 50% for clients",
-                  "n1 hands over what is not its own any more: 3 partitions to look through",
+                  "left; 2.0 KiB a second, about 6 s left; throttled to 50% to protect clients",
+                  "n1 is handing over data that it no longer owns: 3 partitions left to scan",
                   "n3 does not answer"));
 }
 
 TEST(Transfers, SaysThatNothingMoves) {
   const Json merged = MergeTransfers({{"n1", Idle()}});
   EXPECT_EQ(merged["moving"], false);
-  EXPECT_THAT(DescribeTransfers(merged), ElementsAre("Nothing moves."));
+  EXPECT_THAT(DescribeTransfers(merged), ElementsAre("No data is moving."));
   EXPECT_THROW(MergeTransfers({{"n1", Json::object()}}), Json::exception);
 }
 

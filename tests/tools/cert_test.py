@@ -65,7 +65,7 @@ class CertTest(unittest.TestCase):
         self.assertEqual(os.stat(self.path("ann.key")).st_mode & 0o777, 0o600)
         self.assertTrue(self.talks("n1"))
         self.assertFalse([name for name in os.listdir(self.folder) if name.endswith(".new")])
-        self.assertIn("good for 30 days", self.cert("rotate", "--days", "30"))
+        self.assertIn("valid for 30 days", self.cert("rotate", "--days", "30"))
 
     def test_another_authority_comes_in_three_steps(self):
         self.cert("ca", "--of", "shop")

@@ -128,8 +128,8 @@ class BenchTest(CliTest):
 
     def test_what_contradicts_itself_or_cannot_be_measured(self):
         for words, text in (
-            (["--op", "get", "--workload", "a"], "--op, --workload and --mix each say what the operations are: give one of them"),
-            (["--workload", "a", "--mix", "read=1"], "--op, --workload and --mix each say what the operations are"),
+            (["--op", "get", "--workload", "a"], "--op, --workload and --mix each choose the operations: give only one of them"),
+            (["--workload", "a", "--mix", "read=1"], "--op, --workload and --mix each choose the operations"),
             (["--workload", "e", "--door", "native"], "ycsb-e has scans, and the native door has no request for several keys: "
              "--door resp reads them with MGET"),
             (["--mix", "scan=1", "--door", "resp,floor"], "the floor door has no request for several keys"),
@@ -140,10 +140,10 @@ class BenchTest(CliTest):
             (["--mix", "read=1,wriet=1"], "--mix: 'wriet' is no kind of operation"),
             (["--mix", ""], "has no operations"),
             (["--rate", "0"], "at a rate of 0 nothing is sent: give requests a second, or leave --rate out for a closed loop"),
-            (["--rate", "-5"], "'-5' is no rate"),
-            (["--rate", "99999999"], "'99999999' is no rate: give requests a second, up to 10000000"),
-            (["--duration", "0s"], "in no time nothing can be measured"),
-            (["--connections", "10000", "--depth", "4096"], "are more than 1,000,000 requests outstanding"),
+            (["--rate", "-5"], "'-5' is not a rate"),
+            (["--rate", "99999999"], "'99999999' is not a rate: give requests a second, up to 10000000"),
+            (["--duration", "0s"], "must be at least 1ms"),
+            (["--connections", "10000", "--depth", "4096"], "are more than 1,000,000 requests in flight"),
             (["--keys", "0"], "--keys"),
         ):
             with self.subTest(words=words):

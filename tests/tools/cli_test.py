@@ -153,7 +153,7 @@ class KeysTest(CliTest):
             ended = subprocess.run([EDDYCTL, "get", self.key(), "--node", self.node.address], stdout=full,
                                    stderr=subprocess.PIPE)
         self.assertEqual(ended.returncode, FAILED)
-        self.assertIn(b"the answer could not be written", ended.stderr)
+        self.assertIn(b"cannot write the output", ended.stderr)
 
 
 class ClusterTest(CliTest):
@@ -227,15 +227,15 @@ class CommandLineTest(CliTest):
     def test_what_is_wrong_is_named(self):
         see = "\nSee: eddyctl help\n"
         for words, text in (
-            ([], "no verb: say what to do, such as eddyctl status" + see),
-            (["gte", "key"], "unknown verb 'gte'; did you mean get?" + see),
-            (["frobnicate"], "unknown verb 'frobnicate'" + see),
-            (["help", "stauts"], "unknown verb 'stauts'; did you mean status?" + see),
+            ([], "no command given: try eddyctl status" + see),
+            (["gte", "key"], "unknown command 'gte'; did you mean get?" + see),
+            (["frobnicate"], "unknown command 'frobnicate'" + see),
+            (["help", "stauts"], "unknown command 'stauts'; did you mean status?" + see),
             (["get"], "KEY is required\nSee: eddyctl help get\n"),
             (["get", "key", "--bukcet", "b"], "unknown option '--bukcet'; did you mean --bucket?\nSee: eddyctl help get\n"),
             (["get", "key", "--clutser=x"], "unknown option '--clutser'; did you mean --cluster?\nSee: eddyctl help get\n"),
             (["put", "key", "two", "words"],
-             "'words' is one word too many for put: put quotes around a value with spaces\nSee: eddyctl help put\n"),
+             "unexpected argument 'words' for put: put quotes around a value with spaces\nSee: eddyctl help put\n"),
             (["put", "key", "-x"],
              "unknown option '-x' (a value that begins with - goes after --)\nSee: eddyctl help put\n"),
             (["get", "key", "--timeout", "5"],
@@ -334,7 +334,7 @@ class ImportTest(CliTest):
         self.assertEqual(ended.returncode, PARTIAL)
         self.assertEqual(ended.stderr.decode(),
                          "line 2: invalid-argument: unknown member 'vlaue'; did you mean \"value\"?\n"
-                         "The lines that failed are in %s. Put right what is wrong and: eddyctl import %s --node %s\n"
+                         "The lines that failed are in %s. Fix them and run: eddyctl import %s --node %s\n"
                          % (errors, errors, self.node.address))
         self.assertRegex(ended.stdout, rb"^2 stored, 1 failed in ")
         with open(errors, "rb") as file:
@@ -346,7 +346,7 @@ class ImportTest(CliTest):
                                   self.lines({"key": self.key(), "value": "3"}))
         ended = self.run_ctl("import", source)
         self.assertEqual(ended.returncode, PARTIAL)
-        self.assertIn("To go on from the first line that failed: eddyctl import %s --node %s --continue-from 2\n"
+        self.assertIn("To continue from the first line that failed: eddyctl import %s --node %s --continue-from 2\n"
                       % (source, self.node.address),
                       ended.stderr.decode())
         self.assertEqual(self.ctl_json("import", source, code=PARTIAL)["continue_from"], 2)
@@ -387,7 +387,7 @@ class ImportTest(CliTest):
         os.symlink(source, link)
         for errors in (source, link):
             self.assert_error(["import", source, "--errors", errors], USAGE,
-                              "eddyctl: %s is the file that is read: name another one for --errors\n" % errors)
+                              "eddyctl: %s is the input file: use another file for --errors\n" % errors)
         with open(source, "rb") as file:
             self.assertNotEqual(file.read(), b"")
 
@@ -406,7 +406,7 @@ class ImportTest(CliTest):
     def test_what_has_expired_takes_nobodys_place(self):
         self.ctl("put", self.key(), "live")
         shown = self.ctl("import", "-", stdin=self.lines({"key": self.key(), "value": "old", "expires_at_ms": 1700000000000}))
-        self.assertIn(b"0 stored, 0 failed, 1 left out that had expired", shown)
+        self.assertIn(b"0 stored, 0 failed, 1 skipped because they had expired", shown)
         self.assertEqual(self.ctl("get", self.key()), b"live")
 
     def test_nothing_to_import(self):
@@ -438,7 +438,7 @@ class AdviceTest(CliTest):
 
     def test_an_option_behind_the_dashes_is_named(self):
         self.assert_error(["get", "--", "k", "--bucket", "b"], USAGE,
-                          "eddyctl: '--bucket' stands behind --, where nothing is an option: put it before the --\n"
+                          "eddyctl: '--bucket' comes after --, so it is not read as an option: put it before the --\n"
                           "See: eddyctl help get\n", node=False)
 
     def test_a_file_that_is_too_large_is_named_with_its_size(self):

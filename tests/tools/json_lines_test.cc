@@ -139,7 +139,7 @@ TEST(JsonLines, LimitsAreHeld) {
 }
 
 TEST(JsonLines, DeepNestingIsRefusedWithoutHarm) {
-  EXPECT_THAT(ErrorOf(std::string(1'000'000, '[')), HasSubstr("not JSON"));
+  EXPECT_THAT(ErrorOf(std::string(1'000'000, '[')), HasSubstr("levels of nesting"));
 }
 
 }  // namespace

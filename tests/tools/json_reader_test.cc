@@ -97,7 +97,7 @@ TEST(JsonReader, AWrongLineAmongLinesIsGivenAsItIs) {
 TEST(JsonReader, WhatIsNoJsonAtAllIsNamedOnce) {
   const Found table = Read("bucket,key,value\ndefault,a,1\ndefault,b,2\n");
   EXPECT_THAT(table.objects, IsEmpty());
-  EXPECT_THAT(table.error, HasSubstr("line 1: 'bucket,key,value' is no JSON"));
+  EXPECT_THAT(table.error, HasSubstr("line 1: 'bucket,key,value' is not JSON"));
 }
 
 TEST(JsonReader, AMistakeBetweenSpreadObjectsEndsTheReadingAndIsNamed) {

@@ -122,7 +122,7 @@ class ShellTest(unittest.TestCase):
     def test_ctrl_c_ends_the_command_and_not_the_shell(self):
         shell = self.shell()
         shell.type("top --interval 100ms\n")
-        shell.expect(rb"Ctrl-C ends this")
+        shell.expect(rb"Ctrl-C to stop")
         shell.type("\x03")
         shell.expect(rb"eddy> ")
         shell.type("version\n")
@@ -198,7 +198,7 @@ class CompletionTest(unittest.TestCase):
         # What it would offer, by a stand-in for zsh's own function that shows the list.
         harness_text = ("compdef() {}; _describe() { print -l -- ${(P)2}; }; _files() { print files; }; "
                         "source %s; words=(eddyctl %s); CURRENT=%d; _eddyctl")
-        self.assertIn("leave:Let", " ".join(self.run_shell("zsh", "-f", "-c", harness_text % (script, "cluster ''", 3))))
+        self.assertIn("leave:Decommission", " ".join(self.run_shell("zsh", "-f", "-c", harness_text % (script, "cluster ''", 3))))
         self.assertTrue(any(word.startswith("--plan:") for word in self.run_shell(
             "zsh", "-f", "-c", harness_text % (script, "cluster leave --", 4))))
 

@@ -50,7 +50,7 @@ std::vector<BackupFlaw> CheckFiles(const std::string& path, const BackupManifest
         continue;
       }
       if (bytes != file.bytes) {
-        flaws.push_back({where, fmt::format("has {} bytes, and had {}", bytes, file.bytes)});
+        flaws.push_back({where, fmt::format("has {} bytes instead of {}", bytes, file.bytes)});
         continue;
       }
       const auto digest = HashFile(whole, read);

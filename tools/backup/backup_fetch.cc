@@ -26,7 +26,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 std::unexpected<Error> Nonsense() {
-  return Fail(Code::kCorruption, "the node answers what this eddyctl cannot read");
+  return Fail(Code::kCorruption, "this version of eddyctl cannot read the node's reply");
 }
 
 }  // namespace

@@ -110,11 +110,11 @@ Result<FoundBackup> FindBackup(const std::string& directory, const std::string& 
   auto list = ListBackups(directory);
   if (!list) return std::unexpected(list.error());
   const auto none = [&](const std::string& what) {
-    return Fail(Code::kInvalidArgument,
-                fmt::format("there is no {} in {}{}: eddyctl backup list {} shows what there is",
-                            what, directory,
-                            list->partials.empty() ? "" : " but one whose making was interrupted",
-                            ShellQuoted(directory)));
+    return Fail(
+        Code::kInvalidArgument,
+        fmt::format("there is no {} in {}{}: eddyctl backup list {} shows what there is", what,
+                    directory, list->partials.empty() ? "" : " except an interrupted one",
+                    ShellQuoted(directory)));
   };
   if (list->backups.empty()) return none("backup");
   auto found = std::prev(list->backups.end());
@@ -132,12 +132,13 @@ Result<FoundBackup> FindBackup(const std::string& directory, const std::string& 
 Result<FolderLock> FolderLock::Take(const std::string& directory) {
   std::error_code error;
   if (fs::exists(fs::path(directory) / kManifestName, error)) {
-    return Fail(Code::kInvalidArgument,
-                fmt::format("{} is a backup: name the directory above it, which holds them all",
-                            directory));
+    return Fail(
+        Code::kInvalidArgument,
+        fmt::format("{} is itself a backup: pass its parent directory, which holds all backups",
+                    directory));
   }
   if (fs::create_directories(directory, error); error) {
-    return Fail(Code::kIo, fmt::format("cannot make {}: {}", directory, error.message()));
+    return Fail(Code::kIo, fmt::format("cannot create {}: {}", directory, error.message()));
   }
   const std::string path = directory + "/.lock";
   Descriptor file(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644));
@@ -145,7 +146,7 @@ Result<FolderLock> FolderLock::Take(const std::string& directory) {
   if (::flock(file.fd(), LOCK_EX | LOCK_NB) != 0) {
     return Fail(
         Code::kConflict,
-        fmt::format("another eddyctl makes a backup in {}: wait until that is done", directory));
+        fmt::format("another eddyctl is writing a backup to {}: wait until it is done", directory));
   }
   return FolderLock(file.Release());
 }
@@ -177,7 +178,7 @@ Result<std::string> ReadWholeFile(const std::string& path, size_t bytes_max) {
   });
   if (!read) return std::unexpected(read.error());
   if (whole.size() > bytes_max) {
-    return Fail(Code::kCorruption, fmt::format("{} is larger than it can be", path));
+    return Fail(Code::kCorruption, fmt::format("{} is larger than its size limit", path));
   }
   return whole;
 }

@@ -234,7 +234,7 @@ Result<BackupManifest> DecodeManifest(std::string_view text) {
   if (!parsed && parsed.error().code == Code::kTooLarge) return damaged(parsed.error().text);
   Json object = std::move(parsed).value_or(Json());
   if (!object.is_object() || !object.contains("eddy_backup")) {
-    return damaged("it is no manifest of a backup");
+    return damaged("it is not a backup manifest");
   }
   const Json& format = object["eddy_backup"];
   if (!format.is_number_unsigned()) return damaged("its format");

@@ -40,7 +40,7 @@ class Channel {
     const wire::Hello& hello = connection_->hello();
     if (hello.node != source_.id) {
       return Fail(Code::kConflict,
-                  fmt::format("at its address answers {}, another node", hello.node_name));
+                  fmt::format("another node, {}, answers at its address", hello.node_name));
     }
     source_.software = hello.software;
     source_.layout = hello.layout;
@@ -70,7 +70,7 @@ class Channel {
       if (!*reply) break;
       const auto* answer = std::get_if<wire::AdminReply>(&**reply);
       if (answer == nullptr || under_way_.empty() || answer->id != under_way_.front()) {
-        return Fail(Code::kCorruption, "answers what was not asked");
+        return Fail(Code::kCorruption, "sent an unexpected reply");
       }
       under_way_.pop_front();
       heard_ = Clock::now();

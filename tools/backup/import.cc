@@ -73,11 +73,10 @@ Status Import::Settle(Entry* entry) const {
   for (const Entry::Value& value : entry->values) {
     if (value.expires_at == WallTime{} || value.expires_at >= kMillisecondsFrom) continue;
     const auto given = value.expires_at.time_since_epoch().count();
-    return eddy::Fail(
-        Code::kInvalidArgument,
-        fmt::format("\"expires_at_ms\" counts milliseconds, and {0} of them were over in "
-                    "{1:%Y}: if it is seconds, write {0}000",
-                    given, fmt::gmtime(static_cast<std::time_t>(given / 1000))));
+    return eddy::Fail(Code::kInvalidArgument,
+                      fmt::format("\"expires_at_ms\" is in milliseconds, and {0} is in the year "
+                                  "{1:%Y}: if you meant seconds, write {0}000",
+                                  given, fmt::gmtime(static_cast<std::time_t>(given / 1000))));
   }
   if (options_.now) {
     const WallTime now = options_.now();

@@ -166,7 +166,8 @@ Result<types::Collection> TakeCollection(const Parsed& value, types::Type type) 
     return Malformed(fmt::format("the \"value\" of a {} is {}, not an array{}", types::NameOf(type),
                                  value.type_name(), has_pairs ? " or an object" : ""));
   }
-  if (value.empty()) return Malformed("an empty \"value\": a key has one element at least");
+  if (value.empty())
+    return Malformed("an empty \"value\": a collection needs at least one element");
   types::Collection collection{.type = type};
   collection.elements.reserve(value.size());
   size_t bytes = 0;

@@ -121,7 +121,7 @@ Result<JsonReader::State> JsonReader::FindLayout() {
       return State::kMore;
     }
     return Wrong(before.number,
-                 fmt::format("{} is no JSON: one object a line is expected, such as "
+                 fmt::format("{} is not JSON: expected one object per line, such as "
                              "{{\"bucket\":\"default\",\"key\":\"greeting\",\"value\":\"hello\"}}",
                              Quoted(before.text.substr(0, kQuotedMax))));
   }

@@ -82,7 +82,7 @@ Result<wire::KeyListReply> KeysOfCluster::Ask(Lister* lister) {
   if (!reply) return failed(reply.error());
   auto* keys = std::get_if<wire::KeyListReply>(&*reply);
   if (keys == nullptr || keys->id != id) {
-    return failed({Code::kCorruption, "the node answered what was not asked"});
+    return failed({Code::kCorruption, "the node sent an unexpected reply"});
   }
   return std::move(*keys);
 }

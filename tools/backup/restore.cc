@@ -102,7 +102,7 @@ Result<Record> Restore::RecordThere(const Work& work, const wire::ClientReply& r
                      .value = sibling.value});
   }
   auto there = Record::FromParts(*std::move(context), std::move(shown));
-  if (!there) return Fail(Code::kCorruption, "the node answers what no record can hold");
+  if (!there) return Fail(Code::kCorruption, "the node returned an invalid record");
   return *std::move(there);
 }
 

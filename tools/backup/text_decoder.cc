@@ -29,7 +29,7 @@ void AppendUtf8(uint32_t point, std::string* text) {
 
 std::unexpected<Error> BrokenUtf16() {
   return Fail(Code::kInvalidArgument,
-              "it begins as UTF-16 does, and is not UTF-16 to its end: save it as UTF-8");
+              "it starts as UTF-16 but is not valid UTF-16: save it as UTF-8");
 }
 
 }  // namespace

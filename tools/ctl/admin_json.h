@@ -13,7 +13,8 @@
 
 namespace eddy::tools {
 
-inline const Error kUnreadable{Code::kCorruption, "the node answers what this eddyctl cannot read"};
+inline const Error kUnreadable{Code::kCorruption,
+                               "this version of eddyctl cannot read the node's reply"};
 
 // What each of these nodes answers, asked at the same time; in their order. kCorruption for an
 // answer that is no object.

@@ -112,8 +112,8 @@ class Creation {
     for (const FoundBackup& backup : list->backups) {
       if (!backup.manifest || backup.manifest->cluster == status->cluster) continue;
       return Fail(Code::kWrongCluster,
-                  fmt::format("{} holds backups of cluster {}, and this is {}: give this one a "
-                              "directory of its own",
+                  fmt::format("{} holds backups of cluster {}, but this is cluster {}: use a "
+                              "separate directory for each cluster",
                               run_.directory, backup.manifest->cluster, status->cluster));
     }
     partials_ = list->partials;
@@ -138,14 +138,14 @@ class Creation {
       const size_t left = std::erase_if(
           members_, [&](const wire::MemberStatus& member) { return member.name == name; });
       if (left == 0) {
-        return Fail(Code::kInvalidArgument,
-                    fmt::format("there is no member {} to leave out: eddyctl members shows them",
-                                Quoted(name)));
+        return Fail(
+            Code::kInvalidArgument,
+            fmt::format("there is no member {} to skip: eddyctl members lists them", Quoted(name)));
       }
       manifest_.without.push_back(name);
     }
     if (members_.empty()) {
-      return Fail(Code::kInvalidArgument, "no node is left to be backed up");
+      return Fail(Code::kInvalidArgument, "no node is left to back up");
     }
     const bool changing = status.layout_newest != status.layout_version ||
                           std::ranges::any_of(members_, [](const wire::MemberStatus& member) {
@@ -153,8 +153,8 @@ class Creation {
                           });
     if (changing) {
       global_.output.Note(
-          "The cluster is changing. Keys of buckets with n = 1 may be missed while they move: make "
-          "another backup when `eddyctl cluster wait` is done.");
+          "The cluster is rebalancing, so the backup may miss keys of buckets with n = 1. Make "
+          "another backup after `eddyctl cluster wait` returns.");
     }
     return {};
   }
@@ -170,8 +170,8 @@ class Creation {
     for (const wire::MemberStatus& member : members_) {
       if (!IsBackupName(member.name)) {
         return Fail(Code::kUnsupported,
-                    fmt::format("no directory can be named as node {} is: leave it out with "
-                                "--without, or give it another name",
+                    fmt::format("the name of node {} cannot be used as a directory name: skip the "
+                                "node with --without, or rename it",
                                 Quoted(member.name)));
       }
       BackupFetchOptions options{.id = manifest_.id,
@@ -182,7 +182,7 @@ class Creation {
       std::error_code error;
       if (fs::create_directories(options.directory, error); error) {
         return Fail(Code::kIo,
-                    fmt::format("cannot make {}: {}", options.directory, error.message()));
+                    fmt::format("cannot create {}: {}", options.directory, error.message()));
       }
       sources_.push_back({.name = member.name,
                           .id = member.id,
@@ -299,23 +299,24 @@ class Creation {
                    {"flaws", FlawsObject(flaws_)},
                    {"elapsed_ms", ms}});
     } else {
-      output.Line(fmt::format("{}: {} of cluster {}, {}, {} of it fetched{}", PathOf(manifest_.id),
-                              Plural(manifest_.nodes.size(), "node"), manifest_.cluster,
-                              FormatBytes(manifest_.bytes()), FormatBytes(fetched),
-                              rows ? fmt::format("; {} rows, every checksum {}",
-                                                 FormatCount(rows->records + rows->hints),
-                                                 flaws_.empty() ? "right" : "but those below right")
-                                   : output.Typed("; the rows were not read: eddyctl backup "
-                                                  "verify ") +
-                                         ShellQuoted(run_.directory) + " does"));
+      output.Line(
+          fmt::format("{}: {} of cluster {}, {}, {} of it fetched{}", PathOf(manifest_.id),
+                      Plural(manifest_.nodes.size(), "node"), manifest_.cluster,
+                      FormatBytes(manifest_.bytes()), FormatBytes(fetched),
+                      rows ? fmt::format("; {} rows, every checksum {}",
+                                         FormatCount(rows->records + rows->hints),
+                                         flaws_.empty() ? "right" : "right except those below")
+                           : output.Typed("; the rows were not read: eddyctl backup "
+                                          "verify ") +
+                                 ShellQuoted(run_.directory) + " does"));
       for (const BackupFlaw& flaw : flaws_) {
         output.Line(fmt::format("BAD: {}: {}", flaw.where, flaw.what));
       }
       if (!flaws_.empty()) {
         output.Aside(
-            "What is bad is so on the node already, and the other replicas' copies are in the "
-            "backup, too. See eddyctl status, and make another backup when the node has mended "
-            "it.");
+            "The corruption is on the node itself; the backup also holds the other replicas' "
+            "copies. Check eddyctl status, and make another backup after the node has repaired the "
+            "records.");
       }
     }
     return flaws_.empty() ? ExitCode::kOk : ExitCode::kUnhealthy;
@@ -395,8 +396,8 @@ ExitCode RunList(const GlobalOptions& global, const std::string& directory) {
       if (!backup.manifest) output.Line("BAD: " + backup.manifest.error().text);
     }
     for (const std::string& path : list->partials) {
-      output.Line(
-          fmt::format("{} is no backup: its making was interrupted, or is under way", path));
+      output.Line(fmt::format(
+          "{} is not a complete backup: it was interrupted, or is still running", path));
     }
     if (list->backups.empty()) output.Line(fmt::format("there is no backup in {}", directory));
   }
@@ -438,7 +439,7 @@ Result<std::vector<BackupFlaw>> Verify(const FoundBackup& backup, Progress* prog
     }
     flaws.insert(flaws.end(), checked->flaws.begin(), checked->flaws.end());
     if (node.rows && checked->flaws.empty() && checked->rows != *node.rows) {
-      flaws.push_back({node.name, fmt::format("has {} records, and had {}", checked->rows.records,
+      flaws.push_back({node.name, fmt::format("has {} records instead of {}", checked->rows.records,
                                               node.rows->records)});
     }
   }
@@ -494,8 +495,7 @@ ExitCode RunVerify(const GlobalOptions& global, const VerifyRun& run) {
                               FormatBytes(backup.manifest->bytes())));
     } else {
       output.Aside(
-          fmt::format("{} is damaged: make another backup, into another directory if the "
-                      "disk is to blame",
+          fmt::format("{} is damaged: make another backup, on another disk if this one is failing",
                       backup.path));
     }
   }
@@ -506,37 +506,40 @@ ExitCode RunVerify(const GlobalOptions& global, const VerifyRun& run) {
 }  // namespace
 
 void AddBackupCommands(Verb app) {
-  const Verb backup = app.Add("backup", "Back up a running cluster, and restore it");
+  const Verb backup = app.Add("backup", "Back up and restore a running cluster");
   backup.RequirePart();
 
   const Verb create = backup.Add(
-      "create", "Copy what every node holds into a directory here, while the nodes go on");
+      "create", "Copy every node's data into a local directory while the nodes keep running");
   const auto creation = std::make_shared<CreateRun>();
   create
       .Take("DIR", &creation->directory,
-            "Where backups are kept; where it has one already, only new files are fetched")
+            "Backup directory; if it already holds a backup, only new files are fetched")
       .Required();
-  create.Take("--without", &creation->without, "Leave this node out").List().Value("NAME");
-  create.Take("--rate", &creation->rate_mib, "At most so many MiB a second from all nodes")
+  create.Take("--without", &creation->without, "Skip this node").List().Value("NAME");
+  create
+      .Take("--rate", &creation->rate_mib,
+            "Limit the transfer to this many MiB a second, for all nodes together")
       .Value("MIB");
   create.Flag("--supersede", &creation->supersede,
-              "Take the place of another backup that is being made of these nodes");
+              "Cancel any other backup of these nodes that is in progress");
   create.Flag("--unverified", &creation->unverified,
-              "Do not read the records of what was copied: backup verify does so later");
+              "Do not verify the copied records; run backup verify later");
   create.Does(
       [creation](const GlobalOptions& global) { return Creation(global, *creation).Run(); });
 
-  const Verb list = backup.Add("list", "Show the backups in a directory");
+  const Verb list = backup.Add("list", "List the backups in a directory");
   const auto listed = std::make_shared<std::string>();
-  list.Take("DIR", listed.get(), "Where backups are kept").Required();
+  list.Take("DIR", listed.get(), "Backup directory").Required();
   list.Does([listed](const GlobalOptions& global) { return RunList(global, *listed); });
 
   const Verb verify =
-      backup.Add("verify", "Read a backup, and check every file and every record in it");
+      backup.Add("verify", "Verify the checksum of every file and record in a backup");
   const auto verified = std::make_shared<VerifyRun>();
-  verify.Take("DIR", &verified->directory, "Where backups are kept, or one of them").Required();
-  const Option id = verify.Take("--backup", &verified->id, "Which one [the newest]").Value("ID");
-  verify.Flag("--all", &verified->all, "All of them").Excludes(id);
+  verify.Take("DIR", &verified->directory, "Backup directory, or one backup in it").Required();
+  const Option id =
+      verify.Take("--backup", &verified->id, "Backup to use [the newest]").Value("ID");
+  verify.Flag("--all", &verified->all, "Verify every backup in the directory").Excludes(id);
   verify.Does([verified](const GlobalOptions& global) { return RunVerify(global, *verified); });
   AddRestoreCommand(backup);
 }

@@ -91,7 +91,7 @@ Result<std::vector<LoadMix>> MixesOf(const BenchOptions& bench) {
   const int ways = !bench.operations.empty() + !bench.workloads.empty() + bench.mix.has_value();
   if (ways > 1) {
     return Fail(Code::kInvalidArgument,
-                "--op, --workload and --mix each say what the operations are: give one of them");
+                "--op, --workload and --mix each choose the operations: give only one of them");
   }
   std::vector<LoadMix> mixes;
   for (const std::string& operation : bench.operations) {
@@ -128,8 +128,7 @@ Result<std::vector<BenchCell>> Plan(BenchOptions* bench) {
   const bool is_matrix = bench->is_matrix();
   Settle(bench);
   if (*bench->duration <= Duration{}) {
-    return Fail(Code::kInvalidArgument,
-                "--duration: in no time nothing can be measured: give at least 1ms");
+    return Fail(Code::kInvalidArgument, "--duration must be at least 1ms");
   }
   const auto mixes = MixesOf(*bench);
   if (!mixes) return std::unexpected(mixes.error());
@@ -145,8 +144,8 @@ Result<std::vector<BenchCell>> Plan(BenchOptions* bench) {
             for (const uint32_t depth : bench->depths) {
               if (uint64_t{connections} * depth > kLoadOutstandingMax) {
                 return Fail(Code::kInvalidArgument,
-                            fmt::format("{} connections of depth {} are more than {} requests "
-                                        "outstanding: ask for fewer of either",
+                            fmt::format("{} connections of depth {} are more than {} requests in "
+                                        "flight: lower --connections or --depth",
                                         connections, depth, FormatCount(kLoadOutstandingMax)));
               }
               cells.push_back({door, mix, value_bytes, connections, depth, rate});
@@ -250,12 +249,11 @@ Result<BenchRow> Measure(const Output& output, const BenchCell& cell, const Load
                           FormatCount(errors.count), errors.example);
     }
     if (cell.rate > 0) {
-      text +=
-          fmt::format("; of what was due, {} requests were never sent", FormatCount(load->unsent));
+      text += fmt::format("; {} scheduled requests were never sent", FormatCount(load->unsent));
     }
     return Fail(Code::kUnavailable,
                 text + (load->unsent > 0 ? ": ask for a lower --rate, or see eddyctl status"
-                                         : ": see eddyctl status, or give more --timeout"));
+                                         : ": see eddyctl status, or raise --timeout"));
   }
   BenchRow row{.cell = cell,
                .load = std::move(*load),
@@ -407,7 +405,7 @@ std::string WhyNoRate(const std::string& text) {
   const char* const last = text.data() + text.size();
   const auto [end, error] = std::from_chars(text.data(), last, rate);
   if (error != std::errc() || end != last || rate > kLoadRateMax) {
-    return fmt::format("{} is no rate: give requests a second, up to {}", Quoted(text),
+    return fmt::format("{} is not a rate: give requests a second, up to {}", Quoted(text),
                        kLoadRateMax);
   }
   if (rate > 0) return {};
@@ -418,37 +416,34 @@ std::string WhyNoRate(const std::string& text) {
 }  // namespace
 
 void AddBenchCommand(Verb app) {
-  const Verb verb =
-      app.Add("bench", "Measure a running cluster: every combination of the lists is one line");
+  const Verb verb = app.Add(
+      "bench",
+      "Benchmark a running cluster; each combination of the list options is one result line");
   const auto bench = std::make_shared<BenchOptions>();
-  TakeList(
-      verb, "--door", &bench->doors,
-      "native and resp [both; with --workload, --mix or --rate native, and resp for scans]; "
-      "floor: that of eddy-floor (bench/floor), --node is its address; redis: a master of Redis "
-      "Cluster, the one with the slot of {key}; a set counts when WAIT 1 says so")
+  TakeList(verb, "--door", &bench->doors,
+           "Protocols: native, resp [both; with --workload, --mix or --rate: native, or resp for "
+           "scans]; floor: the eddy-floor baseline (bench/floor) at --node; redis: the Redis "
+           "Cluster master that has the slot of {key}, where a set counts once WAIT 1 confirms it")
       .OneOf({"native", "resp", "floor", "redis"});
-  TakeList(verb, "--op", &bench->operations, "get and set [both]").OneOf({"get", "set"});
+  TakeList(verb, "--op", &bench->operations, "Operations: get, set [both]").OneOf({"get", "set"});
   TakeList(
       verb, "--workload", &bench->workloads,
-      "YCSB's: a 50 % reads, 50 % updates; b 95, 5; c reads; d 95 % reads of the latest, 5 % "
-      "inserts; e 95 % scans, 5 % inserts; f 50 % reads, 50 % read-modify-writes, which on the "
-      "native door carry the causal context. A ring keeps keys by their hashes, in no order to "
-      "walk: a scan is one MGET of 1 to 100 keys with successive numbers, so of the resp door")
+      "YCSB workloads: a 50 % reads, 50 % updates; b 95 % reads, 5 % updates; c reads; d 95 % "
+      "reads of the latest keys, 5 % inserts; e 95 % scans, 5 % inserts; f 50 % reads, 50 % "
+      "read-modify-writes, which carry the causal context on the native protocol. Keys are stored "
+      "in hash order, so a scan is one MGET of 1 to 100 consecutively numbered keys and needs resp")
       .OneOf({"a", "b", "c", "d", "e", "f"});
   verb.Take("--mix", &bench->mix,
-            "A mix of read, update, insert, scan and rmw, each with its part: "
-            "read=80,update=15,insert=5")
+            "Custom mix of read, update, insert, scan and rmw, such as read=80,update=15,insert=5")
       .Value("MIX");
   verb.Take("--distribution", &bench->distribution,
-            "How keys are chosen: uniform; zipfian (theta 0.99, popular keys anywhere); "
-            "latest (zipfian, the newest most) [a, b, c, e, f: zipfian; d: latest; else "
-            "uniform]")
+            "Key distribution: uniform, zipfian (theta 0.99, scrambled) or latest (zipfian, newest "
+            "keys first) [a, b, c, e, f: zipfian; d: latest; otherwise uniform]")
       .OneOf({"uniform", "zipfian", "latest"})
       .Value("NAME");
   TakeList(verb, "--rate", &bench->rates,
-           "An open loop: so many requests a second, at fixed times, all connections together; "
-           "latencies count from when a request was due [a closed loop: each reply is followed by "
-           "the next request]")
+           "Open loop: send this many requests a second in total, and measure latency from each "
+           "request's scheduled time [closed loop: each reply triggers the next request]")
       .Check(WhyNoRate);
   TakeList(verb, "--value-bytes", &bench->value_bytes,
            "Sizes of values [100,1024; with --workload, --mix or --rate 1000]")
@@ -456,29 +451,30 @@ void AddBenchCommand(Verb app) {
   TakeList(verb, "--connections", &bench->connections,
            "Numbers of connections [1,16,64; with --workload, --mix or --rate 16]")
       .Within(1, kLoadConnectionsMax);
-  TakeList(
-      verb, "--depth", &bench->depths,
-      "Requests outstanding on each of them [1,16; with --workload or --mix 1]; with --rate as "
-      "many at most [64]")
+  TakeList(verb, "--depth", &bench->depths,
+           "Pipeline depth per connection [1,16; with --workload or --mix 1]; with --rate, its "
+           "upper limit [64]")
       .Within(1, kLoadWindowMax);
   verb.Take("--bucket", &bench->bucket,
-            "The bucket of the native door [redis]; writes are blind but for f, so it must be "
-            "one where the last writer wins")
+            "Bucket for the native protocol [redis]; it must be last-writer-wins, because only "
+            "workload f reads before it writes")
       .Value("NAME");
   verb.Take("--keys", &bench->keys, "How many keys [100000]")
       .Within(1, uint64_t{1'000'000'000})
       .Value("COUNT");
   verb.Flag("--fill,!--no-fill", &bench->fill,
-            "Whether each key is written first, once for each size of value [--fill]");
-  AddDurationOption(verb, "--duration",
-                    "How long each line is measured [2s; with --workload, --mix or --rate 10s]",
-                    [bench](std::chrono::milliseconds given) { bench->duration = given; });
-  AddDurationOption(verb, "--warm-up", "How long before that [500ms]",
+            "Write every key first, once for each value size [--fill]");
+  AddDurationOption(
+      verb, "--duration",
+      "Measuring time for each result line [2s; with --workload, --mix or --rate 10s]",
+      [bench](std::chrono::milliseconds given) { bench->duration = given; });
+  AddDurationOption(verb, "--warm-up", "Warm-up time before each measurement [500ms]",
                     [bench](std::chrono::milliseconds given) { bench->warm_up = given; });
-  verb.Take("--seed", &bench->seed, "Of what is drawn [1]").Value("NUMBER");
-  TakeList(verb, "--pids", &bench->pids, "The servers' processes [those in .eddy/]");
+  verb.Take("--seed", &bench->seed, "Random seed [1]").Value("NUMBER");
+  TakeList(verb, "--pids", &bench->pids,
+           "Process ids of the servers, to measure their CPU time [those in .eddy/]");
   verb.Take("--html", &bench->html,
-            "Also write a page with curves of latency and throughput, which needs no network")
+            "Also write a self-contained HTML page with latency and throughput charts")
       .Value("FILE");
   verb.Does([bench](const GlobalOptions& global) { return Bench(global, *bench); });
 }

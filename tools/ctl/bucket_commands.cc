@@ -181,14 +181,15 @@ ExitCode ListStaleness(const GlobalOptions& global) {
     listed.push_back(std::move(object));
     const std::string said = insight::SayStaleness(bucket);
     rows.push_back({IsUtf8(name) ? name : Quoted(name),
-                    said.empty() ? "too few writes and reads of late to tell" : said});
+                    said.empty() ? "too few recent reads and writes to estimate" : said});
   }
   if (output.json()) {
     output.Json({{"buckets", std::move(listed)}});
     return ExitCode::kOk;
   }
   for (const std::string& line : FormatTable(rows)) output.Line(line);
-  output.Note("Where R + W is greater than N, a read misses no write that was answered before.");
+  output.Note(
+      "When R + W is greater than N, a read sees every write that was acknowledged before it.");
   return ExitCode::kOk;
 }
 
@@ -259,7 +260,8 @@ ExitCode ListBuckets(const GlobalOptions& global, const ListOptions& options) {
         "Not every record was scanned, so buckets with data may be missing; 'eddyctl bucket list "
         "--usage' counts all keys.");
   }
-  output.Note("What is not named is as 'eddyctl config describe bucket' says.");
+  output.Note(
+      "Properties that are not listed have their defaults: see 'eddyctl config describe bucket'.");
   return ExitCode::kOk;
 }
 
@@ -268,8 +270,8 @@ ExitCode ShowChanged(const Output& output, const std::string& bucket, uint64_t v
   if (output.json()) {
     output.Json({{"bucket", bucket}, {"version", version}, {"properties", properties}});
   } else {
-    output.Line(
-        fmt::format("{}: {}", bucket, properties.empty() ? "as all others" : InWords(properties)));
+    output.Line(fmt::format("{}: {}", bucket,
+                            properties.empty() ? "default properties" : InWords(properties)));
   }
   return ExitCode::kOk;
 }
@@ -305,7 +307,7 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
     if (options.plan) return ExitCode::kOk;
   }
   if (moves) {
-    const auto ended = AskToGoOn(output, options.yes, "Make this change?", "--plan to look");
+    const auto ended = AskToGoOn(output, options.yes, "Make this change?", "--plan to preview");
     if (ended) return *ended;
   }
   const auto version = ChangeSetting(global, setting, seen, properties, unused);
@@ -319,7 +321,8 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
   const ExitCode shown = ShowChanged(output, bucket, *version, properties);
   if (moves) {
     output.Note(
-        "Data moves now: 'eddyctl transfers' shows how far it is, 'eddyctl cluster wait' waits.");
+        "Data is moving: 'eddyctl transfers' shows the progress, and 'eddyctl cluster wait' waits "
+        "until it is done.");
   }
   return shown;
 }
@@ -418,11 +421,10 @@ ExitCode SetDefaults(const GlobalOptions& global, const BucketOptions& options) 
 ExitCode DropBucket(const GlobalOptions& global, const BucketOptions& options) {
   const Output& output = global.output;
   if (!options.yes) {
-    return output.Fail(
-        ExitCode::kUsage, "invalid_argument",
-        fmt::format("nothing was changed: this deletes every key of {}, on all nodes, "
-                    "for ever; say --yes to go on",
-                    options.bucket));
+    return output.Fail(ExitCode::kUsage, "invalid_argument",
+                       fmt::format("nothing was changed: this permanently deletes every key of {} "
+                                   "on all nodes; pass --yes to confirm",
+                                   options.bucket));
   }
   const auto settings = AskSettings(global);
   if (!settings) return output.Fail(settings.error());
@@ -462,8 +464,8 @@ ExitCode DropBucket(const GlobalOptions& global, const BucketOptions& options) {
     if (failed) pass.error = failed;
     if (Interrupted()) {
       output.Note(
-          fmt::format("{} keys are deleted; the bucket takes no writes. The same command "
-                      "goes on",
+          fmt::format("{} keys were deleted, and the bucket accepts no writes. Run the same "
+                      "command again to finish",
                       FormatCount(keys)));
       return ExitCode::kInterrupted;
     }
@@ -478,7 +480,7 @@ ExitCode DropBucket(const GlobalOptions& global, const BucketOptions& options) {
   if (output.json()) {
     output.Json({{"bucket", options.bucket}, {"version", *dropped}, {"keys_deleted", keys}});
   } else {
-    output.Line(fmt::format("{} is gone, with {} keys", options.bucket, FormatCount(keys)));
+    output.Line(fmt::format("dropped {} with {} keys", options.bucket, FormatCount(keys)));
   }
   return ExitCode::kOk;
 }
@@ -486,15 +488,16 @@ ExitCode DropBucket(const GlobalOptions& global, const BucketOptions& options) {
 }  // namespace
 
 void AddBucketCommands(Verb app) {
-  const Verb bucket = app.Add("bucket", "Properties of buckets, for all nodes at once");
+  const Verb bucket = app.Add("bucket", "List, create, configure and drop buckets");
   bucket.RequirePart();
-  const Verb list = bucket.Add("list", "Buckets with properties of their own");
+  const Verb list =
+      bucket.Add("list", "List the buckets that hold data or have their own properties");
   const auto listed = std::make_shared<ListOptions>();
   const Option usage =
       list.Flag("--usage", &listed->usage,
-                "All buckets that have keys, and what is in them; reads every record once");
+                "Show the number of keys and bytes in each bucket; reads every record once");
   list.Flag("--staleness", &listed->staleness,
-            "How many reads with a smaller r than a quorum's are stale, by what nodes have seen")
+            "Estimate how many reads are stale when r is less than a quorum")
       .Excludes(usage);
   list.Does([listed](const GlobalOptions& global) { return ListBuckets(global, *listed); });
   const auto add = [&](const std::string& name, const std::string& about, auto run) {
@@ -502,22 +505,23 @@ void AddBucketCommands(Verb app) {
     const auto options = std::make_shared<BucketOptions>();
     if (name != "defaults") verb.Take("NAME", &options->bucket, "The bucket").Required();
     if (name == "drop") {
-      verb.Flag("--yes", &options->yes, "Delete all its keys");
+      verb.Flag("--yes", &options->yes, "Confirm that all its keys are to be deleted");
     } else {
       const Option properties = verb.Take("KEY=VALUE", &options->properties,
-                                          "Such as r=1; r= means as all others; 'eddyctl config "
-                                          "describe bucket' lists them");
+                                          "Properties such as r=1; r= restores the default; "
+                                          "'eddyctl config describe bucket' lists them");
       if (name != "create") Option(properties).Required();
-      verb.Flag("--plan", &options->plan, "Show which data would move, and change nothing");
-      verb.Flag("--yes", &options->yes, "Do not ask where data moves, as for another n");
-      verb.Flag("--wait", &options->wait, "Wait until it has moved");
+      verb.Flag("--plan", &options->plan, "Show which data would move, without changing anything");
+      verb.Flag("--yes", &options->yes,
+                "Do not ask for confirmation when data has to move, as after changing n");
+      verb.Flag("--wait", &options->wait, "Wait until the data has moved");
     }
     verb.Does([options, run](const GlobalOptions& global) { return run(global, *options); });
   };
-  add("create", "Give a bucket properties of its own", CreateBucket);
-  add("set", "Change some of them", SetBucket);
-  add("defaults", "Change those of all buckets that do not say otherwise", SetDefaults);
-  add("drop", "Delete a bucket with all its keys; the same again goes on after an interruption",
+  add("create", "Create a bucket with its own properties", CreateBucket);
+  add("set", "Change properties of a bucket", SetBucket);
+  add("defaults", "Change the default properties of all buckets", SetDefaults);
+  add("drop", "Delete a bucket and all its keys; run it again to resume after an interruption",
       DropBucket);
 }
 

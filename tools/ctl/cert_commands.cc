@@ -38,11 +38,10 @@ Status WriteNew(const std::string& path, const std::string& text, int mode) {
   const int error = errno;
   if (fd >= 0) ::close(fd);
   if (written) return {};
-  return Fail(
-      error == EEXIST ? Code::kConflict : Code::kIo,
-      error == EEXIST
-          ? fmt::format("there is a file {} already: move it away, or give another --dir", path)
-          : fmt::format("{} cannot be written: {}", path, std::strerror(error)));
+  return Fail(error == EEXIST ? Code::kConflict : Code::kIo,
+              error == EEXIST
+                  ? fmt::format("{} already exists: move it away, or use another --dir", path)
+                  : fmt::format("{} cannot be written: {}", path, std::strerror(error)));
 }
 
 std::string ReadAll(const std::string& path) {
@@ -70,8 +69,8 @@ ExitCode MakeAuthority(const GlobalOptions& global, const CertOptions& options) 
   const auto made = tls::NewAuthority(options.cluster, kAuthorityDays);
   if (!made) return global.output.Fail(made.error());
   return Save(global.output, options.folder + "/ca", *made,
-              "Whoever has ca.key can make himself a node: keep it away from them. ca.crt goes to "
-              "every node and client.");
+              "Keep ca.key secret and off the nodes: anyone who has it can create a node "
+              "certificate. Copy ca.crt to every node and client.");
 }
 
 ExitCode MakeCertificate(const GlobalOptions& global, const CertOptions& options, bool node) {
@@ -92,15 +91,16 @@ ExitCode MakeCertificate(const GlobalOptions& global, const CertOptions& options
   const auto made = tls::Issue(authority, subject, static_cast<int>(options.days));
   if (!made) return output.Fail(made.error());
   return Save(output, options.folder + "/" + options.name, *made,
-              node ? "Name them under [tls] in that node's configuration, with ca.crt as authority."
-                   : "Whoever shows it is logged in as the user of that name: 'eddyctl --cert', "
-                     "'curl --cert --key'.");
+              node ? "Set them as certificate and key under [tls] in that node's configuration, "
+                     "with ca.crt as authority."
+                   : "A client that presents this certificate is logged in as the user of that "
+                     "name: 'eddyctl --cert', 'curl --cert --key'.");
 }
 
 }  // namespace
 
 void AddCertCommands(Verb app) {
-  const Verb cert = app.Add("cert", "Make the certificates of a cluster");
+  const Verb cert = app.Add("cert", "Create and renew TLS certificates");
   cert.RequirePart();
   const auto add = [&](const std::string& name, const std::string& about, auto run) {
     const Verb verb = cert.Add(name, about);
@@ -108,30 +108,31 @@ void AddCertCommands(Verb app) {
     if (name != "ca") {
       verb.Take("NAME", &options->name, name == "node" ? "The node's name" : "The client's name")
           .Required();
-      verb.Take("--days", &options->days, "How long it is good [365]")
-          .Within(1, 3650)
-          .Value("DAYS");
+      verb.Take("--days", &options->days, "Validity in days [365]").Within(1, 3650).Value("DAYS");
     }
     if (name == "node") {
       verb.Take("--host", &options->hosts,
-                "A name or address by which it is dialled [NAME]; several")
+                "Host name or IP address at which the node is reached [NAME]; may be repeated")
           .List()
           .Value("HOST");
     }
     if (name != "client") {
       verb.Take("--of", &options->cluster, "The cluster's name [eddy]").Value("CLUSTER");
     }
-    verb.Take("--dir", &options->folder, "The folder of ca.crt, ca.key and the new files [.]")
+    verb.Take("--dir", &options->folder, "Directory of ca.crt, ca.key and the new files [.]")
         .Value("DIR");
     verb.Does([options, run](const GlobalOptions& global) { return run(global, *options); });
   };
-  add("ca", "An authority, which signs all others", MakeAuthority);
-  add("node", "For a node", [](const GlobalOptions& global, const CertOptions& options) {
-    return MakeCertificate(global, options, true);
-  });
-  add("client", "For a client", [](const GlobalOptions& global, const CertOptions& options) {
-    return MakeCertificate(global, options, false);
-  });
+  add("ca", "Create the certificate authority (CA) that signs all other certificates",
+      MakeAuthority);
+  add("node", "Issue a node certificate",
+      [](const GlobalOptions& global, const CertOptions& options) {
+        return MakeCertificate(global, options, true);
+      });
+  add("client", "Issue a client certificate",
+      [](const GlobalOptions& global, const CertOptions& options) {
+        return MakeCertificate(global, options, false);
+      });
   AddRotateCommand(cert);
 }
 

@@ -99,7 +99,7 @@ void PrintPlan(const Output& output, const Json& plan) {
     return fmt::format("{:.1f}%", share.get<double>());
   };
   std::vector<std::vector<std::string>> rows = {
-      {"node", "zone", "weight", "share now", "share then", "change"}};
+      {"node", "zone", "weight", "share now", "share after", "change"}};
   for (const Json& member : plan.at("members")) {
     const std::string zone = member.at("zone").get<std::string>();
     rows.push_back({member.at("name").get<std::string>(), zone.empty() ? "-" : zone,
@@ -123,8 +123,8 @@ void PrintPlan(const Output& output, const Json& plan) {
     const Json& seconds = plan.at("seconds_least");
     if (seconds.is_number() && seconds.get<uint64_t>() > 0) {
       output.Line(
-          fmt::format("At least {}, at {} a second for each node (bytes_per_second); more "
-                      "while clients feel it.",
+          fmt::format("This takes at least {}, at {} a second per node (bytes_per_second), and "
+                      "longer if it is throttled to protect clients.",
                       FormatSeconds(seconds.get<uint64_t>()),
                       FormatBytes(plan.at("bytes_per_second").get<uint64_t>())));
     }
@@ -183,7 +183,8 @@ ExitCode Ordered(const GlobalOptions& global, const wire::NodeStatus& status, co
     global.output.Json(answer);
   } else {
     global.output.Advice(
-        "Ordered: 'eddyctl transfers' shows how far it is, 'eddyctl cluster wait' waits.");
+        "Submitted: 'eddyctl transfers' shows the progress, and 'eddyctl cluster wait' waits until "
+        "it is done.");
   }
   return ExitCode::kOk;
 }
@@ -200,8 +201,8 @@ ExitCode Stage(const GlobalOptions& global, const ChangeOptions& options) {
   if (const ExitCode shown = ShowPlan(output, *plan, true); shown != ExitCode::kOk) return shown;
   if (!options.plan) {
     output.Note(
-        "Staged, and nothing has changed yet: 'eddyctl cluster commit' makes all that is staged, "
-        "'eddyctl cluster clear' drops it.");
+        "Staged, and nothing has changed yet: 'eddyctl cluster commit' applies all staged changes, "
+        "and 'eddyctl cluster clear' discards them.");
   }
   return ExitCode::kOk;
 }
@@ -228,12 +229,12 @@ ExitCode ChangeNow(const GlobalOptions& global, const ChangeOptions& options) {
   if (options.plan || shown != ExitCode::kOk) return shown;
   if (!options.lost.empty()) {
     output.Note(fmt::format(
-        "{0} and what only they hold are given up WITHOUT A VOTE. Only for a majority that is lost "
-        "for ever: if they run on somewhere, or a second node is told the same, the cluster falls "
-        "into two that refuse each other. Make sure that {0} can never start again.",
+        "This removes {0} WITHOUT A VOTE and gives up any data that only they hold. Use it only "
+        "when a majority is permanently lost: if those nodes still run somewhere, or you run this "
+        "on a second node, the cluster splits in two. Make sure that {0} can never start again.",
         fmt::join(options.lost, ", ")));
   }
-  if (const auto ended = AskToGoOn(output, options.yes, "Make this change?", "--plan to look"))
+  if (const auto ended = AskToGoOn(output, options.yes, "Make this change?", "--plan to preview"))
     return *ended;
   const auto ordered = OrderAt(global, AddressOfSelf(*status),
                                options.lost.empty() ? "cluster.order" : "cluster.force", arguments);
@@ -244,9 +245,10 @@ ExitCode ChangeNow(const GlobalOptions& global, const ChangeOptions& options) {
 ExitCode Change(const GlobalOptions& global, const ChangeOptions& options) {
   if (options.yes && !options.plan) return ChangeNow(global, options);
   if (options.wait && !options.plan) {
-    return global.output.Fail(ExitCode::kUsage, "invalid_argument",
-                              "nothing was changed: --wait needs --yes, which makes the change at "
-                              "once; what is only staged, 'eddyctl cluster commit --wait' makes");
+    return global.output.Fail(
+        ExitCode::kUsage, "invalid_argument",
+        "nothing was changed: --wait needs --yes, which applies the change immediately; to apply "
+        "staged changes, run 'eddyctl cluster commit --wait'");
   }
   return Stage(global, options);
 }
@@ -279,7 +281,7 @@ ExitCode Commit(const GlobalOptions& global, const ChangeOptions& options) {
   }
   if (const ExitCode shown = ShowPlan(output, *plan, false); shown != ExitCode::kOk) return shown;
   if (const auto ended = AskToGoOn(output, options.yes, "Make these changes?",
-                                   "look again with 'eddyctl cluster plan'"))
+                                   "review them with 'eddyctl cluster plan'"))
     return *ended;
   const auto ordered =
       OrderAt(global, AddressOfSelf(*status), "cluster.commit", {{"digest", plan->at("digest")}});
@@ -298,7 +300,7 @@ ExitCode Clear(const GlobalOptions& global) {
   } else {
     const uint64_t count = cleared->value("cleared", uint64_t{0});
     output.Line(count == 0 ? std::string("Nothing was staged.")
-                           : fmt::format("Dropped {} staged change{}; the cluster is as it was.",
+                           : fmt::format("Dropped {} staged change{}; the cluster is unchanged.",
                                          count, count == 1 ? "" : "s"));
   }
   return ExitCode::kOk;
@@ -326,8 +328,8 @@ ExitCode Found(const GlobalOptions& global, bool yes) {
   } else {
     auto members = founded->value("members", std::vector<std::string>());
     std::ranges::sort(members);
-    output.Line(
-        fmt::format("Founded, of {}; others join when they start.", fmt::join(members, ", ")));
+    output.Line(fmt::format("Bootstrapped the cluster with {}; other nodes join when they start.",
+                            fmt::join(members, ", ")));
   }
   return ExitCode::kOk;
 }
@@ -335,7 +337,7 @@ ExitCode Found(const GlobalOptions& global, bool yes) {
 }  // namespace
 
 void AddChangeCommands(Verb app) {
-  const Verb cluster = app.Add("cluster", "Change who belongs to the cluster");
+  const Verb cluster = app.Add("cluster", "Add, remove, replace and reweight nodes");
   cluster.RequirePart();
   const auto add = [&](const std::string& name, const std::string& kind,
                        const std::string& description) {
@@ -343,57 +345,58 @@ void AddChangeCommands(Verb app) {
     const auto options = std::make_shared<ChangeOptions>();
     options->kind = kind;
     verb.Take("NODE", &options->node, "The node's name").Required();
-    verb.Flag("--plan", &options->plan, "Show what would come of it, and change nothing");
-    verb.Flag("--yes", &options->yes, "Make it at once, alone, and do not stage it");
+    verb.Flag("--plan", &options->plan, "Show the effect without changing anything");
+    verb.Flag("--yes", &options->yes, "Apply this change immediately instead of staging it");
     verb.Flag("--wait", &options->wait, "With --yes: wait until the data has moved");
     verb.Does([options](const GlobalOptions& global) { return Change(global, *options); });
     return std::pair(verb, options);
   };
-  add("join", "join", "Let a node in that asks to join (where auto_join is off)");
+  add("join", "join", "Admit a node that asks to join (needed when auto_join is off)");
   const auto [leave, leaving] =
-      add("leave", "leave", "Let a node go once others hold what it holds");
-  leave.Flag("--force", &leaving->force, "Of a node that is lost for ever: at once");
+      add("leave", "leave", "Decommission a node: move its data to the others, then remove it");
+  leave.Flag("--force", &leaving->force, "The node is permanently lost: do not wait for its data");
   const auto [replace, replacing] =
-      add("replace", "replace", "Let a node take over what another one holds, which then goes");
-  replace.Take("NEW", &replacing->by, "The node that takes over: one that asks to join").Required();
-  replace.Flag("--force", &replacing->force, "Of a node that is lost for ever: at once");
-  const auto [weight, weighing] =
-      add("set-weight", "weight", "Give a node more or less of the data");
-  weight.Take("WEIGHT", &weighing->weight, "Relative to the others' (100 by default)")
+      add("replace", "replace", "Replace a node with a new one that takes over its data");
+  replace.Take("NEW", &replacing->by, "The replacement, a node that asks to join").Required();
+  replace.Flag("--force", &replacing->force,
+               "The node is permanently lost: do not wait for its data");
+  const auto [weight, weighing] = add("set-weight", "weight", "Change a node's share of the data");
+  weight.Take("WEIGHT", &weighing->weight, "Weight relative to the other nodes (100 by default)")
       .Required()
       .Within(1, ring::kMemberWeightMax);
-  const auto [zone, zoning] = add("set-zone", "zone", "Say what a node fails together with");
+  const auto [zone, zoning] = add(
+      "set-zone", "zone", "Set a node's failure domain, such as a rack or an availability zone");
   zone.Take("ZONE", &zoning->zone, "The zone's name").Required();
 
   const Verb force = cluster.Add(
-      "force-layout", "Give up members without a vote, where a majority is lost for ever");
+      "force-layout", "Remove members without a vote, when a majority is permanently lost");
   const auto forcing = std::make_shared<ChangeOptions>();
-  force.Take("--lost", &forcing->lost, "The members that are lost, with commas")
+  force.Take("--lost", &forcing->lost, "The lost members, separated by commas")
       .Required()
       .List()
       .Value("NODE,..");
-  force.Flag("--plan", &forcing->plan, "Show what would come of it, and change nothing");
-  force.Flag("--yes", &forcing->yes, "Do not ask");
+  force.Flag("--plan", &forcing->plan, "Show the effect without changing anything");
+  force.Flag("--yes", &forcing->yes, "Do not ask for confirmation");
   force.Flag("--wait", &forcing->wait, "Wait until the data has moved");
   force.Does([forcing](const GlobalOptions& global) { return ChangeNow(global, *forcing); });
 
   const Verb found =
-      cluster.Add("found", "Begin a new cluster though some of its seeds are missing");
+      cluster.Add("found", "Bootstrap a new cluster although some of its seeds are missing");
   const auto sure = std::make_shared<bool>(false);
-  found.Flag("--yes", sure.get(), "Do not ask");
+  found.Flag("--yes", sure.get(), "Do not ask for confirmation");
   found.Does([sure](const GlobalOptions& global) { return Found(global, *sure); });
 
-  const Verb plan = cluster.Add("plan", "Show what is staged and what would come of it");
+  const Verb plan = cluster.Add("plan", "Show the staged changes and their effect");
   plan.Does([](const GlobalOptions& global) { return Plan(global); });
-  const Verb commit = cluster.Add("commit", "Make all that is staged, as one layout");
+  const Verb commit = cluster.Add("commit", "Apply all staged changes as one new layout");
   const auto committing = std::make_shared<ChangeOptions>();
-  commit.Flag("--yes", &committing->yes, "Do not ask");
+  commit.Flag("--yes", &committing->yes, "Do not ask for confirmation");
   commit.Flag("--wait", &committing->wait, "Wait until the data has moved");
   commit.Does([committing](const GlobalOptions& global) { return Commit(global, *committing); });
-  const Verb clear = cluster.Add("clear", "Drop all that is staged");
+  const Verb clear = cluster.Add("clear", "Discard all staged changes");
   clear.Does([](const GlobalOptions& global) { return Clear(global); });
 
-  const Verb wait = cluster.Add("wait", "Wait until every member holds what the layout gives it");
+  const Verb wait = cluster.Add("wait", "Wait until rebalancing is complete");
   wait.Does([](const GlobalOptions& global) { return Wait(global); });
 }
 

@@ -83,7 +83,7 @@ Result<std::unique_ptr<ChaosMachines>> MachinesOf(const ChaosFlags& flags,
   std::string eddyd = flags.eddyd.empty() ? NeighbourEddyd() : flags.eddyd;
   if (access(eddyd.c_str(), X_OK) != 0) {
     return Fail(Code::kInvalidArgument,
-                fmt::format("there is no program {}: name it with --eddyd", eddyd));
+                fmt::format("cannot find the program {}: pass its path with --eddyd", eddyd));
   }
   return std::make_unique<ChaosProcesses>(std::move(eddyd), directory);
 }
@@ -118,7 +118,7 @@ ExitCode Chaos(const GlobalOptions& global, ChaosFlags flags) {
   fs::create_directories(flags.report, failed);
   if (failed) {
     return output.Fail(
-        {Code::kIo, fmt::format("{} cannot be made: {}", flags.report, failed.message())});
+        {Code::kIo, fmt::format("cannot create {}: {}", flags.report, failed.message())});
   }
   const auto directory = MakeTemporaryDirectory("eddy-chaos");
   if (!directory) return output.Fail(directory.error());
@@ -138,14 +138,14 @@ ExitCode Chaos(const GlobalOptions& global, ChaosFlags flags) {
       RunChaos(options, machines->get(), [&](const std::string& line) { teller.Tell(line); });
   if (outcome) {
     report.outcome = *std::move(outcome);
-    teller.Tell("judging");
+    teller.Tell("checking the history");
     report.verdict = JudgeChaos(report.outcome.history, report.outcome.converged_in.has_value());
   }
   const bool keep = flags.keep || !outcome || !ChaosKept(report);
   if (keep) {
     if (Status ok = (*machines)->Collect(); !ok) output.Note(ok.error().text);
   }
-  teller.Tell("taking the cluster away");
+  teller.Tell("removing the cluster");
   if (Status ok = (*machines)->Remove(); !ok) output.Note(ok.error().text);
   teller.End();
   if (keep) {
@@ -160,35 +160,37 @@ ExitCode Chaos(const GlobalOptions& global, ChaosFlags flags) {
 
 void AddChaosCommand(Verb app) {
   const Verb verb = app.Add(
-      "chaos", "Break a cluster of its own on purpose, and judge whether its promises hold");
+      "chaos",
+      "Start a test cluster, inject faults, and check that the consistency guarantees hold");
   const auto flags = std::make_shared<ChaosFlags>();
-  verb.Take("--seconds", &flags->seconds, "How long to break things [300]")
+  verb.Take("--seconds", &flags->seconds, "Seconds of fault injection [300]")
       .Within(1, kSecondsMax)
       .Value("COUNT");
-  verb.Take("--seed", &flags->options.seed, "Of the faults and the clients [1]").Value("NUMBER");
-  verb.Take("--nodes", &flags->options.nodes, "How many nodes the cluster begins with [5]")
+  verb.Take("--seed", &flags->options.seed, "Random seed for faults and clients [1]")
+      .Value("NUMBER");
+  verb.Take("--nodes", &flags->options.nodes, "Initial number of nodes [5]")
       .Within(3, static_cast<uint32_t>(kChaosNodesMax))
       .Value("COUNT");
-  verb.Take("--clients", &flags->options.clients, "How many clients there are [32]")
+  verb.Take("--clients", &flags->options.clients, "Number of clients [32]")
       .Within(4, 256U)
       .Value("COUNT");
-  verb.Take("--rate", &flags->options.rate,
-            "How many operations they begin a second, all together [600]")
+  verb.Take("--rate", &flags->options.rate, "Operations a second, for all clients together [600]")
       .Within(1, kRateMax)
       .Value("COUNT");
   const Option eddyd =
-      verb.Take("--eddyd", &flags->eddyd, "The daemon [that beside this eddyctl]").Value("FILE");
+      verb.Take("--eddyd", &flags->eddyd, "Path of eddyd [the one next to this eddyctl]")
+          .Value("FILE");
   const Option docker =
       verb.Flag("--docker", &flags->docker,
-                "Nodes are containers of the image eddy, in a Compose project of their own")
+                "Run the nodes as containers of the image eddy, in a separate Compose project")
           .Excludes(eddyd);
   verb.Take("--compose", &flags->compose,
-            "Where the source tree's compose.yml and chaos.yml are [docker]")
+            "Directory of the source tree's compose.yml and chaos.yml [docker]")
       .Needs(docker)
       .Value("DIRECTORY");
-  verb.Take("--report", &flags->report, "Where report.json and report.html go [.]")
+  verb.Take("--report", &flags->report, "Directory for report.json and report.html [.]")
       .Value("DIRECTORY");
-  verb.Flag("--keep", &flags->keep, "Keep the nodes' data and logs, even if all went well");
+  verb.Flag("--keep", &flags->keep, "Keep the nodes' data and logs even if all checks pass");
   verb.Does([flags](const GlobalOptions& global) { return Chaos(global, *flags); });
 }
 

@@ -82,21 +82,21 @@ void ShowCluster(const Output& output, const ClusterView& view, const insight::H
   output.Paragraph(PaintOf(health.verdict), health.headline);
   for (const std::string& advice : health.advice) output.Paragraph(output.Typed("  " + advice));
   output.Line("");
-  output.Paragraph("serving  " + insight::SayServing(safety));
-  output.Paragraph("kept     " + insight::SayKept(safety));
-  output.Paragraph(output.Typed("proven   " + insight::SayProven(safety)));
-  output.Paragraph("hints    " + (view.hints_refused
-                                      ? "unknown: refused; log in with --user to see them"
-                                      : insight::SayHints(view.hints)));
+  output.Paragraph("availability  " + insight::SayServing(safety));
+  output.Paragraph("durability    " + insight::SayKept(safety));
+  output.Paragraph(output.Typed("repair        " + insight::SayProven(safety)));
+  output.Paragraph("hints         " + (view.hints_refused
+                                           ? "unknown: refused; log in with --user to see them"
+                                           : insight::SayHints(view.hints)));
   output.Line("");
   output.Line(fmt::format("cluster {}, layout {}, {} partitions{}", view.first.cluster,
                           view.layout.version(), view.layout.partition_count(),
                           view.first.layout_newest > view.layout.version()
-                              ? fmt::format("; layout {} is being filled", view.first.layout_newest)
+                              ? fmt::format("; rebalancing to layout {}", view.first.layout_newest)
                               : ""));
 
-  std::vector<std::vector<std::string>> rows = {
-      {"node", "state", "host", "native resp http peer", "zone", "owns", "records", "data", "up"}};
+  std::vector<std::vector<std::string>> rows = {{"node", "state", "host", "native resp http peer",
+                                                 "zone", "partitions", "records", "data", "up"}};
   for (const insight::NodeView& member : view.members) {
     const std::string zone = member.member.zone.empty() ? "-" : member.member.zone;
     std::vector<std::string> row = {member.member.name, insight::StateOf(member),
@@ -153,10 +153,11 @@ ExitCode ShowHealth(const GlobalOptions& global) {
 
 void AddClusterCommands(Verb app) {
   const Verb status =
-      app.Add("status", "Is the cluster safe? Asks every member and shows them all");
+      app.Add("status", "Show the health of the cluster and the state of every node");
   status.Does([](const GlobalOptions& global) { return ShowStatus(global); });
 
-  const Verb health = app.Add("health", "Is the node ready? By the exit code");
+  const Verb health =
+      app.Add("health", "Check whether one node is ready; the exit code is the answer");
   health.Does([](const GlobalOptions& global) { return ShowHealth(global); });
 }
 

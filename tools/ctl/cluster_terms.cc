@@ -41,7 +41,7 @@ Result<NodeClock> AskClock(const GlobalOptions& global) {
   if (!process) return std::unexpected(process.error());
   const auto wall = process->find("wall_ms");
   if (wall == process->end() || !wall->is_number_integer()) {
-    return Fail(Code::kCorruption, "the node does not tell its time");
+    return Fail(Code::kCorruption, "the node does not report its time");
   }
   return NodeClock(milliseconds(wall->get<int64_t>()) - (before + (after - before) / 2));
 }
@@ -54,7 +54,7 @@ Result<ClusterTerms> AskTerms(const GlobalOptions& global) {
   try {
     return ClusterTerms{.clock = *clock, .buckets = BucketSettings(*config)};
   } catch (const Json::exception&) {
-    return Fail(Code::kCorruption, "the node answers what this eddyctl cannot read");
+    return Fail(Code::kCorruption, "this version of eddyctl cannot read the node's reply");
   }
 }
 

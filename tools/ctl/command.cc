@@ -22,7 +22,7 @@ void AddQuorumOption(Verb verb, const std::string& name, const std::string& abou
 
 void AddDirectFlag(Verb verb, bool* direct) {
   verb.Flag("--direct", direct,
-            "Send everything to the nodes given with --node, not to replicas of the key");
+            "Send all requests to the nodes given with --node instead of each key's replicas");
 }
 
 }  // namespace eddy::tools

@@ -249,14 +249,21 @@ std::string FishCompletion(const CommandTree& tree) {
 std::string ManualPage(const CommandTree& tree, const std::string& version,
                        const std::string& footer) {
   std::string page = fmt::format(
-      ".TH EDDYCTL 1 \"\" \"Eddy {}\" \"Eddy\"\n.SH NAME\neddyctl \\- the command line of Eddy, a "
-      "replicated key\\-value store\n.SH SYNOPSIS\n.B eddyctl\n.RI [ options ]\n.I verb\n.RI [ "
-      "arguments ]\n.SH DESCRIPTION\n{} It asks the nodes at their native door (port 7400).\n.SH "
-      "OPTIONS\nThey may stand before or behind the verb. Behind \\fB\\-\\-\\fR nothing is an "
-      "option any more.\n",
+      ".TH EDDYCTL 1 \"\" \"Eddy {}\" \"Eddy\"\n"
+      ".SH NAME\n"
+      "eddyctl \\- the command line of Eddy, a replicated key\\-value store\n"
+      ".SH SYNOPSIS\n"
+      ".B eddyctl\n"
+      ".RI [ options ]\n"
+      ".I command\n"
+      ".RI [ arguments ]\n"
+      ".SH DESCRIPTION\n"
+      "{} It connects to the nodes' native port (7400).\n"
+      ".SH OPTIONS\n"
+      "Options may come before or after the command. Nothing after \\fB\\-\\-\\fR is an option.\n",
       Roff(version), Roff(tree.about));
   AppendOptions(tree, &page);
-  page += ".SH VERBS\n";
+  page += ".SH COMMANDS\n";
   for (const Place& place : PlacesOf(tree)) {
     if (place.tree == &tree) continue;
     std::string arguments;
@@ -276,12 +283,19 @@ std::string ManualPage(const CommandTree& tree, const std::string& version,
   }
   page += fmt::format(".SH EXIT STATUS\n.nf\n{}\n.fi\n", Roff(footer));
   page +=
-      ".SH ENVIRONMENT\n.TP\n\\fBEDDY_NODE\\fR\nThe nodes to ask, where \\fB\\-\\-node\\fR does "
-      "not "
-      "say it.\n.TP\n\\fBNO_COLOR\\fR\nWhere it is set, there are no colours on a terminal "
-      "either.\n.SH FILES\n.TP\n\\fI~/.eddyctl_history\\fR\nThe lines that were typed to the "
-      "shell, "
-      "but for those that begin with a space.\n.SH SEE ALSO\n.BR eddyd (8)\n";
+      ".SH ENVIRONMENT\n"
+      ".TP\n"
+      "\\fBEDDY_NODE\\fR\n"
+      "The nodes to connect to, unless \\fB\\-\\-node\\fR is given.\n"
+      ".TP\n"
+      "\\fBNO_COLOR\\fR\n"
+      "If set, no colours are used on a terminal.\n"
+      ".SH FILES\n"
+      ".TP\n"
+      "\\fI~/.eddyctl_history\\fR\n"
+      "History of the shell, without lines that start with a space or hold a password.\n"
+      ".SH SEE ALSO\n"
+      ".BR eddyd (8)\n";
   return page;
 }
 

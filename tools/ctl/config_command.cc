@@ -26,7 +26,7 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-const Error kUnreadable{Code::kCorruption, "the answer is one that this eddyctl cannot read"};
+const Error kUnreadable{Code::kCorruption, "this version of eddyctl cannot read the reply"};
 
 std::string KeyOf(const Json& setting) {
   const std::string section = setting.at("section").get<std::string>();
@@ -78,7 +78,7 @@ ExitCode Describe(const GlobalOptions& global, const std::string& filter) {
       }
       return ExitCode::kOk;
     }
-    std::vector<std::vector<std::string>> rows = {{"setting", "default", "what it is for"}};
+    std::vector<std::vector<std::string>> rows = {{"setting", "default", "description"}};
     for (const Json& setting : chosen) {
       rows.push_back(
           {KeyOf(setting), ValueOf(setting.at("default")), setting.at("about").get<std::string>()});
@@ -226,34 +226,36 @@ ExitCode LogLevelOf(const GlobalOptions& global, const std::string& level, bool 
 }  // namespace
 
 void AddConfigCommands(Verb app) {
-  const Verb config = app.Add("config", "Settings: what there are, and what they are");
+  const Verb config = app.Add("config", "Describe, show and check node configuration");
   config.Does([](const GlobalOptions& global) {
-    return global.output.Fail({Code::kInvalidArgument,
-                               "say what to do: config describe, config effective or config check "
-                               "FILE"});
+    return global.output.Fail(
+        {Code::kInvalidArgument,
+         "missing subcommand: use config describe, config effective or config check FILE"});
   });
-  const Verb describe = config.Add("describe", "Every setting, what it takes, and its default");
+  const Verb describe = config.Add("describe", "List every setting with its type and default");
   const auto filter = std::make_shared<std::string>();
-  describe.Take("SETTING", filter.get(), "One of them, or a section: in full");
+  describe.Take("SETTING", filter.get(), "Describe only this setting or section, in full");
   describe.Does([filter](const GlobalOptions& global) { return Describe(global, *filter); });
 
-  const Verb effective = config.Add("effective", "What the nodes go by, and where they differ");
+  const Verb effective =
+      config.Add("effective", "Show the configuration that each node uses, and where nodes differ");
   const auto options = std::make_shared<EffectiveOptions>();
-  effective.Take("SETTING", &options->filter, "One of them, or a section");
-  effective.Flag("--changed", &options->changed, "Only what is not the default");
+  effective.Take("SETTING", &options->filter, "Show only this setting or section");
+  effective.Flag("--changed", &options->changed,
+                 "Show only settings that differ from their default");
   effective.Does([options](const GlobalOptions& global) { return Effective(global, *options); });
 
-  const Verb check = config.Add("check", "Read a configuration file as eddyd would");
+  const Verb check = config.Add("check", "Validate a configuration file");
   const auto file = std::make_shared<std::string>();
   check.Take("FILE", file.get(), "The file").Required();
   check.Does([file](const GlobalOptions& global) { return Check(global, *file); });
 
-  const Verb level = app.Add("log-level", "Show or change what a node logs");
+  const Verb level = app.Add("log-level", "Show or change a node's log level");
   const auto name = std::make_shared<std::string>();
   const auto all = std::make_shared<bool>(false);
-  level.Take("LEVEL", name.get(), "debug, info, warning or error: until its next start")
+  level.Take("LEVEL", name.get(), "debug, info, warning or error; lasts until the node restarts")
       .OneOf({"debug", "info", "warning", "error"});
-  level.Flag("--all", all.get(), "Of every member, not only of the node that is asked");
+  level.Flag("--all", all.get(), "Apply to every member, not only the node given with --node");
   level.Does([name, all](const GlobalOptions& global) { return LogLevelOf(global, *name, *all); });
 }
 

@@ -33,13 +33,15 @@ constexpr std::streamoff kLogBytesMax = 4 * 1024 * 1024;
 constexpr size_t kLogsMax = 64;
 
 constexpr const char* kAbout =
-    "What eddyctl debug bundle saw of a cluster of Eddy.\n\n"
-    "status.json, doctor.json   as eddyctl status and doctor show them\n"
-    "nodes/NAME/*.json          what each member answered, by call; errors in errors.json\n"
-    "logs/                      the ends of the logs that were named with --log\n\n"
-    "No keys or values are in here. Members and words that speak of passwords, secrets, tokens or\n"
-    "private keys are (removed). Names, addresses and paths of machines are in here: look before\n"
-    "you pass it on.\n";
+    "A snapshot of an Eddy cluster, written by eddyctl debug bundle.\n"
+    "\n"
+    "status.json, doctor.json   output of eddyctl status and eddyctl doctor\n"
+    "nodes/NAME/*.json          each member's answers to admin calls; errors are in errors.json\n"
+    "logs/                      the ends of the logs given with --log\n"
+    "\n"
+    "The bundle holds no stored values. Passwords, secrets, tokens and private keys are replaced\n"
+    "with (removed). Host names, addresses and paths are included, and doctor.json may name a hot\n"
+    "key: review the files before you share them.\n";
 
 struct BundleOptions {
   std::string file;
@@ -82,9 +84,8 @@ Result<BundleFile> EndOfLog(const std::string& path, size_t number) {
   file.seekg(0, std::ios::end);
   const std::streamoff size = file.tellg();
   if (!file || size < 0) {
-    return Fail(Code::kIo, fmt::format("cannot read the log {}: is it a file that this user may "
-                                       "read?",
-                                       path));
+    return Fail(Code::kIo,
+                fmt::format("cannot read the log {}: check the path and its permissions", path));
   }
   file.seekg(std::max<std::streamoff>(0, size - kLogBytesMax));
   std::string bytes(static_cast<size_t>(std::min(size, kLogBytesMax)), '\0');
@@ -99,8 +100,9 @@ Status WriteNew(const std::string& path, const std::string& bytes) {
   // Nobody else's business, and nobody's file is overwritten.
   const int file = open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
   if (file < 0) {
-    return Fail(Code::kIo, fmt::format("cannot make {}: {}", path,
-                                       errno == EEXIST ? "it is there already" : strerror(errno)));
+    return Fail(Code::kIo,
+                fmt::format("cannot create {}: {}", path,
+                            errno == EEXIST ? "the file already exists" : strerror(errno)));
   }
   size_t written = 0;
   while (written < bytes.size()) {
@@ -112,7 +114,7 @@ Status WriteNew(const std::string& path, const std::string& bytes) {
   const bool good = close(file) == 0 && written == bytes.size();
   if (good) return {};
   unlink(path.c_str());
-  return Fail(Code::kIo, fmt::format("cannot write {}: is there room on its disk?", path));
+  return Fail(Code::kIo, fmt::format("cannot write {}: check the free disk space", path));
 }
 
 ExitCode Bundle(const GlobalOptions& global, const BundleOptions& options) {
@@ -170,15 +172,15 @@ ExitCode Bundle(const GlobalOptions& global, const BundleOptions& options) {
 }  // namespace
 
 void AddDebugCommands(Verb app) {
-  const Verb debug = app.Add("debug", "For those who help");
+  const Verb debug = app.Add("debug", "Collect diagnostics for a bug report");
   debug.Does([](const GlobalOptions& global) {
-    return global.output.Fail({Code::kInvalidArgument, "say what to do: eddyctl debug bundle"});
+    return global.output.Fail({Code::kInvalidArgument, "missing subcommand: eddyctl debug bundle"});
   });
-  const Verb bundle =
-      debug.Add("bundle", "What the members say of themselves, in one tar file, without secrets");
+  const Verb bundle = debug.Add(
+      "bundle", "Write every member's state and configuration to a tar file, without secrets");
   const auto options = std::make_shared<BundleOptions>();
-  bundle.Take("--file", &options->file, "Where to write it [eddy-bundle-TIME.tar]").Value("FILE");
-  bundle.Take("--log", &options->logs, "The end of this log, too; repeated for several")
+  bundle.Take("--file", &options->file, "Output file [eddy-bundle-TIME.tar]").Value("FILE");
+  bundle.Take("--log", &options->logs, "Also include the end of this log file; may be repeated")
       .Value("FILE");
   bundle.Does([options](const GlobalOptions& global) { return Bundle(global, *options); });
 }

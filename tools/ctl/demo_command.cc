@@ -43,16 +43,16 @@ struct DemoOptions {
 };
 
 constexpr const char* kHelp =
-    R"(\nodes                     who runs, and what cannot reach what
-\kill 2                    ends node 2 at once, as a crash does; several: \kill 2,3
-\start 2                   starts it again on its disk
-\pause 2, \continue 2      stops it without ending it, and lets it go on
-\partition 1,2|3,4,5       those on one side do not hear those on the other
-\heal                      mends the network, starts and continues every node
-\siblings [KEY]            which carts have several values now, as each node shows them
-\load [0..2000]            what the clients have done; with a number: so many a second from here on
-\help                      this
-And every command of eddyctl, such as: status, members, top, ring cart:1 --bucket demo)";
+    R"(\nodes                     show each node's state and any network partition
+\kill 2                    kill node 2, like a crash; several: \kill 2,3
+\start 2                   restart it with its data
+\pause 2, \continue 2      freeze the process, and resume it
+\partition 1,2|3,4,5       split the network between the two sides
+\heal                      restore the network, and start or resume every node
+\siblings [KEY]            show the carts that have siblings, as each node sees them
+\load [0..2000]            show the clients' totals; with a number, set their rate per second
+\help                      show this help
+Every eddyctl command works too, such as: status, members, top, ring cart:1 --bucket demo)";
 
 Error Wrong(std::string text) { return {Code::kInvalidArgument, std::move(text)}; }
 
@@ -116,7 +116,7 @@ class Demo {
                         [&](const wire::ClientReply& reply) { failed += reply.error.has_value(); });
     }
     (*client)->Drain();
-    if (failed > 0) return Fail(Code::kUnavailable, "the keys could not all be written");
+    if (failed > 0) return Fail(Code::kUnavailable, "cannot write all the initial keys");
     return {};
   }
 
@@ -147,8 +147,8 @@ class Demo {
       const auto [end, error] = std::from_chars(one.data(), one.data() + one.size(), number);
       if (error != std::errc() || end != one.data() + one.size() || number < 1 ||
           number > options_.nodes) {
-        return std::unexpected(
-            Wrong(fmt::format("{} is no node: they are 1 to {}", Quoted(given), options_.nodes)));
+        return std::unexpected(Wrong(
+            fmt::format("{} is not a node: the nodes are 1 to {}", Quoted(given), options_.nodes)));
       }
       if (std::ranges::find(nodes, number - 1) != nodes.end()) {
         return std::unexpected(Wrong(fmt::format("node {} is named twice", number)));
@@ -200,24 +200,24 @@ class Demo {
 
   ExitCode Kill(const Words& words) {
     return Each(
-        words, {State::kRunning, State::kPaused}, "does not run",
+        words, {State::kRunning, State::kPaused}, "is not running",
         [&](size_t node) { Must(cluster_.Kill(node)); },
-        "ended at once; others take over its keys: see status, and \\start brings it back");
+        "killed; the other replicas serve its keys: see status, and \\start restarts it");
   }
   ExitCode Start(const Words& words) {
     return Each(
-        words, {State::kDown}, "runs already", [&](size_t node) { Begin(node); },
-        "started; others bring back what was missed");
+        words, {State::kDown}, "is already running", [&](size_t node) { Begin(node); },
+        "started; it catches up from the other replicas");
   }
   ExitCode Pause(const Words& words) {
     return Each(
-        words, {State::kRunning}, "does not run", [&](size_t node) { Must(cluster_.Pause(node)); },
-        "stands still, and does not know it; \\continue lets it go on");
+        words, {State::kRunning}, "is not running",
+        [&](size_t node) { Must(cluster_.Pause(node)); }, "paused; \\continue resumes it");
   }
   ExitCode Continue(const Words& words) {
     return Each(
         words, {State::kPaused}, "is not paused",
-        [&](size_t node) { Must(cluster_.Continue(node)); }, "goes on");
+        [&](size_t node) { Must(cluster_.Continue(node)); }, "resumed");
   }
 
   ExitCode Partition(const Words& words) {
@@ -240,7 +240,7 @@ class Demo {
       if (!nodes->empty()) sides.push_back(*std::move(nodes));
     }
     if (sides.empty()) {
-      return output_.Fail(Wrong("say who is with whom, such as \\partition 1,2|3,4,5"));
+      return output_.Fail(Wrong("name the sides, such as \\partition 1,2|3,4,5"));
     }
     // Those who are not named stay together.
     std::vector<size_t> others;
@@ -248,7 +248,8 @@ class Demo {
       if (!seen[node]) others.push_back(node);
     }
     if (!others.empty()) sides.push_back(std::move(others));
-    if (sides.size() < 2) return output_.Fail(Wrong("all nodes are on one side: put a | between"));
+    if (sides.size() < 2)
+      return output_.Fail(Wrong("all nodes are on one side: separate the sides with |"));
     std::vector<LinkFault> faults;
     for (const auto& one : sides) {
       for (const auto& other : sides) {
@@ -266,8 +267,7 @@ class Demo {
   }
 
   ExitCode Heal(const Words& words) {
-    if (words.size() != 1)
-      return output_.Fail(Wrong("\\heal mends everything, and takes no words"));
+    if (words.size() != 1) return output_.Fail(Wrong("\\heal takes no arguments"));
     sides_.clear();
     for (size_t node = 0; node < options_.nodes; ++node) {
       if (cluster_.nodes()[node].state == State::kPaused) Must(cluster_.Continue(node));
@@ -275,7 +275,9 @@ class Demo {
     }
     cluster_.SetFaults({});
     Tell();
-    output_.Line("The network is whole, and every node runs: 'status' says when all is repaired.");
+    output_.Line(
+        "The network is restored and every node is running; 'status' shows when the repair is "
+        "done.");
     return ExitCode::kOk;
   }
 
@@ -291,7 +293,7 @@ class Demo {
   }
 
   ExitCode ShowNodes(const Words&) {
-    std::vector<Words> rows = {{"node", "state", "native door", "log"}};
+    std::vector<Words> rows = {{"node", "state", "address", "log"}};
     for (size_t node = 0; node < options_.nodes; ++node) {
       const ChaosNode& each = cluster_.nodes()[node];
       const char* state = each.state == State::kRunning  ? "runs"
@@ -359,13 +361,14 @@ class Demo {
       }
     }
     if (words.size() == 1) {
-      output_.Line(several > 0 ? fmt::format("The clients settle such a cart {} s after they first "
-                                             "read its values.",
-                                             DemoLoad::kSettleAfter / std::chrono::seconds(1))
-                   : sides_.size() > 1
-                       ? "The sides write on, each for itself: \\heal brings their values together."
-                       : "No cart has several values now. Cut the network with \\partition, let "
-                         "both sides write, and \\heal it.");
+      output_.Line(
+          several > 0
+              ? fmt::format(
+                    "The clients resolve the siblings of a cart {} s after they first read them.",
+                    DemoLoad::kSettleAfter / std::chrono::seconds(1))
+          : sides_.size() > 1 ? "Each side keeps accepting writes; \\heal merges their values."
+                              : "No cart has siblings now. Split the network with \\partition, let "
+                                "both sides write, and \\heal it.");
     }
     return ExitCode::kOk;
   }
@@ -378,15 +381,15 @@ class Demo {
       const auto [end, error] = std::from_chars(words[1].data(), last, rate);
       if (error != std::errc() || end != last || rate > kDemoRateMax) {
         return output_.Fail(
-            Wrong(fmt::format("{} is no number from 0 to {}", Quoted(words[1]), kDemoRateMax)));
+            Wrong(fmt::format("{} is not a number from 0 to {}", Quoted(words[1]), kDemoRateMax)));
       }
       load_->SetRate(rate);
     }
     const DemoLoad::Totals totals = load_->totals();
-    output_.Line(fmt::format(
-        "{} a second; {} operations done, {} not done or not known, {} conflicts settled",
-        load_->rate(), FormatCount(totals.done), FormatCount(totals.failed),
-        FormatCount(totals.settled)));
+    output_.Line(
+        fmt::format("{} a second; {} operations done, {} failed or unknown, {} conflicts resolved",
+                    load_->rate(), FormatCount(totals.done), FormatCount(totals.failed),
+                    FormatCount(totals.settled)));
     return ExitCode::kOk;
   }
 
@@ -428,7 +431,7 @@ ExitCode RunDemo(const GlobalOptions& global, const DemoOptions& options, const 
   }
   std::error_code failed;
   fs::remove_all(*directory, failed);
-  output.Note("The nodes have ended, and their data is deleted.");
+  output.Note("The nodes have stopped, and their data is deleted.");
   return exit;
 }
 
@@ -436,15 +439,15 @@ ExitCode RunDemo(const GlobalOptions& global, const DemoOptions& options, const 
 
 void AddDemoCommand(Verb app) {
   const Verb demo =
-      app.Add("demo", "A throw-away cluster with data and load, and a shell in which to break it");
+      app.Add("demo", "Start a temporary cluster with data and load, and a shell for breaking it");
   const auto options = std::make_shared<DemoOptions>();
   demo.Take("--nodes", &options->nodes, "How many nodes, 1 to 9 [5]")
       .Within(1, uint32_t{ChaosCluster::kNodesMax})
       .Value("COUNT");
-  demo.Take("--keys", &options->keys, "How many keys to begin with [500]")
+  demo.Take("--keys", &options->keys, "Initial number of keys [500]")
       .Within(0, 100'000U)
       .Value("COUNT");
-  demo.Take("--rate", &options->rate, "Operations a second of the clients [50]")
+  demo.Take("--rate", &options->rate, "Client operations a second [50]")
       .Within(0, kDemoRateMax)
       .Value("COUNT");
   demo.Does([app, options](const GlobalOptions& global) {

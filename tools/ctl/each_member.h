@@ -40,7 +40,8 @@ std::vector<Result<Answer>> AskEach(const GlobalOptions& global,
   std::vector<Result<Answer>> said;
   const auto answers = AskAdminOfAll(global, addresses, call, arguments.dump());
   for (size_t i = 0; i < answers.size(); ++i) {
-    Result<Answer> answer = Fail(Code::kCorruption, "answers what this eddyctl cannot read");
+    Result<Answer> answer =
+        Fail(Code::kCorruption, "sent a reply that this version of eddyctl cannot read");
     if (!answers[i]) {
       answer = std::unexpected(answers[i].error());
     } else {

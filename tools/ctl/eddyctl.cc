@@ -29,24 +29,24 @@ namespace eddy::tools {
 namespace {
 
 constexpr const char* kVerbFooter = R"(
-Every verb takes --node, --cluster, --timeout, --json and --quiet too: see eddyctl help)";
+Every command also takes --node, --cluster, --timeout, --json and --quiet: see eddyctl help)";
 
 constexpr const char* kFooter = R"(
 Exit codes:
-  0 done                        5 unknown: the write may or may not be stored
-  1 failed on this side         6 several siblings, and one value was asked for
-  2 the command line is wrong   7 partly done: import, export
-  3 nothing under this key      8 a node does not answer or is not ready
-  4 not done, try again         9 refused: another cluster, or a conflict
-                               10 chaos: a promise was broken
+  0 success                     5 unknown: the write may or may not be stored
+  1 local failure, such as I/O  6 the key has siblings; use --all
+  2 invalid command line        7 partial result: import, export
+  3 key not found               8 a node is down or not ready
+  4 unavailable, try again      9 refused: login, rights, wrong cluster, conflict
+                               10 chaos: a guarantee was violated
 
-One verb's options: eddyctl help VERB)";
+For the options of one command: eddyctl help COMMAND)";
 
 Status ReadPassword(const std::string& file, std::string* password) {
   std::ifstream lines(file);
   if (!std::getline(lines, *password)) {
     return Fail(Code::kInvalidArgument,
-                fmt::format("{} cannot be read, or is empty", Quoted(file)));
+                fmt::format("cannot read {}, or it is empty", Quoted(file)));
   }
   if (password->ends_with('\r')) password->pop_back();
   return {};
@@ -56,7 +56,7 @@ void AddGlobalOptions(Verb program, GlobalOptions* options, bool* json, bool* qu
   options->nodes = {"127.0.0.1"};
   program
       .Take("--node", &options->nodes,
-            "A node to ask, HOST[:PORT]; several (repeated, or with commas) are tried in turn")
+            "Node to connect to; several (repeated, or separated by commas) are tried in turn")
       .List()
       .Check([](const std::string& node) {
         return std::string(
@@ -67,9 +67,10 @@ void AddGlobalOptions(Verb program, GlobalOptions* options, bool* json, bool* qu
       .FromEnvironment("EDDY_NODE")
       .Value("HOST[:PORT] [127.0.0.1:7400] (env EDDY_NODE)");
   program
-      .Take("--cluster", &options->cluster, "The cluster's name: nodes of another one are refused")
+      .Take("--cluster", &options->cluster,
+            "Expected cluster name; nodes of any other cluster are refused")
       .Value("NAME");
-  program.Take("--user", &options->user, "Who logs in")
+  program.Take("--user", &options->user, "User to log in as")
       .FromEnvironment("EDDY_USER")
       .Value("NAME (env EDDY_USER)");
   const auto files = std::make_shared<tls::Files>();
@@ -87,8 +88,7 @@ void AddGlobalOptions(Verb program, GlobalOptions* options, bool* json, bool* qu
             files->authority = file == "system" ? std::string() : file;
             return load();
           },
-          "Speak TLS with nodes whose certificates this authority's signed; system: whom this "
-          "machine trusts")
+          "Connect with TLS and trust this CA certificate; system: use the system's trust store")
       .FromEnvironment("EDDY_CA")
       .Value("FILE (env EDDY_CA)");
   program
@@ -100,7 +100,7 @@ void AddGlobalOptions(Verb program, GlobalOptions* options, bool* json, bool* qu
             files->key = std::filesystem::path(file).replace_extension(".key");
             return load();
           },
-          "Show this certificate, whose key is beside it: NAME.crt and NAME.key log in as NAME")
+          "Client certificate, with its key beside it: NAME.crt and NAME.key log in as NAME")
       .FromEnvironment("EDDY_CERT")
       .Value("FILE (env EDDY_CERT)");
   program
@@ -111,15 +111,15 @@ void AddGlobalOptions(Verb program, GlobalOptions* options, bool* json, bool* qu
                                              {"--password-file", file});
             return ReadPassword(file, &options->password);
           },
-          "A file whose first line is the password; otherwise it is in EDDY_PASSWORD")
+          "Read the password from the first line of this file instead of EDDY_PASSWORD")
       .Value("FILE");
   if (const char* const password = std::getenv("EDDY_PASSWORD")) options->password = password;
   AddDurationOption(program, "--timeout",
-                    "How long to wait for each request [5s; 750ms for one of several]",
+                    "Timeout of each request [5s; 750ms per node when several are asked]",
                     [options](std::chrono::milliseconds timeout) {
                       options->timeout = options->member_timeout = timeout;
                     });
-  program.Flag("--json", json, "Answer in JSON, errors too");
+  program.Flag("--json", json, "Print JSON, including errors");
   const auto read_form = [json](const std::string& form) -> Status {
     if (form != "table" && form != "json") {
       return Fail(Code::kInvalidArgument,
@@ -128,9 +128,11 @@ void AddGlobalOptions(Verb program, GlobalOptions* options, bool* json, bool* qu
     *json = form == "json";
     return {};
   };
-  program.Read("-o,--output", read_form, "table or json: the same as --json, or as without")
+  program
+      .Read("-o,--output", read_form,
+            "Output format: table (the default) or json (the same as --json)")
       .Value("table|json");
-  program.Flag("-q,--quiet", quiet, "Nothing but results and errors");
+  program.Flag("-q,--quiet", quiet, "Print only results and errors");
 }
 
 using Words = std::vector<std::string>;
@@ -196,7 +198,7 @@ std::string ExplainExtra(const CommandTree& program, const CommandLine::Reading&
     const bool may_hold_password = word.starts_with("-a") || word.starts_with("-p");
     const std::string name = word.substr(0, may_hold_password ? 2 : word.find('='));
     if (StandsBehindDashes(words, word)) {
-      return fmt::format("{} stands behind --, where nothing is an option: put it before the --",
+      return fmt::format("{} comes after --, so it is not read as an option: put it before the --",
                          Quoted(name));
     }
     return fmt::format("unknown option {}{}{}", Quoted(name),
@@ -204,10 +206,10 @@ std::string ExplainExtra(const CommandTree& program, const CommandLine::Reading&
                        name.starts_with("--") ? "" : " (a value that begins with - goes after --)");
   }
   if (read.verb.empty()) {
-    return fmt::format("unknown verb {}{}", Quoted(WithoutPassword(word)),
+    return fmt::format("unknown command {}{}", Quoted(WithoutPassword(word)),
                        DidYouMean(word, NamesOf(program.parts)));
   }
-  return fmt::format("{} is one word too many for {}: put quotes around a value with spaces",
+  return fmt::format("unexpected argument {} for {}: put quotes around a value with spaces",
                      Quoted(WithoutPassword(word)), Joined(read.verb));
 }
 
@@ -230,9 +232,9 @@ ExitCode ShowHelp(const CommandLine& line, const Words& verb, const Output& outp
   const CommandTree program = line.program().Tree();
   if (FindVerb(program, verb) == nullptr) {
     const std::string name = Joined(verb);
-    return UsageError(
-        output, {},
-        fmt::format("unknown verb {}{}", Quoted(name), DidYouMean(name, NamesOf(program.parts))));
+    return UsageError(output, {},
+                      fmt::format("unknown command {}{}", Quoted(name),
+                                  DidYouMean(name, NamesOf(program.parts))));
   }
   output.Page(line.Help(verb));
   return ExitCode::kOk;
@@ -302,17 +304,16 @@ void AddVerbs(CommandLine* line) {
   program.Add("version", "Print the version").Does([](const GlobalOptions& global) {
     return ShowVersion(global.output);
   });
-  const Verb help = program.Add("help", "Explain a verb");
+  const Verb help = program.Add("help", "Show help for a command");
   const auto verb = std::make_shared<Words>();
-  help.Take("VERB", verb.get(), "The verb to explain; all of them when it is missing");
+  help.Take("COMMAND", verb.get(), "Command to show help for; without one, list all commands");
   help.Does(
       [line, verb](const GlobalOptions& global) { return ShowHelp(*line, *verb, global.output); });
 }
 
 ExitCode Main(int argc, char** argv) {
-  CommandLine line("eddyctl",
-                   "Talks to a cluster of Eddy: keys and values, health, import and export.",
-                   kFooter);
+  CommandLine line(
+      "eddyctl", "Reads and writes keys in an Eddy cluster, and administers the cluster.", kFooter);
   GlobalOptions options;
   // What looks at all members answers within a second.
   options.member_timeout = std::chrono::milliseconds(750);
@@ -339,7 +340,7 @@ ExitCode Main(int argc, char** argv) {
   if (!read.wrong.empty()) return UsageError(output, read.verb, HidePasswords(read.wrong, words));
   if (version) return ShowVersion(output);
   if (read.verb.empty()) {
-    return UsageError(output, {}, "no verb: say what to do, such as eddyctl status");
+    return UsageError(output, {}, "no command given: try eddyctl status");
   }
   return output.Finish(line.Run(options));
 }

@@ -63,22 +63,21 @@ std::string Context(const Json& record) {
 
 std::string Summary(const Json& record) {
   if (record.is_null()) return "nothing";
-  if (record.contains("error"))
-    return "cannot be trusted: " + record.at("error").get<std::string>();
+  if (record.contains("error")) return "corrupt: " + record.at("error").get<std::string>();
   const size_t siblings = record.at("siblings").size();
   std::string what = siblings == 0   ? "a tombstone"
                      : siblings == 1 ? "one value"
                                      : fmt::format("{} siblings", siblings);
   if (const std::string type = record.value("type", ""); type == "none") {
-    what = "elements that have expired";
+    what = "expired elements";
   } else if (type == "string") {
-    what = "a number that several nodes may add to";
+    what = "a counter";
   } else if (!type.empty()) {
     const auto elements = record.at("elements").get<uint64_t>();
     what =
         fmt::format("a {} of {} element{}", type, FormatCount(elements), elements == 1 ? "" : "s");
   }
-  return fmt::format("{}, record {}, {}, has seen {}", what,
+  return fmt::format("{}, record {}, {}, context {}", what,
                      record.at("digest").get<std::string>().substr(0, 8),
                      FormatBytes(record.at("bytes").get<uint64_t>()), Context(record));
 }
@@ -192,7 +191,7 @@ ExitCode Show(const GlobalOptions& global, const ExplainOptions& options) {
                                layout->partition_count(), asked.n));
   for (const OwnersOfKey::ByLayout& by : ring->layouts) {
     const bool changing = ring->layouts.size() > 1;
-    output.Line(fmt::format("owners{}: {}",
+    output.Line(fmt::format("replicas{}: {}",
                             changing ? fmt::format(" by layout {}{}", by.version,
                                                    by.version == ring->reading ? " (read)" : "")
                                      : std::string(),
@@ -210,7 +209,7 @@ ExitCode Show(const GlobalOptions& global, const ExplainOptions& options) {
     const Json& record = node.shown->at("record");
     if (owner || !record.is_null()) {
       output.Line(fmt::format("{}  {}{}", node.name, Summary(record),
-                              owner ? "" : " (no owner; a handover takes it)"));
+                              owner ? "" : " (not a replica; waiting for handoff)"));
       PrintRecord(output, record, "    ");
     }
   }
@@ -221,7 +220,7 @@ ExitCode Show(const GlobalOptions& global, const ExplainOptions& options) {
         return other.id.ToHex() == hint.at("owner").get<std::string>();
       });
       output.Line(fmt::format(
-          "{}  keeps for {}: {}", node.name,
+          "{}  hint for {}: {}", node.name,
           owner != nodes.end() ? owner->name : hint.at("owner").get<std::string>().substr(0, 8),
           Summary(hint.at("record"))));
       PrintRecord(output, hint.at("record"), "    ");
@@ -232,14 +231,13 @@ ExitCode Show(const GlobalOptions& global, const ExplainOptions& options) {
     return node.shown.has_value() || !owners.contains(node.name);
   });
   if (proven) {
-    output.Line(fmt::format("The partition was found equal on all its owners {} ago.",
+    output.Line(fmt::format("The partition was verified in sync on all its replicas {} ago.",
                             FormatSeconds(*proven / 1000)));
   } else {
-    output.Paragraph(all_answer
-                         ? "The partition has not been found equal on all its owners since one "
-                           "of them started."
-                         : "Whether the partition is equal on all its owners is not known while "
-                           "one of them does not answer.");
+    output.Paragraph(
+        all_answer
+            ? "The partition has not been verified in sync since one of its replicas started."
+            : "Whether the partition is in sync is unknown while a replica does not answer.");
   }
   output.Line(verdict.converged ? "Converged." : "Not converged.");
   for (const std::string& sentence : verdict.sentences) output.Paragraph(output.Typed(sentence));
@@ -254,7 +252,7 @@ ExitCode Show(const GlobalOptions& global, const ExplainOptions& options) {
 
 void AddExplainCommand(Verb app) {
   const Verb explain =
-      app.Add("explain", "What every node holds of a key, and whether that is the same");
+      app.Add("explain", "Show each replica's copy of a key, and whether they agree");
   const auto options = std::make_shared<ExplainOptions>();
   explain.Take("key", &options->key, "The key").Required().Value("KEY");
   explain.Take("--bucket", &options->bucket, "The key's bucket [default]").Value("NAME");

@@ -102,7 +102,7 @@ ExitCode RunExportCommand(const GlobalOptions& global, ExportRun run) {
   progress.Hide();
 
   for (const std::string& node : cluster.left_out()) {
-    output.Aside(fmt::format("eddyctl: left out {}; keys that only it holds are missing", node));
+    output.Aside(fmt::format("eddyctl: skipped {}; keys that only it holds are missing", node));
   }
   ExitCode exit_code = ExitCode::kOk;
   if (end.source_error) {
@@ -125,16 +125,16 @@ void AddExportCommand(Verb app) {
   const Verb verb = app.Add("export", "Print keys and their values as JSON Lines");
   const auto run = std::make_shared<ExportRun>();
   verb.Take("--bucket", &run->bucket, "The bucket [default]").Value("NAME");
-  verb.Flag("--all-buckets", &run->all_buckets, "The keys of every bucket");
+  verb.Flag("--all-buckets", &run->all_buckets, "Export every bucket");
   verb.Take("--keys", &run->keys_file,
-            "Only the keys of this file of JSON Lines, such as one that was imported; - for "
-            "standard input")
+            "Export only the keys listed in this JSON Lines file, such as one that was imported; - "
+            "for standard input")
       .Value("FILE");
-  AddQuorumOption(verb, "-n", "Replicas [of the bucket]", &run->options.quorum.n);
-  AddQuorumOption(verb, "-r", "Replicas that must answer a read [of the bucket]",
+  AddQuorumOption(verb, "-n", "Replication factor [the bucket's n]", &run->options.quorum.n);
+  AddQuorumOption(verb, "-r", "Replicas that must answer a read [the bucket's r]",
                   &run->options.quorum.r);
   AddDirectFlag(verb, &run->direct);
-  verb.Take("--window", &run->options.window, "Keys on their way at a time [128]")
+  verb.Take("--window", &run->options.window, "Keys in flight at a time [128]")
       .Within(1, size_t{10'000})
       .Value("COUNT");
   verb.Does([run](const GlobalOptions& global) { return RunExportCommand(global, *run); });

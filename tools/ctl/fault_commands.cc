@@ -50,9 +50,9 @@ ExitCode SetFaults(const GlobalOptions& global, const FaultOptions& options) {
     output.Json(*done);
   } else {
     const bool machine = options.clock_offset_ms != 0 || options.disk_full;
-    if (rules.empty() && !machine) output.Line("no faults any more");
+    if (rules.empty() && !machine) output.Line("all faults cleared");
     if (!rules.empty()) output.Line(fmt::format("{} rules are in force", rules.size()));
-    if (machine) output.Line("what is wrong with the node's own machine is in force");
+    if (machine) output.Line("the clock and disk faults are in force");
   }
   return ExitCode::kOk;
 }
@@ -80,21 +80,21 @@ ExitCode ShowFaults(const GlobalOptions& global) {
 
 void AddFaultCommands(Verb app) {
   const Verb faults =
-      app.Add("faults", "Break one node of a test cluster, and its network, by hand");
+      app.Add("faults", "Inject network, clock and disk faults into a node of a test cluster");
   faults.RequirePart();
   const Verb set = faults.Add(
-      "set", "These faults and no others, of a node started with --enable-fault-injection");
+      "set", "Replace the faults of a node that was started with --enable-fault-injection");
   const auto options = std::make_shared<FaultOptions>();
   set.Take("RULES", &options->rules,
-           "JSON list of objects: peer (name or HOST:PORT of its peer door), way (in, out, "
-           "both), drop, lose_per_mille, delay_ms")
+           "JSON list of objects: peer (name, or HOST:PORT of its peer port), way (in, out, both), "
+           "drop, lose_per_mille, delay_ms")
       .Required();
   set.Take("--clock-offset", &options->clock_offset_ms,
-           "How far the node's wall clock is off, negative: behind [0]")
+           "Shift the node's wall clock; negative means behind [0]")
       .Value("MILLISECONDS");
-  set.Flag("--disk-full", &options->disk_full, "Nothing of its disk is free");
+  set.Flag("--disk-full", &options->disk_full, "Simulate a full disk");
   set.Does([options](const GlobalOptions& global) { return SetFaults(global, *options); });
-  const Verb show = faults.Add("show", "The faults in force, and what they did");
+  const Verb show = faults.Add("show", "Show the active faults and their counters");
   show.Does([](const GlobalOptions& global) { return ShowFaults(global); });
 }
 

@@ -92,7 +92,7 @@ ExitCode ShowHints(const GlobalOptions& global) {
 
   Json rows = Json::array();
   Json silent = Json::array();
-  std::vector<std::vector<std::string>> table = {{"kept by", "for", "keys", "bytes", "state"}};
+  std::vector<std::vector<std::string>> table = {{"held by", "for", "keys", "bytes", "state"}};
   std::vector<std::string> notes;
   for (size_t i = 0; i < members.size(); ++i) {
     const std::string& holder = members[i].name;
@@ -115,8 +115,8 @@ ExitCode ShowHints(const GlobalOptions& global) {
     }
     if (said[i]->refused > 0) {
       notes.push_back(
-          fmt::format("{} has refused {} hints since its start: it keeps at most {} for a node "
-                      "(hint_bytes_max). What was refused is brought by anti-entropy.",
+          fmt::format("{} has refused {} hints since it started, because it holds at most {} per "
+                      "node (hint_bytes_max). Anti-entropy repairs those writes.",
                       holder, FormatCount(said[i]->refused), FormatBytes(said[i]->bytes_max)));
     }
   }
@@ -126,8 +126,7 @@ ExitCode ShowHints(const GlobalOptions& global) {
     if (table.size() > 1) {
       for (const std::string& line : FormatTable(table)) output.Line(line);
     } else {
-      output.Line(silent.empty() ? "no node keeps anything for another"
-                                 : "no node that answers keeps anything for another");
+      output.Line(silent.empty() ? "no node holds hints" : "no node that answers holds hints");
     }
     for (const std::string& note : notes) output.Line(note);
   }
@@ -168,7 +167,7 @@ ExitCode WaitForHints(const GlobalOptions& global) {
   // By holder; those of one that is away are taken when it is back.
   std::vector<std::optional<std::map<NodeId, Mark>>> marks(members.size());
   size_t total = 0;
-  const auto waited = WaitFor(output, "owners", [&]() -> Result<HowFar> {
+  const auto waited = WaitFor(output, "replicas", [&]() -> Result<HowFar> {
     const auto said = AskHints(global, members);
     if (const auto refusal = RefusalAmong(said)) return std::unexpected(*refusal);
     size_t left = 0;
@@ -191,17 +190,19 @@ ExitCode WaitForHints(const GlobalOptions& global) {
   if (!waited) return output.Fail(waited.error());
   if (waited->interrupted) {
     output.Note(
-        "not all are delivered; delivery goes on without this command: 'eddyctl hints' "
-        "shows what is left");
+        "not all hints are delivered yet; hinted handoff continues in the background: 'eddyctl "
+        "hints' shows what is left");
     return ExitCode::kInterrupted;
   }
   if (output.json()) {
     output.Json({{"delivered", true}, {"seconds", waited->seconds}});
   } else {
-    output.Line(total == 0 ? "no node kept anything for another"
-                           : fmt::format("all hints that were kept when this command began are "
-                                         "delivered, after {:.1f} s",
-                                         waited->seconds));
+    output.Line(
+        total == 0
+            ? "no node held hints"
+            : fmt::format(
+                  "all hints that existed when this command started were delivered, after {:.1f} s",
+                  waited->seconds));
   }
   return ExitCode::kOk;
 }
@@ -209,10 +210,10 @@ ExitCode WaitForHints(const GlobalOptions& global) {
 }  // namespace
 
 void AddHintCommands(Verb app) {
-  const Verb hints = app.Add("hints", "What nodes keep for others that cannot be reached");
+  const Verb hints = app.Add(
+      "hints", "Show hints: writes that nodes hold for unreachable replicas (hinted handoff)");
   hints.Does(ShowHints);
-  const Verb wait = hints.Add(
-      "wait", "Wait until all hints that are kept now have been delivered to their owners");
+  const Verb wait = hints.Add("wait", "Wait until all current hints have been delivered");
   wait.Does(WaitForHints);
 }
 

@@ -70,13 +70,14 @@ ExitCode ShowAllHistory(const GlobalOptions& global) {
   if (!settings) return output.Fail(settings.error());
   const auto noted = AskJson(global, node, "cluster.events", Json::object());
   if (IsRefusal(noted)) return output.Fail(noted.error());
-  if (!noted) output.Note("without restarts and faults: " + noted.error().text);
+  if (!noted) output.Note("restarts and faults are not shown: " + noted.error().text);
   try {
     const Json events = noted ? noted->at("events") : Json::array();
     const auto silent =
         noted ? noted->at("silent").get<std::vector<std::string>>() : std::vector<std::string>();
     if (!silent.empty())
-      output.Note(fmt::format("without what only {} noted: no answer", fmt::join(silent, ", ")));
+      output.Note(fmt::format("events that only {} recorded are not shown: no answer",
+                              fmt::join(silent, ", ")));
     std::vector<Json> all;
     AppendMade("layout", *layouts, &all);
     AppendMade("settings", *settings, &all);
@@ -94,7 +95,7 @@ ExitCode ShowAllHistory(const GlobalOptions& global) {
     std::ranges::stable_sort(rows.begin() + 1, rows.end(), {},
                              [](const auto& row) { return row[0]; });
     if (rows.size() == 1) {
-      output.Line("nothing was noted yet");
+      output.Line("no history yet");
     } else {
       for (const std::string& line : FormatTable(rows)) output.Paragraph(line);
     }
@@ -107,7 +108,7 @@ ExitCode ShowAllHistory(const GlobalOptions& global) {
 }  // namespace
 
 void AddHistoryCommand(Verb app) {
-  app.Add("history", "Changes of members and settings, restarts and faults: when, and by whom")
+  app.Add("history", "Show the history of membership changes, settings, restarts and faults")
       .Does(ShowAllHistory);
 }
 

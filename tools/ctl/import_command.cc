@@ -70,11 +70,11 @@ std::string ImportSummary(const ImportRun& run, const ImportEnd& end, uint64_t m
   const auto add = [&text](uint64_t count, std::string_view what) {
     if (count > 0) text += fmt::format(", {} {}", FormatCount(count), what);
   };
-  add(end.counts.stored - stored, "there already");
+  add(end.counts.stored - stored, "already present");
   add(end.deleted, dry ? "would be deleted" : "deleted");
   text += fmt::format(", {} failed", FormatCount(end.counts.failed));
-  add(end.counts.unknown, "that may be stored");
-  add(end.counts.expired, "left out that had expired");
+  add(end.counts.unknown, "with an unknown outcome");
+  add(end.counts.expired, "skipped because they had expired");
   const uint64_t rate = end.counts.stored * 1000 / std::max<uint64_t>(ms, 1);
   return text + fmt::format(" in {}.{:03} s ({}/s)", ms / 1000, ms % 1000, FormatCount(rate));
 }
@@ -110,7 +110,7 @@ void ShowImportEnd(const Output& output, const ImportRun& run, const ImportEnd& 
   if (end.read_error) output.Aside("eddyctl: " + end.read_error->text);
   if (!output.quiet() || exit_code != ExitCode::kOk) output.Line(ImportSummary(run, end, ms));
   if (end.failed && !run.errors_file.empty()) {
-    output.Aside(fmt::format("The lines that failed are in {}. Put right what is wrong and: {}",
+    output.Aside(fmt::format("The lines that failed are in {}. Fix them and run: {}",
                              run.errors_file,
                              CommandAgain(run.verb)
                                  .With("FILE", run.errors_file)
@@ -121,10 +121,10 @@ void ShowImportEnd(const Output& output, const ImportRun& run, const ImportEnd& 
   }
   if (from) {
     output.Aside(fmt::format(
-        "To go on{}: {}", end.complete ? " from the first line that failed" : "",
+        "To continue{}: {}", end.complete ? " from the first line that failed" : "",
         CommandAgain(run.verb).With("--continue-from", fmt::format("{}", *from)).Text()));
   } else if (!end.complete) {
-    output.Aside("Run it again: what is there already is left alone.");
+    output.Aside("Run it again: keys that are already present are skipped.");
   }
 }
 
@@ -137,9 +137,8 @@ Status CheckErrorsFile(const ImportRun& run, int reads) {
       source.st_ino != errors.st_ino) {
     return {};
   }
-  return Fail(
-      Code::kInvalidArgument,
-      fmt::format("{} is the file that is read: name another one for --errors", run.errors_file));
+  return Fail(Code::kInvalidArgument,
+              fmt::format("{} is the input file: use another file for --errors", run.errors_file));
 }
 
 // Who says --bucket for a file whose every line names another one means to store them there, and
@@ -161,8 +160,8 @@ Status CheckBucket(const ImportRun& run) {
   if (!elsewhere) return {};
   return Fail(
       Code::kInvalidArgument,
-      fmt::format("nothing was stored: every line of {} names a bucket of its own, and "
-                  "--bucket is for those that name none. To store all in {}: {}",
+      fmt::format("nothing was stored: every line of {} names its own bucket, and --bucket applies "
+                  "only to lines that name none. To store all keys in {}: {}",
                   run.file, Quoted(*run.bucket),
                   CommandAgain(run.verb).Without("--bucket").With("--into", *run.bucket).Text()));
 }
@@ -172,14 +171,14 @@ Status CheckKeysOptions(const ImportRun& run) {
   const std::string_view scheme = SchemeOf(run.file);
   if (run.bucket) {
     return Fail(Code::kInvalidArgument,
-                fmt::format("every key there has a bucket of its own, and --bucket is for lines "
-                            "that name none. To store all in {}: --into {}",
+                fmt::format("every key of this source has its own bucket, and --bucket applies "
+                            "only to lines that name none. To store all keys in {}: --into {}",
                             Quoted(*run.bucket), ShellQuoted(*run.bucket)));
   }
   if (!scheme.empty() && run.pace.continue_from > 1) {
     return Fail(Code::kInvalidArgument,
-                "the keys of a server come in no order in which one could go on: leave out "
-                "--continue-from, and what is there already is left alone");
+                "a server returns its keys in no fixed order, so --continue-from cannot be used: "
+                "leave it out, and keys that are already present are skipped");
   }
   return {};
 }
@@ -192,7 +191,7 @@ Result<std::unique_ptr<RedisSource>> OpenRedis(const ImportRun& run, SourceOptio
   if (url->password.empty() && password != nullptr) url->password = password;
   if (run.deletes && !run.options.into.empty() && !url->database) {
     return Fail(Code::kInvalidArgument,
-                "--delete with --into needs one database: put its number behind the URL");
+                "--delete with --into needs one database: add its number to the URL");
   }
   return RedisSource::Open(*url, std::move(options));
 }
@@ -282,7 +281,7 @@ class ImportCommand {
     run_.options.deadline = global_.timeout;
     if (run_.bucket) run_.options.bucket_default = *run_.bucket;
     if (run_.deletes && !SchemeOf(run_.file).starts_with("redis")) {
-      return Fail(Code::kInvalidArgument, "--delete is for redis:// alone");
+      return Fail(Code::kInvalidArgument, "--delete works only with redis://");
     }
     if (is_server()) return CheckKeysOptions(run_);
     // Of standard input nothing is read yet: it may take a while until something comes.
@@ -373,7 +372,7 @@ class ImportCommand {
       return {};
     }
     return Fail(Code::kInvalidArgument,
-                fmt::format("{}:// is not known: there are redis://, rediss:// and riak://",
+                fmt::format("{}:// is not supported: use redis://, rediss:// or riak://",
                             WithoutPassword(scheme)));
   }
 
@@ -381,7 +380,7 @@ class ImportCommand {
     if (!from_.keys) return;
     const std::vector<std::string> others = from_.keys->left_out();
     if (!others.empty())
-      output_.Aside(fmt::format("Left out, since it is no key: {}", Listed(others)));
+      output_.Aside(fmt::format("Skipped, because they are not keys: {}", Listed(others)));
   }
 
   void DeleteOthers(ImportEnd* end) {
@@ -409,29 +408,33 @@ class ImportCommand {
 }  // namespace
 
 void AddImportCommand(Verb app) {
-  const Verb verb = app.Add("import", "Store the keys of a file, of a running Redis or of a Riak");
+  const Verb verb = app.Add("import", "Import keys from a file, a running Redis server or Riak");
   const auto run = std::make_shared<ImportRun>(ImportRun{.verb = verb});
   verb.Take("FILE", &run->file,
-            "JSON Lines: {\"bucket\",\"key\",\"value\"} a line, and \"type\" for what is no string "
-            "(hash, set, zset, list); an RDB file of Redis; - for standard input; or "
-            "redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE], riak://HOST[:PORT][/BUCKET]")
+            "JSON Lines with one {\"bucket\",\"key\",\"value\"} per line, plus \"type\" for a "
+            "hash, set, zset or list; a Redis RDB file; - for standard input; "
+            "redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE]; or riak://HOST[:PORT][/BUCKET]")
       .Required();
-  verb.Take("--bucket", &run->bucket, "The bucket of lines that name none [default]").Value("NAME");
-  verb.Take("--into", &run->options.into, "The bucket of all keys, whatever they name")
+  verb.Take("--bucket", &run->bucket, "Bucket for lines that name none [default]").Value("NAME");
+  verb.Take("--into", &run->options.into,
+            "Store all keys in this bucket, whichever bucket they name")
       .Value("NAME");
-  AddQuorumOption(verb, "-n", "Replicas [of the bucket]", &run->options.quorum.n);
-  AddQuorumOption(verb, "-w", "Replicas that must store a write [of the bucket]",
+  AddQuorumOption(verb, "-n", "Replication factor [the bucket's n]", &run->options.quorum.n);
+  AddQuorumOption(verb, "-w", "Replicas that must store a write [the bucket's w]",
                   &run->options.quorum.w);
-  verb.Flag("--blind", &run->options.blind,
-            "Do not read first: twice as fast into an empty bucket, siblings in a full one");
+  verb.Flag(
+      "--blind", &run->options.blind,
+      "Write without reading first: twice as fast, but creates siblings if keys already exist");
   verb.Flag("--dry-run", &run->options.dry_run,
-            "Store nothing, and count what differs from what is there");
-  verb.Flag("--delete", &run->deletes, "Of redis://: delete the keys that are not there any more");
+            "Store nothing; count the keys that differ from the cluster");
+  verb.Flag("--delete", &run->deletes,
+            "With redis://, also delete keys that the source no longer has");
   AddDirectFlag(verb, &run->direct);
-  verb.Take("--window", &run->options.window, "Keys on their way at a time [128]")
+  verb.Take("--window", &run->options.window, "Keys in flight at a time [128]")
       .Within(1, size_t{10'000})
       .Value("COUNT");
-  verb.Take("--rate", &run->pace.rate, "At most so many keys a second").Value("COUNT");
+  verb.Take("--rate", &run->pace.rate, "Limit the import to this many keys a second")
+      .Value("COUNT");
   verb.Take("--errors", &run->errors_file, "Write the lines that fail to this file").Value("FILE");
   verb.Take("--continue-from", &run->pace.continue_from, "Skip the lines before this one [1]")
       .Value("LINE");

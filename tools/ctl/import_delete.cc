@@ -76,7 +76,8 @@ Result<uint64_t> DeleteMissing(const GlobalOptions& global, const DeleteTerms& t
   constexpr size_t kAtOnce = 1000;
   if (source->total() == 0U) {
     return Fail(Code::kConflict,
-                "nothing was deleted, since the source has no keys at all: is it the right one?");
+                "nothing was deleted, because the source has no keys at all: check that it is the "
+                "right server");
   }
   const auto status = AskStatus(global);
   if (!status) return std::unexpected(status.error());
@@ -98,7 +99,7 @@ Result<uint64_t> DeleteMissing(const GlobalOptions& global, const DeleteTerms& t
       if (!taken) return std::unexpected(taken.error());
     }
     if (!listed.left_out().empty()) {
-      return Fail(Code::kUnavailable, fmt::format("not all members say what they hold: {}",
+      return Fail(Code::kUnavailable, fmt::format("not all members listed their keys: {}",
                                                   fmt::join(listed.left_out(), "; ")));
     }
   }

@@ -176,8 +176,8 @@ void ShowInspection(const Output& output, const DirectoryIdentity& identity, con
   output.Line("");
   if (!identity.damaged.empty()) {
     output.Line(
-        fmt::format("{} ranges of tokens are damaged: started, the node gets them back from "
-                    "the others",
+        fmt::format("{} token ranges are damaged: after it starts, the node repairs them from the "
+                    "other replicas",
                     FormatCount(identity.damaged.size())));
   }
   for (const BadRow& row : found.first_bad) {
@@ -190,10 +190,10 @@ void ShowInspection(const Output& output, const DirectoryIdentity& identity, con
   for (const auto& [space, why] : found.unreadable) {
     output.Line(fmt::format("BAD: {} cannot be read to its end: {}", SpaceName(space), why));
   }
-  if (log_rotted) output.Line("BAD: the write-ahead log has rotted; what follows is not shown");
-  output.Line(found.sound() && !log_rotted
-                  ? "every checksum is right"
-                  : "a node that starts with this directory gets what is bad back from the others");
+  if (log_rotted) output.Line("BAD: the write-ahead log is corrupt; later writes are not shown");
+  output.Line(found.sound() && !log_rotted ? "every checksum is right"
+                                           : "a node that starts with this directory repairs the "
+                                             "corrupt records from the other replicas");
 }
 
 ExitCode InspectAll(const GlobalOptions& global, storage::RocksEngine* engine,
@@ -288,9 +288,8 @@ ExitCode InspectOne(const GlobalOptions& global, storage::RocksEngine* engine,
   if (output.json()) {
     output.Json(object);
   } else {
-    output.Line(
-        fmt::format("token {:016x}{}", token,
-                    damaged ? ", in a damaged range: the node does not answer for it" : ""));
+    output.Line(fmt::format("token {:016x}{}", token,
+                            damaged ? ", in a damaged range: the node does not serve it" : ""));
     if (absent) {
       output.Line("no record");
     } else {
@@ -308,12 +307,10 @@ ExitCode InspectOne(const GlobalOptions& global, storage::RocksEngine* engine,
 
 void AddInspectCommand(Verb app) {
   const auto options = std::make_shared<InspectOptions>();
-  const Verb inspect =
-      app.Add("inspect", "Look into a stopped node's data directory and verify all that is in it");
-  inspect.Take("DIR", &options->directory, "The data directory; nothing in it is changed")
-      .Required();
+  const Verb inspect = app.Add("inspect", "Show and verify the data directory of a stopped node");
+  inspect.Take("DIR", &options->directory, "The data directory; it is opened read-only").Required();
   inspect.Take("--bucket", &options->bucket, "With --key: the bucket [default]");
-  inspect.Take("--key", &options->key, "Show what is kept of this key");
+  inspect.Take("--key", &options->key, "Show the stored record of this key");
   inspect.Does([options](const GlobalOptions& global) {
     const auto engine = storage::RocksEngine::OpenToRead(options->directory);
     if (!engine) return global.output.Fail(engine.error());

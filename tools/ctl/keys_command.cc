@@ -65,13 +65,12 @@ ExitCode ListKeys(const GlobalOptions& global, const KeysOptions& options) {
 }  // namespace
 
 void AddKeysCommand(Verb app) {
-  const Verb verb = app.Add("keys", "Which keys there are; looks at every key of the bucket");
+  const Verb verb = app.Add("keys", "List keys; scans the whole bucket");
   const auto options = std::make_shared<KeysOptions>();
   verb.Take("--bucket", &options->bucket, "The bucket [default]").Value("NAME");
-  verb.Flag("--all-buckets", &options->all_buckets,
-            "Of every bucket; its name comes first, and a tab");
-  verb.Take("--prefix", &options->prefix, "Only keys that begin so").Value("TEXT");
-  verb.Take("-n,--count", &options->count, "No more than so many")
+  verb.Flag("--all-buckets", &options->all_buckets, "List every bucket, as BUCKET, a tab and KEY");
+  verb.Take("--prefix", &options->prefix, "Only keys with this prefix").Value("TEXT");
+  verb.Take("-n,--count", &options->count, "Stop after this many keys")
       .Within(1, 1'000'000'000)
       .Value("COUNT");
   verb.Does([options](const GlobalOptions& global) { return ListKeys(global, *options); });

@@ -39,7 +39,7 @@ LivePass ReadLiveKeys(const GlobalOptions& global, client::Client* client, KeysO
     if (client->in_flight() > 0) client->Poll(std::chrono::milliseconds(10));
   }
   if (!pass.error && !keys->left_out().empty()) {
-    pass.error = Error{Code::kUnavailable, fmt::format("not all members say what they hold: {}",
+    pass.error = Error{Code::kUnavailable, fmt::format("not all members listed their keys: {}",
                                                        fmt::join(keys->left_out(), "; "))};
   }
   return pass;

@@ -101,17 +101,16 @@ ExitCode WaitUntilSettled(const GlobalOptions& global,
   }
   if (!waited) return output.Fail(waited.error());
   if (waited->interrupted) {
-    output.Note(fmt::format("Not done yet, and it goes on without this command; waiting for {}",
+    output.Note(fmt::format("Not finished; the change continues in the background. Waiting for {}",
                             moving.awaited.empty()
-                                ? "old owners to hand over"
+                                ? "previous replicas to hand over their data"
                                 : fmt::format("{}", fmt::join(moving.awaited, ", "))));
     return ExitCode::kInterrupted;
   }
   if (output.json()) {
     output.Json({{"layout_version", moving.version}, {"settled", true}});
   } else {
-    output.Line(fmt::format("Layout {} is in force, and every member holds what it gives it.",
-                            moving.version));
+    output.Line(fmt::format("Layout {} is in force, and all data has moved.", moving.version));
   }
   return ExitCode::kOk;
 }

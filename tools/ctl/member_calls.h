@@ -27,6 +27,6 @@ ExitCode WaitUntilSettled(const GlobalOptions& global,
 // Shows the same again each second, on a terminal in its place, until Ctrl-C. What `show` fails
 // with is shown, and tried again.
 ExitCode Watch(const GlobalOptions& global, const std::function<ExitCode()>& show);
-inline constexpr const char* kWatchHelp = "Show it again each second, until Ctrl-C";
+inline constexpr const char* kWatchHelp = "Refresh every second, until Ctrl-C";
 
 }  // namespace eddy::tools

@@ -70,16 +70,16 @@ ExitCode ShowMembers(const GlobalOptions& global) {
     const size_t live = shown->at("versions").size();
     if (live > 1) {
       output.Advice(
-          fmt::format("Layout {} is being filled: writes go by {} layouts, reads by {}; "
-                      "'eddyctl cluster wait' waits for the end.",
+          fmt::format("Rebalancing to layout {}: writes go to {} layouts and reads use layout {}; "
+                      "'eddyctl cluster wait' waits until it is done.",
                       newest, live, shown->at("reading").get<uint64_t>()));
     }
     for (const Json& member : sorted) {
       const auto ahead = member.value("clock_ahead_ms", int64_t{0}) / 1000;
       if (ahead == 0) continue;
       output.Advice(
-          fmt::format("The clock of {} is {} s {} that of the node asked: 'eddyctl doctor' "
-                      "compares all, and says what to do.",
+          fmt::format("The clock of {} is {} s {} the clock of the node that answered: 'eddyctl "
+                      "doctor' compares all clocks.",
                       member.at("name").get<std::string>(), std::abs(ahead),
                       ahead < 0 ? "behind" : "ahead of"));
     }
@@ -87,7 +87,7 @@ ExitCode ShowMembers(const GlobalOptions& global) {
       output.Advice("Staged, see 'eddyctl cluster plan': " + change.get<std::string>());
     }
     for (const Json& order : shown->at("orders")) {
-      output.Line("Waits to be done: " + order.get<std::string>());
+      output.Line("Pending: " + order.get<std::string>());
     }
     for (const Json& asker : shown->at("askers")) {
       const std::string name = asker.get<std::string>();
@@ -95,13 +95,13 @@ ExitCode ShowMembers(const GlobalOptions& global) {
           members, [&](const Json& member) { return member.at("name") == name; });
       if (is_taken) {
         output.Advice(
-            fmt::format("{0} asks to join, and there is a {0} already: if that one is lost "
-                        "for ever, 'eddyctl cluster replace {0} {0} --force'",
+            fmt::format("{0} asks to join, but a member named {0} exists. If that member is "
+                        "permanently lost, run 'eddyctl cluster replace {0} {0} --force'",
                         ShellQuoted(name)));
       } else {
         output.Advice(
-            fmt::format("{0} asks to join: let it in with 'eddyctl cluster join {0}', or let it "
-                        "take over from a member with 'eddyctl cluster replace' and both names",
+            fmt::format("{0} asks to join: admit it with 'eddyctl cluster join {0}', or let it "
+                        "replace a member with 'eddyctl cluster replace' and both names",
                         ShellQuoted(name)));
       }
     }
@@ -114,7 +114,8 @@ ExitCode ShowMembers(const GlobalOptions& global) {
 }  // namespace
 
 void AddMemberCommands(Verb app) {
-  const Verb members = app.Add("members", "Who belongs to the cluster, and how far it is");
+  const Verb members = app.Add(
+      "members", "List the members of the cluster with their state, zone and share of the data");
   const auto watch = std::make_shared<bool>(false);
   members.Flag("--watch", watch.get(), kWatchHelp);
   members.Does([watch](const GlobalOptions& global) {

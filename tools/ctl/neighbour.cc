@@ -17,7 +17,7 @@ Result<std::string> MakeTemporaryDirectory(const std::string& prefix) {
   std::error_code failed;
   std::string name = (fs::temp_directory_path(failed) / (prefix + "-XXXXXX")).string();
   if (failed || mkdtemp(name.data()) == nullptr) {
-    return Fail(Code::kIo, "no temporary directory can be made: is TMPDIR one that exists?");
+    return Fail(Code::kIo, "cannot create a temporary directory: check that TMPDIR exists");
   }
   return name;
 }

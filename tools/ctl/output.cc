@@ -125,7 +125,8 @@ ExitCode Output::Fail(const Error& error, ExitCode exit_code,
 ExitCode Output::Fail(ExitCode exit_code, std::string_view code_name, std::string_view untyped,
                       const std::vector<std::string>& details) const {
   std::string text = Typed(untyped);
-  std::string shown = TerminalText(text);
+  std::string shown =
+      TerminalText(text, err_is_terminal_ ? LineBreaks::kEscape : LineBreaks::kKeep);
   for (const std::string& detail : details) {
     text += "\n" + Typed(detail);
     shown += "\n" + TerminalText(Typed(detail));

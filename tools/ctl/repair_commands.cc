@@ -38,7 +38,7 @@ std::vector<Result<RepairState>> AskStates(const GlobalOptions& global,
 }
 
 std::string Ago(std::optional<uint64_t> ms) {
-  if (!ms) return "never since a start";
+  if (!ms) return "not since a restart";
   return *ms < 60'000 ? fmt::format("{:.1f} s ago", static_cast<double>(*ms) / 1000)
                       : fmt::format("{} min ago", *ms / 60'000);
 }
@@ -61,17 +61,17 @@ ExitCode ShowRepair(const GlobalOptions& global, bool each) {
     return code;
   }
   if (summary.partitions == 0) {
-    output.Line("no partition has more than one owner: there is nothing to compare");
+    output.Line("no partition has more than one replica: there is nothing to compare");
   } else if (summary.never > 0) {
     output.Line(
-        fmt::format("{} of {} partitions have not been found equal on all their owners "
+        fmt::format("{} of {} partitions have not been verified in sync on all their replicas "
                     "since a node started",
                     summary.never, summary.partitions));
   } else {
-    output.Line(fmt::format("all {} partitions were found equal on {}; the least lately {}",
-                            summary.partitions,
-                            summary.answered ? "all their owners" : "those owners that answer",
-                            Ago(summary.oldest_ms_ago)));
+    output.Line(fmt::format(
+        "all {} partitions were verified in sync on {}; the oldest check was {}",
+        summary.partitions, summary.answered ? "all their replicas" : "the replicas that answer",
+        Ago(summary.oldest_ms_ago)));
   }
   for (const insight::NodeRepair& node : said) {
     if (!node.state) {
@@ -80,7 +80,7 @@ ExitCode ShowRepair(const GlobalOptions& global, bool each) {
       output.Line(fmt::format("{}  hash trees of {} of {} partitions are built", node.node,
                               node.state->trees_known, node.state->partitions.size()));
     } else {
-      output.Line(fmt::format("{}  does not compare (anti_entropy_seconds = 0)", node.node));
+      output.Line(fmt::format("{}  anti-entropy is off (anti_entropy_seconds = 0)", node.node));
     }
   }
   if (each) {
@@ -123,7 +123,7 @@ ExitCode WaitUntilEqual(const GlobalOptions& global, std::optional<uint32_t> onl
     if (const auto refusal = RefusalAmong(said)) return std::unexpected(*refusal);
     for (size_t i = 0; i < members.size(); ++i) {
       if (said[i]) continue;
-      return Fail(Code::kUnavailable, fmt::format("{} {}: what it owns cannot be compared",
+      return Fail(Code::kUnavailable, fmt::format("{} {}: its partitions cannot be compared",
                                                   members[i].name, said[i].error().text));
     }
     const auto partitions = EqualSinceBegun(said, only);
@@ -137,15 +137,14 @@ ExitCode WaitUntilEqual(const GlobalOptions& global, std::optional<uint32_t> onl
   if (!waited) return output.Fail(waited.error(), ExitCode::kUnhealthy);
   if (waited->interrupted) {
     output.Note(
-        fmt::format("{} of {} partitions were found equal; the repair goes on without "
-                    "this command",
+        fmt::format("{} of {} partitions are in sync; the repair continues in the background",
                     far.done, far.total));
     return ExitCode::kInterrupted;
   }
   if (output.json()) {
     output.Json({{"partitions", far.total}, {"equal", far.done}, {"seconds", waited->seconds}});
   } else {
-    output.Line(fmt::format("{} partitions are equal on all their owners, after {:.1f} s",
+    output.Line(fmt::format("{} partitions are in sync on all their replicas, after {:.1f} s",
                             far.total, waited->seconds));
   }
   return ExitCode::kOk;
@@ -156,8 +155,8 @@ ExitCode Repair(const GlobalOptions& global, const RepairOptions& options) {
   const int chosen = (options.partition ? 1 : 0) + (options.key.empty() ? 0 : 1) + options.all;
   if (chosen != 1) {
     return output.Fail(ExitCode::kUsage, "invalid_argument",
-                       "say what to repair, with one of --partition P, --key KEY and --all; "
-                       "'repair status' shows how things are");
+                       "choose what to repair with one of --partition P, --key KEY and --all; "
+                       "'repair status' shows the current state");
   }
   const auto status = AskStatus(global);
   if (!status) return output.Fail(status.error());
@@ -200,7 +199,7 @@ ExitCode Repair(const GlobalOptions& global, const RepairOptions& options) {
     }
   }
   if (code) {
-    return output.Fail({*code, fmt::format("{} comparisons were begun, and not all: {}",
+    return output.Fail({*code, fmt::format("started {} comparisons, but some nodes failed: {}",
                                            comparisons, fmt::join(failed, "; "))},
                        *code == Code::kConflict ? ExitCode::kRefused : ExitCode::kUnhealthy);
   }
@@ -208,10 +207,9 @@ ExitCode Repair(const GlobalOptions& global, const RepairOptions& options) {
   if (output.json()) {
     output.Json({{"comparisons", comparisons}});
   } else {
-    output.Advice(
-        fmt::format("{} comparisons between owners were begun: 'eddyctl repair status' "
-                    "shows how far they are",
-                    comparisons));
+    output.Advice(fmt::format(
+        "started {} comparisons between replicas: 'eddyctl repair status' shows the progress",
+        comparisons));
   }
   return ExitCode::kOk;
 }
@@ -219,16 +217,17 @@ ExitCode Repair(const GlobalOptions& global, const RepairOptions& options) {
 }  // namespace
 
 void AddRepairCommands(Verb app) {
-  const Verb repair = app.Add("repair", "Compare replicas now, and bring level what differs");
+  const Verb repair =
+      app.Add("repair", "Run anti-entropy now: compare replicas and repair their differences");
   const auto options = std::make_shared<RepairOptions>();
-  repair.Take("--partition", &options->partition, "One partition").Value("P");
-  repair.Take("--key", &options->key, "The partition of this key").Value("KEY");
+  repair.Take("--partition", &options->partition, "Repair this partition").Value("P");
+  repair.Take("--key", &options->key, "Repair the partition of this key").Value("KEY");
   repair.Take("--bucket", &options->bucket, "The key's bucket [default]").Value("NAME");
-  repair.Flag("--all", &options->all, "Every partition");
-  repair.Flag("--wait", &options->wait, "Wait until they are equal on all their owners");
+  repair.Flag("--all", &options->all, "Repair every partition");
+  repair.Flag("--wait", &options->wait, "Wait until all replicas are in sync");
   repair.Does([options](const GlobalOptions& global) { return Repair(global, *options); });
 
-  const Verb status = repair.Add("status", "Since when replicas are known to be equal");
+  const Verb status = repair.Add("status", "Show when replicas were last verified in sync");
   const auto each = std::make_shared<bool>(false);
   status.Flag("--partitions", each.get(), "Show each partition");
   status.Does([each](const GlobalOptions& global) { return ShowRepair(global, *each); });

@@ -111,7 +111,7 @@ void PrintReplicaPlan(const Output& output, const Json& plan) {
     const std::string name = bucket.at("name").get<std::string>();
     const Json& keys = bucket.at("keys");
     output.Line(fmt::format(
-        "{}: n = {}, and {} before{}", name.empty() ? "all other buckets" : name,
+        "{}: n = {} (was {}){}", name.empty() ? "all other buckets" : name,
         bucket.at("n").get<uint64_t>(), bucket.at("n_before").get<uint64_t>(),
         keys.is_number() ? fmt::format("; about {} keys", FormatCount(keys.get<uint64_t>())) : ""));
     std::vector<std::vector<std::string>> rows = {{"from", "to", "partitions", "about"}};
@@ -131,7 +131,7 @@ void PrintReplicaPlan(const Output& output, const Json& plan) {
   }
   const Json& seconds = plan.at("seconds_least");
   if (seconds.is_number() && seconds.get<uint64_t>() > 0) {
-    output.Line(fmt::format("At least {}, at {} a second for each node (bytes_per_second).",
+    output.Line(fmt::format("This takes at least {}, at {} a second per node (bytes_per_second).",
                             FormatSeconds(seconds.get<uint64_t>()),
                             FormatBytes(plan.at("bytes_per_second").get<uint64_t>())));
   }

@@ -70,10 +70,11 @@ Result<uint64_t> TokenFrom(const std::string& text) {
   uint64_t high = 0;
   uint64_t token = 0;
   if (text.size() == 16 && IdFromHex(std::string(16, '0') + text, &high, &token)) return token;
-  return Fail(Code::kInvalidArgument,
-              fmt::format("--continue-from takes the sixteen digits that an earlier restore has "
-                          "named, not {}",
-                          Quoted(text)));
+  return Fail(
+      Code::kInvalidArgument,
+      fmt::format(
+          "--continue-from takes the 16-digit token that an earlier restore printed, not {}",
+          Quoted(text)));
 }
 
 std::string TokenText(const std::string& key) {
@@ -117,8 +118,8 @@ class RestoreWork {
     if (!status) return std::unexpected(status.error());
     if (status->cluster != cluster_ && !run_.another_cluster) {
       return Fail(Code::kWrongCluster,
-                  fmt::format("the backup is of cluster {}, and this is {}: if that is meant, say "
-                              "--another-cluster",
+                  fmt::format("the backup is of cluster {}, but this is cluster {}: if that is "
+                              "intended, pass --another-cluster",
                               cluster_, status->cluster));
     }
     const auto terms = AskTerms(global_);
@@ -160,9 +161,10 @@ class RestoreWork {
     if (settings) {
       buckets_ = std::move(*settings);
     } else if (!run_.despite_damage) {
-      return Fail(settings.error().code,
-                  fmt::format("{}: {}; --despite-damage goes by this cluster's settings", path_,
-                              settings.error().text));
+      return Fail(
+          settings.error().code,
+          fmt::format("{}: {}; with --despite-damage, this cluster's settings are used instead",
+                      path_, settings.error().text));
     }
     return {};
   }
@@ -173,12 +175,11 @@ class RestoreWork {
     directories_ = copies.directories;
     std::vector<std::string> names;
     for (const CopiedDirectory& copy : directories_) names.push_back(copy.name);
-    output_.Note(
-        fmt::format("{} holds no backup, but copies of the data directories of {}: those "
-                    "are read.",
-                    path_, fmt::join(names, ", ")));
+    output_.Note(fmt::format(
+        "{} holds no backup, but copies of the data directories of {}; restoring from those.",
+        path_, fmt::join(names, ", ")));
     if (!copies.missing.empty()) {
-      output_.Aside(fmt::format("There is no copy of {}: what only {} held is missing.",
+      output_.Aside(fmt::format("There is no copy of {}: data that only {} held is missing.",
                                 fmt::join(copies.missing, ", "),
                                 copies.missing.size() == 1 ? "it" : "they"));
     }
@@ -186,10 +187,8 @@ class RestoreWork {
       const auto rotted = storage::LogsHaveRotted(copy.path);
       if (rotted && !*rotted) continue;
       ++damaged_logs_;
-      output_.Aside(
-          fmt::format("BAD: {}: its write-ahead log is damaged: what it wrote last may "
-                      "be missing",
-                      copy.name));
+      output_.Aside(fmt::format(
+          "BAD: {}: its write-ahead log is damaged: its last writes may be missing", copy.name));
     }
     return {};
   }
@@ -197,8 +196,8 @@ class RestoreWork {
   void SayDifferences() {
     if (differences_.empty()) return;
     output_.Aside(
-        "Buckets are told otherwise here than where the backup was made. Their keys come back as "
-        "they were read there; for what is written from now on give all nodes the same settings:");
+        "Bucket settings here differ from those in the backup. Keys are restored as they were read "
+        "there; for new writes to behave the same, change these settings:");
     for (const std::string& difference : differences_) output_.Aside("  " + difference);
   }
 
@@ -223,9 +222,8 @@ class RestoreWork {
     if (run_.despite_damage) return std::nullopt;
     return output_.Fail(
         {Code::kCorruption,
-         fmt::format("nothing was restored: {} is damaged ({}: {}). Take another backup, or "
-                     "--despite-damage to restore what can be read: of each key the copies that "
-                     "the other nodes had",
+         fmt::format("nothing was restored: {} is damaged ({}: {}). Use another backup, or pass "
+                     "--despite-damage to restore the readable copies of each key",
                      path_, flaws.front().where, flaws.front().what)},
         ExitCode::kUnhealthy);
   }
@@ -349,8 +347,8 @@ class RestoreWork {
     }
     if (reader_->flaw_count() > 0) {
       output_.Aside(
-          fmt::format("{} rows could not be read; where another node's copy of a key was "
-                      "good, that was restored",
+          fmt::format("{} rows could not be read; where another node had a good copy of a key, "
+                      "that copy was restored",
                       FormatCount(reader_->flaw_count())));
     }
     if (shown_ > kShownMax) {
@@ -358,11 +356,11 @@ class RestoreWork {
     }
     output_.Line(fmt::format("{}, in {}.{:03} s", SayCounts(), ms / 1000, ms % 1000));
     if (counts_.deleted > 0) {
-      output_.Aside(fmt::format("To bring back what was deleted since: {}",
+      output_.Aside(fmt::format("To also restore keys deleted since the backup: {}",
                                 Again().With("--over-deletes").Text()));
     }
     if (from) {
-      output_.Aside(fmt::format("To go on: {}", Again().With("--continue-from", *from).Text()));
+      output_.Aside(fmt::format("To continue: {}", Again().With("--continue-from", *from).Text()));
     }
     return code;
   }
@@ -376,17 +374,17 @@ class RestoreWork {
 
   std::string SayCounts() const {
     std::string text = counts_.back == 0
-                           ? std::string("no key came back")
+                           ? std::string("no keys restored")
                            : fmt::format("{} key{} restored", FormatCount(counts_.back),
                                          counts_.back == 1 ? "" : "s");
     const auto add = [&](uint64_t count, std::string_view what) {
       if (count > 0) text += fmt::format(", {} {}", FormatCount(count), what);
     };
-    add(counts_.there, "there already");
-    add(counts_.newer, "with something newer, which stays");
-    add(counts_.deleted, "deleted since, which stay so");
-    add(counts_.tombstones, "deleted in the backup, too");
-    add(counts_.expired, "left out that had expired");
+    add(counts_.there, "already present");
+    add(counts_.newer, "kept because they are newer");
+    add(counts_.deleted, "deleted since the backup and not restored");
+    add(counts_.tombstones, "deleted in the backup");
+    add(counts_.expired, "skipped because they had expired");
     return text + fmt::format(", {} failed", FormatCount(counts_.failed));
   }
 
@@ -414,35 +412,35 @@ class RestoreWork {
 }  // namespace
 
 void AddRestoreCommand(Verb backup) {
-  const Verb restore = backup.Add(
-      "restore",
-      "Join a backup's records with what a running cluster of any size holds. Nothing newer is "
-      "overwritten, and what was deleted since stays deleted without --over-deletes as long as its "
-      "tombstone is there: older than reap_minutes, a deleted key comes back");
+  const Verb restore =
+      backup.Add("restore",
+                 "Merge a backup into a running cluster of any size. Newer data is never "
+                 "overwritten. A key deleted since the backup stays deleted while its tombstone "
+                 "exists (reap_minutes), unless you pass --over-deletes");
   const auto run = std::make_shared<RestoreRun>(RestoreRun{.verb = restore});
   restore
       .Take("DIR", &run->directory,
-            "Where backups are kept, or one of them; or copies of all nodes' data directories")
+            "Backup directory, one backup in it, or copies of all nodes' data directories")
       .Required();
-  restore.Take("--backup", &run->id, "Which one [the newest]").Value("ID");
+  restore.Take("--backup", &run->id, "Backup to use [the newest]").Value("ID");
   restore.Take("--bucket", &run->bucket, "Only the keys of this bucket").Value("NAME");
   restore.Flag("--over-deletes", &run->options.over_deletes,
-               "Bring back what was deleted after the backup, too");
+               "Also restore keys that were deleted after the backup");
   restore.Flag("--another-cluster", &run->another_cluster,
-               "Into a cluster of another name than that of the backup");
+               "Allow restoring into a cluster with a different name");
   restore.Flag("--despite-damage", &run->despite_damage,
-               "Restore what can be read of a damaged backup");
+               "Restore the readable parts of a damaged backup");
   restore.Flag("--unverified", &run->unverified,
-               "Do not check the files first; every record is checked in any case");
-  AddQuorumOption(restore, "-w", "Replicas that must store a record [of the bucket]",
+               "Skip the initial file check; every record is still verified");
+  AddQuorumOption(restore, "-w", "Replicas that must store each record [the bucket's w]",
                   &run->options.quorum.w);
-  restore.Take("--window", &run->options.window, "Records on their way at a time [128]")
+  restore.Take("--window", &run->options.window, "Records in flight at a time [128]")
       .Within(1, size_t{10'000})
       .Value("COUNT");
-  restore.Take("--rate", &run->rate, "At most so many records a second").Value("COUNT");
+  restore.Take("--rate", &run->rate, "Limit the restore to this many records a second")
+      .Value("COUNT");
   restore
-      .Take("--continue-from", &run->continue_from,
-            "Skip what comes before this in the order of the ring")
+      .Take("--continue-from", &run->continue_from, "Resume an interrupted restore from this token")
       .Value("TOKEN");
   restore.Does([run](const GlobalOptions& global) { return RestoreWork(global, *run).Run(); });
 }

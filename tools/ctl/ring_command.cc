@@ -111,7 +111,7 @@ void PrintRing(const Output& output, const Json& named) {
   for (const Json& layout : layouts) {
     const auto version = layout.at("version").get<uint64_t>();
     const bool is_read = version == named.at("reading").get<uint64_t>();
-    rows.front().push_back(fmt::format("layout {}{}", version, is_read ? ", read by" : ""));
+    rows.front().push_back(fmt::format("layout {}{}", version, is_read ? " (used for reads)" : ""));
   }
   for (size_t i = 0; i < layouts.at(0).at("partitions").size(); ++i) {
     const Json& first = layouts.at(0).at("partitions").at(i);
@@ -129,7 +129,7 @@ void PrintRing(const Output& output, const Json& named) {
 
 ExitCode ShowPartitions(const GlobalOptions& global, const RingOptions& options) {
   const Output& output = global.output;
-  const Error unreadable{Code::kCorruption, "the node answers what this eddyctl cannot read"};
+  const Error unreadable{Code::kCorruption, "this version of eddyctl cannot read the node's reply"};
   const auto status = AskStatus(global);
   if (!status) return output.Fail(status.error());
   std::vector<client::Address> self;
@@ -138,7 +138,7 @@ ExitCode ShowPartitions(const GlobalOptions& global, const RingOptions& options)
     self.push_back({.host = member.doors.host, .port = member.doors.native});
   }
   if (self.empty()) {
-    return output.Fail({Code::kUnavailable, "the node that was asked is no member of a cluster"});
+    return output.Fail({Code::kUnavailable, "the node is not a member of a cluster"});
   }
   Json arguments = {{"replicas", options.n}};
   if (options.partition) arguments["partition"] = *options.partition;
@@ -161,15 +161,15 @@ ExitCode ShowPartitions(const GlobalOptions& global, const RingOptions& options)
 }  // namespace
 
 void AddRingCommand(Verb app) {
-  const Verb ring = app.Add("ring", "Where a key lives, or who holds which partition");
+  const Verb ring = app.Add("ring", "Show the replicas of a key or of each partition");
   ring.Alias("locate");
   const auto options = std::make_shared<RingOptions>();
-  const Option key = ring.Take("KEY", &options->key, "The key; without one, every partition");
+  const Option key = ring.Take("KEY", &options->key, "The key; without one, show every partition");
   ring.Take("--bucket", &options->bucket, "The key's bucket [default]").Needs(key).Value("NAME");
-  ring.Take("--partition", &options->partition, "Show this partition alone")
+  ring.Take("--partition", &options->partition, "Show only this partition")
       .Excludes(key)
       .Value("NUMBER");
-  ring.Take("-n", &options->n, "Replicas [3]").Within(1, ring::kWalkMax).Value("COUNT");
+  ring.Take("-n", &options->n, "Replication factor [3]").Within(1, ring::kWalkMax).Value("COUNT");
   ring.Flag("--watch", &options->watch, kWatchHelp);
   ring.Does([options, key](const GlobalOptions& global) {
     const auto show = [&] {

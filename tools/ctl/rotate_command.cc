@@ -202,7 +202,7 @@ Result<Step> TakeStep(const RotateOptions& options, ReplacedFiles* files) {
                               options.folder, again));
     }
     return Step{*std::move(renewed),
-                "Put them in the place of the old ones: nodes read them within five seconds."};
+                "Copy them over the old files; nodes reload them within five seconds."};
   }
   if (options.authority == "add") {
     if (authorities.size() > 1) {
@@ -250,8 +250,8 @@ Result<Step> TakeStep(const RotateOptions& options, ReplacedFiles* files) {
   }
   files->Put(kAuthorityFile, current, 0644);
   return Step{{},
-              "ca.crt has the new authority alone: put it in the place of the old one at every "
-              "node and client. Whoever has it trusts nothing that the old one has signed."};
+              "ca.crt now holds only the new CA. Copy it to every node and client; they then "
+              "reject certificates of the old CA."};
 }
 
 ExitCode Rotate(const GlobalOptions& global, const RotateOptions& options) {
@@ -268,12 +268,13 @@ ExitCode Rotate(const GlobalOptions& global, const RotateOptions& options) {
     return ExitCode::kOk;
   }
   for (const std::string& name : step->renewed.names) {
-    output.Line(fmt::format("{0}.crt and {0}.key: new, good for {1} days", name, options.days));
+    output.Line(
+        fmt::format("{0}.crt and {0}.key: renewed, valid for {1} days", name, options.days));
   }
   for (const std::string& each : step->renewed.left_alone) {
-    output.Note(fmt::format("left alone: {}", each));
+    output.Note(fmt::format("skipped {}", each));
   }
-  output.Note(fmt::format("The files before are in {}.", *kept));
+  output.Note(fmt::format("The previous files are in {}.", *kept));
   output.Note(step->advice);
   return ExitCode::kOk;
 }
@@ -281,15 +282,15 @@ ExitCode Rotate(const GlobalOptions& global, const RotateOptions& options) {
 }  // namespace
 
 void AddRotateCommand(Verb cert) {
-  const Verb verb = cert.Add("rotate", "Make all certificates of a folder anew");
+  const Verb verb = cert.Add("rotate", "Renew all certificates in a directory, or rotate the CA");
   const auto options = std::make_shared<RotateOptions>();
   verb.Take("--authority", &options->authority,
-            "A step towards another authority: add (it is trusted, too), use (it signs), drop (the "
-            "old one is trusted no more)")
+            "Step of a CA rotation: add (trust a new CA too), use (sign with it), drop (stop "
+            "trusting the old CA)")
       .OneOf({"add", "use", "drop"})
       .Value("STEP");
-  verb.Take("--days", &options->days, "How long they are good [365]").Within(1, 3650).Value("DAYS");
-  verb.Take("--dir", &options->folder, "The folder of ca.crt, ca.key and the certificates [.]")
+  verb.Take("--days", &options->days, "Validity in days [365]").Within(1, 3650).Value("DAYS");
+  verb.Take("--dir", &options->folder, "Directory of ca.crt, ca.key and the certificates [.]")
       .Value("DIR");
   verb.Does([options](const GlobalOptions& global) { return Rotate(global, *options); });
 }

@@ -91,7 +91,7 @@ std::vector<Result<client::Reply>> AskAll(const GlobalOptions& global,
   return answers;
 }
 
-Error NotAsked() { return {Code::kCorruption, "the node answered what was not asked"}; }
+Error NotAsked() { return {Code::kCorruption, "the node sent an unexpected reply"}; }
 
 std::vector<Result<wire::NodeStatus>> AskStatuses(const GlobalOptions& global,
                                                   const std::vector<client::Address>& nodes,

@@ -71,12 +71,13 @@ Result<uint64_t> ChangeSetting(const GlobalOptions& global, const std::string& n
     }
     if (now->value("waits", true)) continue;
     return Fail(Code::kConflict,
-                "nothing was changed: somebody else has changed the settings meanwhile; look at "
-                "'eddyctl settings show', and repeat what is still right");
+                "nothing was changed: someone else changed the settings at the same time; check "
+                "'eddyctl settings show' and try again");
   }
   return Fail(Code::kUnknownOutcome,
-              "not decided in time: that takes a majority of the members. Start what is down, see "
-              "'eddyctl members'; 'eddyctl settings show' says whether it was made after all");
+              "the change was not committed in time, which needs a majority of the members. Start "
+              "the nodes that are down ('eddyctl members'), then check with 'eddyctl settings "
+              "show' whether it took effect");
 }
 
 Status WaitForSettings(const GlobalOptions& global, uint64_t version) {
@@ -97,8 +98,8 @@ Status WaitForSettings(const GlobalOptions& global, uint64_t version) {
     if (all) return {};
   }
   return Fail(Code::kUnavailable,
-              "some member does not go by the new settings yet: see 'eddyctl doctor', then repeat "
-              "this");
+              "a member has not applied the new settings yet: check 'eddyctl doctor', then run "
+              "this command again");
 }
 
 }  // namespace eddy::tools

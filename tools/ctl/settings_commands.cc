@@ -35,7 +35,7 @@ ExitCode ShowSettings(const GlobalOptions& global) {
       return ExitCode::kOk;
     }
     const auto version = settings->at("version").get<uint64_t>();
-    output.Line(version == 0 ? "nothing was decided yet: each node goes by its own configuration"
+    output.Line(version == 0 ? "no cluster-wide settings yet: each node uses its own configuration"
                              : fmt::format("version {}, the same for all members", version));
     std::vector<std::vector<std::string>> rows = {{"setting", "value", "since version"}};
     for (const auto& [name, value] : settings->at("values").items()) {
@@ -46,8 +46,8 @@ ExitCode ShowSettings(const GlobalOptions& global) {
       for (const std::string& line : FormatTable(rows)) output.Line(line);
     }
     for (const Json& differing : settings->at("not_obeyed")) {
-      output.Line(fmt::format("not obeyed, in this node's configuration: {}",
-                              differing.get<std::string>()));
+      output.Line(
+          fmt::format("overridden in this node's configuration: {}", differing.get<std::string>()));
     }
     return ExitCode::kOk;
   } catch (const Json::exception&) {
@@ -77,7 +77,7 @@ ExitCode ShowHistory(const GlobalOptions& global) {
                       fmt::format("{}", fmt::join(changes, "; "))});
     }
     if (rows.size() == 1) {
-      output.Line("nothing was decided yet");
+      output.Line("no settings have been changed yet");
     } else {
       for (const std::string& line : FormatTable(rows)) output.Line(line);
     }
@@ -116,7 +116,7 @@ ExitCode ShowDifferences(const GlobalOptions& global) {
   if (output.json()) {
     output.Json({{"nodes", std::move(nodes)}});
   } else if (lines.empty()) {
-    output.Line("no node's configuration says anything else");
+    output.Line("no node's configuration conflicts with the cluster-wide settings");
   } else {
     for (const std::string& line : lines) output.Line(line);
   }
@@ -126,13 +126,14 @@ ExitCode ShowDifferences(const GlobalOptions& global) {
 }  // namespace
 
 void AddSettingsCommands(Verb app) {
-  const Verb settings = app.Add("settings", "What all members go by, decided by a majority");
+  const Verb settings = app.Add("settings", "Show cluster-wide settings and their history");
   settings.RequirePart();
-  settings.Add("show", "The settings, and what a node's own configuration says otherwise")
+  settings
+      .Add("show", "Show the cluster-wide settings, and the node's own settings that they override")
       .Does(ShowSettings);
-  settings.Add("diff", "What the nodes' configurations say otherwise, and is not obeyed")
+  settings.Add("diff", "Show each node's own settings that the cluster-wide settings override")
       .Does(ShowDifferences);
-  settings.Add("history", "Who has changed what, and when").Does(ShowHistory);
+  settings.Add("history", "Show who changed which setting, and when").Does(ShowHistory);
 }
 
 }  // namespace eddy::tools

@@ -26,11 +26,12 @@ namespace {
 constexpr int kHistoryLinesMax = 1000;
 
 constexpr std::string_view kHelp =
-    "A line is a command of eddyctl without its name, such as: get greeting, status, help put\n"
-    "  help [VERB]   explain eddyctl, or one verb\n"
-    "  use NODE,..   ask other nodes from here on\n"
-    "  exit          or Ctrl-D\n"
-    "Quotes are as in a shell. A line that begins with a space is not kept in the history.";
+    "Type an eddyctl command without the program name, such as: get greeting, status, help put\n"
+    "  help [COMMAND]  show help for eddyctl or one command\n"
+    "  use NODE,..     switch to other nodes\n"
+    "  exit            or Ctrl-D\n"
+    "Quoting works as in a shell. The history omits lines that start with a space or hold a "
+    "password.";
 
 // What libedit's callbacks, which take no argument, look at: there is one shell at a time.
 const ShellOptions* completing = nullptr;
@@ -150,7 +151,7 @@ class Shell {
     std::string line;
     if (!std::getline(std::cin, line)) return std::nullopt;
     if (line.size() > kShellLineBytesMax) {
-      output_.Note("a line over the limit of 1 MiB was left out");
+      output_.Note("skipped a line over the limit of 1 MiB");
       return "";
     }
     if (line.starts_with('#')) return "";
@@ -164,14 +165,14 @@ class Shell {
       const auto nearest = Nearest(verb, options_.own_names);
       return static_cast<int>(
           output_.Fail({Code::kInvalidArgument,
-                        fmt::format("there is no {}{}; \\help lists what there is", verb,
+                        fmt::format("unknown command {}{}; \\help lists the commands", verb,
                                     nearest ? fmt::format(", did you mean {}?", *nearest) : "")}));
     }
     if (verb == "help" && words.size() == 1) output_.Page(kHelp);
     if (verb == "use") return Use(words);
     if (verb == "shell" || verb == "demo") {
       return static_cast<int>(
-          output_.Fail({Code::kInvalidArgument, "this is a shell already; exit leaves it"}));
+          output_.Fail({Code::kInvalidArgument, "you are already in a shell; exit leaves it"}));
     }
     std::vector<std::string> command = {"eddyctl"};
     command.insert(command.end(), globals_.begin(), globals_.end());
@@ -183,7 +184,7 @@ class Shell {
   int Use(const std::vector<std::string>& words) {
     if (words.size() != 2) {
       return static_cast<int>(
-          output_.Fail({Code::kInvalidArgument, "use NODE,..: name the nodes to ask"}));
+          output_.Fail({Code::kInvalidArgument, "use NODE,..: name the nodes to connect to"}));
     }
     const auto at = std::ranges::find(globals_, "--node");
     if (at != globals_.end()) globals_.erase(at, at + 2);

@@ -36,8 +36,7 @@ ExitCode Complete(const Output& output, Verb app, const std::string& shell) {
 }  // namespace
 
 void AddShellCommands(Verb app, const std::string& footer) {
-  const Verb shell =
-      app.Add("shell", "Type commands one after the other, with history and completion");
+  const Verb shell = app.Add("shell", "Start an interactive shell with history and completion");
   shell.Does([app](const GlobalOptions& global) {
     ShellOptions options;
     options.tree = app.Tree();

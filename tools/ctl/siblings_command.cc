@@ -140,16 +140,16 @@ ExitCode ShowTop(const GlobalOptions& global, const SiblingsOptions& options) {
 }  // namespace
 
 void AddSiblingsCommand(Verb app) {
-  const Verb siblings = app.Add("siblings", "Keys with several concurrent values");
+  const Verb siblings = app.Add("siblings", "Find keys with siblings (concurrent values)");
   siblings.RequirePart();
-  const Verb top =
-      siblings.Add("top", "The keys with the most siblings; reads every record of every node once");
+  const Verb top = siblings.Add(
+      "top", "List the keys with the most siblings; reads every record of every node once");
   const auto options = std::make_shared<SiblingsOptions>();
   top.Take("--bucket", &options->bucket, "Only keys of this bucket").Value("NAME");
   top.Take("-n,--count", &options->count, "How many keys to show [10]")
       .Within(1, 10'000)
       .Value("COUNT");
-  top.Take("--least", &options->least, "Only keys with so many siblings or more [2]")
+  top.Take("--least", &options->least, "Only keys with at least this many siblings [2]")
       .Within(1, 1'000'000)
       .Value("COUNT");
   top.Does([options](const GlobalOptions& global) { return ShowTop(global, *options); });

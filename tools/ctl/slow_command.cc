@@ -59,9 +59,9 @@ std::string WhereOf(const SlowOne& one) {
   const uint64_t last = awaited.empty() ? 0 : one.Figure("awaited_us");
   const uint64_t rest = all - std::min(all, queued + last);
   std::vector<std::pair<uint64_t, std::string>> parts = {
-      {queued, "waiting for room"},
+      {queued, "queued"},
       {last, awaited == one.node ? "its own disk" : fmt::format("waiting for {}", awaited)},
-      {rest, awaited.empty() ? "waiting in vain" : "before that"}};
+      {rest, awaited.empty() ? "waiting without a reply" : "other work"}};
   std::ranges::stable_sort(parts, std::ranges::greater(), &std::pair<uint64_t, std::string>::first);
   std::vector<std::string> said;
   for (const auto& [us, what] : parts) {
@@ -136,16 +136,17 @@ ExitCode ShowSlow(const GlobalOptions& global, const SlowOptions& options) {
     } else if (all.empty()) {
       output.Paragraph(
           least_us == UINT64_MAX
-              ? "nobody notes what is slow (CONFIG GET slowlog-log-slower-than)"
-              : fmt::format("nothing took {} or longer of late", InMilliseconds(least_us)));
+              ? "the slow log is off on every node (CONFIG GET slowlog-log-slower-than)"
+              : fmt::format("no recent operation took {} or longer", InMilliseconds(least_us)));
     } else {
       std::vector<std::vector<std::string>> rows = {
-          {"took", "at", "node", "door", "command", "bucket", "key", "size", "where"}};
+          {"took", "at", "node", "protocol", "command", "bucket", "key", "size", "where"}};
       for (const SlowOne& one : all) rows.push_back(RowOf(one));
       for (const std::string& line : FormatTable(rows)) output.Paragraph(line);
     }
   } catch (const Json::exception&) {
-    return output.Fail(Error{Code::kCorruption, "a node answers what this eddyctl cannot read"});
+    return output.Fail(
+        Error{Code::kCorruption, "this version of eddyctl cannot read a node's reply"});
   }
   if (!output.json()) {
     for (const Json& each : silent) {
@@ -159,10 +160,12 @@ ExitCode ShowSlow(const GlobalOptions& global, const SlowOptions& options) {
 }  // namespace
 
 void AddSlowCommand(Verb app) {
-  const Verb slow = app.Add("slow", "The slowest operations of late, and where their time went");
+  const Verb slow = app.Add("slow", "Show the slowest recent operations and where their time went");
   const auto options = std::make_shared<SlowOptions>();
-  slow.Take("--member", &options->member, "Of this member alone [all]").Value("NAME");
-  slow.Take("--count", &options->count, "So many at most").Value("COUNT").Within(1, 100'000);
+  slow.Take("--member", &options->member, "Only this member [all]").Value("NAME");
+  slow.Take("--count", &options->count, "Show at most this many operations")
+      .Value("COUNT")
+      .Within(1, 100'000);
   slow.Does([options](const GlobalOptions& global) { return ShowSlow(global, *options); });
 }
 

@@ -65,11 +65,11 @@ Result<std::vector<insight::TaskName>> ParseNames(const std::vector<std::string>
 
 std::string StateOf(const insight::LongTask& task) {
   if (task.kind == "hints") {
-    return task.waits ? fmt::format("waits for {}", task.for_node)
+    return task.waits ? fmt::format("waiting for {}", task.for_node)
                       : fmt::format("being delivered to {}", task.for_node);
   }
-  if (task.recurs) return "under way, as a matter of routine";
-  return task.can_be_cancelled ? "under way; can be cancelled" : "under way";
+  if (task.recurs) return "running (periodic)";
+  return task.can_be_cancelled ? "running; can be cancelled" : "running";
 }
 
 ExitCode List(const GlobalOptions& global) {
@@ -96,8 +96,8 @@ ExitCode List(const GlobalOptions& global) {
     if (rows.size() > 1) {
       for (const std::string& line : FormatTable(rows)) output.Line(line);
     } else {
-      output.Line(seen.silent.empty() ? "no node does anything that takes long"
-                                      : "no node that answers does anything that takes long");
+      output.Line(seen.silent.empty() ? "no background tasks are running"
+                                      : "no background tasks are running on the nodes that answer");
     }
     for (const auto& [name, error] : seen.silent) output.Line(name + "  " + error);
   }
@@ -149,15 +149,14 @@ ExitCode Wait(const GlobalOptions& global, const std::vector<std::string>& words
   if (waited->interrupted) {
     std::vector<std::string> said = left.tasks;
     for (const std::string& node : left.silent) said.push_back(node + " (does not answer)");
-    output.Note(fmt::format("not all has ended, and it goes on without this command: {}",
-                            fmt::join(said, ", ")));
+    output.Note(fmt::format("these tasks continue in the background: {}", fmt::join(said, ", ")));
     return ExitCode::kInterrupted;
   }
   if (output.json()) {
     output.Json({{"ended", true}, {"seconds", waited->seconds}});
   } else {
-    output.Line(most == 0 ? "nothing of that is under way"
-                          : fmt::format("all of it has ended, after {:.1f} s", waited->seconds));
+    output.Line(most == 0 ? "no such tasks are running"
+                          : fmt::format("all tasks finished, after {:.1f} s", waited->seconds));
   }
   return ExitCode::kOk;
 }
@@ -194,10 +193,10 @@ ExitCode Cancel(const GlobalOptions& global, const std::string& word) {
   if (output.json()) {
     output.Json({{"cancelled", cancelled}, {"nodes", nodes}, {"silent", silent}});
   } else {
-    output.Line(nodes.empty() ? fmt::format("there was no {} to cancel", word)
-                              : fmt::format("cancelled at {}: {} comparisons go back to their "
-                                            "usual turn",
-                                            fmt::join(nodes, ", "), cancelled));
+    output.Line(nodes.empty()
+                    ? fmt::format("there was no {} to cancel", word)
+                    : fmt::format("cancelled on {}: {} comparisons return to their normal schedule",
+                                  fmt::join(nodes, ", "), cancelled));
   }
   return silent.empty() ? ExitCode::kOk : ExitCode::kUnhealthy;
 }
@@ -205,17 +204,17 @@ ExitCode Cancel(const GlobalOptions& global, const std::string& word) {
 }  // namespace
 
 void AddTaskCommands(Verb app) {
-  const Verb tasks = app.Add("tasks", "What nodes do that takes long");
+  const Verb tasks = app.Add("tasks", "List, wait for and cancel background tasks");
   tasks.Does(List);
-  tasks.Add("list", "The same").Does(List);
+  tasks.Add("list", "List background tasks").Does(List);
 
   const Verb wait =
-      tasks.Add("wait", "Wait until nothing of it is under way any more, routine excepted");
+      tasks.Add("wait", "Wait until all background tasks have finished, except periodic ones");
   const auto names = std::make_shared<std::vector<std::string>>();
-  wait.Take("TASK", names.get(), "Only these: KIND, or NODE/KIND, as tasks shows them");
+  wait.Take("TASK", names.get(), "Only these tasks: KIND or NODE/KIND, as listed by tasks");
   wait.Does([names](const GlobalOptions& global) { return Wait(global, *names); });
 
-  const Verb cancel = tasks.Add("cancel", "End a repair that somebody has begun");
+  const Verb cancel = tasks.Add("cancel", "Cancel a manually started repair");
   const auto name = std::make_shared<std::string>();
   cancel.Take("TASK", name.get(), "KIND, or NODE/KIND").Required();
   cancel.Does([name](const GlobalOptions& global) { return Cancel(global, *name); });

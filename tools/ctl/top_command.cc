@@ -45,7 +45,7 @@ constexpr Column kColumns[] = {
     {"gets", "gets"},
     {"puts", "puts"},
     {"dels", "deletes"},
-    {"not done", "not_done"},
+    {"failed", "not_done"},
     {"unknown", "unknown_outcomes"},
     {"replica reads", "replica_reads"},
     {"writes", "replica_writes"},
@@ -65,10 +65,10 @@ struct TimeColumn {
   const char* name;
 };
 constexpr TimeColumn kTimeColumns[] = {
-    {"50% of gets <", "get", 5'000, "get_p50_us"},
-    {"99% <", "get", 9'900, "get_p99_us"},
-    {"50% of puts <", "put", 5'000, "put_p50_us"},
-    {"99% <", "put", 9'900, "put_p99_us"},
+    {"get p50", "get", 5'000, "get_p50_us"},
+    {"get p99", "get", 9'900, "get_p99_us"},
+    {"put p50", "put", 5'000, "put_p50_us"},
+    {"put p99", "put", 9'900, "put_p99_us"},
 };
 
 // What one look saw, by name.
@@ -134,8 +134,7 @@ std::string SaySlowest(const Glance& before, const Glance& after, const TimeColu
   const auto& [longest, name] = times.back();
   if (longest < kSlowMicroseconds || longest < kSlowTimes * usual) return "";
   return fmt::format(
-      "{} is the slowest: 99% of its {}s take less than {}, and elsewhere {}; 'eddyctl doctor' "
-      "says more",
+      "{} is the slowest: its {} p99 is {}, and {} on other nodes; 'eddyctl doctor' says more",
       name, column.operation, Milliseconds(longest), Milliseconds(usual));
 }
 
@@ -191,7 +190,7 @@ void Show(const Output& output, const Glance& before, const Glance& after) {
   }
   if (output.json()) return output.Json({{"seconds", seconds}, {"nodes", std::move(nodes)}});
   output.ClearScreen();
-  output.Line(fmt::format("a second, over the last {:.1f} s; Ctrl-C ends this", seconds));
+  output.Line(fmt::format("Rates per second over the last {:.1f} s; Ctrl-C to stop", seconds));
   for (const std::string& line : FormatTable(rows)) output.Line(line);
   for (const TimeColumn& column : kTimeColumns) {
     if (column.per_myriad != 9'900) continue;
@@ -243,7 +242,7 @@ ExitCode TopKeys(const GlobalOptions& global, const TopOptions& options) {
 }  // namespace
 
 void AddTopCommand(Verb app) {
-  const Verb top = app.Add("top", "What the nodes do now: live rates");
+  const Verb top = app.Add("top", "Show live request rates and latencies of each node");
   const auto options = std::make_shared<TopOptions>();
   const auto read_interval = [options](const std::string& text) -> Status {
     const auto duration = ParseDuration(text);
@@ -255,17 +254,16 @@ void AddTopCommand(Verb app) {
     options->interval = *duration;
     return {};
   };
-  top.Read("--interval", read_interval, "Between two looks, 100ms to 1h [1s]").Value("DURATION");
-  top.Take("--count", &options->count, "How many times [until Ctrl-C]")
+  top.Read("--interval", read_interval, "Time between updates, 100ms to 1h [1s]").Value("DURATION");
+  top.Take("--count", &options->count, "Number of updates [until Ctrl-C]")
       .Within(1, 1'000'000U)
       .Value("COUNT");
-  const Option keys = top.Flag("--keys", &options->keys.keys,
-                               "The keys that clients ask for most, over the last minute");
-  top.Take("--by", &options->keys.by,
-           "The first of these keys have most requests, or size [requests]")
+  const Option keys =
+      top.Flag("--keys", &options->keys.keys, "Show the hot keys of the last minute");
+  top.Take("--by", &options->keys.by, "Sort the keys by requests or size [requests]")
       .OneOf({"requests", "size"})
       .Needs(keys);
-  top.Take("--most", &options->keys.most, "So many keys at most [20]")
+  top.Take("--most", &options->keys.most, "Show at most this many keys [20]")
       .Within(1, 500)
       .Value("COUNT")
       .Needs(keys);

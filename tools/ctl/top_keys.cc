@@ -82,7 +82,8 @@ ExitCode ShowTopKeys(const GlobalOptions& global, const TopKeysOptions& options)
   try {
     loads = insight::MergeKeyLoads(answers);
   } catch (const Json::exception&) {
-    return output.Fail(Error{Code::kCorruption, "a node answers what this eddyctl cannot read"});
+    return output.Fail(
+        Error{Code::kCorruption, "this version of eddyctl cannot read a node's reply"});
   }
   if (options.by != "size" && loads.keys.size() > options.most) loads.keys.resize(options.most);
   std::vector<SizedKey> keys;
@@ -118,7 +119,7 @@ ExitCode ShowTopKeys(const GlobalOptions& global, const TopKeysOptions& options)
   }
   output.ClearScreen();
   output.Line(
-      fmt::format("{} requests a second over the last minute, by samples", Rate(loads.requests)));
+      fmt::format("{} requests a second over the last minute (sampled)", Rate(loads.requests)));
   std::vector<std::vector<std::string>> rows = {
       {"share", "reads/s", "writes/s", "size", "bucket", "key"}};
   for (const SizedKey& key : keys) {

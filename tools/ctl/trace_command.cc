@@ -127,7 +127,7 @@ void Print(const Output& output, const TraceOptions& options, const Json& reques
   for (const Json& request : requests) {
     const std::string ending = request.at("ending").get<std::string>();
     output.Paragraph(fmt::format(
-        "{} of {} in bucket {}, by {}'s {} door: {}", request.at("command").get<std::string>(),
+        "{} of {} in bucket {}, via {}'s {} port: {}", request.at("command").get<std::string>(),
         Quoted(options.key), Quoted(options.bucket), request.at("node").get<std::string>(),
         request.at("door").get<std::string>(),
         request.at("us").is_null()
@@ -152,7 +152,7 @@ ExitCode Trace(const GlobalOptions& global, const TraceOptions& options) {
   }
   std::string id;
   if (options.next) {
-    output.Note("Waiting for the next request for this key. Ctrl-C ends this.");
+    output.Note("Waiting for the next request for this key; Ctrl-C to stop.");
   } else {
     const auto sent = Send(global, options);
     if (!sent) return output.Fail(sent.error());
@@ -172,17 +172,18 @@ ExitCode Trace(const GlobalOptions& global, const TraceOptions& options) {
     } else {
       Print(output, options, *requests);
       for (const Json& each : notes.silent()) {
-        output.Line(fmt::format("{} says nothing of its part: {}",
+        output.Line(fmt::format("{} did not report its steps: {}",
                                 each.at("name").get<std::string>(),
                                 each.at("error").get<std::string>()));
       }
     }
     if (!requests->empty()) return ExitCode::kOk;
     return output.Fail(Error{Code::kUnavailable,
-                             "no member that answers has seen the request: 'eddyctl status' says "
-                             "which do not"});
+                             "no member that answers has seen the request: 'eddyctl status' shows "
+                             "which nodes are down"});
   } catch (const Json::exception&) {
-    return output.Fail(Error{Code::kCorruption, "a node answers what this eddyctl cannot read"});
+    return output.Fail(
+        Error{Code::kCorruption, "this version of eddyctl cannot read a node's reply"});
   }
 }
 
@@ -190,20 +191,20 @@ ExitCode Trace(const GlobalOptions& global, const TraceOptions& options) {
 
 void AddTraceCommand(Verb app) {
   const Verb trace =
-      app.Add("trace", "Each step of a request for a key, on every node, and how long it took");
+      app.Add("trace", "Trace a request: show each step on every node and its duration");
   const auto options = std::make_shared<TraceOptions>();
   trace.Take("key", &options->key, "The key").Required().Value("KEY");
   trace.Take("--bucket", &options->bucket, "The key's bucket [default]").Value("NAME");
-  Option put = trace.Take("--put", &options->put, "Write this value, instead of a read");
+  Option put = trace.Take("--put", &options->put, "Trace a write of this value instead of a read");
   put.Value("VALUE");
-  trace.Flag("--next", &options->next, "Wait for the next request of anybody's, and trace that")
+  trace.Flag("--next", &options->next, "Trace the next request for this key from any client")
       .Excludes(put);
-  AddQuorumOption(trace, "-r", "Replicas that must answer a read [of the bucket]",
+  AddQuorumOption(trace, "-r", "Replicas that must answer a read [the bucket's r]",
                   &options->quorum.r);
-  AddQuorumOption(trace, "-w", "Replicas that must store a write [of the bucket]",
+  AddQuorumOption(trace, "-w", "Replicas that must store a write [the bucket's w]",
                   &options->quorum.w);
   AddDirectFlag(trace, &options->direct);
-  AddDurationOption(trace, "--wait", "For nodes that are late, at most [1s]",
+  AddDurationOption(trace, "--wait", "How long to wait for slow nodes [1s]",
                     [options](milliseconds wait) { options->wait = wait; });
   trace.Does([options](const GlobalOptions& global) { return Trace(global, *options); });
 }

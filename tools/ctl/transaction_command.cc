@@ -88,7 +88,7 @@ Result<Json> ReadJson(const std::string& name) {
     text.append(buffer, count);
     if (text.size() > wire::kWordsBytesMax) {
       return Fail(Code::kTooLarge,
-                  fmt::format("a transaction has {} bytes at most", wire::kWordsBytesMax));
+                  fmt::format("a transaction may have at most {} bytes", wire::kWordsBytesMax));
     }
   }
   auto json = ParseJsonInput(text, DocumentJsonLimits(wire::kWordsBytesMax));
@@ -135,7 +135,7 @@ ExitCode RunTransaction(const GlobalOptions& global, const TransactionOptions& o
         Code::kConflict,
         version.is_null()
             ? fmt::format("nothing was written: there is no key {}", Quoted(key))
-            : fmt::format("nothing was written: key {} is not as it must be; its version is {}",
+            : fmt::format("nothing was written: the condition on key {} failed; its version is {}",
                           Quoted(key), version.get<std::string>())});
   }
   if (output.json()) {
@@ -149,24 +149,25 @@ ExitCode RunTransaction(const GlobalOptions& global, const TransactionOptions& o
 }  // namespace
 
 void AddTransactionCommand(Verb app) {
-  const Verb txn = app.Add(
-      "txn", "Read and write several keys of linearizable buckets at one moment, or do nothing");
+  const Verb txn = app.Add("txn", "Read and write several keys of linearizable buckets atomically");
   const auto options = std::make_shared<TransactionOptions>();
   txn.Take("--bucket", &options->bucket, "The bucket of the keys [default]").Value("NAME");
-  txn.Take("--if", &options->values, "Only if the key has this value; may be given again")
+  txn.Take("--if", &options->values, "Only if the key has this value; may be repeated")
       .Value("KEY=VALUE")
       .Check(NoPair);
   txn.Take("--if-version", &options->versions,
-           "Only if the key has this version (get --show-version); none: if there is no such key")
+           "Only if the key has this version (see get --show-version); none: only if the key does "
+           "not exist")
       .Value("KEY=VERSION")
       .Check(NoPair);
-  txn.Take("--get", &options->gets, "Show the key; may be given again").Value("KEY");
-  txn.Take("--put", &options->puts, "Store a value; may be given again")
+  txn.Take("--get", &options->gets, "Read this key; may be repeated").Value("KEY");
+  txn.Take("--put", &options->puts, "Store a value; may be repeated")
       .Value("KEY=VALUE")
       .Check(NoPair);
-  txn.Take("--del", &options->deletes, "Delete the key; may be given again").Value("KEY");
-  txn.Take("--file", &options->file,
-           "The whole transaction as JSON, as POST /txn takes it; -: standard input")
+  txn.Take("--del", &options->deletes, "Delete this key; may be repeated").Value("KEY");
+  txn.Take(
+         "--file", &options->file,
+         "Read the transaction from a JSON file, in the format of POST /txn; - for standard input")
       .Value("FILE");
   txn.Does([options](const GlobalOptions& global) { return RunTransaction(global, *options); });
 }

@@ -58,10 +58,10 @@ ExitCode Transfers(const GlobalOptions& global, const TransfersOptions& options)
 }  // namespace
 
 void AddTransfersCommand(Verb app) {
-  const Verb transfers = app.Add("transfers", "What the cluster is moving, and how far it is");
+  const Verb transfers = app.Add("transfers", "Show the progress of data streaming between nodes");
   const auto options = std::make_shared<TransfersOptions>();
   const Option watch = transfers.Flag("--watch", &options->watch, kWatchHelp);
-  transfers.Flag("--wait", &options->wait, "Return when all has moved, as cluster wait does")
+  transfers.Flag("--wait", &options->wait, "Wait until all data has moved, like cluster wait")
       .Excludes(watch);
   transfers.Does([options](const GlobalOptions& global) { return Transfers(global, *options); });
 }

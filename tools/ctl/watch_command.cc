@@ -44,11 +44,11 @@ class Watch {
   void Show(const client::Change& change, const std::string& position) {
     switch (change.kind) {
       case client::Change::Kind::kListing:
-        return Say("listing", "all keys come now; what does not is not there");
+        return Say("listing", "listing all keys; any key not listed does not exist");
       case client::Change::Kind::kKey:
         return ShowKey(change.key, change.read);
       case client::Change::Kind::kListed:
-        return Say("listed", "that were all keys");
+        return Say("listed", "end of the listing");
       case client::Change::Kind::kPosition:
         if (held_) (*held_)["since"] = position;
         return Flush();
@@ -140,25 +140,25 @@ ExitCode WatchBucket(const GlobalOptions& global, const WatchOptions& options) {
     } else if (client::Follower::IsFinal(change.error())) {
       return output.Fail(change.error());
     } else if (!Interrupted()) {
-      if (!failed) output.Note(fmt::format("{}; trying on", change.error().text));
+      if (!failed) output.Note(fmt::format("{}; retrying", change.error().text));
       std::this_thread::sleep_for(kAskAgain);
     }
     failed = !change;
   }
-  if (!since.empty()) output.Note(fmt::format("--since {} goes on from here", since));
+  if (!since.empty()) output.Note(fmt::format("--since {} resumes from here", since));
   return ExitCode::kInterrupted;
 }
 
 }  // namespace
 
 void AddWatchCommand(Verb app) {
-  const Verb verb = app.Add("watch", "What changes in a bucket, as it does, until Ctrl-C");
+  const Verb verb = app.Add("watch", "Follow a bucket's change feed, until Ctrl-C");
   const auto options = std::make_shared<WatchOptions>();
   verb.Take("BUCKET", &options->bucket, "The bucket").Required();
-  const Option key = verb.Take("KEY", &options->key, "This key alone");
-  verb.Take("--prefix", &options->prefix, "Only keys that begin so").Value("TEXT").Excludes(key);
-  const Option all = verb.Flag("--all", &options->all, "First all keys that there are");
-  verb.Take("--since", &options->since, "Go on from a position, as --json shows them")
+  const Option key = verb.Take("KEY", &options->key, "Only this key");
+  verb.Take("--prefix", &options->prefix, "Only keys with this prefix").Value("TEXT").Excludes(key);
+  const Option all = verb.Flag("--all", &options->all, "List all existing keys first");
+  verb.Take("--since", &options->since, "Resume from a position, as printed with --json")
       .Value("POSITION")
       .Excludes(all);
   verb.Does([options](const GlobalOptions& global) { return WatchBucket(global, *options); });

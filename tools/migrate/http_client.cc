@@ -43,7 +43,7 @@ Status HttpClient::Send(std::string_view path, std::string_view accept) {
 
 std::unexpected<Error> HttpClient::Strange() const {
   return Fail(Code::kUnsupported,
-              fmt::format("{} does not answer as an HTTP server does", client::ToString(address_)));
+              fmt::format("{} did not answer with HTTP", client::ToString(address_)));
 }
 
 Result<HttpAnswer> HttpClient::Take() {

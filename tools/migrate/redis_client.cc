@@ -37,7 +37,7 @@ Result<RedisReply> RedisClient::TakeReply(int depth) {
   const char kind = line->empty() ? '\0' : line->front();
   const std::string_view rest = std::string_view(*line).substr(line->empty() ? 0 : 1);
   const auto strange = [&] {
-    return Fail(Code::kUnsupported, fmt::format("{} does not speak Redis's protocol", name()));
+    return Fail(Code::kUnsupported, fmt::format("{} does not speak the Redis protocol", name()));
   };
   if (kind == '+') {
     return RedisReply{

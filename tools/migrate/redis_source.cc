@@ -44,7 +44,7 @@ Result<RedisUrl> ParseRedisUrl(std::string_view url) {
   const auto [stop, error] = std::from_chars(parts->path.data(), end, database);
   if (error != std::errc() || stop != end) {
     return Fail(Code::kInvalidArgument,
-                "the URL's path is no database number: write a number after the last slash, or "
+                "the URL's path is not a database number: write a number after the last slash, or "
                 "nothing for all databases");
   }
   parsed.database = database;
@@ -129,7 +129,7 @@ Result<bool> RedisSource::Scan() {
   auto page = client_->Ask({"SCAN", *cursor_, "COUNT", kNamesAtOnce});
   if (!page) return std::unexpected(page.error());
   if (page->elements.size() != 2) {
-    return Fail(Code::kUnsupported, fmt::format("{} does not know SCAN", client_->name()));
+    return Fail(Code::kUnsupported, fmt::format("{} does not support SCAN", client_->name()));
   }
   cursor_ = std::move(page->elements[0].text);
   if (*cursor_ == "0") cursor_.reset();

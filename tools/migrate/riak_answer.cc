@@ -133,7 +133,7 @@ Result<std::vector<std::string>> NamesIn(std::string_view body, const std::strin
     const auto object = nlohmann::json::parse(body.substr(0, end), nullptr, false);
     body.remove_prefix(end);
     const auto found = object.is_object() ? object.find(member) : object.end();
-    if (!object.is_object()) return NotAsDocumented("names that are no JSON");
+    if (!object.is_object()) return NotAsDocumented("names that are not JSON");
     if (found == object.end()) {
       // In the middle of a stream it says so that it cannot go on.
       if (object.contains("error"))
@@ -141,7 +141,7 @@ Result<std::vector<std::string>> NamesIn(std::string_view body, const std::strin
       continue;
     }
     for (const auto& name : *found) {
-      if (!name.is_string()) return NotAsDocumented("names that are no strings");
+      if (!name.is_string()) return NotAsDocumented("names that are not strings");
       names.push_back(name.get<std::string>());
     }
   }
