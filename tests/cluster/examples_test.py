@@ -1,4 +1,4 @@
-"""The programs in docs/APPLICATIONS.md, as they stand there, against three real nodes of which one dies half-way; and
+"""The programs in docs/develop/applications.md, as they stand there, against three real nodes of which one dies half-way; and
 examples/jobs.py, of which a worker dies as well. library_test.py and http_clients_test.py run the other examples."""
 
 import os
@@ -11,7 +11,7 @@ import unittest
 import harness
 
 ROOT = os.environ["EDDY_ROOT"]
-PAGE = os.path.join(ROOT, "docs", "APPLICATIONS.md")
+PAGE = os.path.join(ROOT, "docs", "develop", "applications.md")
 
 
 class ExamplesTest(unittest.TestCase):

@@ -19,7 +19,7 @@ class HistoryTest(unittest.TestCase):
             harness.wait_until(lambda: all(node.ctl("members").stdout.count(b"alive") == 3 for node in (n1, n2)), "gossip")
             n3.kill()
             harness.wait_until(lambda: ["n1", "n2"] in [each["by"] for each in events(n3, "dead")], "both to note one death")
-            self.assertIn(b"only n3 noted", n1.ctl("history").stderr)
+            self.assertIn(b"only n3 recorded", n1.ctl("history").stderr)
             n3.restart()
             harness.wait_until(lambda: events(n3, "recovered") and events(n3, "back"), "its return")
             n2.ctl("faults", "set", "[]", "--disk-full")

@@ -1,4 +1,4 @@
-"""docs/LOST_NODES.md, done command by command, as somebody does who has lost one disk, two of three, or all; and what `eddyctl doctor`
+"""docs/operate/recovery.md, done command by command, as somebody does who has lost one disk, two of three, or all; and what `eddyctl doctor`
 proposes in the same cases."""
 
 import os
@@ -11,7 +11,7 @@ import unittest
 
 import harness
 
-PAGE = (pathlib.Path(os.environ["EDDY_ROOT"]) / "docs" / "LOST_NODES.md").read_text(encoding="utf-8")
+PAGE = (pathlib.Path(os.environ["EDDY_ROOT"]) / "docs" / "operate" / "recovery.md").read_text(encoding="utf-8")
 SETTLE_SECONDS = 120
 
 
@@ -77,7 +77,7 @@ class LostNodesTest(unittest.TestCase):
         cluster = self.filled()
         self.lose(cluster.nodes[2:])
         self.assertIn(b"--replace n3", cluster.nodes[0].ctl("doctor").stdout)
-        self.do(cluster, "Fewer than half")
+        self.do(cluster, "Replace a dead node")
         self.expect_all(cluster)
 
     def test_half_or_more(self):
@@ -93,13 +93,13 @@ class LostNodesTest(unittest.TestCase):
         (proposed,) = set(re.findall(r"eddyctl [^;\n]*force-layout[^;\n]*", advice))
         self.assertIn("--lost n2,n3", proposed)
         self.assertIn("--node %s" % n1.address, proposed)
-        self.do(cluster, "Half or more")
+        self.do(cluster, "Recover from the loss of a majority")
         self.expect_all(cluster)
 
     def test_all(self):
         cluster = self.filled()
         self.lose(cluster.nodes)
-        self.do(cluster, "All")
+        self.do(cluster, "Recover from the loss of all nodes")
         self.expect_all(cluster)
 
 

@@ -51,7 +51,7 @@ class OperatorTest(unittest.TestCase):
         self.assertTrue(lines[3].startswith("durability    any 1 node, or any 1 zone of 3 may be lost for ever"), lines)
         self.assertIn("any 2 nodes, or any 2 zones of 3 of what is proven", lines[3])
         self.assertTrue(lines[4].startswith("repair        every partition was equal"), lines)
-        self.assertEqual(lines[5], "hints    none")
+        self.assertEqual(lines[5], "hints         none")
         self.assertNotIn("\033", "".join(lines))
 
         self.n3.kill()
@@ -64,13 +64,13 @@ class OperatorTest(unittest.TestCase):
             self.assertEqual(status["safety"]["serving"], {"nodes": 0, "zones": 0})
             self.assertEqual(status["safety"]["nothing_proven_lost"], {"nodes": 1, "zones": 1})
             self.assertEqual({name for at in status["safety"]["hints"] for name in at["for"]}, {"n3"})
-            self.assertIn("hints    for n3 at ", self.ask("status", code=UNHEALTHY))
+            self.assertIn("hints         for n3 at ", self.ask("status", code=UNHEALTHY))
             doctor = self.ask("doctor", code=UNHEALTHY)
             self.assertRegex(doctor, "problem +nodes +n3: .*refused")
             self.assertIn("--replace n3", doctor)
         finally:
             self.n3.restart()
-        harness.wait_until(lambda: "hints    none" in self.ask("status"), "the hints to leave")
+        harness.wait_until(lambda: "hints         none" in self.ask("status"), "the hints to leave")
 
     def test_doctor_finds_what_is_set_apart_and_each_finding_says_what_to_do(self):
         harness.wait_until(lambda: self.ask_json("doctor")["warnings"] == 0, "a clean bill")
@@ -104,7 +104,7 @@ class OperatorTest(unittest.TestCase):
         described = self.ask_json("config", "describe")["settings"]
         self.assertGreater(len(described), 40)
         # Each is named where settings are documented.
-        with open(os.path.join(os.environ.get("EDDY_ROOT", "."), "docs/OPERATIONS.md"), encoding="utf-8") as page:
+        with open(os.path.join(os.environ.get("EDDY_ROOT", "."), "docs/reference/configuration.md"), encoding="utf-8") as page:
             text = page.read()
         self.assertEqual([each["key"] for each in described if "`%s`" % each["key"] not in text], [])
         self.assertIn("EDDY_STORAGE_MEMORY_LIMIT", self.ask("config", "describe", "memory_limit"))

@@ -177,7 +177,7 @@ class RoundTripTest(unittest.TestCase):
                     redis.ask("EDDY.DEL", *name)
             kept = n1.ctl("backup", "restore", self.folder)
             self.assertEqual(kept.returncode, harness.OK, kept)
-            self.assertNotIn(b"restored", kept.stdout + kept.stderr)
+            self.assertNotRegex(kept.stdout + kept.stderr, rb"\d keys? restored")
             self.assertIn(b"no keys restored, 80 deleted since", kept.stdout)
             self.assertEqual(read(cluster, names), {})
             # As it is proposed.

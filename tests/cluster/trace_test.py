@@ -48,8 +48,8 @@ class TraceTest(unittest.TestCase):
         self.assertEqual(self.n2.get("k"), "traced")
 
         shown = self.n2.ctl("trace", "k", "-r", "3").stdout.decode()
-        self.assertRegex(shown, r"GET of '?k'? in bucket '?default'?, by n\d's native door: ok after \d+\.\d\d ms")
-        self.assertRegex(shown, r"read: \d+\.\d\d ms there, \d+\.\d\d ms on the way")
+        self.assertRegex(shown, r"GET of '?k'? in bucket '?default'?, via n\d's native port: ok after \d+\.\d\d ms")
+        self.assertRegex(shown, r"read: \d+\.\d\d ms on the node, \d+\.\d\d ms in the network")
 
     def test_a_slow_replica_is_named_with_its_time(self):
         self.slow_down("n3", 120)

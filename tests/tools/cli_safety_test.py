@@ -86,7 +86,8 @@ class RefusalTest(CliTest):
     def setUpClass(cls):
         super().setUpClass()
         for rules in ("admin on allkeys allcommands >admin", "reader on allkeys +get >reader", "default off"):
-            subprocess.run([EDDYCTL, "--node", cls.node.address, "user", "set", *rules.split()], capture_output=True, check=True, timeout=60)
+            subprocess.run([EDDYCTL, "--node", cls.node.address, "user", "set", *rules.split()],
+                           capture_output=True, check=True, timeout=60)
 
     def test_a_refusal_is_reported_and_nothing_else(self):
         for login in ({}, {"EDDY_USER": "reader", "EDDY_PASSWORD": "reader"}):

@@ -189,7 +189,7 @@ class ClusterTest(CliTest):
         (one,) = self.ctl_json("ring", "--partition", "5")["layouts"]
         self.assertEqual(one["partitions"], [layout["partitions"][5]])
         self.assertEqual(self.ctl("ring", "--partition", "5").decode().split("\n")[0].split(),
-                         ["partition", "layout", "1,", "read", "by"])
+                         ["partition", "layout", "1", "(used", "for", "reads)"])
         for words, text in ((["ring", "--partition", str(ring["partitions"])], b"partition must be an integer within 0 to"),
                             (["ring", "key", "--partition", "5"], b"--partition")):
             with self.subTest(words=words):
