@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <cmath>
 #include <tuple>
 #include <utility>
 
@@ -226,7 +227,9 @@ bool Elements::Resolve(Element* element) {
   }
   if (type_ == Type::kSortedSet) {
     const long double more = static_cast<long double>(sum.whole) + sum.fraction;
-    element->score = static_cast<double>(DecodeScore(element->value) + more);
+    const auto score = static_cast<double>(DecodeScore(element->value) + more);
+    // Concurrent writes can add opposite infinities, and NaN has no place in a sort order.
+    element->score = std::isnan(score) ? 0 : score;
   } else if (type_ == Type::kHyperLogLog && next_[element->place] != kNone) {
     Registers registers;
     for (size_t place = element->place; place != kNone; place = next_[place]) {
@@ -529,6 +532,8 @@ void Elements::Finish(lattice::Record* record) {
     if (i != added) sibling = std::move(added_[i]);
     sibling.dot = {terms_->author.actor, terms_->first_counter + added++};
     if (sibling.chain == kNewChain) sibling.chain = sibling.dot.counter;
+    // A record cannot hold a time before 1970, and any such expiry is equally past.
+    sibling.expires_at = std::max(sibling.expires_at, WallTime());
   }
   CHECK(added <= terms_->dots);
   added_.resize(added);

@@ -40,6 +40,9 @@ StreamId ReadId(ByteReader* reader) {
   return {ms, reader->BigEndian64()};
 }
 
+// A restored stream can hold any bytes. Times that are not negative subtract without overflow.
+int64_t StoredTime(uint64_t ms) { return static_cast<int64_t>(std::min<uint64_t>(ms, INT64_MAX)); }
+
 std::string NameWith(char tag, std::string_view group) {
   std::string name(1, tag);
   AppendBytes(&name, group);
@@ -127,8 +130,8 @@ void Stream::Read(const Element* element) {
       Group& group = groups_[std::string(name.Bytes())];
       Consumer& consumer = group.consumers[std::string(name.rest())];
       consumer.element = element;
-      consumer.seen_ms = static_cast<int64_t>(value.BigEndian64());
-      consumer.active_ms = static_cast<int64_t>(value.BigEndian64()) - 1;
+      consumer.seen_ms = StoredTime(value.BigEndian64());
+      consumer.active_ms = StoredTime(value.BigEndian64()) - 1;
       break;
     }
     case kPendingTag: {
@@ -136,7 +139,7 @@ void Stream::Read(const Element* element) {
       Pending& pending = group.pending[ReadId(&name)];
       pending.element = element;
       pending.consumer = value.Bytes();
-      pending.delivered_ms = static_cast<int64_t>(value.U64());
+      pending.delivered_ms = StoredTime(value.U64());
       pending.deliveries = value.U64();
       break;
     }
@@ -236,7 +239,7 @@ void Stream::Save(std::string_view name, const Group& group) {
 void Stream::Save(std::string_view group, std::string_view name, const Consumer& consumer) {
   std::string value;
   AppendBigEndian64(&value, static_cast<uint64_t>(consumer.seen_ms));
-  AppendBigEndian64(&value, static_cast<uint64_t>(consumer.active_ms + 1));
+  AppendBigEndian64(&value, static_cast<uint64_t>(consumer.active_ms) + 1);
   key_.Set(Type::kStream, NameWith(kConsumerTag, group).append(name), std::move(value));
 }
 

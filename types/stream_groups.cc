@@ -363,7 +363,8 @@ bool ReadClaiming(const Call& call, size_t at, Claiming* claiming) {
       if (WordIs(option, "RETRYCOUNT")) {
         claiming->deliveries = static_cast<uint64_t>(*number);
       } else {
-        claiming->delivered_ms = WordIs(option, "IDLE") ? now_ms - *number : *number;
+        claiming->delivered_ms =
+            WordIs(option, "IDLE") ? now_ms - std::max<int64_t>(*number, 0) : *number;
       }
     } else {
       call.reply.Error(fmt::format("ERR Unrecognized XCLAIM option '{}'", option));

@@ -233,8 +233,9 @@ void RunXRevRange(const Call& call) { ShowStreamRange(call, true); }
 // key id count: what the door makes of XREAD for one key. Nothing for a count of 0 means all.
 void RunXRead(const Call& call) {
   const auto after = ReadStreamId(call, call.words[2]);
+  if (!after) return;
   const auto count = call.Integer(call.words[3]);
-  if (!after || !count || !call.Is(Type::kStream)) return;
+  if (!count || !call.Is(Type::kStream)) return;
   const Stream stream(&call.key);
   const auto first = NextOf(*after);
   if (!first) return call.reply.NoArray();

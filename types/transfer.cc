@@ -8,6 +8,7 @@
 // never. The checksum is the XXH3 of all before it.
 #include <algorithm>
 #include <array>
+#include <cmath>
 #include <optional>
 #include <string>
 #include <utility>
@@ -46,6 +47,12 @@ std::optional<std::string_view> PayloadBody(std::string_view payload) {
   return checked.substr(kPayloadBegin.size());
 }
 
+// The checksum only detects accidents: any client can compute one.
+bool IsRestorable(Type type, const PayloadElement& element) {
+  if (element.expires_at < WallTime()) return false;
+  return type != Type::kSortedSet || !std::isnan(DecodeScore(element.value));
+}
+
 std::optional<Payload> ReadPayload(std::string_view body) {
   ByteReader reader(body);
   Payload payload{.type = TypeNamed(reader.Bytes())};
@@ -54,6 +61,7 @@ std::optional<Payload> ReadPayload(std::string_view body) {
     PayloadElement element{.name = reader.Bytes(), .value = reader.Bytes()};
     const uint64_t expiry = reader.Varint();
     if (expiry != 0) element.expires_at = WallTime(std::chrono::milliseconds(expiry));
+    if (!IsRestorable(payload.type, element)) return std::nullopt;
     payload.elements.push_back(element);
   }
   const bool right = reader.AtEnd() && payload.type != Type::kNone && count > 0;

@@ -93,6 +93,15 @@ TEST(Merge, AnExpiryKeepsTheValueThatShows) {
   }
 }
 
+TEST(Merge, OppositeInfinitiesLeaveAScoreOfZero) {
+  Replica a(1);
+  Replica b(2);
+  a.Run({"ZADD", "inf", "member"});
+  b.Run({"ZINCRBY", "-inf", "member"});
+  a.record.Join(b.record);
+  EXPECT_EQ(Elements(a.record, kNow).Find("member")->score, 0);
+}
+
 TEST(Merge, AStreamHasTheEntriesOfBothSidesAndGroupsGoOnBehindBoth) {
   Replica a(1);
   Replica b(2);

@@ -35,5 +35,38 @@ TEST(Stream, PassesOverElementsThatSayNothing) {
   }
 }
 
+// The integers of the reply to a command on a stream with these elements.
+std::vector<int64_t> IntegersOnStream(const std::vector<std::string>& elements,
+                                      const std::vector<std::string_view>& command) {
+  std::vector<std::string_view> load = {"EDDY.LOAD", "stream", "-1"};
+  load.insert(load.end(), elements.begin(), elements.end());
+  lattice::Record record;
+  Edit(load,
+       {.author = {ActorId{.high = 0, .low = 1}, {1}},
+        .first_counter = 1,
+        .dots = DotsFor(load),
+        .timestamp = {1},
+        .now = kStreamTime},
+       &record);
+  const std::string reply = Look(command, record, kStreamTime, 0);
+  std::vector<int64_t> integers;
+  ReplyReader reader(reply);
+  while (const auto value = reader.Next()) {
+    if (value->kind == ReplyKind::kInteger) integers.push_back(value->number);
+  }
+  return integers;
+}
+
+TEST(Stream, ATimeThatIsOutOfRangeCountsAsTheFuture) {
+  const std::string huge(8, '\x80');
+  const std::vector<std::string> elements = {
+      "g\1g", "", "c\1gc", huge + huge, "p\1g" + std::string(16, '\1'), "\1c" + huge + huge};
+  // pending, idle, inactive
+  EXPECT_EQ(IntegersOnStream(elements, {"XINFO|CONSUMERS", "k", "g"}),
+            (std::vector<int64_t>{1, 0, 0}));
+  EXPECT_TRUE(
+      IntegersOnStream(elements, {"XPENDING", "k", "g", "IDLE", "1", "-", "+", "9"}).empty());
+}
+
 }  // namespace
 }  // namespace eddy::types

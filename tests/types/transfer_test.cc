@@ -1,4 +1,6 @@
 // RESTORE takes what DUMP has made, and no byte of it changed.
+#include <cmath>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -76,6 +78,40 @@ TEST(Transfer, APayloadThatLiesAboutItselfIsRefused) {
     lattice::Record restored;
     EXPECT_EQ(RunOn({"RESTORE", "0", payload}, &restored), "ERR Bad data format") << count;
     EXPECT_TRUE(restored.empty());
+  }
+}
+
+std::string PayloadOfOneElement(std::string_view type, std::string_view value, uint64_t expiry) {
+  std::string payload = "EDDY\x01";
+  AppendBytes(&payload, type);
+  AppendVarint(&payload, 1);
+  AppendBytes(&payload, "name");
+  AppendBytes(&payload, value);
+  AppendVarint(&payload, expiry);
+  AppendU64(&payload, Hash64(payload));
+  return payload;
+}
+
+TEST(Transfer, ANegativeExpiryOrAScoreThatIsNoNumberIsRefused) {
+  for (const std::string& payload : {PayloadOfOneElement("hash", "v", uint64_t{1} << 63),
+                                     PayloadOfOneElement("set", "", UINT64_MAX),
+                                     PayloadOfOneElement("zset", EncodeScore(std::nan("")), 0)}) {
+    lattice::Record restored;
+    EXPECT_EQ(RunOn({"RESTORE", "0", payload}, &restored), "ERR Bad data format");
+    EXPECT_TRUE(restored.empty());
+  }
+}
+
+TEST(Transfer, AKeyThatIsLoadedWithAnExpiryBefore1970HasExpired) {
+  for (const auto& words : {std::vector<std::string_view>{"EDDY.LOAD", "string", "-2", "v"},
+                            {"EDDY.LOAD", "set", "-2", "member"},
+                            {"EDDY.LOAD", "hash", "-1", "field", "v", "-2"}}) {
+    lattice::Record record;
+    EXPECT_EQ(RunOn(words, &record), "OK");
+    EXPECT_EQ(Elements(record, kTransferTime).type(), Type::kNone);
+    for (const lattice::Sibling& sibling : record.siblings()) {
+      EXPECT_GE(sibling.expires_at, WallTime()) << words[1];
+    }
   }
 }
 

@@ -76,7 +76,7 @@ void File::ReadMagic() {
 }
 
 void File::LeaveOut(std::string what) {
-  if (std::ranges::find(left_out_, what) == left_out_.end()) left_out_.push_back(std::move(what));
+  if (named_.insert(what).second) left_out_.push_back(std::move(what));
 }
 
 void File::ReadEnd() {

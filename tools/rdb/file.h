@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -59,6 +60,7 @@ class File {
   Writer writer_ = Writer::kRedis;
   uint64_t database_ = 0;
   std::vector<std::string> left_out_;
+  std::set<std::string> named_;  // the same texts, because a file can name any number of them
 };
 
 }  // namespace eddy::rdb
