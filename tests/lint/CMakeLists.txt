@@ -6,3 +6,13 @@ eddy_python_test(lint_doc_links SCRIPT doc_links_test.py)
 eddy_python_test(lint_rules_fire SCRIPT rules_fire_test.py)
 set_tests_properties(lint_include_table lint_source_rules lint_format lint_doc_links lint_rules_fire
   PROPERTIES LABELS lint)
+
+# The linters of each language, on the files that are not in exempt_files.txt.
+foreach(linter clang_tidy flake8 mypy shellcheck eslint)
+  eddy_python_test(lint_new_${linter} SCRIPT linters_test.py ARGS ${CMAKE_BINARY_DIR} ${linter} TIMEOUT 1800)
+  set_tests_properties(lint_new_${linter} PROPERTIES LABELS lint)
+endforeach()
+# It keeps every core busy, which would starve the tests that run beside it.
+set_tests_properties(lint_new_clang_tidy PROPERTIES RUN_SERIAL ON)
+eddy_python_test(lint_linters_fire SCRIPT linters_fire_test.py)
+set_tests_properties(lint_linters_fire PROPERTIES LABELS lint)

@@ -1,0 +1,114 @@
+"""Each linter, with this repository's configuration, reports a fault in a new file and accepts the same fault in an exempt one."""
+
+import json
+import shutil
+import tempfile
+import unittest
+from pathlib import Path
+
+import linters_test
+import new_files
+
+ROOT = Path(__file__).resolve().parents[2]
+CONFIGURATIONS = [".clang-tidy", ".eslintrc.json", ".flake8", ".mypy.ini"]
+EXEMPT_FILES_MAX = 1461
+
+GOOGLE_TEST = """#include <gtest/gtest.h>
+
+namespace {
+
+class CounterTest : public testing::TestWithParam<int> {
+ protected:
+  void SetUp() override { count_ = 1; }
+  static void SetUpTestSuite() {}
+  int count_ = 0;
+};
+
+TEST(Counter, Starts) { EXPECT_EQ(1, 1); }
+TEST_F(CounterTest, IsSetUp) { ASSERT_TRUE(count_ == 1) << "count"; }
+TEST_P(CounterTest, Adds) { EXPECT_GT(count_ + GetParam(), 1); }
+INSTANTIATE_TEST_SUITE_P(Small, CounterTest, testing::Values(1, 2));
+TEST(CounterDeathTest, Aborts) { EXPECT_DEATH(std::abort(), ""); }
+
+}  // namespace
+"""
+
+
+class Linters(unittest.TestCase):
+    def findings(self, linter, files, exempt=()):
+        with tempfile.TemporaryDirectory() as folder:
+            root = Path(folder)
+            for name in CONFIGURATIONS:
+                shutil.copy(ROOT / name, root)
+            database = [{"command": f"g++ -I{root} -DANSWER=42 -Wno-restrict -c Unity/unity_0_cxx.cxx"}]
+            others = {new_files.EXEMPT_LIST: "\n".join(exempt), "build/compile_commands.json": json.dumps(database)}
+            for path, text in {**files, **others}.items():
+                (root / path).parent.mkdir(parents=True, exist_ok=True)
+                (root / path).write_text(text, encoding="utf-8")
+            return "\n".join(linters_test.LINTERS[linter](root, root / "build"))
+
+    def fires(self, linter, path, good, bad, message):
+        self.assertEqual(self.findings(linter, {path: good}), "")
+        self.assertRegex(self.findings(linter, {path: bad}), f"(?m){path}:.*{message}")
+        self.assertEqual(self.findings(linter, {path: bad}, exempt=[path]), "")
+
+    def test_clang_tidy_checks_a_source(self):
+        self.fires("clang_tidy", "tests/a_test.cc", "int Answer() { return ANSWER; }\n", "int* Nothing() { return 0; }\n",
+                   "modernize-use-nullptr")
+
+    def test_clang_tidy_checks_a_header_that_no_new_source_includes(self):
+        self.fires("clang_tidy", "a/b/c.h", "#pragma once\nusing Id = int;\n", "#pragma once\ntypedef int Id;\n", "modernize-use-using")
+
+    def test_clang_tidy_reports_the_new_headers_of_a_source_and_not_the_exempt_ones(self):
+        files = {"a/b/new.h": "typedef int New;\n", "a/old.h": "typedef int Old;\n",
+                 "a/a.cc": '#include "a/b/new.h"\n#include "a/old.h"\n'}
+        found = self.findings("clang_tidy", files, exempt=["a/old.h"])
+        self.assertIn("a/b/new.h:1", found)
+        self.assertNotIn("old.h", found)
+
+    def test_clang_tidy_reports_a_file_that_does_not_compile(self):
+        self.assertIn("missing.h", self.findings("clang_tidy", {"a.cc": '#include "missing.h"\n'}))
+
+    def test_clang_tidy_accepts_google_test(self):
+        self.assertEqual(self.findings("clang_tidy", {"tests/a_test.cc": GOOGLE_TEST}), "")
+
+    def test_flake8(self):
+        self.fires("flake8", "tests/a_test.py", f"TEXT = '{'x' * 125}'\n", "import os\n", "F401")
+
+    def test_mypy(self):
+        self.fires("mypy", "tools/a.py", "def one() -> int:\n    return 1\n", "def one():\n    return 1\n", "no-untyped-def")
+
+    def test_mypy_leaves_out_tests_and_the_exempt_modules_that_new_code_calls(self):
+        untyped = "def one():\n    return 1\n"
+        files = {"tests/helper.py": untyped, "tools/old.py": untyped, "tools/new.py": "import old\n\nold.one()\n"}
+        self.assertEqual(self.findings("mypy", files, exempt=["tools/old.py"]), "")
+
+    def test_shellcheck_finds_a_script_by_its_first_line(self):
+        self.fires("shellcheck", "tools/run", '#!/usr/bin/env bash\nls "$1"\n', "#!/usr/bin/env bash\nls $1\n", "SC2086")
+
+    def test_eslint(self):
+        modern = "export class A { #b = 1n; c() { return this.#b?.d ?? process.pid; } }\nawait fetch('/');\n"
+        self.fires("eslint", "tests/a.mjs", modern, "missing();\n", "no-undef")
+
+    def test_eslint_lets_the_scripts_of_the_web_console_share_their_globals(self):
+        self.fires("eslint", "server/http/page/a.js", "function show() { return other(); }\n", "function show() { let unused; }\n",
+                   "no-unused-vars")
+
+
+class Exemption(unittest.TestCase):
+    def test_a_moved_file_stays_exempt(self):
+        self.assertEqual(new_files.without_exempt(["model/record/dot.h", "model/new.h"], ["lattice/dot.h"]), ["model/new.h"])
+
+    def test_a_new_file_with_the_name_of_an_exempt_one_is_checked(self):
+        self.assertEqual(new_files.without_exempt(["ring/member.h", "a/member.h"], ["ring/member.h"]), ["a/member.h"])
+        self.assertEqual(new_files.without_exempt(["model/types/run.h", "a/run.h"], ["types/run.h"]), ["a/run.h"])
+
+    def test_moved_files_of_one_name_all_stay_exempt(self):
+        self.assertEqual(new_files.without_exempt(["x/a/key.h", "x/b/key.h"], ["a/key.h", "b/key.h"]), [])
+
+    def test_the_list_does_not_grow(self):
+        self.assertLessEqual(len(new_files.exempt_paths(ROOT)), EXEMPT_FILES_MAX)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,86 @@
+"""Every new file (new_files.py) passes the linter of its language.
+
+usage: linters_test.py BUILD_DIR LINTER
+"""
+
+import json
+import os
+import re
+import shlex
+import subprocess
+import sys
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import tree
+from new_files import new_files
+
+# Debian's ESLint needs this to find its modules when Node.js is not Debian's.
+DEBIAN_NODE_PATH = "/usr/share/nodejs:/usr/lib/nodejs"
+
+
+def complaints(root, command, paths, **environment):
+    """What the command says about the files if it fails: one text, or none."""
+    if not paths:
+        return []
+    try:
+        done = subprocess.run([*command, *paths], cwd=root, env={**os.environ, **environment}, text=True, errors="replace",
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    except FileNotFoundError:
+        return [f"{command[0]} is not installed: run ./dev setup"]
+    return [] if done.returncode == 0 else [done.stdout.strip() or f"{command[0]} exited with {done.returncode}"]
+
+
+def preprocessor_flags(build):
+    """The include paths and macros of all targets together. A unity build has no command for a single source, and no
+    build has one for a header."""
+    folders, macros = {}, {}
+    for entry in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
+        words = shlex.split(entry["command"].replace(" -isystem ", " -isystem"))
+        folders.update((word, None) for word in words if word.startswith(("-I", "-isystem")))
+        macros.update((word.partition("=")[0], word) for word in words if word.startswith("-D"))
+    macros.pop("-D_FORTIFY_SOURCE", None)  # needs optimisation
+    return [*folders, *macros.values()]
+
+
+def clang_tidy(root, build):
+    paths = new_files(root, "c++")
+    sources = [path for path in paths if path.endswith(".cc")]
+    headers = [path for path in paths if path.endswith(".h")]
+    # A header is checked with a new source that includes it, and otherwise by itself.
+    included = {name for path in sources for _, _, name in tree.Source(root, path).includes()}
+    units = sources + [path for path in headers if path not in included]
+    header_filter = "(^|/)(" + "|".join(map(re.escape, headers)) + ")$" if headers else "^$"
+    command = ["clang-tidy-19", "--quiet", f"--header-filter={header_filter}"]
+    flags = ["-std=c++23", "-xc++", "-w", *preprocessor_flags(build)]
+    with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+        return sum(pool.map(lambda unit: complaints(root, command, [unit, "--", *flags]), units), [])
+
+
+def flake8(root, _build):
+    return complaints(root, ["/usr/bin/flake8"], new_files(root, "python"))
+
+
+def mypy(root, _build):
+    sources = [path for path in new_files(root, "python") if "tests" not in Path(path).parts and not path.endswith("_test.py")]
+    with tempfile.TemporaryDirectory() as cache:
+        # One at a time, because scripts in different folders may have the same module name.
+        return [text for path in sources for text in complaints(root, ["/usr/bin/mypy", f"--cache-dir={cache}"], [path])]
+
+
+def shellcheck(root, _build):
+    return complaints(root, ["shellcheck", "--format=gcc"], new_files(root, "shell"))
+
+
+def eslint(root, _build):
+    return complaints(root, ["/usr/bin/eslint", "--format=unix", "--no-ignore", "--max-warnings=0"], new_files(root, "javascript"),
+                      NODE_PATH=DEBIAN_NODE_PATH)
+
+
+LINTERS = {linter.__name__: linter for linter in (clang_tidy, flake8, mypy, shellcheck, eslint)}
+
+if __name__ == "__main__":
+    if len(sys.argv) != 3 or sys.argv[2] not in LINTERS:
+        sys.exit(f"{__doc__}LINTER is one of: {' '.join(LINTERS)}")
+    tree.run(lambda root: LINTERS[sys.argv[2]](root, Path(sys.argv[1]).resolve()))
