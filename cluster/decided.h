@@ -5,8 +5,11 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 
+#include "base/ids.h"
 #include "ring/layout.h"
+#include "ring/machine.h"
 
 namespace eddy::cluster {
 
@@ -16,8 +19,18 @@ struct Decided {
   uint64_t settings = 0;  // the version of the newest ones
   // As many layouts are live as may be: no other can follow yet.
   bool full = false;
+  // Every member is known to be of a version that counts votes by machine.
+  bool all_count_machines = false;
 
   uint64_t next() const { return newest.version() + settings + 1; }
+
+  // Whether these members of the newest layout can make the next decision: a majority of the
+  // machines. Older versions take a majority of the members, and where machines have different
+  // numbers of cores the two need not overlap. So while a member may be older, it takes both.
+  bool IsQuorum(const std::set<NodeId>& voters) const {
+    return (all_count_machines || 2 * voters.size() > newest.members().size()) &&
+           ring::IsMajorityOfMachines(newest.members(), voters);
+  }
 };
 
 }  // namespace eddy::cluster

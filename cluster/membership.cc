@@ -422,12 +422,15 @@ wire::LayoutNews Membership::News(Detail detail) const {
           .settings = with_settings ? settings.Encode() : "",
           .log = log_told_,
           .settings_format = Settings::kFormat,
-          .reads_outcomes = true};
+          .reads_outcomes = true,
+          .counts_machines = true};
 }
 
-bool Membership::AllReadOutcomes() const {
+bool Membership::AllReadOutcomes() const { return AllAreAmong(outcome_readers_); }
+
+bool Membership::AllAreAmong(const std::set<NodeId>& some) const {
   return history_ && std::ranges::all_of(history_->newest().members(), [&](const auto& member) {
-           return member.id == self_.id || outcome_readers_.contains(member.id);
+           return member.id == self_.id || some.contains(member.id);
          });
 }
 
@@ -454,6 +457,13 @@ void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& 
       outcome_readers_.insert(from);
     }
     if (history_) Changed();
+  }
+  // Only together with all that the sender knows to be decided: it may have decided some of that
+  // by a majority of the members, before its upgrade.
+  if (!news.counts_machines) {
+    machine_counters_.erase(from);
+  } else if (news.settings_next <= settings_.now().version() + 1 || !news.settings.empty()) {
+    machine_counters_.insert(from);
   }
   // Most news is none, and looking into it costs more than all else that a quiet node does.
   if (history_ && news.history == history_->Encode() && news.stage == stage_.Encode() &&

@@ -157,6 +157,8 @@ class Membership {
   bool MayPropose() const;
   bool DataMoves() const;
   Decided decided() const;
+  // Whether every other member of the newest layout is one of these.
+  bool AllAreAmong(const std::set<NodeId>& some) const;
   void OnVote(Context& context, NodeId voter, const wire::LayoutVote& vote);
   // What is to be decided next, as far as this node has a say: settings first, for nothing has to
   // move for them. Empty: nothing.
@@ -222,6 +224,8 @@ class Membership {
   std::map<NodeId, uint8_t> older_settings_;
   // Who has told that its version reads outcomes of requests in a record.
   std::set<NodeId> outcome_readers_;
+  // And that it counts votes by machine.
+  std::set<NodeId> machine_counters_;
 
   // What is to be durable, what is on its way there, and what waits for it.
   ring::LayoutProgress reached_;

@@ -70,7 +70,8 @@ bool Membership::MayPropose() const {
 Decided Membership::decided() const {
   return {.newest = history_->newest(),
           .settings = settings_.now().version(),
-          .full = history_->live().size() == LayoutHistory::kLiveMax};
+          .full = history_->live().size() == LayoutHistory::kLiveMax,
+          .all_count_machines = AllAreAmong(machine_counters_)};
 }
 
 void Membership::Receive(Context& context, NodeId from, const wire::LayoutBallot& ballot) {

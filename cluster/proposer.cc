@@ -40,7 +40,7 @@ Proposer::Step Proposer::OnVote(MonotonicTime now, NodeId voter, const wire::Lay
     value_ = vote.value;
   }
   granted_.insert(voter);
-  if (granted_.size() * 2 <= decided.newest.members().size()) return step_;
+  if (!decided.IsQuorum(granted_)) return step_;
   step_ = step_ == Step::kPreparing ? Step::kProposing : Step::kChosen;
   return step_;
 }

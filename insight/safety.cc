@@ -4,18 +4,22 @@
 #include <functional>
 #include <map>
 #include <set>
+#include <span>
+#include <string_view>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include "base/figures.h"
+#include "ring/machine.h"
 
 namespace eddy::insight {
 
 namespace {
 
 std::string ZoneOf(const ring::Member& member) {
-  return member.zone.empty() ? "without a zone: " + member.id.ToHex() : member.zone;
+  return member.zone.empty() ? fmt::format("without a zone: {}", ring::MachineOf(member.name))
+                             : member.zone;
 }
 
 // How many of these groups, the largest first, may go so that `needed` are left.
@@ -36,15 +40,37 @@ uint32_t GroupsToSpare(const std::map<std::string, size_t>& groups, size_t neede
   return spare;
 }
 
-Tolerance ToleranceOf(const std::map<std::string, size_t>& alive_by_zone, size_t alive,
-                      size_t needed) {
-  return {.nodes = static_cast<uint32_t>(alive > needed ? alive - needed : 0),
-          .zones = GroupsToSpare(alive_by_zone, needed)};
-}
-
 void Lower(const Tolerance& other, Tolerance* to) {
   to->nodes = std::min(to->nodes, other.nodes);
   to->zones = std::min(to->zones, other.zones);
+}
+
+// What may go of a preference list so that enough of it is left alive. `needed` says how many are
+// enough of so many, and holds for its members and for their machines alike.
+Tolerance ToleranceOf(const ring::Layout& layout, std::span<const ring::MemberIndex> list,
+                      const std::set<NodeId>& alive, size_t (*needed)(size_t)) {
+  struct Alive {
+    std::map<std::string, size_t> by_machine;
+    std::map<std::string, size_t> by_zone;
+  };
+  Alive members;
+  Alive machines;
+  std::set<std::string_view> all_machines;
+  for (const ring::MemberIndex index : list) {
+    const ring::Member& member = layout.member(index);
+    const std::string machine(*all_machines.insert(ring::MachineOf(member.name)).first);
+    if (!alive.contains(member.id)) continue;
+    ++members.by_machine[machine];
+    ++members.by_zone[ZoneOf(member)];
+    if (machines.by_machine.emplace(machine, 1).second) ++machines.by_zone[ZoneOf(member)];
+  }
+  const auto spare = [&](const Alive& of, size_t all) {
+    return Tolerance{.nodes = GroupsToSpare(of.by_machine, needed(all)),
+                     .zones = GroupsToSpare(of.by_zone, needed(all))};
+  };
+  Tolerance tolerance = spare(members, list.size());
+  Lower(spare(machines, all_machines.size()), &tolerance);
+  return tolerance;
 }
 
 std::string Plural(uint32_t count, std::string_view what) {
@@ -94,22 +120,14 @@ Safety JudgeSafety(const ring::Layout& layout, const std::vector<NodeView>& view
   bool first = true;
   for (uint32_t i = 0; i < layout.partition_count(); i++) {
     const auto list = layout.PreferenceList(ring::PartitionId{i}, kReplicasDefault);
-    const auto tolerance = [&](const std::set<NodeId>& alive, size_t needed) {
-      std::map<std::string, size_t> by_zone;
-      size_t count = 0;
-      for (const ring::MemberIndex index : list) {
-        const ring::Member& member = layout.member(index);
-        if (!alive.contains(member.id)) continue;
-        ++count;
-        ++by_zone[ZoneOf(member)];
-      }
-      return ToleranceOf(by_zone, count, needed);
+    const auto tolerance = [&](const std::set<NodeId>& alive, size_t (*needed)(size_t)) {
+      return ToleranceOf(layout, list, alive, needed);
     };
-    const size_t majority = list.size() / 2 + 1;
+    const auto majority = [](size_t all) { return all / 2 + 1; };
     const Tolerance serving = tolerance(*reach.begin(), majority);
     // The majority that stored a write may be without so many of those that are ready.
-    const Tolerance kept = tolerance(ready, list.size() - majority + 1);
-    const Tolerance kept_proven = tolerance(ready, 1);
+    const Tolerance kept = tolerance(ready, [](size_t all) { return all - all / 2; });
+    const Tolerance kept_proven = tolerance(ready, [](size_t) { return size_t{1}; });
     if (first) safety.serving = serving, safety.kept = kept, safety.kept_proven = kept_proven;
     first = false;
     for (const std::set<NodeId>& reached : reach) {

@@ -12,7 +12,8 @@
 
 namespace eddy::insight {
 
-// How many, whichever they are. A member without a zone counts as one of its own.
+// How many, whichever they are. The cores of one machine are one node, and a node without a zone
+// counts as a zone of its own.
 struct Tolerance {
   uint32_t nodes = 0;
   uint32_t zones = 0;

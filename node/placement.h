@@ -3,8 +3,11 @@
 // the layouts meanwhile. A plain value.
 #pragma once
 
+#include <algorithm>
 #include <bit>
 #include <cstdint>
+#include <string_view>
+#include <vector>
 
 #include "base/inline_vector.h"
 #include "node/peers.h"
@@ -22,12 +25,24 @@ struct Placement {
   static constexpr size_t kPlacesMax = kLayoutsMax * ring::kWalkMax;
   static_assert(kPlacesMax <= 64);
 
+  // On how many machines the replicas behind each figure of a quorum must be.
+  struct MachineQuorum {
+    uint8_t w = 0;
+    uint8_t r = 0;
+    uint8_t pw = 0;
+    uint8_t pr = 0;
+  };
+
   // A preference list that a write must find its quorum in, and that reads go by sooner or later.
   // The quorums of two differ where the bucket has another number of replicas by each.
   struct WriteSet {
     PlaceMask places = 0;
     uint8_t w = 0;
     uint8_t r = 0;
+    // All zero where each place is on a machine of its own. Otherwise both the places and their
+    // machines are counted: places so that quorums overlap, also with those of older versions, and
+    // machines so that one of them cannot act alone or take all copies of a write with it.
+    MachineQuorum machines = {};
   };
 
   // The owners, each once; a place in here is what operations count by. First the preference list
@@ -37,8 +52,11 @@ struct Placement {
   // One for each live layout; the first is that of the readers.
   InlineVector<WriteSet, kLayoutsMax> write_sets;
   // Who stands in for an owner that cannot be reached, in the order of the walk: the nodes behind
-  // the preference list, none of them an owner.
+  // the preference list, each on a machine (ring/machine.h) that has no owner and no other of them.
   InlineVector<PeerIndex, ring::kWalkMax> stand_ins;
+  // The places of each machine that has more than one in some list. Empty unless a bucket has more
+  // replicas than there are zones.
+  std::vector<PlaceMask> shared_machines;
 
   // replicas.size() if the peer owns nothing of this.
   size_t PlaceOf(PeerIndex peer) const {
@@ -49,11 +67,32 @@ struct Placement {
     return std::ranges::find(stand_ins, peer) != stand_ins.end();
   }
 
-  // Whether these places are a quorum of every layout.
+  // On how many machines the owners of these places are.
+  int MachinesOf(PlaceMask places) const {
+    int machines = std::popcount(places);
+    for (const PlaceMask shared : shared_machines) {
+      machines -= std::max(std::popcount(places & shared) - 1, 0);
+    }
+    return machines;
+  }
+  // Whether these places are on enough machines of every layout for that figure.
+  bool SpansMachines(PlaceMask places, uint8_t MachineQuorum::* figure) const {
+    return shared_machines.empty() || std::ranges::all_of(write_sets, [&](const WriteSet& set) {
+             return MachinesOf(places & set.places) >= set.machines.*figure;
+           });
+  }
+  // For an error that counts replicas, and would otherwise seem to have found enough of them.
+  std::string_view MachinesNote() const {
+    return shared_machines.empty() ? "" : " (the cores of one machine count once)";
+  }
+
+  // Whether these places are a quorum of every layout. A place that a stand-in holds counts as on
+  // its owner's machine, since that is where the hint ends up.
   bool IsWriteQuorum(PlaceMask places) const {
-    return std::ranges::all_of(write_sets, [&](const WriteSet& set) {
+    const auto enough = [&](const WriteSet& set) {
       return std::popcount(places & set.places) >= set.w;
-    });
+    };
+    return std::ranges::all_of(write_sets, enough) && SpansMachines(places, &MachineQuorum::w);
   }
   // How many there are where there are fewest, by what is needed there: what a client is told to
   // compare with w, or r, which are those of the readers' list.

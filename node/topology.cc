@@ -1,11 +1,30 @@
 #include "node/topology.h"
 
 #include <algorithm>
+#include <bit>
+#include <map>
+#include <string_view>
 #include <utility>
 
 #include "base/check.h"
+#include "ring/machine.h"
 
 namespace eddy::node {
+
+namespace {
+
+// No figure is more than there are machines, so that all owners together are always a quorum.
+Placement::MachineQuorum MachineQuorumOf(const Quorum& quorum, size_t machines) {
+  const auto capped = [&](uint8_t figure) {
+    return static_cast<uint8_t>(std::min<size_t>(figure, machines));
+  };
+  return {.w = capped(quorum.w),
+          .r = capped(quorum.r),
+          .pw = capped(quorum.pw),
+          .pr = capped(quorum.pr)};
+}
+
+}  // namespace
 
 Topology::Topology(ring::Layout alone, Peers* peers) : peers_(peers) {
   Add(alone, kOfNewest);
@@ -35,11 +54,57 @@ void Topology::Follow(const ring::LayoutHistory& history, uint64_t reading) {
     Add(layout, &layout == &history.newest() ? kOfNewest : kOfOlder);
   }
   CHECK(layout().version() == reading);
+  FindMachines();
   // Who was sent away may not know it yet.
   for (uint16_t i = 1; i < peers_->size(); ++i) {
     const PeerIndex peer{i};
     peers_->Shun(peer, Has(peer, kOfOlder) && !IsMember(peer));
   }
+}
+
+void Topology::FindMachines() {
+  machine_of_.clear();
+  const auto shares = [](const Live& live) { return ring::ShareMachines(live.layout.members()); };
+  if (std::ranges::none_of(live_, shares)) return;
+  machine_of_.resize(roles_.size());
+  std::map<std::string_view, size_t> numbers;
+  for (const Live& live : live_) {
+    for (size_t i = 0; i < live.peer_of.size(); ++i) {
+      const std::string_view machine = ring::MachineOf(live.layout.members()[i].name);
+      machine_of_[live.peer_of[i].value] = numbers.emplace(machine, numbers.size()).first->second;
+    }
+  }
+}
+
+bool Topology::IsOnMachineOf(PeerIndex peer, std::span<const PeerIndex> others) const {
+  return std::ranges::any_of(
+      others, [&](PeerIndex other) { return machine_of_[other.value] == machine_of_[peer.value]; });
+}
+
+size_t Topology::NoteSharedMachines(PlaceMask list, Placement* placement) const {
+  const auto machine_at = [&](int place) {
+    return machine_of_[placement->replicas[static_cast<size_t>(place)].value];
+  };
+  size_t machines = 0;
+  for (PlaceMask left = list; left != 0; ++machines) {
+    const size_t machine = machine_at(std::countr_zero(left));
+    PlaceMask places = 0;
+    for (PlaceMask rest = left; rest != 0; rest &= rest - 1) {
+      const int place = std::countr_zero(rest);
+      if (machine_at(place) == machine) places |= PlaceBit(static_cast<size_t>(place));
+    }
+    left &= ~places;
+    if (std::has_single_bit(places)) continue;
+    std::vector<PlaceMask>& shared = placement->shared_machines;
+    const auto known = std::ranges::find(
+        shared, machine, [&](PlaceMask other) { return machine_at(std::countr_zero(other)); });
+    if (known == shared.end()) {
+      shared.push_back(places);
+    } else {
+      *known |= places;
+    }
+  }
+  return machines;
 }
 
 std::vector<PeerIndex> Topology::Owners(ring::PartitionId partition, ReplicaCount n) const {
@@ -104,6 +169,12 @@ Result<Topology::Placed> Topology::Place(ring::Token token, const BucketProperti
       if (place == placement.replicas.size()) placement.replicas.push_back(owner);
       set.places |= PlaceBit(place);
     }
+    const size_t machines =
+        machine_of_.empty() ? owners.size() : NoteSharedMachines(set.places, &placement);
+    if (machines < owners.size()) {
+      // What the same request would need with one member on each of these machines.
+      set.machines = MachineQuorumOf(quorum_in(live, machines).value_or(*quorum), machines);
+    }
     placement.write_sets.push_back(set);
   };
   add_list(read, quorum->w, quorum->r);
@@ -121,7 +192,10 @@ Result<Topology::Placed> Topology::Place(ring::Token token, const BucketProperti
   }
   for (const ring::MemberIndex member : walk) {
     const PeerIndex peer = read.peer_of[member.value];
-    if (!placement.IsReplica(peer)) placement.stand_ins.push_back(peer);
+    const bool taken = machine_of_.empty() ? placement.IsReplica(peer)
+                                           : IsOnMachineOf(peer, placement.replicas) ||
+                                                 IsOnMachineOf(peer, placement.stand_ins);
+    if (!taken) placement.stand_ins.push_back(peer);
   }
   return placed;
 }

@@ -75,6 +75,11 @@ class Topology {
     return peer.value < roles_.size() && (roles_[peer.value] & roles) != 0;
   }
   void Add(const ring::Layout& layout, uint8_t role);
+  void FindMachines();
+  // Of a cluster in which members share machines: notes the places of this list that do,
+  // and returns on how many machines the list is.
+  size_t NoteSharedMachines(PlaceMask list, Placement* placement) const;
+  bool IsOnMachineOf(PeerIndex peer, std::span<const PeerIndex> others) const;
   bool CountsBefore(const Live& live) const { return live.layout.version() < replicas_since_; }
   std::span<const ring::MemberIndex> ListOf(const Live& live, ring::PartitionId partition,
                                             ReplicaCount n) const {
@@ -88,6 +93,9 @@ class Topology {
   uint64_t epoch_ = 0;
   std::vector<PeerIndex> others_;
   std::vector<uint8_t> roles_;  // by peer
+  // By peer, a number that members of one machine have in common. Empty where no two members of a
+  // layout share a machine.
+  std::vector<size_t> machine_of_;
 };
 
 }  // namespace eddy::node

@@ -1,11 +1,14 @@
 #include "ring/planner.h"
 
 #include <algorithm>
+#include <iterator>
+#include <set>
 #include <utility>
 
 #include <fmt/core.h>
 
 #include "ring/deal.h"
+#include "ring/machine.h"
 #include "ring/quota.h"
 
 namespace eddy::ring {
@@ -30,6 +33,7 @@ class Planner {
  private:
   std::vector<MemberIndex> ListsBefore() const;
   NodeId SuccessorOf(NodeId id) const;
+  bool KeepsWeightsAndZones() const;
   std::vector<Due> DuesOfShares() const;
   void DealPlace(size_t place, std::span<const MemberIndex> before,
                  std::vector<MemberIndex>* lists) const;
@@ -59,7 +63,10 @@ Planner::Planner(const std::vector<Member>& members, const PlanRequest& request)
       shares_(SharesOf(members, shape_, PartitionCount(request.partition_bits))) {}
 
 std::vector<MemberIndex> Planner::Run() const {
-  const std::vector<MemberIndex> before = ListsBefore();
+  std::vector<MemberIndex> before = ListsBefore();
+  // Lists that were spread over machines are not even, and dealing them again would move replicas
+  // for nothing.
+  if (ShareMachines(members_) && KeepsWeightsAndZones()) return before;
   std::vector<MemberIndex> lists =
       Deal({.shape = shape_, .dues = DuesOfShares(), .wished = before, .seed = Seed()});
   for (size_t place = 0; place + 1 < shape_.n; ++place) DealPlace(place, before, &lists);
@@ -99,6 +106,23 @@ NodeId Planner::SuccessorOf(NodeId id) const {
     id = found->to;
   }
   return id;
+}
+
+// Whether the members that hold data are those of the previous layout, or one successor for each.
+bool Planner::KeepsWeightsAndZones() const {
+  if (!request_.previous) return false;
+  std::set<NodeId> holders;
+  for (const Member& member : request_.previous->members()) {
+    if (member.weight == 0) continue;
+    const NodeId id = SuccessorOf(member.id);
+    const auto now = std::ranges::lower_bound(members_, id, {}, &Member::id);
+    const bool same = now != members_.end() && now->id == id && now->weight == member.weight &&
+                      now->zone == member.zone;
+    if (!same || !holders.insert(id).second) return false;
+  }
+  return std::ranges::all_of(members_, [&](const Member& member) {
+    return member.weight == 0 || holders.contains(member.id);
+  });
 }
 
 std::vector<Due> Planner::DuesOfShares() const {
@@ -224,6 +248,53 @@ void Planner::WarnOfWeights(std::vector<std::string>* warnings) const {
   }
 }
 
+// Puts a member of another machine of the same zone in the place of each core whose machine is
+// already in the walk before it. Returns the number of places up to the last one that has changed.
+size_t SpreadWalk(const Layout& layout, std::span<MemberIndex> walk, size_t first_candidate) {
+  const std::vector<Member>& members = layout.members();
+  std::set<std::string_view> used;
+  size_t changed = 0;
+  for (size_t place = 0; place < walk.size(); ++place) {
+    const Member& core = layout.member(walk[place]);
+    if (used.insert(MachineOf(core.name)).second) continue;
+    const auto fits = [&](MemberIndex index) {
+      const Member& other = layout.member(index);
+      return other.weight > 0 && other.zone == core.zone && !used.contains(MachineOf(other.name));
+    };
+    const auto rest = walk.subspan(place);
+    if (const auto later = std::ranges::find_if(rest, fits); later != rest.end()) {
+      std::swap(*later, walk[place]);
+    }
+    // A walk is short, and may hold nothing but the cores of one machine.
+    for (size_t i = 0; i < members.size() && !fits(walk[place]); ++i) {
+      const MemberIndex other{static_cast<uint16_t>((first_candidate + i) % members.size())};
+      if (fits(other)) walk[place] = other;
+    }
+    if (used.insert(MachineOf(layout.member(walk[place]).name)).second) changed = place + 1;
+  }
+  return changed;
+}
+
+// The layout with as many owners named for each partition as it takes to keep the replicas of any
+// bucket on different machines; at least `owners_each`.
+Result<Layout> SpreadOverMachines(const Layout& layout, size_t owners_each) {
+  std::vector<std::vector<MemberIndex>> walks;
+  for (uint32_t partition = 0; partition < layout.partition_count(); ++partition) {
+    const auto walk = layout.Walk(PartitionId{partition});
+    auto& spread = walks.emplace_back(walk.begin(), walk.end());
+    owners_each = std::max(owners_each, SpreadWalk(layout, spread, partition));
+  }
+  std::vector<MemberIndex> owners;
+  for (const std::vector<MemberIndex>& walk : walks) {
+    std::ranges::copy(std::span(walk).first(owners_each), std::back_inserter(owners));
+  }
+  return Layout::Make({.version = layout.version(),
+                       .origin = layout.version() == 1 ? Digest() : layout.origin(),
+                       .partition_bits = layout.partition_bits(),
+                       .members = layout.members(),
+                       .owners = std::move(owners)});
+}
+
 }  // namespace
 
 Result<Plan> PlanLayout(PlanRequest request) {
@@ -248,6 +319,7 @@ Result<Plan> PlanLayout(PlanRequest request) {
 
   const Planner planner(request.members, request);
   std::vector<MemberIndex> owners = planner.Run();
+  const size_t owners_each = owners.size() / PartitionCount(request.partition_bits);
   std::vector<std::string> warnings = planner.Warnings();
   Result<Layout> layout =
       Layout::Make({.version = request.previous ? request.previous->version() + 1 : 1,
@@ -255,6 +327,7 @@ Result<Plan> PlanLayout(PlanRequest request) {
                     .partition_bits = request.partition_bits,
                     .members = std::move(request.members),
                     .owners = std::move(owners)});
+  if (layout && ShareMachines(layout->members())) layout = SpreadOverMachines(*layout, owners_each);
   if (!layout) return std::unexpected(layout.error());
   return Plan{*std::move(layout), std::move(warnings)};
 }

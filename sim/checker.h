@@ -42,6 +42,8 @@
 //                                where packets are repeated: a second copy of what one node hands
 //                                to another comes when the first was refused. TCP makes none.)
 //   Done means done.             A write acknowledged was applied, by as many as asked for.
+//   Copies count by machine.     A put is acknowledged when it is on w machines, or on a majority
+//                                of those that its key's owners run on.
 //   One request, one dot.        Unless its attempts went to different processes.
 //
 // Besides, no node keeps more of anything than its bound says (sim/sim_node.cc).
@@ -56,6 +58,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -120,6 +123,13 @@ class Checker {
   // from its memory, and nobody has it by that.
   using RottenNow = std::function<uint64_t(KeyIndex key)>;
   void SetRottenNow(RottenNow rotten_now) { rotten_now_ = std::move(rotten_now); }
+  // On how many machines one of these writes is stored now, and on how many the key's owners run.
+  struct Copies {
+    size_t machines_holding = 0;
+    size_t machines_listed = 0;
+  };
+  using CopiesNow = std::function<Copies(KeyIndex key, std::span<const lattice::Dot> dots)>;
+  void SetCopiesNow(CopiesNow copies_now) { copies_now_ = std::move(copies_now); }
 
   void Fail(std::string what);
   // The first broken promise; empty while all are kept.
@@ -234,6 +244,7 @@ class Checker {
   void CheckCap(uint64_t number, const Operation& operation, KeyIndex key,
                 const AppliedWrite& applied);
   void WriteDone(uint64_t number, Operation* operation, const wire::ClientReply& reply);
+  void CheckCopies(uint64_t number, const Operation& operation);
   void ReadDone(uint64_t number, Operation* operation, const wire::ClientReply& reply);
   // The promises of one read, each in its own function; `seen` is the reply's context.
   void CheckShown(uint64_t number, const Operation& operation, const wire::ClientReply& reply,
@@ -252,6 +263,7 @@ class Checker {
   World* const world_;
   const Plan& plan_;
   RottenNow rotten_now_;  // empty: none ever is
+  CopiesNow copies_now_;  // empty: they are not counted
   const std::vector<SimKey>& sim_keys_;
   std::unordered_map<std::string_view, uint32_t> key_by_encoded_;  // lookup only
 

@@ -46,6 +46,7 @@ void Checker::WriteDone(uint64_t number, Operation* operation, const wire::Clien
   if (operation->writes.empty()) {
     return Fail(fmt::format("{}: acknowledged, and never applied", Name(number)));
   }
+  CheckCopies(number, *operation);
   // An empty context says nothing of which dot it was; with several attempts there can be several.
   if (fact.context.empty() && operation->writes.size() == 1) {
     const Write& write = key.writes[operation->writes[0]];
@@ -69,6 +70,22 @@ void Checker::WriteDone(uint64_t number, Operation* operation, const wire::Clien
     }
   }
   AddFact(operation->key, std::move(fact));
+}
+
+void Checker::CheckCopies(uint64_t number, const Operation& operation) {
+  const Key& key = keys_[operation.key.value];
+  const bool syncs = BucketOf(operation.key).durability.value_or(storage::Durability::kSync) ==
+                     storage::Durability::kSync;
+  const bool may_be_gone =
+      AllLossesOf(operation.key) != operation.all_losses || key.rots > 0 || !key.reaped.empty();
+  if (!copies_now_ || !syncs || may_be_gone || Moves(operation.key)) return;
+  std::vector<lattice::Dot> dots;
+  for (const uint32_t index : operation.writes) dots.push_back(key.writes[index].dot);
+  const Copies copies = copies_now_(operation.key, dots);
+  const size_t needed = std::min<size_t>(operation.quorum.w, copies.machines_listed / 2 + 1);
+  if (copies.machines_holding >= needed) return;
+  Fail(fmt::format("{}: acknowledged when it was on {} machines, where {} are needed", Name(number),
+                   copies.machines_holding, needed));
 }
 
 bool Checker::ShowsAll(const Operation& operation) const {

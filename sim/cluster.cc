@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
 #include <fmt/core.h>
 
 #include "base/check.h"
+#include "cluster/decided.h"
 #include "ring/layout.h"
 #include "ring/token.h"
 #include "sim/cluster_world.h"
@@ -70,6 +72,10 @@ Cluster::Cluster(const RunOptions& options)
     for (const auto& node : nodes_) copies += node->RottenCopies(keys_[key.value].encoded);
     return copies;
   });
+  if (!plan_.machine_of.empty()) {
+    checker_.SetCopiesNow(
+        [this](KeyIndex key, std::span<const lattice::Dot> dots) { return CopiesOf(key, dots); });
+  }
   workload_ = std::make_unique<Workload>(&world_, plan_, keys_, &checker_, this, random_.Fork());
   faults_ = std::make_unique<Faults>(&world_, plan_, this, random_.Fork());
 }
@@ -202,6 +208,7 @@ void Cluster::Learnt(NodeIndex at, const ring::LayoutHistory& layouts) {
   if (*origin_ != layouts.origin()) {
     return checker_.Fail(fmt::format("n{} belongs to a second cluster", at.value));
   }
+  CheckVotes(at);
   for (const ring::Layout& layout : layouts.live()) {
     const auto [known, fresh] = layouts_.emplace(layout.version(), layout);
     if (known->second.digest() != layout.digest()) {
@@ -224,6 +231,7 @@ void Cluster::Learnt(NodeIndex at, const ring::LayoutHistory& layouts) {
 
 void Cluster::Learnt(NodeIndex at, const cluster::Settings& settings) {
   world_.trace.Tell(world_.now, "n{} knows settings {}", at.value, settings.version());
+  CheckVotes(at);
   if (std::string wrong = settings_.Learnt(settings); !wrong.empty()) {
     checker_.Fail(fmt::format("n{}: {}", at.value, wrong));
   }
@@ -350,20 +358,28 @@ void Cluster::ProcessGone(NodeIndex node, bool abrupt) {
 bool Cluster::MayLose(NodeIndex lost) const {
   const ring::Layout* newest = NewestLayout();
   if (newest == nullptr || newest->members().size() < 3) return false;
-  // Whoever is about to be let in would be a member that is gone, which nobody has reckoned with.
-  if (newest->Find(nodes_[lost.value]->id()) == nullptr) return false;
+  std::set<NodeId> cores;
+  for (uint32_t i = 0; i < plan_.nodes; ++i) {
+    if (plan_.MachineOf(i) != plan_.MachineOf(lost.value)) continue;
+    // Whoever is about to be let in would be a member that is gone, which nobody has reckoned with.
+    if (newest->Find(nodes_[i]->id()) == nullptr) return false;
+    if (!nodes_[i]->running() || nodes_[i]->stopping()) return false;
+    cores.insert(nodes_[i]->id());
+  }
   // Nor while only few know of the newest layout, or where too many would be live at once.
-  size_t knowing = 0;
+  std::set<NodeId> knowing;
   for (const ring::Member& member : newest->members()) {
     const SimNode& node = *nodes_[IndexOf(member.id).value];
     if (node.id() != member.id) return false;
     const ring::LayoutHistory* layouts = node.layouts();
     if (layouts == nullptr || layouts->newest().version() != newest->version()) continue;
     if (layouts->live().size() > 2) return false;
-    ++knowing;
+    knowing.insert(member.id);
   }
-  // Without the lost one, those that know must be a majority still.
-  return (knowing - 1) * 2 > newest->members().size();
+  // Without the lost ones, those that know must be a majority still.
+  if (knowing.size() <= cores.size() + newest->members().size() / 2) return false;
+  for (const NodeId core : cores) knowing.erase(core);
+  return cluster::Decided{.newest = *newest}.IsQuorum(knowing);
 }
 
 bool Cluster::Leave(NodeIndex node) {

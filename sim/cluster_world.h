@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -40,6 +41,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   void Wrong(std::string what) override { checker_.Fail(std::move(what)); }
 
   // SimNodeListener, the rest.
+  void Sent(NodeIndex from, NodeId to, wire::PeerMessage message) override;
   void Answered(NodeIndex at, uint64_t ticket, wire::ClientReply reply) override;
   void Applied(NodeIndex at, const AppliedWrite& write) override;
   void Reaped(NodeIndex at, std::string_view key, std::string_view tombstone) override;
@@ -126,6 +128,9 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   // Lets nodes in that wait, some of them, or all.
   void LetIn(bool all);
   void CheckSuccession(const ring::Layout& before, const ring::Layout& after);
+  Checker::Copies CopiesOf(KeyIndex key, std::span<const lattice::Dot> dots) const;
+  // If this node is the first to know of a decision: a majority of the machines has accepted it.
+  void CheckVotes(NodeIndex at);
 
   void OnPhase();
   void EnterPhase(Phase phase, Duration at_most);
@@ -153,6 +158,9 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   std::array<uint64_t, kNodesMax> newest_known_{};
   std::optional<Digest> origin_;              // of the one cluster that there may be
   std::map<uint64_t, ring::Layout> layouts_;  // every version that any node has known
+  // The number of the last decision on layouts and settings, and where each was accepted.
+  uint64_t decided_ = 0;
+  std::map<uint64_t, std::set<uint32_t>> accepted_on_;
   // Who was told to take over from whom, and nothing else since.
   std::map<NodeId, NodeId> successors_;
   std::set<NodeId> called_;  // of those that wait, who was to be let in

@@ -87,10 +87,14 @@ bool Faults::Inject(Fault fault) {
       if (!node.running() || node.paused(world_->now)) return false;
       node.Pause(world_->now + lasts);
       return true;
-    case Fault::kSplit:
-      active.group = random_.Below(uint64_t{1} << plan_.nodes);
+    case Fault::kSplit: {
+      const uint64_t machines = random_.Below(uint64_t{1} << plan_.nodes);
+      for (uint32_t i = 0; i < plan_.nodes; ++i) {
+        active.group |= (machines >> plan_.MachineOf(i) & 1) << i;
+      }
       SetSplit(active.group, true);
       break;
+    }
     case Fault::kZone:
       for (uint8_t i = 0; i < plan_.nodes; ++i) {
         const bool within =
@@ -198,7 +202,15 @@ bool Faults::TakeDownOne(Active* active) {
     if (wipe && counts_[static_cast<size_t>(Fault::kWipe)] >= plan_.faults.wipes_max) return false;
     if (wipe && !target_->MayLose(index)) return false;
     active->node = index;
-    target_->TakeDown(index, active->fault);
+    // A process ends by itself; power and disks are the machine's.
+    const bool of_machine = wipe || active->fault == Fault::kPowerLoss;
+    for (uint8_t core = 0; core < plan_.nodes; ++core) {
+      const bool shares = of_machine && plan_.MachineOf(core) == plan_.MachineOf(index.value);
+      const SimNode& other = target_->node(NodeIndex{core});
+      if (core != index.value && !(shares && other.running())) continue;
+      active->group |= uint64_t{1} << core;
+      target_->TakeDown(NodeIndex{core}, active->fault);
+    }
     return true;
   }
   return false;
@@ -227,7 +239,9 @@ void Faults::Undo(const Active& active) {
       return target_->network().Calm();
     default:
       CHECK(TakesDown(active.fault));
-      return target_->BringUp(active.node);
+      for (uint8_t i = 0; i < plan_.nodes; ++i) {
+        if ((active.group >> i & 1) != 0) target_->BringUp(NodeIndex{i});
+      }
   }
 }
 

@@ -62,7 +62,7 @@ class Faults {
     Fault fault;
     NodeIndex node;
     NodeIndex peer;
-    uint64_t group = 0;   // kSplit: a bit a node
+    uint64_t group = 0;   // kSplit, and faults that take nodes down: a bit a node
     Duration slowed{};    // kClog, kSlowNode
     uint32_t waited = 0;  // kRolling: for this node
   };

@@ -16,20 +16,20 @@ namespace {
 
 constexpr uint64_t kNodeIdHigh = 0x5eed;
 
-ring::Member MemberAt(const Plan& plan, uint8_t index) {
+ring::Member MemberAt(const Plan& plan, uint8_t index, PlantedBug bug) {
   ring::Member member;
   member.id = NodeId{kNodeIdHigh, uint64_t{index} + 1};
-  member.name = fmt::format("n{}", index);
-  member.doors.host = member.name;
+  member.name = SimNode::MemberName(plan, index, bug);
+  member.doors.host = fmt::format("n{}", index);
   member.doors.peer = 7401;
-  member.zone = fmt::format("z{}", index % plan.zones);
+  member.zone = fmt::format("z{}", plan.MachineOf(index) % plan.zones);
   return member;
 }
 
-ring::Layout MakeLayout(const Plan& plan) {
+ring::Layout MakeLayout(const Plan& plan, PlantedBug bug) {
   ring::PlanRequest request;
   request.partition_bits = plan.partition_bits;
-  for (uint8_t i = 0; i < plan.founders; ++i) request.members.push_back(MemberAt(plan, i));
+  for (uint8_t i = 0; i < plan.founders; ++i) request.members.push_back(MemberAt(plan, i, bug));
   auto planned = ring::PlanLayout(std::move(request));
   CHECK(planned.has_value());
   return std::move(planned->layout);
@@ -80,7 +80,7 @@ Machines::Machines(Plan plan, PlantedBug bug, Trace::Listener listener)
       plan_(std::move(plan)),
       // Any other function of the seed than the plan's own.
       random_(~plan_.seed),
-      layout_(MakeLayout(plan_)),
+      layout_(MakeLayout(plan_, bug)),
       buckets_(MakeBuckets(plan_)),
       bug_(bug) {
   network_ = std::make_unique<Network>(&world_, plan_.network, plan_.nodes, plan_.codec,
@@ -90,7 +90,7 @@ Machines::Machines(Plan plan, PlantedBug bug, Trace::Listener listener)
         SimNode::Setting{.world = &world_,
                          .listener = this,
                          .index = NodeIndex{i},
-                         .member = MemberAt(plan_, i),
+                         .member = MemberAt(plan_, i, bug),
                          .plan = &plan_,
                          .founding = i < plan_.founders ? &layout_ : nullptr,
                          .buckets = &buckets_,

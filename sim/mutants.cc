@@ -17,6 +17,7 @@ constexpr auto kCatchingSeeds = std::to_array<std::pair<PlantedBug, uint64_t>>({
     {PlantedBug::kReservedForEver, 222},
     {PlantedBug::kDigestsUnheard, 212},
     {PlantedBug::kChecksUnheard, 283},
+    {PlantedBug::kCoresAreMachines, 1603},
 });
 
 Mutant RunMutant(PlantedBug bug, uint64_t seed) {

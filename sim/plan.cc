@@ -179,6 +179,19 @@ std::optional<uint32_t> DrawManyNodes(Random random) {
   return static_cast<uint32_t>(random.Between(kMany, kNodesMax));
 }
 
+// Some machines run several members, mostly not the same number. The first nodes are one of each.
+void DrawCores(Random random, const PlanOptions& options, Plan* plan) {
+  if (plan->seed <= kPinnedSeedsMax || !random.Chance(1, 3)) return;
+  if (!options.nodes) plan->nodes = static_cast<uint32_t>(random.Between(4, 8));
+  if (plan->nodes < 2) return;
+  const uint64_t wanted = random.Chance(3, 4) ? random.Between(3, 4) : random.Between(1, 2);
+  const uint64_t machines = std::min<uint64_t>(wanted, plan->nodes - 1);
+  if (random.Chance(1, 2)) plan->zones = 3;
+  for (uint32_t i = 0; i < plan->nodes; ++i) {
+    plan->machine_of.push_back(i < machines ? i : static_cast<uint32_t>(random.Below(machines)));
+  }
+}
+
 void DrawSlowNodes(Random random, Plan* plan) {
   if (!random.Chance(1, 4)) return;
   plan->faults.every[static_cast<size_t>(Fault::kSlowNode)] =
@@ -190,6 +203,8 @@ void DrawSlowNodes(Random random, Plan* plan) {
 void DrawLimp(Random random, Plan* plan) {
   constexpr uint32_t kNodesMost = 9;
   if (plan->faults.every[static_cast<size_t>(Fault::kRot)]) return;
+  // Nor where the other replicas are cores of one machine.
+  if (!plan->machine_of.empty()) return;
   if (plan->nodes < 3 || plan->nodes > kNodesMost || !random.Chance(1, 4)) return;
   plan->limp = random.Chance(1, 2) ? Limp::kNetwork : Limp::kDisk;
   plan->network.delay = {microseconds(50), microseconds(random.Between(60, 1'000))};
@@ -258,6 +273,11 @@ void DrawJoining(Random* random, Plan* plan) {
 
 }  // namespace
 
+std::string Plan::NameOf(uint32_t index) const {
+  const uint32_t machine = MachineOf(index);
+  return machine == index ? fmt::format("n{}", index) : fmt::format("n{}.core{}", machine, index);
+}
+
 Plan DrawPlan(const PlanOptions& options) {
   Random random(options.seed);
   Plan plan;
@@ -267,6 +287,7 @@ Plan DrawPlan(const PlanOptions& options) {
   plan.nodes = DrawManyNodes(Random(options.seed ^ 0x6d616e79)).value_or(plan.nodes);
   if (options.nodes) plan.nodes = std::clamp(*options.nodes, 1u, kNodesMax);
   plan.zones = static_cast<uint32_t>(random.Between(1, 3));
+  DrawCores(Random(options.seed ^ 0x636f7265), options, &plan);
   plan.partition_bits = static_cast<unsigned>(random.Between(0, 6));
   plan.node.lease_wait = milliseconds(random.Between(100, 1'000));
   // So that the sets that clients make lie in several records.
@@ -341,6 +362,11 @@ std::string DescribePlan(const Plan& plan) {
       plan.partition_bits, plan.network.ordered ? "ordered" : "hostile",
       ms(plan.network.delay.least), ms(plan.network.delay.most), ms(plan.disk.sync.least),
       ms(plan.disk.sync.most));
+  if (!plan.machine_of.empty()) {
+    text += "machines with several cores:";
+    for (uint32_t i = 0; i < plan.nodes; ++i) text += " " + plan.NameOf(i);
+    text += '\n';
+  }
   if (plan.node.anti_entropy_period > Duration{}) {
     text += fmt::format("anti-entropy each {} ms{}\n", ms(plan.node.anti_entropy_period),
                         plan.converge_unread ? ", and no read at the end" : "");

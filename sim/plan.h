@@ -132,6 +132,14 @@ struct Plan {
   enum class Joining : uint8_t { kFreely, kWaiting, kOrdered };
   Joining joining = Joining::kFreely;
   uint32_t zones = 1;
+  // By node, the machine of which it is a core. Empty: each has its own. The cores of a machine are
+  // in one zone, and lose their power, their disk and their network together.
+  std::vector<uint32_t> machine_of;
+  uint32_t MachineOf(uint32_t index) const {
+    return machine_of.empty() ? index : machine_of[index];
+  }
+  // As a member: "n2", and for another core of that machine "n2.core5".
+  std::string NameOf(uint32_t index) const;
   unsigned partition_bits = 6;
   node::NodeOptions node;
   // At the end the replicas must become equal with no read at all; needs node.anti_entropy_period.
@@ -179,6 +187,8 @@ struct PlanOptions {
 };
 
 inline constexpr uint32_t kNodesMax = 50;
+// Tests rely on what the seeds up to this one do, so newer kinds of worlds are drawn beyond it.
+inline constexpr uint64_t kPinnedSeedsMax = 1'600;
 
 Plan DrawPlan(const PlanOptions& options);
 

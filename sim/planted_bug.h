@@ -77,10 +77,11 @@ enum class PlantedBug : uint8_t {
   kOutcomesUnread,     // a request that was done is not looked for among those that a key names
   kSessionForgotten,   // a node does not heed what a session has seen through others
   kChunksUnnoticed,    // a first owner keeps its counts when a hint or a repair brings it a chunk
-  kReservedForEver,  // nobody is woken for an element that a client was told of and has left there
-  kDigestsUnheard,   // the others' digests are taken to be this node's own
-  kMisfitAcked,      // a patch of another record than is here is acknowledged
-  kChecksUnheard,    // who is asked for a digest again before it answers is taken to say the same
+  kReservedForEver,   // nobody is woken for an element that a client was told of and has left there
+  kDigestsUnheard,    // the others' digests are taken to be this node's own
+  kMisfitAcked,       // a patch of another record than is here is acknowledged
+  kChecksUnheard,     // who is asked for a digest again before it answers is taken to say the same
+  kCoresAreMachines,  // each core of a machine counts as a machine, for quorums and for votes
   kCount
 };
 
@@ -153,6 +154,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "reserved-for-ever",
                         "digests-unheard",
                         "misfit-acked",
-                        "checks-unheard"};
+                        "checks-unheard",
+                        "cores-are-machines"};
 
 }  // namespace eddy::sim

@@ -124,7 +124,8 @@ void SimNode::MakeCluster(const storage::Identity& identity) {
       .auto_join = setting_.plan->joining != Plan::Joining::kOrdered && !waits_,
       .partition_bits = setting_.plan->partition_bits};
   for (uint32_t i = 0; i < setting_.plan->founders; ++i) {
-    if (i != setting_.index.value) options.seeds.push_back(fmt::format("n{}", i));
+    if (i != setting_.index.value)
+      options.seeds.push_back(MemberName(*setting_.plan, i, setting_.bug));
   }
   if (setting_.bug == PlantedBug::kFoundUnasked && births_ > 0) options.seeds.clear();
   if (replaces_) options.replaces = member_.name;

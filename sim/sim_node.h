@@ -79,6 +79,9 @@ class SimNode {
   };
   static constexpr std::string_view kClusterName = "sim";
 
+  // The name of that node of the plan, by which the others tell which machine it runs on.
+  static std::string MemberName(const Plan& plan, uint32_t index, PlantedBug bug);
+
   SimNode(const Setting& setting, Random random);
 
   // The machine.

@@ -19,6 +19,10 @@
 
 namespace eddy::sim {
 
+std::string SimNode::MemberName(const Plan& plan, uint32_t index, PlantedBug bug) {
+  return bug == PlantedBug::kCoresAreMachines ? "n" + std::to_string(index) : plan.NameOf(index);
+}
+
 void SimNode::PlantInIdentity(storage::Identity* identity) {
   if (setting_.bug == PlantedBug::kForgetHistory) identity->history.begin = 1;
   if (setting_.bug == PlantedBug::kSettingsForgotten) identity->settings.clear();

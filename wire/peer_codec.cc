@@ -198,7 +198,7 @@ Offset<flat::LayoutNews> ToBody(FlatBufferBuilder* builder, const LayoutNews& ne
   const auto settings = ToBytes(builder, news.settings);
   const auto log = ToBytes(builder, news.log);
   return flat::CreateLayoutNews(*builder, history, stage, news.settings_next, settings, log,
-                                news.settings_format, news.reads_outcomes);
+                                news.settings_format, news.reads_outcomes, news.counts_machines);
 }
 Offset<flat::GossipPacket> ToBody(FlatBufferBuilder* builder, const GossipPacket& packet) {
   const auto bytes = ToBytesAlways(builder, packet.bytes);
@@ -449,7 +449,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::LayoutNews& flat) {
                     .settings = std::string(settings),
                     .log = std::string(log),
                     .settings_format = std::max(flat.settings_format(), uint8_t{1}),
-                    .reads_outcomes = flat.reads_outcomes()};
+                    .reads_outcomes = flat.reads_outcomes(),
+                    .counts_machines = flat.counts_machines()};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::GossipPacket& flat) {
   const std::string_view packet = FromBytes(flat.packet());

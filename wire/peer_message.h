@@ -220,10 +220,11 @@ struct LayoutNews {
   std::string stage;  // empty: nothing was ever staged
   // The number of the settings' next version; 0: the sender is of a version of Eddy without them.
   uint64_t settings_next = 0;
-  std::string settings;         // empty: none, or the receiver is taken to have them
-  std::string log = {};         // empty: none
-  uint8_t settings_format = 1;  // of settings, the newest that the sender reads
-  bool reads_outcomes = false;  // of requests, in a record (storage/outcomes.h)
+  std::string settings;          // empty: none, or the receiver is taken to have them
+  std::string log = {};          // empty: none
+  uint8_t settings_format = 1;   // of settings, the newest that the sender reads
+  bool reads_outcomes = false;   // of requests, in a record (storage/outcomes.h)
+  bool counts_machines = false;  // in votes (cluster/decided.h)
 
   friend bool operator==(const LayoutNews&, const LayoutNews&) = default;
 };

@@ -12,6 +12,8 @@ std::optional<DigestRead::Choice> DigestRead::ChoiceFor(const OpContext& context
                                                         const Coordination& read) {
   const Placement& placement = read.placement;
   if (read.one_order || placement.write_sets.size() > 1 || !placement.IsReplica(kSelf)) return {};
+  // Here any r owners will do, which is not so where some of them share a machine.
+  if (!placement.shared_machines.empty()) return {};
   const Peers& peers = context.peers;
   const auto usual = [&](PeerIndex owner) { return peers.TimeOf(owner, Work::kRead).usual(); };
   const auto is_well = [&](PeerIndex owner) {

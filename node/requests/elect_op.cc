@@ -23,11 +23,11 @@ bool ElectOp::Begin(OpContext& context) {
     if (context.peers.Reachable(placement().replicas[place])) reachable |= PlaceBit(place);
   }
   if (!placement().IsWriteQuorum(reachable)) {
-    return Fail(
-        context,
-        fmt::format("the bucket is linearizable, so {} of {} owners are needed, and {} can "
-                    "be reached; start the others",
-                    coordination_.quorum.w, coordination_.quorum.n, placement().Fewest(reachable)));
+    return Fail(context,
+                fmt::format("the bucket is linearizable, so {} of {} owners are needed, and {} can "
+                            "be reached{}; start the others",
+                            coordination_.quorum.w, coordination_.quorum.n,
+                            placement().Fewest(reachable), placement().MachinesNote()));
   }
   const uint64_t least = std::max(refused_ + 1, context.clock.Tick(context.now.wall).value);
   round_.number = (least + Round::kStep - 1) / Round::kStep * Round::kStep;

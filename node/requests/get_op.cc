@@ -165,12 +165,36 @@ void GetOp::WrittenBack(size_t place, bool done) {
   if (!done) Become(place, State::kFailed);
 }
 
-size_t GetOp::HoldersOfJoin(size_t places) const {
-  size_t holders = 0;
-  for (size_t place = 0; place < places; ++place) {
-    holders += Is(place, State::kAnswered) && replicas_[place].holds == digest_ ? 1 : 0;
+PlaceMask GetOp::HoldersOfJoin() const {
+  PlaceMask holders = 0;
+  for (size_t place = 0; place < heirs_begin_; ++place) {
+    if (Is(place, State::kAnswered) && replicas_[place].holds == digest_) {
+      holders |= PlaceBit(place);
+    }
   }
   return holders;
+}
+
+size_t GetOp::MachinesOfOwners(PlaceMask candidates) const {
+  const Placement& placement = coordination_.placement;
+  return static_cast<size_t>(placement.MachinesOf(candidates & placement.write_sets[0].places));
+}
+
+bool GetOp::SufficeAsOwners(PlaceMask candidates) const {
+  const Placement& placement = coordination_.placement;
+  const uint8_t machines = placement.write_sets[0].machines.pr;
+  return Count(candidates, placement.readers) >= coordination_.quorum.pr &&
+         (machines == 0 || MachinesOfOwners(candidates) >= machines);
+}
+
+bool GetOp::Suffice(PlaceMask candidates) const {
+  const size_t replicas = Count(candidates, heirs_begin_);
+  if (replicas < coordination_.quorum.r || !SufficeAsOwners(candidates)) return false;
+  const uint8_t machines = coordination_.placement.write_sets[0].machines.r;
+  if (machines == 0) return true;
+  // Each stand-in is on a machine of its own.
+  const size_t stand_ins = replicas - Count(candidates, coordination_.placement.readers);
+  return MachinesOfOwners(candidates) + stand_ins >= machines;
 }
 
 bool GetOp::StaysOwner(size_t place) const {
@@ -237,13 +261,17 @@ std::optional<size_t> GetOp::NextToAsk(const OpContext& context, const FirstOfMe
     if (const auto place = owners[static_cast<size_t>(merit)]) return place;
   }
   // Some owner answers, or may yet. A stand-in that holds nothing would only dilute the quorum.
-  bool owners_to_hope_for = false;
+  PlaceMask hoped_for = 0;
   for (size_t place = 0; IsOwner(place); ++place) {
     const PeerIndex peer = candidates_[place];
-    owners_to_hope_for |=
-        Is(place, State::kAsked) && (peer == kSelf || !context.peers.Silent(peer));
+    if (Is(place, State::kAsked) && (peer == kSelf || !context.peers.Silent(peer))) {
+      hoped_for |= PlaceBit(place);
+    }
   }
-  const bool stand_ins = !owners_only && !owners_to_hope_for;
+  // Another core of a machine that has answered is no reason to wait.
+  const PlaceMask answered = PlacesIn(State::kAnswered);
+  const bool stand_ins =
+      !owners_only && MachinesOfOwners(answered | hoped_for) == MachinesOfOwners(answered);
   if (stand_ins) {
     if (const auto place = StandInToAsk(context, false)) return place;
   }
@@ -252,18 +280,13 @@ std::optional<size_t> GetOp::NextToAsk(const OpContext& context, const FirstOfMe
 }
 
 bool GetOp::AskEnough(OpContext& context) {
-  const auto under_way = [&](size_t places) {
-    return CountOf(State::kAnswered, places) + CountOf(State::kAsked, places);
-  };
-  const size_t owners = coordination_.placement.readers;
-  const Quorum& quorum = coordination_.quorum;
   bool asked = false;
-  while (CountedOn(owners) < quorum.pr || CountedOn(heirs_begin_) < quorum.r) {
-    const bool owners_only = CountedOn(owners) < quorum.pr;
+  while (!Suffice(CountedOn())) {
+    const bool owners_only = !SufficeAsOwners(CountedOn());
     const FirstOfMerit to_ask = OwnersToAsk(context);
     const auto next = NextToAsk(context, to_ask, owners_only);
     // Whoever is late may answer yet.
-    const bool enough = under_way(owners) >= quorum.pr && under_way(heirs_begin_) >= quorum.r;
+    const bool enough = Suffice(PlacesIn(State::kAnswered) | PlacesIn(State::kAsked));
     if (!next) return enough;
     if (enough) {
       if (!Hedge(context, *next)) return true;
@@ -363,9 +386,12 @@ GetOp::Heirs GetOp::AskHeirs(OpContext& context) {
     const Placement::WriteSet& set = placement.write_sets[newer];
     // Who reads one replica by either list promises nothing to whoever reads next.
     if (set.r == 1 && coordination_.quorum.r == 1) continue;
-    const auto needed = static_cast<size_t>(std::min<int>(set.r, std::popcount(set.places)));
-    auto sure = static_cast<size_t>(std::popcount(holding & set.places));
-    if (sure >= needed) continue;
+    const auto suffice = [&](PlaceMask places) {
+      return std::popcount(places) >= std::min<int>(set.r, std::popcount(set.places)) &&
+             placement.MachinesOf(places) >= set.machines.r;
+    };
+    PlaceMask sure = holding & set.places;
+    if (suffice(sure)) continue;
     // Those that may come to hold it; then those that have not been asked: who has owned it before
     // most likely holds it, while an heir may still have to be given it.
     std::vector<size_t> idle;
@@ -375,19 +401,19 @@ GetOp::Heirs GetOp::AskHeirs(OpContext& context) {
       if (candidate >= candidates_.size()) continue;
       const bool answered = Is(candidate, State::kAnswered);
       if (Is(candidate, State::kAsked) || answered || replicas_[candidate].writing_back) {
-        ++sure;
+        sure |= PlaceBit(i);
         hold = false;
       } else if (MayBeAsked(context, candidate)) {
-        idle.push_back(candidate);
+        idle.push_back(i);
       }
     }
-    for (const size_t candidate : idle) {
-      if (sure >= needed) break;
-      Ask(context, candidate);
-      ++sure;
+    for (const size_t place : idle) {
+      if (suffice(sure)) break;
+      Ask(context, CandidateOf(place));
+      sure |= PlaceBit(place);
       hold = false;
     }
-    lack |= sure < needed;
+    lack |= !suffice(sure);
   }
   if (lack && coordination_.one_order) return Heirs::kLack;
   return hold ? Heirs::kHold : Heirs::kAwaited;
@@ -512,13 +538,14 @@ bool GetOp::Progress(OpContext& context) {
       AnswerWith(context,
                  Error{Code::kUnavailable,
                        fmt::format("r = {} (pr = {}) replicas are needed, {} answered ({} of them "
-                                   "owners) and no other of {} can be reached; start the others "
+                                   "owners) and no other of {} can be reached{}; start the others "
                                    "or ask for a smaller r",
                                    needed, coordination_.quorum.pr, CountOf(State::kAnswered),
-                                   OwnersOf(State::kAnswered), heirs_begin_)});
+                                   OwnersOf(State::kAnswered), heirs_begin_,
+                                   coordination_.placement.MachinesNote())});
       return true;
     }
-    if (!Suffice(CountOf(State::kAnswered), OwnersOf(State::kAnswered))) return false;
+    if (!Suffice(PlacesIn(State::kAnswered))) return false;
     if (NeedsOwn() && Is(PlaceOf(kSelf), State::kAsked)) return false;
     const Session session = AskForSession(context);
     if (session == Session::kAwaited) return false;
@@ -531,7 +558,7 @@ bool GetOp::Progress(OpContext& context) {
                             CountOf(State::kAnswered))});
       return true;
     }
-    if (HoldersOfJoin(heirs_begin_) < CountOf(State::kAnswered))
+    if (Count(HoldersOfJoin(), heirs_begin_) < CountOf(State::kAnswered))
       context.counters.Add(Count::kReadsDiverged);
     if (coordination_.one_order) {
       const bool settled = storage::IsSettled(*storage::DecodeVoted(encoded_));
@@ -550,8 +577,7 @@ bool GetOp::Progress(OpContext& context) {
   }
   if (phase_ == Phase::kWritingBack) {
     const Heirs heirs = AskHeirs(context);
-    const bool held =
-        Suffice(HoldersOfJoin(heirs_begin_), HoldersOfJoin(coordination_.placement.readers));
+    const bool held = Suffice(HoldersOfJoin());
     // What one order has shown must stay, and here it would go when the heirs take over.
     if (heirs == Heirs::kLack) return AskAgain(context);
     if (held && heirs == Heirs::kAwaited) {
@@ -562,7 +588,7 @@ bool GetOp::Progress(OpContext& context) {
     if (!held) {
       RepairAllBehind(context, true);
       // One of them may have failed since it answered: another one is asked in its place.
-      if (Suffice(CountOf(State::kAnswered), OwnersOf(State::kAnswered))) return false;
+      if (Suffice(PlacesIn(State::kAnswered))) return false;
       phase_ = Phase::kReading;
       if (AskEnough(context)) return false;
       if (coordination_.one_order) return AskAgain(context);

@@ -76,8 +76,8 @@ class GetOp {
   size_t OwnersOf(State state) const { return CountOf(state, coordination_.placement.readers); }
   size_t CountOf(State state, size_t places) const { return Count(PlacesIn(state), places); }
   // Those who answered, and those whose answer is counted on.
-  size_t CountedOn(size_t places) const {
-    return Count(PlacesIn(State::kAnswered) | (PlacesIn(State::kAsked) & ~late_), places);
+  PlaceMask CountedOn() const {
+    return PlacesIn(State::kAnswered) | (PlacesIn(State::kAsked) & ~late_);
   }
   // Of the first `places`.
   static size_t Count(PlaceMask mask, size_t places) {
@@ -92,11 +92,13 @@ class GetOp {
     for (PlaceMask& places : in_state_) places &= ~PlaceBit(place);
     in_state_[static_cast<size_t>(state)] |= PlaceBit(place);
   }
-  size_t HoldersOfJoin(size_t places) const;
-  // Whether so many replicas, so many of them owners, are what the request asked for.
-  bool Suffice(size_t replicas, size_t owners) const {
-    return replicas >= coordination_.quorum.r && owners >= coordination_.quorum.pr;
-  }
+  // Of the owners and stand-ins.
+  PlaceMask HoldersOfJoin() const;
+  // Whether these candidates are what the request asked for: pr, and r as well.
+  bool SufficeAsOwners(PlaceMask candidates) const;
+  bool Suffice(PlaceMask candidates) const;
+  // On how many machines those of them are that are owners.
+  size_t MachinesOfOwners(PlaceMask candidates) const;
   // What edits before this read have written may be in this node's store alone yet, and the next
   // edit builds on it: then no other replica's answer will do.
   bool NeedsOwn() const { return coordination_.origin.opens_edits && IsOwner(PlaceOf(kSelf)); }

@@ -69,7 +69,8 @@ void PutOp::Reopen(const Coordination& retry) {
 bool PutOp::Suffices(PlaceMask owners, PlaceMask stand_ins) const {
   const uint8_t pw = coordination_.quorum.pw;
   return placement().IsWriteQuorum(owners | stand_ins) &&
-         (pw == 0 || placement().Fewest(owners) >= pw);
+         (pw == 0 || (placement().Fewest(owners) >= pw &&
+                      placement().SpansMachines(owners, &Placement::MachineQuorum::pw)));
 }
 
 PlaceMask PutOp::ReachableOwners(const OpContext& context) const {
@@ -108,10 +109,11 @@ bool PutOp::Begin(OpContext& context, storage::StoreVerb&& verb) {
         context,
         Error{Code::kUnavailable,
               fmt::format(
-                  "w = {} (pw = {}) replicas are needed; {} of {} owners{} can be reached{}; "
+                  "w = {} (pw = {}) replicas are needed; {} of {} owners{} can be reached{}{}; "
                   "start the others or ask for a smaller w",
                   needed(), coordination_.quorum.pw, reached(fewest), std::popcount(fewest.places),
                   placement().write_sets.size() > 1 ? " by one of the live layouts" : "",
+                  placement().MachinesNote(),
                   coordination_.quorum.sloppy
                       ? ", and too few nodes that could stand in for the others"
                       : " (stand-ins are off)")});
@@ -371,11 +373,12 @@ bool PutOp::OnTick(OpContext& context) {
   if (outcome_ == Outcome::kOpen) {
     if (!replicated_) context.peers.LeftUnanswered(kSelf);
     outcome_ = Outcome::kUnknown;
-    AnswerAll(context,
-              Error{Code::kUnknownOutcome,
-                    fmt::format("the deadline passed with {} of w = {} replicas durable; the write "
-                                "may be stored: read it, or retry with the same request id",
-                                answered(), needed())});
+    AnswerAll(
+        context,
+        Error{Code::kUnknownOutcome,
+              fmt::format("the deadline passed with {} of w = {} replicas durable{}; the write "
+                          "may be stored: read it, or retry with the same request id",
+                          answered(), needed(), placement().MachinesNote())});
   }
   if (replicated_) TellStaleness(context);
   return replicated_;
@@ -392,11 +395,12 @@ bool PutOp::Progress(OpContext& context) {
   } else if (outcome_ == Outcome::kOpen && replicated_ &&
              !Suffices(owners_.acked | owners_.asked, stand_ins_.acked | stand_ins_.asked)) {
     outcome_ = Outcome::kUnknown;
-    AnswerAll(context, Error{Code::kUnknownOutcome,
-                             fmt::format("{} of w = {} replicas are durable{} and no other can be "
-                                         "reached; the write may be stored: read it, or retry with "
-                                         "the same request id",
-                                         answered(), needed(), own_failure_)});
+    AnswerAll(context,
+              Error{Code::kUnknownOutcome,
+                    fmt::format("{} of w = {} replicas are durable{}{} and no other can be "
+                                "reached; the write may be stored: read it, or retry with "
+                                "the same request id",
+                                answered(), needed(), placement().MachinesNote(), own_failure_)});
   }
   if (outcome_ == Outcome::kOpen || (owners_.asked | stand_ins_.asked) != 0) return false;
   TellStaleness(context);

@@ -5,6 +5,8 @@
 
 #include <fmt/core.h>
 
+#include "ring/machine.h"
+
 namespace eddy::server {
 
 Config ConfigOfCore(Config node, unsigned core) {
@@ -60,11 +62,6 @@ std::vector<ConfigError> CheckCores(const Config& node) {
   return errors;
 }
 
-std::string_view NodeOfCore(std::string_view member) {
-  constexpr std::string_view kMark = ".core";
-  const std::string_view stem = member.substr(0, member.find_last_not_of("0123456789") + 1);
-  return stem != member && stem.ends_with(kMark) ? stem.substr(0, stem.size() - kMark.size())
-                                                 : member;
-}
+std::string_view NodeOfCore(std::string_view member) { return ring::MachineOf(member); }
 
 }  // namespace eddy::server

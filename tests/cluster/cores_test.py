@@ -98,6 +98,29 @@ class CoresTest(unittest.TestCase):
                 self.assertEqual(restored.returncode, OK, restored)
                 self.assert_all_there(other.nodes[0])
 
+    def test_a_machine_is_no_quorum_by_itself_and_two_small_ones_outvote_it(self):
+        with Cluster(3, flags=("--memory-limit", "768MiB"), start=False) as cluster:
+            n1, n2, n3 = cluster.nodes
+            n3.flags = ("--cores", "3")
+            cluster.start()
+            self.wait_for(n1, 5)
+            # Three of the five members are left, on one machine.
+            n1.kill()
+            n2.kill()
+            with redis.Redis(n3.address, harness.RESP, socket_timeout=30) as client:
+                for key in KEYS[:10]:
+                    self.assertRaises(redis.ResponseError, client.set, key, "lost with one disk")
+            n1.restart()
+            n2.restart()
+            self.wait_for(n1, 5)
+            self.assertEqual(n1.ctl("bucket", "create", "with-all").returncode, OK)
+            # Two of the five are left, on two machines.
+            n3.kill()
+            wait_until(lambda: all(is_closed(n3, harness.RESP + 100 * core) for core in range(3)), "its cores to end with it")
+            created = n1.ctl("bucket", "create", "without-n3")
+            self.assertEqual(created.returncode, OK, created)
+            self.assertEqual(n1.ctl("put", "k", "v").returncode, OK)
+
     def test_all_end_where_one_cannot_start(self):
         with Cluster(3, start=False) as cluster, socket.create_server((cluster.nodes[0].address, harness.HTTP + 100)):
             node = cluster.nodes[0]

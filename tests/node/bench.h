@@ -42,7 +42,10 @@ class Bench {
   // Without a peer port the node takes no part in gossip, and so goes by what the test says alone.
   explicit Bench(size_t members = 3, NodeOptions options = {}, BucketTable buckets = {},
                  uint16_t peer_port = 0)
-      : layout_(LayoutOf(members, peer_port)) {
+      : Bench(LayoutOf(members, peer_port), options, std::move(buckets)) {}
+  // Self() must be one of its members.
+  Bench(ring::Layout layout, NodeOptions options, BucketTable buckets)
+      : layout_(std::move(layout)) {
     Random random(7);
     auto identity = storage::OpenIdentity(&engine_, {.cluster = "test", .node = Self()}, &random);
     EXPECT_TRUE(identity.has_value());

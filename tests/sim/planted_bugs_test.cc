@@ -59,7 +59,8 @@ INSTANTIATE_TEST_SUITE_P(
         Planted{PlantedBug::kCommitUnwritten, 45}, Planted{PlantedBug::kOutcomesUnread, 60},
         Planted{PlantedBug::kSessionForgotten, 100}, Planted{PlantedBug::kChunksUnnoticed, 100},
         Planted{PlantedBug::kReservedForEver, 700}, Planted{PlantedBug::kDigestsUnheard, 650},
-        Planted{PlantedBug::kMisfitAcked, 1200}, Planted{PlantedBug::kChecksUnheard, 850}),
+        Planted{PlantedBug::kMisfitAcked, 1200}, Planted{PlantedBug::kChecksUnheard, 850},
+        Planted{PlantedBug::kCoresAreMachines, 1700}),
     [](const auto& planted) {
       std::string name(kPlantedBugNames[static_cast<size_t>(planted.param.bug)]);
       std::erase(name, '-');
@@ -74,7 +75,7 @@ TEST(PlantedBugs, WhatIsNotThereIsNotFound) {
 
 TEST(PlantedBugs, NoneIsLeftOut) {
   // The list above has every bug that there is.
-  EXPECT_EQ(static_cast<size_t>(PlantedBug::kCount), 69u);
+  EXPECT_EQ(static_cast<size_t>(PlantedBug::kCount), 70u);
 }
 
 }  // namespace

@@ -36,10 +36,22 @@ TEST(Seeds, KeepEveryPromise) {
   }
 }
 
+TEST(Seeds, KeepEveryPromiseWhereMachinesHaveSeveralCores) {
+  size_t worlds = 0;
+  for (uint64_t seed = kPinnedSeedsMax + 1; worlds < 60; ++seed) {
+    if (DrawPlan({.seed = seed, .nodes = {}, .operations_per_second = {}}).machine_of.empty())
+      continue;
+    ++worlds;
+    ASSERT_EQ(RunSeed(seed).violation, "") << "eddy-sim --seed " << seed << " --trace";
+  }
+}
+
 TEST(Seeds, ThatBrokeOneOnce) {
   // A linearizable read was answered though too few of those could be reached who own the key by
   // the next layout, and was gone when that one came into force.
   EXPECT_EQ(RunSeed(3'401).violation, "");
+  // A layout that was spread over machines was dealt anew when one node took over from another.
+  EXPECT_EQ(RunSeed(1'754).violation, "");
 }
 
 TEST(Seeds, KeepEveryPromiseInClustersOfAnySize) {

@@ -283,7 +283,9 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                         MakeNumber(random),
                         MakeBytes(random, 0, 300),
                         MakeBytes(random, 0, 300),
-                        static_cast<uint8_t>(random->Between(1, 255))};
+                        static_cast<uint8_t>(random->Between(1, 255)),
+                        op % 2 == 0,
+                        op % 3 == 0};
     case 15:
       return LayoutBallot{op, MakeNumber(random), MakeBallot(random), MakeBytes(random, 0, 3000)};
     case 16:
