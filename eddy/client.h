@@ -324,7 +324,9 @@ class Client {
   // Reads the key and replaces what it has read by what `merge` makes of it; nullopt deletes the
   // key. Nobody's write is lost: one that comes in between stands beside this one, until the next
   // merge. So `merge` must give the same in whatever order it meets values. After kUnknownOutcome
-  // the write may be there: where merging twice does no harm, update again.
+  // the write may be there: where merging twice does no harm, update again. In a linearizable
+  // bucket a write in between, also one that creates or deletes the key, makes this kConflict:
+  // update again.
   Reply Update(std::string_view bucket, std::string_view key, const Merge& merge) {
     Reply read = Get(bucket, key);
     if (!read) return read;

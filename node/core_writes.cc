@@ -7,6 +7,7 @@
 #include "base/words.h"
 #include "node/core.h"
 #include "storage/record_codec.h"
+#include "storage/voted.h"
 #include "wire/context_token.h"
 #include "wire/expiry.h"
 
@@ -138,7 +139,11 @@ bool Node::Core::RecogniseRetry(OpContext& context, Coordination* retry, RecentW
 
 Result<lattice::CausalContext> Node::Core::DecodeSeen(const Coordination& coordination,
                                                       std::string_view token) const {
-  auto seen = wire::DecodeContextToken(token, coordination.bucket, coordination.client_key);
+  static_assert(wire::kNoValueMark.actor == storage::kReadMarkActor &&
+                wire::kNoValueMark.last == static_cast<uint64_t>(storage::ReadMark::kNoValue));
+  const auto decode =
+      coordination.one_order ? wire::DecodeMarkedContextToken : wire::DecodeContextToken;
+  auto seen = decode(token, coordination.bucket, coordination.client_key);
   if (seen && seen->LastOf(lease.actor()).last > lease.last_minted()) {
     return Fail(Code::kInvalidArgument,
                 "nothing written: the context claims writes that were never made; read the key and "
@@ -162,7 +167,9 @@ void Node::Core::BeginPut(OpContext& context, const BucketProperties& bucket,
   if (!action.context.empty() || coordination.conflict == Conflict::kSiblings) {
     auto decoded = DecodeSeen(coordination, action.context);
     if (!decoded) return refuse(decoded.error());
-    seen = std::move(*decoded);
+    // A mark alone has seen nothing, like no context at all.
+    if (!decoded->empty() || coordination.conflict == Conflict::kSiblings)
+      seen = std::move(*decoded);
   }
   const auto counter = lease.Mint();
   if (!counter) {

@@ -63,6 +63,7 @@ Cluster::Cluster(const RunOptions& options)
       checker_(&world_, plan_, keys_),
       edits_(plan_),
       registers_(plan_),
+      claims_(plan_),
       sessions_(plan_),
       transactions_(plan_),
       queue_(plan_, edits_.bucket(), edits_.calm()),
@@ -160,6 +161,11 @@ void Cluster::Answered(NodeIndex at, uint64_t ticket, wire::ClientReply reply) {
     if (!wrong.empty()) checker_.Fail(std::move(wrong));
     return;
   }
+  if (ClaimJudge::IsMine(ticket)) {
+    std::string wrong = claims_.Answered(ticket, reply);
+    if (!wrong.empty()) checker_.Fail(std::move(wrong));
+    return;
+  }
   if (SessionJudge::IsMine(ticket)) {
     std::string wrong = sessions_.Answered(ticket, reply);
     if (!wrong.empty()) checker_.Fail(std::move(wrong));
@@ -194,7 +200,8 @@ void Cluster::Reaped(NodeIndex at, std::string_view key, std::string_view tombst
   }
   const std::string own = storage::KeyWithoutChunk(key);
   const bool judged = edits_.Names(own) || locks_.Names(key) || registers_.Names(key) ||
-                      transactions_.Names(key) || own == queue_.key() || IsOfAnotherBucket(key);
+                      ClaimJudge::Names(key) || transactions_.Names(key) || own == queue_.key() ||
+                      IsOfAnotherBucket(key);
   if (!judged) {
     checker_.Reaped(key, tombstone);
   }

@@ -162,6 +162,11 @@ void Cluster::AskRegisters() {
     const NodeIndex node{static_cast<uint8_t>(random_.Below(plan_.nodes))};
     if (!Submit(node, ask.ticket, std::move(ask.request))) registers_.Refused(ask.ticket);
   }
+  for (uint64_t left = plan_.claims ? random_.Below(8) : 0; left > 0; --left) {
+    ClaimJudge::Ask ask = claims_.Draw(world_.now);
+    const NodeIndex node{static_cast<uint8_t>(random_.Below(plan_.nodes))};
+    Submit(node, ask.ticket, std::move(ask.request));
+  }
 }
 
 void Cluster::AskTransactions() {

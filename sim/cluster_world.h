@@ -14,6 +14,7 @@
 
 #include "ring/layout.h"
 #include "sim/checker.h"
+#include "sim/claim_judge.h"
 #include "sim/cluster.h"
 #include "sim/edit_judge.h"
 #include "sim/faults.h"
@@ -168,6 +169,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   SettingsJudge settings_;
   EditJudge edits_;
   RegisterJudge registers_;
+  ClaimJudge claims_;
   SessionJudge sessions_;
   TransactionJudge transactions_;
   QueueJudge queue_;

@@ -18,6 +18,8 @@ constexpr auto kCatchingSeeds = std::to_array<std::pair<PlantedBug, uint64_t>>({
     {PlantedBug::kDigestsUnheard, 212},
     {PlantedBug::kChecksUnheard, 283},
     {PlantedBug::kCoresAreMachines, 1603},
+    {PlantedBug::kAbsentIsBlind, 1604},
+    {PlantedBug::kDeleteUnnoticed, 1604},
 });
 
 Mutant RunMutant(PlantedBug bug, uint64_t seed) {

@@ -343,6 +343,7 @@ Plan DrawPlan(const PlanOptions& options) {
   DrawReplicaChanges(Random(options.seed ^ 0x7265706c), &plan);
   plan.edits = Random(options.seed ^ 0x65646974).Chance(1, 3);
   plan.registers = Random(options.seed ^ 0x72656773).Chance(1, 3);
+  plan.claims = plan.registers && options.seed > kPinnedSeedsMax && options.seed % 2 == 0;
   plan.transactions = Random(options.seed ^ 0x74786e73).Chance(1, 3);
   plan.queue = Random(options.seed ^ 0x776f726b).Chance(1, 4);
   for (size_t kind = 0; kind < kFaults; ++kind) {
@@ -399,6 +400,7 @@ std::string DescribePlan(const Plan& plan) {
   if (plan.replicas_change) text += "buckets get other numbers of replicas\n";
   if (plan.edits) text += "clients count and collect\n";
   if (plan.registers) text += "clients use a linearizable bucket\n";
+  if (plan.claims) text += "clients race for keys that come and go\n";
   if (plan.sessions) text += "clients have sessions\n";
   if (plan.transactions) text += "clients use transactions\n";
   if (plan.queue) text += "clients wait for work\n";

@@ -159,6 +159,7 @@ struct Plan {
   bool replicas_change = false;                // and with them how many replicas buckets have
   bool edits = false;                          // clients count and collect, too (sim/edit_judge.h)
   bool registers = false;     // and use a linearizable bucket (sim/register_judge.h)
+  bool claims = false;        // and race for its keys, which come and go (sim/claim_judge.h)
   bool sessions = false;      // and sessions (sim/session_judge.h)
   bool transactions = false;  // and several of its keys at once (sim/transaction_judge.h)
   bool queue = false;         // and wait for work (sim/queue_judge.h)

@@ -82,6 +82,8 @@ enum class PlantedBug : uint8_t {
   kMisfitAcked,       // a patch of another record than is here is acknowledged
   kChecksUnheard,     // who is asked for a digest again before it answers is taken to say the same
   kCoresAreMachines,  // each core of a machine counts as a machine, for quorums and for votes
+  kAbsentIsBlind,     // the context of an absent key is no condition in a linearizable bucket
+  kDeleteUnnoticed,   // nor does a write with the context of a value notice that the value has gone
   kCount
 };
 
@@ -155,6 +157,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "digests-unheard",
                         "misfit-acked",
                         "checks-unheard",
-                        "cores-are-machines"};
+                        "cores-are-machines",
+                        "absent-is-blind",
+                        "delete-unnoticed"};
 
 }  // namespace eddy::sim

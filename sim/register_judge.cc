@@ -83,7 +83,7 @@ RegisterJudge::Ask RegisterJudge::Draw(VirtualTime now) {
           wire::EditAction{.words = PackWords(std::vector<std::string_view>{"INCRBY", "1"})};
       break;
     case 2:
-      if (!number.context.empty()) {
+      if (number.read > 0) {
         asked.kind = Kind::kReplace;
         asked.writes = number.read + 1;
         ask.request.action =

@@ -124,6 +124,18 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
     case PlantedBug::kOutcomesUnread:
       if (auto* edit = std::get_if<storage::EditVerb>(&verb->action)) edit->request.reset();
       return true;
+    case PlantedBug::kAbsentIsBlind:
+    case PlantedBug::kDeleteUnnoticed:
+      if (auto* edit = std::get_if<storage::EditVerb>(&verb->action); edit && edit->seen) {
+        const bool saw_value =
+            *edit->seen == storage::WithReadMark(*edit->seen, storage::ReadMark::kValue);
+        if (setting_.bug == PlantedBug::kAbsentIsBlind) {
+          if (!saw_value) edit->seen.reset();
+        } else if (saw_value) {
+          edit->seen = storage::WithReadMark(*edit->seen, storage::ReadMark::kNoValue);
+        }
+      }
+      return true;
     case PlantedBug::kPutSeesAll:
       if (put != nullptr) put->seen.reset();
       return true;

@@ -282,9 +282,9 @@ Result<std::string> ApplyVotedEdit(EditVerb* edit, std::string_view stored,
     was_done = *known;
   }
   if (edit->seen.has_value() && !was_done) {
-    const Result<Record> there = DecodeOutline(before.record);
-    if (!there.has_value()) return std::unexpected(there.error());
-    if (!ReplacesAll(*edit->seen, {}, *there)) {
+    const Result<bool> as_read = IsAsRead(*edit->seen, before.record, edit->terms.now);
+    if (!as_read.has_value()) return std::unexpected(as_read.error());
+    if (!*as_read) {
       // An owner that has not been heard may hold what the first try made, and bring it back.
       if (edit->request.has_value() && edit->request->repeated) {
         return Fail(Code::kUnknownOutcome,

@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "storage/record_codec.h"
+#include "types/elements.h"
 
 namespace eddy::storage {
 
@@ -103,6 +104,15 @@ bool HoldsValues(std::string_view record) {
   return decoded && !decoded->siblings().empty();
 }
 
+// Enough of a record to say what it shows.
+Result<lattice::Record> DecodeShown(std::string_view record) {
+  return HasFields(record) ? DecodeRecord(record) : DecodeOutline(record);
+}
+
+bool ShowsValue(const lattice::Record& record, WallTime now) {
+  return types::Elements(record, now).type() != types::Type::kNone;
+}
+
 }  // namespace
 
 Result<std::string> JoinVoted(std::string_view a, std::string_view b) {
@@ -124,6 +134,38 @@ Result<std::string> JoinVoted(std::string_view a, std::string_view b) {
 bool HasVotedFor(const Voted& theirs, const Voted& ours) {
   return IsSettled(ours) && theirs.accepted.round == ours.accepted.round &&
          theirs.accepted <= ours.accepted;
+}
+
+lattice::CausalContext WithReadMark(const lattice::CausalContext& seen, ReadMark mark) {
+  lattice::CausalContext marked;
+  const auto counter = static_cast<uint64_t>(mark);
+  marked.Add({kReadMarkActor, counter - 1, counter});
+  for (const lattice::Interval& interval : seen.intervals()) {
+    if (interval.actor != kReadMarkActor) marked.Add(interval);
+  }
+  return marked;
+}
+
+Result<lattice::CausalContext> MarkedContextOf(std::string_view record, WallTime now) {
+  const Result<lattice::Record> there = DecodeShown(record);
+  if (!there) return std::unexpected(there.error());
+  return WithReadMark(there->context(),
+                      ShowsValue(*there, now) ? ReadMark::kValue : ReadMark::kAbsent);
+}
+
+Result<bool> IsAsRead(const lattice::CausalContext& seen, std::string_view record, WallTime now) {
+  const Result<lattice::Record> there = DecodeShown(record);
+  if (!there) return std::unexpected(there.error());
+  const auto is_marked = [&](ReadMark mark) {
+    return seen.Covers(lattice::Dot{kReadMarkActor, static_cast<uint64_t>(mark)});
+  };
+  if (is_marked(ReadMark::kAbsent)) {
+    return seen.Covers(WithReadMark(there->context(), ReadMark::kAbsent));
+  }
+  const bool all_seen = std::ranges::all_of(
+      there->siblings(), [&](const lattice::Sibling& sibling) { return seen.Covers(sibling.dot); });
+  if (is_marked(ReadMark::kNoValue)) return all_seen || !ShowsValue(*there, now);
+  return all_seen && (!is_marked(ReadMark::kValue) || ShowsValue(*there, now));
 }
 
 }  // namespace eddy::storage

@@ -19,7 +19,10 @@
 #include <string>
 #include <string_view>
 
+#include "base/ids.h"
 #include "base/status.h"
+#include "base/time.h"
+#include "lattice/causal_context.h"
 #include "lattice/record.h"
 #include "lattice/round.h"
 
@@ -69,5 +72,27 @@ inline bool IsSettled(const Voted& voted) { return voted.accepted.round == voted
 // Whether an owner that has come to hold `ours` has voted for `theirs`: for that very change, or
 // for one that builds on it, as those of one round do.
 bool HasVotedFor(const Voted& theirs, const Voted& ours);
+
+// In a linearizable bucket the context of a read is the condition of the write that passes it. Its
+// dots cannot say all of that: a key that was never written, or was reaped, has none, and a delete
+// or an expiry adds none. So the context has one more dot, of this actor, whose counter says what
+// the read has shown. An older version takes that dot for a write which it has not seen, and so
+// still refuses to replace a value that the reader has not seen.
+inline constexpr ActorId kReadMarkActor{.high = 0x7265616400000000, .low = 0};
+enum class ReadMark : uint8_t {
+  // No value, by a reader that does not know the key's past, such as a program's own replica.
+  kNoValue = 1,
+  kAbsent = 2,  // no value, and the context covers every write that the key remembers
+  kValue = 3,
+};
+
+// `seen` with this mark and no other.
+lattice::CausalContext WithReadMark(const lattice::CausalContext& seen, ReadMark mark);
+// The context of a reader of the encoded record at that time, marked.
+[[nodiscard]] Result<lattice::CausalContext> MarkedContextOf(std::string_view record, WallTime now);
+// Whether the encoded record is, at that time, as it was for the reader with this context. Of a
+// context without a mark: whether the record has no value that the reader has not seen.
+[[nodiscard]] Result<bool> IsAsRead(const lattice::CausalContext& seen, std::string_view record,
+                                    WallTime now);
 
 }  // namespace eddy::storage

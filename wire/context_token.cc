@@ -1,5 +1,7 @@
 #include "wire/context_token.h"
 
+#include <algorithm>
+
 #include "base/base64.h"
 #include "base/bytes.h"
 #include "base/hash.h"
@@ -17,6 +19,8 @@ uint64_t Checksum(std::string_view bytes, std::string_view bucket, std::string_v
   return Hash64(bytes, Hash64(key, Hash64(bucket)));
 }
 
+bool IsOfWrites(const lattice::Interval& interval) { return interval.actor != kNoValueMark.actor; }
+
 }  // namespace
 
 std::string EncodeContextToken(const lattice::CausalContext& context, std::string_view bucket,
@@ -32,6 +36,18 @@ std::string EncodeContextToken(const lattice::CausalContext& context, std::strin
 
 Result<lattice::CausalContext> DecodeContextToken(std::string_view token, std::string_view bucket,
                                                   std::string_view key) {
+  auto context = DecodeMarkedContextToken(token, bucket, key);
+  if (!context || std::ranges::all_of(context->intervals(), IsOfWrites)) return context;
+  lattice::CausalContext writes;
+  for (const lattice::Interval& interval : context->intervals()) {
+    if (IsOfWrites(interval)) writes.Add(interval);
+  }
+  return writes;
+}
+
+Result<lattice::CausalContext> DecodeMarkedContextToken(std::string_view token,
+                                                        std::string_view bucket,
+                                                        std::string_view key) {
   if (token.empty()) return lattice::CausalContext{};
   if (token.size() > kContextTokenBytesMax) {
     return Fail(Code::kInvalidArgument,
@@ -57,6 +73,13 @@ Result<lattice::CausalContext> DecodeContextToken(std::string_view token, std::s
   auto context = lattice::CausalContext::ReadFrom(&reader);
   if (!context || !reader.AtEnd() || context->empty()) return damaged();
   return context;
+}
+
+bool HasSeenWrites(std::string_view token) {
+  ByteReader reader(token);
+  if (reader.U8() != kVersion) return !token.empty();
+  const auto context = lattice::CausalContext::ReadFrom(&reader);
+  return !context || std::ranges::any_of(context->intervals(), IsOfWrites);
 }
 
 std::string ContextTokenToText(std::string_view token) { return EncodeBase64(token, Base64::kUrl); }

@@ -19,10 +19,22 @@ inline constexpr size_t kContextTokenBytesMax = 160 * 1024;
 // key). The empty context is the empty token.
 std::string EncodeContextToken(const lattice::CausalContext& context, std::string_view bucket,
                                std::string_view key);
-// kInvalidArgument, saying what to do, for a token that is damaged, of another key, or too long.
+// The writes that the token has seen. kInvalidArgument, saying what to do, for a token that is
+// damaged, of another key, or too long.
 [[nodiscard]] Result<lattice::CausalContext> DecodeContextToken(std::string_view token,
                                                                 std::string_view bucket,
                                                                 std::string_view key);
+// The same with the dot by which a linearizable bucket marks what a read has shown
+// (ReadMark, storage/voted.h). So there the token of an absent key is not empty.
+[[nodiscard]] Result<lattice::CausalContext> DecodeMarkedContextToken(std::string_view token,
+                                                                      std::string_view bucket,
+                                                                      std::string_view key);
+// The one mark that a client may set itself: it knows of no value of the key.
+inline constexpr lattice::Interval kNoValueMark{
+    .actor = {.high = 0x7265616400000000, .low = 0}, .after = 0, .last = 1};
+
+// Whether the token of a reply has seen any write: the key has a value, or remembers one.
+bool HasSeenWrites(std::string_view token);
 
 // The form for people and text protocols: base64url without padding.
 std::string ContextTokenToText(std::string_view token);

@@ -52,6 +52,7 @@ export class Client {
   /**
    * Replaces what is stored by what `merge` makes of it; undefined deletes the key. `merge` gets all values: none, one, or
    * several that were written at the same time. A write that comes in between is not lost: the next merge has it.
+   * In a linearizable bucket it makes this fail with the code "conflict", also if it creates or deletes the key: update again.
    */
   update(
     bucket: string,

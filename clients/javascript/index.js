@@ -165,7 +165,9 @@ class Client {
         try {
           const answer = await this.#askNode(node, method, path, data, headers, attemptMs);
           node.failures = node.downUntil = 0;
-          if (answer.status < 500) return answer;
+          // A conflict may be with what an earlier attempt of this write has stored.
+          if (maybeDone && answer.status === 409) once = true;
+          else if (answer.status < 500) return answer;
           failure = errorOf(answer);
           maybeDone ||= failure.code === "unknown-outcome";
         } catch (error) {
@@ -175,8 +177,8 @@ class Client {
           maybeDone ||= error.syscall !== "connect" && method !== "GET";
           failure = new EddyError("unavailable", `${node.address}: ${error.message} (is a node running there?)`);
         }
-        if (!WORTH_RETRYING.has(failure.code)) throw failure;
         if (maybeDone && once) throw unknown(failure);
+        if (!WORTH_RETRYING.has(failure.code)) throw failure;
       }
       if (Date.now() + pause >= deadline) throw maybeDone ? unknown(failure) : failure;
       await new Promise((resolve) => setTimeout(resolve, pause * (0.5 + Math.random() / 2)));

@@ -99,10 +99,12 @@ wire::ClientReply ReplicaStore::Show(std::string_view key, WallTime now) {
   Timestamp last = HybridClock().Tick(now);
   file_.Run("SELECT context FROM records WHERE key = ?1", {key},
             [&](Row row) { shown.context = row.Bytes(0); });
+  bool has_value = false;
   file_.Run(
       "SELECT * FROM siblings WHERE key = ?1 AND expires_ms > ?2",
       {key, now.time_since_epoch().count()}, [&](Row row) {
         const lattice::Dot dot = lattice::DotFromText(row.Bytes(1)).value_or(lattice::Dot());
+        has_value = true;
         if (replaced.Covers(dot)) return;
         shown.siblings.push_back({.dot = dot,
                                   .timestamp = {static_cast<uint64_t>(row.Number(2))},
@@ -110,6 +112,15 @@ wire::ClientReply ReplicaStore::Show(std::string_view key, WallTime now) {
                                   .value = row.Bytes(4)});
         last = std::max(last, shown.siblings.back().timestamp);
       });
+  if (own && own->sent && own->value && !has_value) {
+    shown.context = own->context;
+  } else if (!has_value) {
+    // In a linearizable bucket that is a condition: nobody has given the key a value since.
+    lattice::CausalContext seen = wire::DecodeContextToken(shown.context, held_.bucket, key)
+                                      .value_or(lattice::CausalContext());
+    seen.Add(wire::kNoValueMark);
+    shown.context = wire::EncodeContextToken(seen, held_.bucket, key);
+  }
   // The cluster will take it later than all of these.
   if (own && own->value)
     shown.siblings.push_back({.timestamp = {last.value + 1}, .value = *std::move(own->value)});
@@ -148,13 +159,13 @@ Result<std::string> ReplicaStore::Write(OwnWrite write) {
   if (value.size() > kValueBytesMax) {
     return Fail(Code::kTooLarge, fmt::format("a value has {} MiB at most", kValueBytesMax >> 20));
   }
-  auto seen = wire::DecodeContextToken(write.context, held_.bucket, write.key);
+  auto seen = wire::DecodeMarkedContextToken(write.context, held_.bucket, write.key);
   if (!seen) return std::unexpected(seen.error());
   const Status ok = Transact([&] {
     seen->Join(SeenBy(WriteOf(write.key), held_.bucket));
     write.context = wire::EncodeContextToken(*seen, held_.bucket, write.key);
     // The cluster would take a delete that has seen nothing for one of whatever is there.
-    if (!write.value && seen->empty())
+    if (!write.value && !wire::HasSeenWrites(write.context))
       return file_.Run("DELETE FROM writes WHERE key = ?1", {write.key});
     file_.Run("REPLACE INTO writes VALUES (?1, ?2, 0, ?3, ?4)",
               {write.key, write.context, int64_t{!write.value}, value});

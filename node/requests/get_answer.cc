@@ -85,9 +85,6 @@ void GetOp::AnswerJoin(OpContext& context) {
   reply.primaries = coordination_.placement.Fewest(HoldingPlaces(), &Placement::WriteSet::r);
   // Not joined with what it had seen before: that is in it, or nobody has it any more.
   if (coordination_.seen) reply.seen = lattice::Seen::Of(*join_).Encode();
-  const auto seen = [&](const lattice::CausalContext& all) {
-    reply.context = wire::EncodeContextToken(all, coordination_.bucket, coordination_.client_key);
-  };
   if (!action_.words.empty()) {
     // Another draw each time, and the same where all is the same.
     const auto time = static_cast<uint64_t>(context.now.monotonic.time_since_epoch().count());
@@ -112,15 +109,13 @@ void GetOp::AnswerJoin(OpContext& context) {
     // Whoever has seen one replaces one.
     const lattice::Dot dot = *action_.only;
     const auto sibling = std::ranges::find(join_->siblings(), dot, &lattice::Sibling::dot);
+    lattice::CausalContext one;
     if (sibling != join_->siblings().end() && !sibling->ExpiredAt(context.now.wall)) {
       show(*sibling);
-      lattice::CausalContext one;
       one.Add({dot.actor, dot.counter - 1, dot.counter});
-      seen(one);
     }
-    return Answer(context, coordination_.origin, std::move(reply));
+    return AnswerSeen(context, std::move(reply), one);
   }
-  seen(join_->context());
   if (coordination_.conflict == Conflict::kLastWriter && !action_.all_siblings) {
     if (const auto* winner = join_->LastWriter(context.now.wall)) show(*winner);
   } else {
@@ -128,6 +123,16 @@ void GetOp::AnswerJoin(OpContext& context) {
       if (!sibling.ExpiredAt(context.now.wall)) show(sibling);
     }
   }
+  AnswerSeen(context, std::move(reply), join_->context());
+}
+
+void GetOp::AnswerSeen(OpContext& context, wire::ClientReply&& reply,
+                       const lattice::CausalContext& seen) {
+  const auto token = [&](const lattice::CausalContext& of) {
+    return wire::EncodeContextToken(of, coordination_.bucket, coordination_.client_key);
+  };
+  const auto mark = reply.siblings.empty() ? storage::ReadMark::kAbsent : storage::ReadMark::kValue;
+  reply.context = coordination_.one_order ? token(storage::WithReadMark(seen, mark)) : token(seen);
   Answer(context, coordination_.origin, std::move(reply));
 }
 
@@ -148,10 +153,8 @@ void GetOp::AnswerParts(OpContext& context, wire::ClientReply&& reply) {
   // The last part says when all of it was written.
   const auto last = std::ranges::max_element(join_->siblings(), {}, &lattice::Sibling::timestamp);
   if (action_.only && (!is_there || *action_.only != last->dot)) {
-    return Answer(context, coordination_.origin, std::move(reply));
+    return AnswerSeen(context, std::move(reply), {});
   }
-  reply.context =
-      wire::EncodeContextToken(join_->context(), coordination_.bucket, coordination_.client_key);
   if (action_.record && action_.values) reply.result = storage::EncodeRecord(*join_);
   if (is_there) {
     context.clock.Observe(last->timestamp, context.now.wall);
@@ -163,7 +166,7 @@ void GetOp::AnswerParts(OpContext& context, wire::ClientReply&& reply) {
       shown.left_out_bytes = static_cast<uint32_t>(has_text ? key.text().size() : encoded_.size());
     }
   }
-  Answer(context, coordination_.origin, std::move(reply));
+  AnswerSeen(context, std::move(reply), join_->context());
 }
 
 void GetOp::AnswerWith(OpContext& context, Error error) {

@@ -162,6 +162,10 @@ class GetOp {
   bool LooksAtOnce() const;
   // Where the siblings are parts of one value: that, as a reader sees it.
   void AnswerParts(OpContext& context, wire::ClientReply&& reply);
+  // With what the reader has seen now. In a linearizable bucket that is marked by what the reply
+  // shows, so that it can be the condition of a write.
+  void AnswerSeen(OpContext& context, wire::ClientReply&& reply,
+                  const lattice::CausalContext& seen);
   void AnswerWith(OpContext& context, Error error);
   // Whether the first owner to answer knew what all do who have answered.
   void TellStaleness(OpContext& context) const;

@@ -10,6 +10,7 @@
 #include "node/requests/large_key.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
+#include "storage/voted.h"
 #include "wire/context_token.h"
 
 namespace eddy::node {
@@ -189,7 +190,7 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
   record_ = *std::move(result.record);
   if (is_edit_) shown_context_ = std::move(result.reply);
   if (coordination_.shows_context) {
-    shown_context_ = wire::EncodeContextToken(storage::DecodeOutline(record_)->context(),
+    shown_context_ = wire::EncodeContextToken(*storage::MarkedContextOf(record_, context.now.wall),
                                               coordination_.bucket, coordination_.client_key);
   }
   // The command has found nothing, and left nothing: there is nothing that others could hold.

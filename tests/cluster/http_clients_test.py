@@ -97,6 +97,30 @@ class HttpClientsTest(unittest.TestCase):
         package = run("npm", "pack", sources, cwd=self.folder).split()[-1]
         return run("npm", "install", "--offline", "--no-audit", "--no-fund", "./" + package, cwd=self.folder)
 
+    def test_the_first_update_of_a_linearizable_key_is_not_lost(self):
+        self.assertEqual(self.cluster.nodes[0].ctl("bucket", "create", "bank", "consistency=linearizable").returncode, harness.OK)
+        for node in self.cluster.nodes:
+            harness.wait_until(lambda node=node: b"bank" in node.ctl("bucket", "list").stdout, "the bucket")
+        eddy = self.install_for_python()
+        with eddy.Client(self.nodes) as client:
+            def after_another(_):
+                client.update("bank", "ann", lambda _: "100")
+                return "1"
+
+            with self.assertRaises(eddy.EddyError) as refused:
+                client.update("bank", "ann", after_another)
+            self.assertEqual((refused.exception.code, client.get("bank", "ann").value), ("conflict", b"100"))
+        if shutil.which("node"):
+            script = """
+                const client = new (require(process.argv[1]).Client)(process.argv[2]);
+                (async () => {
+                  const { context } = await client.get("bank", "bob");
+                  await client.update("bank", "bob", () => "100");
+                  console.log(await client.put("bank", "bob", "1", { context }).catch((error) => error.code));
+                  client.close();
+                })();"""
+            self.assertEqual(run("node", "-e", script, os.path.join(ROOT, "clients", "javascript"), self.nodes[0]), "conflict\n")
+
     def test_the_client_for_javascript(self):
         self.install_for_javascript()
         program = shutil.copy(os.path.join(ROOT, "tests", "cluster", "http_client.mjs"), self.folder)

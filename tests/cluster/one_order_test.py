@@ -95,6 +95,44 @@ class OneOrderTest(unittest.TestCase):
             with self.assertRaisesRegex(harness.RespError, "leave r, w"):
                 door.ask("EDDY.PUT", "exact", "k", "3", "W", "1")
 
+    def test_the_context_of_an_absent_key_is_a_condition(self):
+        one, two = self.client(self.n1), self.client(self.n2)
+
+        def read(client, key):
+            return client.execute_command("EDDY.GET", "exact", key)
+
+        def put(client, key, value, context, *more):
+            return client.execute_command("EDDY.PUT", "exact", key, value, "CONTEXT", context, *more)
+
+        def assert_refused(*words):
+            with self.assertRaisesRegex(redis.ResponseError, "changed since it was read"):
+                two.execute_command(*words)
+
+        for key in ("deleted", "expired"):
+            one.execute_command("EDDY.PUT", "exact", key, "old", *(("PX", 1) if key == "expired" else ()))
+        one.execute_command("EDDY.DEL", "exact", "deleted")
+        for key in ("new", "deleted", "expired"):
+            harness.wait_until(lambda key=key: read(one, key)[1] == [], "the key to be absent")
+            first, second = read(one, key)[0], read(two, key)[0]
+            written = put(one, key, "100", first)
+            assert_refused("EDDY.PUT", "exact", key, "1", "CONTEXT", second)
+            assert_refused("EDDY.DEL", "exact", key, "CONTEXT", second)
+            self.assertEqual(read(two, key)[1], [b"100"])
+
+            # A delete is a change too, for readers of the value and for earlier readers of its absence.
+            one.execute_command("EDDY.DEL", "exact", key, "CONTEXT", written)
+            assert_refused("EDDY.PUT", "exact", key, "101", "CONTEXT", written)
+            assert_refused("EDDY.DEL", "exact", key, "CONTEXT", written)
+            assert_refused("EDDY.PUT", "exact", key, "1", "CONTEXT", second)
+            put(two, key, "again", read(two, key)[0])
+            one.execute_command("EDDY.PUT", "exact", key, "without a context")
+            self.assertEqual(read(two, key)[1], [b"without a context"])
+
+        lease = put(one, "lease", "mine", read(one, "lease")[0], "PX", 500)
+        harness.wait_until(lambda: read(one, "lease")[1] == [], "the lease to expire")
+        put(one, "lease", "theirs", read(one, "lease")[0], "PX", 1)
+        assert_refused("EDDY.PUT", "exact", "lease", "still mine", "CONTEXT", lease)
+
     def test_a_bucket_stays_as_it_was_made(self):
         self.client(self.n1).incr("there")
         refused = self.ask(self.n2, "bucket", "set", "redis:5", "consistency=eventual", code=USAGE)

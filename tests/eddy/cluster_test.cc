@@ -149,6 +149,30 @@ TEST_F(Library, AWriteThatIsRefusedWaitsAndHoldsUpNoOther) {
   EXPECT_EQ(TextsOf(device.Keys()), (Texts{"own/a", "own/b"}));
 }
 
+TEST_F(Library, TheFirstUpdateOfALinearizableKeyIsNotLost) {
+  const auto deposit = [](const Values&) { return "100"; };
+  const Reply late = client_.Update("bank", "first/a", [&](const Values&) {
+    EXPECT_TRUE(client_.Update("bank", "first/a", deposit));
+    return "1";
+  });
+  EXPECT_EQ(late.code(), ErrorCode::kConflict);
+
+  // A replica cannot tell a key that was deleted from one that never was.
+  ASSERT_TRUE(client_.Put("bank", "first/deleted", "old"));
+  ASSERT_TRUE(client_.Delete("bank", "first/deleted"));
+  Replica device({.path = "", .bucket = "bank", .prefix = "first/"});
+  Sync(device);
+  for (const char* key : {"first/b", "first/deleted"}) {
+    ASSERT_TRUE(device.Update(key, [](const Values&) { return "1"; }));
+  }
+  ASSERT_TRUE(client_.Update("bank", "first/b", deposit));
+  const Reply refused = device.Sync(client_);
+  EXPECT_EQ(refused.code(), ErrorCode::kConflict);
+  EXPECT_EQ(refused.key(), "first/b");
+  EXPECT_EQ(TextsOf(client_.Get("bank", "first/b")), Texts{"100"});
+  EXPECT_EQ(TextsOf(client_.Get("bank", "first/deleted")), Texts{"1"});
+}
+
 TEST_F(Library, AReplicaSaysWhatIsWrongWithItsFile) {
   const TempDir folder;
   const std::string path = folder / "replica";

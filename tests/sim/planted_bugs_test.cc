@@ -60,7 +60,8 @@ INSTANTIATE_TEST_SUITE_P(
         Planted{PlantedBug::kSessionForgotten, 100}, Planted{PlantedBug::kChunksUnnoticed, 100},
         Planted{PlantedBug::kReservedForEver, 700}, Planted{PlantedBug::kDigestsUnheard, 650},
         Planted{PlantedBug::kMisfitAcked, 1200}, Planted{PlantedBug::kChecksUnheard, 850},
-        Planted{PlantedBug::kCoresAreMachines, 1700}),
+        Planted{PlantedBug::kCoresAreMachines, 1700}, Planted{PlantedBug::kAbsentIsBlind, 1700},
+        Planted{PlantedBug::kDeleteUnnoticed, 1700}),
     [](const auto& planted) {
       std::string name(kPlantedBugNames[static_cast<size_t>(planted.param.bug)]);
       std::erase(name, '-');
@@ -75,7 +76,7 @@ TEST(PlantedBugs, WhatIsNotThereIsNotFound) {
 
 TEST(PlantedBugs, NoneIsLeftOut) {
   // The list above has every bug that there is.
-  EXPECT_EQ(static_cast<size_t>(PlantedBug::kCount), 70u);
+  EXPECT_EQ(static_cast<size_t>(PlantedBug::kCount), 72u);
 }
 
 }  // namespace

@@ -36,11 +36,11 @@ TEST(Seeds, KeepEveryPromise) {
   }
 }
 
-TEST(Seeds, KeepEveryPromiseWhereMachinesHaveSeveralCores) {
+TEST(Seeds, KeepEveryPromiseWithSeveralCoresAndWithKeysThatComeAndGo) {
   size_t worlds = 0;
-  for (uint64_t seed = kPinnedSeedsMax + 1; worlds < 60; ++seed) {
-    if (DrawPlan({.seed = seed, .nodes = {}, .operations_per_second = {}}).machine_of.empty())
-      continue;
+  for (uint64_t seed = kPinnedSeedsMax + 1; worlds < 100; ++seed) {
+    const Plan plan = DrawPlan({.seed = seed, .nodes = {}, .operations_per_second = {}});
+    if (plan.machine_of.empty() && !plan.claims) continue;
     ++worlds;
     ASSERT_EQ(RunSeed(seed).violation, "") << "eddy-sim --seed " << seed << " --trace";
   }

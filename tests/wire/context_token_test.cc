@@ -117,5 +117,20 @@ TEST(ContextToken, RefusesTextThatIsNotItsOwn) {
   }
 }
 
+TEST(ContextToken, AMarkMakesATokenAndIsNoWrite) {
+  lattice::CausalContext writes;
+  lattice::CausalContext marked;
+  marked.Add(kNoValueMark);
+  for (const bool has_writes : {false, true}) {
+    if (has_writes) writes.Add({ActorId{1, 2}, 0, 3});
+    marked.Join(writes);
+    const std::string token = EncodeContextToken(marked, "b", "k");
+    EXPECT_EQ(DecodeMarkedContextToken(token, "b", "k"), marked);
+    EXPECT_EQ(DecodeContextToken(token, "b", "k"), writes);
+    EXPECT_EQ(HasSeenWrites(token), has_writes);
+  }
+  EXPECT_FALSE(HasSeenWrites(""));
+}
+
 }  // namespace
 }  // namespace eddy::wire

@@ -225,7 +225,8 @@ class Client:
         """Replaces what is stored by what `merge` makes of it; None deletes the key.
 
         `merge` gets all values: none, one, or several that were written at the same time. A write that comes in between
-        is not lost: it stands beside this one, until the next merge."""
+        is not lost: it stands beside this one, until the next merge. In a linearizable bucket it makes this an EddyError
+        with the code "conflict", also if it creates or deletes the key: update again."""
         entry = self.get(bucket, key)
         merged = merge(entry.values)
         if merged is None:
@@ -298,6 +299,9 @@ class Client:
                     failure = EddyError("unavailable", "%s (is a node running there?)" % lost)
                 else:
                     node.worked()
+                    if maybe_done and answer.status == 409:
+                        # The conflict may be with what an earlier attempt of this write has stored.
+                        raise _unknown(_error_of(answer))
                     if answer.status < 500:
                         return answer
                     failure = _error_of(answer)
