@@ -59,6 +59,9 @@ class Follower {
   // From which another follower goes on, at any node and any time.
   const std::string& position() const { return options_.since; }
 
+  // Another one with the same nodes and keys that goes on from position(), and shares nothing.
+  Follower Resumed() const { return {access_, options_}; }
+
   // Whether the same would come of trying again.
   static bool IsFinal(const Error& error);
 

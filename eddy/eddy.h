@@ -14,6 +14,12 @@
 // Any number of threads may use one client at a time; every other object belongs to one thread.
 // Every function takes what an earlier one has returned, whatever its error was: errors show in the
 // reply. Memory that runs out ends the process.
+//
+// After fork, parent and child may both go on with a client, a follower, a session or a
+// transaction: the child gets its own thread, connections and request ids at its first call.
+// Requests that were under way are answered in the parent alone. A replica stays with the process
+// that opened it, and refuses the child's calls. A child that was forked inside a callback must not
+// return from it.
 #pragma once
 
 #include <stddef.h>

@@ -9,6 +9,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/check.h"
 #include "eddy/eddy.h"
 
 namespace eddy::library {
@@ -52,12 +53,7 @@ using eddy::library::MakeConditionalReply;
 using eddy::library::MakeReply;
 
 eddy_client::eddy_client(eddy_options options)
-    : in_flight_max_(options.in_flight_max),
-      wrong_(options.wrong),
-      options_(options.client),
-      wakes_(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) {
-  if (wakes_ < 0)
-    wrong_ = Error{Code::kIo, "the process has no file descriptor left: raise ulimit -n"};
+    : in_flight_max_(options.in_flight_max), wrong_(options.wrong), options_(options.client) {
   if (!wrong_ && options.tls) {
     auto loaded = eddy::tls::Context::Load(options.tls_files, eddy::tls::Trust::kServer);
     if (loaded) {
@@ -67,6 +63,20 @@ eddy_client::eddy_client(eddy_options options)
     }
   }
   options_.tls = tls_.get();
+  StartThread();
+}
+
+eddy_client::eddy_client(const eddy_client* inherited)
+    : in_flight_max_(inherited->in_flight_max_),
+      wrong_(inherited->wrong_),
+      options_(inherited->options_) {
+  StartThread();
+}
+
+void eddy_client::StartThread() {
+  wakes_ = ::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+  if (wakes_ < 0)
+    wrong_ = Error{Code::kIo, "the process has no file descriptor left: raise ulimit -n"};
   client_.emplace(eddy::library::WithoutWindow(options_));
   // Signals are the program's affair, and a thread inherits which ones it takes.
   sigset_t all;
@@ -81,7 +91,27 @@ eddy_client::~eddy_client() {
   if (wakes_ >= 0) ::close(wakes_);
 }
 
+eddy_client* eddy_client::Latest() {
+  eddy_client* latest = this;
+  while (eddy_client* const next = latest->successor_.load()) latest = next;
+  return latest;
+}
+
+eddy_client& eddy_client::OfThisProcess() {
+  eddy_client* const latest = Latest();
+  if (latest->process_ == ::getpid()) return *latest;
+  auto* const made = new eddy_client(latest);
+  eddy_client* other = nullptr;
+  if (latest->successor_.compare_exchange_strong(other, made)) return *made;
+  // Another thread of this process was quicker.
+  Close(made);
+  return *other;
+}
+
 void eddy_client::Close(eddy_client* client) {
+  // A client of an earlier process is left as it is: its thread may have been changing it.
+  client = client->Latest();
+  if (client->process_ != ::getpid()) return;
   {
     const std::lock_guard lock(client->mutex_);
     client->closing_ = true;
@@ -185,6 +215,8 @@ bool eddy_client::TakeWaiting(std::vector<Call>* calls) {
 
 void eddy_client::Finish(Call& call, std::unique_ptr<eddy_reply> reply) {
   call.done(std::move(reply));
+  // A child that was forked in the callback would go on to read its parent's answers.
+  CHECK(process_ == ::getpid());
   bool last;
   {
     const std::lock_guard lock(mutex_);
@@ -272,14 +304,14 @@ void eddy_close(eddy_client* client) {
   if (client != nullptr) eddy_client::Close(client);
 }
 
-void eddy_drain(eddy_client* client) { client->Drain(); }
+void eddy_drain(eddy_client* client) { client->OfThisProcess().Drain(); }
 
 eddy_reply* eddy_execute(eddy_client* client, eddy_request* request) {
-  return client->Execute(std::unique_ptr<eddy_request>(request)).release();
+  return client->OfThisProcess().Execute(std::unique_ptr<eddy_request>(request)).release();
 }
 
 void eddy_submit(eddy_client* client, eddy_request* request,
                  void (*done)(void* argument, eddy_reply* reply), void* argument) {
-  client->Submit(std::unique_ptr<eddy_request>(request),
-                 [done, argument](auto reply) { done(argument, reply.release()); });
+  client->OfThisProcess().Submit(std::unique_ptr<eddy_request>(request),
+                                 [done, argument](auto reply) { done(argument, reply.release()); });
 }

@@ -5,8 +5,15 @@
 // Submit takes a call when there is room and wakes the thread. How many are under way at once is
 // bounded, those that wait included; a callback's own are let through, since their thread is the
 // one that makes room.
+//
+// A forked child has no such thread, and must touch neither the locks nor the sockets and request
+// ids of its parent. So its first call makes a successor of the client, which serves that process.
 #pragma once
 
+#include <sys/types.h>
+#include <unistd.h>
+
+#include <atomic>
 #include <condition_variable>
 #include <functional>
 #include <memory>
@@ -34,6 +41,9 @@ struct eddy_client {
   eddy_client(const eddy_client&) = delete;
   eddy_client& operator=(const eddy_client&) = delete;
 
+  // The client that serves the calling process. Submit, Execute and Drain are for that one only.
+  eddy_client& OfThisProcess();
+
   // `done` is called once, on the client's thread.
   void Submit(std::unique_ptr<eddy_request> request, Done done);
   std::unique_ptr<eddy_reply> Execute(std::unique_ptr<eddy_request> request);
@@ -51,6 +61,12 @@ struct eddy_client {
     size_t bytes = 0;
   };
 
+  // With the options of a client of an earlier process, whose TLS context it borrows.
+  explicit eddy_client(const eddy_client* inherited);
+
+  void StartThread();
+  // This client, or the last of its successors.
+  eddy_client* Latest();
   void Run();
   // Takes what waits; false: nothing does, and nothing will.
   bool TakeWaiting(std::vector<Call>* calls);
@@ -61,11 +77,13 @@ struct eddy_client {
   void Wake();
   bool IsOwnThread() const { return std::this_thread::get_id() == thread_.get_id(); }
 
+  const pid_t process_ = ::getpid();
+  std::atomic<eddy_client*> successor_ = nullptr;  // set in a forked child only
   const size_t in_flight_max_;
   std::optional<eddy::Error> wrong_;  // with the options: the answer to all calls
   std::unique_ptr<eddy::tls::Context> tls_;
   eddy::client::ClientOptions options_;
-  int wakes_;  // an eventfd
+  int wakes_ = -1;  // an eventfd
 
   std::mutex mutex_;
   std::condition_variable changed_;

@@ -1,6 +1,9 @@
 // client::Follower for programs. It has connections of its own, and works on the caller's thread.
 #include "client/follower.h"
 
+#include <sys/types.h>
+#include <unistd.h>
+
 #include <utility>
 
 #include "eddy/library/client.h"
@@ -32,6 +35,7 @@ using eddy::library::MakeReply;
 
 struct eddy_follower {
   eddy::Result<eddy::client::Follower> changes;
+  pid_t process = ::getpid();  // whose connections these are
 };
 
 eddy_follower* eddy_follow(eddy_client* client, eddy_text bucket, eddy_text prefix,
@@ -46,6 +50,10 @@ void eddy_follower_free(eddy_follower* follower) { delete follower; }
 
 eddy_reply* eddy_follower_next(eddy_follower* follower, int64_t wait_ms) {
   if (!follower->changes) return MakeReply(follower->changes.error()).release();
+  if (const pid_t process = ::getpid(); std::exchange(follower->process, process) != process) {
+    // Closing the inherited sockets sends nothing, so the parent goes on with them.
+    follower->changes = follower->changes->Resumed();
+  }
   auto change = follower->changes->Next(std::chrono::milliseconds(wait_ms));
   if (!change) return MakeReply(change.error()).release();
   const int event = eddy::library::EventOf(*change);

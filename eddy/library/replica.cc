@@ -148,7 +148,9 @@ eddy_replica* eddy_replica_open(const char* path, eddy_text bucket, eddy_text pr
   return new eddy_replica{{Copy(eddy_str(path)), Copy(bucket), Copy(prefix)}};
 }
 
-void eddy_replica_close(eddy_replica* replica) { delete replica; }
+void eddy_replica_close(eddy_replica* replica) {
+  if (replica != nullptr && !replica->store.IsInherited()) delete replica;
+}
 
 eddy_reply* eddy_replica_get(eddy_replica* replica, eddy_text key) {
   auto shown = replica->store.Get(View(key), DeviceTime());

@@ -80,6 +80,15 @@ Status ReplicaStore::Open(const std::string& path) {
   return read ? fits : read;
 }
 
+Status ReplicaStore::Transact(const std::function<void()>& work) {
+  if (IsInherited()) {
+    return Fail(Code::kInvalidArgument,
+                "this replica was opened before a fork and belongs to the parent process: open a "
+                "replica after the fork, with a path of its own");
+  }
+  return opened_ ? file_.Transact(work) : opened_;
+}
+
 Status ReplicaStore::CheckHeld(std::string_view key) const {
   if (key.starts_with(held_.prefix)) return CheckKey(held_.bucket, key);
   return Fail(Code::kInvalidArgument,

@@ -7,6 +7,9 @@
 // call is one transaction. It knows no network, and no clock. One thread at a time.
 #pragma once
 
+#include <sys/types.h>
+#include <unistd.h>
+
 #include <cstddef>
 #include <optional>
 #include <span>
@@ -36,6 +39,9 @@ class ReplicaStore {
   // Bucket, prefix, and the position up to which changes were taken.
   const client::FollowerOptions& held() const { return held_; }
 
+  // By a forked child, which must neither use the file nor close it: SQLite forbids both.
+  bool IsInherited() const { return process_ != ::getpid(); }
+
   [[nodiscard]] Result<wire::ClientReply> Get(std::string_view key, WallTime now);
   [[nodiscard]] Result<std::vector<std::string>> Keys(std::string after, size_t most, WallTime now);
   // Returns the context of all that it replaces.
@@ -50,14 +56,13 @@ class ReplicaStore {
 
  private:
   Status Open(const std::string& path);
-  Status Transact(const std::function<void()>& work) {
-    return opened_ ? file_.Transact(work) : opened_;
-  }
+  Status Transact(const std::function<void()>& work);
   Status CheckHeld(std::string_view key) const;
   std::optional<OwnWrite> WriteOf(std::string_view key);
   wire::ClientReply Show(std::string_view key, WallTime now);
   void TakeKey(const client::Change& change);
 
+  const pid_t process_ = ::getpid();
   Sqlite file_;
   client::FollowerOptions held_;
   Status opened_;

@@ -19,7 +19,7 @@ eddy_transaction* eddy_transaction_new(eddy_client* client) {
   return new eddy_transaction{
       eddy::client::Transaction([client](eddy::wire::ClientRequest request) {
         auto made = std::make_unique<eddy_request>(eddy_request{.request = std::move(request)});
-        return std::move(client->Execute(std::move(made))->reply);
+        return std::move(client->OfThisProcess().Execute(std::move(made))->reply);
       })};
 }
 

@@ -121,6 +121,29 @@ class HttpClientsTest(unittest.TestCase):
                 })();"""
             self.assertEqual(run("node", "-e", script, os.path.join(ROOT, "clients", "javascript"), self.nodes[0]), "conflict\n")
 
+    def test_forked_workers_get_their_own_answers(self):
+        eddy = self.install_for_python()
+        client = eddy.Client(self.nodes[0])
+        self.addCleanup(client.close)
+        for user in range(5):
+            client.put("redis", "user%d" % user, "of %d" % user)
+
+        def reads_its_own(user):
+            return all(client.get("redis", "user%d" % user).value == b"of %d" % user for _ in range(150))
+
+        workers = []
+        for user in range(1, 5):
+            workers.append(os.fork())
+            if workers[-1] == 0:
+                right = False
+                try:
+                    right = reads_its_own(user)
+                    client.close()
+                finally:
+                    os._exit(0 if right else 1)
+        in_parent = reads_its_own(0)
+        self.assertEqual((in_parent, [os.waitpid(worker, 0)[1] for worker in workers]), (True, [0] * 4))
+
     def test_the_client_for_javascript(self):
         self.install_for_javascript()
         program = shutil.copy(os.path.join(ROOT, "tests", "cluster", "http_client.mjs"), self.folder)

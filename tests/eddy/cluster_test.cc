@@ -1,7 +1,12 @@
 // Sessions, transactions, followers and replicas of libeddy, against the real nodes in EDDY_NODE,
 // whose bucket `bank` is linearizable. tests/cluster/library_test.py runs it.
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <chrono>
 #include <cstdlib>
 #include <fstream>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -171,6 +176,68 @@ TEST_F(Library, TheFirstUpdateOfALinearizableKeyIsNotLost) {
   EXPECT_EQ(refused.key(), "first/b");
   EXPECT_EQ(TextsOf(client_.Get("bank", "first/b")), Texts{"100"});
   EXPECT_EQ(TextsOf(client_.Get("bank", "first/deleted")), Texts{"1"});
+}
+
+// Runs `work` in a forked child, which ends by a signal if it hangs.
+pid_t Fork(const std::function<void()>& work) {
+  const pid_t child = ::fork();
+  if (child != 0) return child;
+  ::alarm(60);
+  work();
+  ::_exit(::testing::Test::HasFailure() ? 1 : 0);
+}
+
+void ExpectSuccessOf(pid_t child) {
+  int status = -1;
+  ASSERT_EQ(::waitpid(child, &status, 0), child);
+  EXPECT_EQ(status, 0);
+}
+
+TEST_F(Library, ForkedChildrenGoOnWithTheClient) {
+#ifdef __SANITIZE_THREAD__
+  GTEST_SKIP() << "ThreadSanitizer allows no new thread after a fork";
+#endif
+  constexpr int kRounds = 20;
+  const auto work = [&](const std::string& key) {
+    for (int round = 0; round < kRounds; ++round) {
+      ASSERT_TRUE(client_.Put("redis", key, key));
+      ASSERT_EQ(TextsOf(client_.Get("redis", key)), Texts{key});
+      // Two processes with the same request ids would count once.
+      ASSERT_TRUE(client_.Run("bank", "forks", {"INCR"}));
+    }
+  };
+  work("before");
+  const pid_t first = Fork([&] { work("first"); });
+  const pid_t second = Fork([&] {
+    work("second");
+    ExpectSuccessOf(Fork([&] { work("grandchild"); }));
+    const Client closed = std::move(client_);
+  });
+  const pid_t idle = Fork([&] { const Client closed = std::move(client_); });
+  work("parent");
+  for (const pid_t child : {first, second, idle}) ExpectSuccessOf(child);
+  EXPECT_EQ(TextsOf(client_.Get("bank", "forks")), Texts{std::to_string(5 * kRounds)});
+}
+
+TEST_F(Library, AForkedChildGoesOnWithAFollowerAndNotWithAReplica) {
+  Follower follower(client_, {.bucket = "redis", .prefix = "forked/"});
+  ASSERT_TRUE(follower.Next(std::chrono::milliseconds(0)));
+  Replica replica({.path = "", .bucket = "redis"});
+  ASSERT_TRUE(client_.Put("redis", "forked/key", "v"));
+  const auto await_key = [&] {
+    for (int tries = 0; tries < 100; ++tries) {
+      const Change change = follower.Next(std::chrono::milliseconds(200));
+      if (change.key() == "forked/key") return;
+    }
+    ADD_FAILURE() << "the change has not come";
+  };
+  const pid_t child = Fork([&] {
+    await_key();
+    EXPECT_THAT(replica.Put("k", "v").error(), HasSubstr("before a fork"));
+  });
+  await_key();
+  ExpectSuccessOf(child);
+  EXPECT_TRUE(replica.Put("k", "v"));
 }
 
 TEST_F(Library, AReplicaSaysWhatIsWrongWithItsFile) {

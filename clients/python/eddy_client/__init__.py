@@ -8,16 +8,17 @@
 from __future__ import annotations
 
 import base64
+import collections
 import dataclasses
 import http.client
 import json
+import os
 import random
 import select
 import ssl
-import threading
 import time
 import urllib.parse
-from typing import Any, Callable, Dict, Iterator, List, Mapping, Optional, Sequence, Tuple, Union
+from typing import Any, Callable, Deque, Dict, Iterator, Mapping, Optional, Sequence, Tuple, Union
 
 __all__ = ["Client", "Conflict", "EddyError", "Entry", "UnknownOutcome"]
 __version__ = "0.1.0"
@@ -85,6 +86,29 @@ class _Lost(Exception):
         self.sent = sent
 
 
+class _Pool:
+    """The idle connections of one process to one node."""
+
+    def __init__(self) -> None:
+        self.pid = os.getpid()
+        # No lock, because a thread that held one at a fork would never release it in the child.
+        self._idle: Deque[http.client.HTTPConnection] = collections.deque()
+
+    def take(self) -> Optional[http.client.HTTPConnection]:
+        try:
+            return self._idle.pop()
+        except IndexError:
+            return None
+
+    def give(self, connection: http.client.HTTPConnection) -> None:
+        self._idle.append(connection)
+
+    def close(self) -> None:
+        """Sends nothing, so in a forked child it leaves the parent's connections working."""
+        for connection in iter(self.take, None):
+            connection.close()
+
+
 class _Node:
     """One address, with the connections to it that nobody uses at the moment."""
 
@@ -95,17 +119,20 @@ class _Node:
         self.name = address
         self._host, self._port = parts.hostname, parts.port or PORT
         self._tls = tls
-        self._idle: List[http.client.HTTPConnection] = []
-        self._lock = threading.Lock()
+        self._pool = _Pool()
         self.down_until = 0.0
         self._failures = 0
 
-    def _connection(self, timeout: float) -> http.client.HTTPConnection:
-        while True:
-            with self._lock:
-                connection = self._idle.pop() if self._idle else None
-            if connection is None:
-                break
+    def _own_pool(self) -> _Pool:
+        """Processes that share a socket read each other's answers, so a forked child starts without connections."""
+        pool = self._pool
+        if pool.pid != os.getpid():
+            pool.close()
+            pool = self._pool = _Pool()
+        return pool
+
+    def _connection(self, pool: _Pool, timeout: float) -> http.client.HTTPConnection:
+        for connection in iter(pool.take, None):
             # One that can be read has been closed by the node.
             look = select.poll()
             look.register(connection.sock, select.POLLIN)
@@ -118,7 +145,8 @@ class _Node:
         return http.client.HTTPConnection(self._host, self._port, timeout=timeout)
 
     def ask(self, method: str, path: str, body: Optional[bytes], headers: Mapping[str, str], timeout: float) -> _Answer:
-        connection = self._connection(timeout)
+        pool = self._own_pool()
+        connection = self._connection(pool, timeout)
         sent = connection.sock is not None
         try:
             if connection.sock is None:
@@ -134,8 +162,7 @@ class _Node:
         if response.will_close:
             connection.close()
         else:
-            with self._lock:
-                self._idle.append(connection)
+            pool.give(connection)
         return answer
 
     def failed(self) -> None:
@@ -147,14 +174,13 @@ class _Node:
         self._failures, self.down_until = 0, 0.0
 
     def close(self) -> None:
-        with self._lock:
-            idle, self._idle = self._idle, []
-        for connection in idle:
-            connection.close()
+        self._pool.close()
 
 
 class Client:
     """Any number of threads may use one. `nodes`: HOST or HOST:PORT of the HTTP doors; one of them is asked, and the next when it fails.
+
+    A process that was forked may go on using it, and gets connections of its own.
 
     `timeout` is that of an operation in seconds, with all its attempts; after `attempt_timeout` another node is asked."""
 
