@@ -197,6 +197,8 @@ class DocCommandsTest(unittest.TestCase):
                 if verb in rest_goes_to:
                     program, below = rest_goes_to[verb]
                     options |= help_of(program, *below).options.keys()
+                elif verb == "fuzz":
+                    options |= set(re.findall(r"--[a-z][-a-z]*", say(str(ROOT / "dev"), "fuzz", "--help").stdout))
                 elif verb == "bench":
                     kind = [word for word in command if word in ("--scaling", "--fault", "--moves", "--cores", "--commands", "--against")]
                     text = say(sys.executable, str(ROOT / "tools/bench.py"), BIN, *kind, "--help").stdout
