@@ -160,7 +160,7 @@ Result<Issued> NewAuthority(const std::string& cluster, int days) {
 Result<Issued> NextAuthority(const std::string& certificate, int days) {
   const Certificate before = CertificateOf(certificate);
   if (before == nullptr) {
-    return Fail(Code::kInvalidArgument, "the authority's certificate cannot be read");
+    return Fail(Code::kInvalidArgument, "cannot read the CA certificate");
   }
   return MakeAuthority(CommonNameOf(before.get()), days);
 }
@@ -174,7 +174,7 @@ Result<Issued> Issue(const Issued& authority, const Subject& subject, int days) 
       X509_check_private_key(issuer.get(), signer.get()) != 1) {
     static_cast<void>(TakeOpenSslError());
     return Fail(Code::kInvalidArgument,
-                "the authority's certificate and key cannot be read, or do not belong together");
+                "the CA certificate and its key cannot be read, or do not match");
   }
   const Key key(EVP_EC_gen("P-256"));
   if (key == nullptr) return Broken();

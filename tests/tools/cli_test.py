@@ -487,5 +487,20 @@ class ExportTest(CliTest):
         self.assert_error(["export", "--keys", "/nowhere"], FAILED, "eddyctl: cannot open /nowhere: No such file or directory\n")
 
 
+class BucketListTest(CliTest):
+    def test_it_shows_the_buckets_that_hold_data(self):
+        self.ctl("bucket", "create", "configured", "r=1")
+        for bucket in ("used", "emptied"):
+            self.ctl("put", "k", "v", "--bucket", bucket)
+        self.ctl("del", "k", "--bucket", "emptied")
+        table = self.ctl("bucket", "list")
+        self.assertRegex(table, rb"(?m)^used +yes")
+        self.assertRegex(table, rb"(?m)^configured +r=1 +no")
+        self.assertNotIn(b"emptied", table)
+        listed = self.ctl_json("bucket", "list")
+        self.assertEqual(listed["with_data"], {"buckets": [{"name": "used"}], "complete": True})
+        self.assertEqual([bucket["name"] for bucket in listed["buckets"]], ["configured"])
+
+
 if __name__ == "__main__":
     unittest.main(verbosity=2)

@@ -226,9 +226,9 @@ ExitCode ListBuckets(const GlobalOptions& global, const ListOptions& options) {
   Json listed = Json::array();
   std::vector<std::vector<std::string>> rows = {{"bucket"}};
   if (options.usage) rows[0].insert(rows[0].end(), {"keys", "bytes", "with siblings"});
-  if (!options.usage) rows[0].emplace_back("has data");
   rows[0].emplace_back("properties");
-  if (!options.usage) rows.push_back({"(all others)", "-", InWords(defaults)});
+  if (!options.usage) rows[0].emplace_back("has data");
+  if (!options.usage) rows.push_back({"(all others)", InWords(defaults), "-"});
   for (const auto& [name, properties] : buckets) {
     Json object = Json::object();
     SetBytes("name", name, &object);
@@ -241,10 +241,11 @@ ExitCode ListBuckets(const GlobalOptions& global, const ListOptions& options) {
       object["keys_with_siblings"] = of.siblings;
       row.insert(row.end(),
                  {FormatCount(of.keys), FormatBytes(of.bytes), FormatCount(of.siblings)});
-    } else {
-      row.emplace_back(with_data.names.contains(name) ? "yes" : with_data.complete ? "no" : "?");
     }
     row.push_back(InWords(properties));
+    if (!options.usage) {
+      row.emplace_back(with_data.names.contains(name) ? "yes" : with_data.complete ? "no" : "?");
+    }
     listed.push_back(std::move(object));
     rows.push_back(std::move(row));
   }
@@ -480,7 +481,7 @@ ExitCode DropBucket(const GlobalOptions& global, const BucketOptions& options) {
   if (output.json()) {
     output.Json({{"bucket", options.bucket}, {"version", *dropped}, {"keys_deleted", keys}});
   } else {
-    output.Line(fmt::format("dropped {} with {} keys", options.bucket, FormatCount(keys)));
+    output.Line(fmt::format("{} is gone; {} keys were deleted", options.bucket, FormatCount(keys)));
   }
   return ExitCode::kOk;
 }
