@@ -85,12 +85,18 @@ class RefusalTest(CliTest):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        for rules in ("admin on allkeys allcommands >admin", "reader on allkeys +get >reader", "default off"):
-            subprocess.run([EDDYCTL, "--node", cls.node.address, "user", "set", *rules.split()],
-                           capture_output=True, check=True, timeout=60)
+
+        def set_user(rules):
+            return json.loads(subprocess.run([EDDYCTL, "--node", cls.node.address, "--json", "user", "set", *rules.split()],
+                                             capture_output=True, check=True, timeout=60).stdout)
+
+        # Generated passwords, because a node limits how fast it checks chosen ones.
+        cls.admin = set_user("admin on allkeys allcommands --new-password")["password"]
+        cls.reader = set_user("reader on allkeys +get --new-password")["password"]
+        set_user("default off")
 
     def test_a_refusal_is_reported_and_nothing_else(self):
-        for login in ({}, {"EDDY_USER": "reader", "EDDY_PASSWORD": "reader"}):
+        for login in ({}, {"EDDY_USER": "reader", "EDDY_PASSWORD": self.reader}):
             for command in self.COMMANDS:
                 ended = self.run_ctl(*command.split(), environment=login)
                 self.assertEqual((ended.returncode, ended.stdout), (REFUSED, b""), command)
@@ -104,7 +110,7 @@ class RefusalTest(CliTest):
         self.assertTrue(self.ctl_json("status")["safety"]["hints_refused"])
 
     def test_the_shell_passes_the_login_on(self):
-        password = self.folder_file("password", b"admin\n")
+        password = self.folder_file("password", self.admin.encode())
         self.assertIn(b"nodes", self.ctl("shell", "--user", "admin", "--password-file", password, stdin=b"doctor\n"))
 
 
