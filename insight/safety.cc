@@ -140,17 +140,18 @@ Safety JudgeSafety(const ring::Layout& layout, const std::vector<NodeView>& view
 }
 
 std::string SayServing(const Safety& safety) {
-  return safety.serving.nodes == 0 ? "no node more may fail"
+  return safety.serving.nodes == 0 ? "no further node can fail without making keys unavailable"
                                    : SayTolerance(safety.serving, safety.zones, "") +
-                                         " may fail, and every key is still read and written";
+                                         " may fail, and all keys stay available";
 }
 
 std::string SayKept(const Safety& safety) {
-  std::string text =
-      SayTolerance(safety.kept, safety.zones, "") + " may be lost for ever with nothing lost";
+  std::string text = safety.kept.nodes == 0 ? "losing one more disk could lose acknowledged writes"
+                                            : SayTolerance(safety.kept, safety.zones, "") +
+                                                  " may be permanently lost without losing data";
   if (safety.equal_seconds_ago && safety.kept_proven != safety.kept &&
       safety.kept_proven.nodes > 0) {
-    text += fmt::format("; {} of what is proven below",
+    text += fmt::format("; {} for data that is verified in sync",
                         SayTolerance(safety.kept_proven, safety.zones, ""));
   }
   return text;
@@ -158,14 +159,12 @@ std::string SayKept(const Safety& safety) {
 
 std::string SayProven(const Safety& safety) {
   if (safety.equal_seconds_ago) {
-    return fmt::format("every partition was equal on all its owners {} ago",
+    return fmt::format("every partition was verified in sync on all its replicas {} ago",
                        FormatSeconds(*safety.equal_seconds_ago));
   }
   return fmt::format(
-      "not all, since {} cannot say so of all {} since {} start: 'eddyctl repair status' shows "
-      "more",
-      fmt::join(safety.unproven, ", "), safety.unproven.size() == 1 ? "it holds" : "they hold",
-      safety.unproven.size() == 1 ? "its" : "their");
+      "not verified in sync on {} since {} last started: 'eddyctl repair status' shows more",
+      fmt::join(safety.unproven, ", "), safety.unproven.size() == 1 ? "it" : "they");
 }
 
 std::string SayHints(const std::vector<HintsAt>& hints) {
@@ -178,7 +177,7 @@ std::string SayHints(const std::vector<HintsAt>& hints) {
   for (const auto& [owner, nodes] : holders) {
     parts.push_back(fmt::format("for {} at {}", owner, fmt::join(nodes, " and ")));
   }
-  return fmt::format("{}; delivered once it can be reached", fmt::join(parts, ", "));
+  return fmt::format("{}; delivered when the node is reachable", fmt::join(parts, ", "));
 }
 
 }  // namespace eddy::insight

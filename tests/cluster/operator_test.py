@@ -48,9 +48,9 @@ class OperatorTest(unittest.TestCase):
         lines = self.ask("status").splitlines()
         self.assertIn("SAFE: all 3 nodes are ready", lines[0])
         self.assertTrue(lines[2].startswith("availability  any 1 node, or any 1 zone of 3 may fail"), lines)
-        self.assertTrue(lines[3].startswith("durability    any 1 node, or any 1 zone of 3 may be lost for ever"), lines)
-        self.assertIn("any 2 nodes, or any 2 zones of 3 of what is proven", lines[3])
-        self.assertTrue(lines[4].startswith("repair        every partition was equal"), lines)
+        self.assertTrue(lines[3].startswith("durability    any 1 node, or any 1 zone of 3 may be permanently lost"), lines)
+        self.assertIn("any 2 nodes, or any 2 zones of 3 for data that is verified in sync", lines[3])
+        self.assertTrue(lines[4].startswith("repair        every partition was verified in sync"), lines)
         self.assertEqual(lines[5], "hints         none")
         self.assertNotIn("\033", "".join(lines))
 

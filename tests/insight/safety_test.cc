@@ -68,7 +68,7 @@ TEST(Safety, WithOneDownNoOtherMayBeLostSinceItAloneMayHoldAnAcknowledgedWrite) 
   EXPECT_EQ(safety.kept_proven, (Tolerance{1, 1}));
   EXPECT_FALSE(safety.equal_seconds_ago);
   EXPECT_THAT(safety.unproven, ElementsAre("n3"));
-  EXPECT_THAT(SayServing(safety), HasSubstr("no node more"));
+  EXPECT_THAT(SayServing(safety), HasSubstr("no further node"));
   EXPECT_THAT(SayProven(safety), HasSubstr("n3"));
 }
 
