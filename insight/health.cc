@@ -2,11 +2,14 @@
 
 #include <algorithm>
 #include <set>
+#include <span>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include "base/figures.h"
+#include "insight/safety.h"
+#include "ring/machine.h"
 
 namespace eddy::insight {
 
@@ -110,6 +113,22 @@ void Advise(const std::vector<NodeView>& views, Health* health) {
   }
 }
 
+// A quorum needs a majority of the replicas and of the machines that they run on.
+bool HasQuorum(const ring::Layout& layout, std::span<const ring::MemberIndex> replicas,
+               const std::set<NodeId>& reached) {
+  std::set<std::string_view> machines;
+  std::set<std::string_view> machines_reached;
+  size_t replicas_reached = 0;
+  for (const ring::MemberIndex index : replicas) {
+    const ring::Member& member = layout.member(index);
+    machines.insert(ring::MachineOf(member.name));
+    if (!reached.contains(member.id)) continue;
+    machines_reached.insert(ring::MachineOf(member.name));
+    ++replicas_reached;
+  }
+  return 2 * replicas_reached > replicas.size() && 2 * machines_reached.size() > machines.size();
+}
+
 // "n3 is down", "n1 and n2 are down".
 std::string NodesThat(const std::vector<std::string>& names, std::string_view state) {
   return fmt::format("{} {} {}", Listed(names), names.size() == 1 ? "is" : "are", state);
@@ -187,24 +206,16 @@ Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views) {
   const bool cut = reach.size() > 1;
   Health health;
   size_t replicas = 0;
-  size_t least_alive = views.size();
   for (uint32_t i = 0; i < layout.partition_count(); i++) {
     const auto list = layout.PreferenceList(ring::PartitionId{i}, kReplicasDefault);
     replicas = list.size();
-    // As the node sees it that reaches the fewest.
-    size_t alive = list.size();
-    for (const std::set<NodeId>& reached : reach) {
-      alive = std::min(
-          alive, static_cast<size_t>(std::ranges::count_if(list, [&](ring::MemberIndex index) {
-            return reached.contains(layout.member(index).id);
-          })));
-    }
-    least_alive = std::min(least_alive, alive);
-    if (alive < replicas / 2 + 1) health.partitions_impaired++;
+    const auto has_quorum = [&](const std::set<NodeId>& reached) {
+      return HasQuorum(layout, list, reached);
+    };
+    if (!std::ranges::all_of(reach, has_quorum)) health.partitions_impaired++;
   }
   const size_t majority = replicas / 2 + 1;
-  health.failures_tolerated =
-      static_cast<uint32_t>(least_alive > majority ? least_alive - majority : 0);
+  health.failures_tolerated = JudgeSafety(layout, views).serving.nodes;
 
   const auto silent = NamesOf(views, [](const NodeView& view) { return !view.ready(); });
   const auto damaged = NamesOf(
@@ -240,9 +251,8 @@ Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views) {
     health.headline = fmt::format(
         "WORKING, with nothing to spare: {} ready. One failure would make keys unavailable.",
         views.size() == 1 ? "the only node is" : fmt::format("all {} nodes are", views.size()));
-    health.advice.push_back(fmt::format(
-        "A cluster of {} holds {} of each key. Use at least three nodes for three replicas.",
-        Plural(views.size(), "node", "nodes"), Plural(replicas, "replica", "replicas")));
+    health.advice.emplace_back(
+        "Use at least three machines, so that each key has replicas on three of them.");
   } else {
     health.verdict = Verdict::kSafe;
     health.headline =

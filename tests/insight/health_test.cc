@@ -55,6 +55,18 @@ TEST(Health, ThreeReadyNodesAreSafeAndOneMayFail) {
   EXPECT_THAT(health.headline, HasSubstr("SAFE"));
 }
 
+TEST(Health, TheCoresOfOneMachineFailTogether) {
+  wire::NodeStatus status = StatusOf(3);
+  status.members[1].name = "n1.core2";
+  std::vector<NodeView> views;
+  for (const wire::MemberStatus& member : status.members) views.push_back({member, status});
+  const ring::Layout layout = *client::LayoutOf(status);
+  EXPECT_EQ(Judge(layout, views).failures_tolerated, 0U);
+  EXPECT_THAT(Judge(layout, views).headline, HasSubstr("nothing to spare"));
+  views[2].status = Fail(Code::kUnavailable, "connection refused");
+  EXPECT_EQ(Judge(layout, views).verdict, Verdict::kImpaired);
+}
+
 TEST(Health, OneOfThreeDownIsDegradedAndNamed) {
   const Health health = JudgeWithDown(3, 1);
   EXPECT_EQ(health.verdict, Verdict::kDegraded);
