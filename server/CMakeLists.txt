@@ -46,7 +46,7 @@ eddy_library(eddy_server
           net/fault_gate.cc net/fault_table.cc net/gossip_door.cc net/handshake.cc net/input_buffer.cc
           net/native_door.cc net/peer_dialling.cc net/peer_transport.cc net/refusals.cc net/socket_address.cc net/tcp_connection.cc
           net/tcp_listener.cc
-          config/cores.cc core_processes.cc event_log.cc process_events.cc
+          config/cores.cc core_processes.cc event_log.cc process_events.cc fatal_signals.cc
   LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_tls
         PkgConfig::UV http_parser Threads::Threads fmt::fmt)
 target_include_directories(eddy_server_headers SYSTEM PRIVATE ${LUA_HEADERS})
@@ -55,3 +55,5 @@ target_compile_definitions(eddy_server PUBLIC EDDY_VERSION="${PROJECT_VERSION}")
 eddy_program(eddyd SOURCES main.cc
   LINKS eddy_server)
 eddy_allocator(eddyd)
+# So that the stack trace of a fatal signal has names, also in a stripped program.
+set_target_properties(eddyd PROPERTIES ENABLE_EXPORTS ON)

@@ -9,17 +9,22 @@
 #include "server/config/command_line.h"
 #include "server/config/cores.h"
 #include "server/core_processes.h"
+#include "server/fatal_signals.h"
 #include "server/log_sink.h"
 #include "server/process.h"
 
 namespace eddy::server {
 namespace {
 
-LineLog LogOf(const Config& config) {
+LineLog::Form LogFormOf(const Config& config) {
   const bool json = config.log_format == LogFormat::kJson ||
                     (config.log_format == LogFormat::kAuto && isatty(STDERR_FILENO) == 0);
+  return json ? LineLog::Form::kJson : LineLog::Form::kText;
+}
+
+LineLog LogOf(const Config& config) {
   return LineLog({.fd = STDERR_FILENO,
-                  .form = json ? LineLog::Form::kJson : LineLog::Form::kText,
+                  .form = LogFormOf(config),
                   .least = config.log_level,
                   .node = config.name});
 }
@@ -27,6 +32,7 @@ LineLog LogOf(const Config& config) {
 ExitCode RunMember(Config config, const Process::Reread& reread,
                    const std::function<void()>& started) {
   LineLog log = LogOf(config);
+  LogFatalSignals(LogFormOf(config), config.name);
   for (bool again = false;; again = true) {
     Process process(config, &log, &log, again);
     process.SetReread(reread);
@@ -62,6 +68,7 @@ ExitCode RunNode(const std::function<CommandLine()>& read) {
     return ExitCode::kDataDirectory;
   };
   if (line.config.cores == 1) return run(line.config, 1, [] {});
+  LogFatalSignals(LogFormOf(line.config), line.config.name);
   return RunCoreProcesses(line.config, &log, [&](unsigned core, const auto& started) {
     // One that is started again must not undo a reload, which may have ended trust_local.
     const Result<Config> config = reread(core)();
