@@ -1,122 +1,77 @@
-// What a user may do, in the words of Redis's ACL:
+// A user, described by the rules of Redis's ACL:
 //
 //   on off                       whether the user may log in
 //   nopass resetpass             no password is asked for; none is right
-//   #HEX $HASH !HEX !$HASH       a password, hashed (access/hashed/password.h), and taking it back
-//   +get -get +client|list +@read -@all allcommands nocommands
-//   ~PATTERN %R~PATTERN %W~PATTERN allkeys resetkeys
-//   &PATTERN allchannels resetchannels     of PUBLISH and SUBSCRIBE; all, unless one is named
-//   reset                        as a user begins: off, without passwords, rights or keys
+//   #HEX $HASH !HEX !$HASH       adds a hashed password (access/hashed/password.h), or removes it
+//   +get ~key* &channel* ..      the user's main permissions (access/selector.h)
+//   (RULE ..) clearselectors     adds another set of permissions; removes all of these
+//   reset                        as a new user: off, without passwords or permissions
 //
-// Later words go before earlier ones. A key of the bucket `redis`, or of one of its databases, is
-// called by itself, one of another bucket @BUCKET/KEY, and ~* means all keys of all buckets. Admin
-// calls are the commands admin|CALL. A value.
+// A request is allowed if one set of permissions allows all of it. Admin calls are the commands
+// admin|CALL. No error repeats a word that might be a password. A value.
 #pragma once
 
-#include <array>
-#include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "access/request.h"
+#include "access/selector.h"
 #include "base/status.h"
 
 namespace eddy::access {
 
-// Of commands; a command may be of several.
-enum Category : uint32_t {
-  kRead = 1 << 0,
-  kWrite = 1 << 1,
-  kString = 1 << 2,
-  kKeyspace = 1 << 3,
-  kConnection = 1 << 4,
-  kAdmin = 1 << 5,
-  kDangerous = 1 << 6,
-  kFast = 1 << 7,
-  kSlow = 1 << 8,
-  kHash = 1 << 9,
-  kSet = 1 << 10,
-  kSortedSet = 1 << 11,
-  kList = 1 << 12,
-  kBitmap = 1 << 13,
-  kPubSub = 1 << 14,
-  kTransaction = 1 << 15,
-  kScripting = 1 << 16,
-  kBlocking = 1 << 17,
-  kStream = 1 << 18,
-  kGeo = 1 << 19,
-  kHyperLogLog = 1 << 20,
-};
-inline constexpr std::array<std::string_view, 21> kCategoryNames = {
-    "read",   "write",       "string",    "keyspace", "connection", "admin", "dangerous",
-    "fast",   "slow",        "hash",      "set",      "sortedset",  "list",  "bitmap",
-    "pubsub", "transaction", "scripting", "blocking", "stream",     "geo",   "hyperloglog"};
+// The user of clients that do not log in, and its rules until an operator changes them.
+inline constexpr std::string_view kDefaultUser = "default";
+inline constexpr std::string_view kOpenDefault = "on nopass ~* &* +@all";
 
-// A command as rules name it: in lower case, "client|list" for a subcommand.
-struct Command {
-  std::string_view name;
-  uint32_t categories = 0;
-};
+// Joins the words of each selector, which clients may send as separate arguments.
+Result<std::vector<std::string>> GroupRules(std::span<const std::string_view> words);
 
-enum class Touch : uint8_t { kReads = 1, kWrites = 2, kBoth = 3 };
+bool IsPasswordRule(std::string_view rule);
+// The same rules with each password replaced by #(hidden).
+std::string HidePasswords(std::string_view rules);
 
 class User {
  public:
-  // Of these words, one after the other. kInvalidArgument names the one that makes no sense.
+  // Reads what Stored() writes, or any rules separated by spaces. Unlike a new user, the result
+  // has all channels unless a rule says otherwise, because settings of version 0.1 leave them out.
   static Result<User> Parse(std::string_view rules);
-  // Applies one more.
-  Status Apply(std::string_view word);
-  // The same user in as few words as may be.
+  // One rule; a selector is one rule. kInvalidArgument leaves the user unchanged.
+  Status Apply(std::string_view rule);
+
+  // The shortest rules that give this user, as ACL LIST shows them.
   std::string Rules() const;
+  // The same for the cluster's settings. A node of version 0.1 ignores all users if it cannot read
+  // one, so rules that it does not know are disguised as rules without effect.
+  std::string Stored() const;
 
   bool on() const { return on_; }
   bool no_password() const { return no_password_; }
   const std::vector<std::string>& passwords() const { return passwords_; }  // hashed
+  // The main permissions, and then the selectors in parentheses.
+  const std::vector<Selector>& selectors() const { return selectors_; }
 
-  // Those that rules name, categories left out.
-  std::vector<std::string_view> NamedCommands() const;
+  // nullopt: allowed. Otherwise the refusal of the selector that got furthest.
+  std::optional<Refusal> Check(const Request& request) const;
+  // Whether any selector allows the command, or the key.
   bool MayRun(const Command& command) const;
-  bool MayTouch(std::string_view bucket, std::string_view key, Touch touch) const;
-  // Every key of a bucket; of all buckets where it is empty.
-  bool MayTouchAll(std::string_view bucket, Touch touch) const;
-  // A pattern is allowed where it is one of the rules itself.
-  bool MayUseChannel(std::string_view channel, bool is_pattern) const;
-  // Everything, whatever it is.
-  bool unlimited() const { return all_commands_ && all_keys_ && all_channels_; }
+  bool MayUse(const KeyUse& use) const;
+  bool unlimited() const { return selectors_.front().unlimited(); }
 
   friend bool operator==(const User&, const User&) = default;
 
  private:
-  struct CommandRule {
-    bool allows = false;
-    std::string what;  // "@read", "get", "client|list"
-
-    friend bool operator==(const CommandRule&, const CommandRule&) = default;
-  };
-  struct KeyRule {
-    Touch touch = Touch::kBoth;
-    std::string bucket;  // patterns
-    std::string key;
-    std::string word;  // as it was written
-
-    bool IsAbout(std::string_view name) const;
-    friend bool operator==(const KeyRule&, const KeyRule&) = default;
-  };
-
-  Status ApplyCommands(bool allows, std::string_view what);
-  Status ApplyKeys(Touch touch, std::string_view pattern, std::string_view word);
+  Status ApplyPassword(std::string_view rule);
+  Status AddSelector(std::string_view rule);
+  std::vector<std::string> Words() const;
 
   bool on_ = false;
   bool no_password_ = false;
   std::vector<std::string> passwords_;
-  bool all_commands_ = false;  // before the rules, none of which has taken anything away
-  bool begins_with_all_ = false;
-  std::vector<CommandRule> commands_;
-  bool all_keys_ = false;
-  std::vector<KeyRule> keys_;
-  bool all_channels_ = true;
-  std::vector<std::string> channels_;  // patterns
+  std::vector<Selector> selectors_ = std::vector<Selector>(1);  // never empty
 };
 
 }  // namespace eddy::access

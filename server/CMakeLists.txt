@@ -19,7 +19,7 @@ eddy_library(eddy_resp
           resp/resp_geo.cc resp/resp_hyperloglog.cc resp/resp_lcs.cc resp/resp_monitors.cc resp/resp_move.cc resp/resp_slowlog.cc resp/resp_sort.cc resp/resp_streams.cc resp/resp_blocking.cc resp/resp_config.cc resp/resp_events.cc resp/resp_times.cc
           resp/resp_eval.cc resp/resp_functions.cc resp/resp_libraries.cc resp/resp_settings.cc
           resp/resp_caching.cc resp/resp_tracking.cc resp/resp_wait.cc
-          resp/resp_program_run.cc resp/resp_script_batch.cc
+          resp/resp_program_run.cc resp/resp_script_batch.cc resp/resp_other_commands.cc resp/resp_revocation.cc resp/resp_secrets.cc
   LINKS eddy_authority eddy_access eddy_password eddy_process_figures eddy_base eddy_lattice eddy_ring eddy_types eddy_wire eddy_lua
         nlohmann_json::nlohmann_json)
 
@@ -46,7 +46,7 @@ eddy_library(eddy_server
           net/fault_gate.cc net/fault_table.cc net/gossip_door.cc net/handshake.cc net/input_buffer.cc
           net/native_door.cc net/peer_dialling.cc net/peer_transport.cc net/refusals.cc net/socket_address.cc net/tcp_connection.cc
           net/tcp_listener.cc
-          config/cores.cc core_processes.cc event_log.cc process_events.cc fatal_signals.cc
+          config/cores.cc core_processes.cc event_log.cc process_events.cc fatal_signals.cc json_input.cc
   LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_tls
         PkgConfig::UV http_parser Threads::Threads fmt::fmt)
 target_include_directories(eddy_server_headers SYSTEM PRIVATE ${LUA_HEADERS})

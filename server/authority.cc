@@ -17,7 +17,30 @@ namespace {
 constexpr Duration kJoinedWithin = std::chrono::minutes(1);
 constexpr size_t kShownMax = 128;
 constexpr access::Command kChangesSettings{"admin|settings.change",
-                                           access::kAdmin | access::kDangerous};
+                                           access::kAdmin | access::kDangerous | access::kSlow};
+
+bool NeedsNoLogin(const access::User& user) { return user.on() && user.no_password(); }
+
+// Of "127.0.0.1:4711" or "[::1]:4711".
+std::string_view HostOfAddress(std::string_view address) {
+  return address.substr(0, address.rfind(':'));
+}
+
+Denial DenialOf(const access::Request& request, const access::Refusal& refusal) {
+  using enum access::Refusal::Part;
+  if (refusal.part == kCommand) {
+    return {.reason = Denial::Reason::kCommand, .what = std::string(request.command.name)};
+  }
+  if (refusal.part == kChannel) {
+    return {.reason = Denial::Reason::kChannel,
+            .what = std::string(request.channels[refusal.index].substr(0, kShownMax))};
+  }
+  const access::KeyUse& use = request.keys[refusal.index];
+  Denial denial{.reason = Denial::Reason::kKey, .what = std::string(use.key.substr(0, kShownMax))};
+  if (use.every_key)
+    denial.what = use.bucket.empty() ? "all keys" : fmt::format("@{}/*", use.bucket);
+  return denial;
+}
 
 Result<access::User> ReadUser(std::string_view setting, const std::string& text) {
   const auto rules = nlohmann::ordered_json::parse(text, nullptr, false);
@@ -60,33 +83,69 @@ bool SomebodyMayChangeSettings(const std::map<std::string, access::User, std::le
   });
 }
 
-Status Authority::Follow(const cluster::Settings& settings) {
-  std::map<std::string, access::User> changed;
-  size_t there = 0;
-  for (const auto& [name, value] : settings.values()) {
-    if (!name.starts_with(kUserPrefixName)) continue;
-    ++there;
-    std::string user = name.substr(kUserPrefixName.size());
-    if (VersionOf(user) == value.version) continue;
-    auto read = ReadUser(name, value.text);
-    if (!read) return std::unexpected(read.error());
-    changed.emplace(std::move(user), *std::move(read));
+std::string NameForAudit(const Caller& caller) {
+  return fmt::format("{} at {}", caller.user.empty() ? kDefaultUser : caller.user, caller.from);
+}
+
+std::string RefusalText(std::string_view user, const access::Request& request,
+                        const access::Refusal& refusal) {
+  using enum access::Refusal::Part;
+  if (refusal.part == kCommand) {
+    return fmt::format("User {} has no permissions to run the '{}' command", user,
+                       request.command.name);
   }
-  const auto setting_of = [&](std::string_view user) {
-    return settings.Find(fmt::format("{}{}", kUserPrefixName, user));
+  if (refusal.part == kChannel) return "No permissions to access a channel";
+  return request.keys[refusal.index].every_key ? "No permissions to access all keys there"
+                                               : "No permissions to access a key";
+}
+
+Status Authority::Follow(const cluster::Settings& settings) {
+  Status result;
+  const auto note_change = [&](const std::string& name, bool revoked) {
+    right_.erase(name);
+    if (!changes_) changes_.emplace();
+    if (revoked) changes_->insert(name);
   };
-  for (auto& [name, user] : changed) {
-    const auto known = users_.find(name);
-    if (known != users_.end() && known->second != user) right_.erase(name);
-    versions_[name] = setting_of(name)->version;
+  size_t there = 0;
+  for (const auto& [setting, value] : settings.values()) {
+    if (!setting.starts_with(kUserPrefixName)) continue;
+    ++there;
+    const std::string name = setting.substr(kUserPrefixName.size());
+    if (VersionOf(name) == value.version) continue;
+    auto read = ReadUser(setting, value.text);
+    if (!read) result = std::unexpected(read.error());
+    access::User user = std::move(read).value_or(access::User());
+    if (const access::User* const before = Find(name)) {
+      const bool revoked = !user.on() || WasRevoked(settings, name);
+      if (revoked || *before != user) note_change(name, revoked);
+    }
+    versions_[name] = value.version;
     users_.insert_or_assign(name, std::move(user));
   }
-  if (users_.size() == there) return {};
-  const auto is_gone = [&](const auto& entry) { return setting_of(entry.first) == nullptr; };
-  std::erase_if(users_, is_gone);
-  std::erase_if(versions_, is_gone);
-  std::erase_if(right_, is_gone);
-  return {};
+  followed_ = settings.version();
+  if (users_.size() == there) return result;
+  std::erase_if(users_, [&](const auto& entry) {
+    if (settings.Find(fmt::format("{}{}", kUserPrefixName, entry.first)) != nullptr) return false;
+    note_change(entry.first, true);
+    versions_.erase(entry.first);
+    return true;
+  });
+  return result;
+}
+
+// A node that was cut off gets the newest settings without the versions in between, so it looks at
+// their history. Where that does not reach back far enough, it assumes the worst.
+bool Authority::WasRevoked(const cluster::Settings& settings, std::string_view user) const {
+  if (settings.version() == followed_ + 1) return false;
+  if (settings.made().empty() || settings.made().front().version > followed_ + 1) return true;
+  const std::string setting = fmt::format("{}{}", kUserPrefixName, user);
+  const auto revokes = [&](const cluster::SettingsChange& change) {
+    if (change.name != setting) return false;
+    return !change.value || !ReadUser(setting, *change.value).value_or(access::User()).on();
+  };
+  return std::ranges::any_of(settings.made(), [&](const cluster::Settings::Made& made) {
+    return made.version > followed_ && std::ranges::any_of(made.order.changes, revokes);
+  });
 }
 
 const access::User* Authority::Find(std::string_view name) const {
@@ -95,21 +154,20 @@ const access::User* Authority::Find(std::string_view name) const {
   return name == kDefaultUser ? &open_default_ : nullptr;
 }
 
-// "127.0.0.1:4711", "[::1]:4711".
 bool Authority::IsLocal(std::string_view from) const {
   if (from.starts_with("127.") || from.starts_with("[::1]")) return true;
-  return own_addresses_.contains(from.substr(0, from.rfind(':')));
+  return own_addresses_.contains(HostOfAddress(from));
 }
 
-const access::User* Authority::Admitted(std::string_view name, std::string_view from) const {
-  const access::User* const user = Find(name);
-  if (user == nullptr || !user->on()) return nullptr;
-  const bool is_shut_out =
-      shuts_out_others_ && name == kDefaultUser && LetsEverybodyIn() && !IsLocal(from);
-  return is_shut_out ? nullptr : user;
+bool Authority::IsTrusted(const Caller& caller) const {
+  return caller.forwarded ? caller.user == kTrustedClient : trusts_local_ && IsLocal(caller.from);
 }
 
-std::unexpected<Error> Authority::Deny(Denial denial, std::string text) {
+void Authority::Record(std::string_view cause, std::string_view text) const {
+  if (audit_) audit_(cause, text);
+}
+
+void Authority::NoteDenial(Denial denial) {
   denial.at = now_().wall;
   denial.user.resize(std::min(denial.user.size(), kShownMax));
   denial.what.resize(std::min(denial.what.size(), kShownMax));
@@ -123,7 +181,15 @@ std::unexpected<Error> Authority::Deny(Denial denial, std::string text) {
     denials_.push_front(std::move(denial));
     if (denials_.size() > kDenialsMax) denials_.pop_back();
   }
-  return Fail(Code::kDenied, std::move(text));
+}
+
+void Authority::NoteFailedLogin(std::string_view user, std::string_view from,
+                                std::string_view why) {
+  ++logins_failed_;
+  // A name that is no user's may be a password in the wrong place.
+  const std::string who = Find(user) == nullptr ? "an unknown user" : "user " + Quoted(user);
+  Record(fmt::format("{} {}", HostOfAddress(from), who),
+         fmt::format("failed login as {} from {}: {}", who, from, why));
 }
 
 Status Authority::LogIn(std::string_view name, std::string_view password, std::string_view from) {
@@ -144,6 +210,7 @@ Status Authority::LogIn(std::string_view name, std::string_view password, std::s
     const MonotonicTime now = now_().monotonic;
     slow_until_ = std::max(slow_until_, now);
     if (slow_until_ > now + kSlowChecksAhead) {
+      NoteFailedLogin(name, from, "too many passwords are being tried");
       return Fail(Code::kBusy, "too many passwords are being tried here: try again in a moment");
     }
     slow_until_ += kSlowChecksEvery;
@@ -156,11 +223,12 @@ Status Authority::LogIn(std::string_view name, std::string_view password, std::s
     return {};
   }
   if (is_slow) slow_until_ += kWrongCosts;
-  return Deny({.reason = Denial::Reason::kPassword,
-               .user = std::string(name),
-               .what = "login",
-               .from = std::string(from)},
-              "no such user and password, or the user is off");
+  NoteFailedLogin(name, from, user != nullptr && !may_come ? "the user is off" : "wrong password");
+  NoteDenial({.reason = Denial::Reason::kPassword,
+              .user = std::string(name),
+              .what = "login",
+              .from = std::string(from)});
+  return Fail(Code::kDenied, "no such user and password, or the user is off");
 }
 
 Result<std::string> Authority::LogInByToken(std::string_view token, std::string_view from) {
@@ -176,10 +244,9 @@ Result<std::string> Authority::LogInByToken(std::string_view token, std::string_
   if (user != users_.end() && std::none_of(std::next(user), users_.end(), is_whose)) {
     return user->first;
   }
-  return Deny({.reason = Denial::Reason::kPassword,
-               .user = {},
-               .what = "bearer",
-               .from = std::string(from)},
+  NoteFailedLogin({}, from, "wrong bearer token");
+  NoteDenial({.reason = Denial::Reason::kPassword, .what = "bearer", .from = std::string(from)});
+  return Fail(Code::kDenied,
               "this is the drawn password of no user, of several, or of one who is off: 'eddyctl "
               "user set NAME --new-password' draws one");
 }
@@ -192,75 +259,56 @@ uint64_t Authority::VersionOf(std::string_view user) const {
 std::string_view Authority::UserOf(std::string_view certified_name) const {
   const auto user = users_.find(certified_name);
   if (user != users_.end() && user->second.on()) return user->first;
-  const access::User* const anybody = Find(kDefaultUser);
-  // One that is off stays who he is, so that what he is refused names him.
-  return anybody->on() && !anybody->no_password() ? std::string_view() : kDefaultUser;
+  return NeedsNoLogin(*Find(kDefaultUser)) ? kDefaultUser : std::string_view();
 }
 
 bool Authority::LetsEverybodyIn() const {
-  const access::User* const anybody = Find(kDefaultUser);
-  return anybody->on() && anybody->no_password() && anybody->unlimited();
+  const access::User& anybody = *Find(kDefaultUser);
+  return NeedsNoLogin(anybody) &&
+         !std::ranges::all_of(anybody.selectors(), &access::Selector::allows_no_command);
 }
 
-bool Authority::IsUnlimited(std::string_view name, std::string_view from) const {
-  if (trusts_local_ && IsLocal(from)) return true;
-  const access::User* const user = Admitted(name, from);
+const access::User* Authority::RightsOf(const Caller& caller) const {
+  if (IsTrusted(caller)) return &open_default_;
+  const access::User* const user = Find(caller.user);
+  if (user == nullptr || !user->on()) return nullptr;
+  // This must not depend on what `default` may do, or taking a right from it would open the node.
+  const bool is_shut_out = shuts_out_others_ && user->no_password() && !caller.forwarded &&
+                           caller.user == kDefaultUser && !IsLocal(caller.from);
+  return is_shut_out ? nullptr : user;
+}
+
+bool Authority::IsUnlimited(const Caller& caller) const {
+  const access::User* const user = RightsOf(caller);
   return user != nullptr && user->unlimited();
 }
 
-Status Authority::MayRun(std::string_view name, const access::Command& command,
-                         std::string_view from) {
-  if (IsUnlimited(name, from)) return {};
-  const access::User* const user = Admitted(name, from);
-  if (user != nullptr && user->MayRun(command)) return {};
-  return Deny({.reason = Denial::Reason::kCommand,
-               .user = std::string(name),
-               .what = std::string(command.name),
-               .from = std::string(from)},
-              user == nullptr ? std::string(kMustLogIn)
-                              : fmt::format("User {} has no permissions to run the '{}' command",
-                                            name, command.name));
+std::string_view Authority::NameToForward(const Caller& caller) const {
+  // A node of version 0.1 does not know kTrustedClient, so the name stays where it is enough.
+  const bool needs_trust = IsTrusted(caller) && !IsUnlimited({caller.user, caller.from, true});
+  return needs_trust ? kTrustedClient : caller.user;
 }
 
-Status Authority::MayTouch(std::string_view name, std::string_view bucket, std::string_view key,
-                           access::Touch touch, std::string_view from) {
-  if (IsUnlimited(name, from)) return {};
-  const access::User* const user = Admitted(name, from);
-  if (user != nullptr && user->MayTouch(bucket, key, touch)) return {};
-  return Deny({.reason = Denial::Reason::kKey,
-               .user = std::string(name),
-               .what = std::string(key),
-               .from = std::string(from)},
-              "No permissions to access a key");
+bool Authority::Allows(const Caller& caller, const access::Request& request) const {
+  const access::User* const user = RightsOf(caller);
+  return user != nullptr && !user->Check(request);
 }
 
-Status Authority::MayTouchAll(std::string_view name, std::string_view bucket, access::Touch touch,
-                              std::string_view from) {
-  if (IsUnlimited(name, from)) return {};
-  const access::User* const user = Admitted(name, from);
-  if (user != nullptr && user->MayTouchAll(bucket, touch)) return {};
-  return Deny({.reason = Denial::Reason::kKey,
-               .user = std::string(name),
-               .what = bucket.empty() ? "all keys" : fmt::format("@{}/*", bucket),
-               .from = std::string(from)},
-              "No permissions to access all keys there");
+Status Authority::Check(const Caller& caller, const access::Request& request) {
+  const access::User* const user = RightsOf(caller);
+  const auto refusal = user == nullptr ? access::Refusal() : user->Check(request);
+  if (!refusal) return {};
+  Denial denial = DenialOf(request, *refusal);
+  denial.user = caller.user.empty() ? kDefaultUser : caller.user;
+  denial.from = caller.from;
+  NoteDenial(std::move(denial));
+  return Fail(Code::kDenied, user == nullptr ? std::string(kMustLogIn)
+                                             : RefusalText(caller.user, request, *refusal));
 }
 
-Status Authority::MayUseChannel(std::string_view name, std::string_view channel, bool is_pattern,
-                                std::string_view from) {
-  if (IsUnlimited(name, from)) return {};
-  const access::User* const user = Admitted(name, from);
-  if (user != nullptr && user->MayUseChannel(channel, is_pattern)) return {};
-  return Deny({.reason = Denial::Reason::kChannel,
-               .user = std::string(name),
-               .what = std::string(channel),
-               .from = std::string(from)},
-              "No permissions to access a channel");
-}
-
-bool Authority::Shows(std::string_view name, std::string_view bucket, std::string_view key) const {
-  const access::User* const user = Find(name);
-  return user != nullptr && user->on() && user->MayTouch(bucket, key, access::Touch::kReads);
+Status Authority::CheckLoggedIn(const Caller& caller, std::string_view command) {
+  if (RightsOf(caller) != nullptr) return {};
+  return Check(caller, {.command = {.name = command}});
 }
 
 }  // namespace eddy::server

@@ -10,9 +10,11 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "access/user.h"
 #include "base/status.h"
@@ -22,11 +24,29 @@
 namespace eddy::server {
 
 inline constexpr std::string_view kUserPrefixName = "user/";
-inline constexpr std::string_view kDefaultUser = "default";
-// What he may do until somebody says otherwise.
-inline constexpr std::string_view kOpenDefault = "on nopass ~* +@all";
+using access::kDefaultUser;
+using access::kOpenDefault;
 // What is said to whom nothing is allowed before he logs in.
 inline constexpr std::string_view kMustLogIn = "Authentication required.";
+
+// Stands for a client that `trust_local` has let in, in a script that another node runs. No user
+// can have this name.
+inline constexpr std::string_view kTrustedClient = "(trusted client)";
+
+// Who sends a request.
+struct Caller {
+  std::string_view user;  // empty: nobody has logged in
+  std::string_view from;  // the client's address
+  // The node that the client is connected to has judged the address. A loopback address there says
+  // nothing about this machine.
+  bool forwarded = false;
+};
+
+// "carol at 10.0.0.7:4711".
+std::string NameForAudit(const Caller& caller);
+
+// Users that were dropped or turned off, also if they are back by now: their logins have ended.
+using RevokedUsers = std::set<std::string, std::less<>>;
 
 // What was refused; equal ones that follow each other within a minute are one.
 struct Denial {
@@ -47,6 +67,10 @@ Result<std::map<std::string, access::User, std::less<>>> UsersOf(const cluster::
 // Whether somebody could still have the settings changed: nobody may lock out everybody.
 bool SomebodyMayChangeSettings(const std::map<std::string, access::User, std::less<>>& users);
 
+// What the client is told; as Redis 7 words it.
+std::string RefusalText(std::string_view user, const access::Request& request,
+                        const access::Refusal& refusal);
+
 class Authority {
  public:
   static constexpr size_t kDenialsMax = 128;
@@ -57,15 +81,23 @@ class Authority {
       : now_(std::move(now)), trusts_local_(trusts_local) {}
 
   void TrustLocal(bool trusts) { trusts_local_ = trusts; }
-  // Whether `default` is nobody to other machines while he may do everything.
+  // Whether clients of other machines must log in, even while `default` needs no password.
   void ShutOutOthers(bool shuts) { shuts_out_others_ = shuts; }
   // Whoever comes from one of these addresses comes from this machine, as from loopback.
   void SetOwnAddresses(std::set<std::string, std::less<>> addresses) {
     own_addresses_ = std::move(addresses);
   }
-  // By these settings from now on; where they make no sense, by those before, and the text says
-  // why.
+  // Called for each failed login and each admin call that changes something. Records with the same
+  // `cause` may be summarised; an empty cause is for a record that must be kept.
+  using Audit = std::function<void(std::string_view cause, std::string_view text)>;
+  void SetAudit(Audit audit) { audit_ = std::move(audit); }
+  void Record(std::string_view cause, std::string_view text) const;
+
+  // Uses the users of these settings from now on. A user whose rules cannot be read is off, and the
+  // error names it.
   Status Follow(const cluster::Settings& settings);
+  // Unless nullopt, users have changed since the last call, and open connections must be reviewed.
+  std::optional<RevokedUsers> TakeChanges() { return std::exchange(changes_, std::nullopt); }
 
   // kDenied, with the same text whether there is no such user or another password; kBusy where many
   // are being tried.
@@ -73,32 +105,32 @@ class Authority {
   // Whose password this is, for clients that name nobody. Only one that was drawn can say so (64
   // hexadecimal digits, access::NewPassword): nobody else has the same. kDenied.
   Result<std::string> LogInByToken(std::string_view token, std::string_view from);
-  // Who a client is that has not logged in: the user of his certificate's name, where there is one
-  // and is on, and otherwise `default`; nobody (empty), where that one has a password.
+  // The user of a client that has not logged in: the one that its certificate names, if that is on;
+  // otherwise `default`, if that is on and needs no password; otherwise nobody (empty).
   std::string_view UserOf(std::string_view certified_name) const;
-  // Whether everything is allowed to who does not log in.
+  // Whether a client that does not log in may run any command at all.
   bool LetsEverybodyIn() const;
-  // Everything is allowed to that user, so nothing has to be looked at.
-  bool IsUnlimited(std::string_view user, std::string_view from) const;
-  // kDenied, and noted. Where the user is `default` and off the text says that one has to log in.
-  Status MayRun(std::string_view user, const access::Command& command, std::string_view from);
-  Status MayTouch(std::string_view user, std::string_view bucket, std::string_view key,
-                  access::Touch touch, std::string_view from);
-  // All keys of a bucket; of all buckets where it is empty.
-  Status MayTouchAll(std::string_view user, std::string_view bucket, access::Touch touch,
-                     std::string_view from);
 
-  Status MayUseChannel(std::string_view user, std::string_view channel, bool is_pattern,
-                       std::string_view from);
-  // Whether a key may be named to that user; nothing is noted.
-  bool Shows(std::string_view user, std::string_view bucket, std::string_view key) const;
+  // The permissions of the caller; null if it has to log in first. Valid until the next Follow.
+  const access::User* RightsOf(const Caller& caller) const;
+  bool IsUnlimited(const Caller& caller) const;
+  // The name under which another node finds the same permissions.
+  std::string_view NameToForward(const Caller& caller) const;
+  bool Allows(const Caller& caller, const access::Request& request) const;
+  // The same as kDenied, which is noted for ACL LOG. The text is kMustLogIn if a login would help.
+  Status Check(const Caller& caller, const access::Request& request);
+  // For a check before the request is parsed: kDenied if the caller has to log in first.
+  Status CheckLoggedIn(const Caller& caller, std::string_view command);
 
+  // Null: there is no such user. `default` always exists.
+  const access::User* Find(std::string_view name) const;
   const std::map<std::string, access::User, std::less<>>& users() const { return users_; }
   // Of the settings in which that user was changed last; 0: there is none.
   uint64_t VersionOf(std::string_view user) const;
   // Newest first.
   const std::deque<Denial>& denials() const { return denials_; }
   void ForgetDenials() { denials_.clear(); }
+  uint64_t logins_failed() const { return logins_failed_; }
 
  private:
   // A check of a password that was chosen takes some 3 ms, in which everybody waits: so many in a
@@ -107,11 +139,12 @@ class Authority {
   static constexpr Duration kSlowChecksAhead = std::chrono::milliseconds(500);
   static constexpr Duration kWrongCosts = std::chrono::milliseconds(350);
 
-  const access::User* Find(std::string_view name) const;
   bool IsLocal(std::string_view from) const;
-  // Who may do something, where he comes from: null for nobody, and for who is off.
-  const access::User* Admitted(std::string_view name, std::string_view from) const;
-  std::unexpected<Error> Deny(Denial denial, std::string text);
+  bool IsTrusted(const Caller& caller) const;
+  // Whether the user was dropped or turned off after the settings that were followed last.
+  bool WasRevoked(const cluster::Settings& settings, std::string_view user) const;
+  void NoteDenial(Denial denial);
+  void NoteFailedLogin(std::string_view user, std::string_view from, std::string_view why);
 
   const std::function<Now()> now_;
   bool trusts_local_;
@@ -119,7 +152,11 @@ class Authority {
   std::set<std::string, std::less<>> own_addresses_;
   std::map<std::string, access::User, std::less<>> users_;
   std::map<std::string, uint64_t, std::less<>> versions_;
-  access::User open_default_ = *access::User::Parse(kOpenDefault);
+  uint64_t followed_ = 0;  // the version of the settings
+  std::optional<RevokedUsers> changes_;
+  const access::User open_default_ = *access::User::Parse(kOpenDefault);
+  Audit audit_;
+  uint64_t logins_failed_ = 0;
   // By user, the hash of the password that was right last, keyed for this process.
   std::map<std::string, std::string, std::less<>> right_;
   std::string key_;

@@ -112,8 +112,8 @@ Status BackupKeeper::Remove() {
 wire::AdminReply BackupKeeper::Run(const wire::AdminRequest& request, MonotonicTime now,
                                    const std::optional<Error>& no_room) {
   std::string data;
-  const Answer answer = Dispatch(request, now, no_room, &data);
-  wire::AdminReply reply = AdminReplyOf(request, answer);
+  wire::AdminReply reply =
+      RunAdminCall(request, [&] { return Dispatch(request, now, no_room, &data); });
   if (!reply.error) reply.data = std::move(data);
   return reply;
 }

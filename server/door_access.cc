@@ -8,11 +8,14 @@
 #include <nlohmann/json.hpp>
 
 #include "base/base64.h"
+#include "base/text.h"
 #include "base/words.h"
 #include "node/bucket.h"
+#include "server/admin/admin_calls.h"
 #include "server/admin/admin_table.h"
 #include "server/changes/change_hub.h"
 #include "server/changes/change_question.h"
+#include "server/json_input.h"
 #include "server/resp/resp_access.h"
 #include "types/command.h"
 #include "types/key_steps.h"
@@ -24,19 +27,20 @@ using node::BucketTable;
 namespace {
 
 constexpr std::string_view kAdminPrefix = "admin";
-constexpr access::Command kGet{"eddy.get", access::kRead | access::kSlow};
-constexpr access::Command kPut{"eddy.put", access::kWrite | access::kSlow};
-constexpr access::Command kDelete{"eddy.del", access::kWrite | access::kSlow};
+constexpr access::Command kGet{"eddy.get", access::kRead | access::kString | access::kSlow};
+constexpr access::Command kPut{"eddy.put", access::kWrite | access::kString | access::kSlow};
+constexpr access::Command kDelete{"eddy.del", access::kWrite | access::kKeyspace | access::kSlow};
 constexpr access::Command kRestore{
     "eddy.restore", access::kWrite | access::kSlow | access::kAdmin | access::kDangerous};
 constexpr access::Command kKeys{
     "eddy.keys", access::kRead | access::kKeyspace | access::kSlow | access::kDangerous};
+// A login is parsed before anybody is known.
+constexpr JsonLimits kLogInLimits{.depth_max = 2, .values_max = 16};
 
 // What a request is to the rules.
 struct Asked {
   access::Command command;
   access::Touch touch = access::Touch::kReads;
-  std::string name = {};  // of a Redis command
 };
 
 // A command of the Redis door that came by another one, and what it does with its key.
@@ -53,11 +57,7 @@ Asked OfWords(std::string_view packed, std::string_view key) {
     const bool deletes = manner == types::Manner::kShrinks;
     return {deletes ? kDelete : kPut, access::Touch::kWrites};
   }
-  Asked asked;
-  const std::vector<RespKey> keys = RespKeysOf(*command, *words);
-  asked.touch = keys.empty() ? access::Touch::kBoth : keys.front().touch;
-  asked.command = AccessOf(*command, &asked.name);
-  return asked;
+  return {AccessOf(*command), RespPermissionOf(*command, *words)};
 }
 
 Asked AskedBy(const wire::ClientRequest& request) {
@@ -98,6 +98,64 @@ Status MayAsk(const wire::ClientRequest& request) {
       "newer");
 }
 
+bool NeedsNoCheck(const Authority* authority, const Caller& caller) {
+  return authority == nullptr || authority->IsUnlimited(caller);
+}
+
+// Bytes in Base64; empty where they are missing or malformed, which the call itself refuses.
+std::string BytesArgument(const nlohmann::ordered_json& arguments, const char* name) {
+  const auto found = arguments.find(name);
+  if (found == arguments.end() || !found->is_string()) return {};
+  return DecodeBase64(found->get<std::string>(), Base64::kStandard).value_or("");
+}
+
+// An admin call in the terms of ACL rules. The request borrows from this object.
+class AdminAccess {
+ public:
+  explicit AdminAccess(std::string_view call)
+      : name_(fmt::format("{}|{}", kAdminPrefix, call)), row_(FindAdminCall(call)) {}
+
+  bool reveals_keys() const { return row_ != nullptr && row_->reveals >= Reveals::kKey; }
+
+  access::Request WithoutKeys() const {
+    const bool harmless = row_ != nullptr && !row_->changes && row_->reveals == Reveals::kNothing;
+    const uint32_t danger = harmless ? 0U : uint32_t{access::kDangerous};
+    return {.command = {.name = name_, .categories = access::kAdmin | access::kSlow | danger}};
+  }
+
+  // Requires reveals_keys().
+  access::Request WithKeys(const nlohmann::ordered_json& arguments) {
+    if (row_->reveals != Reveals::kAllKeys) bucket_ = BytesArgument(arguments, "bucket_base64");
+    key_ = BytesArgument(arguments, "key_base64");
+    use_ = {.bucket = bucket_, .key = key_, .every_key = row_->reveals != Reveals::kKey};
+    access::Request request = WithoutKeys();
+    request.keys = {&use_, 1};
+    return request;
+  }
+
+ private:
+  using Reveals = AdminCall::Reveals;
+
+  const std::string name_;
+  const AdminCall* const row_;
+  std::string bucket_;
+  std::string key_;
+  access::KeyUse use_;
+};
+
+bool TakesArgument(const AdminCall& call, std::string_view name) {
+  const auto taken = call.arguments();
+  return std::ranges::find(taken, name, &AdminArgument::name) != taken.end();
+}
+
+// Everybody shares the user `default`, so there what the client says of itself is worth keeping.
+std::string AuthorOf(const Caller& caller, const nlohmann::ordered_json& claim) {
+  const bool is_shared = caller.user.empty() || caller.user == kDefaultUser;
+  if (!is_shared || !claim.is_string()) return NameForAudit(caller);
+  return fmt::format("{} (calls itself {})", NameForAudit(caller),
+                     Quoted(claim.get<std::string>()));
+}
+
 }  // namespace
 
 bool IsCommandName(std::string_view name) {
@@ -110,18 +168,14 @@ bool IsCommandName(std::string_view name) {
 
 Status LogInBy(Authority* authority, const wire::AdminRequest& request, std::string_view from,
                std::string* user) {
-  const auto arguments = nlohmann::json::parse(request.arguments, nullptr, false);
-  const auto text = [&](const char* name) {
-    const bool there = arguments.is_object() && arguments.contains(name);
-    if (!there || !arguments.at(name).is_string()) return std::string();
-    return DecodeBase64(arguments.at(name).get<std::string>(), Base64::kStandard).value_or("");
-  };
-  const std::string name = text("user_base64");
+  const auto arguments = ParseJsonInput(request.arguments, kLogInLimits);
+  const std::string name = arguments ? BytesArgument(*arguments, "user_base64") : "";
   if (name.empty()) {
     return Fail(Code::kInvalidArgument, "login needs user_base64 and password_base64");
   }
   if (authority != nullptr) {
-    if (Status ok = authority->LogIn(name, text("password_base64"), from); !ok) return ok;
+    const std::string password = BytesArgument(*arguments, "password_base64");
+    if (Status ok = authority->LogIn(name, password, from); !ok) return ok;
   }
   *user = name;
   return {};
@@ -129,8 +183,12 @@ Status LogInBy(Authority* authority, const wire::AdminRequest& request, std::str
 
 Status MayRequest(Authority* authority, std::string_view user, const wire::ClientRequest& request,
                   std::string_view from) {
-  if (Status ok = MayAsk(request); !ok) return ok;
-  if (authority == nullptr || authority->IsUnlimited(user, from)) return {};
+  const bool needs_check = !NeedsNoCheck(authority, {user, from});
+  // The words of a command are unpacked only for a client that has logged in.
+  if (needs_check && std::holds_alternative<wire::EditAction>(request.action)) {
+    if (Status ok = authority->CheckLoggedIn({user, from}, kPut.name); !ok) return ok;
+  }
+  if (Status ok = MayAsk(request); !ok || !needs_check) return ok;
   if (std::holds_alternative<wire::ListAction>(request.action)) {
     return MayListKeys(authority, user, request.bucket, from);
   }
@@ -147,21 +205,19 @@ Status MayRequest(Authority* authority, std::string_view user, const wire::Clien
     }
     if (steps) return {};
   }
-  Asked asked = AskedBy(request);
-  if (!asked.name.empty()) asked.command.name = asked.name;
-  if (Status ok = authority->MayRun(user, asked.command, from); !ok) return ok;
+  const Asked asked = AskedBy(request);
   // What has no row may reach other keys as well.
   const bool reaches_all = std::holds_alternative<wire::EditAction>(request.action) &&
                            asked.command.name == kRestore.name;
-  if (reaches_all) return authority->MayTouchAll(user, request.bucket, asked.touch, from);
-  return authority->MayTouch(user, request.bucket, request.key, asked.touch, from);
+  const access::KeyUse use{request.bucket, request.key, asked.touch, reaches_all};
+  return authority->Check({user, from}, {.command = asked.command, .keys = {&use, 1}});
 }
 
 Status MayListKeys(Authority* authority, std::string_view user, std::string_view bucket,
                    std::string_view from) {
-  if (authority == nullptr || authority->IsUnlimited(user, from)) return {};
-  if (Status ok = authority->MayRun(user, kKeys, from); !ok) return ok;
-  return authority->MayTouchAll(user, bucket, access::Touch::kReads, from);
+  if (authority == nullptr) return {};
+  const access::KeyUse use{.bucket = bucket, .every_key = true};
+  return authority->Check({user, from}, {.command = kKeys, .keys = {&use, 1}});
 }
 
 Status MayFollow(Authority* authority, std::string_view user, const storage::ChangesWanted& wanted,
@@ -172,23 +228,68 @@ Status MayFollow(Authority* authority, std::string_view user, const storage::Cha
                     {.id = {}, .bucket = wanted.bucket, .key = wanted.key, .action = {}}, from);
 }
 
+Status MayEnter(Authority* authority, std::string_view user, std::string_view command,
+                std::string_view from) {
+  return authority == nullptr ? Status() : authority->CheckLoggedIn({user, from}, command);
+}
+
+// It shows no more than what each node says of itself to everybody.
+bool IsPublicCall(std::string_view call) { return call == "cluster.status"; }
+
+Status MayBeginCall(Authority* authority, std::string_view user, std::string_view call,
+                    std::string_view from) {
+  if (authority == nullptr || IsPublicCall(call)) return {};
+  // These two are for applications, and their arguments decide.
+  if (call == kNextChangesCall || call == "keys.page")
+    return MayEnter(authority, user, kKeys.name, from);
+  return authority->Check({user, from}, AdminAccess(call).WithoutKeys());
+}
+
 Status MayCall(Authority* authority, std::string_view user, const wire::AdminRequest& request,
                std::string_view from) {
-  const std::string& call = request.call;
-  if (call == kNextChangesCall) {
+  if (Status ok = MayBeginCall(authority, user, request.call, from); !ok) return ok;
+  if (request.call == kNextChangesCall) {
     const auto wanted = ChangesWantedIn(request);
     return wanted ? MayFollow(authority, user, *wanted, from) : std::unexpected(wanted.error());
   }
-  if (authority == nullptr || authority->IsUnlimited(user, from)) return {};
-  // As open as what each node says of itself (docs/SECURITY.md).
-  if (call == "cluster.status") return {};
-  const AdminCall* const known = FindAdminCall(call);
-  const bool looks = known != nullptr && !known->changes;
-  const std::string name = fmt::format("admin|{}", call);
-  return authority->MayRun(
-      user,
-      {.name = name, .categories = access::kAdmin | (looks ? 0U : uint32_t{access::kDangerous})},
-      from);
+  AdminAccess access(request.call);
+  if (NeedsNoCheck(authority, {user, from}) || !access.reveals_keys()) return {};
+  const AdminAnswer arguments = AdminArgumentsOf(request);
+  if (!arguments) return std::unexpected(arguments.error());
+  return authority->Check({user, from}, access.WithKeys(*arguments));
+}
+
+Status AuthorizeCall(Authority* authority, std::string_view user, wire::AdminRequest* request,
+                     std::string_view from) {
+  if (IsPublicCall(request->call) && authority != nullptr &&
+      authority->RightsOf({user, from}) == nullptr) {
+    request->arguments.clear();
+  }
+  if (Status ok = MayCall(authority, user, *request, from); !ok) return ok;
+  const AdminCall* const call = FindAdminCall(request->call);
+  if (authority == nullptr || call == nullptr) return {};
+  const Caller caller{user, from};
+  if (call->changes) {
+    authority->Record({}, fmt::format("admin call {} by {}", call->name, NameForAudit(caller)));
+  }
+  // Whoever may change users needs their hashes for that, and could set any password anyway.
+  const bool hides_passwords =
+      TakesArgument(*call, "passwords") &&
+      !authority->Allows(caller, AdminAccess("settings.change").WithoutKeys());
+  const bool hides_keys =
+      TakesArgument(*call, "hot_keys") &&
+      !authority->Allows(caller, AdminAccess("keys.top").WithKeys(nlohmann::ordered_json()));
+  if (!hides_passwords && !hides_keys && !TakesArgument(*call, "by")) return {};
+  AdminAnswer arguments = AdminArgumentsOf(*request);
+  if (!arguments) return std::unexpected(arguments.error());
+  if (hides_passwords) (*arguments)["passwords"] = false;
+  if (hides_keys) (*arguments)["hot_keys"] = false;
+  if (TakesArgument(*call, "by")) {
+    std::string author = AuthorOf(caller, (*arguments)["by"]);
+    (*arguments)["by"] = std::move(author);
+  }
+  request->arguments = arguments->dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  return {};
 }
 
 }  // namespace eddy::server

@@ -35,7 +35,21 @@ Status MayListKeys(Authority* authority, std::string_view user, std::string_view
 // What follows a bucket is for who may read what it tells of: the key, or all of them.
 Status MayFollow(Authority* authority, std::string_view user, const storage::ChangesWanted& wanted,
                  std::string_view from);
+
+// Before a body is parsed: kDenied if the client has to log in first.
+Status MayEnter(Authority* authority, std::string_view user, std::string_view command,
+                std::string_view from);
+// Whether anybody may make this admin call. Its body is ignored until the client has logged in.
+bool IsPublicCall(std::string_view call);
+// What can be checked of an admin call without parsing its arguments.
+Status MayBeginCall(Authority* authority, std::string_view user, std::string_view call,
+                    std::string_view from);
+// That, and the keys which the call reveals.
 Status MayCall(Authority* authority, std::string_view user, const wire::AdminRequest& request,
                std::string_view from);
+// MayCall, and then sets the arguments that the client does not get to choose: `by` names the
+// authenticated user, and an answer leaves out password hashes and hot keys that it may not see.
+Status AuthorizeCall(Authority* authority, std::string_view user, wire::AdminRequest* request,
+                     std::string_view from);
 
 }  // namespace eddy::server

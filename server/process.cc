@@ -70,6 +70,10 @@ Process::Process(Config config, LogSink* log, LineLog* levels, bool again)
       again_(again) {
   CHECK(uv_loop_init(&loop_) == 0);
   clients_.loop = &loop_;
+  authority_.SetAudit([this](std::string_view cause, std::string_view text) {
+    if (cause.empty()) return log_->Log(LogLevel::kInfo, text);
+    login_log_.Log(clock(), cause, LogLevel::kWarning, text);
+  });
 }
 
 Process::~Process() {
@@ -337,8 +341,12 @@ void Process::RunTurn() {
 node::BucketTable Process::BucketsNow(const node::BucketTable& before) {
   settings_ = cluster_->settings().version();
   std::string wrong;
-  if (eddy::Status users = authority_.Follow(cluster_->settings()); !users)
-    wrong = users.error().text;
+  if (eddy::Status users = authority_.Follow(cluster_->settings()); !users) {
+    log_->Log(LogLevel::kError,
+              fmt::format("this node treats a user as off, because it cannot read the rules: {}. "
+                          "Does it run an older version of Eddy?",
+                          users.error().text));
+  }
   auto buckets = BucketsInForce(config_, cluster_->settings(), before, &wrong);
   if (!wrong.empty()) {
     log_->Log(LogLevel::kError,
@@ -352,6 +360,7 @@ node::BucketTable Process::BucketsNow(const node::BucketTable& before) {
 void Process::FollowSettings() {
   if (settings_ == cluster_->settings().version()) return;
   shard_->Follow(BucketsNow(shard_->buckets()));
+  if (const auto revoked = authority_.TakeChanges()) ReviewConnections(*revoked);
   key_watch_.Follow(cluster_->settings());
   resp_clients_.libraries().Follow(cluster_->settings());
   resp_clients_.eventual_databases = EventualDatabases(shard_->buckets());

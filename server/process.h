@@ -212,6 +212,8 @@ class Process final : private Front, private PeerHandler, private ShardHost, pri
   bool IsOpenToClients() const;
   bool IsOpenToPeers() const;
   void WarnOfOpenDoors();
+  // Applies changed rights to the connections that are open.
+  void ReviewConnections(const RevokedUsers& revoked);
   void SendDatagram(const gossip::SendPacket& packet);
   void OnDatagram(const gossip::Address& from, std::string_view bytes);
   void StopStep(MonotonicTime now);
@@ -228,6 +230,7 @@ class Process final : private Front, private PeerHandler, private ShardHost, pri
   LogSink* const log_;
   LineLog* const levels_;
   LimitedLog limited_log_;
+  LimitedLog login_log_{log_};  // apart, so that guessing passwords crowds out no other line
   Refusals refusals_;
   Random random_;
   TurnClock clock_;

@@ -13,6 +13,7 @@
 #include "ring/layout_history.h"
 #include "server/net/socket_address.h"
 #include "server/process.h"
+#include "server/resp/resp_revocation.h"
 #include "storage/identity.h"
 
 namespace eddy::server {
@@ -57,6 +58,12 @@ void Process::JudgeOrigins() {
   authority_.ShutOutOthers(config_.insecure == false);
 }
 
+void Process::ReviewConnections(const RevokedUsers& revoked) {
+  native_->ReviewConnections(revoked);
+  http_->ReviewConnections(revoked);
+  RespReviewConnections(&authority_, revoked, &resp_clients_);
+}
+
 bool Process::IsOpenToClients() const {
   return beyond_machine_ && authority_.LetsEverybodyIn() && config_.insecure != false;
 }
@@ -69,8 +76,9 @@ void Process::WarnOfOpenDoors() {
   if (config_.insecure == true) return;
   if (config_.insecure == false && beyond_machine_ && authority_.LetsEverybodyIn()) {
     log_->Log(LogLevel::kWarning,
-              fmt::format("clients of this machine alone are let in, since others need not log in "
-                          "yet (insecure = false): '{0} {1}', and then '{0} user set default off'",
+              fmt::format("clients of this machine alone are let in without a login (insecure = "
+                          "false). Create a user for the others: '{0} {1}', and then '{0} user set "
+                          "default off'",
                           CommandFor(config_), kFirstUser));
   }
   if (!IsOpenToClients() && !IsOpenToPeers()) return;
@@ -88,12 +96,15 @@ bool Process::LacksUsers() {
   // Whoever opens the directory says what is wrong with it.
   if (!identity && !is_new) return false;
   if (is_new || identity->layouts.empty()) {
-    return config_.seeds.empty() || config_.seeds.front().name == config_.name;
+    const bool is_first = config_.seeds.empty() || config_.seeds.front().name == config_.name;
+    return is_first && config_.replaces.empty();
   }
   cluster::SettingsBook book;
   std::optional<ring::LayoutHistory> layouts;
   book.Restore(identity->settings, &layouts);
-  return authority_.Follow(book.now()).has_value() && authority_.LetsEverybodyIn();
+  // A restricted `default` lets the node start: other machines are shut out all the same.
+  return authority_.Follow(book.now()).has_value() && authority_.LetsEverybodyIn() &&
+         authority_.Find(kDefaultUser)->unlimited();
 }
 
 std::optional<Process::Problem> Process::RefuseToBeOpen() {
@@ -122,7 +133,7 @@ std::optional<Process::Problem> Process::RefuseToBeOpen() {
       "whoever reaches this node from another machine could read and change everything, and "
       "insecure = false in [doors] forbids that. What closes it:";
   for (size_t i = 0; i < steps.size(); ++i) text += fmt::format(" {}. {};", i + 1, steps[i]);
-  text += " or, where only machines of yours reach it, insecure = true (docs/SECURITY.md)";
+  text += " or, where only machines of yours reach it, insecure = true (docs/operate/security.md)";
   return Problem{ExitCode::kConfig, std::move(text)};
 }
 

@@ -41,6 +41,7 @@ std::vector<std::string> Differing(Config before, Config after) {
 void Process::Reload() {
   if (!reread_ || stage_ != Stage::kServing) return;
   TellServiceManager(fmt::format("RELOADING=1\nMONOTONIC_USEC={}", uv_hrtime() / 1000));
+  ReloadCertificates();
   const Result<Config> read = reread_();
   if (!read) {
     log_->Log(LogLevel::kError, fmt::format("SIGHUP: the configuration has mistakes, and nothing "
@@ -63,6 +64,7 @@ void Process::Reload() {
   config_.insecure = read->insecure;
   authority_.TrustLocal(read->trust_local);
   authority_.ShutOutOthers(read->insecure == false);
+  ReviewConnections({});
   // Above any level, since whoever has sent the signal looks for an answer.
   log_->Log(
       LogLevel::kError,

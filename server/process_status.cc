@@ -172,6 +172,7 @@ wire::NodeStatus Process::Status() {
   add("sync_hangs", watchdog_ == nullptr ? 0 : watchdog_->Hangs(1));
   add("client_connections_accepted", accepted);
   add("client_connections_refused", refused);
+  add("logins_failed", authority_.logins_failed());
   const storage::Turns::Counters& store = shard_->store().turns().counters();
   add("store_verbs", store.verbs);
   add("store_disk_reads", store.disk_reads);

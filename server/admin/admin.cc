@@ -14,6 +14,7 @@
 
 #include "server/admin/admin_calls.h"
 #include "server/admin/admin_table.h"
+#include "server/json_input.h"
 
 namespace eddy::server {
 
@@ -111,15 +112,16 @@ Answer Run(const AdminSubject& subject, const wire::AdminRequest& request) {
 
 AdminAnswer AdminArgumentsOf(const wire::AdminRequest& request) {
   if (request.arguments.empty()) return Json::object();
-  Json arguments = Json::parse(request.arguments, nullptr, false);
-  if (!arguments.is_object()) {
+  AdminAnswer arguments = ParseJsonInput(request.arguments);
+  if (!arguments && arguments.error().code == Code::kTooLarge) return arguments;
+  if (!arguments || !arguments->is_object()) {
     return Fail(Code::kInvalidArgument, "the arguments must be a JSON object");
   }
   const AdminCall* const call = FindAdminCall(request.call);
   if (call == nullptr) return arguments;
   std::vector<std::string_view> known;
   for (const AdminArgument& argument : call->arguments()) known.push_back(argument.name);
-  if (Status ok = CheckAdminNames(arguments, known); !ok) return std::unexpected(ok.error());
+  if (Status ok = CheckAdminNames(*arguments, known); !ok) return std::unexpected(ok.error());
   return arguments;
 }
 
@@ -163,8 +165,19 @@ wire::AdminReply AdminReplyOf(const wire::AdminRequest& request, const AdminAnsw
   return reply;
 }
 
+wire::AdminReply RunAdminCall(const wire::AdminRequest& request,
+                              const std::function<AdminAnswer()>& run) {
+  try {
+    return AdminReplyOf(request, run());
+  } catch (const Json::exception& error) {
+    return AdminReplyOf(request,
+                        Fail(Code::kInvalidArgument,
+                             fmt::format("an argument has the wrong type: {}", error.what())));
+  }
+}
+
 wire::AdminReply RunAdmin(const AdminSubject& subject, const wire::AdminRequest& request) {
-  return AdminReplyOf(request, Run(subject, request));
+  return RunAdminCall(request, [&] { return Run(subject, request); });
 }
 
 }  // namespace eddy::server

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string_view>
@@ -23,6 +24,10 @@ using AdminAnswer = Result<nlohmann::ordered_json>;
 // does not take (server/admin/admin_table.h).
 AdminAnswer AdminArgumentsOf(const wire::AdminRequest& request);
 wire::AdminReply AdminReplyOf(const wire::AdminRequest& request, const AdminAnswer& answer);
+// The reply of what `run` answers. An argument of a type that the call does not expect makes the JSON
+// library throw, and that is kInvalidArgument.
+wire::AdminReply RunAdminCall(const wire::AdminRequest& request,
+                              const std::function<AdminAnswer()>& run);
 // Replicas of the default number: what people mean by a member's share.
 inline constexpr size_t kShownReplicas = 3;
 // How many replicas each member holds, of that many of each partition.

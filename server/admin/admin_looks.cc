@@ -192,9 +192,10 @@ wire::AdminReply RunLook(storage::Engine* engine, const LookSubject& subject,
                          const wire::AdminRequest& request) {
   const auto arguments = AdminArgumentsOf(request);
   if (!arguments) return AdminReplyOf(request, std::unexpected(arguments.error()));
-  return AdminReplyOf(request, request.call == "key.show"
-                                   ? ShowKey(engine, subject, *arguments)
-                                   : PageOfSiblings(engine, subject.now, *arguments));
+  return RunAdminCall(request, [&] {
+    return request.call == "key.show" ? ShowKey(engine, subject, *arguments)
+                                      : PageOfSiblings(engine, subject.now, *arguments);
+  });
 }
 
 }  // namespace eddy::server

@@ -159,7 +159,7 @@ std::string_view ShownCommand(std::string_view command) {
 }
 
 wire::AdminReply RunProcessCall(const ProcessSubject& process, const wire::AdminRequest& request) {
-  return AdminReplyOf(request, Run(process, request));
+  return RunAdminCall(request, [&] { return Run(process, request); });
 }
 
 }  // namespace eddy::server

@@ -1,8 +1,8 @@
 #include "server/admin/admin_settings.h"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
-#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
@@ -33,7 +33,7 @@ Json ValueOf(const std::string& text) {
 }
 
 // What there is, also where nothing was decided yet: then this node's own configuration says it.
-Json ShowValues(const ProcessSubject& process) {
+Json ShowValues(const ProcessSubject& process, bool with_passwords) {
   const Settings& settings = process.cluster.settings();
   Json values = Json::object();
   if (settings.version() == 0) {
@@ -42,8 +42,15 @@ Json ShowValues(const ProcessSubject& process) {
     }
     return values;
   }
+  // Appended, since the names are distinct and operator[] would search all before each.
+  auto& members = values.get_ref<Json::object_t&>();
+  members.reserve(settings.values().size());
   for (const auto& [name, value] : settings.values()) {
-    values[name] = {{"value", ValueOf(value.text)}, {"version", value.version}};
+    Json shown = ValueOf(value.text);
+    if (!with_passwords && name.starts_with(kUserPrefixName) && shown.is_string()) {
+      shown = access::HidePasswords(shown.get<std::string>());
+    }
+    members.emplace_back(name, Json{{"value", std::move(shown)}, {"version", value.version}});
   }
   return values;
 }
@@ -57,14 +64,10 @@ Json WithoutSecrets(std::string_view name, const std::string& text) {
     return names;
   }
   if (!name.starts_with(kUserPrefixName)) return ValueOf(text);
-  std::string shown;
   const Json value = ValueOf(text);
-  std::istringstream words(value.is_string() ? value.get<std::string>() : "");
-  for (std::string word; words >> word;) {
-    if (!shown.empty()) shown += ' ';
-    shown += word[0] == '#' || word[0] == '$' ? "#(hidden)" : word;
-  }
-  return shown;
+  const std::string rules = value.is_string() ? value.get<std::string>() : "";
+  const auto user = access::User::Parse(rules);
+  return access::HidePasswords(user ? user->Rules() : rules);
 }
 
 Json ShowMade(const Settings::Made& made) {
@@ -130,11 +133,15 @@ Status CheckCommands(const std::map<std::string, access::User, std::less<>>& bef
   for (const auto& [name, user] : after) {
     const auto known = before.find(name);
     if (known != before.end() && known->second == user) continue;
-    for (const std::string_view command : user.NamedCommands()) {
+    std::vector<std::string_view> commands;
+    for (const access::Selector& selector : user.selectors()) {
+      std::ranges::copy(selector.NamedCommands(), std::back_inserter(commands));
+    }
+    for (const std::string_view command : commands) {
       if (IsCommandName(command)) continue;
       return Fail(Code::kInvalidArgument,
                   fmt::format("there is no command '{}': 'redis-cli acl cat CATEGORY' lists them, "
-                              "and docs/SECURITY.md those of the other doors",
+                              "and docs/operate/security.md those of the other protocols",
                               command));
     }
   }
@@ -214,7 +221,9 @@ AdminAnswer ShowClusterSettings(const ProcessSubject& process, const Json& argum
   for (const Settings::Made& each : settings.made()) {
     if (awaited.empty() || each.order.id == awaited) made.push_back(ShowMade(each));
   }
-  if (awaited.empty()) answer["values"] = ShowValues(process);
+  if (awaited.empty()) {
+    answer["values"] = ShowValues(process, arguments.value("passwords", Json()) != false);
+  }
   answer["made"] = std::move(made);
   if (awaited.empty()) answer["not_obeyed"] = BucketsNotObeyed(process.config, process.buckets);
   if (!awaited.empty()) answer["waits"] = process.cluster.Waits(awaited);

@@ -22,11 +22,16 @@ struct AdminCall {
   // (admin_process.h), a backup (server/backup_keeper.h), or every member (cluster_answers.h).
   enum class About : uint8_t { kNode, kRows, kProcess, kBackup, kCluster };
 
+  // What its answer gives away. Such a call is @dangerous, and needs the right to read those keys:
+  // the one in its arguments, those of the bucket there (or else all), or all.
+  enum class Reveals : uint8_t { kNothing, kSettings, kKey, kBucket, kAllKeys };
+
   std::string_view name;
   About about;
   bool changes;  // something; others only look
   std::string_view text;
   std::array<AdminArgument, 5> taken = {};
+  Reveals reveals = Reveals::kNothing;
 
   std::span<const AdminArgument> arguments() const;
 };

@@ -122,7 +122,7 @@ AdminAnswer FindingsOfAll(const ClusterSubject& subject,
                             .config = KnownJson(member, 2),
                             .cluster = KnownJson(member, 3),
                             .clock = {},
-                            .keys = KnownJson(member, 4)};
+                            .keys = member.said.size() > 4 ? KnownJson(member, 4) : std::nullopt};
     const auto since_epoch = [](WallTime time) {
       return std::chrono::duration_cast<milliseconds>(time.time_since_epoch());
     };
@@ -308,7 +308,10 @@ Result<MemberQuestions> QuestionsFor(const ClusterSubject& subject,
     return ask({kStatusQuestion, "process.show", "requests.show"});
   }
   if (request.call == "cluster.doctor") {
-    return ask({kStatusQuestion, "process.show", "config.show", "cluster.show", "keys.top"});
+    MemberQuestions asked = ask({kStatusQuestion, "process.show", "config.show", "cluster.show"});
+    if (arguments->value("hot_keys", Json()) != false)
+      asked.questions.push_back({.call = "keys.top"});
+    return asked;
   }
   if (request.call == "cluster.events") return ask({"events.show"});
   if (request.call == "cluster.tasks") return ask({"tasks.show", "cluster.transfers"});

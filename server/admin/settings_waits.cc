@@ -5,6 +5,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "server/admin/admin_calls.h"
+
 namespace eddy::server {
 
 namespace {
@@ -39,9 +41,9 @@ void SettingsWaits::Look(const cluster::Cluster& cluster) {
 
 bool WantsToWait(const wire::AdminRequest& request) {
   if (request.call != "settings.change") return false;
-  const Json arguments = Json::parse(request.arguments, nullptr, false);
-  return arguments.is_object() && arguments.value("wait", Json()) == true &&
-         arguments.value("plan", Json()) != true;
+  const AdminAnswer arguments = AdminArgumentsOf(request);
+  return arguments && arguments->value("wait", Json()) == true &&
+         arguments->value("plan", Json()) != true;
 }
 
 }  // namespace eddy::server

@@ -8,6 +8,7 @@
 
 #include "base/base64.h"
 #include "base/limits.h"
+#include "server/json_input.h"
 
 namespace eddy::server {
 
@@ -144,7 +145,7 @@ void ChangeHub::AnswerNext(const wire::AdminRequest& request, Front::Answered an
   };
   auto wanted = ChangesWantedIn(request);
   if (!wanted) return refuse(wanted.error());
-  const Json arguments = Json::parse(request.arguments, nullptr, false);
+  const Json arguments = *ParseJsonInput(request.arguments);
   const Json since = arguments.value("since", Json());
   const Json wait = arguments.value("wait_ms", Json(0U));
   if (!(since.is_null() || since.is_string()) || !wait.is_number_unsigned()) {

@@ -7,6 +7,7 @@
 
 #include "base/base64.h"
 #include "base/bytes.h"
+#include "server/json_input.h"
 
 namespace eddy::server {
 
@@ -66,7 +67,9 @@ wire::AdminRequest ChangeQuestionToAdmin(const ChangeQuestion& question) {
 }
 
 Result<ChangeQuestion> ChangeQuestionFromAdmin(const wire::AdminRequest& request) {
-  const Json json = Json::parse(request.arguments, nullptr, false);
+  const auto parsed = ParseJsonInput(request.arguments);
+  if (!parsed) return std::unexpected(parsed.error());
+  const Json& json = *parsed;
   if (!json.is_object()) return Fail(Code::kInvalidArgument, "the arguments are no JSON object");
   auto wanted = WantedIn(json);
   if (!wanted) return std::unexpected(wanted.error());
@@ -115,7 +118,9 @@ Result<ChangeAnswer> ChangeAnswerFromAdmin(const wire::AdminReply& reply) {
 }
 
 Result<storage::ChangesWanted> ChangesWantedIn(const wire::AdminRequest& request) {
-  const Json json = Json::parse(request.arguments, nullptr, false);
+  const auto parsed = ParseJsonInput(request.arguments);
+  if (!parsed) return std::unexpected(parsed.error());
+  const Json& json = *parsed;
   if (!json.is_object()) return Fail(Code::kInvalidArgument, "the arguments are no JSON object");
   return WantedIn(json);
 }

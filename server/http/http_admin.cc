@@ -16,6 +16,7 @@
 #include "base/text.h"
 #include "server/admin/admin_table.h"
 #include "server/http/http_json.h"
+#include "server/json_input.h"
 
 namespace eddy::server {
 
@@ -24,6 +25,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr std::string_view kAdminPrefix = "/admin/v1/";
+constexpr size_t kQueryParametersMax = 16;
 
 // The keys that a node holds, and the node itself: no admin calls elsewhere, since the native
 // protocol has frames for them.
@@ -46,6 +48,10 @@ std::vector<const AdminCall*> KnownCalls() {
   }
   std::ranges::sort(calls, {}, &AdminCall::name);
   return calls;
+}
+
+std::string_view NameInPath(std::string_view path) {
+  return path.substr(std::min(path.size(), kAdminPrefix.size()));
 }
 
 HttpReply ListOfCalls() {
@@ -102,6 +108,10 @@ Result<Json> ReadQuery(const AdminCall& call, std::string_view query) {
       }
       value = number;
     }
+    if (arguments.size() == kQueryParametersMax) {
+      return Fail(Code::kInvalidArgument,
+                  fmt::format("no call takes more than {} parameters", kQueryParametersMax));
+    }
     if (arguments.contains(*name)) {
       return Fail(Code::kInvalidArgument,
                   fmt::format("the parameter {} is given twice", Quoted(*name)));
@@ -123,11 +133,14 @@ std::expected<Json, HttpReply> ReadBody(const HttpRequest& request) {
         415, "a POST here must say Content-Type: application/json, also without a body"));
   }
   if (request.body.empty()) return Json::object();
-  Json arguments = Json::parse(request.body, nullptr, false);
-  if (!arguments.is_object()) {
+  auto arguments = ParseJsonInput(request.body, {.bytes_max = wire::kAdminArgumentsBytesMax});
+  if (!arguments && arguments.error().code == Code::kTooLarge) {
+    return std::unexpected(RefuseInJson(413, arguments.error().text, Code::kTooLarge));
+  }
+  if (!arguments || !arguments->is_object()) {
     return std::unexpected(RefuseInJson(400, "the body must be a JSON object: the arguments"));
   }
-  return arguments;
+  return *std::move(arguments);
 }
 
 // Bytes in Base64 under this name are taken out of the arguments; none: empty.
@@ -170,9 +183,15 @@ bool IsAdminPath(std::string_view path) {
   return path.starts_with(kAdminPrefix) || path == kAdminPrefix.substr(0, kAdminPrefix.size() - 1);
 }
 
+std::optional<std::string_view> AdminCallNamedBy(const HttpRequest& request) {
+  const std::vector<const AdminCall*> known = KnownCalls();
+  const auto found = std::ranges::find(known, NameInPath(request.path()), &AdminCall::name);
+  if (found == known.end()) return std::nullopt;
+  return (*found)->name;
+}
+
 HttpAdminCall ReadAdminCall(const HttpRequest& request) {
-  const std::string_view path = request.path();
-  const std::string_view name = path.substr(std::min(path.size(), kAdminPrefix.size()));
+  const std::string_view name = NameInPath(request.path());
   const std::vector<const AdminCall*> known = KnownCalls();
   const auto found = std::ranges::find(known, name, &AdminCall::name);
   if (!name.empty() && found == known.end()) return UnknownCall(name);

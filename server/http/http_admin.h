@@ -8,6 +8,7 @@
 #pragma once
 
 #include <expected>
+#include <optional>
 #include <string_view>
 #include <variant>
 
@@ -21,6 +22,8 @@ bool IsAdminPath(std::string_view path);
 
 // What is asked of the node; or the answer, where the door knows it.
 using HttpAdminCall = std::variant<wire::AdminRequest, wire::KeyListRequest, HttpReply>;
+// The call that the path names; nullopt if it names none that exists. Parses nothing.
+std::optional<std::string_view> AdminCallNamedBy(const HttpRequest& request);
 // A refusal is an answer, too. Requires IsAdminPath.
 HttpAdminCall ReadAdminCall(const HttpRequest& request);
 

@@ -92,10 +92,7 @@ void EventStream::Look(Now now) {
   if (setting_.outlet->unsent_bytes() > kUnsentBytesMax) return;
   const bool all_read = !page_ && left_.empty() && reading_ == 0;
   if (all_read && again_.size() < kAgainMax) {
-    if (auto page = tail.Next(now.monotonic)) {
-      if (Status may = setting_.may(); !may) return End(may.error());
-      TakePage(*std::move(page));
-    }
+    if (auto page = tail.Next(now.monotonic)) TakePage(*std::move(page));
   }
   for (auto each = again_.begin(); each != again_.end();) {
     const bool is_due = each->second <= now.monotonic;
@@ -207,7 +204,7 @@ void EventStream::Send(std::string event) {
 }
 
 void EventStream::End(const Error& error) {
-  ended_ = true;
+  if (std::exchange(ended_, true)) return;
   if (begun_) {
     Send(EventText("refused", ErrorObject(CodeName(error.code), error.text)));
     Send({});

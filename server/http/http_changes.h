@@ -49,8 +49,7 @@ class EventStream {
   struct Setting {
     ChangeHub* hub;
     Outlet* outlet;
-    std::function<Status()> may;  // whether the client still may
-    std::string date;             // of the head
+    std::string date;  // of the head
   };
 
   // As ChangeHub::Follow refuses.
@@ -58,6 +57,9 @@ class EventStream {
   ~EventStream() { setting_.hub->Leave(follower_); }
   EventStream(const EventStream&) = delete;
   EventStream& operator=(const EventStream&) = delete;
+
+  // Tells the client why, and closes the connection.
+  void End(const Error& error);
 
  private:
   explicit EventStream(Setting setting) : setting_(std::move(setting)) {}
@@ -70,7 +72,6 @@ class EventStream {
   // Once all is read: says how far the client has come.
   void Settle();
   void Send(std::string event);
-  void End(const Error& error);
   std::string_view bucket() const { return bucket_; }
 
   const Setting setting_;

@@ -1,5 +1,6 @@
 #include "server/http/http_door.h"
 
+#include <functional>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -71,7 +72,10 @@ Result<std::string> HttpUser(Authority* authority, const HttpRequest& request, c
 
 // 401 where a password would help.
 HttpReply HttpDenied(const Error& error, bool from_page) {
-  if (error.code != Code::kDenied) return RefuseInJson(503, error.text, error.code);
+  if (error.code != Code::kDenied) {
+    const bool is_malformed = error.code == Code::kInvalidArgument || error.code == Code::kTooLarge;
+    return RefuseInJson(is_malformed ? HttpStatusOf(error.code) : 503, error.text, error.code);
+  }
   const bool who = error.text.find("permissions") == std::string::npos;
   HttpReply reply = RefuseInJson(who ? 401 : 403, error.text, error.code);
   if (who) {
@@ -155,6 +159,19 @@ class HttpSession final : public Session {
   bool awaiting() const override { return asked_.has_value() && !waits(); }
   bool waits() const override { return stream_ != nullptr || wait_ != nullptr; }
 
+  void Review(const RevokedUsers& revoked) {
+    if (!standing_ || ended_) return;
+    const Status may = revoked.contains(standing_->user)
+                           ? Fail(Code::kDenied, std::string(kMustLogIn))
+                           : standing_->may();
+    if (may) return;
+    if (stream_ != nullptr) return stream_->End(may.error());
+    wait_.reset();
+    // The reply of a long poll may still come, and must find nobody waiting for it.
+    asked_.reset();
+    End(HttpDenied(may.error(), standing_->from_page), false);
+  }
+
  private:
   // The request that the node works on.
   struct Asked {
@@ -164,6 +181,13 @@ class HttpSession final : public Session {
     bool head = false;
     HttpConditions conditions = {};
     std::optional<KvSession> session = {};
+  };
+
+  // An event stream or a long poll, which outlasts the check of its request.
+  struct Standing {
+    std::string user;
+    bool from_page = false;
+    std::function<Status()> may;
   };
 
   void OnRequest(HttpRequest request) {
@@ -178,21 +202,7 @@ class HttpSession final : public Session {
     const auto user = HttpUser(authority, request, *outlet_, from_);
     if (!user) return Reply(HttpDenied(user.error(), from_page), asked);
     if (IsAdminPath(request.path()) && request.path() != kStatusPath) {
-      HttpAdminCall call = ReadAdminCall(request);
-      Status may;
-      if (const auto* admin = std::get_if<wire::AdminRequest>(&call)) {
-        may = MayCall(authority, *user, *admin, from_);
-      } else if (const auto* list = std::get_if<wire::KeyListRequest>(&call)) {
-        may = MayListKeys(authority, *user, list->bucket, from_);
-      }
-      if (!may) return Reply(HttpDenied(may.error(), from_page), asked);
-      const auto& own = door_->options_.hosts_of_orders;
-      const bool logged_in =
-          request.Header("authorization") != nullptr || !outlet_->certified_name().empty();
-      if (auto refusal = RefuseForeignPage(request, own ? &*own : nullptr, logged_in)) {
-        return Reply(*refusal, asked);
-      }
-      return AskAdmin(std::move(call), asked);
+      return OnAdminRequest(std::move(request), *user, asked);
     }
     if (IsKeyWalk(request)) {
       auto wanted = ReadKeyWalk(request);
@@ -218,13 +228,47 @@ class HttpSession final : public Session {
     asked_->all = call->all;
     asked_->conditions = std::move(call->conditions);
     asked_->session = std::move(call->session);
-    if (call->wait_while) return Wait(*std::move(call));
+    if (call->wait_while) {
+      standing_ = Standing{*user, from_page, [=, from = from_, read = call->request] {
+                             return MayRequest(authority, *user, read, from);
+                           }};
+      return Wait(*std::move(call));
+    }
     // Small enough to need no allocation.
     door_->front_->Submit(std::move(call->request),
                           [door = door_, number = number_](const wire::ClientReply& reply) {
                             const auto session = door->sessions_.find(number);
                             if (session != door->sessions_.end()) session->second->OnReply(reply);
                           });
+  }
+
+  void OnAdminRequest(HttpRequest request, const std::string& user, const Asked& asked) {
+    Authority* const authority = door_->options_.authority;
+    const bool from_page = IsFromPage(request);
+    const auto deny = [&](const Status& may) { Reply(HttpDenied(may.error(), from_page), asked); };
+    if (const auto name = AdminCallNamedBy(request)) {
+      if (Status may = MayBeginCall(authority, user, *name, from_); !may) return deny(may);
+    }
+    // What is left for a client that has not logged in takes no arguments.
+    if (authority != nullptr && authority->RightsOf({user, from_}) == nullptr) request.body.clear();
+    const auto& own = door_->options_.hosts_of_orders;
+    const bool logged_in =
+        request.Header("authorization") != nullptr || !outlet_->certified_name().empty();
+    if (auto refusal = RefuseForeignPage(request, own ? &*own : nullptr, logged_in)) {
+      return Reply(*refusal, asked);
+    }
+    HttpAdminCall call = ReadAdminCall(request);
+    if (auto* admin = std::get_if<wire::AdminRequest>(&call)) {
+      if (Status may = AuthorizeCall(authority, user, admin, from_); !may) return deny(may);
+      if (admin->call == kNextChangesCall) {
+        standing_ = Standing{user, from_page, [=, from = from_, poll = *admin] {
+                               return MayCall(authority, user, poll, from);
+                             }};
+      }
+    } else if (const auto* list = std::get_if<wire::KeyListRequest>(&call)) {
+      if (Status may = MayListKeys(authority, user, list->bucket, from_); !may) return deny(may);
+    }
+    AskAdmin(std::move(call), asked);
   }
 
   void Follow(const HttpRequest& request, const std::string& user, const Asked& asked) {
@@ -236,13 +280,12 @@ class HttpSession final : public Session {
     };
     if (Status ok = may(); !ok) return Reply(HttpDenied(ok.error(), IsFromPage(request)), asked);
     if (door_->options_.followers == nullptr) return Reply(NobodyFollows(), asked);
-    auto stream = EventStream::Open({.hub = door_->options_.followers,
-                                     .outlet = outlet_,
-                                     .may = may,
-                                     .date = std::string(door_->Date())},
-                                    *std::move(call));
+    auto stream = EventStream::Open(
+        {.hub = door_->options_.followers, .outlet = outlet_, .date = std::string(door_->Date())},
+        *std::move(call));
     if (!stream) return Reply(FollowRefused(stream.error()), asked);
     stream_ = *std::move(stream);
+    standing_ = Standing{user, IsFromPage(request), may};
   }
 
   // The reply to a read that waits until there is something else.
@@ -269,6 +312,9 @@ class HttpSession final : public Session {
   }
 
   void AskTransaction(const HttpRequest& request, const std::string& user, const Asked& asked) {
+    if (Status may = MayEnter(door_->options_.authority, user, "eddy.put", from_); !may) {
+      return Reply(HttpDenied(may.error(), IsFromPage(request)), asked);
+    }
     auto call = ReadTransaction(request);
     if (!call) return Reply(call.error(), asked);
     if (Status may = MayRequest(door_->options_.authority, user, call->request, from_); !may) {
@@ -331,7 +377,7 @@ class HttpSession final : public Session {
   auto Later(HttpReply (*read)(const Answer&)) {
     return [door = door_, number = number_, read](const Answer& answer) {
       const auto found = door->sessions_.find(number);
-      if (found == door->sessions_.end()) return;
+      if (found == door->sessions_.end() || found->second->ended_) return;
       HttpSession* session = found->second;
       session->Reply(read(answer), *std::exchange(session->asked_, std::nullopt));
       // From inside the asking, the session goes on by itself.
@@ -353,6 +399,7 @@ class HttpSession final : public Session {
   }
 
   void Reply(const HttpReply& reply, const Asked& asked) {
+    standing_.reset();
     if (!asked.keep_alive) return End(reply, asked.head);
     outlet_->out()->append(FormatHttp(reply, true, asked.head, door_->Date()));
   }
@@ -376,6 +423,7 @@ class HttpSession final : public Session {
   size_t unanswered_ = 0;        // of its requests
   std::unique_ptr<KeyWait> wait_;
   std::unique_ptr<EventStream> stream_;
+  std::optional<Standing> standing_;
   size_t left_bytes_ = 0;  // of the input, by the last Consume
   bool asking_ = false;
   bool ended_ = false;
@@ -383,6 +431,10 @@ class HttpSession final : public Session {
 
 std::unique_ptr<Session> HttpDoor::MakeSession(Outlet* outlet, std::string from) {
   return std::make_unique<HttpSession>(this, outlet, std::move(from));
+}
+
+void HttpDoor::ReviewConnections(const RevokedUsers& revoked) {
+  for (const auto& [number, session] : sessions_) session->Review(revoked);
 }
 
 std::string_view HttpDoor::Date() {

@@ -55,6 +55,8 @@ class HttpDoor {
   std::unique_ptr<Session> MakeSession(Outlet* outlet, std::string from = {});
   // For a client over the limit of connections.
   static std::string FullReply();
+  // After users have changed: ends the event streams and long polls that are no longer allowed.
+  void ReviewConnections(const RevokedUsers& revoked);
 
  private:
   friend class HttpSession;

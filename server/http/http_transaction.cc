@@ -6,10 +6,14 @@
 
 #include "insight/transaction_json.h"
 #include "server/http/http_json.h"
+#include "server/json_input.h"
 
 namespace eddy::server {
 
 namespace {
+
+// No object of a transaction has ten members, and each one more is compared with all the others.
+constexpr JsonLimits kTransactionLimits{.members_max = 32};
 
 std::unexpected<HttpReply> RefuseTransaction(const Error& error) {
   return std::unexpected(RefuseInJson(HttpStatusOf(error.code), error.text, error.code));
@@ -31,11 +35,9 @@ std::expected<TransactionCall, HttpReply> ReadTransaction(const HttpRequest& req
                      "a transaction is a JSON object: say so with the header 'Content-Type: "
                      "application/json'"));
   }
-  const auto json = nlohmann::ordered_json::parse(request.body, nullptr, false);
-  if (json.is_discarded()) {
-    return RefuseTransaction({Code::kInvalidArgument, "nothing done: the body is no JSON"});
-  }
-  auto steps = insight::StepsFromJson(json);
+  const auto json = ParseJsonInput(request.body, kTransactionLimits);
+  if (!json) return RefuseTransaction({json.error().code, "nothing done: " + json.error().text});
+  auto steps = insight::StepsFromJson(*json);
   if (!steps) return RefuseTransaction(steps.error());
   TransactionCall call{.steps = *std::move(steps), .request = {}};
   call.request = insight::RequestOfSteps(call.steps);

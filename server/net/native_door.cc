@@ -4,6 +4,7 @@
 
 #include <fmt/core.h>
 
+#include "server/changes/change_hub.h"
 #include "server/door_access.h"
 #include "server/net/handshake.h"
 
@@ -24,6 +25,10 @@ std::string NativeDoor::FullReply() {
   return reply;
 }
 
+void NativeDoor::ReviewConnections(const RevokedUsers& revoked) {
+  for (const auto& [number, session] : sessions_) session->Review(revoked);
+}
+
 NativeSession::NativeSession(NativeDoor* door, Outlet* outlet, std::string from)
     : door_(door),
       outlet_(outlet),
@@ -35,8 +40,16 @@ NativeSession::NativeSession(NativeDoor* door, Outlet* outlet, std::string from)
 
 NativeSession::~NativeSession() { door_->sessions_.erase(number_); }
 
+void NativeSession::Review(const RevokedUsers& revoked) {
+  if (!greeted_ || !revoked.contains(user_)) return;
+  // A client that has not logged in keeps its connection, and is told to log in.
+  revoked_ = user_ != kDefaultUser;
+  user_.clear();
+  if (revoked_) Send();
+}
+
 bool NativeSession::paused() const {
-  return in_flight_ >= door_->options_.pipeline_max ||
+  return revoked_ || in_flight_ >= door_->options_.pipeline_max ||
          pipeline_bytes_ >= door_->options_.pipeline_bytes_max ||
          (in_flight_ > 0 && outlet_->crowded());
 }
@@ -70,6 +83,8 @@ Status NativeSession::OnFrame(const wire::Frame& frame) {
                 "a connection begins with one hello: is this a client of the native protocol?");
   }
   pipeline_bytes_ += frame.size;
+  // A client that has not logged in is `default` as soon as that needs no password.
+  if (user_.empty()) user_ = door_->options_.authority->UserOf({});
   switch (frame.kind) {
     case wire::FrameKind::kHello:
       return OnHello(frame.payload);
@@ -155,8 +170,9 @@ Status NativeSession::OnAdminRequest(std::string_view payload) {
   auto request = wire::DecodeAdminRequest(payload);
   if (!request) return std::unexpected(request.error());
   const bool logs_in = request->call == kLogInCall;
-  if (Status ok =
-          logs_in ? LogInBy(door_->options_.authority, *request, from_, &user_) : MayAsk(*request);
+  Authority* const authority = door_->options_.authority;
+  if (Status ok = logs_in ? LogInBy(authority, *request, from_, &user_)
+                          : AuthorizeCall(authority, user_, &*request, from_);
       !ok || logs_in) {
     wire::AdminReply reply{.id = request->id, .result = "{}"};
     if (!ok) reply.error = std::move(ok.error());
@@ -164,11 +180,12 @@ Status NativeSession::OnAdminRequest(std::string_view payload) {
     return {};
   }
   ++in_flight_;
-  door_->front_->Admin(*std::move(request),
-                       [door = door_, number = number_](const wire::AdminReply& reply) {
-                         const auto session = door->sessions_.find(number);
-                         if (session != door->sessions_.end()) session->second->OnAdmin(reply);
-                       });
+  auto poll = request->call == kNextChangesCall ? std::optional(*request) : std::nullopt;
+  door_->front_->Admin(*std::move(request), [door = door_, number = number_,
+                                             poll = std::move(poll)](wire::AdminReply reply) {
+    const auto session = door->sessions_.find(number);
+    if (session != door->sessions_.end()) session->second->OnAdmin(std::move(reply), poll);
+  });
   return {};
 }
 
@@ -180,8 +197,10 @@ Status NativeSession::MayList(const wire::KeyListRequest& request) {
   return MayListKeys(door_->options_.authority, user_, request.bucket, from_);
 }
 
-Status NativeSession::MayAsk(const wire::AdminRequest& request) {
-  return MayCall(door_->options_.authority, user_, request, from_);
+void NativeSession::Send() {
+  if (!revoked_ || in_flight_ > 0) return outlet_->Wake();
+  ended_ = true;
+  outlet_->CloseAfterFlush();
 }
 
 bool NativeSession::Land() {
@@ -193,19 +212,23 @@ bool NativeSession::Land() {
 void NativeSession::OnReply(const wire::ClientReply& reply) {
   if (!Land()) return;
   door_->encoder_.AppendClientReply(reply, outlet_->out());
-  outlet_->Wake();
+  Send();
 }
 
-void NativeSession::OnAdmin(const wire::AdminReply& reply) {
+void NativeSession::OnAdmin(wire::AdminReply reply, const std::optional<wire::AdminRequest>& poll) {
   if (!Land()) return;
+  if (const Status ok = poll ? MayCall(door_->options_.authority, user_, *poll, from_) : Status();
+      !ok) {
+    reply = {.id = reply.id, .error = ok.error()};
+  }
   door_->encoder_.AppendAdminReply(reply, outlet_->out());
-  outlet_->Wake();
+  Send();
 }
 
 void NativeSession::OnKeyList(const wire::KeyListReply& reply) {
   if (!Land()) return;
   door_->encoder_.AppendKeyListReply(reply, outlet_->out());
-  outlet_->Wake();
+  Send();
 }
 
 }  // namespace eddy::server

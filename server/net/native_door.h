@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <unordered_map>
 
@@ -40,6 +41,8 @@ class NativeDoor {
 
   // The refusal frame for a client over the limit of connections.
   std::string FullReply();
+  // After users have changed: ends the logins of those that were revoked.
+  void ReviewConnections(const RevokedUsers& revoked);
 
  private:
   friend class NativeSession;
@@ -61,6 +64,7 @@ class NativeSession final : public Session {
   size_t MessageBytes(std::string_view left) const override { return wire::FrameBytes(left); }
   bool paused() const override;
   bool awaiting() const override { return in_flight_ > 0; }
+  void Review(const RevokedUsers& revoked);
 
  private:
   // Of one whole frame; an error ends the session.
@@ -72,10 +76,12 @@ class NativeSession final : public Session {
   Status OnAdminRequest(std::string_view payload);
   Status MayDo(const wire::ClientRequest& request);
   Status MayList(const wire::KeyListRequest& request);
-  Status MayAsk(const wire::AdminRequest& request);
   void OnReply(const wire::ClientReply& reply);
   void OnKeyList(const wire::KeyListReply& reply);
-  void OnAdmin(const wire::AdminReply& reply);
+  // `poll`: the request, if it was a long poll, during which the rights may have changed.
+  void OnAdmin(wire::AdminReply reply, const std::optional<wire::AdminRequest>& poll);
+  // Sends what was appended, and closes if that was the last reply to a revoked user.
+  void Send();
   // One of those in flight is done; whether its answer still has a way.
   bool Land();
 
@@ -86,6 +92,7 @@ class NativeSession final : public Session {
   std::string user_;
   bool greeted_ = false;
   bool ended_ = false;
+  bool revoked_ = false;  // it takes no more requests
   size_t in_flight_ = 0;
   size_t pipeline_bytes_ = 0;  // taken since nothing was in flight
 };

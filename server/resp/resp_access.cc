@@ -30,6 +30,52 @@ constexpr auto kGroups = std::to_array<std::pair<std::string_view, access::Categ
     {"transactions", access::kTransaction},
 });
 
+// Where the categories of Redis do not follow from a command's flags and group.
+struct CategoryException {
+  std::string_view name;  // with its subcommands
+  uint32_t added = 0;
+  uint32_t removed = 0;
+};
+constexpr uint32_t kSortable = access::kList | access::kSet | access::kSortedSet;
+constexpr auto kCategoryExceptions = std::to_array<CategoryException>({
+    {"ASKING", access::kConnection},
+    {"COMMAND", access::kConnection},
+    {"DBSIZE", access::kKeyspace},
+    {"EVALSHA_RO", 0, access::kRead},
+    {"EVAL_RO", 0, access::kRead},
+    {"FCALL_RO", 0, access::kRead},
+    {"FLUSHALL", access::kKeyspace},
+    {"FLUSHDB", access::kKeyspace},
+    {"READONLY", access::kConnection},
+    {"READWRITE", access::kConnection},
+    {"SORT", kSortable, access::kKeyspace},
+    {"SORT_RO", kSortable, access::kKeyspace},
+    {"WAIT", access::kConnection, access::kKeyspace},
+    // As GET, SET and DEL, so that a rule which denies those denies these too.
+    {"EDDY.DEL", access::kKeyspace},
+    {"EDDY.GET", access::kString},
+    {"EDDY.LOCK", access::kString},
+    {"EDDY.PUT", access::kString},
+});
+
+// Where the permission that Redis asks for the keys is not what the command does with them.
+constexpr auto kPermissionExceptions = [] {
+  using enum access::Touch;
+  return std::to_array<std::pair<std::string_view, access::Touch>>({
+      {"EVAL", kBoth},         {"EVALSHA", kBoth},     {"FCALL", kBoth},
+      {"EXISTS", kMetadata},   {"HEXISTS", kMetadata}, {"HLEN", kMetadata},
+      {"HSTRLEN", kMetadata},  {"LLEN", kMetadata},    {"MEMORY", kMetadata},
+      {"OBJECT", kMetadata},   {"SCARD", kMetadata},   {"SISMEMBER", kMetadata},
+      {"STRLEN", kMetadata},   {"TOUCH", kMetadata},   {"TYPE", kMetadata},
+      {"WATCH", kMetadata},    {"XLEN", kMetadata},    {"ZCARD", kMetadata},
+      {"XAUTOCLAIM", kWrites}, {"XCLAIM", kWrites},    {"XREADGROUP", kReads},
+  });
+}();
+
+std::string_view WithoutSubcommand(const RespCommand& command) {
+  return command.name.substr(0, command.name.find('|'));
+}
+
 uint32_t CategoriesOf(const RespCommand& command) {
   uint32_t categories = (command.flags & RespCommand::kFast) != 0 ? access::kFast : access::kSlow;
   if ((command.flags & RespCommand::kReadOnly) != 0) categories |= access::kRead;
@@ -41,6 +87,10 @@ uint32_t CategoriesOf(const RespCommand& command) {
   if ((command.flags & RespCommand::kBlocks) != 0) categories |= access::kBlocking;
   for (const auto& [group, category] : kGroups) {
     if (command.group == group) categories |= category;
+  }
+  for (const CategoryException& exception : kCategoryExceptions) {
+    if (exception.name != WithoutSubcommand(command)) continue;
+    categories = (categories | exception.added) & ~exception.removed;
   }
   return categories;
 }
@@ -54,10 +104,10 @@ access::Touch TouchOf(const RespCommand& command, std::span<const std::string_vi
     return place == 0 ? access::Touch::kReads : access::Touch::kWrites;
   }
   // Whoever may ask whether a value is this one may find out which it is.
-  const bool may_test = command.name == "SET" || command.name == "DELEX";
+  const bool may_test = words.size() > 3 && (command.name == "SET" || command.name == "DELEX");
   bool shows = has(RespCommand::kShows);
   for (size_t i = command.name == "SET" ? 3 : 2; may_test && i < words.size(); ++i) {
-    shows |= WordIs(words[i], "GET") || LowerCase(words[i].substr(0, 2)) == "if";
+    shows |= WordIs(words[i], "GET") || WordIs(words[i].substr(0, 2), "IF");
   }
   if (has(RespCommand::kCombines) && place > 0) return access::Touch::kReads;
   if (has(RespCommand::kHandsOn)) {
@@ -70,18 +120,6 @@ access::Touch TouchOf(const RespCommand& command, std::span<const std::string_vi
 bool IsAboutChannels(const RespCommand& command) {
   return command.name.ends_with("PUBLISH") ||
          (command.name.ends_with("SUBSCRIBE") && !command.name.ends_with("UNSUBSCRIBE"));
-}
-
-Status MayUseChannels(Authority* authority, const RespAsker& asker, const RespCommand& command,
-                      std::span<const std::string_view> words) {
-  const bool tells = command.name.ends_with("PUBLISH");
-  for (const std::string_view channel : words.subspan(1, tells ? 1 : words.size() - 1)) {
-    const bool is_pattern = command.name == "PSUBSCRIBE";
-    if (Status ok = authority->MayUseChannel(asker.user, channel, is_pattern, asker.from); !ok) {
-      return ok;
-    }
-  }
-  return {};
 }
 
 // Where the options of SORT and GEORADIUS begin, at the latest: some of the latter's are none.
@@ -121,11 +159,101 @@ std::optional<uint32_t> OtherDatabase(const RespCommand& command,
   return static_cast<uint32_t>(*database);
 }
 
+// What can be known of a command without its arguments. It is worked out once, because every
+// command of a restricted user is checked.
+struct CommandAccess {
+  std::string name;
+  access::Command command;
+  std::optional<access::Touch> permission;  // of all its keys, where it is an exception
+  bool uses_one_key = false;                // words[1], and no other key and no channel
+};
+
+const CommandAccess& CommandAccessOf(const RespCommand& command) {
+  static const std::vector<CommandAccess> kRows = [] {
+    std::vector<CommandAccess> rows(RespCommands().size());
+    for (size_t i = 0; i < rows.size(); ++i) {
+      const RespCommand& each = RespCommands()[i];
+      CommandAccess& row = rows[i];
+      row.name = each.LowerName();
+      row.command = {.name = row.name, .categories = CategoriesOf(each)};
+      for (const auto& [name, touch] : kPermissionExceptions) {
+        if (name == WithoutSubcommand(each)) row.permission = touch;
+      }
+      row.uses_one_key = each.first_key == 1 && each.last_key == 1 && each.keys_counted_at == 0 &&
+                         (each.flags & RespCommand::kMayStore) == 0 && each.name != "SORT_RO" &&
+                         each.name != "MOVE" && each.name != "BITFIELD";
+    }
+    return rows;
+  }();
+  return kRows[static_cast<size_t>(&command - RespCommands().data())];
+}
+
+access::Touch PermissionOf(const RespCommand& command, std::span<const std::string_view> words,
+                           size_t place, access::Touch touch) {
+  if (command.name == "PFMERGE" && place == 0) return access::Touch::kBoth;
+  const auto changes_bits = [](std::string_view word) {
+    return WordIs(word, "SET") || WordIs(word, "INCRBY");
+  };
+  if (command.name == "BITFIELD" && std::ranges::none_of(words.subspan(2), changes_bits)) {
+    return access::Touch::kReads;
+  }
+  return CommandAccessOf(command).permission.value_or(touch);
+}
+
+// Puts the command into the terms of ACL rules, and returns what `judge` says of that.
+template <class Judge>
+std::string JudgeRequest(uint32_t database, const RespCommand& command,
+                         std::span<const std::string_view> words, const Judge& judge) {
+  const CommandAccess& row = CommandAccessOf(command);
+  access::Request request{.command = row.command};
+  if (words.size() > 1) request.command.first_argument = words[1];
+  const std::string own_bucket = node::BucketTable::RedisBucket(database);
+  if (row.uses_one_key) {
+    const access::KeyUse use{own_bucket, words[1],
+                             row.permission ? *row.permission : TouchOf(command, words, 0, 1)};
+    request.keys = {&use, 1};
+    return judge(request);
+  }
+  if (IsAboutChannels(command)) {
+    request.channels = words.subspan(1, command.name.ends_with("PUBLISH") ? 1 : words.size() - 1);
+    request.channels_are_patterns = command.name == "PSUBSCRIBE";
+    return judge(request);
+  }
+  const bool names_bucket = command.group == "eddy" && command.first_key > 1;
+  const std::string_view bucket = names_bucket ? words[1] : own_bucket;
+  std::vector<access::KeyUse> uses;
+  for (const RespKey& key : RespKeysOf(command, words)) {
+    uses.push_back({bucket, key.key, PermissionOf(command, words, uses.size(), key.touch)});
+  }
+  std::string other_bucket;
+  if (const auto other = OtherDatabase(command, words)) {
+    other_bucket = node::BucketTable::RedisBucket(*other);
+    uses.push_back({other_bucket, uses.back().key, access::Touch::kWrites});
+  }
+  if (command.name.starts_with("FLUSH")) {
+    const std::string_view flushed = command.name == "FLUSHALL" ? std::string_view() : bucket;
+    uses.push_back({.bucket = flushed, .touch = access::Touch::kWrites, .every_key = true});
+  }
+  if (NamesKeysByPattern(command, words)) uses.push_back({.bucket = bucket, .every_key = true});
+  request.keys = uses;
+  return judge(request);
+}
+
 }  // namespace
 
-access::Command AccessOf(const RespCommand& command, std::string* name) {
-  *name = command.LowerName();
-  return {.name = *name, .categories = CategoriesOf(command)};
+const access::Command& AccessOf(const RespCommand& command) {
+  return CommandAccessOf(command).command;
+}
+
+access::Touch RespPermissionOf(const RespCommand& command,
+                               std::span<const std::string_view> words) {
+  const std::vector<RespKey> keys = RespKeysOf(command, words);
+  return keys.empty() ? access::Touch::kBoth : PermissionOf(command, words, 0, keys.front().touch);
+}
+
+RespAsker RespAskerOf(const RespClient& client) {
+  return {.caller = {client.user, client.peer_address, client.is_forwarded},
+          .database = client.database};
 }
 
 std::string RespDenialText(const Error& error) {
@@ -185,43 +313,37 @@ std::vector<RespKey> RespKeysOf(const RespCommand& command,
 std::string RespDenial(Authority* authority, const RespAsker& asker, const RespCommand& command,
                        std::span<const std::string_view> words) {
   const bool is_login = (command.flags & RespCommand::kNoAuth) != 0;
-  if (authority == nullptr || is_login || authority->IsUnlimited(asker.user, asker.from)) return {};
-  std::string name;
-  Status ok = authority->MayRun(asker.user, AccessOf(command, &name), asker.from);
-  if (ok && IsAboutChannels(command)) ok = MayUseChannels(authority, asker, command, words);
-  const std::string bucket = command.group == "eddy" && command.first_key > 1 && words.size() > 1
-                                 ? std::string(words[1])
-                                 : node::BucketTable::RedisBucket(asker.database);
-  if (ok && command.name.starts_with("FLUSH")) {
-    const std::string_view flushed = command.name == "FLUSHALL" ? "" : std::string_view(bucket);
-    ok = authority->MayTouchAll(asker.user, flushed, access::Touch::kWrites, asker.from);
-  }
-  if (ok && NamesKeysByPattern(command, words)) {
-    ok = authority->MayTouchAll(asker.user, bucket, access::Touch::kReads, asker.from);
-  }
-  const std::vector<RespKey> keys = RespKeysOf(command, words);
-  for (const RespKey& key : keys) {
-    if (!ok) break;
-    ok = authority->MayTouch(asker.user, bucket, key.key, key.touch, asker.from);
-  }
-  if (const auto other = OtherDatabase(command, words); ok && other) {
-    ok = authority->MayTouch(asker.user, node::BucketTable::RedisBucket(*other), keys.back().key,
-                             access::Touch::kWrites, asker.from);
-  }
-  return ok ? std::string() : RespDenialText(ok.error());
+  if (authority == nullptr || is_login) return {};
+  const access::User* const user = authority->RightsOf(asker.caller);
+  if (user != nullptr && user->unlimited()) return {};
+  return JudgeRequest(asker.database, command, words, [&](const access::Request& request) {
+    if (user != nullptr && !user->Check(request)) return std::string();
+    return RespDenialText(authority->Check(asker.caller, request).error());
+  });
 }
 
-std::function<bool(std::string_view key)> RespVisible(const Authority* authority, RespAsker asker) {
-  if (authority == nullptr || authority->IsUnlimited(asker.user, asker.from)) return {};
-  return [authority, user = std::string(asker.user),
+std::string RespDryRun(std::string_view name, const access::User& user, uint32_t database,
+                       const RespCommand& command, std::span<const std::string_view> words) {
+  if ((command.flags & RespCommand::kNoAuth) != 0) return {};
+  return JudgeRequest(database, command, words, [&](const access::Request& request) {
+    const auto refusal = user.Check(request);
+    return refusal ? "NOPERM " + RefusalText(name, request, *refusal) : std::string();
+  });
+}
+
+std::function<bool(std::string_view key)> RespVisible(const Authority* authority,
+                                                      const RespAsker& asker) {
+  if (authority == nullptr || authority->IsUnlimited(asker.caller)) return {};
+  return [authority, user = std::string(asker.caller.user), from = std::string(asker.caller.from),
+          forwarded = asker.caller.forwarded,
           bucket = node::BucketTable::RedisBucket(asker.database)](std::string_view key) {
-    return authority->Shows(user, bucket, key);
+    const access::User* const rights = authority->RightsOf({user, from, forwarded});
+    return rights != nullptr && rights->MayUse({bucket, key});
   };
 }
 
 std::function<bool(std::string_view key)> RespVisible(const RespCall& call) {
-  const RespClient& client = call.client;
-  return RespVisible(call.options.authority, {client.user, client.peer_address, client.database});
+  return RespVisible(call.options.authority, RespAskerOf(call.client));
 }
 
 }  // namespace eddy::server

@@ -16,7 +16,8 @@
 
 namespace eddy::server {
 
-access::Command AccessOf(const RespCommand& command, std::string* name);
+// Its name and categories, which are those of Redis 7.
+const access::Command& AccessOf(const RespCommand& command);
 
 // A key among the words of a command, and what that does with it.
 struct RespKey {
@@ -29,16 +30,24 @@ std::optional<std::string_view> RespStoredKey(const RespCommand& command,
 std::vector<RespKey> RespKeysOf(const RespCommand& command,
                                 std::span<const std::string_view> words);
 
+// The permission that the first key needs, for a command that comes by another protocol.
+access::Touch RespPermissionOf(const RespCommand& command, std::span<const std::string_view> words);
+
 struct RespAsker {
-  std::string_view user;
-  std::string_view from;
+  Caller caller;
   uint32_t database = 0;
 };
+RespAsker RespAskerOf(const RespClient& client);
+
 // Empty: the command may run. Otherwise the error, with Redis's own first word.
 std::string RespDenial(Authority* authority, const RespAsker& asker, const RespCommand& command,
                        std::span<const std::string_view> words);
-// Which keys of the client's database may be named to him; null: all.
-std::function<bool(std::string_view key)> RespVisible(const Authority* authority, RespAsker asker);
+// The same for ACL DRYRUN: whether the user is on does not matter, and nothing is noted.
+std::string RespDryRun(std::string_view name, const access::User& user, uint32_t database,
+                       const RespCommand& command, std::span<const std::string_view> words);
+// Which keys of the client's database it may see the names of; null: all.
+std::function<bool(std::string_view key)> RespVisible(const Authority* authority,
+                                                      const RespAsker& asker);
 std::function<bool(std::string_view key)> RespVisible(const RespCall& call);
 // Makes the connection that user's, or answers why not: false.
 bool RespLogIn(const RespCall& call, std::string_view user, std::string_view password);

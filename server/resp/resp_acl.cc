@@ -1,6 +1,8 @@
 // AUTH and ACL ..: who a connection is, and what users may do. resp_users.cc changes them.
 #include <algorithm>
+#include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <fmt/core.h>
@@ -16,18 +18,20 @@ namespace eddy::server {
 
 namespace {
 
-// Without passwords, hashed or not.
-std::string ShownRules(const access::User& user) {
-  std::string shown;
-  const std::string rules = user.Rules();
-  for (size_t at = 0; at < rules.size();) {
-    const size_t end = std::min(rules.find(' ', at), rules.size());
-    const std::string_view word = std::string_view(rules).substr(at, end - at);
-    at = end + 1;
-    if (!shown.empty()) shown += ' ';
-    shown += word[0] == '#' || word[0] == '$' ? "#(hidden)" : word;
+std::string ShownRules(const access::User& user) { return access::HidePasswords(user.Rules()); }
+
+// The fields commands, keys and channels of ACL GETUSER.
+void WriteSelector(const access::Selector& selector, RespWriter* writer) {
+  const std::vector<std::string> rules = selector.Rules();
+  for (const auto& [field, signs] :
+       {std::pair("commands", "+-"), {"keys", "~%"}, {"channels", "&"}}) {
+    std::string text;
+    for (const std::string& rule : rules) {
+      if (rule.find_first_of(signs) == 0) text.append(text.empty() ? "" : " ").append(rule);
+    }
+    writer->Bulk(field);
+    writer->Bulk(text);
   }
-  return shown;
 }
 
 std::string_view ReasonName(Denial::Reason reason) {
@@ -71,7 +75,9 @@ void RespRunAuth(const RespCall& call) {
   if (RespLogIn(call, user, words.back())) call.Ok();
 }
 
-void RespRunAclWhoAmI(const RespCall& call) { call.pipeline.Answer().Bulk(call.client.user); }
+void RespRunAclWhoAmI(const RespCall& call) {
+  call.pipeline.Answer().Bulk(call.client.user.empty() ? kDefaultUser : call.client.user);
+}
 
 void RespRunAclGenPass(const RespCall& call) {
   std::string password = access::NewPassword();
@@ -100,9 +106,8 @@ void RespRunAclCat(const RespCall& call) {
   const auto category = access::User::Parse(fmt::format("+@{}", call.arguments[2]));
   if (!category) return call.Error(fmt::format("ERR {}", category.error().text));
   for (const RespCommand& command : RespCommands()) {
-    std::string name;
-    if (command.handler != nullptr && category->MayRun(AccessOf(command, &name))) {
-      names.push_back(name);
+    if (command.handler != nullptr && category->MayRun(AccessOf(command))) {
+      names.push_back(command.LowerName());
     }
   }
   RespWriter writer = call.pipeline.Answer();
@@ -116,7 +121,7 @@ void RespRunAclList(const RespCall& call) {
   const bool has_default = users.contains(kDefaultUser);
   RespWriter writer = call.pipeline.Answer();
   writer.Array(users.size() + (has_default ? 0 : 1));
-  if (!has_default) writer.Bulk("user default on nopass ~* +@all");
+  if (!has_default) writer.Bulk(fmt::format("user default {}", kOpenDefault));
   for (const auto& [name, user] : users) {
     writer.Bulk(fmt::format("user {} {}", name, ShownRules(user)));
   }
@@ -134,13 +139,11 @@ void RespRunAclUsers(const RespCall& call) {
 
 void RespRunAclGetUser(const RespCall& call) {
   if (call.options.authority == nullptr) return call.Error(kRespNoAuthority);
-  const auto& users = call.options.authority->users();
-  const auto found = users.find(call.arguments[2]);
+  const access::User* const found = call.options.authority->Find(call.arguments[2]);
   RespWriter writer = call.pipeline.Answer();
-  if (found == users.end() && call.arguments[2] != kDefaultUser) return writer.Null();
-  const access::User user =
-      found == users.end() ? *access::User::Parse(kOpenDefault) : found->second;
-  writer.Map(3);
+  if (found == nullptr) return writer.Null();
+  const access::User& user = *found;
+  writer.Map(7);
   writer.Bulk("flags");
   writer.Array(user.no_password() ? 2 : 1);
   writer.Bulk(user.on() ? "on" : "off");
@@ -149,20 +152,28 @@ void RespRunAclGetUser(const RespCall& call) {
   writer.Array(0);
   writer.Bulk("rules");
   writer.Bulk(ShownRules(user));
+  WriteSelector(user.selectors().front(), &writer);
+  writer.Bulk("selectors");
+  writer.Array(user.selectors().size() - 1);
+  for (const access::Selector& selector : std::span(user.selectors()).subspan(1)) {
+    writer.Map(3);
+    WriteSelector(selector, &writer);
+  }
 }
 
 void RespRunAclDryRun(const RespCall& call) {
   if (call.options.authority == nullptr) return call.Error(kRespNoAuthority);
-  const std::string_view user = call.arguments[2];
-  if (user != kDefaultUser && !call.options.authority->users().contains(user)) {
-    return call.Error(fmt::format("ERR User '{}' not found", user));
-  }
+  const std::string_view name = call.arguments[2];
+  const access::User* const user = call.options.authority->Find(name);
+  if (user == nullptr) return call.Error(fmt::format("ERR User '{}' not found", name));
   const auto words = call.arguments.subspan(3);
   const RespCommand* const command = FindRespCommand(words);
   if (command == nullptr) return call.Error(RespUnknownCommandText(words));
-  // On a copy, which nobody logs.
-  Authority asked = *call.options.authority;
-  const std::string denied = RespDenial(&asked, {user, {}}, *command, words);
+  if (!command->TakesArguments(words.size())) {
+    return call.Error(
+        fmt::format("ERR wrong number of arguments for '{}' command", command->LowerName()));
+  }
+  const std::string denied = RespDryRun(name, *user, call.client.database, *command, words);
   if (denied.empty()) return call.Ok();
   call.pipeline.Answer().Bulk(denied);
 }

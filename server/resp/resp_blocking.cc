@@ -147,10 +147,22 @@ void RespRunBlocking(const RespCall& call) {
   RespWaitFor(call, keys, *wait_max);
 }
 
+std::string RespDenialOfWait(Authority* authority, const RespClient& client,
+                             const RespProgram& program) {
+  if (client.pipeline->ending()) return std::string("NOAUTH ").append(kMustLogIn);
+  const std::vector<std::string_view> words = *UnpackWords(program.commands[0]);
+  return RespDenial(authority, RespAskerOf(client), *FindRespCommand(words), words);
+}
+
 void RespWaitFor(const RespCall& call, const std::vector<std::string>& keys, Duration wait_max) {
   call.pipeline.RunAlone([client = &call.client, front = &call.front, keys, wait_max,
+                          authority = call.options.authority,
                           program = RespProgramOf(call, {.commands = {PackWords(call.arguments)}})](
                              RespPipeline::Finish finish) mutable {
+    // The rights may have changed while earlier commands of the pipeline ran.
+    if (const std::string denied = RespDenialOfWait(authority, *client, program); !denied.empty()) {
+      return finish([&](RespWriter* writer) { writer->Error(denied); });
+    }
     std::make_shared<RespWait>(client, front, std::move(program), keys, wait_max, std::move(finish))
         ->Begin();
   });
@@ -167,7 +179,8 @@ void RespRunClientUnblock(const RespCall& call) {
   const auto& clients = call.clients.clients();
   const auto found = clients.find(static_cast<uint64_t>(*id));
   const bool waits = found != clients.end() && found->second->waits != nullptr;
-  if (waits) found->second->waits->Unblock(by_error);
+  if (waits)
+    found->second->waits->Unblock(by_error ? "UNBLOCKED client unblocked via CLIENT UNBLOCK" : "");
   call.pipeline.Answer().Integer(waits ? 1 : 0);
 }
 

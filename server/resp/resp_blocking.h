@@ -12,6 +12,7 @@
 
 #include "server/front.h"
 #include "server/resp/resp_call.h"
+#include "server/resp/resp_program.h"
 #include "types/overlay.h"
 
 namespace eddy::server {
@@ -37,5 +38,9 @@ std::string RespRivals(std::span<const std::string_view> words);
 // already: then a key of another type where it looks is as good as none.
 bool RespIsToWait(const std::string& command, std::string_view reply, bool has_waited,
                   types::Overlay* keys);
+
+// Empty: the client may still wait with the one command of this program. Otherwise the error.
+std::string RespDenialOfWait(Authority* authority, const RespClient& client,
+                             const RespProgram& program);
 
 }  // namespace eddy::server

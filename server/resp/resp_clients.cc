@@ -27,8 +27,8 @@ std::string RespClientLine(const RespClient& client, MonotonicTime now) {
       "user={} resp={} lib-name={} lib-ver={}",
       client.id, client.peer_address, client.local_address, client.name,
       seconds_since(client.connected_at), seconds_since(client.active_at), flags, client.database,
-      client.last_command, client.user, static_cast<int>(client.pipeline->version()),
-      client.library_name, client.library_version);
+      client.last_command, client.user.empty() ? "default" : client.user,
+      static_cast<int>(client.pipeline->version()), client.library_name, client.library_version);
 }
 
 }  // namespace eddy::server

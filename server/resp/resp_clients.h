@@ -32,7 +32,8 @@ struct RespClient {
   uint64_t id = 0;  // given by RespClients
   std::string peer_address;
   std::string local_address;
-  std::string user = "default";  // as which it is logged in
+  std::string user = "default";  // as which it is logged in; empty: it has not logged in
+  bool is_forwarded = false;     // it stands for the client of a script, perhaps at another node
   uint32_t database = 0;
   std::string name;
   std::string library_name;

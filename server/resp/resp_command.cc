@@ -9,6 +9,8 @@
 
 #include "base/text.h"
 #include "server/resp/resp_handlers.h"
+#include "server/resp/resp_other_commands.h"
+#include "server/resp/resp_secrets.h"
 
 namespace eddy::server {
 
@@ -17,7 +19,7 @@ namespace {
 using enum RespCommand::Flag;
 
 // Answered by the door itself, whatever the state of the node.
-constexpr uint16_t kDoor = kFast | kLoading | kStale;
+constexpr uint16_t kDoor = kLoading | kStale;
 constexpr uint16_t kRead = kReadOnly | kFast;
 constexpr uint16_t kStore = kWrite | kDenyOom;
 
@@ -49,9 +51,9 @@ constexpr auto kCommands = std::to_array<RespCommand>({
      "As which user this connection is logged in."},
     {"APPEND", 3, kStore | kFast, 1, 1, 1, RespRunOnKey, "string", "2.0.0",
      "Appends to a string, making it if absent."},
-    {"ASKING", 1, kDoor, 0, 0, 0, RespRunOk, "cluster", "3.0.0",
+    {"ASKING", 1, kDoor | kFast, 0, 0, 0, RespRunOk, "cluster", "3.0.0",
      "Does nothing: every node takes every command."},
-    {"AUTH", -2, kDoor | kNoAuth, 0, 0, 0, RespRunAuth, "connection", "1.0.0", "Logs in."},
+    {"AUTH", -2, kDoor | kFast | kNoAuth, 0, 0, 0, RespRunAuth, "connection", "1.0.0", "Logs in."},
     {"BITCOUNT", -2, kReadOnly, 1, 1, 1, RespRunOnKey, "bitmap", "2.6.0",
      "How many bits of a string are set."},
     {"BITFIELD", -2, kStore | kShows, 1, 1, 1, RespRunOnKey, "bitmap", "3.2.0",
@@ -114,37 +116,37 @@ constexpr auto kCommands = std::to_array<RespCommand>({
      "3.0.0", "How many keys a slot has."},
     {"CLUSTER|GETKEYSINSLOT", 4, kNoFlags, 0, 0, 0, RespRunClusterGetKeysInSlot, "cluster", "3.0.0",
      "Some keys of a slot."},
-    {"CLUSTER|INFO", 2, kLoading | kStale, 0, 0, 0, RespRunClusterInfo, "cluster", "3.0.0",
+    {"CLUSTER|INFO", 2, kDoor, 0, 0, 0, RespRunClusterInfo, "cluster", "3.0.0",
      "The state of the ring."},
     {"CLUSTER|KEYSLOT", 3, kDoor, 0, 0, 0, RespRunClusterKeySlot, "cluster", "3.0.0",
      "The hash slot of a key."},
     {"CLUSTER|MYID", 2, kDoor, 0, 0, 0, RespRunClusterMyId, "cluster", "3.0.0",
      "The id of this node."},
-    {"CLUSTER|NODES", 2, kLoading | kStale, 0, 0, 0, RespRunClusterNodes, "cluster", "3.0.0",
+    {"CLUSTER|NODES", 2, kDoor, 0, 0, 0, RespRunClusterNodes, "cluster", "3.0.0",
      "The nodes, and the slots for which each is asked first."},
-    {"CLUSTER|SHARDS", 2, kLoading | kStale, 0, 0, 0, RespRunClusterShards, "cluster", "7.0.0",
+    {"CLUSTER|SHARDS", 2, kDoor, 0, 0, 0, RespRunClusterShards, "cluster", "7.0.0",
      "The slots by the replicas that hold them."},
-    {"CLUSTER|SLOTS", 2, kLoading | kStale, 0, 0, 0, RespRunClusterSlots, "cluster", "3.0.0",
+    {"CLUSTER|SLOTS", 2, kDoor, 0, 0, 0, RespRunClusterSlots, "cluster", "3.0.0",
      "The replicas of each range of slots."},
-    {"COMMAND", -1, kLoading | kStale, 0, 0, 0, RespRunCommand, "server", "2.8.13",
+    {"COMMAND", -1, kDoor, 0, 0, 0, RespRunCommand, "server", "2.8.13",
      "What is known of every command."},
     {"COMMAND|COUNT", 2, kDoor, 0, 0, 0, RespRunCommandCount, "server", "2.8.13",
      "How many commands there are."},
-    {"COMMAND|DOCS", -2, kLoading | kStale, 0, 0, 0, RespRunCommandDocs, "server", "7.0.0",
+    {"COMMAND|DOCS", -2, kDoor, 0, 0, 0, RespRunCommandDocs, "server", "7.0.0",
      "What commands do, for people."},
-    {"COMMAND|GETKEYS", -3, kLoading | kStale, 0, 0, 0, RespRunCommandGetKeys, "server", "2.8.13",
+    {"COMMAND|GETKEYS", -3, kDoor, 0, 0, 0, RespRunCommandGetKeys, "server", "2.8.13",
      "The keys of a command."},
-    {"COMMAND|INFO", -2, kLoading | kStale, 0, 0, 0, RespRunCommandInfo, "server", "2.8.13",
+    {"COMMAND|INFO", -2, kDoor, 0, 0, 0, RespRunCommandInfo, "server", "2.8.13",
      "What is known of some commands."},
-    {"COMMAND|LIST", -2, kLoading | kStale, 0, 0, 0, RespRunCommandList, "server", "7.0.0",
+    {"COMMAND|LIST", -2, kDoor, 0, 0, 0, RespRunCommandList, "server", "7.0.0",
      "The names of the commands."},
     {"CONFIG", -2, kNoFlags, 0, 0, 0, nullptr, "server", "2.0.0",
      "Commands about the configuration."},
-    {"CONFIG|GET", -3, kAdmin | kLoading | kStale, 0, 0, 0, RespRunConfigGet, "server", "2.0.0",
+    {"CONFIG|GET", -3, kDoor | kAdmin, 0, 0, 0, RespRunConfigGet, "server", "2.0.0",
      "Settings that clients ask for, in Redis's words."},
-    {"CONFIG|RESETSTAT", 2, kAdmin | kLoading | kStale, 0, 0, 0, RespRunConfigResetStat, "server",
-     "2.0.0", "Counts commands and connections anew."},
-    {"CONFIG|SET", -4, kAdmin | kLoading | kStale, 0, 0, 0, RespRunConfigSet, "server", "2.0.0",
+    {"CONFIG|RESETSTAT", 2, kDoor | kAdmin, 0, 0, 0, RespRunConfigResetStat, "server", "2.0.0",
+     "Counts commands and connections anew."},
+    {"CONFIG|SET", -4, kDoor | kAdmin, 0, 0, 0, RespRunConfigSet, "server", "2.0.0",
      "Keyspace events at all nodes, and what SLOWLOG and LATENCY note at this one."},
     {"COPY", -3, kStore | kHandsOn, 1, 2, 1, RespRunCopy, "generic", "6.2.0", "Copies a key."},
     {"DBSIZE", 1, kRead, 0, 0, 0, RespRunDbSize, "server", "1.0.0", "How many keys there are."},
@@ -158,11 +160,12 @@ constexpr auto kCommands = std::to_array<RespCommand>({
     {"DELIFEQ", 3, kWrite | kFast | kShows, 1, 1, 1, RespRunOnKey, "string", "9.0.0",
      "Deletes a key if it has this value."},
     {"DIGEST", 2, kRead, 1, 1, 1, RespRunOnKey, "string", "8.4.0", "The XXH3 of a string."},
-    {"DISCARD", 1, kDoor, 0, 0, 0, RespRunDiscard, "transactions", "2.0.0",
+    {"DISCARD", 1, kDoor | kFast, 0, 0, 0, RespRunDiscard, "transactions", "2.0.0",
      "Forgets a transaction."},
     {"DUMP", 2, kReadOnly, 1, 1, 1, RespRunOnKey, "generic", "2.6.0",
      "A key as bytes, for RESTORE."},
-    {"ECHO", 2, kDoor, 0, 0, 0, RespRunEcho, "connection", "1.0.0", "Answers what it was told."},
+    {"ECHO", 2, kDoor | kFast, 0, 0, 0, RespRunEcho, "connection", "1.0.0",
+     "Answers what it was told."},
     {"EDDY.DEL", -3, kWrite, 2, 2, 1, RespRunEddyDel, "eddy", "0.1.0",
      "Deletes what a context has seen, in any bucket."},
     {"EDDY.GET", -3, kReadOnly, 2, 2, 1, RespRunEddyGet, "eddy", "0.1.0",
@@ -244,7 +247,7 @@ constexpr auto kCommands = std::to_array<RespCommand>({
     {"GETSET", 3, kStore | kFast | kShows, 1, 1, 1, RespRunOnKey, "string", "1.0.0",
      "The old value of a key, after giving it a new one."},
     {"HDEL", -3, kWrite | kFast, 1, 1, 1, RespRunOnKey, "hash", "2.0.0", "Deletes fields."},
-    {"HELLO", -1, kDoor | kNoAuth, 0, 0, 0, RespRunHello, "connection", "6.0.0",
+    {"HELLO", -1, kDoor | kFast | kNoAuth, 0, 0, 0, RespRunHello, "connection", "6.0.0",
      "Chooses the version of the protocol."},
     {"HEXISTS", 3, kRead, 1, 1, 1, RespRunOnKey, "hash", "2.0.0", "Whether there is a field."},
     {"HEXPIRE", -6, kWrite | kFast, 1, 1, 1, RespRunOnKey, "hash", "7.4.0",
@@ -291,7 +294,7 @@ constexpr auto kCommands = std::to_array<RespCommand>({
      "Adds to a number."},
     {"INCRBYFLOAT", 3, kStore | kFast | kShows, 1, 1, 1, RespRunOnKey, "string", "2.6.0",
      "Adds to a number, fractions too."},
-    {"INFO", -1, kLoading | kStale, 0, 0, 0, RespRunInfo, "server", "1.0.0",
+    {"INFO", -1, kDoor | kDangerous, 0, 0, 0, RespRunInfo, "server", "1.0.0",
      "The state of this node."},
     {"KEYS", 2, kReadOnly | kDangerous, 0, 0, 0, RespRunKeys, "generic", "1.0.0",
      "The keys that match."},
@@ -344,7 +347,8 @@ constexpr auto kCommands = std::to_array<RespCommand>({
      "Sets many keys, each for itself."},
     {"MSETNX", -3, kStore, 1, -1, 2, RespRunMSetNx, "string", "1.0.1",
      "Sets many keys if there is none of them."},
-    {"MULTI", 1, kDoor, 0, 0, 0, RespRunMulti, "transactions", "1.2.0", "Begins a transaction."},
+    {"MULTI", 1, kDoor | kFast, 0, 0, 0, RespRunMulti, "transactions", "1.2.0",
+     "Begins a transaction."},
     {"OBJECT", -2, kNoFlags, 0, 0, 0, nullptr, "generic", "2.2.3",
      "Commands about how a key is kept."},
     {"OBJECT|ENCODING", 3, kReadOnly, 2, 2, 1, RespRunAboutKey, "generic", "2.2.3",
@@ -370,7 +374,7 @@ constexpr auto kCommands = std::to_array<RespCommand>({
      "About how many different elements were added."},
     {"PFMERGE", -2, kStore | kCombines, 1, -1, 1, RespRunPfMerge, "hyperloglog", "2.8.9",
      "Adds what other keys have counted."},
-    {"PING", -1, kDoor, 0, 0, 0, RespRunPing, "connection", "1.0.0",
+    {"PING", -1, kDoor | kFast, 0, 0, 0, RespRunPing, "connection", "1.0.0",
      "Answers that the door is open."},
     {"PSETEX", 4, kStore, 1, 1, 1, RespRunSetEx, "string", "2.6.0",
      "Sets a key that expires, in milliseconds from now."},
@@ -378,7 +382,7 @@ constexpr auto kCommands = std::to_array<RespCommand>({
      "Listens to the channels that match."},
     {"PTTL", 2, kRead, 1, 1, 1, RespRunOnKey, "generic", "2.6.0",
      "How long a key will live, in milliseconds."},
-    {"PUBLISH", 3, kDoor, 0, 0, 0, RespRunPublish, "pubsub", "2.0.0",
+    {"PUBLISH", 3, kDoor | kFast, 0, 0, 0, RespRunPublish, "pubsub", "2.0.0",
      "Tells all who listen to a channel."},
     {"PUBSUB", -2, kNoFlags, 0, 0, 0, nullptr, "pubsub", "2.8.0",
      "Commands about who listens at this node."},
@@ -394,20 +398,20 @@ constexpr auto kCommands = std::to_array<RespCommand>({
      "How many listen to channels of SPUBLISH."},
     {"PUNSUBSCRIBE", -1, kDoor, 0, 0, 0, RespRunUnsubscribe, "pubsub", "2.0.0",
      "Stops listening to patterns."},
-    {"QUIT", -1, kDoor | kNoAuth, 0, 0, 0, RespRunQuit, "connection", "1.0.0",
+    {"QUIT", -1, kDoor | kFast | kNoAuth, 0, 0, 0, RespRunQuit, "connection", "1.0.0",
      "Closes this connection."},
     {"RANDOMKEY", 1, kReadOnly, 0, 0, 0, RespRunRandomKey, "generic", "1.0.0", "Some key."},
-    {"READONLY", 1, kDoor, 0, 0, 0, RespRunOk, "cluster", "3.0.0",
+    {"READONLY", 1, kDoor | kFast, 0, 0, 0, RespRunOk, "cluster", "3.0.0",
      "Does nothing: every replica takes every command."},
-    {"READWRITE", 1, kDoor, 0, 0, 0, RespRunOk, "cluster", "3.0.0",
+    {"READWRITE", 1, kDoor | kFast, 0, 0, 0, RespRunOk, "cluster", "3.0.0",
      "Does nothing: every replica takes every command."},
     {"RENAME", 3, kWrite | kHandsOn | kShows, 1, 2, 1, RespRunRename, "generic", "1.0.0",
      "Gives a key another name."},
-    {"RENAMENX", 3, kWrite | kHandsOn | kShows, 1, 2, 1, RespRunRename, "generic", "1.0.0",
+    {"RENAMENX", 3, kWrite | kFast | kHandsOn | kShows, 1, 2, 1, RespRunRename, "generic", "1.0.0",
      "Gives a key another name, if nobody has that."},
-    {"RESET", 1, kDoor | kNoAuth, 0, 0, 0, RespRunReset, "connection", "6.2.0",
+    {"RESET", 1, kDoor | kFast | kNoAuth, 0, 0, 0, RespRunReset, "connection", "6.2.0",
      "Makes this connection as new."},
-    {"RESTORE", -4, kStore, 1, 1, 1, RespRunOnKey, "generic", "2.6.0",
+    {"RESTORE", -4, kStore | kDangerous, 1, 1, 1, RespRunOnKey, "generic", "2.6.0",
      "Makes a key of what DUMP has shown."},
     {"RPOP", -2, kWrite | kFast | kShows, 1, 1, 1, RespRunOnKey, "list", "1.0.0",
      "Takes elements out at the end."},
@@ -432,7 +436,7 @@ constexpr auto kCommands = std::to_array<RespCommand>({
      "The members of a set that are in no other."},
     {"SDIFFSTORE", -3, kStore | kCombines, 1, -1, 1, RespRunSetAlgebra, "set", "1.0.0",
      "The same, stored."},
-    {"SELECT", 2, kDoor, 0, 0, 0, RespRunSelect, "connection", "1.0.0",
+    {"SELECT", 2, kDoor | kFast, 0, 0, 0, RespRunSelect, "connection", "1.0.0",
      "Chooses the database, 0 to 15."},
     {"SET", -3, kStore, 1, 1, 1, RespRunSet, "string", "1.0.0", "Sets a key."},
     {"SETBIT", 4, kStore | kShows, 1, 1, 1, RespRunOnKey, "bitmap", "2.2.0",
@@ -471,7 +475,7 @@ constexpr auto kCommands = std::to_array<RespCommand>({
      "The elements of a list, a set or a sorted set in order."},
     {"SPOP", -2, kWrite | kFast | kShows, 1, 1, 1, RespRunOnKey, "set", "1.0.0",
      "Takes members out, drawn at random."},
-    {"SPUBLISH", 3, kDoor, 0, 0, 0, RespRunPublish, "pubsub", "7.0.0",
+    {"SPUBLISH", 3, kDoor | kFast, 0, 0, 0, RespRunPublish, "pubsub", "7.0.0",
      "Tells all who listen by SSUBSCRIBE."},
     {"SRANDMEMBER", -2, kReadOnly, 1, 1, 1, RespRunOnKey, "set", "1.0.0",
      "Some of the members, drawn at random."},
@@ -488,7 +492,7 @@ constexpr auto kCommands = std::to_array<RespCommand>({
      "The same, stored."},
     {"SUNSUBSCRIBE", -1, kDoor, 0, 0, 0, RespRunUnsubscribe, "pubsub", "7.0.0",
      "Stops listening to channels of SPUBLISH."},
-    {"TIME", 1, kDoor, 0, 0, 0, RespRunTime, "server", "2.6.0", "The time of this node."},
+    {"TIME", 1, kDoor | kFast, 0, 0, 0, RespRunTime, "server", "2.6.0", "The time of this node."},
     {"TOUCH", -2, kRead, 1, -1, 1, RespRunExists, "generic", "3.2.1",
      "How many of the keys exist."},
     {"TTL", 2, kRead, 1, 1, 1, RespRunOnKey, "generic", "1.0.0",
@@ -497,7 +501,8 @@ constexpr auto kCommands = std::to_array<RespCommand>({
     {"UNLINK", -2, kWrite | kFast, 1, -1, 1, RespRunDel, "generic", "4.0.0", "Deletes keys."},
     {"UNSUBSCRIBE", -1, kDoor, 0, 0, 0, RespRunUnsubscribe, "pubsub", "2.0.0",
      "Stops listening to channels."},
-    {"UNWATCH", 1, kDoor, 0, 0, 0, RespRunUnwatch, "transactions", "2.2.0", "Lets all keys go."},
+    {"UNWATCH", 1, kDoor | kFast, 0, 0, 0, RespRunUnwatch, "transactions", "2.2.0",
+     "Lets all keys go."},
     {"WAIT", 3, kNoFlags, 0, 0, 0, RespRunWait, "generic", "3.0.0",
      "How many replicas acknowledged this connection's last write."},
     {"WATCH", -2, kFast, 1, -1, 1, RespRunWatch, "transactions", "2.2.0",
@@ -725,10 +730,13 @@ const RespCommand* FindRespCommand(std::span<const std::string_view> words) {
 }
 
 bool IsRespCommandName(std::string_view name) {
+  const std::string_view first = name.substr(0, name.find('|'));
   const TableName whole(name);
-  const TableName first(name.substr(0, name.find('|')));
-  return Find(kCommands, whole.view()) != nullptr || Find(kAbsent, whole.view()) != nullptr ||
-         Find(kAbsent, first.view()) != nullptr;
+  const RespCommand* const container = Find(kCommands, TableName(first).view());
+  const bool names_argument = container != nullptr && !HasSubcommands(*container);  // select|0
+  return names_argument || Find(kCommands, whole.view()) != nullptr ||
+         Find(kAbsent, whole.view()) != nullptr ||
+         Find(kAbsent, TableName(first).view()) != nullptr || IsOtherRedisCommand(name);
 }
 
 std::string RespUnknownCommandText(std::span<const std::string_view> words) {
@@ -745,14 +753,17 @@ std::string RespUnknownCommandText(std::span<const std::string_view> words) {
     return fmt::format("ERR {} is not supported: {}", shown, absent->why);
   }
   if (is_container && words.size() > 1) {
-    return fmt::format("ERR unknown subcommand '{}' of {}", words[1].substr(0, kShownBytesMax),
+    const std::string_view typed = words[1].substr(0, words[1].find(' '));
+    return fmt::format("ERR unknown subcommand '{}' of {}", typed.substr(0, kShownBytesMax),
                        Find(kCommands, TableName(words[0]).view())->name);
   }
-  std::string text = fmt::format("ERR unknown command '{}', with args beginning with: ",
-                                 words[0].substr(0, kShownBytesMax));
-  for (const std::string_view word : words.subspan(1)) {
-    if (text.size() >= 2 * kShownBytesMax) break;
-    text += fmt::format("'{}' ", word.substr(0, kShownBytesMax));
+  // A whole line in one word, "AUTH secret", is a common mistake.
+  const std::string_view typed = words[0].substr(0, words[0].find(' '));
+  std::string text = fmt::format("ERR unknown command '{}{}', with args beginning with: ",
+                                 typed.substr(0, kShownBytesMax), typed == words[0] ? "" : " ...");
+  const size_t secrets = RespSecretsFrom(nullptr, words);
+  for (size_t i = 1; i < words.size() && text.size() < 2 * kShownBytesMax; ++i) {
+    text += fmt::format("'{}' ", i < secrets ? words[i].substr(0, kShownBytesMax) : kRespRedacted);
   }
   return text;
 }

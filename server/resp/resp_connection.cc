@@ -41,11 +41,13 @@ struct KillFilter {
   std::optional<uint64_t> id;
   std::optional<std::string_view> address;
   std::optional<std::string_view> local_address;
+  std::optional<std::string_view> user = {};
   bool skip_self = true;
 
   bool Matches(const RespClient& client, const RespClient& self) const {
     return (!id || client.id == *id) && (!address || client.peer_address == *address) &&
            (!local_address || client.local_address == *local_address) &&
+           (!user || (client.user.empty() ? kDefaultUser : client.user) == *user) &&
            !(skip_self && &client == &self);
   }
 };
@@ -67,6 +69,8 @@ std::optional<KillFilter> ParseKillFilter(const RespCall& call) {
       filter.address = value;
     } else if (WordIs(words[at], "LADDR")) {
       filter.local_address = value;
+    } else if (WordIs(words[at], "USER")) {
+      filter.user = value;
     } else if (WordIs(words[at], "SKIPME") && (WordIs(value, "YES") || WordIs(value, "NO"))) {
       filter.skip_self = WordIs(value, "YES");
     } else {
@@ -167,11 +171,10 @@ void RespRunHello(const RespCall& call) {
   const auto options = ParseHello(call);
   if (!options) return;
   // It is for who has not logged in, and yet says who this is.
-  std::string name;
   if (call.options.authority != nullptr) {
-    const Status ok = call.options.authority->MayRun(
-        call.client.user, AccessOf(call.command, &name), call.client.peer_address);
-    if (!ok && ok.error().text == kMustLogIn) return call.Error(RespDenialText(ok.error()));
+    const Status ok =
+        call.options.authority->CheckLoggedIn(RespAskerOf(call.client).caller, "hello");
+    if (!ok) return call.Error(RespDenialText(ok.error()));
   }
   call.pipeline.set_version(options->version);
   if (options->name) call.client.name = *options->name;

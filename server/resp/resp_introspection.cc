@@ -1,5 +1,6 @@
 // COMMAND and its kin: the command table, as clients and redis-cli ask for it.
 #include <algorithm>
+#include <bit>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -62,6 +63,17 @@ void WriteFlags(const RespCommand& command, RespWriter* writer) {
   for (const std::string_view name : names) writer->Simple(name);
 }
 
+void WriteCategories(const RespCommand& command, RespWriter* writer) {
+  // A command that only holds subcommands is just @slow, as in Redis.
+  const uint32_t categories =
+      command.handler == nullptr ? uint32_t{access::kSlow} : AccessOf(command).categories;
+  writer->Set(static_cast<size_t>(std::popcount(categories)));
+  for (size_t i = 0; i < access::kCategoryNames.size(); ++i) {
+    if (((categories >> i) & 1U) != 0)
+      writer->Simple(fmt::format("@{}", access::kCategoryNames[i]));
+  }
+}
+
 void WriteInfo(const RespCommand& command, RespWriter* writer) {
   const auto subcommands = SubcommandsOf(command);
   writer->Array(10);
@@ -71,7 +83,7 @@ void WriteInfo(const RespCommand& command, RespWriter* writer) {
   writer->Integer(command.first_key);
   writer->Integer(command.last_key);
   writer->Integer(command.key_step);
-  writer->Set(0);    // categories of access control
+  WriteCategories(command, writer);
   writer->Array(0);  // tips
   writer->Array(0);  // key specifications
   writer->Array(subcommands.size());

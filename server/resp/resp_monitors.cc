@@ -6,7 +6,7 @@
 
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_handlers.h"
-#include "server/resp/resp_times.h"
+#include "server/resp/resp_secrets.h"
 
 namespace eddy::server {
 
@@ -56,7 +56,7 @@ void RespMonitors::Show(const RespClient& by, const RespCommand& command,
   const auto ms = now.time_since_epoch().count();
   std::string line =
       fmt::format("{}.{:03}000 [{} {}]", ms / 1000, ms % 1000, by.database, by.peer_address);
-  const size_t secrets = RespSecretsFrom(command, words);
+  const size_t secrets = RespSecretsFrom(&command, words);
   for (size_t i = 0; i < words.size(); ++i) {
     line += ' ';
     AppendQuotedWord(i < secrets ? words[i] : kRespRedacted, &line);

@@ -64,6 +64,7 @@ class RespPipeline {
   // Whether replies are still to come.
   bool Awaits() const { return first_place_ != end_place_; }
   bool closed() const { return closed_; }
+  bool ending() const { return ending_; }  // since AnswerAndClose
   // Commands and replies that are held, and what is kept for those to come.
   size_t memory_bytes() const {
     return held_bytes_ + places_.capacity() * sizeof(Place) +

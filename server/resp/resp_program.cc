@@ -29,7 +29,8 @@ void FinishProgram(RespSteps::Way way, const RespProgramHost& host, const RespPr
   if (!pattern || program.listed.size() >= kListsMax) {
     return way.Finish([&](RespWriter* writer) { writer->Raw(reply); });
   }
-  auto visible = RespVisible(host.authority, {program.user, program.from, program.database});
+  auto visible =
+      RespVisible(host.authority, {{program.user, program.from, true}, program.database});
   RespListKeys(std::move(way), *pattern, std::move(visible),
                [=](RespSteps::Way on, std::vector<std::string> found) {
                  RespProgram again = program;
@@ -158,7 +159,10 @@ bool RespIsForPrograms(const RespCommand& command) {
 RespProgram RespProgramOf(const RespCall& call, RespProgram program) {
   program.version = call.pipeline.version();
   program.database = call.client.database;
+  const Authority* const authority = call.options.authority;
   program.user = call.client.user;
+  if (authority != nullptr)
+    program.user = authority->NameToForward(RespAskerOf(call.client).caller);
   program.from = call.client.peer_address;
   return program;
 }

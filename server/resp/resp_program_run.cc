@@ -137,6 +137,7 @@ class ProgramRun final : LuaHost {
     options_.authority = host.authority;
     client_.user = program.user;
     client_.peer_address = program.from;
+    client_.is_forwarded = true;
     client_.database = program.database;
   }
 
@@ -242,7 +243,7 @@ class ProgramRun final : LuaHost {
     return std::move(result.reply);
   }
 
-  RespAsker asker() const { return {program_.user, program_.from, client_.database}; }
+  RespAsker asker() const { return RespAskerOf(client_); }
 
   // Empty: a script may call it.
   std::string WhyNot(const RespCommand* command, Words words) const {

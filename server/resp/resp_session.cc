@@ -112,10 +112,15 @@ class RespSession final : public Session {
       RespSpoil(&client_);
       return call.WrongArity();
     }
+    // A client that has not logged in is `default` as soon as that needs no password.
+    if (client_.user.empty()) client_.user = options_.authority->UserOf({});
     const std::string denied =
-        RespDenial(options_.authority, {client_.user, client_.peer_address, client_.database},
-                   *command, words);
-    if (!denied.empty()) return refuse(denied);
+        RespDenial(options_.authority, RespAskerOf(client_), *command, words);
+    if (!denied.empty()) {
+      // As in Redis, a refused EXEC ends the transaction.
+      if (command->name == "EXEC") client_.transaction.reset();
+      return refuse(denied);
+    }
     if (IsListening() && !MayListener(*command)) {
       return call.Error(
           fmt::format("ERR Can't execute '{}': only (P|S)SUBSCRIBE / "

@@ -3,8 +3,9 @@
 #include <string>
 #include <utility>
 
-#include <fmt/format.h>
 #include <nlohmann/json.hpp>
+
+#include "server/resp/resp_access.h"
 
 namespace eddy::server {
 
@@ -14,8 +15,8 @@ void RespDecide(const RespCall& call, const std::vector<cluster::SettingsChange>
     RespWriter writer = call.pipeline.Answer();
     return done(&writer);
   }
-  nlohmann::ordered_json arguments = {
-      {"by", fmt::format("{} at {}", call.client.user, call.client.peer_address)}, {"wait", true}};
+  nlohmann::ordered_json arguments = {{"by", NameForAudit(RespAskerOf(call.client).caller)},
+                                      {"wait", true}};
   for (const cluster::SettingsChange& change : changes) {
     arguments["changes"].push_back(
         {{"name", change.name},

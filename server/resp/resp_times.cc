@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "server/resp/resp_clients.h"
+#include "server/resp/resp_secrets.h"
 
 namespace eddy::server {
 
@@ -48,21 +49,11 @@ std::vector<std::string> RespTimes::SlowCommand::Words() const {
   return words;
 }
 
-size_t RespSecretsFrom(const RespCommand& command, std::span<const std::string_view> words) {
-  if (command.name == "AUTH") return std::min<size_t>(1, words.size());
-  if (command.name == "ACL|SETUSER") return std::min<size_t>(2, words.size());
-  if (command.name != "HELLO") return words.size();
-  const auto auth =
-      std::ranges::find_if(words, [](std::string_view word) { return WordIs(word, "AUTH"); });
-  const auto at = static_cast<size_t>(auth - words.begin());
-  return std::min(at + 1, words.size());
-}
-
 void RespTimes::Sketch(const RespCommand& command, std::span<const std::string_view> words,
                        std::string* out) {
   // The last place is for how many more there are.
   const size_t shown = words.size() > kWordsMax ? kWordsMax - 1 : words.size();
-  const size_t secrets = RespSecretsFrom(command, words);
+  const size_t secrets = RespSecretsFrom(&command, words);
   size_t bytes_max = sizeof(Length) * (1 + shown);
   for (const std::string_view word : words.first(shown)) {
     bytes_max += std::clamp(word.size(), kRespRedacted.size(), kWordBytesMax);

@@ -24,10 +24,6 @@ namespace eddy::server {
 
 struct RespClient;
 
-// From which word on they are somebody's secret; words.size() where none is.
-size_t RespSecretsFrom(const RespCommand& command, std::span<const std::string_view> words);
-inline constexpr std::string_view kRespRedacted = "(redacted)";
-
 class RespTimes {
  public:
   // Of a command's words, as Redis keeps them.

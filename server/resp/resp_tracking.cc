@@ -157,9 +157,7 @@ void RespTracking::Changed(const std::string& key) {
   for (const uint64_t id : broadcast_) {
     const Tracker& tracker = trackers_.at(id);
     if (!HasPrefixOf(tracker.mode, key)) continue;
-    const RespClient& client = *clients_.at(id);
-    const auto visible =
-        RespVisible(tracker.authority, {client.user, client.peer_address, client.database});
+    const auto visible = RespVisible(tracker.authority, RespAskerOf(*clients_.at(id)));
     if (!visible || visible(key)) told.insert(id);
   }
   for (const uint64_t id : told) Tell(id, key);

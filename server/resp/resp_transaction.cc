@@ -47,6 +47,18 @@ RespSteps Watch(RespSteps::Way way, std::shared_ptr<RespTransaction> transaction
   way.Ok();
 }
 
+// Empty: the client may still run all that it has queued.
+std::string DenialOfQueued(const RespCall& call, const RespTransaction& transaction) {
+  if (!transaction.rights_changed) return {};
+  for (size_t i = 0; i < transaction.commands.size(); ++i) {
+    const std::vector<std::string_view> words = *UnpackWords(transaction.commands[i]);
+    std::string denied = RespDenial(call.options.authority, RespAskerOf(call.client),
+                                    *transaction.sent_as[i], words);
+    if (!denied.empty()) return denied;
+  }
+  return {};
+}
+
 }  // namespace
 
 bool RespQueue(const RespCall& call) {
@@ -76,6 +88,7 @@ bool RespQueue(const RespCall& call) {
   }
   for (const RespKey& key : keys) transaction.keys.emplace_back(key.key);
   transaction.commands.push_back(*std::move(packed));
+  transaction.sent_as.push_back(&call.command);
   call.pipeline.Answer().Simple("QUEUED");
   return true;
 }
@@ -101,6 +114,9 @@ void RespRunExec(const RespCall& call) {
   const auto transaction = std::exchange(call.client.transaction, nullptr);
   if (transaction->spoilt) {
     return call.Error("EXECABORT Transaction discarded because of previous errors.");
+  }
+  if (const std::string denied = DenialOfQueued(call, *transaction); !denied.empty()) {
+    return call.Error(denied + "; the rights changed after MULTI, so the transaction is discarded");
   }
   transaction->watched_in.erase(call.client.database);
   if (!transaction->watched_in.empty()) {

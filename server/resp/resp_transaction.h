@@ -11,9 +11,11 @@
 namespace eddy::server {
 
 struct RespTransaction {
-  bool open = false;                  // since MULTI
-  bool spoilt = false;                // by a command that could not be queued
-  std::vector<std::string> commands;  // packed
+  bool open = false;                        // since MULTI
+  bool spoilt = false;                      // by a command that could not be queued
+  std::vector<std::string> commands;        // packed
+  std::vector<const RespCommand*> sent_as;  // EVALSHA, for example, is packed as EVAL
+  bool rights_changed = false;              // since MULTI: EXEC checks the commands again
   std::vector<std::string> keys;
   std::vector<RespWatched> watched;
   std::set<uint32_t> watched_in;  // databases

@@ -11,7 +11,7 @@
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
 
-#include "access/hashed/password.h"
+#include "access/hashed/typed_rules.h"
 #include "access/user.h"
 #include "server/authority.h"
 #include "server/resp/resp_call.h"
@@ -24,44 +24,14 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-// Null: the user has no such password.
-const std::string* HashOf(std::string_view password, const access::User& user) {
-  const auto found = std::ranges::find_if(user.passwords(), [&](const std::string& hash) {
-    return access::PasswordIs(password, hash);
-  });
-  return found == user.passwords().end() ? nullptr : &*found;
-}
-
-// A rule as Redis has it, with passwords hashed: they go no further than this. One that the user
-// had `before` keeps its salt, so that the same rules make the same user again.
-Status ApplyRule(std::string_view rule, const access::User& before, access::User* user) {
-  if (!rule.starts_with('>') && !rule.starts_with('<')) return user->Apply(rule);
-  const std::string_view password = rule.substr(1);
-  if (rule.starts_with('>')) {
-    const std::string* const known = HashOf(password, before);
-    const bool is_salted = known != nullptr && access::IsSlow(*known);
-    return user->Apply(is_salted ? *known : access::HashChosen(password));
-  }
-  if (const std::string* const hash = HashOf(password, *user)) return user->Apply("!" + *hash);
-  return Fail(Code::kInvalidArgument, "the user has no such password to take back");
-}
-
-// What the user's rules are after these; an error has the text for the client.
+// The user's stored rules after these; an error has the text for the client.
 Result<std::string> RulesAfter(const Authority& authority, std::string_view name,
                                std::span<const std::string> rules) {
-  const auto known = authority.users().find(name);
-  const access::User before = known != authority.users().end() ? known->second
-                              : name == kDefaultUser           ? *access::User::Parse(kOpenDefault)
-                                                               : access::User();
-  access::User user = before;
-  for (const std::string_view rule : rules) {
-    if (const Status ok = ApplyRule(rule, before, &user); !ok) {
-      return Fail(Code::kInvalidArgument,
-                  fmt::format("ERR Error in ACL SETUSER modifier '{}': {}",
-                              rule.starts_with('>') ? ">.." : rule, ok.error().text));
-    }
-  }
-  return user.Rules();
+  const access::User* const before = authority.Find(name);
+  const std::vector<std::string_view> words(rules.begin(), rules.end());
+  const auto user = access::ApplyTypedRules(before == nullptr ? access::User() : *before, words);
+  if (user) return user->Stored();
+  return Fail(Code::kInvalidArgument, "ERR Error in ACL SETUSER modifier: " + user.error().text);
 }
 
 cluster::SettingsChange ChangeOf(const Authority& authority, std::string_view user,
@@ -94,7 +64,7 @@ void RespRunAclSetUser(const RespCall& call) {
                 given = std::move(given)] {
     const auto known = authority.users().find(name);
     return known != authority.users().end() && authority.VersionOf(name) != seen &&
-           RulesAfter(authority, name, given).value_or("") == known->second.Rules();
+           RulesAfter(authority, name, given).value_or("") == known->second.Stored();
   };
   RespDecide(call, {ChangeOf(authority, name, Json(*rules).dump())}, RespWriteOk, std::move(is_so));
 }

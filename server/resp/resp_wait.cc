@@ -155,15 +155,20 @@ void RespWait::End(const wire::ClientReply& reply) {
     }
     if (reply.error) return writer->Error(RespErrorText(reply, starting));
     if (!over) return writer->Raw(reply.result);
-    if (!ends_by_error_) return writer->NoArray();
-    writer->Error("UNBLOCKED client unblocked via CLIENT UNBLOCK");
+    if (error_.empty()) return writer->NoArray();
+    writer->Error(error_);
   });
 }
 
-void RespWait::Unblock(bool by_error) {
+void RespWait::Unblock(std::string error) {
   is_unblocked_ = true;
-  ends_by_error_ = by_error;
+  error_ = std::move(error);
   CancelWaits();
+}
+
+void RespWait::CheckRights(Authority* authority) {
+  std::string denied = RespDenialOfWait(authority, *client_, program_);
+  if (!denied.empty()) Unblock(std::move(denied));
 }
 
 void RespWait::GiveUp() {

@@ -30,8 +30,11 @@ struct RespWait : std::enable_shared_from_this<RespWait> {
            Duration wait_max, RespPipeline::Finish finish);
 
   void Begin();
-  // As if its time were over. What was taken for it already it gets.
-  void Unblock(bool by_error);
+  // Ends the wait with this error, or, without one, as if its time were over. An element that was
+  // already taken for the client is still delivered, because it would be lost otherwise.
+  void Unblock(std::string error);
+  // Unblocks the client if it may no longer run the command.
+  void CheckRights(Authority* authority);
   // The client is about to go, so nothing is to be taken for it any more.
   void GiveUp();
 
@@ -62,7 +65,7 @@ struct RespWait : std::enable_shared_from_this<RespWait> {
   bool of_streams_ = false;
   bool takes_ = false;
   bool is_unblocked_ = false;
-  bool ends_by_error_ = false;
+  std::string error_;                 // of Unblock
   std::vector<std::string> streams_;  // what each has given: they all are in the answer
   std::optional<wire::ClientReply> ending_;
 };

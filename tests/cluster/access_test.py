@@ -111,8 +111,14 @@ class AccessTest(unittest.TestCase):
         self.assertNotIn("user set", said)
         return said
 
+    def test_a_replacement_for_the_first_seed_is_not_told_to_create_users(self):
+        other, = free_ports(1)
+        seeds = ("--seeds", "n1@127.0.0.1:%d,n2@127.0.0.1:%d" % (self.peer, other))
+        self.assertIn("user set", self.refused(*seeds, EDDY_DOORS_INSECURE="false"))
+        self.assertNotIn("user set", self.refused(*seeds, "--replace", "n1", EDDY_DOORS_INSECURE="false"))
+
     def test_a_cluster_begins_closed_and_its_first_user_comes_to_every_node(self):
-        """The steps of docs/SECURITY.md."""
+        """The steps of docs/operate/deploy.md."""
         def run(*words, **environment):
             return subprocess.run((EDDYCTL, *words), cwd=self.folder, capture_output=True, text=True, timeout=60,
                                   env=harness.daemon_environment(**environment))

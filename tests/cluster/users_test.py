@@ -4,7 +4,9 @@ import concurrent.futures
 import hashlib
 import json
 import os
+import re
 import subprocess
+import tempfile
 import unittest
 import urllib.request
 
@@ -156,6 +158,94 @@ class UsersTest(unittest.TestCase):
         self.assertNotRegex(shown, rb"#[0-9a-f]{64}")
         for node in self.cluster.nodes:
             self.assertNotIn("scrypt", node.log())
+
+    def http(self, path, login, body=None):
+        ended = subprocess.run(("curl", "-s", "-w", "\n%{http_code}", "-u", login, "-H", "Content-Type: application/json",
+                                *(("-d", json.dumps(body)) if body is not None else ()),
+                                "http://%s:%d/admin/v1/%s" % (self.n1.address, harness.HTTP, path)), capture_output=True, check=True,
+                               text=True, timeout=60)
+        text, status = ended.stdout.rsplit("\n", 1)
+        return int(status), text
+
+    def test_admin_calls_show_only_the_keys_and_hashes_that_the_rules_allow(self):
+        root = self.client(self.n1, username="root", password=self.root[1]["EDDY_PASSWORD"])
+        root.execute_command("ACL SETUSER", "watcher", "on", ">w", "allkeys", "+@all", "-@dangerous")
+        root.execute_command("ACL SETUSER", "tenant", "on", ">t", "~cart:*", "~@shop/*", "+@all", "-admin|settings.change")
+        pipeline = root.pipeline(transaction=False)
+        pipeline.set("patient-smith", "ill")
+        for _ in range(20000):
+            pipeline.get("patient-smith")
+        pipeline.execute()
+        everything = "root:" + self.root[1]["EDDY_PASSWORD"]
+        self.assertIn("patient-smith", self.http("cluster.doctor", everything)[1])
+        self.assertIn("scrypt", self.http("settings.show", everything)[1])
+        secret = re.compile("patient-smith|cGF0aWVudC1zbWl0a|scrypt|#[0-9a-f]{64}")
+        for call in json.loads(self.http("", everything)[1])["calls"]:
+            if call["method"] != "GET":
+                continue
+            known = {"bucket_base64": "cmVkaXM=", "key_base64": "cGF0aWVudC1zbWl0aA==", "id": "a", "least": 1, "hot_keys": True,
+                     "passwords": True}
+            arguments = {name: known[name] for name in call["arguments"] if name in known}
+            self.assertNotRegex(self.http(call["call"], "tenant:t", arguments)[1], secret, call["call"])
+            if call["call"] != "changes.next":
+                self.assertNotRegex(self.http(call["call"], "watcher:w", arguments)[1], secret, call["call"])
+        for path in ("key.show?bucket=redis&key=cart:1", "siblings.page?bucket=shop", "settings.show", "cluster.doctor"):
+            self.assertEqual(self.http(path, "tenant:t")[0], 200, path)
+        self.assertEqual(self.http("process.show", "watcher:w")[0], 200)
+        with tempfile.TemporaryDirectory() as folder:
+            backup = self.ctl(self.n1, "backup", "create", folder + "/b", environment={"EDDY_USER": "tenant", "EDDY_PASSWORD": "t"})
+        self.assertIn(b"No permissions to access all keys", backup.stderr + backup.stdout)
+
+    def test_the_history_names_the_user_who_logged_in(self):
+        status, text = self.http("settings.change", "root:" + self.root[1]["EDDY_PASSWORD"],
+                                 {"changes": [{"name": "bucket/audited", "value": {"r": 1}}], "by": "dave", "wait": True})
+        self.assertEqual(status, 200, text)
+        made = json.loads(self.http("settings.show", "root:" + self.root[1]["EDDY_PASSWORD"])[1])["made"]
+        self.assertRegex(made[-1]["by"], r"^root at 127\.[\d.]+:\d+, through n1$")
+        self.assertRegex(made[0]["by"], r"^default at \S+ \(calls itself '.+'\), through n1$")
+        self.assertIn("admin call settings.change by root at", self.n1.log())
+
+    def test_failed_logins_reach_the_log_and_a_metric_without_their_passwords(self):
+        def failed():
+            with urllib.request.urlopen("http://%s:%d/metrics" % (self.n2.address, harness.HTTP), timeout=20) as page:
+                return int(re.search(rb"^eddy_logins_failed_total (\d+)", page.read(), re.MULTILINE).group(1))
+        before = failed()
+        with self.n2.resp() as client, self.assertRaises(harness.RespError):
+            client.ask("AUTH", "hunter2-as-a-name", "x")
+        self.curl("/kv/shop/a", "-u", "reader:hunter2")
+        self.ctl(self.n2, "get", "k", environment={"EDDY_USER": "root", "EDDY_PASSWORD": "hunter2"})
+        self.assertGreaterEqual(failed(), before + 3)
+        self.assertRegex(self.n2.log(), r"failed login as user 'reader' from 127\.")
+        self.assertIn("failed login as user 'root'", self.n2.log())
+        self.assertNotIn("hunter2", self.n2.log())
+
+    def test_no_password_reaches_an_error_the_slow_log_or_a_monitor(self):
+        with self.n3.resp() as client, self.n3.resp() as monitor:
+            for each in (client, monitor):
+                each.ask("AUTH", "root", self.root[1]["EDDY_PASSWORD"])
+            monitor.ask("MONITOR")
+            client.ask("CONFIG", "SET", "slowlog-log-slower-than", "0")
+            shown = []
+            for line in ("AUTH a hunter2 x", "AUHT hunter2", "HELLO 2 AUTH nobody hunter2", "CONFIG SET requirepass hunter2",
+                         "CONFIG SET maxmemory 1 masterauth hunter2", "MIGRATE h 1 k 0 1 AUTH2 u hunter2", "ACL SETUSER x <hunter2",
+                         "ACL SETUSER x hunter2", "ACL SETUSER x #hunter2", "ACL SETUSER x (+get >hunter2)", "ALC SETUSER x >hunter2",
+                         "ACL DRYRUN root AUTH hunter2", "COMMAND GETKEYS AUTH hunter2", "AUTH\thunter2"):
+                try:
+                    shown.append(client.ask(*(word.replace("\t", " ") for word in line.split(" "))))
+                except harness.RespError as error:
+                    shown.append(error)
+            shown.append(client.ask("SLOWLOG", "GET", "-1"))
+            client.ask("CONFIG", "SET", "slowlog-log-slower-than", "10000")
+            client.ask("ECHO", "the-end")
+            while "the-end" not in str(shown[-1]):
+                shown.append(monitor.receive())
+        self.assertIn("requirepass", str(shown))
+        self.assertNotIn("hunter2", str(shown))
+
+    def test_dropping_the_default_user_does_not_open_the_cluster(self):
+        refused = self.as_root(self.n1, "user", "drop", "default")
+        self.assertEqual(refused.returncode, USAGE)
+        self.assertEqual(self.ctl(self.n1, "get", "k").returncode, REFUSED)
 
     def test_nobody_locks_out_everybody_and_the_machine_lets_one_in(self):
         refused = self.as_root(self.n1, "user", "drop", "root")

@@ -2,6 +2,7 @@
 // door, that a key outside a user's patterns is refused.
 #include "server/authority.h"
 
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -9,6 +10,7 @@
 #include <gmock/gmock.h>
 
 #include "access/hashed/password.h"
+#include "base/random.h"
 #include "base/words.h"
 #include "server/door_access.h"
 #include "server/resp/resp_access.h"
@@ -21,15 +23,20 @@ using ::testing::HasSubstr;
 
 class AuthorityTest : public ::testing::Test {
  protected:
-  void Set(const std::string& user, const std::string& rules) {
-    cluster::SettingsChange change{.name = "user/" + user, .value = '"' + rules + '"'};
+  // Without the authority hearing of it. No rules: the user is dropped.
+  void Decide(const std::string& user, const std::optional<std::string>& rules) {
+    cluster::SettingsChange change{.name = "user/" + user};
+    if (rules) change.value = '"' + *rules + '"';
     if (const auto* now = settings_.Find(change.name)) change.seen = now->version;
     settings_ = *settings_.With(
         {.id = std::to_string(settings_.version()), .by = {}, .at = {}, .changes = {change}});
+  }
+  void Set(const std::string& user, const std::string& rules) {
+    Decide(user, rules);
     ASSERT_TRUE(authority_.Follow(settings_).has_value());
   }
   std::string Denied(const std::vector<std::string_view>& words) {
-    return RespDenial(&authority_, {"ann", "10.0.0.1:1", database_}, *FindRespCommand(words),
+    return RespDenial(&authority_, {{"ann", "10.0.0.1:1"}, database_}, *FindRespCommand(words),
                       words);
   }
 
@@ -41,7 +48,7 @@ class AuthorityTest : public ::testing::Test {
 };
 
 TEST_F(AuthorityTest, NobodyIsAskedForAnythingBeforeThereAreUsers) {
-  EXPECT_TRUE(authority_.IsUnlimited("default", "10.0.0.1:1"));
+  EXPECT_TRUE(authority_.IsUnlimited({"default", "10.0.0.1:1"}));
   EXPECT_TRUE(authority_.LogIn("default", "whatever", "10.0.0.1:1").has_value());
 }
 
@@ -50,33 +57,138 @@ TEST_F(AuthorityTest, OtherMachinesAreShutOutWhileEverybodyMayDoEverything) {
   authority_.SetOwnAddresses({"10.0.0.1", "[fd00::1]"});
   const access::Command get{"get", access::kRead};
   for (const char* here : {"127.0.0.1:1", "[::1]:1", "10.0.0.1:1", "[fd00::1]:1"}) {
-    EXPECT_TRUE(authority_.IsUnlimited("default", here)) << here;
+    EXPECT_TRUE(authority_.IsUnlimited({"default", here})) << here;
   }
   for (const char* elsewhere : {"10.0.0.10:1", "10.0.0.2:1", "[fd00::2]:1", ""}) {
-    EXPECT_FALSE(authority_.IsUnlimited("default", elsewhere)) << elsewhere;
-    const Status refused = authority_.MayRun("default", get, elsewhere);
+    EXPECT_FALSE(authority_.IsUnlimited({"default", elsewhere})) << elsewhere;
+    const Status refused = authority_.Check({"default", elsewhere}, {get});
     ASSERT_FALSE(refused.has_value());
     EXPECT_EQ(refused.error().text, kMustLogIn);
-    EXPECT_FALSE(
-        authority_.MayTouch("default", "b", "k", access::Touch::kReads, elsewhere).has_value());
+    EXPECT_EQ(authority_.RightsOf({"default", elsewhere}), nullptr);
   }
   Set("ann", "on ~* +@all #" + access::HashDrawn("secret"));
-  EXPECT_TRUE(authority_.IsUnlimited("ann", "10.0.0.2:1"));
-  // What everybody may do is said, and no longer everything.
+  EXPECT_TRUE(authority_.IsUnlimited({"ann", "10.0.0.2:1"}));
   Set("default", "on nopass ~* +@read");
-  EXPECT_TRUE(authority_.MayRun("default", get, "10.0.0.2:1").has_value());
+  EXPECT_FALSE(authority_.Allows({"default", "10.0.0.2:1"}, {get}))
+      << "a restriction opens nothing";
+  EXPECT_TRUE(authority_.Allows({"default", "10.0.0.1:1"}, {get}));
+  EXPECT_TRUE(authority_.LetsEverybodyIn()) << "the doctor goes on warning";
+  Set("default", "on nopass -@all");
+  EXPECT_FALSE(authority_.LetsEverybodyIn());
+}
+
+TEST_F(AuthorityTest, RemovingARightAllowsNothingThatWasRefused) {
+  const std::vector<std::string> removals = {
+      "off",    "resetpass",  "resetkeys", "resetchannels", "nocommands", "clearselectors",
+      "reset",  "-flushall",  "-get",      "-@dangerous",   "-@read",     "-@admin",
+      "-@slow", "-client|id", "-admin",    "-select|0",     "-@json"};
+  std::vector<std::string> any = {"on",       "nopass",    "allkeys",     "%R~a*",  "%W~a*",
+                                  "~@shop/*", "&news",     "allchannels", "+@all",  "+@all",
+                                  "+@read",   "+select|0", "+client",     "+admin", "(+get ~b*)"};
+  any.insert(any.end(), removals.begin() + 2, removals.end());
+  const std::vector<std::vector<std::string_view>> commands = {{"GET", "a1"},
+                                                               {"GET", "b1"},
+                                                               {"INCR", "a1"},
+                                                               {"FLUSHALL"},
+                                                               {"SELECT", "0"},
+                                                               {"CLIENT", "ID"},
+                                                               {"MONITOR"},
+                                                               {"SUBSCRIBE", "news"},
+                                                               {"KEYS", "*"},
+                                                               {"ACL", "SETUSER", "x"},
+                                                               {"EDDY.GET", "shop", "k"}};
+  // What clients here and elsewhere get, without a login and as `ann`.
+  const auto allowed = [&] {
+    std::vector<bool> answers;
+    for (const char* from : {"127.0.0.1:1", "10.0.0.2:1"}) {
+      for (const std::string_view user : {authority_.UserOf(""), std::string_view("ann")}) {
+        for (const auto& words : commands) {
+          answers.push_back(
+              RespDenial(&authority_, {{user, from}}, *FindRespCommand(words), words).empty());
+        }
+        for (const char* call : {"settings.show", "settings.change", "keys.top", "process.show"}) {
+          answers.push_back(MayCall(&authority_, user, {.call = call}, from).has_value());
+        }
+      }
+    }
+    return answers;
+  };
+  Random random(41);
+  size_t narrowed = 0;
+  for (int round = 0; round < 400; ++round) {
+    authority_.ShutOutOthers(random.Below(2) == 0);
+    authority_.TrustLocal(random.Below(8) == 0);
+    std::string rules = random.Below(2) == 0 ? std::string(kOpenDefault) : "on nopass";
+    for (uint64_t left = random.Below(5); left > 0; --left) {
+      rules += " " + any[random.Below(any.size())];
+    }
+    const std::string user = random.Below(3) == 0 ? "ann" : "default";
+    Set(user, rules);
+    const std::vector<bool> before = allowed();
+    rules += " " + removals[random.Below(removals.size())];
+    Set(user, rules);
+    const std::vector<bool> after = allowed();
+    for (size_t i = 0; i < after.size(); ++i) {
+      ASSERT_TRUE(before[i] || !after[i]) << user << " " << rules << ", question " << i;
+    }
+    if (after != before) ++narrowed;
+  }
+  EXPECT_GT(narrowed, 100U);
+}
+
+TEST_F(AuthorityTest, AUserIsRevokedAlsoIfItIsBackBeforeTheNodeHearsOfIt) {
+  Set("ann", "on nopass +get");
+  Set("bob", "on nopass +get");
+  Set("eve", "on nopass +get");
+  EXPECT_EQ(authority_.TakeChanges(), std::nullopt) << "new users have no connections";
+  Set("ann", "on nopass +set");
+  EXPECT_EQ(authority_.TakeChanges(), RevokedUsers());
+  // The node misses the versions in between.
+  Decide("ann", std::nullopt);
+  Decide("ann", "on nopass +set");
+  Decide("bob", "off");
+  Decide("bob", "on nopass +get");
+  Set("eve", "on nopass +set");
+  EXPECT_EQ(authority_.TakeChanges(), (RevokedUsers{"ann", "bob"}));
+  // It misses more than the history keeps.
+  Decide("ann", std::nullopt);
+  Decide("ann", "on nopass +set");
+  for (size_t i = 0; i < cluster::Settings::kMadeMax; ++i) Decide("other", "off");
+  Set("other", "off");
+  EXPECT_EQ(authority_.TakeChanges(), RevokedUsers{"ann"});
+}
+
+TEST_F(AuthorityTest, AUserThatCannotBeReadIsOffAndTheOthersCount) {
+  Decide("ann", "on nopass +@all a-rule-of-a-later-version");
+  Decide("default", "off");
+  EXPECT_THAT(authority_.Follow(settings_).error().text, HasSubstr("user ann"));
+  EXPECT_EQ(authority_.RightsOf({"ann", "a"}), nullptr);
+  EXPECT_FALSE(authority_.LetsEverybodyIn());
+}
+
+TEST_F(AuthorityTest, AScriptIsTrustedOnlyIfItsOwnNodeTrustsTheClient) {
+  Set("ann", "on nopass ~a* +eval");
+  const Caller local{"ann", "127.0.0.1:1"};
+  EXPECT_EQ(authority_.NameToForward(local), "ann");
+  authority_.TrustLocal(true);
+  EXPECT_FALSE(authority_.IsUnlimited({"ann", "127.0.0.1:1", true})) << "another node's loopback";
+  const std::string_view forwarded = authority_.NameToForward(local);
+  authority_.TrustLocal(false);
+  EXPECT_TRUE(authority_.IsUnlimited({forwarded, "127.0.0.1:1", true}));
+  EXPECT_FALSE(authority_.IsUnlimited({forwarded, "127.0.0.1:1"}));
+  EXPECT_FALSE(authority_.LogIn(forwarded, "", "127.0.0.1:1").has_value());
 }
 
 TEST_F(AuthorityTest, WhereTheDefaultUserHasAPasswordEverybodyHasToLogIn) {
   Set("default", "on ~* +@all #" + access::HashDrawn("secret"));
   EXPECT_FALSE(authority_.LetsEverybodyIn());
   const std::string_view nobody = authority_.UserOf("");
-  EXPECT_FALSE(authority_.IsUnlimited(nobody, "a"));
-  const Status refused = authority_.MayRun(nobody, {"get", access::kRead}, "a");
+  EXPECT_FALSE(authority_.IsUnlimited({nobody, "a"}));
+  const Status refused = authority_.Check({nobody, "a"}, {{"get", access::kRead}});
   ASSERT_FALSE(refused.has_value());
   EXPECT_EQ(refused.error().text, kMustLogIn);
   EXPECT_TRUE(authority_.LogIn("default", "secret", "a").has_value());
-  EXPECT_TRUE(authority_.IsUnlimited("default", "a"));
+  EXPECT_TRUE(authority_.IsUnlimited({"default", "a"}));
 }
 
 TEST_F(AuthorityTest, AWrongPasswordAndNobodyAreTheSame) {
@@ -124,8 +236,8 @@ TEST_F(AuthorityTest, TenThousandUsersFitAndAreReadOnce) {
   ASSERT_TRUE(authority_.Follow(settings_).has_value());
   EXPECT_EQ(authority_.users().size(), 10'000u);
   EXPECT_TRUE(authority_.LogIn("app-9999", "secret", "a").has_value());
-  EXPECT_TRUE(authority_.MayTouch("app-9999", "redis", "app-9999:1", access::Touch::kBoth, "a"));
-  EXPECT_FALSE(authority_.MayTouch("app-9999", "redis", "app-1:1", access::Touch::kBoth, "a"));
+  EXPECT_TRUE(authority_.Find("app-9999")->MayUse({"redis", "app-9999:1", access::Touch::kBoth}));
+  EXPECT_FALSE(authority_.Find("app-9999")->MayUse({"redis", "app-1:1", access::Touch::kBoth}));
   Set("app-9999", "off");
   EXPECT_FALSE(authority_.LogIn("app-9999", "secret", "a").has_value());
   EXPECT_EQ(*UsersOf(settings_, &authority_), *UsersOf(settings_)) << "those that are known, too";
@@ -262,7 +374,7 @@ TEST_F(AuthorityTest, APatternIsForEveryDatabaseAndNobodyEmptiesWhatIsNotHis) {
 
 TEST_F(AuthorityTest, ChannelsAreForWhoMayUseThem) {
   Set("ann", "on nopass +@all");
-  EXPECT_EQ(Denied({"SUBSCRIBE", "a", "b"}), "") << "no rule names a channel";
+  EXPECT_EQ(Denied({"SUBSCRIBE", "a", "b"}), "") << "as version 0.1 stored all channels";
   Set("ann", "on nopass &news.* +@all");
   EXPECT_EQ(Denied({"SUBSCRIBE", "news.a", "news.b"}), "");
   EXPECT_EQ(Denied({"PUBLISH", "news.a", "other"}), "");
@@ -375,8 +487,8 @@ TEST_F(AuthorityTest, NobodyLocksOutEverybody) {
     EXPECT_TRUE(made.Follow(settings_).has_value());
     return made;
   }();
-  EXPECT_TRUE(trusting.IsUnlimited("default", "127.0.0.1:9"));
-  EXPECT_FALSE(trusting.IsUnlimited("default", "10.0.0.1:9"));
+  EXPECT_TRUE(trusting.IsUnlimited({"default", "127.0.0.1:9"}));
+  EXPECT_FALSE(trusting.IsUnlimited({"default", "10.0.0.1:9"}));
 }
 
 }  // namespace

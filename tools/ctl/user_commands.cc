@@ -1,7 +1,9 @@
 // user list, set, drop: who may do what, for all nodes at once, in the words of Redis's ACL.
 #include <iostream>
 #include <memory>
+#include <sstream>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -9,6 +11,7 @@
 #include <nlohmann/json.hpp>
 
 #include "access/hashed/password.h"
+#include "access/hashed/typed_rules.h"
 #include "access/user.h"
 #include "base/table.h"
 #include "tools/ctl/admin_json.h"
@@ -22,7 +25,6 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr const char* kUserPrefix = "user/";
-constexpr const char* kOpenDefault = "on nopass ~* +@all";
 
 struct UserOptions {
   std::string name;
@@ -31,12 +33,20 @@ struct UserOptions {
   bool ask_password = false;
 };
 
-// Rules without passwords, hashed or not, and how many there are.
-std::pair<std::string, size_t> Shown(const access::User& user) {
-  access::User shown = user;
-  const size_t passwords = user.passwords().size();
-  if (passwords > 0) static_cast<void>(shown.Apply("resetpass"));
-  return {shown.Rules(), passwords};
+// Stored rules without their passwords, which the node may have hidden, and how many those are.
+std::pair<std::string, size_t> Shown(const std::string& stored) {
+  std::string rules;
+  size_t passwords = 0;
+  std::istringstream words(stored);
+  for (std::string word; words >> word;) {
+    if (access::IsPasswordRule(word)) {
+      ++passwords;
+    } else {
+      rules += word + " ";
+    }
+  }
+  const auto user = access::User::Parse(rules);
+  return {user ? user->Rules() : rules, passwords};
 }
 
 ExitCode ListUsers(const GlobalOptions& global) {
@@ -46,14 +56,13 @@ ExitCode ListUsers(const GlobalOptions& global) {
   Json users = Json::array();
   std::vector<std::vector<std::string>> rows = {{"user", "passwords", "rules"}};
   const auto add = [&](const std::string& name, const std::string& rules) {
-    const auto user = access::User::Parse(rules);
-    const auto [shown, passwords] = user ? Shown(*user) : std::pair(rules, size_t{0});
+    const auto [shown, passwords] = Shown(rules);
     users.push_back({{"name", name}, {"passwords", passwords}, {"rules", shown}});
     rows.push_back({name, fmt::format("{}", passwords), shown});
   };
   try {
     if (!FindSetting(*settings, std::string(kUserPrefix) + "default").there) {
-      add("default", kOpenDefault);
+      add("default", std::string(access::kOpenDefault));
     }
     for (const auto& [name, value] : settings->at("values").items()) {
       if (!name.starts_with(kUserPrefix)) continue;
@@ -67,8 +76,20 @@ ExitCode ListUsers(const GlobalOptions& global) {
     return ExitCode::kOk;
   }
   for (const std::string& line : FormatTable(rows)) output.Line(line);
-  output.Note("Who does not log in is the user default.");
+  output.Note("A client that does not log in is the user default.");
   return ExitCode::kOk;
+}
+
+Result<access::User> UserBefore(const std::string& name, const SettingSeen& seen) {
+  if (!seen.there) {
+    return name == access::kDefaultUser ? access::User::Parse(access::kOpenDefault)
+                                        : access::User();
+  }
+  const std::string rules = seen.value.get<std::string>();
+  if (rules.contains("#(hidden)")) {
+    return Fail(Code::kDenied, "this user has no permissions to run 'admin|settings.change'");
+  }
+  return access::User::Parse(rules);
 }
 
 ExitCode SetUser(const GlobalOptions& global, const UserOptions& options) {
@@ -77,11 +98,8 @@ ExitCode SetUser(const GlobalOptions& global, const UserOptions& options) {
   if (!settings) return output.Fail(settings.error());
   const std::string setting = kUserPrefix + options.name;
   const SettingSeen seen = FindSetting(*settings, setting);
-  const std::string before = seen.there                  ? seen.value.get<std::string>()
-                             : options.name == "default" ? kOpenDefault
-                                                         : "";
-  auto user = access::User::Parse(before);
-  if (!user) return output.Fail(user.error());
+  const Result<access::User> before = UserBefore(options.name, seen);
+  if (!before) return output.Fail(before.error());
   std::string drawn;
   std::vector<std::string> rules = options.rules;
   if (options.new_password) {
@@ -97,14 +115,12 @@ ExitCode SetUser(const GlobalOptions& global, const UserOptions& options) {
     }
     rules.push_back(">" + password);
   }
-  for (std::string& rule : rules) {
-    // It does not leave this machine.
-    if (rule.starts_with('>')) rule = access::HashChosen(rule.substr(1));
-    if (Status ok = user->Apply(rule); !ok) return output.Fail(ok.error());
-  }
-  const auto version = ChangeSetting(global, setting, seen, user->Rules());
+  const auto user =
+      access::ApplyTypedRules(*before, std::vector<std::string_view>(rules.begin(), rules.end()));
+  if (!user) return output.Fail(user.error());
+  const auto version = ChangeSetting(global, setting, seen, user->Stored());
   if (!version) return output.Fail(version.error());
-  const auto [shown, passwords] = Shown(*user);
+  const auto [shown, passwords] = Shown(user->Stored());
   if (output.json()) {
     Json answer = {
         {"name", options.name}, {"version", *version}, {"rules", shown}, {"passwords", passwords}};
@@ -126,13 +142,19 @@ ExitCode DropUser(const GlobalOptions& global, const UserOptions& options) {
   if (!seen.there) {
     return output.Fail({Code::kInvalidArgument, fmt::format("there is no user {}", options.name)});
   }
+  if (options.name == access::kDefaultUser) {
+    return output.Fail(
+        {Code::kInvalidArgument,
+         "the user default cannot be dropped, because without its rules everybody could do "
+         "everything. To make every client log in: 'eddyctl user set default off'. To open the "
+         "cluster: 'eddyctl user set default reset on nopass allkeys allchannels allcommands'"});
+  }
   const auto version = ChangeSetting(global, kUserPrefix + options.name, seen, Json());
   if (!version) return output.Fail(version.error());
   if (output.json()) {
     output.Json({{"name", options.name}, {"version", *version}});
   } else {
-    output.Line(options.name == "default" ? "default may do everything again, as in the beginning"
-                                          : fmt::format("{} is gone", options.name));
+    output.Line(fmt::format("dropped the user {}; its connections are closed", options.name));
   }
   return ExitCode::kOk;
 }
@@ -140,21 +162,23 @@ ExitCode DropUser(const GlobalOptions& global, const UserOptions& options) {
 }  // namespace
 
 void AddUserCommands(Verb app) {
-  const Verb user = app.Add("user", "Who may do what, for all nodes at once");
+  const Verb user = app.Add("user", "Manage users and their permissions on all nodes");
   user.RequirePart();
-  user.Add("list", "All users and their rules").Does(ListUsers);
+  user.Add("list", "List all users and their ACL rules").Does(ListUsers);
 
-  const Verb set = user.Add("set", "Make a user, or add to his rules");
+  const Verb set = user.Add("set", "Create a user, or add rules to it");
   const auto options = std::make_shared<UserOptions>();
-  set.Take("NAME", &options->name, "The user; default is who does not log in").Required();
-  set.Take("RULE", &options->rules,
-           "As Redis's ACL has them: on, off, '~cart:*', +@read, -del, reset, ..; '~@BUCKET/*' for "
-           "the keys of another bucket");
-  set.Flag("--new-password", &options->new_password, "Draw a password and print it, once");
+  set.Take("NAME", &options->name, "The user; default is for clients that do not log in")
+      .Required();
+  set.Take(
+      "RULE", &options->rules,
+      "Redis ACL rules: on, off, '~cart:*', '&news.*', +@read, -del, '(+get ~a:*)', reset, ..; "
+      "'~@BUCKET/*' for the keys of another bucket");
+  set.Flag("--new-password", &options->new_password, "Generate a password and print it once");
   set.Flag("--ask-password", &options->ask_password, "Read a password from standard input");
   set.Does([options](const GlobalOptions& global) { return SetUser(global, *options); });
 
-  const Verb drop = user.Add("drop", "Take a user away");
+  const Verb drop = user.Add("drop", "Delete a user and close its connections");
   const auto dropped = std::make_shared<UserOptions>();
   drop.Take("NAME", &dropped->name, "The user").Required();
   drop.Does([dropped](const GlobalOptions& global) { return DropUser(global, *dropped); });
