@@ -237,7 +237,12 @@ class ProgramRun final : LuaHost {
     reads_only_ = command.name.ends_with("_RO");
     LuaScript script = RespScriptIn(command, words);
     script.random = keys_.seed() + ++scripts_ * 0x9e3779b97f4a7c15;
+    // The scripts of a transaction share one time limit, because nothing else runs between them.
+    script.time_spent = scripts_took_;
+    const MonotonicTime began =
+        program_.is_transaction ? LuaInterpreter::SteadyNow() : MonotonicTime();
     LuaResult result = host_.clients->lua().Run(script, program_.version, this);
+    if (program_.is_transaction) scripts_took_ += LuaInterpreter::SteadyNow() - began;
     client_.database = program_.database;
     if (result.stopped) keys_.TakeBack();
     return std::move(result.reply);
@@ -284,6 +289,7 @@ class ProgramRun final : LuaHost {
   RespClient client_;
   RespOptions options_;
   std::optional<std::string> lacks_listed_;
+  Duration scripts_took_{};
   uint64_t scripts_ = 0;     // that have begun
   bool reads_only_ = false;  // the last of them
 };

@@ -1,5 +1,7 @@
 #include "server/script/lua_alarm.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <chrono>
 #include <utility>

@@ -247,6 +247,17 @@ class TransactionsTest(unittest.TestCase):
                 transaction.incr("many%d" % number)
             self.assertEqual(transaction.execute(), [1] * 5000)
 
+    def test_the_scripts_of_a_transaction_share_one_time_limit(self):
+        client = self.client()
+        brief = "for i = 1, 1e6 do end return redis.call('INCR', KEYS[1])"
+        self.assertEqual(client.eval(brief, 1, "brief"), 1)
+        with client.pipeline(transaction=True) as transaction:
+            for _ in range(5000):
+                transaction.eval(brief, 1, "brief")
+            with self.assertRaisesRegex(redis.ResponseError, "longer than 500 ms"):
+                transaction.execute()
+        self.assertEqual(client.get("brief"), b"1")
+
     def test_keys_that_lie_apart_are_refused_where_they_do(self):
         client = self.client(database=0)
         with self.assertRaisesRegex(redis.ResponseError, "CROSSSLOT.*tag"):
