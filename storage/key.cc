@@ -28,7 +28,7 @@ std::string EncodeKey(const RecordKey& key) {
         append(&key_bytes, sizeof(key_bytes));
         append(key.key.data(), key.key.size());
         *at++ = static_cast<char>(key.IsChunk() ? RecordKind::kChunk : RecordKind::kWhole);
-        append(key.chunk.data(), key.chunk.size());
+        if (key.IsChunk()) append(key.chunk.data(), key.chunk.size());
         return static_cast<size_t>(at - begin);
       });
   return encoded;

@@ -10,6 +10,13 @@ namespace eddy::wire {
 
 namespace {
 
+// The Verifier checks the alignment of a vector's length, but not that of the structs after it.
+// The builder does not align an empty vector.
+template <class Struct>
+bool IsAligned(const flatbuffers::Vector<const Struct*>& structs) {
+  return structs.size() == 0 || reinterpret_cast<uintptr_t>(structs.Data()) % alignof(Struct) == 0;
+}
+
 // A record key is a bucket and a key with a few bytes around them (storage/key.h checks the rest).
 constexpr size_t kRecordKeyBytesMax = kBucketBytesMax + kKeyBytesMax + 64;
 
@@ -287,7 +294,9 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::DigestRequest& flat) {
 Result<PeerMessage> FromBody(uint64_t op, const flat::DigestReply& flat) {
   DigestReply reply{.op = op, .digests = {}};
   if (flat.digests() == nullptr) return reply;
-  if (flat.digests()->size() > kDigestKeysMax) return Malformed("digest reply");
+  if (flat.digests()->size() > kDigestKeysMax || !IsAligned(*flat.digests())) {
+    return Malformed("digest reply");
+  }
   reply.digests.reserve(flat.digests()->size());
   for (const flat::Digest* digest : *flat.digests()) reply.digests.push_back(FromDigest(digest));
   return reply;
@@ -362,7 +371,9 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::TreeRequest& flat) {
 Result<PeerMessage> FromBody(uint64_t op, const flat::TreeReply& flat) {
   TreeReply reply{.op = op, .known = flat.known(), .same = flat.same(), .hashes = {}};
   const size_t count = flat.hashes() == nullptr ? 0 : flat.hashes()->size();
-  if (count != 0 && count != kTreeFan) return Malformed("tree reply");
+  if (count != 0 && (count != kTreeFan || !IsAligned(*flat.hashes()))) {
+    return Malformed("tree reply");
+  }
   for (size_t i = 0; i < count; ++i) {
     reply.hashes.push_back(FromDigest(flat.hashes()->Get(static_cast<uint32_t>(i))));
   }
@@ -490,7 +501,9 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::Publication& flat) {
 Result<PeerMessage> FromBody(uint64_t op, const flat::WaitNotice& flat) {
   WaitNotice notice{.op = op, .requests = {}, .leave = flat.leave()};
   if (flat.requests() == nullptr) return notice;
-  if (flat.requests()->size() > kWaitNoticeMax) return Malformed("wait notice");
+  if (flat.requests()->size() > kWaitNoticeMax || !IsAligned(*flat.requests())) {
+    return Malformed("wait notice");
+  }
   for (const flat::RequestId* id : *flat.requests()) notice.requests.push_back(FromRequestId(id));
   return notice;
 }
