@@ -23,6 +23,8 @@ bool AsksForSize(const wire::ClientRequest& request) {
 
 uint64_t KeySamples::Take(const wire::ClientRequest& request, MonotonicTime now) {
   if (AsksForSize(request)) return kNone;
+  // The key of a listing is a placeholder.
+  if (std::holds_alternative<wire::ListAction>(request.action)) return kNone;
   if (count_ == 0) first_at_ = second_ = now;
   samples_.push_back({.at = now,
                       .bucket = request.bucket,

@@ -34,6 +34,11 @@ class KeySamplesTest : public testing::Test {
   int taken_ = 0;
 };
 
+TEST_F(KeySamplesTest, AListingIsNoHotKey) {
+  samples_.Begin({.bucket = "b", .key = "*", .action = wire::ListAction{}}, now_);
+  EXPECT_TRUE(samples_.Loads(now_ + seconds(1), 10).keys.empty());
+}
+
 TEST_F(KeySamplesTest, SeesEveryRequestOfAQuietNode) {
   const uint64_t sample = samples_.Begin(Put("k"), now_);
   ASSERT_NE(sample, KeySamples::kNone);
