@@ -47,6 +47,7 @@ eddy_library(eddy_server
           net/native_door.cc net/peer_dialling.cc net/peer_transport.cc net/refusals.cc net/socket_address.cc net/tcp_connection.cc
           net/tcp_listener.cc
           config/cores.cc core_processes.cc event_log.cc process_events.cc fatal_signals.cc json_input.cc
+          admin/admin_buckets.cc admin/admin_history.cc request_history.cc
   LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_tls
         PkgConfig::UV http_parser Threads::Threads fmt::fmt)
 target_include_directories(eddy_server_headers SYSTEM PRIVATE ${LUA_HEADERS})

@@ -487,6 +487,7 @@ void Process::Tick() {
     WatchFiles();
     WatchBackup();
     WriteEvents();
+    request_history_.Tick(moment.monotonic, shard_->latencies());
     WatchCertificates(moment.monotonic);
     for (const auto& listener : listeners_) listener->CheckTimes(moment.monotonic);
   }

@@ -53,6 +53,7 @@
 #include "server/net/peer_transport.h"
 #include "server/net/refusals.h"
 #include "server/net/tcp_listener.h"
+#include "server/request_history.h"
 #include "server/resp/resp_clients.h"
 #include "server/shard.h"
 #include "server/watchdog.h"
@@ -299,6 +300,7 @@ class Process final : private Front, private PeerHandler, private ShardHost, pri
 
   LoopMeter loop_meter_;
   EventLog events_;
+  RequestHistory request_history_;
 
   Stage stage_ = Stage::kServing;
   MonotonicTime stage_since_;

@@ -79,7 +79,8 @@ void Process::AdminHere(wire::AdminRequest request, Answered answered) {
                                              .keys = &shard_->keys(),
                                              .tracer = &shard_->tracer(),
                                              .reads = &shard_->reads(),
-                                             .events = &events_},
+                                             .events = &events_,
+                                             .history = &request_history_},
                                             request);
     if (!reply.error && WantsToWait(request)) {
       return settings_waits_.Add(std::move(reply), std::move(answered));

@@ -14,6 +14,7 @@
 #include "base/limits.h"
 #include "insight/collection_json.h"
 #include "ring/token.h"
+#include "server/admin/admin_buckets.h"
 #include "server/admin/admin_calls.h"
 #include "storage/hint_key.h"
 #include "storage/key.h"
@@ -193,6 +194,7 @@ wire::AdminReply RunLook(storage::Engine* engine, const LookSubject& subject,
   const auto arguments = AdminArgumentsOf(request);
   if (!arguments) return AdminReplyOf(request, std::unexpected(arguments.error()));
   return RunAdminCall(request, [&] {
+    if (request.call == "buckets.page") return CountBucketsPage(engine, subject.now, *arguments);
     return request.call == "key.show" ? ShowKey(engine, subject, *arguments)
                                       : PageOfSiblings(engine, subject.now, *arguments);
   });

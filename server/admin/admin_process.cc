@@ -12,6 +12,7 @@
 
 #include "node/program.h"
 #include "server/admin/admin_calls.h"
+#include "server/admin/admin_history.h"
 #include "server/admin/admin_keys.h"
 #include "server/admin/admin_settings.h"
 #include "server/admin/admin_slow.h"
@@ -135,6 +136,7 @@ AdminAnswer Run(const ProcessSubject& process, const wire::AdminRequest& request
   if (!arguments) return arguments;
   if (request.call == "process.show") return ShowProcess(process, *arguments);
   if (request.call == "requests.show") return ShowRequests(process, *arguments);
+  if (request.call == "requests.history") return ShowRequestHistory(process);
   if (request.call == "config.show") return ShowSettings(process, *arguments);
   if (request.call == "events.show") return ShowEvents(process);
   if (request.call == "keys.top") return ShowKeyLoads(process, *arguments);

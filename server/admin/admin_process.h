@@ -26,6 +26,7 @@
 namespace eddy::server {
 
 class Authority;
+class RequestHistory;
 
 // What the calls look at.
 struct ProcessSubject {
@@ -48,6 +49,7 @@ struct ProcessSubject {
   KeyTracer* tracer = nullptr;
   const node::ReadChoice* reads = nullptr;
   const EventLog* events = nullptr;
+  const RequestHistory* history = nullptr;
 };
 
 // As people call it; its id where no layout knows it any more.

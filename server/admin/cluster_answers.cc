@@ -239,10 +239,10 @@ AdminAnswer ExplainToAll(const ClusterSubject& subject, const Json& arguments,
                          insight::ExplainKey(*asked, nodes, *owners));
 }
 
-// ---- siblings.page
+// ---- Calls with the argument `node`
 
-// Only that member is asked, for just what was asked of this one.
-Result<MemberQuestions> SiblingsOfNode(std::vector<wire::MemberStatus> members, Json arguments) {
+Result<MemberQuestions> ForwardToNode(std::vector<wire::MemberStatus> members,
+                                      const std::string& call, Json arguments) {
   const Json name = arguments.at("node");
   arguments.erase("node");
   std::erase_if(members, [&](const wire::MemberStatus& each) { return name != each.name; });
@@ -250,7 +250,7 @@ Result<MemberQuestions> SiblingsOfNode(std::vector<wire::MemberStatus> members, 
     return Fail(Code::kInvalidArgument, fmt::format("no member is called {}", name.dump()));
   }
   return MemberQuestions{.members = std::move(members),
-                         .questions = {{.call = "siblings.page", .arguments = arguments.dump()}}};
+                         .questions = {{.call = call, .arguments = arguments.dump()}}};
 }
 
 AdminAnswer AnswerTo(const ClusterSubject& subject, const wire::AdminRequest& request,
@@ -280,7 +280,10 @@ wire::AdminReply StatusAnswer(RequestId id, const wire::NodeStatus& status) {
 
 bool IsForMembers(const wire::AdminRequest& request) {
   if (IsAbout(request.call, AdminCall::About::kCluster)) return true;
-  if (request.call != "siblings.page") return false;
+  const AdminCall* const call = FindAdminCall(request.call);
+  if (call == nullptr || std::ranges::count(call->arguments(), "node", &AdminArgument::name) == 0) {
+    return false;
+  }
   const AdminAnswer arguments = AdminArgumentsOf(request);
   return arguments && arguments->contains("node");
 }
@@ -316,7 +319,8 @@ Result<MemberQuestions> QuestionsFor(const ClusterSubject& subject,
   if (request.call == "cluster.events") return ask({"events.show"});
   if (request.call == "cluster.tasks") return ask({"tasks.show", "cluster.transfers"});
   if (request.call == "cluster.repair") return ask({"repair.status"});
-  if (request.call == "siblings.page") return SiblingsOfNode(std::move(members), *arguments);
+  if (arguments->contains("node"))
+    return ForwardToNode(std::move(members), request.call, *arguments);
   const auto key = KeyAskedBy(subject, *arguments);
   if (!key) return std::unexpected(key.error());
   MemberQuestions asked = ask({"key.show", "repair.status", "cluster.ring"});

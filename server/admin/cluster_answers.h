@@ -8,7 +8,8 @@
 //   cluster.tasks    as 'eddyctl tasks --json' and 'eddyctl transfers --json'
 //   cluster.repair   as 'eddyctl repair status --json'
 //   key.explain      as 'eddyctl explain --json'
-//   siblings.page    with `node`: what that member says
+//
+// A call that takes the argument `node` is forwarded to that member.
 #pragma once
 
 #include <string_view>

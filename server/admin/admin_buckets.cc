@@ -1,0 +1,186 @@
+#include "server/admin/admin_buckets.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <fmt/core.h>
+
+#include "base/base64.h"
+#include "node/bucket.h"
+#include "ring/partition.h"
+#include "server/admin/admin_looks.h"
+#include "storage/key.h"
+#include "storage/record_codec.h"
+#include "types/elements.h"
+
+namespace eddy::server {
+
+namespace {
+
+constexpr size_t kSlotRangesMax = 1024;
+
+// A large collection is stored as the key's own record followed by chunks, and a page can end
+// between them. The cursor therefore carries what is known about the key so far.
+enum class CountedKey : char { kNotYet = 'n', kCounted = 'c', kExpired = 'e' };
+
+struct BucketsCursor {
+  CountedKey key = CountedKey::kNotYet;
+  std::string row;
+};
+
+Result<BucketsCursor> ReadBucketsCursor(const nlohmann::ordered_json& arguments) {
+  const auto given = arguments.find("cursor");
+  if (given == arguments.end()) return BucketsCursor{};
+  const auto bytes = given->is_string() ? DecodeBase64(given->get<std::string>(), Base64::kStandard)
+                                        : std::nullopt;
+  if (!bytes || bytes->find_first_of("nce") != 0) {
+    return Fail(Code::kInvalidArgument, "cursor must be the cursor of the previous page");
+  }
+  return BucketsCursor{.key = static_cast<CountedKey>(bytes->front()), .row = bytes->substr(1)};
+}
+
+Result<std::vector<ring::TokenRange>> ReadSlotRanges(const nlohmann::ordered_json& arguments) {
+  const auto given = arguments.find("slots");
+  if (given == arguments.end()) return std::vector{ring::TokensOf({0}, 0)};
+  const auto invalid = [] {
+    return Fail(Code::kInvalidArgument,
+                fmt::format("slots must be at most {} ascending, disjoint ranges [first, last] of "
+                            "hash slots from 0 to {}",
+                            kSlotRangesMax, ring::kSlots - 1));
+  };
+  if (!given->is_array() || given->size() > kSlotRangesMax) return invalid();
+  const auto is_slot = [](const nlohmann::ordered_json& slot) {
+    return slot.is_number_unsigned() && slot.get<uint64_t>() < ring::kSlots;
+  };
+  const auto tokens_of = [](const nlohmann::ordered_json& slot) {
+    return ring::TokensOf({slot.get<uint32_t>()}, ring::kSlotBits);
+  };
+  std::vector<ring::TokenRange> ranges;
+  for (const auto& pair : *given) {
+    if (!pair.is_array() || pair.size() != 2 || !is_slot(pair[0]) || !is_slot(pair[1])) {
+      return invalid();
+    }
+    const ring::TokenRange range{tokens_of(pair[0]).first, tokens_of(pair[1]).last};
+    if (range.last < range.first || (!ranges.empty() && range.first <= ranges.back().last)) {
+      return invalid();
+    }
+    ranges.push_back(range);
+  }
+  return ranges;
+}
+
+// Adds up the rows of one page, which it must be given in storage order.
+class BucketCounter {
+ public:
+  BucketCounter(WallTime now, const BucketsCursor& start) : now_(now), state_(start.key) {
+    if (storage::DecodeKey(start.row)) key_ = storage::KeyWithoutChunk(start.row);
+  }
+
+  bool full() const { return next_row_.has_value(); }
+
+  // Returns false, without counting the row, if the page is full.
+  bool Add(std::string_view place, std::string_view row) {
+    const auto key = storage::DecodeKey(place);
+    if (key && !(key->IsChunk() && storage::IsChunkOf(place, key_))) {
+      key_ = storage::KeyWithoutChunk(place);
+      state_ = CountedKey::kNotYet;
+    }
+    if (records_ == kLookRecordsMax || bytes_ >= kLookBytesMax) {
+      next_row_ = place;
+      return false;
+    }
+    ++records_;
+    bytes_ += place.size() + row.size();
+    if (!key || key->bucket == node::BucketTable::kTransactionsBucket) return true;
+    std::string encoded(row);
+    if (!storage::UnsealRecord(place, &encoded)) return true;
+    if (const auto record = storage::DecodeRecord(encoded)) Count(*key, *record);
+    return true;
+  }
+
+  nlohmann::ordered_json Page() const {
+    auto buckets = nlohmann::ordered_json::array();
+    for (const auto& [name, usage] : usage_) {
+      buckets.push_back({{"bucket_base64", EncodeBase64(name, Base64::kStandard)},
+                         {"keys", usage.keys},
+                         {"bytes", usage.bytes},
+                         {"keys_with_siblings", usage.keys_with_siblings}});
+    }
+    nlohmann::ordered_json page = {{"records", records_}, {"buckets", std::move(buckets)}};
+    if (next_row_) {
+      page["cursor"] = EncodeBase64(static_cast<char>(state_) + *next_row_, Base64::kStandard);
+    }
+    return page;
+  }
+
+ private:
+  struct Usage {
+    uint64_t keys = 0;
+    uint64_t bytes = 0;
+    uint64_t keys_with_siblings = 0;
+  };
+
+  void Count(const storage::RecordKey& key, const lattice::Record& record) {
+    const types::Elements elements(record, now_);
+    const auto ends_key = [&](const lattice::Sibling& each) {
+      return each.field == "e" && each.ExpiredAt(now_);  // the key's expiry (types/elements.h)
+    };
+    if (!key.IsChunk() && elements.type() == types::Type::kNone &&
+        std::ranges::any_of(record.siblings(), ends_key)) {
+      state_ = CountedKey::kExpired;
+    }
+    if (state_ == CountedKey::kExpired || elements.type() == types::Type::kNone) return;
+    Usage& usage = usage_[std::string(key.bucket)];
+    if (std::exchange(state_, CountedKey::kCounted) == CountedKey::kNotYet) ++usage.keys;
+    size_t values = 0;
+    for (const lattice::Sibling& sibling : record.siblings()) {
+      if (sibling.ExpiredAt(now_)) continue;
+      // The first byte of a field is its type tag; the element's name follows.
+      usage.bytes += sibling.value.size() + (sibling.field.empty() ? 0 : sibling.field.size() - 1);
+      if (sibling.field.empty() && sibling.chain == 0) ++values;
+    }
+    if (values > 1) ++usage.keys_with_siblings;
+  }
+
+  const WallTime now_;
+  std::string key_;  // encoded; the key that state_ describes
+  CountedKey state_;
+  size_t records_ = 0;
+  size_t bytes_ = 0;
+  std::optional<std::string> next_row_;
+  std::map<std::string, Usage> usage_;
+};
+
+}  // namespace
+
+AdminAnswer CountBucketsPage(storage::Engine* engine, WallTime now,
+                             const nlohmann::ordered_json& arguments) {
+  const auto ranges = ReadSlotRanges(arguments);
+  if (!ranges) return std::unexpected(ranges.error());
+  const auto cursor = ReadBucketsCursor(arguments);
+  if (!cursor) return std::unexpected(cursor.error());
+
+  BucketCounter counter(now, *cursor);
+  const auto add = [&](std::string_view place, std::string_view row) {
+    return counter.Add(place, row);
+  };
+  for (const ring::TokenRange& range : *ranges) {
+    const std::string from = std::max(storage::FirstKeyOf(range.first.value), cursor->row);
+    const std::string to = storage::FirstKeyAfter(range.last.value);
+    if (!to.empty() && from >= to) continue;
+    if (Status scanned = engine->Scan(storage::Space::kData, from, to, add); !scanned) {
+      return std::unexpected(scanned.error());
+    }
+    if (counter.full()) break;
+  }
+  return counter.Page();
+}
+
+}  // namespace eddy::server
