@@ -9,6 +9,7 @@ import subprocess
 import threading
 import time
 import unittest
+import urllib.request
 
 import harness
 from browser import Page, find_chromium
@@ -26,6 +27,27 @@ def picture(page, name, whole=False):
         page.picture(os.path.join(PICTURES, name + ".png"), whole)
 
 
+def admin(node, call):
+    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(address(node) + "admin/v1/" + call, timeout=60) as reply:
+        return json.load(reply)
+
+
+def cells(page, panel):
+    """The text of a panel's table, row by row."""
+    return page.run("[...document.querySelectorAll('%s tbody tr')].map((row) => [...row.cells].map((cell) => cell.textContent))" % panel)
+
+
+def search(page, bucket, prefix):
+    page.run("""(() => {
+        const form = document.getElementById('find');
+        form.bucket.value = %s;
+        form.key.value = %s;
+        document.getElementById('find-prefix').click();
+    })()""" % (json.dumps(bucket), json.dumps(prefix)))
+    page.wait("!document.getElementById('found').innerText.includes('Searching')", "the end of the search")
+    return page.run("[...document.querySelectorAll('#found .key')].map((key) => key.textContent)")
+
+
 def row(name):
     return "([...document.querySelectorAll('#members tr')].find((row) => row.querySelector('th').innerText.trim() === '%s')?.innerText ?? '')" % name
 
@@ -36,6 +58,10 @@ class PageTest(unittest.TestCase):
     def setUpClass(cls):
         cls.cluster = Cluster(3)
         cls.n1, cls.n2, cls.n3 = cls.cluster.nodes
+        # On a busy machine any request can be slow, and would hide the entry that a test looks for.
+        for node in cls.cluster.nodes:
+            with node.resp() as redis:
+                redis.ask("CONFIG", "SET", "slowlog-log-slower-than", "-1")
 
     @classmethod
     def tearDownClass(cls):
@@ -48,18 +74,27 @@ class PageTest(unittest.TestCase):
         page.wait("document.querySelectorAll('#members tr').length === 3", "the nodes")
         return page
 
+    def wait_for_verdict(self, page, verdict):
+        def shows_the_headline():
+            status = admin(self.n1, "cluster.status")
+            shown = page.text("#verdict").rstrip(".") + ": " + page.text("#headline")
+            return status["verdict"] == verdict and shown.lower() == status["headline"].lower()
+
+        harness.wait_until(shows_the_headline, "the verdict " + verdict, every=0.25)
+
     def test_it_says_whether_the_cluster_is_safe_while_a_member_hangs(self):
         page = self.open()
-        page.wait("document.getElementById('verdict').textContent === 'Safe.'")
+        self.wait_for_verdict(page, "safe")
         for node in self.cluster.nodes:
             page.wait(row(node.name) + ".includes('ready')")
         page.wait("document.querySelector('#findings details')", "what the doctor says")
         picture(page, "safe")
         self.n3.signal(signal.SIGSTOP)
         try:
-            page.wait("document.getElementById('verdict').textContent === 'Degraded.'")
-            page.wait(row("n3") + ".includes('does not answer')")
+            self.wait_for_verdict(page, "degraded")
+            page.wait(row("n3") + ".includes('down')")
             page.wait("document.querySelector('#findings .problem')?.innerText.includes('n3')", "the doctor's word about it")
+            page.wait("document.getElementById('slow-log').innerText.includes('No data from n3')", "the slow log of the other nodes")
             picture(page, "degraded")
             for words in (("status",), ("doctor",), ("members",), ("top", "--count", "1", "--interval", "100ms")):
                 begun = time.monotonic()
@@ -68,7 +103,7 @@ class PageTest(unittest.TestCase):
                 self.assertLess(time.monotonic() - begun, 2.5, words)
         finally:
             self.n3.signal(signal.SIGCONT)
-        page.wait("document.getElementById('verdict').textContent === 'Safe.'")
+        self.wait_for_verdict(page, "safe")
         self.assertEqual(page.complaints(), [])
 
     def test_a_key_is_shown_as_text_and_explained(self):
@@ -79,7 +114,7 @@ class PageTest(unittest.TestCase):
         page.wait("[...document.querySelectorAll('#found .key')].some((key) => key.innerText === %s)" % json.dumps(markup), "the list of keys")
         page.run("[...document.querySelectorAll('#found .key')].find((key) => key.innerText === %s).click()" % json.dumps(markup))
         page.wait("document.querySelector('#found pre')?.innerText === '<script>alert(1)</script>'", "the value")
-        self.assertIn("All replicas hold the same", page.text("#found"))
+        self.assertIn("All replicas agree", page.text("#found"))
         self.assertEqual(page.run("document.documentElement.scrollWidth"), 390, "nothing is wider than a phone")
         page.run("document.getElementById('keys').scrollIntoView({behavior: 'instant'})")
         picture(page, "phone")
@@ -88,7 +123,8 @@ class PageTest(unittest.TestCase):
     def test_only_the_commands_field_of_a_finding_gets_a_copy_button(self):
         page = self.open()
         name = "'eddyctl bucket drop carts --yes' <a href=//x>"
-        finding = {"weight": "warning", "subject": "keys", "text": "hot key " + name, "advice": "see " + name, "commands": ["eddyctl top --keys"]}
+        finding = {"weight": "warning", "subject": "keys", "text": "hot key " + name, "advice": "see " + name,
+                   "commands": ["eddyctl top --keys"]}
         offered, text, links = page.run("""(() => {
             seen.doctor = {problems: 0, warnings: 1, findings: [%s]};
             showDoctor();
@@ -97,13 +133,66 @@ class PageTest(unittest.TestCase):
         })()""" % json.dumps(finding))
         self.assertEqual((offered, text.count(name), links), (finding["commands"], 2, []))
 
-        for key in (b"plain", b"a b", b"it's $(id) `id` \\", b"line\n", b"\x1b[201~\r", b"\xff\x017", "gr\u00fcn".encode(), "a\u202eb".encode()):
+        for key in (b"plain", b"a b", b"it's $(id) `id` \\", b"line\n", b"\x1b[201~\r", b"\xff\x017",
+                    "gr\u00fcn".encode(), "a\u202eb".encode()):
             quoted = page.run("shellQuoted(%s)" % json.dumps(key.decode("latin-1")))
             self.assertTrue(quoted.isprintable(), quoted)
             self.assertEqual(subprocess.run(("bash", "-c", "printf %s " + quoted), capture_output=True, timeout=60).stdout, key)
 
         page.run("lookUp('..', 'metrics')")
         self.assertIn("cannot request", page.text("#found .read"))
+        self.assertEqual(page.complaints(), [])
+
+    def test_buckets_hot_keys_slow_log_search_and_history_cover_all_nodes(self):
+        hot = "<b>eddyctl bucket drop carts --yes</b>"
+        for key in ("cart:1", "cart:2", "other", "deleted"):
+            self.assertEqual(self.n2.put(key, "12345", "--bucket", "shop", "-w", "3"), OK)
+        self.assertEqual(self.n2.ctl("del", "deleted", "--bucket", "shop", "-w", "3").returncode, OK)
+        # Only n2 sees this traffic, and before the console is opened on n1.
+        with self.n2.resp() as redis:
+            redis.ask("SET", b"bin\xff", "binary")
+            for key in ("big", "big:deleted", "big:expired"):
+                for first in range(0, 400, 100):
+                    redis.ask("SADD", key, *("%04d" % i for i in range(first, first + 100)))
+            redis.ask("DEL", "big:deleted")
+            redis.ask("PEXPIRE", "big:expired", "1")
+            for _ in range(500):
+                redis.ask("GET", hot)
+            redis.ask("CONFIG", "SET", "slowlog-log-slower-than", "0", "slowlog-max-len", "1")
+            redis.ask("GET", hot)
+            redis.ask("CONFIG", "SET", "slowlog-log-slower-than", "-1")
+
+        page = self.open()
+        page.wait("lately(3600, ['get'], ['n2']) && requestCount(lately(3600, ['get'], ['n2'])) >= 500", "the history of n2")
+        page.wait("document.querySelector('#charts .trace.a')?.getAttribute('d')", "a line in the chart")
+        self.assertRegex(page.text("#charts .axis time"), r"^\d\d:\d\d$")
+
+        page.wait("document.querySelector('#hot-keys tbody tr') && document.querySelector('#slow-log tbody tr')", "hot keys and slow log")
+        self.assertEqual(cells(page, "#hot-keys")[0][:2], [hot, "redis"])
+        self.assertIn(("n2", hot), [(each[5], each[1]) for each in cells(page, "#slow-log")])
+        self.assertNotIn("drop", page.run("[...document.querySelectorAll('.command')].map((each) => each.textContent).join()"))
+
+        def sizes():
+            page.wait("buckets.count && !buckets.count.running", "the count")
+            return {each[0]: each[1:3] for each in cells(page, "#bucket-sizes") if each[0] in ("shop", "redis")}
+
+        expected = {"shop": ["3", "15 B"], "redis": ["2", "1.6 KiB"]}
+        self.assertEqual(sizes(), expected)
+
+        self.assertEqual(sorted(search(page, "shop", "cart:")), ["cart:1", "cart:2"])
+        self.assertEqual(search(page, "shop", "nothing"), [])
+        self.assertEqual(search(page, "redis", "bin"), ["bin\\xff"])
+        page.run("document.querySelector('#found .key').click()")
+        page.wait("document.querySelector('#found pre')?.innerText === 'binary'", "the value of a binary key")
+        picture(page, "panels", whole=True)
+
+        self.n3.signal(signal.SIGSTOP)
+        try:
+            page.run("document.getElementById('count-buckets').click()")
+            self.assertEqual(sizes(), expected, "other replicas take over the count")
+        finally:
+            self.n3.signal(signal.SIGCONT)
+        self.wait_for_verdict(page, "safe")
         self.assertEqual(page.complaints(), [])
 
     def test_a_change_is_staged_looked_at_and_committed(self):
@@ -187,12 +276,24 @@ class GuardedPageTest(unittest.TestCase):
 
             harness.wait_until(lambda: ctl("health").returncode == OK, "the node")
             self.assertEqual(ctl("user", "set", "ann", "--", "on", "allkeys", "allcommands", ">secret").returncode, OK)
+            self.assertEqual(ctl("user", "set", "bob", "--", "on", "allkeys", "+@read", ">secret").returncode, OK)
+            self.assertEqual(ctl("put", "private-key", "value").returncode, OK)
             self.assertEqual(ctl("--user", "ann", "user", "set", "default", "off").returncode, OK)
             # The cluster's authority is none of those that browsers know.
             with Page(flags=("--ignore-certificate-errors",)) as page:
                 page.open(address(node, "https"))
                 page.wait("document.querySelectorAll('#members tr').length === 1", "what everybody may see")
                 page.wait("document.querySelector('#findings button')?.innerText === 'Log in'", "that the doctor is for others")
+
+                def wait_until_refused(reason):
+                    for panel in ("hot-keys", "slow-log", "bucket-sizes", "history-note"):
+                        page.wait("document.querySelector('#%s .denied')?.innerText.includes('%s')" % (panel, reason))
+                    self.assertNotIn("private-key", page.run("document.body.textContent"))
+                    self.assertEqual(page.run("document.querySelectorAll('#members tr').length"), 1)
+
+                wait_until_refused("Login required")
+                self.assertEqual(search(page, "default", ""), [])
+                self.assertIn("Login required", page.text("#found"))
                 for password, then in (("guess", "document.getElementById('who-wrong').innerText !== ''"),
                                        ("secret", "!document.getElementById('who').open")):
                     page.run("document.getElementById('who').open || openLogin()")
@@ -200,7 +301,17 @@ class GuardedPageTest(unittest.TestCase):
                     picture(page, "login")
                     page.run("document.querySelector('#who-form').requestSubmit()")
                     page.wait(then, "what comes of the password " + password)
-                page.wait("document.getElementById('findings').innerText.includes('good')", "the doctor")
+                page.wait("document.querySelector('#findings details')", "the doctor")
+                page.wait("document.getElementById('bucket-sizes').innerText.includes('default')", "the buckets")
+                self.assertEqual(search(page, "default", ""), ["private-key"])
+
+                page.run("window.beforeLogout = true; document.getElementById('login').click()")
+                page.wait("!window.beforeLogout", "the logout")
+                wait_until_refused("Login required")
+                page.run("openLogin(); $('who-form').user.value = 'bob'; $('who-form').password.value = 'secret'")
+                page.run("document.querySelector('#who-form').requestSubmit()")
+                wait_until_refused("Permission denied")
+                picture(page, "denied", whole=True)
                 self.assertEqual(page.complaints(), [])
 
 

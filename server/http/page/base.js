@@ -33,6 +33,11 @@ function instead(element, node) {
   element.replaceChildren(node);
 }
 
+// `columns`: [heading, CSS class]. `rows`: arrays of cell contents.
+const table = (columns, rows) => h('div', {class: 'wide'}, h('table', {},
+  h('thead', {}, h('tr', {}, columns.map(([heading, kind]) => h('th', {scope: 'col', class: kind}, heading)))),
+  h('tbody', {}, rows.map((row) => h('tr', {}, row.map((cell, i) => h('td', {class: columns[i][1]}, cell)))))));
+
 // ---- Figures
 
 const count = (number) => Math.round(number).toLocaleString('en');
@@ -47,6 +52,7 @@ function bytes(number) {
 }
 function rate(number) {
   if (number === null) return '–';
+  if (number > 0 && number < 0.05) return '<0.1';
   if (number > 0 && number < 10) return number.toFixed(1).replace('.0', '');
   return count(number);
 }
@@ -62,7 +68,7 @@ function lasting(seconds) {
   if (seconds < 172800) return `${Math.round(seconds / 3600)} h`;
   return `${Math.round(seconds / 86400)} days`;
 }
-const clockTime = (ms) => new Date(ms).toLocaleTimeString([], {hour12: false});
+const clockTime = (ms) => new Date(ms).toLocaleTimeString('en-GB');
 const moment = (ms) => new Date(ms).toLocaleString('sv');
 
 // ---- Bucket and key names are arbitrary bytes. The console holds them as byte strings (one

@@ -1,10 +1,10 @@
 // ---- Changes to the layout: staged, looked at as a plan, and committed as that plan
 
 const kChanges = {
-  leave: {text: 'lets a node leave', more: null},
-  weight: {text: 'gives a node another weight', more: {name: 'weight', label: 'Weight', type: 'number', min: 1}},
-  zone: {text: 'gives a node another zone', more: {name: 'zone', label: 'Zone', type: 'text'}},
-  join: {text: 'lets in a node that waits', more: null},
+  leave: {text: 'Decommission', more: null},
+  weight: {text: 'Set weight', more: {name: 'weight', label: 'Weight', type: 'number', min: 1}},
+  zone: {text: 'Set zone', more: {name: 'zone', label: 'Zone', type: 'text'}},
+  join: {text: 'Add a waiting node', more: null},
 };
 const staging = {cluster: null, plan: null, error: null};
 
@@ -41,12 +41,12 @@ function showPlan(plan) {
     h('h3', {}, `Staged: layout ${plan.version}`),
     h('ul', {class: 'changes'}, plan.changes.map((text) => h('li', {}, sentence(text)))),
     plan.warnings.length > 0 && h('ul', {class: 'advice wrong'}, plan.warnings.map((text) => h('li', {}, text))),
-    h('p', {}, moved ? `${plural(moved, 'replica')} of partitions move${moved === 1 ? 's' : ''}, and everything can be read and written meanwhile.` : 'No data moves.'),
-    changed.length > 0 && h('div', {class: 'wide'}, h('table', {}, h('thead', {}, h('tr', {}, ['Node', 'Share now', 'Share then', ''].map((name) => h('th', {scope: 'col'}, name)))),
+    h('p', {}, moved ? `${plural(moved, 'partition replica')} will move. All keys stay readable and writable during the transfer.` : 'No data will move.'),
+    changed.length > 0 && h('div', {class: 'wide'}, h('table', {}, h('thead', {}, h('tr', {}, ['Node', 'Share now', 'Share after', ''].map((name) => h('th', {scope: 'col'}, name)))),
       h('tbody', {}, changed.map((member) => h('tr', {}, h('th', {scope: 'row'}, member.name), h('td', {}, share(member.replicas_before)),
         h('td', {}, share(member.replicas_after)), h('td', {}, member.change)))))),
     h('p', {class: 'line'}, h('button', {type: 'button', onclick: () => orderIt('cluster.commit', {digest: plan.digest})}, 'Commit this plan'),
-      h('button', {type: 'button', class: 'plain', onclick: () => orderIt('cluster.clear')}, 'Drop it')));
+      h('button', {type: 'button', class: 'plain', onclick: () => orderIt('cluster.clear')}, 'Discard')));
 }
 
 function stageForm(cluster) {
@@ -67,7 +67,7 @@ function stageForm(cluster) {
     const more = kChanges[kind].more;
     detail.replaceChildren(...(more ? [h('label', {}, more.label + ' ', h('input', {name: more.name, type: more.type, min: more.min, required: true}))] : []));
   };
-  form.append(h('label', {}, 'A change that ', h('select', {name: 'kind', onchange: choose}, kinds.map(([kind, {text}]) => h('option', {value: kind}, text)))),
+  form.append(h('label', {}, 'Change ', h('select', {name: 'kind', onchange: choose}, kinds.map(([kind, {text}]) => h('option', {value: kind}, text)))),
     h('label', {}, 'Node ', nodes), detail, h('button', {}, 'Stage'));
   choose();
   return form;
@@ -78,12 +78,12 @@ function showLayout() {
   if (!cluster) return instead($('staging'), whyNot(error)), say($('layout-now'), '');
   const reading = cluster.reading;
   const newest = cluster.versions.at(-1);
-  say($('layout-now'), newest === undefined ? '' : newest > reading ? `${reading} is read by, ${newest} is being filled` : `${newest} is in force`);
+  say($('layout-now'), newest === undefined ? '' : newest > reading ? `moving data from version ${reading} to version ${newest}` : `version ${newest}`);
   const of = [plan, cluster.askers, cluster.orders, cluster.members.map((member) => member.name)];
   render($('staging'), of, () => [
-    cluster.orders.length > 0 && h('p', {}, `Ordered, and voted on: ${cluster.orders.join('; ')}.`),
-    cluster.askers.length > 0 && h('p', {}, `Waiting to be let in: ${cluster.askers.join(', ')}.`),
+    cluster.orders.length > 0 && h('p', {}, `Committed, waiting for a majority vote: ${cluster.orders.join('; ')}.`),
+    cluster.askers.length > 0 && h('p', {}, `Waiting to join: ${cluster.askers.join(', ')}.`),
     plan && showPlan(plan),
-    ...(cluster.members.length === 0 ? [h('p', {}, 'This node belongs to no cluster yet.')] :
-      [h('p', {class: 'quiet'}, 'A staged change does nothing until it is committed. All members see what is staged.'), stageForm(cluster)])]);
+    ...(cluster.members.length === 0 ? [h('p', {}, 'This node has not joined a cluster yet.')] :
+      [h('p', {class: 'quiet'}, 'A staged change has no effect until you commit it. Staged changes are visible on all nodes.'), stageForm(cluster)])]);
 }

@@ -3,7 +3,7 @@
 class Silence extends Error {}
 class Refusal extends Error {
   constructor(status, error) {
-    super(error?.text ?? `the node answers with status ${status}`);
+    super(error?.text ?? `The node answered with HTTP status ${status}`);
     this.status = status;
     this.code = error?.code ?? '';
   }
@@ -25,7 +25,7 @@ async function ask(path, body, wait = 5000) {
     reply = await fetch(path, how);
     said = await reply.text();
   } catch {
-    throw new Silence('the node does not answer');
+    throw new Silence('The node is not responding.');
   }
   let json = {};
   try {
@@ -39,17 +39,55 @@ async function ask(path, body, wait = 5000) {
 const call = (name, behind = '') => ask(`/admin/v1/${name}${behind}`);
 const order = (name, body = {}) => ask(`/admin/v1/${name}`, body, 20000);
 
-// What stands in the place of an answer that did not come.
+const isDenied = (error) => error.status === 401 || error.status === 403;
+
+// Repeats a read-only call that failed because a node was busy or slow.
+async function retried(request, attempts = 3) {
+  try {
+    return await request();
+  } catch (error) {
+    if (attempts === 1 || ![503, 504].includes(error.status)) throw error;
+    await new Promise((resolve) => setTimeout(resolve, 300));
+    return retried(request, attempts - 1);
+  }
+}
+
+// Runs at most three at a time, which leaves browser connections free for the status.
+async function inParallel(items, run) {
+  const queue = items.values();
+  await Promise.all([0, 1, 2].map(async () => {
+    for (const item of queue) await run(item);
+  }));
+}
+
+// Has this node forward a call to every member. Returns `received` ({node, at, answer}, by node name),
+// `missing` ({node, reason}) and `refusal`, which is set if the user may not make the call.
+async function callEachNode(name) {
+  const answers = {received: [], missing: [], refusal: null};
+  await inParallel(seen.status?.nodes ?? [], async ({name: node, error: down}) => {
+    if (answers.refusal) return;
+    if (down) return answers.missing.push({node, reason: 'down'});
+    try {
+      const answer = await retried(() => call(name, `?node=${encodeURIComponent(node)}`));
+      answers.received.push({node, at: Date.now(), answer});
+    } catch (error) {
+      if (isDenied(error)) answers.refusal = error;
+      else answers.missing.push({node, reason: error.code === 'unsupported' ? 'runs an older version' : error.message});
+    }
+  });
+  for (const list of [answers.received, answers.missing]) list.sort((a, b) => a.node.localeCompare(b.node));
+  return answers;
+}
+const missingNodes = ({missing}) => (missing.length === 0 ? [] :
+  [h('p', {class: 'quiet'}, `No data from ${missing.map(({node, reason}) => `${node} (${reason})`).join(', ')}.`)]);
+
+// The message that a panel shows in place of its content.
 function whyNot(error) {
-  if (error instanceof Refusal && error.status === 401) {
-    $('login').hidden = false;
-    return h('p', {class: 'quiet'}, 'This is for those who log in. ', h('button', {type: 'button', class: 'plain', onclick: openLogin}, 'Log in'));
-  }
-  if (error instanceof Refusal && error.status === 403) {
-    return h('p', {class: 'quiet'}, `${login ? login.user : 'Who has not logged in'} may not see or do this: ${error.message}. `,
-      !login && h('button', {type: 'button', class: 'plain', onclick: openLogin}, 'Log in'));
-  }
-  return h('p', {class: 'wrong'}, error instanceof Silence ? 'The node does not answer.' : error.message);
+  if (!isDenied(error)) return h('p', {class: 'wrong'}, error.message);
+  $('login').hidden = false;
+  const text = error.status === 403 ? `Permission denied: ${error.message.replace(/\.$/, '')}. ` :
+    login ? `The node no longer accepts the login of ${login.user}. ` : 'Login required. ';
+  return h('p', {class: 'denied'}, text, h('button', {type: 'button', class: 'plain', onclick: openLogin}, login ? 'Switch user' : 'Log in'));
 }
 
 function openLogin() {
@@ -74,6 +112,7 @@ async function logIn(event) {
     setLogin(login);
     form.reset();
     $('who').close();
+    for (const id of ['found', 'crowds']) $(id).replaceChildren();
     restart();
   } catch (error) {
     login = before;
@@ -85,18 +124,22 @@ async function logIn(event) {
 
 const turns = [];
 function every(seconds, run) {
-  turns.push({seconds, run, timer: 0, under: false});
+  turns.push({seconds, run, timer: 0, under: null});
 }
 async function take(turn) {
   clearTimeout(turn.timer);
-  if (document.hidden || turn.under) return;
-  turn.under = true;
-  try {
-    await turn.run();
-  } finally {
-    turn.under = false;
-  }
-  if (!document.hidden) turn.timer = setTimeout(take, turn.seconds() * 1000, turn);
+  if (document.hidden) return;
+  turn.under ??= (async () => {
+    // A call that was under way during a login has the previous user's result, so it is repeated.
+    for (let user; user !== login;) {
+      user = login;
+      await turn.run();
+    }
+  })().finally(() => {
+    turn.under = null;
+    if (!document.hidden) turn.timer = setTimeout(take, turn.seconds() * 1000, turn);
+  });
+  await turn.under;
 }
 // The first turn tells whom the others speak of.
 async function restart() {

@@ -12,7 +12,7 @@ function keyPath(bucket, key) {
 }
 
 function showBytes(sibling) {
-  if (sibling.value === undefined && sibling.value_base64 === undefined) return h('p', {class: 'quiet'}, `${bytes(sibling.bytes)}, which are not shown here`);
+  if (sibling.value === undefined && sibling.value_base64 === undefined) return h('p', {class: 'quiet'}, `${bytes(sibling.bytes)}, too large to show`);
   if (typeof sibling.value === 'object') return showElements(sibling);
   const isText = sibling.value !== undefined;
   const whole = isText ? String(sibling.value) : hex(atob(sibling.value_base64));
@@ -33,10 +33,10 @@ function showElements(sibling) {
 
 function showSiblings(read) {
   const siblings = read.siblings ?? [];
-  if (siblings.length === 0) return [h('p', {class: 'answer'}, 'Nothing is stored under this key.')];
+  if (siblings.length === 0) return [h('p', {class: 'answer'}, 'This key does not exist.')];
   const several = siblings.length > 1;
   return [
-    several && h('p', {class: 'answer'}, `${siblings.length} values side by side: their writers did not know of each other.`),
+    several && h('p', {class: 'answer'}, `${siblings.length} siblings: these values were written concurrently.`),
     h('ol', {class: several ? 'siblings' : 'siblings one'}, siblings.map((sibling) => h('li', {},
       h('p', {class: 'of'}, [sibling.type, sibling.written_ms && `written ${moment(sibling.written_ms)}`, sibling.bytes !== undefined && bytes(sibling.bytes),
         sibling.expires_at_ms && `expires ${moment(sibling.expires_at_ms)}`].filter(Boolean).join(' · ')),
@@ -46,30 +46,30 @@ function showSiblings(read) {
 function holds(record) {
   if (record === undefined) return '';
   if (record === null) return 'nothing';
-  if (record.error) return `a record that cannot be trusted: ${record.error}`;
-  if (record.type === 'none') return 'elements that have expired';
+  if (record.error) return `a corrupt record: ${record.error}`;
+  if (record.type === 'none') return 'expired elements';
   if (record.type && record.type !== 'string') return `a ${record.type} of ${plural(record.elements, 'element')}`;
-  return record.siblings.length === 0 ? 'a tombstone' : record.type === 'string' ? 'a number that several nodes may add to' :
+  return record.siblings.length === 0 ? 'a tombstone' : record.type === 'string' ? 'a counter' :
     record.siblings.length === 1 ? 'one value' : `${record.siblings.length} siblings`;
 }
 function showReplicas(bucket, key, explained) {
   const versions = new Set(explained.nodes.filter((node) => node.owner && !node.error).map((node) => node.record?.digest));
   const held = explained.nodes.filter((node) => node.owner || node.record || node.hints?.length);
   return h('div', {class: 'replicas'},
-    h('h3', {}, explained.converged ? 'All replicas hold the same' : 'The replicas differ'),
+    h('h3', {}, explained.converged ? 'All replicas agree' : versions.size > 1 ? 'The replicas differ' : 'Not all replicas are confirmed'),
     explained.verdict.length > 0 && h('ul', {class: explained.converged ? '' : 'advice'}, explained.verdict.map((text) => h('li', {}, text))),
     versions.size > 1 && h('p', {}, command(`eddyctl repair --key=${shellQuoted(key)} --bucket=${shellQuoted(bucket)} --wait`)),
-    h('div', {class: 'wide'}, h('table', {}, h('thead', {}, h('tr', {}, ['Node', 'Holds', 'Record', 'Size'].map((name) => h('th', {scope: 'col'}, name)))),
+    h('div', {class: 'wide'}, h('table', {}, h('thead', {}, h('tr', {}, ['Node', 'Stores', 'Digest', 'Size'].map((name) => h('th', {scope: 'col'}, name)))),
       h('tbody', {}, held.flatMap((node) => [
-        h('tr', {class: node.error ? 'gone' : ''}, h('th', {scope: 'row'}, node.name, !node.owner && h('small', {}, ' no owner')),
+        h('tr', {class: node.error ? 'gone' : ''}, h('th', {scope: 'row'}, node.name, !node.owner && h('small', {}, ' not a replica')),
           h('td', {}, node.error ?? holds(node.record)), h('td', {}, h('code', {}, node.record?.digest?.slice(0, 8) ?? '')),
           h('td', {}, node.record?.bytes ? bytes(node.record.bytes) : '')),
         ...(node.hints ?? []).map((hint) => h('tr', {}, h('th', {scope: 'row'}, node.name),
-          h('td', {}, `keeps for ${seen.status?.nodes.find((each) => each.id === hint.owner)?.name ?? hint.owner.slice(0, 8)}: ${holds(hint.record)}`),
+          h('td', {}, `hint for ${seen.status?.nodes.find((each) => each.id === hint.owner)?.name ?? hint.owner.slice(0, 8)}: ${holds(hint.record)}`),
           h('td', {}, h('code', {}, hint.record?.digest?.slice(0, 8) ?? '')), h('td'))),
       ])))),
     h('p', {class: 'quiet'}, `Partition ${explained.partition}, N = ${explained.n}. ` + (explained.partition_equal_ms_ago === null ?
-      'It has not been found equal on all owners since one of them started.' : `It was found equal on all owners ${lasting(explained.partition_equal_ms_ago / 1000)} ago.`)));
+      'Anti-entropy has not verified it since one of its replicas started.' : `Anti-entropy verified it ${lasting(explained.partition_equal_ms_ago / 1000)} ago.`)));
 }
 
 async function readKey(bucket, key) {
@@ -79,11 +79,15 @@ async function readKey(bucket, key) {
   return together > kValuesMax ? sizes : ask(path);
 }
 
+let latestSearch = 0;  // results of earlier lookups and searches are dropped
+
 async function lookUp(bucket, key) {
   const found = $('found');
+  const search = ++latestSearch;
   found.setAttribute('aria-busy', 'true');
   const query = `?bucket=${urlEncoded(bucket)}&key=${urlEncoded(key)}`;
   const [read, explained] = await Promise.allSettled([readKey(bucket, key), call('key.explain', query)]);
+  if (search !== latestSearch) return;
   ring.key = explained.status === 'fulfilled' ? explained.value.partition : null;
   showSpoke();
   found.replaceChildren(
@@ -97,35 +101,56 @@ const keyButton = (bucket, key) => h('button', {type: 'button', class: 'plain ke
     $('find').bucket.value = printable(bucket) ?? '';
     $('find').key.value = printable(key) ?? '';
     lookUp(bucket, key);
-    $('find').scrollIntoView({block: 'nearest'});
+    $('keys').scrollIntoView();
   }}, readable(key));
 
-async function listKeys(bucket, prefix, after) {
-  const page = await ask(`${keyPath(bucket, '')}?limit=50${prefix && `&prefix=${urlEncoded(prefix)}`}${after && `&after=${after}`}`);
-  return [
-    page.keys.length === 0 && !page.next && h('p', {class: 'answer'}, after ? 'No more keys.' : `The bucket ${readable(bucket)} has no keys.`),
-    h('ul', {class: 'list'}, page.keys.map((each) => h('li', {}, keyButton(bucket, bytesIn(each, 'key')),
-      h('small', {}, `${each.siblings > 1 ? `${each.siblings} siblings, ` : ''}${bytes(each.bytes)}`)))),
-    page.next && h('button', {type: 'button', onclick: (event) => listInto(event.target, bucket, prefix, page.next)}, 'More')];
-}
-async function listInto(place, bucket, prefix, after) {
+// Keys are stored in hash order, so a prefix search scans the bucket and a page can come back empty.
+// Each call adds up to kKeysPerSearch keys to `list`, or gives up after kPagesPerSearch pages.
+const kKeysPerSearch = 50;
+const kPagesPerSearch = 10;
+
+async function continueSearch(search) {
+  const {id, bucket, prefix, list, footer} = search;
+  const wanted = list.children.length + kKeysPerSearch;
+  footer.replaceChildren(h('p', {class: 'quiet'}, 'Searching…'));
   try {
-    place.replaceWith(...(await listKeys(bucket, prefix, after)).filter(Boolean));
+    for (let pages = 0; pages < kPagesPerSearch && search.after !== undefined && list.children.length < wanted; ++pages) {
+      const page = await ask(`${keyPath(bucket, '')}?limit=${wanted - list.children.length}` +
+        (prefix && `&prefix=${urlEncoded(prefix)}`) + (search.after && `&after=${search.after}`));
+      if (id !== latestSearch) return;
+      list.append(...page.keys.map((each) => h('li', {}, keyButton(bucket, bytesIn(each, 'key')),
+        h('small', {}, `${each.siblings > 1 ? `${each.siblings} siblings, ` : ''}${bytes(each.bytes)}`))));
+      search.after = page.next;
+    }
   } catch (error) {
-    place.replaceWith(whyNot(error));
+    return footer.replaceChildren(whyNot(error));
   }
+  const found = `${plural(list.children.length, 'key')}${prefix && ` with the prefix ${readable(prefix)}`} in bucket ${readable(bucket)}`;
+  footer.replaceChildren(search.after === undefined ? h('p', {}, `${found}.`) :
+    h('p', {}, `${found} so far, in hash order. `, h('button', {type: 'button', onclick: () => continueSearch(search)}, 'Find more')));
 }
 
-async function find(event) {
-  event.preventDefault();
-  const form = event.target;
-  const bucket = bytesOf(form.bucket.value || 'default');
-  if (form.key.value !== '') return lookUp(bucket, bytesOf(form.key.value));
+function searchKeys(bucket, prefix) {
+  const search = {id: ++latestSearch, bucket, prefix, after: '', list: h('ul', {class: 'list'}), footer: h('div')};
   ring.key = null;
   showSpoke();
-  const place = h('p', {class: 'quiet'}, 'Looking.');
-  $('found').replaceChildren(h('div', {class: 'read all'}, place));
-  await listInto(place, bucket, '', '');
+  $('found').removeAttribute('aria-busy');
+  $('found').replaceChildren(h('div', {class: 'read all'}, search.list, search.footer));
+  return continueSearch(search);
+}
+
+function browseBucket(bucket) {
+  $('find').bucket.value = printable(bucket) ?? '';
+  $('find').key.value = '';
+  searchKeys(bucket, '');
+  $('keys').scrollIntoView();
+}
+
+function find(event) {
+  event.preventDefault();
+  const bucket = bytesOf(event.target.bucket.value || 'default');
+  const key = bytesOf(event.target.key.value);
+  return key === '' || event.submitter?.id === 'find-prefix' ? searchKeys(bucket, key) : lookUp(bucket, key);
 }
 
 // ---- Keys with many siblings, of all nodes, page by page
@@ -148,7 +173,7 @@ async function findCrowds() {
         cursor = page.cursor ?? null;
         say($('crowds-far'), `${count(records)} records read`);
       } catch (error) {
-        if (error.status === 401 || error.status === 403) {
+        if (isDenied(error)) {
           button.disabled = false;
           return $('crowds').replaceChildren(whyNot(error));
         }
@@ -161,6 +186,6 @@ async function findCrowds() {
   const top = [...crowds.values()].sort((a, b) => b.siblings - a.siblings || b.bytes - a.bytes).slice(0, 20);
   $('crowds').replaceChildren(
     top.length ? h('ul', {class: 'list'}, top.map((key) => h('li', {}, keyButton(bytesIn(key, 'bucket'), bytesIn(key, 'key')),
-      h('small', {}, `${key.siblings} siblings in ${readable(bytesIn(key, 'bucket'))}, ${bytes(key.bytes)}`)))) : h('p', {}, 'No key has more than one value.'),
-    silent.length ? h('p', {class: 'wrong'}, `Not asked to the end: ${silent.join(', ')}.`) : '');
+      h('small', {}, `${key.siblings} siblings in ${readable(bytesIn(key, 'bucket'))}, ${bytes(key.bytes)}`)))) : h('p', {}, 'No key has siblings.'),
+    silent.length ? h('p', {class: 'wrong'}, `Incomplete: the scan failed on ${silent.join(', ')}.`) : '');
 }

@@ -3,23 +3,23 @@
 function showMoves() {
   const tasks = seen.tasks;
   if (!tasks) return;
-  if (tasks.why) return $('moving').replaceChildren(tasks.why), say($('moves'), 'Who logs in sees what moves.');
+  if (tasks.why) return $('moving').replaceChildren(tasks.why), say($('moves'), '');
   const {receivers, handing_over: handing} = tasks.transfers;
   const others = tasks.tasks.filter((task) => !['transfer', 'handover'].includes(task.kind));
   const news = others.filter((task) => !task.recurs);
   const moving = [
-    ...receivers.map((to) => `${to.to} is being filled`),
-    ...handing.map((giver) => `${giver.node} hands over what is no longer its own`)];
+    ...receivers.map((to) => `${to.to} is receiving data`),
+    ...handing.map((giver) => `${giver.node} is handing off partitions that it no longer owns`)];
   say($('moves'), moving.length ? sentence(moving.join('; ')) :
-    news.length ? `No data moves between nodes. ${plural(news.length, 'task is', 'tasks are')} under way.` : 'Nothing moves.');
+    news.length ? `No data transfers. ${plural(news.length, 'background task is', 'background tasks are')} running.` : 'No data transfers are running.');
   const bar = (name, done, total, said) => h('li', {}, h('span', {}, name), h('progress', {max: total || 1, value: done, 'aria-label': name}), h('small', {}, said));
   const rows = [
     ...receivers.map((to) => bar(`to ${to.to}`, to.copied, to.partitions,
       `${to.copied} of ${plural(to.partitions, 'partition')}, ${bytes(to.bytes)}` +
       (to.seconds_left ? `; about ${lasting(to.seconds_left)} left` : '') +
-      (to.background_percent < 100 ? `; slowed down to ${to.background_percent} % for clients` : ''))),
+      (to.background_percent < 100 ? `; throttled to ${to.background_percent} % to protect client latency` : ''))),
     ...others.map((task) => (task.total ? bar(task.task, task.done, task.total, task.progress) :
-      h('li', {}, h('span', {}, task.task), h('small', {}, task.waits ? `waits for ${task.for}; ${task.progress}` : task.progress))))];
+      h('li', {}, h('span', {}, task.task), h('small', {}, task.waits ? `waiting for ${task.for}; ${task.progress}` : task.progress))))];
   $('moving').replaceChildren(...(rows.length ? [h('ul', {class: 'bars'}, rows)] : []));
   showFlows(tasks.transfers);
 }
@@ -38,19 +38,19 @@ function notice(before, status) {
   for (const node of status.nodes) {
     const old = then.get(node.name);
     if (!old) note(`${node.name} joined`);
-    else if (node.error && !old.error) note(`${node.name} stopped answering`);
-    else if (old.error && !node.error && node.uptime_seconds > 10) note(`${node.name} answers again`);
+    else if (node.error && !old.error) note(`${node.name} stopped responding`);
+    else if (old.error && !node.error && node.uptime_seconds > 10) note(`${node.name} is responding again`);
   }
   const now = new Set(status.nodes.map((node) => node.name));
-  for (const name of then.keys()) if (!now.has(name)) note(`${name} is no member any more`);
-  if (status.layout_version > before.layout_version) note(`layout ${status.layout_version} came into force`);
+  for (const name of then.keys()) if (!now.has(name)) note(`${name} left the cluster`);
+  if (status.layout_version > before.layout_version) note(`layout ${status.layout_version} took effect`);
   noticed.splice(0, noticed.length - 100);
 }
 
 function noteDecisions(made) {
-  const nameOf = (name) => (name === 'bucket_defaults' ? 'what holds for every bucket' : name.replace('/', ' '));
+  const nameOf = (name) => (name === 'bucket_defaults' ? 'bucket defaults' : name.replace('/', ' '));
   decided.splice(0, decided.length, ...made.map((each) =>
-    ({at: each.at_ms, text: `${[...new Set(each.changes.map((change) => nameOf(change.name)))].join(', ')} set${each.by ? ` by ${each.by}` : ''}`})));
+    ({at: each.at_ms, text: `${[...new Set(each.changes.map((change) => nameOf(change.name)))].join(', ')} changed${each.by ? ` by ${each.by}` : ''}`})));
 }
 
 // Those that started within a minute of each other together.

@@ -5,10 +5,10 @@ const seen = {status: null, at: 0, tasks: null, doctor: null, repair: null, sile
 const stateOf = (node) => (node.error ? 'gone' : node.ready && !damageOf(node) ? 'well' : 'half');
 const damageOf = (node) => node.counters?.now_damaged_partitions ?? 0;
 function sayState(node) {
-  if (node.error) return 'does not answer';
+  if (node.error) return 'down';
   const more = node.standing ? `, ${node.standing}` : '';
   if (!node.ready) return `not ready${more}`;
-  return damageOf(node) ? `ready, mends ${plural(damageOf(node), 'partition')}` : `ready${more}`;
+  return damageOf(node) ? `ready, repairing ${plural(damageOf(node), 'partition')}` : `ready${more}`;
 }
 
 // ---- Is my data safe?
@@ -21,19 +21,19 @@ function sentence(text) {
 }
 
 function showSafety(status) {
-  const end = status.headline.search(/[:,] /);  // "SAFE: all 3 nodes are ready; .."
-  const word = status.headline.slice(0, end).toLowerCase();
-  say($('verdict'), word.charAt(0).toUpperCase() + word.slice(1) + '.');
+  // The headline begins with the verdict: "Degraded: n3 is down. ..."
+  const [, word, rest] = /^([a-z ]{1,20})[:,] (.*)/is.exec(status.headline) ?? ['', status.verdict, status.headline];
+  say($('verdict'), word.charAt(0).toUpperCase() + word.slice(1).toLowerCase() + '.');
   document.documentElement.dataset.verdict = status.verdict;
-  say($('headline'), sentence(status.headline.slice(end + 2)));
+  say($('headline'), sentence(rest));
   render($('advice'), status.advice, () => status.advice.map((text) => h('li', {}, text)));
   const damaged = status.nodes.filter(damageOf);
   const facts = [
-    ['May fail', status.sentences.serving],
-    ['May be lost', status.sentences.kept],
-    ['Proven equal', status.sentences.proven],
-    ['Kept for others', status.sentences.hints],
-    ['Damaged', damaged.length ? damaged.map((node) => `${plural(damageOf(node), 'partition')} at ${node.name}`).join(', ') : 'none'],
+    ['Availability', status.sentences.serving],
+    ['Durability', status.sentences.kept],
+    ['Anti-entropy', status.sentences.proven],
+    ['Hints', status.sentences.hints],
+    ['Corruption', damaged.length ? damaged.map((node) => `${plural(damageOf(node), 'partition')} on ${node.name}`).join(', ') : 'none'],
   ];
   render($('safety'), facts, () => facts.map(([term, text]) => h('div', {}, h('dt', {}, term), h('dd', {}, sentence(text)))));
 }
@@ -45,25 +45,26 @@ function showSlow() {
   const slow = seen.doctor?.findings?.filter((finding) => finding.subject === 'speed' && finding.weight !== 'good') ?? [];
   if (slow.length) return say($('slow'), sentence(slow[0].text));
   if (!minute) return say($('slow'), 'Measuring.');
-  if (minute.asked === 0) return say($('slow'), 'Nobody asks for anything just now.');
-  const kinds = [['get', 'reads'], ['put', 'writes']];
-  const late = kinds.map(([operation, name]) => {
-    const last = slowest(operation);
-    return last && `${last.name} is slow: 99 of 100 of its ${name} take less than ${took(last.us)}, and elsewhere ${took(last.usual)}.`;
+  if (requestCount(minute) === 0) return say($('slow'), 'No requests in the last minute.');
+  const kinds = [['get', 'read'], ['put', 'write']];
+  const outlier = kinds.map(([operation, name]) => {
+    const node = slowest(operation);
+    return node && `${node.name} is slow: its p99 ${name} latency is ${took(node.us)}, against ${took(node.usual)} on other nodes.`;
   }).find(Boolean);
   const usual = kinds.map(([operation, name]) => {
-    const found = lately(60, [operation]);
-    return found.quarters.size ? `99 of 100 ${name} take less than ${took(quantile(found.quarters, 0.99))}` : null;
+    const p99 = quantile(lately(60, [operation]), 0.99);
+    return p99 !== null && `${took(p99)} for ${name}s`;
   }).filter(Boolean);
-  const failed = minute.failed ? ` ${plural(minute.failed, 'request')} of the last minute had no good answer.` : '';
-  say($('slow'), `${late || sentence(usual.join(', and ') || 'no request had a good answer')}${failed}`);
+  const failed = Math.round(minute.failed);
+  say($('slow'), [outlier || (usual.length > 0 && `p99 latency is ${usual.join(' and ')}.`), failed > 0 && `${plural(failed, 'request')} failed in the last minute.`]
+    .filter(Boolean).join(' ') || 'No reads or writes in the last minute.');
 }
 
 // The node whose clients wait longest, where that is worth a word.
 function slowest(operation) {
   const times = seen.status.nodes.map((node) => {
     const found = lately(60, [operation], [node.name]);
-    return {name: node.name, us: found && found.asked >= 100 ? quantile(found.quarters, 0.99) : null};
+    return {name: node.name, us: found && requestCount(found) >= 100 ? quantile(found, 0.99) : null};
   }).filter((node) => node.us !== null).sort((a, b) => a.us - b.us);
   const last = times.at(-1);
   const usual = times[Math.floor((times.length - 1) / 2)]?.us;
@@ -73,7 +74,7 @@ function slowest(operation) {
 // ---- The nodes
 
 const rows = new Map();
-const kLabels = {state: '', zone: '', rate: 'a second', reads: 'reads', writes: 'writes', records: 'records', data: 'data', share: 'of replicas', disk: 'disk free', memory: 'memory', up: 'up'};
+const kLabels = {state: '', zone: '', rate: 'requests/s', reads: 'read p99', writes: 'write p99', records: 'records', data: 'data', share: 'of replicas', disk: 'disk free', memory: 'memory', up: 'uptime'};
 const kColumns = Object.keys(kLabels);
 // Until a column is chosen, those that are not well come first.
 const sorting = {by: null, down: false};
@@ -90,10 +91,7 @@ function rowOf(name) {
 }
 
 function figuresOf(node, replicas) {
-  const quantileOf = (operation) => {
-    const found = lately(60, [operation], [node.name]);
-    return found && quantile(found.quarters, 0.99);
-  };
+  const quantileOf = (operation) => quantile(lately(60, [operation], [node.name]), 0.99);
   const share = ring.owners.length ? (100 * (replicas.get(node.name) ?? 0)) / ring.owners.length : null;
   if (node.error) return {name: node.name, zone: node.zone, share, state: 0};
   // That answers no other node.
@@ -160,14 +158,14 @@ function showEye(status) {
   const asked = perSecond(10, kOperations, node && [node.name]);
   const well = status.nodes.filter((each) => stateOf(each) === 'well').length;
   const inside = node ?
-    [['b', node.name], ['span', sayState(node)], ['span', node.error ? '' : `${rate(asked)} requests a second`], ['span', node.error ? '' : `${count(node.keys_estimate)} records`]] :
-    [['b', `${well} of ${status.nodes.length}`], ['span', status.nodes.length === 1 ? 'node is well' : 'nodes are well'],
-      ['span', asked === null ? '' : `${rate(asked)} ${asked === 1 ? 'request' : 'requests'} a second`]];
+    [['b', node.name], ['span', sayState(node)], ['span', node.error ? '' : `${rate(asked)} requests/s`], ['span', node.error ? '' : `${count(node.keys_estimate)} records`]] :
+    [['b', `${well} of ${status.nodes.length}`], ['span', status.nodes.length === 1 ? 'node healthy' : 'nodes healthy'],
+      ['span', asked === null ? '' : `${rate(asked)} requests/s`]];
   render($('eye'), inside, () => inside.filter((part) => part[1]).map(([kind, text]) => h(kind, {}, text)));
   const replicas = ring.owners.length / ring.partitions;
   const legend = ring.partitions ? [
-    `${plural(ring.partitions, 'partition')} around${replicas === 1 ? ', with one replica each' : `; from the outside in, the ${replicas} replicas of each`}.`,
-    ring.never.size > 0 && `Not yet found equal since a start: the ${ring.never.size} with an orange rim inside.`,
+    `${plural(ring.partitions, 'partition')} with ${plural(replicas, 'replica')} each, coloured by node.`,
+    ring.never.size > 0 && `Orange inner rim: ${count(ring.never.size)} not yet verified by anti-entropy since a node started.`,
   ].filter(Boolean) : [];
   say($('legend'), legend.join(' '));
 }
@@ -178,7 +176,7 @@ function showDoctor() {
   const doctor = seen.doctor;
   if (!doctor) return;
   if (doctor.why) return instead($('findings'), doctor.why), say($('doctor-sum'), '');
-  say($('doctor-sum'), doctor.problems + doctor.warnings === 0 ? 'finds nothing wrong' :
+  say($('doctor-sum'), doctor.problems + doctor.warnings === 0 ? 'no problems found' :
     [doctor.problems && plural(doctor.problems, 'problem'), doctor.warnings && plural(doctor.warnings, 'warning')].filter(Boolean).join(', '));
   render($('findings'), doctor, () => {
     const bad = doctor.findings.filter((finding) => finding.weight !== 'good');
@@ -188,7 +186,7 @@ function showDoctor() {
         h('span', {class: 'weight'}, finding.weight), h('div', {}, h('h3', {}, finding.subject), h('p', {}, sentence(finding.text)),
           finding.advice && h('p', {class: 'do'}, sentence(finding.advice)),
           (finding.commands ?? []).map((text) => h('p', {class: 'do'}, command(text))))))),
-      good.length > 0 && h('details', {open: bad.length === 0}, h('summary', {}, `${plural(good.length, 'subject is', 'subjects are')} good`),
+      good.length > 0 && h('details', {open: bad.length === 0}, h('summary', {}, `${plural(good.length, 'check')} passed`),
         h('dl', {class: 'goods'}, good.map((finding) => h('div', {}, h('dt', {}, finding.subject), h('dd', {}, finding.text)))))];
   });
 }

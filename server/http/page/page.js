@@ -10,9 +10,9 @@ function showPicture() {
   const status = seen.status;
   const silent = seen.silentSince > 0;
   document.documentElement.classList.toggle('silent', silent);
-  if (!status) return say($('picture'), silent ? `This node has not answered since ${clockTime(seen.silentSince)}` : 'Asking the node');
-  say($('picture'), silent ? `${status.said_by} has not answered since ${clockTime(seen.silentSince)}. What you see is from then.` : `as ${status.said_by} sees it now`);
-  document.title = silent ? `${status.cluster}: no answer` : `${status.cluster}: ${$('verdict').textContent.replace('.', '').toLowerCase()}`;
+  if (!status) return say($('picture'), silent ? `This node has not responded since ${clockTime(seen.silentSince)}` : 'Connecting');
+  say($('picture'), silent ? `${status.said_by} has not responded since ${clockTime(seen.silentSince)}. The data below is out of date.` : `live from ${status.said_by}`);
+  document.title = silent ? `${status.cluster}: not responding` : `${status.cluster}: ${$('verdict').textContent.replace('.', '').toLowerCase()}`;
   showIcon(silent ? 'silent' : status.verdict);
 }
 
@@ -32,7 +32,7 @@ async function lookAtRing(status) {
 every(() => (seen.silentSince ? 3 : 2), async () => {
   try {
     const status = await call('cluster.status');
-    const verdict = seen.status?.verdict;
+    const before = seen.status;
     notice(seen.status, status);
     noteRequests(Date.now(), status.nodes);
     await lookAtRing(status);
@@ -40,7 +40,8 @@ every(() => (seen.silentSince ? 3 : 2), async () => {
     say($('cluster'), status.cluster);
     showAll();
     showTraffic();
-    if (verdict && verdict !== status.verdict) for (const turn of turns.slice(1)) take(turn);
+    const summary = (of) => JSON.stringify([of?.verdict, of?.nodes.map(stateOf)]);
+    if (summary(before) !== summary(status)) for (const turn of turns.slice(1)) take(turn);
   } catch (error) {
     if (error instanceof Refusal) {
       $('login').hidden = false;
@@ -68,6 +69,10 @@ every(() => 20, kept('repair', 'cluster.repair', () => {
   ring.never = new Set((seen.repair.partitions ?? []).filter((each) => each.equal_ms_ago === null).map((each) => each.partition));
   showProof();
 }));
+every(() => 600, loadHistory);
+every(() => 10, loadHotKeys);
+every(() => 10, loadSlowLog);
+every(() => 600, countBucketsIfCheap);
 every(() => 30, async () => {
   await lookAtLayout();
   await lookAtSettings();
@@ -87,12 +92,14 @@ $('theme').addEventListener('click', () => setTheme(kThemes[(kThemes.indexOf(doc
 $('login').addEventListener('click', () => {
   if (!login) return openLogin();
   setLogin(null);
-  restart();
+  location.reload();  // so that nothing stays on the page that only this user may see
 });
 $('who-form').addEventListener('submit', logIn);
 $('who-not').addEventListener('click', () => $('who').close());
 for (const head of document.querySelectorAll('th[data-by]')) head.addEventListener('click', () => orderBy(head.dataset.by));
 $('find').addEventListener('submit', find);
 $('crowds-find').addEventListener('click', findCrowds);
+$('count-buckets').addEventListener('click', toggleCount);
+setUpCharts();
 setLogin(login);
 restart();

@@ -136,8 +136,8 @@ function showRing(nodes) {
     element.classList.toggle('shown', shown === name);
   }
   const gone = nodes.filter((node) => stateOf(node) !== 'well').map((node) => node.name);
-  say($('ring-is'), `A ring of ${plural(ring.partitions, 'partition')}, held by ${nodes.map((node) => node.name).join(', ')}.` +
-    (gone.length ? ` Not well: ${gone.join(', ')}.` : ' All of them are well.'));
+  say($('ring-is'), `A ring of ${plural(ring.partitions, 'partition')}, stored on ${nodes.map((node) => node.name).join(', ')}.` +
+    (gone.length ? ` Unhealthy: ${gone.join(', ')}.` : ' All nodes are healthy.'));
 }
 
 // Partitions that have not been found equal on all owners since one of them started: a dotted rim

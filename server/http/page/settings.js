@@ -7,8 +7,8 @@ async function lookAtSettings() {
   } catch (error) {
     return instead($('settings-all'), whyNot(error));
   }
-  const buckets = Object.keys(settings.values).filter((name) => name.startsWith('bucket/')).map((name) => name.slice(7));
-  render($('buckets'), buckets, () => ['default', 'redis', ...buckets.filter((name) => !['default', 'redis'].includes(name))].map((value) => h('option', {value})));
+  buckets.configured = Object.keys(settings.values).filter((name) => name.startsWith('bucket/')).map((name) => bytesOf(name.slice(7)));
+  showBuckets();
   noteDecisions(settings.made ?? []);
   const made = new Map();
   for (const each of settings.made ?? []) for (const change of each.changes) made.set(change.name, each);
@@ -16,13 +16,13 @@ async function lookAtSettings() {
     h('ul', {class: 'pairs'}, Object.entries(value).map(([name, of]) => h('li', {}, name, ' ', h('b', {}, typeof of === 'string' ? of : JSON.stringify(of))))) : String(value));
   const shownValues = Object.entries(settings.values);
   render($('settings-all'), settings.values, () => [
-    shownValues.length === 0 ? h('p', {}, 'Every bucket has the defaults, and there are no users.') : h('div', {class: 'wide'}, h('table', {class: 'settings'}, h('thead', {}, h('tr', {}, ['Of', 'Is', 'Since'].map((name) => h('th', {scope: 'col'}, name)))),
+    shownValues.length === 0 ? h('p', {}, 'All buckets use the default settings, and no users are defined.') : h('div', {class: 'wide'}, h('table', {class: 'settings'}, h('thead', {}, h('tr', {}, ['Applies to', 'Settings', 'Last changed'].map((name) => h('th', {scope: 'col'}, name)))),
       h('tbody', {}, shownValues.map(([name, {value}]) => h('tr', {},
-        h('th', {scope: 'row'}, name === 'bucket_defaults' ? 'every bucket that says nothing else' : name.replace('/', ' ')),
+        h('th', {scope: 'row'}, name === 'bucket_defaults' ? 'bucket defaults' : name.replace('/', ' ')),
         h('td', {}, name.startsWith('user/') ? rulesOf(value) : shown(value)),
-        h('td', {}, made.has(name) ? `${moment(made.get(name).at_ms)}, ${made.get(name).by}` : 'the beginning')))))),
+        h('td', {}, made.has(name) ? `${moment(made.get(name).at_ms)}, ${made.get(name).by}` : 'never')))))),
     bucketForm(settings.values),
-    h('p', {class: 'quiet'}, 'Users are changed by ', command('eddyctl user set'), '.')]);
+    h('p', {class: 'quiet'}, 'To manage users, see ', command('eddyctl user --help'))]);
 }
 
 // ---- A change of a bucket: first shown as what it would be, then ordered
@@ -39,13 +39,13 @@ function bucketForm(values) {
     const value = /^(\d+|true|false)$/.test(text) ? JSON.parse(text) : text;
     const before = values[name] ?? {value: {}, version: 0};
     const change = {name, value: {...before.value, [setting]: value}, seen: before.version};
-    const was = before.value[setting] === undefined ? 'now that of every bucket' : `now ${before.value[setting]}`;
+    const was = before.value[setting] === undefined ? 'the default' : before.value[setting];
     staged.replaceChildren(h('div', {class: 'plan'},
-      h('p', {}, `${setting} of the bucket ${form.bucket.value}, ${was}, becomes ${value}.`),
+      h('p', {}, `In bucket ${form.bucket.value}, change ${setting} from ${was} to ${value}.`),
       h('p', {class: 'line'}, h('button', {type: 'button', onclick: () => changeSetting(change, staged)}, 'Commit this change'),
-        h('button', {type: 'button', class: 'plain', onclick: () => staged.replaceChildren()}, 'Drop it'))));
+        h('button', {type: 'button', class: 'plain', onclick: () => staged.replaceChildren()}, 'Discard'))));
   }},
-  h('label', {}, 'Bucket ', h('input', {name: 'bucket', list: 'buckets', required: true, spellcheck: 'false', autocapitalize: 'none'})),
+  h('label', {}, 'Bucket ', h('input', {name: 'bucket', list: 'bucket-names', required: true, spellcheck: 'false', autocapitalize: 'none'})),
   h('label', {}, 'Setting ', h('select', {name: 'setting'}, kBucketSettings.map((name) => h('option', {}, name)))),
   h('label', {}, 'Value ', h('input', {name: 'value', required: true, spellcheck: 'false', autocapitalize: 'none'})), h('button', {}, 'Stage'));
   return [staged, form];
@@ -53,7 +53,7 @@ function bucketForm(values) {
 
 async function changeSetting(change, place) {
   try {
-    await order('settings.change', {changes: [change], by: login?.user ?? 'the page', wait: true});
+    await order('settings.change', {changes: [change], by: login?.user ?? 'web console', wait: true});
     place.replaceChildren();
   } catch (error) {
     place.replaceChildren(whyNot(error));
@@ -61,4 +61,4 @@ async function changeSetting(change, place) {
   lookAtSettings();
 }
 // Hashed passwords are for nobody's screen.
-const rulesOf = (rules) => String(rules).split(' ').map((word) => (/^[#$]/.test(word) ? 'a password' : word)).join(' ');
+const rulesOf = (rules) => String(rules).split(' ').map((word) => (/^[#$]/.test(word) ? '(password)' : word)).join(' ');

@@ -1,0 +1,109 @@
+// ---- Buckets and their sizes. Counting reads every record once, each partition on one of its replicas.
+
+const kSlots = 16384;
+const kPartitionsPerScan = 256;
+const kBucketRowsMax = 200;
+// Above this many records in the cluster, counting starts only when the user asks for it.
+const kAutomaticCountMax = 100000;
+
+// `configured`: the buckets with their own settings. `count`: the latest count, finished or not.
+const buckets = {configured: [], count: null};
+
+function addUsage(usage, name, added) {
+  const total = usage.get(name) ?? {keys: 0, bytes: 0, keys_with_siblings: 0};
+  for (const field of Object.keys(total)) total[field] += added[field];
+  usage.set(name, total);
+}
+
+// Adds to the count only at the end, so that another replica can take over after a failure.
+async function countPartitions(run, node, partitions) {
+  const width = kSlots / ring.partitions;
+  const slots = partitions.map((partition) => [partition * width, (partition + 1) * width - 1]);
+  const usage = new Map();
+  let cursor;
+  do {
+    const page = await retried(() => ask('/admin/v1/buckets.page', {node, slots, cursor}));
+    for (const each of page.buckets) addUsage(usage, bytesIn(each, 'bucket'), each);
+    run.records += page.records;
+    showCountProgress(run);
+    cursor = page.cursor;
+  } while (cursor && !run.stopped);
+  if (cursor) return;
+  for (const [name, added] of usage) addUsage(run.usage, name, added);
+  for (const partition of partitions) run.left.delete(partition);
+}
+
+// Gives each uncounted partition to its first healthy replica. Returns a map from node to partitions.
+function assignPartitions(run) {
+  const replicas = ring.owners.length / ring.partitions;
+  const assigned = new Map();
+  for (const partition of run.left) {
+    const node = ring.owners.slice(partition * replicas, (partition + 1) * replicas).find((name) => !run.skipped.has(name));
+    if (node === undefined) continue;
+    if (!assigned.has(node)) assigned.set(node, []);
+    if (assigned.get(node).length < kPartitionsPerScan) assigned.get(node).push(partition);
+  }
+  return assigned;
+}
+
+async function countBuckets() {
+  const run = {running: true, stopped: false, refusal: null, records: 0, usage: new Map(), left: new Set(Array(ring.partitions).keys()),
+    skipped: new Set(seen.status.nodes.filter((node) => stateOf(node) !== 'well').map((node) => node.name))};
+  buckets.count = run;
+  showCountProgress(run);
+  for (let assigned = assignPartitions(run); assigned.size > 0 && !run.stopped; assigned = assignPartitions(run)) {
+    await inParallel([...assigned], async ([node, partitions]) => {
+      try {
+        if (!run.stopped) await countPartitions(run, node, partitions);
+      } catch (error) {
+        if (isDenied(error)) Object.assign(run, {refusal: error, stopped: true});
+        run.skipped.add(node);
+      }
+    });
+  }
+  Object.assign(run, {running: false, at: Date.now()});
+  showCountProgress(run);
+  showBuckets();
+}
+
+function toggleCount() {
+  if (buckets.count?.running) buckets.count.stopped = true;
+  else if (seen.status) countBuckets();
+}
+
+// Runs once after the console is opened, and again after a login.
+function countBucketsIfCheap() {
+  if (!seen.status || !ring.partitions || (buckets.count && !buckets.count.refusal)) return;
+  if (sum(seen.status.nodes.map((node) => node.keys_estimate ?? 0)) <= kAutomaticCountMax) return countBuckets();
+  buckets.count = null;
+  showBuckets();
+}
+
+function showCountProgress(run) {
+  say($('count-buckets'), run.running ? 'Stop' : 'Count again');
+  say($('count-progress'), run.running ? `${plural(run.records, 'record')} read` : run.stopped ? '' : `Counted at ${clockTime(run.at)}.`);
+}
+
+function showBuckets() {
+  const run = buckets.count;
+  if (run?.running) return;
+  const names = [...new Set([...(run?.usage.keys() ?? []), ...buckets.configured])];
+  const suggested = [...new Set(['default', 'redis', ...names.slice(0, kBucketRowsMax).map(printable).filter(Boolean)])];
+  render($('bucket-names'), suggested, () => suggested.map((value) => h('option', {value})));
+  if (run?.refusal) return instead($('bucket-sizes'), whyNot(run.refusal));
+  const complete = run?.left.size === 0;
+  const figure = (name, field, format) => (run?.usage.has(name) || complete ? format(run.usage.get(name)?.[field] ?? 0) : '–');
+  const size = (name) => run?.usage.get(name)?.bytes ?? 0;
+  const largest = names.sort((a, b) => size(b) - size(a) || a.localeCompare(b)).slice(0, kBucketRowsMax);
+  render($('bucket-sizes'), [run?.at, buckets.configured], () => [
+    names.length > 0 && table([['Bucket', 'name'], ['Keys', 'n'], ['Size', 'n'], ['Keys with siblings', 'n'], ['Settings']], largest.map((name) => [
+      h('button', {type: 'button', class: 'plain key', title: 'List its keys', onclick: () => browseBucket(name)}, readable(name)),
+      figure(name, 'keys', count), figure(name, 'bytes', bytes), figure(name, 'keys_with_siblings', count),
+      buckets.configured.includes(name) ? h('a', {href: '#settings'}, 'custom') : 'default'])),
+    names.length > largest.length && h('p', {class: 'quiet'}, `The ${largest.length} largest of ${count(names.length)} buckets.`),
+    names.length === 0 && complete && h('p', {}, 'No bucket holds data yet.'),
+    !run && h('p', {class: 'quiet'}, 'Sizes are not counted automatically in a cluster this large, because counting reads every record once.'),
+    run && !complete && h('p', {class: 'wrong'}, `Incomplete: ${count(run.left.size)} of ${plural(ring.partitions, 'partition')} not counted, because ` +
+      (run.stopped ? 'you stopped the count.' : 'no replica could be read.')),
+    run?.skipped.size > 0 && h('p', {class: 'quiet'}, `Counted without ${[...run.skipped].join(', ')}. Keys with no replica on another node are missing.`)]);
+}
