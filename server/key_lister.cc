@@ -5,6 +5,15 @@
 
 namespace eddy::server {
 
+std::string CursorBefore(std::string_view place, std::string_view bucket) {
+  const auto key = storage::DecodeKey(place);
+  if (bucket.empty() || !key || key->bucket == bucket) return std::string(place);
+  // Rows are sorted by token and then by bucket, so this is where the bucket's rows of it begin.
+  std::string first = storage::FirstKeyOf(key->token) + static_cast<char>(bucket.size());
+  first += bucket;
+  return first > place ? first : storage::FirstKeyAfter(key->token);
+}
+
 wire::KeyListReply ListKeys(storage::Engine* engine, const wire::KeyListRequest& request) {
   wire::KeyListReply reply{.id = request.id, .error = std::nullopt, .keys = {}, .cursor = {}};
   size_t records = 0;
@@ -15,8 +24,7 @@ wire::KeyListReply ListKeys(storage::Engine* engine, const wire::KeyListRequest&
                       listed_bytes >= wire::kKeyListBytesMax || records == kKeyListRecordsMax ||
                       scanned_bytes >= kKeyListScanBytesMax;
     if (full) {
-      // The next page begins at this record.
-      reply.cursor = place;
+      reply.cursor = CursorBefore(place, request.bucket);
       return false;
     }
     ++records;

@@ -16,6 +16,7 @@
 #include "ring/token.h"
 #include "server/admin/admin_buckets.h"
 #include "server/admin/admin_calls.h"
+#include "server/key_lister.h"
 #include "storage/hint_key.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
@@ -149,12 +150,12 @@ AdminAnswer PageOfSiblings(storage::Engine* engine, WallTime now, const Json& ar
   if (!cursor) return std::unexpected(cursor.error());
 
   Json keys = Json::array();
-  std::optional<std::string> next;
+  std::string next;
   size_t records = 0;
   size_t bytes = 0;
   const auto visit = [&](std::string_view place, std::string_view row) {
     if (records == kLookRecordsMax || bytes >= kLookBytesMax) {
-      next = place;
+      next = CursorBefore(place, bucket->value_or(""));
       return false;
     }
     ++records;
@@ -183,7 +184,7 @@ AdminAnswer PageOfSiblings(storage::Engine* engine, WallTime now, const Json& ar
     return std::unexpected(scanned.error());
   }
   Json page = {{"records", records}, {"keys", std::move(keys)}};
-  if (next) page["cursor"] = EncodeBase64(*next, Base64::kStandard);
+  if (!next.empty()) page["cursor"] = EncodeBase64(next, Base64::kStandard);
   return page;
 }
 

@@ -44,6 +44,30 @@ class KeyListerTest : public testing::Test {
   LockedEngine engine_;
 };
 
+TEST_F(KeyListerTest, ACursorNamesNoKeyOfAnotherBucket) {
+  for (int i = 0; i < 200; ++i) {
+    for (const char* bucket : {"hers", "mine", "your"}) {
+      Store(bucket, fmt::format("{}-{}", bucket, i), kKeyListScanBytesMax / 40);
+    }
+  }
+  wire::KeyListRequest request{.bucket = "mine"};
+  size_t listed = 0;
+  do {
+    const wire::KeyListReply reply = ListKeys(&engine_, request);
+    EXPECT_FALSE(reply.cursor.contains("hers") || reply.cursor.contains("your"));
+    listed += reply.keys.size();
+    request.cursor = reply.cursor;
+  } while (!request.cursor.empty());
+  EXPECT_EQ(listed, 200U);
+}
+
+TEST(KeyLister, ACursorSkipsNoRowOfTheBucketUnderTheSameToken) {
+  const auto row = [](std::string_view bucket) { return storage::EncodeKey({7, bucket, "k"}); };
+  EXPECT_GT(CursorBefore(row("a"), "b"), row("a"));
+  EXPECT_LE(CursorBefore(row("a"), "b"), row("b"));
+  EXPECT_EQ(CursorBefore(row("c"), "b"), storage::FirstKeyOf(8));
+}
+
 TEST_F(KeyListerTest, PagesHoldEveryKeyOnceInTheOrderOfTheRing) {
   constexpr size_t kKeys = 2 * wire::kKeyListKeysMax + 1;
   for (size_t i = 0; i < kKeys; ++i) Store("b", fmt::format("{}", i));
