@@ -60,7 +60,12 @@ std::string ShellQuoted(std::string_view word) {
   };
   if (!word.empty() && std::ranges::all_of(word, is_plain)) return std::string(word);
   const auto is_control = [](char c) { return static_cast<uint8_t>(c) < 0x20 || c == 0x7f; };
-  const bool shown = IsUtf8(word) && std::ranges::none_of(word, is_control);
+  // C1 and bidirectional controls begin so. eddyctl escapes them for a terminal, which would change
+  // the word between plain quotes.
+  const bool may_have_unicode_control = word.contains("\xc2") || word.contains("\xd8\x9c") ||
+                                        word.contains("\xe2\x80") || word.contains("\xe2\x81");
+  const bool shown =
+      IsUtf8(word) && std::ranges::none_of(word, is_control) && !may_have_unicode_control;
   std::string quoted = shown ? "'" : "$'";
   for (const char c : word) {
     if (shown) {

@@ -85,7 +85,7 @@ class AccessTest(unittest.TestCase):
         self.assertEqual(self.ctl("put", "k", "v", **admin).returncode, OK)
         status = self.ctl("status", **admin)
         self.assertNotIn("may read and change everything", status.stdout)
-        self.assertNotIn("may speak as a node", status.stdout)
+        self.assertNotIn("can act as a node", status.stdout)
 
     def test_three_commands_give_the_first_node_its_first_user(self):
         said = self.refused(EDDY_DOORS_INSECURE="false")

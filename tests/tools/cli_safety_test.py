@@ -49,7 +49,7 @@ class TerminalTest(CliTest):
         self.assertEqual(self.ctl("keys", "--bucket", "pipe"), HOSTILE.encode() + b"\n")
 
     def test_a_proposed_command_quotes_the_name(self):
-        for name in ("it's; $(exit 1)", "-x y"):
+        for name in ("it's; $(exit 1)", "-x y", "x\u202e\x9b"):
             refused = self.run_ctl("--node", self.node.address, "bucket", "set", "--", name, "r=1", node=False)
             (command,) = self.proposed(refused.stderr)
             self.assertEqual(self.type(command.replace("KEY=VALUE", "r=1")), OK, command)

@@ -365,7 +365,8 @@ void ShowSiblings(const Output& output, const wire::ClientReply& reply, const Sh
   output.Line(fmt::format("{} sibling{}, {} of {} replicas answered", reply.siblings.size(),
                           reply.siblings.size() == 1 ? "" : "s", reply.answered, reply.needed));
   for (const wire::ShownSibling& sibling : reply.siblings) {
-    std::string line = fmt::format("\ndot {}  time {}  {} bytes", lattice::DotToText(sibling.dot),
+    output.Line("");
+    std::string line = fmt::format("dot {}  time {}  {} bytes", lattice::DotToText(sibling.dot),
                                    FormatWallTime(sibling.timestamp.wall()), ValueBytes(sibling));
     if (sibling.expires_at != lattice::Sibling::kNever) {
       line += "  expires " + FormatWallTime(sibling.expires_at);
@@ -413,12 +414,11 @@ ExitCode Get(const GlobalOptions& global, const GetOptions& options) {
             options.dot ? ": it may have been replaced; see those that there are with --all" : ""));
   }
   if (reply.siblings.size() > 1 && !options.all) {
-    return output.Fail(
-        ExitCode::kSiblings, "siblings",
-        fmt::format(
-            "{} has {} siblings, written concurrently\nSee them with --all (--no-values: "
-            "only how large they are); settle them with a put, which replaces what is there",
-            Quoted(options.key), reply.siblings.size()));
+    return output.Fail(ExitCode::kSiblings, "siblings",
+                       fmt::format("{} has {} siblings, written concurrently", Quoted(options.key),
+                                   reply.siblings.size()),
+                       {"See them with --all (--no-values: only how large they are); settle them "
+                        "with a put, which replaces what is there"});
   }
   if (output.json()) return ShowJson(output, options, reply, collection);
   if (options.all) {
