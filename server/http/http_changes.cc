@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "server/http/http_json.h"
 #include "server/http/http_kv.h"
+#include "wire/context_token.h"
 
 namespace eddy::server {
 
@@ -161,7 +162,7 @@ void EventStream::OnRead(const std::string& key, const wire::ClientReply& reply)
   if (ended_) return;
   if (reply.error) {
     again_[key] = now_.monotonic + kReadAgain;
-  } else if (!reply.context.empty()) {
+  } else if (wire::HasSeenWrites(reply.context)) {
     nlohmann::ordered_json data = nlohmann::ordered_json::object();
     SetBytesInJson("key", key, &data);
     data.update(ShownJson(reply, now_.wall, kValuesBytesMax));

@@ -20,6 +20,7 @@
 #include "tools/ctl/command.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/session.h"
+#include "wire/context_token.h"
 
 namespace eddy::tools {
 
@@ -66,7 +67,7 @@ class Watch {
   }
 
   void ShowKey(const std::string& key, const wire::ClientReply& reply) {
-    if (reply.context.empty()) return;
+    if (!wire::HasSeenWrites(reply.context)) return;
     const auto values = ShownValues(reply, NodeClock().Now());
     Json object;
     SetBytes("bucket", options_.bucket, &object);
