@@ -19,9 +19,9 @@ namespace eddy::server {
 namespace {
 
 void AddLatencies(MetricsPage* page, const Latencies& latencies) {
-  page->Family("eddy_request_seconds", "histogram",
-               "Time from the arrival of a client's request at this node until its reply was on "
-               "its way, by what was asked and how it ended.");
+  page->Family(
+      "eddy_request_seconds", "histogram",
+      "Latency of client requests on this node, from arrival to reply. Labels: operation, result.");
   for (size_t operation = 0; operation < kOperationNames.size(); ++operation) {
     for (size_t ending = 0; ending < kEndingNames.size(); ++ending) {
       page->Sample({{"operation", kOperationNames[operation]}, {"result", kEndingNames[ending]}},
@@ -33,26 +33,28 @@ void AddLatencies(MetricsPage* page, const Latencies& latencies) {
 void AddEngine(MetricsPage* page, storage::Engine* engine) {
   const storage::EngineUsage usage = engine->Usage();
   page->Gauge("eddy_engine_cache_bytes",
-              "Blocks of files that are kept in memory, and the memtables charged to the same "
-              "limit.",
+              "Memory used by RocksDB's block cache, including the memtables charged to it.",
               usage.cache_bytes);
-  page->Gauge("eddy_engine_cache_limit_bytes", "The limit of eddy_engine_cache_bytes.",
+  page->Gauge("eddy_engine_cache_limit_bytes", "Capacity of RocksDB's block cache.",
               usage.cache_bytes_max);
-  page->Gauge("eddy_engine_memtable_bytes", "What is written and not yet in files.",
+  page->Gauge("eddy_engine_memtable_bytes", "Memory used by RocksDB's memtables.",
               usage.memtable_bytes);
-  page->Gauge("eddy_engine_index_bytes", "Indexes and filters outside of the cache.",
+  page->Gauge("eddy_engine_index_bytes",
+              "Memory used by RocksDB's indexes and filters outside the block cache.",
               usage.index_bytes);
-  page->Gauge("eddy_engine_files_bytes", "Files of rows, without the write-ahead log.",
-              usage.files_bytes);
+  page->Gauge("eddy_engine_files_bytes",
+              "Size of RocksDB's table files, without the write-ahead log.", usage.files_bytes);
   page->Gauge("eddy_engine_compaction_pending_bytes",
-              "What is still to be rewritten before the files are in order.",
-              usage.compaction_bytes);
-  page->Gauge("eddy_engine_compactions_running", "Compactions under way.", usage.compactions);
-  page->Gauge("eddy_engine_flushes_running", "Flushes of memtables under way.", usage.flushes);
+              "Bytes that RocksDB's compactions still have to rewrite.", usage.compaction_bytes);
+  page->Gauge("eddy_engine_compactions_running", "RocksDB compactions in progress.",
+              usage.compactions);
+  page->Gauge("eddy_engine_flushes_running", "Memtable flushes in progress.", usage.flushes);
   const storage::EngineHealth health = engine->Health();
-  page->Gauge("eddy_engine_stalled", "Whether writes wait for flushes and compactions.",
+  page->Gauge("eddy_engine_stalled",
+              "1 while RocksDB delays writes until flushes and compactions catch up.",
               health.stalled ? 1 : 0);
-  page->Gauge("eddy_engine_refuses_writes", "Whether the engine has failed and takes no writes.",
+  page->Gauge("eddy_engine_refuses_writes",
+              "1 while the storage engine refuses writes after an error.",
               health.refuses_writes ? 1 : 0);
 }
 
@@ -69,8 +71,8 @@ void AddStaleness(MetricsPage* page, const node::Staleness& staleness) {
   });
   if (buckets.size() > kBucketsMax) buckets.resize(kBucketsMax);
   page->Family("eddy_staleness_predicted", "gauge",
-               "Share of reads with this r that would not show a write so long after its answer, "
-               "by when its owners have acknowledged it; of the last writes of each bucket.");
+               "Predicted share of reads with quorum r that miss a write acknowledged t earlier, "
+               "for the 32 busiest buckets. Labels: bucket, r, t.");
   for (const auto& [name, bucket] : buckets) {
     for (uint8_t r = 1; r <= bucket->owners(); ++r) {
       for (size_t i = 0; i < node::Staleness::kMoments.size(); ++i) {
@@ -85,8 +87,8 @@ void AddStaleness(MetricsPage* page, const node::Staleness& staleness) {
     }
   }
   page->Family("eddy_staleness_observed", "gauge",
-               "Share of the last reads of each bucket whose first answer lacked what another "
-               "owner's had: so many would be stale with r = 1.");
+               "Share of recent reads that would have been stale with r = 1, for the 32 busiest "
+               "buckets. Label: bucket.");
   for (const auto& [name, bucket] : buckets) {
     if (const auto stale = bucket->Observed()) page->SampleMillionths({{"bucket", name}}, *stale);
   }
@@ -94,17 +96,16 @@ void AddStaleness(MetricsPage* page, const node::Staleness& staleness) {
 
 // By the names that Prometheus' own clients use.
 void AddProcess(MetricsPage* page) {
-  page->CounterSeconds("process_cpu_seconds_total", "Processor time of all threads.",
+  page->CounterSeconds("process_cpu_seconds_total", "CPU time used by all threads of the process.",
                        ProcessorMicroseconds());
   if (const auto bytes = ResidentBytes()) {
-    page->Gauge("process_resident_memory_bytes", "Memory of the process that is in the machine's.",
-                *bytes);
+    page->Gauge("process_resident_memory_bytes", "Resident memory of the process.", *bytes);
   }
   if (const auto files = OpenFiles()) {
-    page->Gauge("process_open_fds", "Files and sockets that are open.", *files);
+    page->Gauge("process_open_fds", "Open file descriptors, including sockets.", *files);
   }
   if (const auto files = OpenFilesMax()) {
-    page->Gauge("process_max_fds", "How many may be open.", *files);
+    page->Gauge("process_max_fds", "Limit on open file descriptors.", *files);
   }
 }
 
@@ -114,81 +115,98 @@ std::string Process::Metrics() {
   MetricsPage page;
   AddStatus(&page, Status());
   AddLatencies(&page, shard_->latencies());
-  page.Family("eddy_loop_busy_seconds", "histogram",
-              "Time that the event loop was busy before it looked for new input again: so long "
-              "everything else waited.");
+  page.Family(
+      "eddy_loop_busy_seconds", "histogram",
+      "Duration of event-loop iterations. New requests wait until the current iteration ends.");
   page.Sample({}, loop_meter_.busy_us());
-  page.Family("eddy_sync_seconds", "histogram", "Time that a sync of the write-ahead log took.");
+  page.Family("eddy_sync_seconds", "histogram", "Duration of syncs of the write-ahead log.");
   page.Sample({}, shard_->store().sync_us());
 
   AddProcess(&page);
   AddEngine(&page, engine_.get());
   if (config_.engine == EngineKind::kRocksDb) {
     if (const auto disk = DiskOf(config_.data_dir)) {
-      page.Gauge("eddy_disk_bytes", "Size of the file system of the data directory.", disk->bytes);
-      page.Gauge("eddy_disk_free_bytes", "What is free of it for this process.", disk->bytes_free);
+      page.Gauge("eddy_disk_bytes", "Size of the file system that holds the data directory.",
+                 disk->bytes);
+      page.Gauge("eddy_disk_free_bytes",
+                 "Space available to the node on the file system that holds the data directory.",
+                 disk->bytes_free);
     }
   }
-  page.Gauge("eddy_record_cache_bytes", "Records that are kept in memory in front of the engine.",
+  page.Gauge("eddy_record_cache_bytes", "Memory used by the record cache in front of RocksDB.",
              shard_->store().turns().cache().bytes());
-  page.Gauge("eddy_record_cache_records", "How many records those are.",
+  page.Gauge("eddy_record_cache_records", "Number of records in the record cache.",
              shard_->store().turns().cache().records());
 
-  page.Gauge("eddy_followed_changes_bytes", "What is noted of changes for those who follow them.",
+  page.Gauge("eddy_followed_changes_bytes",
+             "Memory used to track changed keys for change-feed subscribers.",
              shard_->changes().bytes());
 
-  page.Family("eddy_queue_length", "gauge", "What waits: store verbs for a reader, or for a sync.");
+  page.Family("eddy_queue_length", "gauge",
+              "Storage operations that wait for a disk read or a sync. Label: queue.");
   page.Sample({{"queue", "reads"}}, shard_->store().turns().reads_waiting());
   page.Sample({{"queue", "syncs"}}, shard_->store().turns().writes_waiting());
   std::vector<TableSize> tables;
   for (const TableSize& each : shard_->node().Tables()) tables.push_back(each);
   for (const TableSize& each : cluster_->Tables()) tables.push_back(each);
   tables.push_back({"followers", followers_.followers(), ChangeHub::kFollowersMax});
-  page.Family("eddy_table_entries", "gauge", "What the node keeps, of each kind that has a bound.");
+  page.Family("eddy_table_entries", "gauge",
+              "Entries in each of the node's bounded internal tables. Label: table.");
   for (const TableSize& each : tables) page.Sample({{"table", each.table}}, each.size);
-  page.Family("eddy_table_entries_limit", "gauge", "The bounds of eddy_table_entries.");
+  page.Family("eddy_table_entries_limit", "gauge",
+              "Maximum number of entries in each bounded internal table. Label: table.");
   for (const TableSize& each : tables) page.Sample({{"table", each.table}}, each.most);
-  page.Gauge("eddy_memory_limit_bytes", "What the process is to keep to (memory_limit).",
+  page.Gauge("eddy_memory_limit_bytes", "Memory budget of the process (memory_limit).",
              *config_.memory_limit_bytes);
   page.Family("eddy_request_memory_bytes", "gauge",
-              "What clients' requests hold, before they are begun, and from then on until the "
-              "last byte of their replies.");
+              "Memory held by client requests. Label: of (taken: received but not started; "
+              "under_way: started, until the reply is sent).");
   page.Sample({{"of", "taken"}}, shard_->memory().taken.bytes());
   page.Sample({{"of", "under_way"}}, shard_->memory().under_way.bytes());
   page.Gauge("eddy_request_memory_limit_bytes",
-             "Of each of both: with as much, clients are slowed down, and then refused.",
+             "Limit for each kind of eddy_request_memory_bytes. At the limit, clients are slowed "
+             "down and then refused.",
              shard_->memory().taken.bytes_max());
-  page.Gauge("eddy_requests_parked", "Requests that wait for memory.", shard_->requests_waiting());
+  page.Gauge("eddy_requests_parked", "Client requests that are waiting for memory.",
+             shard_->requests_waiting());
   uint64_t unsent = 0;
   for (const auto& listener : listeners_) unsent += listener->unsent_bytes();
-  page.Family("eddy_unsent_bytes", "gauge", "What the other sides have not taken yet.");
+  page.Family("eddy_unsent_bytes", "gauge",
+              "Bytes queued on sockets and not yet sent. Label: to (clients or peers).");
   page.Sample({{"to", "clients"}}, unsent);
   page.Sample({{"to", "peers"}}, transport_->unsent_bytes());
-  page.Family("eddy_client_connections", "gauge", "Connections of clients, by door.");
+  page.Family("eddy_client_connections", "gauge",
+              "Open client connections per listener. Label: door.");
   for (const auto& listener : listeners_) {
     page.Sample({{"door", listener->door()}}, listener->connections());
   }
-  page.Gauge("eddy_client_connections_limit",
-             "How many of them there may be at all doors together, as the process may open files.",
-             files_.clients);
+  page.Gauge(
+      "eddy_client_connections_limit",
+      "Maximum client connections on all listeners together, derived from the limit on open files.",
+      files_.clients);
 
-  page.Gauge("eddy_background_in_flight", "Operations that nobody waits for.",
+  page.Gauge("eddy_background_in_flight",
+             "Background operations in progress, such as repair and hinted handoff.",
              shard_->node().background_in_flight());
   page.Gauge("eddy_background_percent",
-             "What of its rate background work may use now; less than 100 while clients feel it.",
+             "Percentage of its configured rate that background work may use. Falls when client "
+             "latency rises.",
              shard_->node().background_percent());
   page.Gauge("eddy_transfers",
-             "Comparisons with former owners that this node has to make before it holds what the "
-             "newest layout gives it.",
+             "Partition transfers that this node needs from former replicas for the newest layout.",
              shard_->node().fills());
-  page.Gauge("eddy_transfers_done", "How many of them are made.", shard_->node().filled());
-  page.Gauge("eddy_handing_over", "Whether something is held here that others should hold.",
+  page.Gauge("eddy_transfers_done", "Completed transfers among eddy_transfers.",
+             shard_->node().filled());
+  page.Gauge("eddy_handing_over",
+             "1 while this node still stores data that has been assigned to other nodes.",
              shard_->node().handed_over() ? 0 : 1);
   AddAnswerTimes(&page);
   AddStaleness(&page, shard_->node().staleness());
-  page.Family("eddy_hint_keys", "gauge", "Keys that are kept here for another node, by node.");
+  page.Family("eddy_hint_keys", "gauge",
+              "Keys stored on this node as hints for an unreachable replica. Label: peer.");
   AddHints(&page, [](const storage::HintUsage& usage) { return usage.rows; });
-  page.Family("eddy_hint_bytes", "gauge", "Their bytes.");
+  page.Family("eddy_hint_bytes", "gauge",
+              "Size of the hints stored on this node for an unreachable replica. Label: peer.");
   AddHints(&page, [](const storage::HintUsage& usage) { return usage.bytes; });
   return page.text();
 }
@@ -197,8 +215,8 @@ void Process::AddAnswerTimes(MetricsPage* page) {
   const ring::Layout& layout = shard_->node().layout();
   const Now moment = now();
   page->Family("eddy_answer_seconds", "gauge",
-               "What a read, or a write until it is durable, usually takes each node of late, as "
-               "this one sees it; of this node's own store, until a write is taken.");
+               "Typical recent response time of each member, as measured by this node. Labels: "
+               "peer, work (read or write).");
   for (const ring::Member& member : layout.members()) {
     const node::AnswerTimes times = shard_->node().AnswerTimesOf(moment, member.id);
     const auto add = [&](std::string_view work, std::optional<Duration> time) {
@@ -209,8 +227,9 @@ void Process::AddAnswerTimes(MetricsPage* page) {
     add("read", times.read);
     add("write", times.write);
   }
-  page->Family("eddy_peer_slow", "gauge",
-               "Whether others are asked before this node, since they answer so much sooner.");
+  page->Family(
+      "eddy_peer_slow", "gauge",
+      "1 while this node considers the member slow and asks other replicas first. Label: peer.");
   for (const ring::Member& member : layout.members()) {
     page->Sample({{"peer", member.name}},
                  shard_->node().AnswerTimesOf(moment, member.id).slow ? 1 : 0);

@@ -32,13 +32,14 @@ constexpr size_t kQueryParametersMax = 16;
 constexpr AdminCall kKeysPage{.name = "keys.page",
                               .about = AdminCall::About::kRows,
                               .changes = false,
-                              .text = "keys that this node holds, by pages",
+                              .text = "lists the keys stored on this node, one page at a time",
                               .taken = {{{"bucket_base64", AdminArgument::Kind::kBytes},
                                          {"cursor", AdminArgument::Kind::kBytes}}}};
-constexpr AdminCall kStatus{.name = "status",
-                            .about = AdminCall::About::kNode,
-                            .changes = false,
-                            .text = "the node, and what it sees of the others"};
+constexpr AdminCall kStatus{
+    .name = "status",
+    .about = AdminCall::About::kNode,
+    .changes = false,
+    .text = "returns the status of this node and its view of the other members"};
 
 // By name. Backups are read in bytes, which JSON has none of.
 std::vector<const AdminCall*> KnownCalls() {
