@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(eddy VERSION 0.1.0 LANGUAGES CXX)
+project(eddy VERSION 0.2.0 LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -15,6 +15,7 @@ endif()
 option(EDDY_CLIENT_ONLY "Build the client library and nothing else, which needs neither RocksDB nor libuv" ${other_project})
 
 include(cmake/eddy.cmake)
+include(cmake/commit.cmake)
 
 find_package(Threads REQUIRED)
 find_package(fmt REQUIRED)

@@ -80,6 +80,11 @@ set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS "libeddy0 (= ${PROJECT_VERSION})")
 set(CPACK_COMPONENT_DEVELOPMENT_DESCRIPTION "client library of Eddy, files for development
 Headers for C and C++20, and what CMake and pkg-config need to find them.")
+if(eddy_commit)
+  foreach(component NODE LIBRARY DEVELOPMENT)
+    string(APPEND CPACK_COMPONENT_${component}_DESCRIPTION "\nBuilt from commit ${eddy_commit}.")
+  endforeach()
+endif()
 set(CPACK_STRIP_FILES ON)
 # The configuration is outside of the prefix.
 set(CPACK_SET_DESTDIR ON)

@@ -30,7 +30,7 @@ set(config_dir ${CMAKE_INSTALL_LIBDIR}/cmake/eddy)
 # From the folder of the .pc file, so that what is installed may be moved.
 file(RELATIVE_PATH prefix /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)
 configure_file(eddy.pc.in eddy.pc @ONLY)
-write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/eddyConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/eddyConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 install(TARGETS eddy EXPORT eddyConfig
   LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT library NAMELINK_COMPONENT development)
 install(EXPORT eddyConfig NAMESPACE eddy:: DESTINATION ${config_dir} COMPONENT development)

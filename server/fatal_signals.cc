@@ -13,6 +13,8 @@
 #include <string>
 #include <utility>
 
+#include "base/version.h"
+
 namespace eddy::server {
 
 namespace {
@@ -106,8 +108,9 @@ void WriteCrashReport(int signal) {
   for (const auto& [number, name] : kFatalSignals) {
     if (number == signal) line.Add(name);
   }
-  line.Add(" in eddyd " EDDY_VERSION
-           ": please report this line (c++filt makes it readable). Stack trace:");
+  line.Add(" in eddyd ");
+  line.Add(FullVersion());
+  line.Add(": please report this line (c++filt makes it readable). Stack trace:");
   std::array<void*, kFramesMax> frames{};
   const int count = backtrace(frames.data(), kFramesMax);
   for (int i = 0; i < count; ++i) {

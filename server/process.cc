@@ -98,7 +98,7 @@ std::optional<Process::Problem> Process::Start() {
   if (auto problem = RefuseToBeOpen()) return problem;
 
   wire::Hello hello{.cluster = config_.cluster,
-                    .software = std::string(kSoftware),
+                    .software = Software(),
                     .node_name = config_.name,
                     .doors = {.host = config_.host,
                               .native = config_.native,
@@ -182,7 +182,7 @@ std::optional<Process::Problem> Process::Start() {
       LogLevel::kInfo,
       fmt::format("{} started: node {} of cluster '{}', data in {}, doors on {}: native {}, peer "
                   "{}, resp {}, http {}",
-                  kSoftware, config_.name, config_.cluster, config_.data_dir, config_.listen,
+                  Software(), config_.name, config_.cluster, config_.data_dir, config_.listen,
                   config_.native, *config_.peer, config_.resp, config_.http));
   return std::nullopt;
 }

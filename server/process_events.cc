@@ -19,7 +19,7 @@ void Process::Note(std::string kind, std::string text, std::optional<std::string
 void Process::NoteStart(bool crashed) {
   if (config_.engine != EngineKind::kMemory) events_.Open(config_.data_dir);
   Note(crashed ? "recovered" : "started",
-       fmt::format("started{}, as {}", crashed ? " after a crash" : "", kSoftware));
+       fmt::format("started{}, as {}", crashed ? " after a crash" : "", Software()));
   if (events_.unwritten()) events_.TakeWrite()();
 }
 

@@ -124,7 +124,7 @@ void Process::AdminHere(wire::AdminRequest request, Answered answered) {
 
 wire::NodeStatus Process::Status() {
   wire::NodeStatus status{.cluster = config_.cluster,
-                          .software = std::string(kSoftware),
+                          .software = Software(),
                           .node = shard_->node().id(),
                           .name = config_.name};
   status.ready = Ready(&status.reason);

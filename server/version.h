@@ -1,11 +1,13 @@
 // The program's name and version, as hellos, logs and --version show it.
 #pragma once
 
-#include <string_view>
+#include <string>
+
+#include "base/version.h"
 
 namespace eddy::server {
 
-// EDDY_VERSION comes from the build, which has it from the one place where it is written.
-inline constexpr std::string_view kSoftware = "eddyd " EDDY_VERSION;
+// "eddyd 0.2.0+1a2b3c4".
+inline std::string Software() { return "eddyd " + std::string(FullVersion()); }
 
 }  // namespace eddy::server

@@ -52,7 +52,7 @@ AdminAnswer ShowProcess(const ProcessSubject& process, const Json& /*none*/) {
   const bool on_disk = process.config.engine == EngineKind::kRocksDb;
   return Json{
       {"name", process.config.name},
-      {"software", kSoftware},
+      {"software", Software()},
       {"protocol", wire::kProtocolVersion},
       {"pid", getpid()},
       {"wall_ms", process.now.wall.time_since_epoch().count()},

@@ -12,6 +12,7 @@
 #include "base/base64.h"
 #include "base/limits.h"
 #include "base/text.h"
+#include "base/version.h"
 #include "insight/cluster_view.h"
 #include "insight/doctor.h"
 #include "insight/events.h"
@@ -132,7 +133,7 @@ AdminAnswer FindingsOfAll(const ClusterSubject& subject,
     }
     nodes.push_back(std::move(node));
   }
-  return insight::ToJson(insight::Diagnose(nodes, EDDY_VERSION));
+  return insight::ToJson(insight::Diagnose(nodes, FullVersion()));
 }
 
 // ---- cluster.events

@@ -85,7 +85,7 @@ void Define(CLI::App* app, Flags* flags) {
                 "Let clients inject network, clock and disk faults; for test clusters only");
   app->add_flag("--check-config", flags->check, "Validate the configuration and exit");
   app->add_flag("--describe-config", flags->describe, "List every setting as JSON and exit");
-  app->set_version_flag("--version", std::string(kSoftware));
+  app->set_version_flag("--version", Software());
   app->footer(std::string(kFooter));
 }
 
@@ -215,7 +215,7 @@ CommandLine ReadCommandLine(int argc, const char* const* argv,
   } catch (const CLI::Success& success) {  // --help, --version
     line.exit = ExitCode::kOk;
     line.text =
-        success.get_name() == "CallForVersion" ? fmt::format("{}\n", kSoftware) : app.help();
+        success.get_name() == "CallForVersion" ? fmt::format("{}\n", Software()) : app.help();
     return line;
   } catch (const CLI::ParseError& error) {
     line.exit = ExitCode::kConfig;

@@ -226,6 +226,14 @@ TEST(Doctor, SeesADiskThatFillsAndOneThatFails) {
   (*nodes[0].process)["disk"] = nullptr;
 }
 
+TEST(Doctor, TellsTheTwoReleasesOfOneVersionApart) {
+  auto nodes = GoodNodes();
+  for (NodeFacts& node : nodes) node.view.status->software = "eddyd 0.1.0";
+  nodes[2].view.status->counters.push_back({.name = "now_open_to_clients", .value = 0});
+  EXPECT_THAT(Complaints(nodes, "versions"), HasSubstr("eddyd 0.1.0 (first release)"));
+  EXPECT_THAT(Complaints(nodes, "versions"), HasSubstr("n3 runs eddyd 0.1.0;"));
+}
+
 TEST(Doctor, SeesTwoVersions) {
   auto nodes = GoodNodes();
   nodes[2].view.status->software = "eddyd 1.3";

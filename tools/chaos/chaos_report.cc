@@ -7,6 +7,7 @@
 
 #include "base/figures.h"
 #include "base/histogram.h"
+#include "base/version.h"
 #include "tools/chaos/chaos_page.h"
 #include "tools/report_page.h"
 
@@ -102,7 +103,7 @@ Json ChaosReportJson(const ChaosReport& report) {
   return {
       {"kept", ChaosKept(report)},
       {"verdict", ChaosVerdictLine(report)},
-      {"version", EDDY_VERSION},
+      {"version", FullVersion()},
       {"seed", report.options.seed},
       {"nodes", report.options.nodes},
       {"machines", report.machines},

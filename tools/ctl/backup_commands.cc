@@ -16,6 +16,7 @@
 
 #include "base/figures.h"
 #include "base/table.h"
+#include "base/version.h"
 #include "tools/backup/backup_check.h"
 #include "tools/backup/backup_folder.h"
 #include "tools/backup/backup_manifest.h"
@@ -124,7 +125,7 @@ class Creation {
       manifest_.created_at += std::chrono::milliseconds(1);
     }
     partial_ = PathOf(manifest_.id) + kPartialSuffix;
-    manifest_.software = "eddyctl " EDDY_VERSION;
+    manifest_.software = "eddyctl " + std::string(FullVersion());
     manifest_.cluster = status->cluster;
     manifest_.layout_version = status->layout_version;
     manifest_.partitions = status->partitions;

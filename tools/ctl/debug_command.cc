@@ -16,6 +16,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/figures.h"
+#include "base/version.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/bundle.h"
 #include "tools/ctl/command.h"
@@ -128,7 +129,7 @@ ExitCode Bundle(const GlobalOptions& global, const BundleOptions& options) {
   std::vector<BundleFile> files = {{"README.txt", kAbout}};
   files.push_back(JsonFile(
       "eddyctl.json",
-      {{"version", EDDY_VERSION}, {"made_at", FormatWallTime(Now())}, {"asked", status->name}}));
+      {{"version", FullVersion()}, {"made_at", FormatWallTime(Now())}, {"asked", status->name}}));
   files.push_back(JsonFile("status.json", AskSelf(global, "status")));
   files.push_back(JsonFile("doctor.json", AskSelf(global, "doctor")));
   const std::vector<wire::MemberStatus> members = MembersByName(*status);

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "base/version.h"
 #include "insight/doctor.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/command.h"
@@ -85,7 +86,7 @@ ExitCode Doctor(const GlobalOptions& global) {
   if (!nodes) return output.Fail(nodes.error());
   std::vector<insight::Finding> findings;
   try {
-    findings = insight::Diagnose(*nodes, EDDY_VERSION);
+    findings = insight::Diagnose(*nodes, FullVersion());
   } catch (const Json::exception&) {
     return output.Fail({Code::kCorruption, "this version of eddyctl cannot read a node's reply"});
   }

@@ -20,6 +20,7 @@
 #include "base/figures.h"
 #include "base/nearest.h"
 #include "base/text.h"
+#include "base/version.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/command_again.h"
 #include "tools/migrate/url.h"
@@ -242,12 +243,13 @@ ExitCode ShowHelp(const CommandLine& line, const Words& verb, const Output& outp
 
 ExitCode ShowVersion(const Output& output) {
   if (output.json()) {
-    output.Json({{"version", EDDY_VERSION},
+    output.Json({{"version", Version()},
+                 {"commit", Commit()},
                  {"protocol", wire::kProtocolVersion},
                  {"protocol_oldest", wire::kProtocolVersionOldest}});
   } else {
     output.Line(
-        fmt::format("eddyctl {} (native protocol {})", EDDY_VERSION, wire::kProtocolVersion));
+        fmt::format("eddyctl {} (native protocol {})", FullVersion(), wire::kProtocolVersion));
   }
   return ExitCode::kOk;
 }

@@ -12,6 +12,8 @@
 
 #include <fmt/format.h>
 
+#include "base/version.h"
+
 namespace eddy::tools {
 
 namespace {
@@ -130,7 +132,7 @@ Duration WaitForMembers(const GlobalOptions& global) {
 client::ClientOptions ClientOptionsOf(const GlobalOptions& global) {
   client::ClientOptions options;
   options.cluster = global.cluster;
-  options.software = "eddyctl " EDDY_VERSION;
+  options.software = "eddyctl " + std::string(FullVersion());
   options.user = global.user;
   options.password = global.password;
   options.tls = global.tls.get();
@@ -142,7 +144,7 @@ client::ClientOptions ClientOptionsOf(const GlobalOptions& global) {
 
 client::ConnectionOptions ConnectionOptionsFor(const GlobalOptions& global) {
   return {.cluster = global.cluster,
-          .software = "eddyctl " EDDY_VERSION,
+          .software = "eddyctl " + std::string(FullVersion()),
           .user = global.user,
           .password = global.password,
           .tls = global.tls.get()};

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "base/version.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/command_tree.h"
 #include "tools/ctl/completion.h"
@@ -57,7 +58,7 @@ void AddShellCommands(Verb app, const std::string& footer) {
 
   const Verb man = app.Add("man", "Print the manual page: eddyctl man | man -l -");
   man.Does([app, footer](const GlobalOptions& global) {
-    global.output.Value(ManualPage(app.Tree(), EDDY_VERSION, footer));
+    global.output.Value(ManualPage(app.Tree(), Version(), footer));
     return ExitCode::kOk;
   });
 }

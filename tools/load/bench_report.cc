@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/figures.h"
+#include "base/version.h"
 #include "tools/load/bench_page.h"
 #include "tools/report_page.h"
 
@@ -163,7 +164,7 @@ Json BenchRowJson(const BenchRow& row) {
 }
 
 std::string BenchPage(const Json& rows) {
-  return ReportPage(kBenchPage, {{"version", EDDY_VERSION}, {"rows", rows}});
+  return ReportPage(kBenchPage, {{"version", FullVersion()}, {"rows", rows}});
 }
 
 }  // namespace eddy::tools

@@ -21,7 +21,7 @@ import urllib.parse
 from typing import Any, Callable, Deque, Dict, Iterator, Mapping, Optional, Sequence, Tuple, Union
 
 __all__ = ["Client", "Conflict", "EddyError", "Entry", "UnknownOutcome"]
-__version__ = "0.1.0"
+__version__ = "0.2.0"
 
 PORT = 7480
 

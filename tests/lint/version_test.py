@@ -1,0 +1,27 @@
+"""CMakeLists.txt states the version. The files that are used without CMake repeat it, and must agree."""
+
+import re
+
+import tree
+
+COPIES = {
+    "eddy/eddy.h": r'#define EDDY_VERSION "(.*)"',
+    "clients/python/pyproject.toml": r'(?m)^version = "(.*)"',
+    "clients/python/eddy_client/__init__.py": r'__version__ = "(.*)"',
+    "clients/javascript/package.json": r'"version": "(.*)"',
+    "CHANGELOG.md": r"(?m)^## (\d\S*)",
+}
+
+
+def findings(root):
+    def stated(path, pattern):
+        return re.search(pattern, (root / path).read_text(encoding="utf-8"))[1]
+
+    version = stated("CMakeLists.txt", r"project\(eddy VERSION (\S+)")
+    for path, pattern in COPIES.items():
+        if stated(path, pattern) != version:
+            yield f"{path}: says version {stated(path, pattern)}, and CMakeLists.txt says {version}"
+
+
+if __name__ == "__main__":
+    tree.run(findings)
