@@ -8,9 +8,9 @@ namespace eddy::client {
 
 Result<Address> ParseAddress(std::string_view text, uint16_t port_default) {
   const auto wrong = [&](std::string_view reason) {
-    return Fail(
-        Code::kInvalidArgument,
-        fmt::format("'{}' is no address: {}; give HOST, HOST:PORT or [IPv6]:PORT", text, reason));
+    return Fail(Code::kInvalidArgument,
+                fmt::format("'{}' is not an address: {}; give HOST, HOST:PORT or [IPv6]:PORT", text,
+                            reason));
   };
   std::string_view host = text;
   std::string_view port;

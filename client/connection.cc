@@ -302,7 +302,7 @@ void Connection::TakeHello() {
     return BreakStream(refusal ? *refusal : refusal.error());
   }
   if (frame->kind != wire::FrameKind::kHello) {
-    return BreakStream({Code::kCorruption, "the first frame is no hello"});
+    return BreakStream({Code::kCorruption, "the first frame is not a hello"});
   }
   auto hello = wire::DecodeHello(frame->payload);
   if (!hello) return BreakStream(hello.error());

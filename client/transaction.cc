@@ -61,7 +61,8 @@ Status Transaction::Commit() {
   if (said && said->kind == types::ReplyKind::kError) {
     return Fail(Code::kInvalidArgument, std::string(said->text));
   }
-  return Fail(Code::kConflict, "nothing written: a key has changed since it was read; begin anew");
+  return Fail(Code::kConflict,
+              "nothing written: a key has changed since it was read; run the transaction again");
 }
 
 }  // namespace eddy::client

@@ -143,7 +143,7 @@ Status Cluster::Commit(Now now, Digest plan, const Orderer& orderer) {
 
 Status Cluster::ClearStage(Now now) {
   if (!membership_.IsMember()) {
-    return Fail(Code::kUnavailable, "this node is no member of a cluster");
+    return Fail(Code::kUnavailable, "this node is not a member of a cluster");
   }
   Context context = ContextAt(now);
   membership_.ClearStage(context);

@@ -50,7 +50,7 @@ std::string_view Membership::Awaits() const {
 }
 
 Result<std::vector<LayoutChange>> Membership::With(std::span<const LayoutChange> changes) const {
-  if (!IsMember()) return Fail(Code::kUnavailable, "this node is no member of a cluster");
+  if (!IsMember()) return Fail(Code::kUnavailable, "this node is not a member of a cluster");
   std::vector<LayoutChange> orders = orders_;
   for (const LayoutChange& change : changes) {
     // Whoever is removed is beyond all that waited to be done with it.
@@ -81,7 +81,7 @@ Status Membership::Order(std::span<const LayoutChange> changes, const Orderer& o
 }
 
 Status Membership::Order(MonotonicTime now, SettingsOrder order) {
-  if (!IsMember()) return Fail(Code::kUnavailable, "this node is no member of a cluster");
+  if (!IsMember()) return Fail(Code::kUnavailable, "this node is not a member of a cluster");
   const auto next = older_settings_.empty() ? Settings() : settings_.now().With(order);
   if (!next) return std::unexpected(next.error());
   for (const ring::Member& member : history_->newest().members()) {
@@ -148,7 +148,7 @@ LayoutStage Membership::StageWith(std::span<const LayoutChange> changes) const {
 }
 
 Status Membership::Stage(Context& context, std::span<const LayoutChange> changes) {
-  if (!IsMember()) return Fail(Code::kUnavailable, "this node is no member of a cluster");
+  if (!IsMember()) return Fail(Code::kUnavailable, "this node is not a member of a cluster");
   LayoutStage stage = StageWith(changes);
   if (stage.size() > kOrdersMax) {
     return Fail(Code::kBusy, "too many changes are staged: commit or clear them first");
@@ -165,7 +165,7 @@ Status Membership::Stage(Context& context, std::span<const LayoutChange> changes
 }
 
 Status Membership::Commit(Context& context, Digest plan, const Orderer& orderer) {
-  if (!IsMember()) return Fail(Code::kUnavailable, "this node is no member of a cluster");
+  if (!IsMember()) return Fail(Code::kUnavailable, "this node is not a member of a cluster");
   const std::vector<LayoutChange> changes = stage_.changes();
   if (changes.empty())
     return Fail(Code::kConflict,
@@ -270,7 +270,7 @@ std::vector<std::string_view> Membership::SilentSeeds(MonotonicTime now) const {
 std::string Membership::SayWhoIsMissing(const std::vector<std::string_view>& silent) const {
   if (silent.empty()) {
     return options_.founder ? "listening whether another node knows the cluster"
-                            : fmt::format("waiting for {} to found the cluster",
+                            : fmt::format("waiting for {} to bootstrap the cluster",
                                           options_.seeds.empty() ? "a seed" : options_.seeds[0]);
   }
   const std::string names = fmt::format("{}", fmt::join(silent, ", "));
@@ -280,9 +280,9 @@ std::string Membership::SayWhoIsMissing(const std::vector<std::string_view>& sil
         names);
   }
   return fmt::format(
-      "waiting for {}, which may know the cluster: start what is down of them, or mend the "
-      "network. "
-      "Only if there never was a cluster, 'eddyctl cluster found' begins one without them",
+      "waiting for {}, which may know the cluster: start those that are down, or repair the "
+      "network. Only if there never was a cluster, 'eddyctl cluster found' bootstraps one without "
+      "them",
       names);
 }
 
@@ -390,10 +390,10 @@ void Membership::Receive(Context& context, NodeId from, const wire::JoinRequest&
     StageAsker(context, member);
     return Refuse(context, from, request.op,
                   {Code::kUnavailable,
-                   fmt::format("it waits for an order (auto_join = false): its joining is staged, "
-                               "and 'eddyctl cluster commit' lets it in with all else that is; "
-                               "'eddyctl cluster join {0}' stages it again, 'eddyctl cluster "
-                               "replace NODE {0}' lets it take over from another one",
+                   fmt::format("it waits for an operator (auto_join = false): its join is staged, "
+                               "and 'eddyctl cluster commit' applies it with the other staged "
+                               "changes; 'eddyctl cluster join {0}' stages it again, 'eddyctl "
+                               "cluster replace NODE {0}' lets it take over from another one",
                                member.name)});
   }
   const Orderer itself{.by = fmt::format("{} itself, by way of {}", member.name, self_.name),

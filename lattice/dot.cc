@@ -20,10 +20,9 @@ Result<Dot> DotFromText(std::string_view text) {
       std::from_chars(digits.data(), digits.data() + digits.size(), dot.counter);
   const bool is_number = error == std::errc() && end == digits.data() + digits.size();
   if (!actor || !is_number || dot.counter == 0) {
-    return Fail(Code::kInvalidArgument,
-                Quoted(text) +
-                    " is no dot: copy it from the list of siblings, 32 digits and a "
-                    "number with a colon between");
+    return Fail(Code::kInvalidArgument, Quoted(text) +
+                                            " is not a dot: copy it from the list of siblings, 32 "
+                                            "digits and a number with a colon between");
   }
   dot.actor = *actor;
   return dot;

@@ -48,10 +48,9 @@ Result<Quorum> ResolveQuorum(const BucketProperties& properties, const wire::Quo
   quorum.n = static_cast<uint8_t>(std::min<size_t>(n, members));
   if (properties.one_order()) {
     if (request.r || request.w || request.pr || request.pw || request.sloppy) {
-      return Fail(
-          Code::kInvalidArgument,
-          "the bucket is linearizable: a majority of the owners decides; leave r, w, pr, pw "
-          "and sloppy out");
+      return Fail(Code::kInvalidArgument,
+                  "the bucket is linearizable: a majority of the replicas decides; leave r, w, pr, "
+                  "pw and sloppy out");
     }
     quorum.r = quorum.w = quorum.pr = quorum.pw = static_cast<uint8_t>(quorum.n / 2 + 1);
     quorum.sloppy = false;

@@ -49,8 +49,8 @@ bool Writes(std::string_view steps) {
 
 Error HeldTooLong() {
   return {Code::kTimeout,
-          "nothing written: a transaction holds the key, and too few owners of its record can be "
-          "asked what became of it; try again"};
+          "nothing written: a transaction holds the key, and too few replicas of its record are "
+          "reachable to learn its outcome; try again"};
 }
 
 }  // namespace

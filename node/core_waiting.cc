@@ -255,9 +255,10 @@ bool Node::Core::EnterRoom(OpContext& context, const ProgramOp& program) {
   }
   if (stops_ || room_.size() >= options_.operations_max) {
     counters.Add(Count::kRefusedBusy);
-    AnswerError(context, origin,
-                {Code::kBusy, "nothing done: nobody else can wait for a key at its first owner"}, 0,
-                0);
+    AnswerError(
+        context, origin,
+        {Code::kBusy, "nothing done: the key leader has as many blocked clients as it takes"}, 0,
+        0);
     return false;
   }
   WaitingRoom::Waiter waiter{.origin = origin, .program = program.id()};

@@ -22,7 +22,7 @@ std::pair<uint8_t, std::string_view> LeastThatMeets(const StalenessTarget& targe
     const auto stale = seen.Predicted(r, static_cast<size_t>(moments) - 1);
     if (stale && *stale <= stale_max) return {r, "that meets the target"};
   }
-  return {quorum.r, "writes reach the owners too late for less"};
+  return {quorum.r, "writes reach the replicas too late for a smaller r"};
 }
 
 }  // namespace

@@ -23,7 +23,7 @@ Status Apply(const LayoutChange& change, std::vector<Member>* members) {
   const auto at = find(change.id);
   if (at == members->end() && change.kind != Kind::kJoin) {
     return Fail(Code::kInvalidArgument,
-                fmt::format("node {} is no member of the cluster", change.id.ToHex()));
+                fmt::format("node {} is not a member of the cluster", change.id.ToHex()));
   }
   if (comes_for_another || change.kind == Kind::kJoin) {
     const auto same = find(change.member.id);
@@ -34,11 +34,12 @@ Status Apply(const LayoutChange& change, std::vector<Member>* members) {
                               same->name));
     }
     if (change.kind == Kind::kTakeOver && at->name == change.member.name) {
-      return Fail(Code::kInvalidArgument,
-                  fmt::format("both are named '{}', and both are members while data moves: give "
-                              "the new one a name of its own, or, if the old one is lost for "
-                              "ever, say so with --force",
-                              at->name));
+      return Fail(
+          Code::kInvalidArgument,
+          fmt::format(
+              "both are named '{}', and both are members while data moves: give the new one a name "
+              "of its own, or, if the old one is permanently lost, say so with --force",
+              at->name));
     }
     if (change.kind == Kind::kTakeOver && at->leaving) {
       return Fail(Code::kInvalidArgument,
@@ -49,9 +50,9 @@ Status Apply(const LayoutChange& change, std::vector<Member>* members) {
       const bool goes = change.kind == Kind::kReplace && other == at;
       if (other == same || goes || other->name != change.member.name) continue;
       return Fail(Code::kInvalidArgument,
-                  fmt::format("another node is named '{0}' already: if that one is lost for ever, "
-                              "start this one with --replace {0}, or say 'eddyctl cluster replace "
-                              "{0} {0} --force'; if not, give this one a name of its own",
+                  fmt::format("another node is named '{0}' already: if that one is permanently "
+                              "lost, start this one with --replace {0}, or say 'eddyctl cluster "
+                              "replace {0} {0} --force'; if not, give this one a name of its own",
                               change.member.name));
     }
     if (same != members->end()) {

@@ -75,7 +75,8 @@ bool LayoutHistory::Advance(NodeId member, LayoutProgress progress) {
 
 Result<bool> LayoutHistory::Join(const LayoutHistory& other) {
   if (other.origin() != origin()) {
-    return Fail(Code::kWrongCluster, "its layouts are of another cluster, founded apart from ours");
+    return Fail(Code::kWrongCluster,
+                "its layouts are of another cluster, which was bootstrapped separately");
   }
   for (const Layout& layout : other.live_) {
     const Layout* ours = Find(layout.version());

@@ -247,8 +247,8 @@ Result<std::string> Authority::LogInByToken(std::string_view token, std::string_
   NoteFailedLogin({}, from, "wrong bearer token");
   NoteDenial({.reason = Denial::Reason::kPassword, .what = "bearer", .from = std::string(from)});
   return Fail(Code::kDenied,
-              "this is the drawn password of no user, of several, or of one who is off: 'eddyctl "
-              "user set NAME --new-password' draws one");
+              "this token is not the generated password of exactly one user that is on: 'eddyctl "
+              "user set NAME --new-password' generates one");
 }
 
 uint64_t Authority::VersionOf(std::string_view user) const {

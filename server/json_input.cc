@@ -78,8 +78,9 @@ Result<nlohmann::ordered_json> ParseJsonInput(std::string_view text, const JsonL
   if (Status ok = CheckJsonLimits(text, limits); !ok) return std::unexpected(ok.error());
   JsonBuilder builder;
   if (nlohmann::ordered_json::sax_parse(text, &builder)) return builder.TakeResult();
-  return Fail(Code::kInvalidArgument, fmt::format("the text is no JSON: syntax error at byte {}",
-                                                  builder.error_position()));
+  return Fail(
+      Code::kInvalidArgument,
+      fmt::format("the text is not valid JSON: syntax error at byte {}", builder.error_position()));
 }
 
 }  // namespace eddy::server

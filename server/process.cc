@@ -175,15 +175,14 @@ std::optional<Process::Problem> Process::Start() {
   TellServiceManager("READY=1");
   if (config_.trust_local) {
     log_->Log(LogLevel::kWarning,
-              "whoever connects from this machine may do everything (trust_local): take it away "
-              "again when passwords are mended");
+              "every client on this machine may do everything (trust_local): remove that setting "
+              "once the users are set up");
   }
-  log_->Log(
-      LogLevel::kInfo,
-      fmt::format("{} started: node {} of cluster '{}', data in {}, doors on {}: native {}, peer "
-                  "{}, resp {}, http {}",
-                  Software(), config_.name, config_.cluster, config_.data_dir, config_.listen,
-                  config_.native, *config_.peer, config_.resp, config_.http));
+  log_->Log(LogLevel::kInfo,
+            fmt::format("{} started: node {} of cluster '{}', data in {}, listening on {}: native "
+                        "{}, peer {}, resp {}, http {}",
+                        Software(), config_.name, config_.cluster, config_.data_dir, config_.listen,
+                        config_.native, *config_.peer, config_.resp, config_.http));
   return std::nullopt;
 }
 
@@ -350,8 +349,8 @@ node::BucketTable Process::BucketsNow(const node::BucketTable& before) {
   auto buckets = BucketsInForce(config_, cluster_->settings(), before, &wrong);
   if (!wrong.empty()) {
     log_->Log(LogLevel::kError,
-              fmt::format("version {} of the cluster's settings cannot be obeyed, and this node "
-                          "goes by the one before: {}. Does it run an older version of Eddy?",
+              fmt::format("version {} of the cluster's settings cannot be applied, and this node "
+                          "keeps the previous one: {}. Does it run an older version of Eddy?",
                           settings_, wrong));
   }
   return buckets;
@@ -500,10 +499,11 @@ void Process::Tick() {
 void Process::WatchPartitions() {
   const std::optional<unsigned> bits = cluster_->other_partition_bits();
   if (!bits || stage_ != Stage::kServing) return;
-  log_->Log(LogLevel::kInfo,
-            fmt::format("the cluster has {} partitions: this node closes its directory and opens "
-                        "it again, to go by them",
-                        1U << *bits));
+  log_->Log(
+      LogLevel::kInfo,
+      fmt::format(
+          "the cluster has {} partitions: this node reopens its data directory to use that number",
+          1U << *bits));
   open_again_ = true;
   BeginStop();
 }

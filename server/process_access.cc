@@ -83,9 +83,8 @@ void Process::WarnOfOpenDoors() {
   }
   if (!IsOpenToClients() && !IsOpenToPeers()) return;
   log_->Log(LogLevel::kWarning,
-            "whoever reaches this node from another machine may read and change everything: "
-            "'eddyctl doctor' says how to close it, and insecure = true in [doors] that it is "
-            "meant so");
+            "this node is open to other machines without a login: 'eddyctl doctor' says how to "
+            "secure it, and insecure = true in [doors] turns this warning off");
 }
 
 // Who joins a cluster gets its users there. Until then, as everywhere without users, other machines
@@ -130,8 +129,8 @@ std::optional<Process::Problem> Process::RefuseToBeOpen() {
     steps.push_back(fmt::format("'{} user set default off'", CommandFor(config_)));
   }
   std::string text =
-      "whoever reaches this node from another machine could read and change everything, and "
-      "insecure = false in [doors] forbids that. What closes it:";
+      "anyone on another machine could read and change everything on this node, and insecure = "
+      "false in [doors] forbids that. To secure it:";
   for (size_t i = 0; i < steps.size(); ++i) text += fmt::format(" {}. {};", i + 1, steps[i]);
   text += " or, where only machines of yours reach it, insecure = true (docs/operate/security.md)";
   return Problem{ExitCode::kConfig, std::move(text)};

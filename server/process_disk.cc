@@ -41,8 +41,8 @@ void Process::WatchRoom() {
   }
   log_->Log(
       LogLevel::kError,
-      fmt::format("{}: this node takes no more writes but deletes; reads go on, and the other "
-                  "nodes keep what is for this one; make room, and it goes on by itself",
+      fmt::format("{}: this node refuses writes other than deletes; reads continue, and the other "
+                  "nodes keep hints for it; free some disk space, and it resumes by itself",
                   WhyNoRoom()));
 }
 
@@ -58,7 +58,7 @@ void Process::WatchStore() {
     why = fmt::format("the store takes no writes until it can write its files again: {}",
                       health.refuses_writes->text);
   } else if (no_room_) {
-    why = fmt::format("{}; make room, delete keys, or add nodes", WhyNoRoom());
+    why = fmt::format("{}; free some disk space, delete keys, or add nodes", WhyNoRoom());
   }
   if (refuses_writes_.empty() && !why.empty()) Note("unwritable", "refuses writes: " + why);
   if (!refuses_writes_.empty() && why.empty()) Note("writable", "takes writes again");
@@ -97,40 +97,35 @@ void Process::WatchBackup() {
 void Process::WatchDamage() {
   const size_t ranges = shard_->node().damaged_ranges();
   if (ranges > told_ranges_) {
-    if (told_ranges_ == 0) Note("damaged", "has found records that have rotted");
+    if (told_ranges_ == 0) Note("damaged", "has found corrupt records");
     limited_log_.Log(
         clock(), "damage", LogLevel::kError,
-        fmt::format("records have rotted on the disk: {} of {} ranges of tokens, in {} partitions, "
-                    "are answered for by the other replicas until they have been brought back from "
-                    "them; look after the disk",
+        fmt::format("records on the disk are corrupt: the other replicas serve {} of {} ranges of "
+                    "tokens, in {} partitions, until this node has repaired them; check the disk",
                     ranges, 1 << storage::kTokenRangeBits, shard_->node().damaged_partitions()));
   } else if (ranges == 0 && told_ranges_ > 0) {
-    Note("mended", "has back all that had rotted");
-    log_->Log(LogLevel::kInfo, "all that had rotted has been brought back from the other replicas");
+    Note("mended", "has repaired all corrupt records");
+    log_->Log(LogLevel::kInfo, "all corrupt records have been repaired from the other replicas");
   }
   told_ranges_ = ranges;
 
   const std::optional<Error> damaged = engine_->Health().damaged;
   if (!damaged || stage_ != Stage::kServing || std::exchange(told_of_files_, true)) return;
   if (again_ && clock() - started_at_ < kSalvageAgainAfter) {
-    log_->Log(
-        LogLevel::kError,
-        fmt::format("files have rotted again, right after they were written anew ({}): replace "
-                    "the disk, and start this node with an empty directory and --replace {}",
-                    damaged->text, config_.name));
+    log_->Log(LogLevel::kError,
+              fmt::format("files are corrupt again, right after they were rewritten ({}): replace "
+                          "the disk, and start this node with an empty directory and --replace {}",
+                          damaged->text, config_.name));
     return;
   }
   if (const auto asked = engine_->AskForSalvage(); !asked) {
-    log_->Log(LogLevel::kError,
-              fmt::format("files have rotted ({}), and cannot be written anew: {}", damaged->text,
-                          asked.error().text));
+    log_->Log(LogLevel::kError, fmt::format("files are corrupt ({}), and cannot be rewritten: {}",
+                                            damaged->text, asked.error().text));
     return;
   }
-  log_->Log(
-      LogLevel::kError,
-      fmt::format("files have rotted ({}): this node closes its directory and opens it again, "
-                  "to write them anew without what is lost",
-                  damaged->text));
+  log_->Log(LogLevel::kError, fmt::format("files are corrupt ({}): this node reopens its data "
+                                          "directory to rewrite them without the lost records",
+                                          damaged->text));
   open_again_ = true;
   BeginStop();
 }

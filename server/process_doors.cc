@@ -50,7 +50,7 @@ void Process::WatchFiles() {
                      "until it has; see eddyctl doctor, and sysctl fs.file-nr");
   }
   if (clients_.connections < files_.clients) return;
-  limited_log_.Log(clock(), "clients of all doors", LogLevel::kWarning,
+  limited_log_.Log(clock(), "clients of all ports", LogLevel::kWarning,
                    fmt::format("{} clients are connected, and more are refused, since this process "
                                "may open {} files: raise its hard limit (LimitNOFILE in the "
                                "service), or have clients keep fewer connections",
@@ -60,10 +60,9 @@ void Process::WatchFiles() {
 std::optional<Process::Problem> Process::OpenDoors(const wire::Hello& hello) {
   if (config_.fault_injection) {
     faults_ = std::make_unique<FaultTable>(random_.Fork());
-    log_->Log(
-        LogLevel::kWarning,
-        "fault injection is on: whoever reaches the native door can cut this node off; start it "
-        "without --enable-fault-injection unless it is for tests");
+    log_->Log(LogLevel::kWarning,
+              "fault injection is on: any client with admin rights can cut this node off; start it "
+              "without --enable-fault-injection unless it is for tests");
   }
   PeerOptions peers{.hello = hello,
                     .host = config_.listen,

@@ -92,7 +92,7 @@ void Process::AdminHere(wire::AdminRequest request, Answered answered) {
     if (no_room_) {
       no_room = Error{Code::kUnavailable,
                       fmt::format("only {} % of this node's disk are free, and a backup would keep "
-                                  "deleted files there: make room first",
+                                  "deleted files there: free some disk space first",
                                   disk_free_percent_)};
     }
     return LookAt<wire::AdminRequest, wire::AdminReply>(

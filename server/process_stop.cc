@@ -108,9 +108,9 @@ ExitCode Process::FinishStop() {
   // Those of a full disk are built anew: they would take room that is kept for deletes.
   const auto kept = no_room_ ? Result<void>() : storage::KeepTrees(engine_.get(), shard_->trees());
   if (!kept) {
-    log_->Log(LogLevel::kWarning, fmt::format("the hash trees could not be kept ({}): the next "
-                                              "start builds them anew",
-                                              kept.error().text));
+    log_->Log(LogLevel::kWarning,
+              fmt::format("the hash trees could not be kept ({}): the next start rebuilds them",
+                          kept.error().text));
   }
   log_->Log(LogLevel::kInfo, "stopped cleanly");
   return ExitCode::kOk;

@@ -363,7 +363,7 @@ Result<std::string> ApplyJoin(JoinVerb* join, std::string_view stored, const Dot
   if (theirs->context.LastOf(newest.actor).last > newest.counter) {
     return Fail(Code::kConflict,
                 "the record names writes of this node that it has not made: another node runs on a "
-                "copy of its data directory, or whoever sent the record is broken");
+                "copy of its data directory, or the sender of the record is faulty");
   }
   if (theirs->includes) return std::move(join->record);
   Result<Record> joined = DecodeRecord(stored);

@@ -74,7 +74,7 @@ Status MendLog(const std::string& path, std::string* news) {
   }
   if (findings->rotted && !findings->lost) {
     *news +=
-        "the write-ahead log had rotted in single bytes, which were put right: look after the "
+        "single bytes of the write-ahead log were corrupt and have been corrected: check the "
         "disk. ";
   }
   return MendLogs(*findings);
@@ -84,12 +84,12 @@ Status RunSalvage(const std::string& path, RocksOptions options, std::string* ne
   const Result<SalvageReport> report = Salvage(path, std::move(options));
   if (!report.has_value()) return std::unexpected(report.error());
   if (report->bad_tables == 0) {
-    *news += "files were reported to have rotted, and all of them can be read now. ";
+    *news += "files were reported as corrupt, and all of them can be read now. ";
     return {};
   }
   *news += fmt::format(
-      "{} files with rot in them were written anew without it; {} of {} ranges of tokens lost "
-      "something, which comes back from the other replicas. ",
+      "{} corrupt files were rewritten; {} of {} ranges of tokens lost records, which are repaired "
+      "from the other replicas. ",
       report->bad_tables, report->damaged.size(), 1 << kTokenRangeBits);
   return {};
 }
@@ -123,7 +123,7 @@ Status MarkRanges(const std::string& path, const Families& families, std::string
   fs::remove(RottenLogMarkerOf(path), failed);
   if (failed) return Fail(Code::kIo, failed.message());
   *news += fmt::format(
-      "the write-ahead log has rotted: this node does not answer for {} of {} ranges of tokens "
+      "the write-ahead log is corrupt: this node does not answer for {} of {} ranges of tokens "
       "until it has compared them with the other replicas",
       ranges->size(), 1 << kTokenRangeBits);
   return {};

@@ -141,7 +141,7 @@ Status SalvageSpace(const RocksOptions& options, Space space, Families* families
   *bad_tables += tables.bad.size();
   if (tables.bad.empty()) return {};
   if (space == Space::kMeta) {
-    return Fail(Code::kCorruption, "the rows that say which node this is have rotted");
+    return Fail(Code::kCorruption, "the rows that identify this node are corrupt");
   }
   const std::string_view name = kSpaceNames[static_cast<size_t>(space)];
   Result<rocksdb::ColumnFamilyHandle*> fresh =

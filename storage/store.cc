@@ -232,10 +232,10 @@ bool Store::ExecuteWrite(const Call& call) {
     return refuse(record.error(), twin_of);
   }
   if (verb.hint_owner && record->size() > stored.record.size() && !hints_.Admit(*verb.hint_owner)) {
-    return refuse(
-        {Code::kBusy, fmt::format("this node keeps {} bytes of hints for that owner already "
-                                  "(hint_bytes_max): start the owner, or remove it for good",
-                                  hints_.bytes_max())});
+    return refuse({Code::kBusy,
+                   fmt::format("this node keeps {} bytes of hints for that replica already "
+                               "(hint_bytes_max): start that node, or remove it from the cluster",
+                               hints_.bytes_max())});
   }
   if (stage == Stage::kApplied) {
     StoreResult& result = call.results->emplace_back();

@@ -160,7 +160,7 @@ std::optional<Error> Store::Refuses(const StoreVerb& verb) const {
     answers = remove->seen.has_value();
   if (answers || !damage_.Holds(TokenOfKey(verb.key))) return std::nullopt;
   return Error{Code::kUnavailable,
-               "this replica has lost something near this key and is being mended from the others"};
+               "this replica has lost records near this key and is being repaired from the others"};
 }
 
 }  // namespace eddy::storage

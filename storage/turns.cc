@@ -261,8 +261,8 @@ void Turns::Synced(uint64_t commit, const Status& status, std::vector<StoreResul
   failure_.reset();
   if (!status) {
     failure_ = Error{status.error().code,
-                     fmt::format("the disk failed to sync ({}), so this node takes no writes "
-                                 "until it can: make room, or mend or replace the disk",
+                     fmt::format("the disk failed to sync ({}), so this node takes no writes until "
+                                 "it can: free some disk space, or repair or replace the disk",
                                  status.error().text)};
   }
   synced_commit_ = commit;

@@ -268,7 +268,7 @@ std::optional<std::string> ChunkedKey::WhyNoMore(const Elements& key) const {
   }
   if (type == Type::kSortedSet && book_->order().bytes() > limits_.order_bytes) {
     return fmt::format(
-        "the order of this sorted set takes {} MiB, a quarter of its first owner's memory_limit: "
+        "the order of this sorted set takes {} MiB, a quarter of its key leader's memory_limit: "
         "remove members, spread them over several keys, or raise the limit",
         limits_.order_bytes >> kBytesPerMegabyteBits);
   }

@@ -22,7 +22,7 @@ bool StepIsDone(const KeyStep& step, std::string_view reply) {
 Result<std::vector<KeyStep>> UnpackSteps(std::string_view packed) {
   const auto all = UnpackWords(packed);
   const auto malformed = [] {
-    return Fail(Code::kInvalidArgument, "nothing done: this is no list of steps");
+    return Fail(Code::kInvalidArgument, "nothing done: this is not a list of steps");
   };
   if (!all || all->front() != kStepsCommand || all->size() == 1) return malformed();
   std::vector<KeyStep> steps;

@@ -23,9 +23,8 @@ void RunLock(const Call& call) {
   if (call.words.size() > 2) return call.SyntaxError();
   if (terms.new_round == 0) {
     return call.reply.Error(
-        "ERR EDDY.LOCK needs a linearizable bucket, where one order decides who has the lock, and "
-        "stands alone, not in a transaction or script: 'eddyctl bucket create redis:5 "
-        "consistency=linearizable' makes database 5 such a bucket");
+        "ERR EDDY.LOCK needs a linearizable bucket, and cannot run in a transaction or script: "
+        "'eddyctl bucket create redis:5 consistency=linearizable' makes database 5 such a bucket");
   }
   if (call.key.type() != Type::kNone) return call.reply.Null();
   const uint64_t token = terms.new_round / lattice::Round::kStep;

@@ -136,7 +136,7 @@ void eddy_request_set_context(eddy_request* request, eddy_text context) {
 
 void eddy_request_set_version(eddy_request* request, eddy_text version) {
   if (!request->request.IsWrite()) {
-    return eddy::library::Complain(request, "only a put and a delete go by a version");
+    return eddy::library::Complain(request, "only a put and a delete take a version");
   }
   request->version = View(version);
 }

@@ -41,7 +41,8 @@ bool Sqlite::Went(int code) {
     case SQLITE_NOTADB:
       return fail(Code::kCorruption, "give another path, and sync");
     default:
-      return fail(Code::kIo, "is its folder there, with room and the right to write?");
+      return fail(Code::kIo,
+                  "check that its directory exists, is writable and has free disk space");
   }
 }
 

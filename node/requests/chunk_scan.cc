@@ -54,9 +54,10 @@ bool ChunkScan::AskEnough(OpContext& context) {
     coordination_.quorum.r = static_cast<uint8_t>(under_way);
     return Finish(context);
   }
-  return Fail(context, {Code::kUnavailable,
-                        "too few owners of a large collection can be reached to look through it; "
-                        "start the others"});
+  return Fail(
+      context,
+      {Code::kUnavailable,
+       "too few replicas of a large collection can be reached to scan it; start the others"});
 }
 
 void ChunkScan::Take(const std::string& key, const Digest& digest,
@@ -131,7 +132,7 @@ bool ChunkScan::OnPeerDown(OpContext& context, PeerIndex peer) {
 
 bool ChunkScan::OnTick(OpContext& context) {
   if (context.now.monotonic < coordination_.deadline) return AskEnough(context);
-  return Fail(context, {Code::kTimeout, "the deadline passed before enough owners had answered"});
+  return Fail(context, {Code::kTimeout, "the deadline passed before enough replicas had answered"});
 }
 
 }  // namespace eddy::node

@@ -23,11 +23,10 @@ bool ElectOp::Begin(OpContext& context) {
     if (context.peers.Reachable(placement().replicas[place])) reachable |= PlaceBit(place);
   }
   if (!placement().IsWriteQuorum(reachable)) {
-    return Fail(context,
-                fmt::format("the bucket is linearizable, so {} of {} owners are needed, and {} can "
-                            "be reached{}; start the others",
-                            coordination_.quorum.w, coordination_.quorum.n,
-                            placement().Fewest(reachable), placement().MachinesNote()));
+    return Fail(context, fmt::format("the bucket is linearizable, so {} of {} replicas are needed, "
+                                     "and {} can be reached{}; start the others",
+                                     coordination_.quorum.w, coordination_.quorum.n,
+                                     placement().Fewest(reachable), placement().MachinesNote()));
   }
   const uint64_t least = std::max(refused_ + 1, context.clock.Tick(context.now.wall).value);
   round_.number = (least + Round::kStep - 1) / Round::kStep * Round::kStep;
@@ -138,7 +137,7 @@ bool ElectOp::OnTick(OpContext& context) {
   if (context.now.monotonic >= coordination_.deadline) {
     return Fail(context, refused_ != 0
                              ? "other nodes were changing the key all the while; try again"
-                             : "too few owners of the key have answered in time");
+                             : "too few replicas of the key have answered in time");
   }
   return again_at_ && context.now.monotonic >= *again_at_ && Begin(context);
 }

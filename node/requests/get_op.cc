@@ -535,14 +535,16 @@ bool GetOp::Progress(OpContext& context) {
   const size_t needed = coordination_.quorum.r;
   if (phase_ == Phase::kReading) {
     if (!AskEnough(context)) {
-      AnswerWith(context,
-                 Error{Code::kUnavailable,
-                       fmt::format("r = {} (pr = {}) replicas are needed, {} answered ({} of them "
-                                   "owners) and no other of {} can be reached{}; start the others "
-                                   "or ask for a smaller r",
-                                   needed, coordination_.quorum.pr, CountOf(State::kAnswered),
-                                   OwnersOf(State::kAnswered), heirs_begin_,
-                                   coordination_.placement.MachinesNote())});
+      AnswerWith(
+          context,
+          Error{
+              Code::kUnavailable,
+              fmt::format(
+                  "r = {} (pr = {}) replicas are needed, {} answered ({} of them primary replicas) "
+                  "and no other of {} can be reached{}; start the others or ask for a smaller r",
+                  needed, coordination_.quorum.pr, CountOf(State::kAnswered),
+                  OwnersOf(State::kAnswered), heirs_begin_,
+                  coordination_.placement.MachinesNote())});
       return true;
     }
     if (!Suffice(PlacesIn(State::kAnswered))) return false;
@@ -599,11 +601,11 @@ bool GetOp::Progress(OpContext& context) {
     }
     // Stand-ins know what they keep, and nothing of what they never saw: it may well be there.
     if (encoded_.empty() && OwnersOf(State::kAnswered) == 0) {
-      AnswerWith(context,
-                 Error{Code::kUnavailable,
-                       "none of the key's owners answered, and the nodes that stand in for them "
-                       "know nothing of it, so whether it is there is not known; start its owners, "
-                       "or try again"});
+      AnswerWith(
+          context,
+          Error{Code::kUnavailable,
+                "none of the key's primary replicas answered, and the fallback nodes do not have "
+                "it, so it is not known whether it exists; start its replicas, or try again"});
       return true;
     }
     AnswerJoin(context);

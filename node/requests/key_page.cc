@@ -74,7 +74,7 @@ Progress KeyPage::AskEnough(OpContext& context) {
   }
   if (under_way >= needed_) return Progress::kUnderWay;
   return Fail(context, {Code::kUnavailable,
-                        "too few owners of a part of the keys can be reached; start the others"});
+                        "too few replicas of some of the keys can be reached; start the others"});
 }
 
 Progress KeyPage::OnStore(OpContext& context, storage::StoreResult result) {
@@ -89,7 +89,7 @@ Progress KeyPage::OnStore(OpContext& context, storage::StoreResult result) {
 Progress KeyPage::OnSegmentReply(OpContext& context, PeerIndex from, wire::SegmentReply reply) {
   if (reply.error) return Refused(context, from, *std::move(reply.error));
   if (!segment_.IsPage(reply, setting_.buckets)) {
-    return Fail(context, {Code::kCorruption, "an owner has listed keys of elsewhere"});
+    return Fail(context, {Code::kCorruption, "a replica has listed keys of another partition"});
   }
   std::vector<std::string> keys;
   for (wire::SegmentRow& row : reply.rows) keys.push_back(std::move(row.key));
@@ -112,7 +112,7 @@ Progress KeyPage::OnPeerDown(OpContext& context, PeerIndex peer) {
 
 Progress KeyPage::OnTick(OpContext& context) {
   if (context.now.monotonic < deadline_) return AskEnough(context);
-  return Fail(context, {Code::kTimeout, "the deadline passed before enough owners had answered"});
+  return Fail(context, {Code::kTimeout, "the deadline passed before enough replicas had answered"});
 }
 
 Progress KeyPage::Take(OpContext& context, PeerIndex from, std::vector<std::string> keys,

@@ -109,15 +109,15 @@ bool PutOp::Begin(OpContext& context, storage::StoreVerb&& verb) {
     return NotDone(
         context,
         Error{Code::kUnavailable,
-              fmt::format(
-                  "w = {} (pw = {}) replicas are needed; {} of {} owners{} can be reached{}{}; "
-                  "start the others or ask for a smaller w",
-                  needed(), coordination_.quorum.pw, reached(fewest), std::popcount(fewest.places),
-                  placement().write_sets.size() > 1 ? " by one of the live layouts" : "",
-                  placement().MachinesNote(),
-                  coordination_.quorum.sloppy
-                      ? ", and too few nodes that could stand in for the others"
-                      : " (stand-ins are off)")});
+              fmt::format("w = {} (pw = {}) replicas are needed; {} of {} primary replicas{} can "
+                          "be reached{}{}; start the others or ask for a smaller w",
+                          needed(), coordination_.quorum.pw, reached(fewest),
+                          std::popcount(fewest.places),
+                          placement().write_sets.size() > 1 ? " by one of the live layouts" : "",
+                          placement().MachinesNote(),
+                          coordination_.quorum.sloppy
+                              ? ", and too few nodes that could stand in for the others"
+                              : " (fallback nodes are off)")});
   }
   begun_at_ = context.now.monotonic;
   verb.id = coordination_.op;

@@ -54,7 +54,7 @@ Result<ring::Member> FindAsker(const cluster::Cluster& cluster, const std::strin
   }
   return Bad(
       fmt::format("no node named '{}' has asked to join: start it with seeds of this cluster, and "
-                  "with auto_join = false (EDDY_AUTO_JOIN=false) if it is to wait for an order",
+                  "with auto_join = false (EDDY_AUTO_JOIN=false) if it is to wait for an operator",
                   name));
 }
 
@@ -113,7 +113,7 @@ Result<LayoutChange> ReadChange(const cluster::Cluster& cluster, const Json& jso
 Status CheckIsMember(const cluster::Cluster& cluster) {
   if (cluster.layouts() != nullptr && cluster.layouts()->newest().Find(cluster.id()) != nullptr)
     return {};
-  return Fail(Code::kUnavailable, "this node is no member of a cluster: ask one that is");
+  return Fail(Code::kUnavailable, "this node is not a member of a cluster: ask one that is");
 }
 
 // Those of the argument `changes`.
@@ -160,7 +160,7 @@ void WarnOfWhoGoes(const AdminSubject& subject, const LayoutChange& change,
   } else if (in_order && goes->id != subject.node.id() && !subject.node.Reachable(goes->id)) {
     warnings->push_back(
         fmt::format("{} cannot be reached, and this ends only when it has handed over what it "
-                    "holds: start it again, or say --force if it is lost for ever.",
+                    "holds: start it again, or say --force if it is permanently lost.",
                     goes->name));
   }
 }

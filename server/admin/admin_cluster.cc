@@ -91,7 +91,7 @@ AdminAnswer ShowTransfers(const AdminSubject& subject, const Json& /*none*/) {
   const node::Node& node = subject.node;
   const ring::LayoutHistory* layouts = cluster.layouts();
   if (layouts == nullptr) {
-    return Fail(Code::kUnavailable, "this node is no member of a cluster: ask one that is");
+    return Fail(Code::kUnavailable, "this node is not a member of a cluster: ask one that is");
   }
   const node::NodeFilling filling = node.Filling();
   Json sources = Json::array();
@@ -128,7 +128,7 @@ AdminAnswer ShowTransfers(const AdminSubject& subject, const Json& /*none*/) {
 AdminAnswer ShowRing(const AdminSubject& subject, const Json& arguments) {
   const ring::LayoutHistory* layouts = subject.cluster.layouts();
   if (layouts == nullptr) {
-    return Fail(Code::kUnavailable, "this node is no member of a cluster: ask one that is");
+    return Fail(Code::kUnavailable, "this node is not a member of a cluster: ask one that is");
   }
   const uint32_t count = layouts->newest().partition_count();
   const auto replicas = NumberWithin(arguments, "replicas", 1, ring::kWalkMax);

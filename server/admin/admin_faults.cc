@@ -39,7 +39,7 @@ Status ReadPeer(const cluster::Cluster& cluster, const std::string& peer, FaultT
     if (failed == std::errc() && rest == end && rule->port != 0) return {};
   }
   return Refuse(
-      fmt::format("peer must be a member's name, or the HOST:PORT of a peer door, not '{}'", peer));
+      fmt::format("peer must be a member's name, or the HOST:PORT of a peer port, not '{}'", peer));
 }
 
 Result<FaultTable::Rule> ReadRule(const cluster::Cluster& cluster, const Json& json) {

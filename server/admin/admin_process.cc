@@ -96,10 +96,9 @@ AdminAnswer LevelOfLog(const ProcessSubject& process, const Json& arguments) {
   if (level != before) {
     // Above any level, so that the log shows why it has changed.
     process.levels->SetLeast(level);
-    process.log.Log(LogLevel::kError,
-                    fmt::format("the log shows {} and above from here on, and not {}, until the "
-                                "next start: as eddyctl log-level was told",
-                                LogLevelName(level), LogLevelName(before)));
+    process.log.Log(LogLevel::kError, fmt::format("the log level is now {} instead of {}, until "
+                                                  "the next start (set by eddyctl log-level)",
+                                                  LogLevelName(level), LogLevelName(before)));
   }
   return Json{{"level", LogLevelName(level)}, {"before", LogLevelName(before)}};
 }

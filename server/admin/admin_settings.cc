@@ -110,7 +110,8 @@ Result<SettingsChange> ReadChange(const Json& json) {
   }
   const Json& wanted = json.at("value");
   if (of_library && !wanted.is_null() && !RespLibrary::Decode(wanted.dump())) {
-    return Fail(Code::kInvalidArgument, "that is no library: load one with Redis's FUNCTION LOAD");
+    return Fail(Code::kInvalidArgument,
+                "that is not a function library: load one with Redis's FUNCTION LOAD");
   }
   if (of_events && !wanted.is_null() &&
       (!wanted.is_string() || !RespEvents::Parse(wanted.get<std::string>()))) {

@@ -25,9 +25,10 @@ struct TaskKind {
 };
 constexpr std::array<TaskKind, 7> kTaskKinds = {{
     {"repair", ""},
-    {"transfer", "a layout is not taken back half way: order another change when it has ended"},
-    {"handover", "what this node holds for others goes to them, whatever is ordered"},
-    {"hints", "it ends when the owner has them, or has been removed from the cluster"},
+    {"transfer", "a layout change cannot be cancelled: make another change when it has finished"},
+    {"handover", "a handover cannot be cancelled: the new replicas need this node's data"},
+    {"hints",
+     "hinted handoff ends when the replica has the hints, or has been removed from the cluster"},
     {"trees",
      "without its hash trees nobody can compare this node's replicas with the others': "
      "bytes_per_second says how fast it reads"},

@@ -36,8 +36,10 @@ bool ChangeDesk::TryAnswer(Waiting* waiting, MonotonicTime now) {
   if (!page) {
     waiting->answered(
         {.id = {},
-         .error = Error{Code::kBusy,
-                        "too many buckets are followed: end some followers, and try again later"},
+         .error =
+             Error{
+                 Code::kBusy,
+                 "too many buckets have change feeds: close some subscribers, and try again later"},
          .result = {},
          .data = {}});
     return true;

@@ -131,7 +131,7 @@ void ChangeHub::Tick(Now now) {
 }
 
 void ChangeHub::Stop(Now now) {
-  stopped_ = Error{Code::kUnavailable, "this node is stopping: go on at another one"};
+  stopped_ = Error{Code::kUnavailable, "this node is stopping: continue at another one"};
   const auto followers = followers_;
   for (const auto& [number, follower] : followers) {
     follower->tail.Refuse(*stopped_);

@@ -70,7 +70,7 @@ Result<ChangeQuestion> ChangeQuestionFromAdmin(const wire::AdminRequest& request
   const auto parsed = ParseJsonInput(request.arguments);
   if (!parsed) return std::unexpected(parsed.error());
   const Json& json = *parsed;
-  if (!json.is_object()) return Fail(Code::kInvalidArgument, "the arguments are no JSON object");
+  if (!json.is_object()) return Fail(Code::kInvalidArgument, "the arguments are not a JSON object");
   auto wanted = WantedIn(json);
   if (!wanted) return std::unexpected(wanted.error());
   ChangeQuestion question{.wanted = *std::move(wanted), .after = {}, .wait = {}};
@@ -121,7 +121,7 @@ Result<storage::ChangesWanted> ChangesWantedIn(const wire::AdminRequest& request
   const auto parsed = ParseJsonInput(request.arguments);
   if (!parsed) return std::unexpected(parsed.error());
   const Json& json = *parsed;
-  if (!json.is_object()) return Fail(Code::kInvalidArgument, "the arguments are no JSON object");
+  if (!json.is_object()) return Fail(Code::kInvalidArgument, "the arguments are not a JSON object");
   return WantedIn(json);
 }
 

@@ -165,7 +165,7 @@ HttpAdminCall ReadKeysPage(Json arguments) {
                                          Quoted(arguments.begin().key())));
   }
   if (cursor->size() > wire::kKeyListCursorBytesMax) {
-    return RefuseInJson(400, "this is no cursor of an earlier page");
+    return RefuseInJson(400, "this is not the cursor of an earlier page");
   }
   return wire::KeyListRequest{.bucket = *std::move(bucket), .cursor = *std::move(cursor)};
 }

@@ -34,19 +34,20 @@ std::optional<HttpReply> RefuseForeignPage(const HttpRequest& request, const Htt
   const std::string* const origin = request.Header("origin");
   if (request.method != HTTP_POST || origin == nullptr) return std::nullopt;
   if (IsOfOtherPage(request, *origin)) {
-    return RefuseInJson(403,
-                        fmt::format("a browser sends this order for the page {}, which is not of "
-                                    "this door: a proxy before it must pass on the header Host",
-                                    Quoted(*origin)),
-                        Code::kDenied);
+    return RefuseInJson(
+        403,
+        fmt::format("a browser sent this admin request for the page {}, which is another origin: a "
+                    "proxy in front of the node must pass on the Host header",
+                    Quoted(*origin)),
+        Code::kDenied);
   }
   if (logged_in || own == nullptr || own->Knows(request.host)) return std::nullopt;
-  return RefuseInJson(421,
-                      fmt::format("without a login a browser gives orders here only under a name "
-                                  "that the node knows: log in, ask it by its address, or add {} "
-                                  "to http_names in [doors]",
-                                  Quoted(request.host)),
-                      Code::kDenied);
+  return RefuseInJson(
+      421,
+      fmt::format("without a login, a browser's admin requests must use a host name that the node "
+                  "knows: log in, use its address, or add {} to http_names in [doors]",
+                  Quoted(request.host)),
+      Code::kDenied);
 }
 
 bool IsFromPage(const HttpRequest& request) { return request.Header("x-eddy-page") != nullptr; }

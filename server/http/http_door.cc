@@ -37,10 +37,9 @@ HttpReply TextReply(int status, std::string_view text) {
 
 HttpReply RefuseHost(std::string_view host) {
   return RefuseInJson(
-      421,
-      fmt::format("this door is for its own machine, and is not called {}: ask it as localhost, "
-                  "or add the name to http_names in [doors]",
-                  Quoted(host)));
+      421, fmt::format("this port serves only its own machine, and does not know the name {}: use "
+                       "localhost, or add the name to http_names in [doors]",
+                       Quoted(host)));
 }
 
 // Who asks: by the password that comes with each request, or the client's certificate.
@@ -60,8 +59,8 @@ Result<std::string> HttpUser(Authority* authority, const HttpRequest& request, c
   const size_t colon = pair ? pair->find(':') : std::string::npos;
   if (colon == std::string::npos) {
     return Fail(Code::kDenied,
-                "this door takes the schemes Basic (curl -u USER:PASSWORD) and Bearer (with a "
-                "password that 'eddyctl user set NAME --new-password' has drawn)");
+                "use the scheme Basic (curl -u USER:PASSWORD), or Bearer with a password from "
+                "'eddyctl user set NAME --new-password'");
   }
   std::string user = pair->substr(0, colon);
   if (Status ok = authority->LogIn(user, pair->substr(colon + 1), from); !ok) {

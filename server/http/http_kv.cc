@@ -274,7 +274,7 @@ HttpReply ReadReply(const wire::ClientReply& reply, bool all, WallTime now) {
   if (reply.result.size() > kRecordBytesMax) {
     return RefuseInJson(HttpStatusOf(Code::kTooLarge),
                         fmt::format("the key has {} bytes, more than a reply can hold: read parts "
-                                    "of it at the Redis door",
+                                    "of it with Redis commands",
                                     reply.result.size()),
                         Code::kTooLarge);
   }

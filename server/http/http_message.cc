@@ -228,7 +228,7 @@ HttpReader::Step HttpReader::Read(std::string_view input) {
            fmt::format("the request's line and headers are over {} KiB", kHttpHeadBytesMax / 1024));
   }
   if (!refusal_)
-    Refuse(400, fmt::format("this is no HTTP request: {}", http_errno_description(error)));
+    Refuse(400, fmt::format("this is not an HTTP request: {}", http_errno_description(error)));
   return {.state = State::kBroken, .refusal = *refusal_};
 }
 

@@ -45,7 +45,7 @@ Status GossipDoor::Open() {
   if (at_.port == 0) return {};
   const std::vector<sockaddr_storage> addresses = AddressesToListenAt(at_.host, at_.port);
   if (addresses.empty()) {
-    return Fail(Code::kIo, fmt::format("the gossip door cannot be opened: the host '{}' has no "
+    return Fail(Code::kIo, fmt::format("the gossip listener cannot be opened: the host '{}' has no "
                                        "address; choose another with --host or --listen",
                                        at_.host));
   }
@@ -76,8 +76,8 @@ Status GossipDoor::Open() {
   if (failed == 0) return {};
   Close();
   return Fail(Code::kIo,
-              fmt::format("the gossip door cannot be opened on {} port {} (UDP): {}; the port is "
-                          "the peer door's, choose another with --peer-port",
+              fmt::format("the gossip listener cannot be opened on {} port {} (UDP): {}; it uses "
+                          "the peer port, so choose another with --peer-port",
                           at_.host, at_.port, uv_strerror(failed)));
 }
 

@@ -39,9 +39,9 @@ Status JudgePeer(const wire::Hello& own, const wire::Hello& theirs) {
   if (auto ok = JudgeVersion(own, theirs); !ok) return ok;
   if (auto ok = JudgeCluster(own, theirs); !ok) return ok;
   if (theirs.node.IsNone()) {
-    return Fail(Code::kInvalidArgument,
-                "the peer door is for nodes, and you do not say which you "
-                "are: clients have a door of their own");
+    return Fail(
+        Code::kInvalidArgument,
+        "the peer port is for nodes, and this hello names none: clients use the native port");
   }
   if (theirs.node == own.node) {
     return Fail(Code::kConflict,
@@ -52,8 +52,8 @@ Status JudgePeer(const wire::Hello& own, const wire::Hello& theirs) {
   if (FoundedApart(own, theirs)) {
     return Fail(Code::kWrongCluster,
                 fmt::format("node {} and node {} are of two clusters, both named '{}', that were "
-                            "founded apart: empty the data directories of the one that is not "
-                            "wanted, and start its nodes with seeds of the other",
+                            "bootstrapped separately: empty the data directories of the one that "
+                            "is not wanted, and start its nodes with seeds of the other",
                             own.node_name, theirs.node_name, own.cluster));
   }
   return {};

@@ -98,8 +98,7 @@ Status NativeSession::OnFrame(const wire::Frame& frame) {
       return OnAdminRequest(frame.payload);
     default:
       return Fail(Code::kUnsupported,
-                  fmt::format("the native door takes no frames of kind {}: peers have a door of "
-                              "their own",
+                  fmt::format("the native port takes no frames of kind {}: nodes use the peer port",
                               static_cast<uint32_t>(frame.kind)));
   }
 }

@@ -138,9 +138,9 @@ class PeerSession final : public Session {
       transport_->handler_->OnPeerAnswers(link_->id, *std::move(reply));
       return {};
     }
-    return Fail(Code::kUnsupported,
-                "the peer door takes one hello and then messages of nodes: "
-                "clients have a door of their own");
+    return Fail(
+        Code::kUnsupported,
+        "the peer port takes one hello and then messages of nodes: clients use the native port");
   }
 
   PeerTransport* const transport_;
@@ -414,7 +414,7 @@ Result<PeerTransport::Link*> PeerTransport::OnHello(TcpConnection* connection, T
     return nullptr;
   }
   if (!links_.contains(theirs.node) && links_.size() >= members_ + kStrangersMax) {
-    return Fail(Code::kBusy, fmt::format("node {} has met too many nodes that are no members",
+    return Fail(Code::kBusy, fmt::format("node {} has met too many nodes that are not members",
                                          options_.hello.node_name));
   }
   Link& link = links_[theirs.node];
@@ -427,7 +427,7 @@ Result<PeerTransport::Link*> PeerTransport::OnHello(TcpConnection* connection, T
 
   if (link.connection != nullptr) {
     // Theirs is newer: the old one may have died without our kernel knowing yet.
-    link.connection->Close("the peer has connected anew");
+    link.connection->Close("the peer has reconnected");
     ++counters_.connections_lost;
     handler_->OnPeerDown(theirs.node);
   }

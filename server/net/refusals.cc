@@ -20,7 +20,7 @@ constexpr std::array kCauses = {
           "messages from other nodes made no sense: do all run versions that go together "
           "('eddyctl doctor')?"},
     Cause{"layouts_refused",
-          "layouts that another node told contradict those of this one: was a data directory "
+          "layouts received from another node contradict those of this one: was a data directory "
           "restored from a copy, or a layout forced on one side only? Compare 'eddyctl members' on "
           "both"},
     Cause{
@@ -31,8 +31,8 @@ constexpr std::array kCauses = {
           "gossip of another cluster came to the peer port: look for its nodes' addresses in the "
           "seeds and layouts of the other one"},
     Cause{"gossip_syncs_refused",
-          "what another node told of the members made no sense: do all run versions that go "
-          "together ('eddyctl doctor')?"},
+          "membership data from another node was invalid: do all nodes run compatible versions "
+          "('eddyctl doctor')?"},
     Cause{"gossip_members_refused",
           "gossip named more members than a cluster can have: let only the cluster's nodes reach "
           "the peer port"},

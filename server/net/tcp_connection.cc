@@ -284,7 +284,7 @@ void TcpConnection::OnInput(const char* bytes, size_t size) {
 
 void TcpConnection::ReviewInput() {
   if (stage_ == Stage::kOpen && input_.size() > shared_->limits.input_bytes_max) {
-    Close("sent a message over the limit of this door");
+    Close("sent a message over the size limit of this port");
   }
   Account();
   SetReading();

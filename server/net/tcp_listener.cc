@@ -34,15 +34,16 @@ std::string Explain(const ListenerOptions& options, int failed) {
                             : fmt::format("{}:{}", options.host, options.port);
   std::string advice = uv_strerror(failed);
   if (failed == UV_EADDRINUSE) {
-    advice = fmt::format("the port is in use: stop whoever has it, or choose another with {}",
-                         options.flag);
+    advice =
+        fmt::format("the port is in use: stop the program that has it, or choose another with {}",
+                    options.flag);
   } else if (failed == UV_EADDRNOTAVAIL) {
     advice = "the address is not one of this machine's: choose another with --host or --listen";
   } else if (failed == UV_EACCES) {
     advice = fmt::format("this user may not open that port: choose one above 1023 with {}",
                          options.flag);
   }
-  return fmt::format("the {} door cannot be opened on {}: {}", options.door, at, advice);
+  return fmt::format("the {} listener cannot be opened on {}: {}", options.door, at, advice);
 }
 
 }  // namespace
@@ -64,7 +65,7 @@ TcpListener::~TcpListener() { CHECK(empty()); }
 Status TcpListener::Listen() {
   const std::vector<sockaddr_storage> addresses = AddressesToListenAt(options_.host, options_.port);
   if (addresses.empty()) {
-    return Fail(Code::kIo, fmt::format("the {} door cannot be opened: the host '{}' has no "
+    return Fail(Code::kIo, fmt::format("the {} listener cannot be opened: the host '{}' has no "
                                        "address; choose another with --host or --listen",
                                        options_.door, options_.host));
   }

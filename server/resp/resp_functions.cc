@@ -31,7 +31,7 @@ Result<std::string> AddLibrary(LuaInterpreter* lua, std::string_view code, bool 
                               RespLibrary::kCodeBytesMax >> 10));
   }
   if (!IsUtf8(code) || code.contains('\0'))
-    return refuse("the library is no text in UTF-8: save it so");
+    return refuse("the library is not valid UTF-8: save it in that encoding");
   const auto header = ReadLuaHeader(code, true);
   if (!header) return std::unexpected(header.error());
   if (!header->is_there) return refuse("Missing library metadata: begin with #!lua name=NAME");

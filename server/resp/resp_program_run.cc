@@ -322,7 +322,7 @@ node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::Prog
   const auto program = RespProgram::Unpack(input.program);
   RespWriter writer(&output.reply, program ? program->version : RespVersion::k2);
   if (!program) {
-    writer.Error("ERR the first owner of the keys does not know one of the commands; upgrade it");
+    writer.Error("ERR the key leader does not know one of the commands; upgrade it");
     return output;
   }
   ProgramRun run(host, *program, input.keys);

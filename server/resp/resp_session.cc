@@ -151,7 +151,7 @@ class RespSession final : public Session {
 
   void RunUnknown(std::span<const std::string_view> words) {
     if (IsHttp(words[0])) {
-      return End("ERR this door speaks RESP, not HTTP; HTTP has a port of its own");
+      return End("ERR this port speaks RESP, not HTTP; HTTP has a port of its own");
     }
     RespSpoil(&client_);
     pipeline_.Answer().Error(RespUnknownCommandText(words));

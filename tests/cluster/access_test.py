@@ -160,7 +160,7 @@ class AccessTest(unittest.TestCase):
 
     def test_nobody_is_locked_out_who_has_not_asked_for_it(self):
         self.start()
-        self.assertIn("may read and change everything", self.log())
+        self.assertIn("open to other machines without a login", self.log())
         self.assertIn("may read and change everything", self.ctl("status").stdout)
         self.assertIn("eddyctl user set", re.sub(r" --node \S+", "", self.ctl("doctor").stdout))
         self.start(EDDY_DOORS_INSECURE="true")

@@ -76,7 +76,7 @@ class AnyKeysTest(unittest.TestCase):
         self.assertEqual([read["value"] for read in self.transaction(self.n2, both)[1]["reads"]], ["6", "4", None])
 
     def test_http_says_what_is_wrong(self):
-        for body, words in ((b"{", "no JSON"), ([], "is an object"), ({}, "is an object"), ({"bucket": "bank", "wrtes": []}, "wrtes"),
+        for body, words in ((b"{", "not valid JSON"), ([], "is an object"), ({}, "is an object"), ({"bucket": "bank", "wrtes": []}, "wrtes"),
                             ({"reads": [{"key": "ann"}]}, "bucket"), ({"bucket": "bank", "writes": [{"key": "ann"}]}, "value"),
                             ({"bucket": "bank", "checks": [{"key": "ann"}]}, "version"),
                             ({"bucket": "bank", "writes": [{"key": "ann", "command": ["NO"]}]}, "NO"),

@@ -65,7 +65,7 @@ class DiskFullTest(unittest.TestCase):
 
             self.fill_to(small, 3)
             harness.wait_until(lambda: self.now(small, small, "now_out_of_room") == 1, "the reserve", SECONDS)
-            self.assertIn("takes no more writes but deletes", small.log())
+            self.assertIn("refuses writes other than deletes", small.log())
             shown = cluster.nodes[1].ctl("status")
             self.assertRegex(shown.stdout, rb"n1 has [0-4] % of its disk free")
             # Clients notice nothing, through whichever node, though two of three must be durable.

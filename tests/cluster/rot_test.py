@@ -71,13 +71,13 @@ class RotTest(unittest.TestCase):
                 flip(tables[-1], size * part // 10)
             n3.start()
             # Its trees, built at the start, find it; or a client does.
-            harness.wait_until(lambda: "written anew without it" in n3.log(), "the salvage", MEND_SECONDS)
+            harness.wait_until(lambda: "corrupt files were rewritten" in n3.log(), "the salvage", MEND_SECONDS)
             n3.wait_ready()
-            self.assertIn("closes its directory and opens it again", n3.log())
+            self.assertIn("reopens its data directory", n3.log())
             self.assert_all_there(n3)
             harness.wait_until(lambda: self.mended(n3), "the mending", MEND_SECONDS)
             self.assertGreater(self.now(n3, "partitions_mended"), 0)
-            self.assertIn("brought back from the other replicas", n3.log())
+            self.assertIn("records have been repaired from the other replicas", n3.log())
             self.assertIsNone(n3.process.poll())
             self.assertEqual(self.alone(cluster, n3), KEYS)
 
@@ -93,7 +93,7 @@ class RotTest(unittest.TestCase):
             flip(logs[-1], size // 3)
             n3.start()
             n3.wait_ready()
-            self.assertIn("which were put right", n3.log())
+            self.assertIn("have been corrected", n3.log())
             self.assertEqual(self.now(n3, "now_damaged_ranges"), 0)
 
             self.fill(cluster)
@@ -104,7 +104,7 @@ class RotTest(unittest.TestCase):
             n2.stop()
             n3.start()
             n3.wait_ready()
-            self.assertIn("write-ahead log has rotted", n3.log())
+            self.assertIn("write-ahead log is corrupt", n3.log())
             # One owner is away, so nothing can be mended yet, and n3 is no second witness.
             self.assertEqual(self.now(n3, "now_damaged_ranges"), 16384)
             for i in range(0, KEYS, 100):

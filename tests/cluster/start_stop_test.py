@@ -179,7 +179,7 @@ class StartStopTest(unittest.TestCase):
         n2.wait_ready()
         self.assertEqual(n2.stop(), harness.STOPPED)
         n2.process = cluster.spawn(*apart, "--seeds", cluster.seeds, log=n2.log_path)
-        harness.wait_until(lambda: "founded apart" in n1.log() + n2.log(), "the difference to be named")
+        harness.wait_until(lambda: "bootstrapped separately" in n1.log() + n2.log(), "the difference to be named")
         self.assertEqual(n2.stop(), harness.STOPPED)
         n2.directory = directory
         n2.restart()

@@ -96,7 +96,7 @@ TEST(LayoutChange, WhatCannotBeSaysWhyAndWhatToDo) {
     return members ? std::string() : members.error().text;
   };
   EXPECT_THAT(refusal({.kind = Kind::kLeave, .id = IdOf(9), .member = {}}),
-              HasSubstr("is no member of the cluster"));
+              HasSubstr("is not a member of the cluster"));
   EXPECT_THAT(refusal({.kind = Kind::kTakeOver, .id = IdOf(2), .member = MemberOf(3)}),
               HasSubstr("a node that waits to join"));
   Member namesake = MemberOf(4);

@@ -244,7 +244,7 @@ TEST(LayoutChange, RefusesWhoCannotTakeOver) {
   for (const auto kind : {kTakeOver, kReplace}) {
     EXPECT_THAT(refusal(layout, kind, 2, MemberOf(3)), HasSubstr("n3 is a member already"));
     EXPECT_THAT(refusal(layout, kind, 2, MemberOf(2)), HasSubstr("n2 is a member already"));
-    EXPECT_THAT(refusal(layout, kind, 7, MemberOf(9)), HasSubstr("is no member"));
+    EXPECT_THAT(refusal(layout, kind, 7, MemberOf(9)), HasSubstr("is not a member"));
   }
   Member namesake = MemberOf(9);
   namesake.name = "n2";

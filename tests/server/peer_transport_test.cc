@@ -285,7 +285,7 @@ TEST_F(PeerTransportTest, RefusesANodeOfAClusterThatWasFoundedApart) {
   a->transport->SetCluster(Digest{1, 1}, {MemberOf(seeds_[0])});
   b->transport->SetCluster(Digest{2, 2}, {MemberOf(seeds_[1])});
   ASSERT_TRUE(loop_.Until([&] { return a->transport->counters().refusals > 0; }));
-  EXPECT_THAT(a->log.all + b->log.all, HasSubstr("founded apart"));
+  EXPECT_THAT(a->log.all + b->log.all, HasSubstr("bootstrapped separately"));
   EXPECT_TRUE(a->up.empty());
   EXPECT_TRUE(b->up.empty());
 }

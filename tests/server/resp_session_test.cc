@@ -86,7 +86,7 @@ TEST_F(RespSessionTest, NamesTheCommandThatIsUnknown) {
 }
 
 TEST_F(RespSessionTest, SaysWhyACommandOfRedisIsAbsentAndWhatToDo) {
-  EXPECT_THAT(Ask({"AUTH", "secret"}), StartsWith("-ERR there are no users at this door"));
+  EXPECT_THAT(Ask({"AUTH", "secret"}), StartsWith("-ERR this port has no users"));
   EXPECT_THAT(Ask({"SWAPDB", "0", "1"}), HasSubstr("MOVE key n"));
   EXPECT_THAT(Ask({"CONFIG", "SET", "a", "b"}), StartsWith("-ERR CONFIG SET is not supported: "));
   EXPECT_THAT(Ask({"CLUSTER", "MEET", "a", "b"}), HasSubstr("eddyctl"));
@@ -189,7 +189,7 @@ TEST_F(RespSessionTest, LetsNoLineBreakIntoAnErrorOfTheProtocol) {
 }
 
 TEST_F(RespSessionTest, HangsUpOnHttpBeforeItsBodyIsTakenForCommands) {
-  EXPECT_THAT(Send("POST / HTTP/1.1\r\n\r\nSET a 1\r\n"), StartsWith("-ERR this door speaks RESP"));
+  EXPECT_THAT(Send("POST / HTTP/1.1\r\n\r\nSET a 1\r\n"), StartsWith("-ERR this port speaks RESP"));
   EXPECT_TRUE(connection_.closed());
   EXPECT_TRUE(front_.requests().empty());
 }

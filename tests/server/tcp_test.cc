@@ -514,7 +514,7 @@ TEST_F(TcpTest, SaysWhichDoorAndFlagWhenThePortIsTaken) {
   const auto listening = second.Listen();
   ASSERT_FALSE(listening.has_value());
   for (const std::string& part :
-       {std::string("native door"), "127.0.0.1:" + std::to_string(listener_->port()),
+       {std::string("native listener"), "127.0.0.1:" + std::to_string(listener_->port()),
         std::string("in use"), std::string("--native-port")}) {
     EXPECT_NE(listening.error().text.find(part), std::string::npos) << listening.error().text;
   }

@@ -36,10 +36,10 @@ TEST(HangJudge, SaysOnceThatItHangsAndOnceThatItGoesOn) {
   EXPECT_THAT(judge.Look(At(165), At(100)), Optional(HasSubstr("for 65 s")));
   EXPECT_EQ(judge.Look(At(166), At(100)), std::nullopt);
   EXPECT_EQ(judge.hangs(), 1u);
-  EXPECT_THAT(judge.Look(At(170), At(170)), Optional(HasSubstr("for some 70 s, and goes on")));
+  EXPECT_THAT(judge.Look(At(170), At(170)), Optional(HasSubstr("for some 70 s, and has resumed")));
   EXPECT_EQ(judge.Look(At(171), At(171)), std::nullopt);
   EXPECT_THAT(judge.Look(At(180), At(172)), Optional(HasSubstr("for 8 s")));
-  EXPECT_THAT(judge.Look(At(181), std::nullopt), Optional(HasSubstr("goes on")));
+  EXPECT_THAT(judge.Look(At(181), std::nullopt), Optional(HasSubstr("has resumed")));
   EXPECT_EQ(judge.hangs(), 2u);
 }
 
@@ -75,7 +75,7 @@ TEST(Watchdog, SpeaksFromItsOwnThread) {
       {.period = milliseconds(1), .now = [&] { return MonotonicTime(milliseconds(++looks)); }});
   EXPECT_THAT(lines.Take(), HasSubstr("the loop has stood still for 5 s"));
   alive_at = 1'000'000;
-  EXPECT_THAT(lines.Take(), HasSubstr("goes on"));
+  EXPECT_THAT(lines.Take(), HasSubstr("has resumed"));
   EXPECT_EQ(watchdog.Hangs(0), 1u);
 }
 
