@@ -21,7 +21,7 @@ find_package(Threads REQUIRED)
 find_package(fmt REQUIRED)
 find_package(FlatBuffers CONFIG REQUIRED)
 
-# One library a folder, each linking only its row of the include table (docs/ARCHITECTURE.md).
+# One library a folder, each linking only its row of the include table (docs/internals/architecture.md).
 set(client_folders base tls lattice ring types wire client eddy)
 if(EDDY_CLIENT_ONLY)
   # Quickly, and of the others what the last one needs.

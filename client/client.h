@@ -93,7 +93,7 @@ class Client {
                                               std::string value, std::string context = {});
   [[nodiscard]] Result<wire::ClientReply> Delete(std::string bucket, std::string key,
                                                  std::string context = {});
-  // A command of the Redis door on one key (docs/RESP.md), in its words without the key:
+  // A command of the Redis door on one key (docs/develop/redis.md), in its words without the key:
   //
   //   auto sum = client.Run("redis", "cart", {"HINCRBY", "apples", "2"});
   //   if (sum) Show(types::ReplyReader(sum->result).Next()->number);

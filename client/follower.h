@@ -1,6 +1,6 @@
-// What changes in a bucket, one key after the other (docs/GUARANTEES.md#following-changes). Any
-// member says which keys have changed, and goes on where another one has died; they are read as
-// others are.
+// What changes in a bucket, one key after the other
+// (docs/concepts/consistency.md#following-changes). Any member says which keys have changed, and
+// goes on where another one has died; they are read as others are.
 //
 //   client::Follower follower({.nodes = nodes}, {.bucket = "shop"});
 //   for (;;) {

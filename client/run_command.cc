@@ -13,7 +13,7 @@ Result<wire::ClientReply> Client::Run(std::string bucket, std::string key,
   const types::Manner manner = words.empty() ? types::Manner::kUnknown : types::MannerOf(words[0]);
   if (manner == types::Manner::kUnknown) {
     return Fail(Code::kInvalidArgument,
-                "the first word names no command on one key: docs/RESP.md lists them");
+                "the first word names no command on one key: docs/develop/redis.md lists them");
   }
   wire::ClientRequest request{.bucket = std::move(bucket), .key = std::move(key)};
   if (manner == types::Manner::kLooks) {

@@ -1,6 +1,6 @@
-// A transaction on keys of linearizable buckets (docs/GUARANTEES.md#transactions): what it reads
-// and writes happens at one moment, or nothing of it. Nothing is held while it is prepared: it is
-// refused when something that it has read has changed since, and then begins anew.
+// A transaction on keys of linearizable buckets (docs/concepts/consistency.md#transactions): what
+// it reads and writes happens at one moment, or nothing of it. Nothing is held while it is
+// prepared: it is refused when something that it has read has changed since, and then begins anew.
 //
 //   for (;;) {
 //     client::Transaction transfer(&client);

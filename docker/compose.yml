@@ -9,7 +9,7 @@
 # the same variables.
 #
 # Doors are published on 127.0.0.1, or where PUBLISH says: native 1740k, Redis 1737k and HTTP 1748k for node k. Each setting
-# of docs/OPERATIONS.md is a variable here: EDDY_, its section and its key.
+# of docs/reference/configuration.md is a variable here: EDDY_, its section and its key.
 
 x-environment: &environment
   # The same for all, as are buckets. The first founds the cluster.

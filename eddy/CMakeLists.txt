@@ -1,4 +1,4 @@
-# libeddy, for programs outside of this tree (docs/CLIENTS.md): the headers of this folder are all that they see of it.
+# libeddy, for programs outside of this tree (docs/develop/client-libraries.md): the headers of this folder are all that they see of it.
 set(kind SHARED)
 if(DEFINED BUILD_SHARED_LIBS AND NOT BUILD_SHARED_LIBS)
   set(kind STATIC)
@@ -37,5 +37,5 @@ install(EXPORT eddyConfig NAMESPACE eddy:: DESTINATION ${config_dir} COMPONENT d
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/eddyConfigVersion.cmake DESTINATION ${config_dir} COMPONENT development)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/eddy.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT development)
 install(FILES eddy.h client.h follower.h replica.h session.h transaction.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/eddy COMPONENT development)
-# For clients in other languages (docs/PROTOCOL.md).
+# For clients in other languages (docs/reference/protocol.md).
 install(FILES ${PROJECT_SOURCE_DIR}/wire/eddy.fbs DESTINATION ${CMAKE_INSTALL_DATADIR}/eddy COMPONENT development)

@@ -35,7 +35,7 @@ def surely(command, *words):
         try:
             return command(*words)
         except (redis.ConnectionError, redis.TimeoutError, redis.ResponseError) as error:
-            # That of a wrong command begins with ERR; others pass (docs/ERRORS.md).
+            # That of a wrong command begins with ERR; others pass (docs/reference/errors.md).
             if str(error).startswith("ERR") or attempt == 19:
                 raise
             time.sleep(0.1 * (attempt + 1))

@@ -15,7 +15,7 @@ namespace eddy::insight {
 
 struct Event {
   WallTime at;
-  std::string kind;             // for programs: docs/OPERATIONS.md lists them
+  std::string kind;             // for programs: docs/operate/monitoring.md lists them
   std::string node;             // to whom it has happened
   std::string text;             // for people, behind that name
   std::vector<std::string> by;  // who has noted it

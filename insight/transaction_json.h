@@ -1,5 +1,5 @@
-// Transactions as JSON (docs/HTTP.md#transactions): what people write, and what has come of it. For
-// eddyctl and the HTTP door. Pure.
+// Transactions as JSON (docs/develop/http.md#transactions): what people write, and what has come of
+// it. For eddyctl and the HTTP door. Pure.
 #pragma once
 
 #include <string_view>

@@ -1,5 +1,5 @@
 // What somebody has been shown of a key, without the values: enough to tell whether a replica is
-// behind that. It is how a session keeps from going back (docs/GUARANTEES.md#sessions).
+// behind that. It is how a session keeps from going back (docs/concepts/consistency.md#sessions).
 //
 // Invariant: `context` covers `there`.
 #pragma once

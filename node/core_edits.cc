@@ -1,4 +1,4 @@
-// Commands that depend on what a key holds (docs/decisions/edits-at-the-first-owner.md): where they
+// Commands that depend on what a key holds (docs/internals/decisions/key-leader.md): where they
 // run, and on what.
 #include <algorithm>
 #include <utility>

@@ -1,6 +1,6 @@
-// Leaves one log line with a stack trace when the process dies of SIGSEGV, SIGBUS, SIGILL, SIGFPE or
-// SIGABRT, which includes a failed CHECK and an uncaught exception. The process then dies of the same
-// signal, so a core dump and the service manager see the real cause.
+// Leaves one log line with a stack trace when the process dies of SIGSEGV, SIGBUS, SIGILL, SIGFPE
+// or SIGABRT, which includes a failed CHECK and an uncaught exception. The process then dies of the
+// same signal, so a core dump and the service manager see the real cause.
 #pragma once
 
 #include <string_view>

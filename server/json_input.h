@@ -1,6 +1,6 @@
 // Parses JSON that a client has sent, within limits and in time proportional to its size. Use it
-// instead of ordered_json::parse, which copies an object's members, recursively, whenever the object
-// grows. A pure function.
+// instead of ordered_json::parse, which copies an object's members, recursively, whenever the
+// object grows. A pure function.
 #pragma once
 
 #include <string_view>

@@ -17,9 +17,9 @@ inline constexpr size_t kKeyListRecordsMax = 10'000;
 inline constexpr size_t kKeyListScanBytesMax = 4 * 1024 * 1024;
 wire::KeyListReply ListKeys(storage::Engine* engine, const wire::KeyListRequest& request);
 
-// The cursor for a scan of `bucket` (empty: of all) that has stopped before the row `place`; empty if
-// no row of the bucket can follow. It names no key of another bucket, which the client may have no
-// right to see.
+// The cursor for a scan of `bucket` (empty: of all) that has stopped before the row `place`; empty
+// if no row of the bucket can follow. It names no key of another bucket, which the client may have
+// no right to see.
 std::string CursorBefore(std::string_view place, std::string_view bucket);
 
 }  // namespace eddy::server

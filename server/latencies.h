@@ -20,7 +20,7 @@ namespace eddy::server {
 enum class Operation : uint8_t { kGet, kPut, kDelete };
 inline constexpr std::array<std::string_view, 3> kOperationNames = {"get", "put", "delete"};
 
-// As a client has to take it: docs/HTTP.md has what to do for each.
+// As a client has to take it: docs/develop/http.md has what to do for each.
 enum class Ending : uint8_t {
   kOk,           // also where nothing is stored under the key
   kUnavailable,  // not done

@@ -9,7 +9,7 @@ namespace {
 
 // A disk that hung once is no reason to wait as long again.
 constexpr Duration kReturnMax = std::chrono::milliseconds(10);
-// Of writes. Measured, as crowd_return: docs/decisions/a-sync-for-all-who-write.md.
+// Of writes. See docs/internals/decisions/group-commit.md.
 constexpr size_t kCrowd = 8;
 
 }  // namespace

@@ -1,7 +1,7 @@
 // Group commit, pipelined: while one sync of the write-ahead log runs, the loop thread applies the
 // next commits, and the next sync covers all of them. One sync at a time, and none while nothing
 // waits. A sync costs a processor and the disk the same however many writes it covers, so the next
-// one does not always begin at once (docs/decisions/a-sync-for-all-who-write.md):
+// one does not always begin at once (docs/internals/decisions/group-commit.md):
 //
 //   - not before the loop has taken what the last one brought, and committed what came meanwhile;
 //   - those who were answered mostly come back with their next write, and are waited for, for as

@@ -1,6 +1,7 @@
 // A failure as a short text that an operator can read: a cluster, what is done to it step by step,
-// and what must come of it. docs/SIMULATOR.md explains the language by examples; this is its
-// grammar, a line a setting or step, words between spaces, '#' to the end of the line a comment:
+// and what must come of it. docs/internals/simulator.md explains the language by examples; this is
+// its grammar, a line a setting or step, words between spaces, '#' to the end of the line a
+// comment:
 //
 //   setting = "nodes" N | "spares" NAME.. | "zones" N | "joining by order"
 //           | "bucket" NAME [n N] [r N] [w N] [pr N] [pw N] [lww] [strict] [ttl TIME]

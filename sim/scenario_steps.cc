@@ -108,10 +108,11 @@ Action ScenarioParser::ParseAction(Words& words) {
       "nodes", "spares",       "zones", "joining", "bucket",
       "place", "anti-entropy", "reap",  "hints",   "deadline"};
   const bool setting = verb == "fails" || std::ranges::find(kSettings, verb) != kSettings.end();
-  words.Wrong(setting ? fmt::format("the setting '{}' comes after the first step: move it up", verb)
-                      : fmt::format("{} is neither a setting nor a step: docs/SIMULATOR.md lists "
-                                    "them",
-                                    Quoted(verb)));
+  words.Wrong(
+      setting ? fmt::format("the setting '{}' comes after the first step: move it up", verb)
+              : fmt::format("{} is neither a setting nor a step: docs/internals/simulator.md lists "
+                            "them",
+                            Quoted(verb)));
   return HealStep{};
 }
 

@@ -1,10 +1,10 @@
 // Which of a replica's records are damaged: some row among them has failed its checksum, or lies
 // where the engine cannot read. Such a row is not absent. This replica has acknowledged something
 // there and lost it, and so must not answer for it, nor for what another replica's older record has
-// made of it since: a quorum would miss what it was promised (docs/decisions/damaged-ranges.md). So
-// from the first bad row on, a range of tokens around it is damaged, durably before anything takes
-// the row's place, until the replica has been brought level with every other owner
-// (node/upkeep/mender.h).
+// made of it since: a quorum would miss what it was promised
+// (docs/internals/decisions/data-corruption.md). So from the first bad row on, a range of tokens
+// around it is damaged, durably before anything takes the row's place, until the replica has been
+// brought level with every other owner (node/upkeep/mender.h).
 //
 // Rows of Space::kMeta: `damaged/` and the range in four hexadecimal digits; empty, sealed. Part of
 // the store, on its thread; deterministic.

@@ -56,7 +56,7 @@ struct Succession {
 
 // Whether it has fields or numbers.
 bool HasFields(std::string_view encoded);
-// The format that a directory has in which it lies (docs/formats.md).
+// The format that a directory has in which it lies (docs/reference/disk-formats.md).
 uint32_t FormatNeeded(std::string_view encoded);
 // Of a record that is sound.
 size_t SiblingsIn(std::string_view encoded);

@@ -118,7 +118,7 @@ struct PromiseVerb {
 };
 
 // The edit that joins a record with what there is, where that is not the store's own way of keeping
-// records (docs/decisions/one-order-by-votes.md): its second word.
+// records (docs/internals/decisions/linearizable-buckets.md): its second word.
 inline constexpr std::string_view kJoinCommand = "EDDY.JOIN";
 
 // A record from another replica: Record::Join. Result: kDurable only. Where nothing changes nothing

@@ -361,9 +361,10 @@ int Main(int argc, char** argv) {
   app.add_option("--without", options.without, "Kinds of faults to leave out: A,B,..")
       ->delimiter(',')
       ->check(CLI::IsMember(std::vector<std::string>(kFaultNames.begin(), kFaultNames.end())));
-  app.add_option("--scenario", options.scenarios,
-                 "Live through these files of tests/scenarios instead (docs/SIMULATOR.md); takes "
-                 "--seed, --plant and --trace")
+  app.add_option(
+         "--scenario", options.scenarios,
+         "Live through these files of tests/scenarios instead (docs/internals/simulator.md); takes "
+         "--seed, --plant and --trace")
       ->excludes("--seeds")
       ->excludes("--minutes");
   app.add_option("--seconds", options.seconds, "Simulated seconds with faults, for each seed")

@@ -12,7 +12,7 @@
 // level. So no record's context ever says anything about another one's elements, records are joined
 // each for itself, and the collection is what all of them hold together. How many levels there are
 // stands in the context of the key's own record, as dots of an actor that is nobody: so it only
-// grows, whoever joins, deletes or replaces what (docs/decisions/collections-in-chunks.md).
+// grows, whoever joins, deletes or replaces what (docs/internals/decisions/large-collections.md).
 #pragma once
 
 #include <cstddef>

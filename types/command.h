@@ -1,6 +1,6 @@
 // Commands on one key, in Redis's words and with its replies: pure functions of what a replica
 // holds of the key. Those that change it run one after the other at the key's first owner, those
-// that look at what a quorum holds (docs/decisions/edits-at-the-first-owner.md).
+// that look at what a quorum holds (docs/internals/decisions/key-leader.md).
 //
 // Words: the command's name in any case, then its arguments without the key.
 #pragma once

@@ -1,6 +1,6 @@
 // EDDY.LOCK key ms: takes a lock of which its holder can prove that he is the last one
-// (docs/RESP.md#locks). The key becomes a string that holds the lock's token and expires by itself,
-// so the commands on strings give it back and extend it: DELIFEQ, SET .. IFEQ.
+// (docs/develop/redis.md#locks). The key becomes a string that holds the lock's token and expires
+// by itself, so the commands on strings give it back and extend it: DELIFEQ, SET .. IFEQ.
 //
 // A token is the number of a round (lattice/round.h) that begins with the change that takes the
 // lock, so it is greater than those of all who held the lock before, whatever the clocks say.

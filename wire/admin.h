@@ -1,5 +1,6 @@
 // A question or an order to one node about itself: a call by name, with arguments and a result that
-// are JSON objects, for those who ask are people and scripts (docs/PROTOCOL.md lists the calls).
+// are JSON objects, for those who ask are people and scripts (docs/reference/protocol.md lists the
+// calls).
 #pragma once
 
 #include <cstddef>

@@ -17,7 +17,7 @@ namespace {
 
 using Row = Sqlite::Row;
 
-// docs/formats.md
+// docs/reference/disk-formats.md
 constexpr int64_t kReplicaFormat = 1;
 constexpr auto kReplicaTables = std::to_array<std::string_view>({
     "CREATE TABLE eddy_replica (format, bucket, prefix, position)",

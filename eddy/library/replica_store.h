@@ -1,5 +1,6 @@
-// What a program's own replica holds (docs/decisions/a-device-is-no-actor.md): of each key what the
-// cluster showed last, and at most one write of its own, with all that its writers had seen.
+// What a program's own replica holds (docs/internals/decisions/offline-replicas.md): of each key
+// what the cluster showed last, and at most one write of its own, with all that its writers had
+// seen.
 //
 //   Write ─▶ waits ─▶ NoteSent ─▶ Take: the cluster shows the key, and the write is forgotten
 //

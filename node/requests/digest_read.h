@@ -1,6 +1,6 @@
 // The quorum reads that the edits of one turn wait for, as one operation and one message to each
 // of r - 1 other owners. Nearly always those hold what this node holds, and that is all there is
-// to know (docs/decisions/edits-at-the-first-owner.md).
+// to know (docs/internals/decisions/key-leader.md).
 //
 //   Add(key)* ── Send ──▶ their digests ──▶ a glance at the store ──▶ all equal: the key is opened
 //

@@ -13,8 +13,8 @@
 // Whatever began after all had been asked found only the tombstone with the owners, and no hints;
 // whatever had begun before has ended when the fence is passed. If any member does not answer,
 // nothing is removed, and all is tried again later. An owner that misses the last message keeps a
-// tombstone that means nothing, until the next time. docs/decisions/reaping-by-knowledge.md argues
-// it in full.
+// tombstone that means nothing, until the next time. docs/internals/decisions/tombstone-removal.md
+// argues it in full.
 //
 // A record whose values have all expired some time ago is as good as a tombstone, and goes the same
 // way, as it is: to take the expired one of two values away by itself could bring back in an lww

@@ -24,8 +24,8 @@ using AdminAnswer = Result<nlohmann::ordered_json>;
 // does not take (server/admin/admin_table.h).
 AdminAnswer AdminArgumentsOf(const wire::AdminRequest& request);
 wire::AdminReply AdminReplyOf(const wire::AdminRequest& request, const AdminAnswer& answer);
-// The reply of what `run` answers. An argument of a type that the call does not expect makes the JSON
-// library throw, and that is kInvalidArgument.
+// The reply of what `run` answers. An argument of a type that the call does not expect makes the
+// JSON library throw, and that is kInvalidArgument.
 wire::AdminReply RunAdminCall(const wire::AdminRequest& request,
                               const std::function<AdminAnswer()>& run);
 // Replicas of the default number: what people mean by a member's share.

@@ -106,7 +106,7 @@ class EnvironmentReader {
     Report(variable, fmt::format("there is no such setting; {}",
                                  nearest ? fmt::format("did you mean {}?", *nearest)
                                          : "take the variable away, or see the settings in "
-                                           "docs/OPERATIONS.md"));
+                                           "docs/reference/configuration.md"));
   }
 
   // Finds out which bucket's it is. `prefix` is that of all buckets, or that of the defaults.

@@ -1,5 +1,5 @@
 // A node with `cores = N` is N members of one zone, a process each
-// (docs/decisions/a-member-for-each-core.md). The first is the node as it is with one core; the
+// (docs/internals/decisions/process-per-core.md). The first is the node as it is with one core; the
 // others follow from it:
 //
 //   core   name       ports   data

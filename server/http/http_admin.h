@@ -1,6 +1,6 @@
 // The admin calls on the HTTP door, /admin/v1/CALL: from an HTTP request to a call of wire/admin.h,
-// and from its reply back to HTTP (docs/HTTP.md is what operators' tools are promised). Pure
-// functions.
+// and from its reply back to HTTP (docs/develop/http.md is what operators' tools are promised).
+// Pure functions.
 //
 // GET is for what only looks, with its arguments behind the '?'. POST is for every call, with its
 // arguments as a JSON object; it must say that it is one, since a web page that somebody looks at

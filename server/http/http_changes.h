@@ -1,4 +1,4 @@
-// Following on the HTTP door (docs/HTTP.md is what clients are promised):
+// Following on the HTTP door (docs/develop/http.md is what clients are promised):
 //
 //   GET /changes/BUCKET                 server-sent events: each changed key, as it is then
 //   GET /kv/BUCKET/KEY?wait=VERSION     a read that answers once the key has another version

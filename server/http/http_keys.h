@@ -1,5 +1,5 @@
-// GET /kv/BUCKET/: which keys a bucket has, page by page (docs/HTTP.md). Nodes list deleted and
-// expired keys, too, so each is read without its values:
+// GET /kv/BUCKET/: which keys a bucket has, page by page (docs/develop/http.md). Nodes list deleted
+// and expired keys, too, so each is read without its values:
 //
 //   cursor ─▶ parts of the ring are listed ─▶ the keys with the prefix are read ─▶ those there are
 //        ◀─────────────────── until there are enough ───────────────────┘

@@ -1,5 +1,5 @@
 // Keys and values on the HTTP door, /kv/BUCKET/KEY: from an HTTP request to a client's request, and
-// from the reply back to HTTP (docs/HTTP.md is what clients are promised). Pure functions.
+// from the reply back to HTTP (docs/develop/http.md is what clients are promised). Pure functions.
 #pragma once
 
 #include <chrono>

@@ -1,5 +1,5 @@
 // POST /txn, a transaction on keys of any linearizable buckets: from an HTTP request to a client's
-// request, and from the reply back to HTTP (docs/HTTP.md#transactions). Pure functions.
+// request, and from the reply back to HTTP (docs/develop/http.md#transactions). Pure functions.
 #pragma once
 
 #include <expected>

@@ -1,6 +1,6 @@
 // Applies a change of users to the connections that are open at the Redis port. A command is
-// checked when it arrives, but a subscription, MONITOR, key tracking, a blocked command and a queued
-// transaction outlast that check. Loop thread only, and never from inside a command.
+// checked when it arrives, but a subscription, MONITOR, key tracking, a blocked command and a
+// queued transaction outlast that check. Loop thread only, and never from inside a command.
 #pragma once
 
 #include "server/authority.h"

@@ -1,6 +1,6 @@
 // The RESP door: what a Redis client on one connection sees. Plain and cluster clients, of RESP2
-// and RESP3, talk to any node; docs/RESP.md says which commands there are, and where their meaning
-// differs from Redis for want of a leader. Loop thread only.
+// and RESP3, talk to any node; docs/develop/redis.md says which commands there are, and where their
+// meaning differs from Redis for want of a leader. Loop thread only.
 #pragma once
 
 #include <cstdint>

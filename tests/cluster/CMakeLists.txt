@@ -10,7 +10,7 @@ eddy_python_test(conditions_test SCRIPT conditions_test.py)
 eddy_python_test(cores_test SCRIPT cores_test.py)
 eddy_python_test(demo_test SCRIPT demo_test.py)
 eddy_python_test(disk_full_test SCRIPT disk_full_test.py)
-# Where a flush begins late, RocksDB 7.8 may lose it with the error, and wait for it for ever (docs/OPERATIONS.md).
+# Where a flush begins late, RocksDB 7.8 may lose it with the error, and wait for it for ever (docs/operate/recovery.md).
 set_tests_properties(disk_full_test PROPERTIES RUN_SERIAL ON)
 eddy_python_test(examples_test SCRIPT examples_test.py)
 eddy_python_test(explain_test SCRIPT explain_test.py)

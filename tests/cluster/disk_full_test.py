@@ -148,7 +148,7 @@ class DiskFullTest(unittest.TestCase):
                 try:
                     harness.wait_until(taken, "writes to be taken again")
                 except AssertionError:
-                    # Now and then RocksDB waits for ever, and the manual says what to do: docs/OPERATIONS.md.
+                    # Now and then RocksDB waits for ever, and the manual says what to do: docs/operate/recovery.md.
                     print("started anew")
                     self.kill_and_restart(alone)
             with alone.resp() as client:

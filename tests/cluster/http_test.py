@@ -1,4 +1,4 @@
-"""Keys over HTTP, with curl, against a real cluster: what docs/HTTP.md promises."""
+"""Keys over HTTP, with curl, against a real cluster: what docs/develop/http.md promises."""
 
 import base64
 import json

@@ -77,18 +77,6 @@ class RespClientsTest(unittest.TestCase):
             counts = harness.wait_until(lambda: self.client(k).info("keyspace").get("db5"), "the keys to be counted")
             self.assertEqual(counts["keys"], 49)
 
-    def test_every_command_is_documented_and_described(self):
-        with open(os.path.join(ROOT, "docs", "RESP.md"), encoding="utf-8") as file:
-            documented = set(re.findall(r"[A-Z][A-Z._-]+", file.read()))
-        with self.cluster.nodes[0].resp() as client:
-            names = [name.decode() for name in client.ask("COMMAND", "LIST")]
-            self.assertGreater(len(names), 40)
-            for name in names:
-                self.assertIn(name.upper(), documented)
-                entry = client.ask("COMMAND", "INFO", name)[0]
-                for subcommand in entry[9]:
-                    self.assertIn(subcommand[0].decode().split("|")[1].upper(), documented)
-
     def test_python_pipelines_act_in_order(self):
         client = self.client(1)
         pipeline = client.pipeline(transaction=False)

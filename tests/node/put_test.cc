@@ -68,8 +68,9 @@ TEST(Put, CountsTheOwnersOfTheLayoutThatLacksThem) {
   bench.PeerDown(Bench::Peer(3));
   const uint64_t ticket = bench.Submit(PutOf("k", "v"));
   ASSERT_NE(bench.Reply(ticket), nullptr);
-  EXPECT_NE(bench.Reply(ticket)->error->text.find("1 of 3 primary replicas by one of the live layouts"),
-            std::string::npos)
+  EXPECT_NE(
+      bench.Reply(ticket)->error->text.find("1 of 3 primary replicas by one of the live layouts"),
+      std::string::npos)
       << bench.Reply(ticket)->error->text;
 }
 

@@ -341,7 +341,8 @@ Measured Measure(const Layout& before, const Layout& after) {
   return measured;
 }
 
-// EDDY_PLANS=1600 measures as many as the figures of docs/decisions/what-a-plan-moves.md are of.
+// EDDY_PLANS=1600 measures as many as the figures of docs/internals/decisions/replica-placement.md
+// are of.
 TEST(Planner, MovesNoMoreThanATenthAboveTheLeastWhenOneJoinsLeavesOrIsReplaced) {
   const char* wanted = std::getenv("EDDY_PLANS");
   const int plans = wanted != nullptr ? std::atoi(wanted) : 150;

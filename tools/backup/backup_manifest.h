@@ -1,5 +1,6 @@
 // What a backup is: whose, of when, and its files with their checksums. It is the last thing that
-// is written of a backup, so what has one is whole. docs/formats.md has its grammar. Pure.
+// is written of a backup, so what has one is whole. docs/reference/disk-formats.md has its grammar.
+// Pure.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,6 @@
 // What a cluster's buckets are told: the values under [bucket_defaults] and [bucket.NAME] of its
-// nodes' configuration. They travel with a backup, in a file beside its manifest (docs/formats.md).
-// Pure.
+// nodes' configuration. They travel with a backup, in a file beside its manifest
+// (docs/reference/disk-formats.md). Pure.
 #pragma once
 
 #include <chrono>

@@ -11,7 +11,7 @@ namespace eddy::tools {
 class ByteWindow {
  public:
   // What the smallest node takes from its clients at a time, a memory limit of 256 MiB given
-  // (docs/OPERATIONS.md).
+  // (docs/reference/limits.md).
   static constexpr uint64_t kBytesMax = uint64_t{32} << 20;
   // Of writes half as much: large values that wait behind others are only given up the sooner.
   static constexpr uint64_t kWrittenBytesMax = kBytesMax / 2;

@@ -20,7 +20,8 @@
 //   "type":"set", "type":"list": "value":["apples",{"base64":"/w=="}]
 //
 // A reader takes objects as well, {"apples":"2"} and {"ann":5}. Other members are refused, so that
-// a misspelt one is not lost in silence. docs/formats.md has the versions. Pure functions.
+// a misspelt one is not lost in silence. docs/reference/disk-formats.md has the versions. Pure
+// functions.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // How eddyctl ends: the numbers are a promise to scripts and stand in `eddyctl --help` and
-// docs/EDDYCTL.md.
+// docs/operate/eddyctl.md.
 #pragma once
 
 #include "base/status.h"

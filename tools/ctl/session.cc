@@ -117,7 +117,7 @@ std::vector<Result<wire::NodeStatus>> AskStatuses(const GlobalOptions& global,
 // How long the first of several named nodes is asked alone.
 constexpr std::chrono::milliseconds kFirstAlone{100};
 
-// Calls that only look are named after what they show (docs/ADMIN.md).
+// Calls that only look are named after what they show (docs/reference/admin-api.md).
 bool OnlyLooks(std::string_view call) {
   return call.ends_with(".show") || call.ends_with(".status") || call == "cluster.transfers" ||
          call == "key.trace" || call == "keys.top";

@@ -15,7 +15,8 @@ namespace eddy::tools {
 // Who sits here, for those who wonder later: "ann@desk".
 std::string Somebody();
 
-// What settings.show answers (docs/ADMIN.md), of the first of the given nodes that does.
+// What settings.show answers (docs/reference/admin-api.md), of the first of the given nodes that
+// does.
 Result<nlohmann::ordered_json> AskSettings(const GlobalOptions& global);
 
 // A value of these, and the version of the settings that has it; an empty object and 0 where there

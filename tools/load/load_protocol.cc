@@ -71,7 +71,7 @@ class NativeLoadProtocol final : public LoadProtocol {
   wire::ClientRequest request_;  // reused, so that a request allocates nothing
 };
 
-// By the first word of an error reply (docs/RESP.md).
+// By the first word of an error reply (docs/develop/redis.md).
 Code CodeOfResp(std::string_view text) {
   constexpr std::pair<std::string_view, Code> kWords[] = {{"CLUSTERDOWN", Code::kUnavailable},
                                                           {"LOADING", Code::kUnavailable},
