@@ -13,7 +13,6 @@ from redis.cluster import ClusterNode, RedisCluster
 import harness
 from harness import RESP, Cluster
 
-ROOT = os.environ["EDDY_ROOT"]
 
 # The cluster client tells of every connection that a dying node breaks.
 logging.getLogger("redis").setLevel(logging.CRITICAL)

@@ -8,8 +8,8 @@ import tree
 from include_table import EVERYTHING, PAGE, IncludeTable
 
 # The C and POSIX headers that the operating system gives.
-POSIX = ["arpa/*", "dirent.h", "errno.h", "fcntl.h", "net/*", "netdb.h", "netinet/*", "poll.h", "pthread.h", "sched.h",
-         "signal.h", "std*.h", "string.h", "sys/*", "syslog.h", "termios.h", "time.h", "unistd.h"]
+POSIX = ["arpa/*", "dirent.h", "dlfcn.h", "errno.h", "execinfo.h", "fcntl.h", "net/*", "netdb.h", "netinet/*", "poll.h",
+         "pthread.h", "sched.h", "signal.h", "std*.h", "string.h", "sys/*", "syslog.h", "termios.h", "time.h", "unistd.h"]
 
 
 def findings(root):
