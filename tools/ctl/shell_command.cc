@@ -58,7 +58,7 @@ void AddShellCommands(Verb app, const std::string& footer) {
 
   const Verb man = app.Add("man", "Print the manual page: eddyctl man | man -l -");
   man.Does([app, footer](const GlobalOptions& global) {
-    global.output.Value(ManualPage(app.Tree(), Version(), footer));
+    global.output.Value(ManualPage(app.Tree(), std::string(Version()), footer));
     return ExitCode::kOk;
   });
 }
