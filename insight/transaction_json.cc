@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/base64.h"
+#include "base/limits.h"
 #include "base/text.h"
 #include "insight/collection_json.h"
 #include "types/reply.h"
@@ -173,6 +174,8 @@ Result<std::vector<KeyStep>> StepsFromJson(const Json& json) {
       if (!own_bucket) own_bucket = bucket;
       auto key = BytesOf(entry, "key");
       if (!own_bucket || !key) return Wrong(list, "an entry lacks its \"key\" or \"bucket\"");
+      // Here, because each step gets a copy of the transaction's bucket.
+      if (Status ok = CheckKey(*own_bucket, *key); !ok) return std::unexpected(ok.error());
       auto words = WordsFor(list, entry);
       if (!words) return std::unexpected(words.error());
       steps.push_back({*std::move(own_bucket), *std::move(key), *std::move(words)});

@@ -2,6 +2,7 @@
 
 import http.client
 import json
+import re
 import resource
 import signal
 import unittest
@@ -43,6 +44,15 @@ class BadRequestsTest(unittest.TestCase):
                 for body in (DEEP, WIDE, "no JSON"):
                     self.assertEqual(post(node, path, body)[0], 401, path)
             self.assertEqual(post(node, "/admin/v1/cluster.status", DEEP)[0], 200)
+
+    def test_a_long_bucket_name_is_not_copied_into_every_step_of_a_transaction(self):
+        with Cluster(1) as cluster:
+            node = cluster.nodes[0]
+            status, text = post(node, "/txn", json.dumps({"bucket": "b" * 1000000, "reads": [{"key": "k"}] * 500}))
+            self.assertEqual(status, 413, text)
+            with open("/proc/%d/status" % node.process.pid, encoding="ascii") as figures:
+                peak_kb = int(re.search(r"VmHWM:\s+(\d+)", figures.read())[1])
+            self.assertLess(peak_kb, 400000)
 
     def test_no_admin_call_fails_on_an_argument_of_the_wrong_type(self):
         with Cluster(1, flags=("--enable-fault-injection",)) as cluster:
