@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstring>
 
 namespace eddy {
 
@@ -42,6 +43,18 @@ bool GlobMatches(std::string_view pattern, std::string_view text) {
   while (in_text < text.size()) {
     if (in_pattern < pattern.size() && pattern[in_pattern] == '*') {
       star = ++in_pattern;
+      // Plain text up to the next star or the end is searched for, which takes linear time.
+      const size_t end = pattern.find_first_of("*?[\\", star);
+      const std::string_view plain = pattern.substr(star, end - star);
+      const std::string_view rest = text.substr(in_text);
+      if (end == std::string_view::npos) return rest.ends_with(plain);
+      if (pattern[end] == '*') {
+        const void* const found = memmem(rest.data(), rest.size(), plain.data(), plain.size());
+        if (found == nullptr) return false;
+        in_text +=
+            static_cast<size_t>(static_cast<const char*>(found) - rest.data()) + plain.size();
+        in_pattern = end;
+      }
       taken = in_text;
       continue;
     }

@@ -56,6 +56,10 @@ TEST(Glob, CostsNoMoreThanBothLengthsTogether) {
   std::string pattern;
   for (int i = 0; i < 200; ++i) pattern += "a*";
   EXPECT_FALSE(GlobMatches(pattern + "b", std::string(10'000, 'a')));
+  // And one that tries plain text at every position would take hours.
+  const std::string plain(2'000'000, 'a');
+  EXPECT_FALSE(GlobMatches("*" + plain + "b", plain + plain));
+  EXPECT_FALSE(GlobMatches("*" + plain + "b*", plain + plain));
 }
 
 }  // namespace
