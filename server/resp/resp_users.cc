@@ -2,6 +2,7 @@
 // have.
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -74,7 +75,8 @@ void RespRunAclDelUser(const RespCall& call) {
   const Authority& authority = *call.options.authority;
   std::vector<cluster::SettingsChange> changes;
   std::vector<std::string> names;
-  for (const std::string_view name : call.arguments.subspan(2)) {
+  const auto given = call.arguments.subspan(2);
+  for (const std::string_view name : std::set(given.begin(), given.end())) {
     if (name == kDefaultUser) return call.Error("ERR The 'default' user cannot be removed");
     if (!authority.users().contains(name)) continue;
     changes.push_back(ChangeOf(authority, name, {}));
