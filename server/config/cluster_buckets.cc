@@ -149,7 +149,7 @@ std::vector<std::string> BucketsNotObeyed(const Config& config, const node::Buck
                            const auto& is_said) {
     for (const auto& [key, value] : said.items()) {
       if (!is_said(key) || value == goes_by.at(key)) continue;
-      differing.push_back(fmt::format("{}.{} = {}, and the cluster goes by {}", section, key,
+      differing.push_back(fmt::format("{}.{} = {}, and the cluster uses {}", section, key,
                                       value.dump(), goes_by.at(key).dump()));
     }
   };

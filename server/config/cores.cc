@@ -50,8 +50,8 @@ std::vector<ConfigError> CheckCores(const Config& node) {
   }
   if (!ports_fit) {
     refuse(
-        fmt::format("each core has its doors {} ports further, where they meet or pass 65535: give "
-                    "the doors lower ports with different last two digits",
+        fmt::format("each further core adds {} to the ports, which then collide or pass 65535: "
+                    "choose lower ports with different last two digits",
                     kPortsPerCore));
   }
   const Config last = ConfigOfCore(node, node.cores);

@@ -630,7 +630,7 @@ constexpr auto kCommands = std::to_array<RespCommand>({
 static_assert(std::ranges::is_sorted(kCommands, {}, &RespCommand::name));
 
 constexpr std::string_view kWhyNoLayout =
-    "the ring's layout is not changed through this door; use eddyctl";
+    "the ring's layout is not changed through this port; use eddyctl";
 constexpr std::string_view kWhyNoOperator =
     "this is the operator's business, not a client's; see the configuration file and eddyctl";
 constexpr std::string_view kWhyNoSilence =

@@ -56,8 +56,8 @@ TEST(ClusterBuckets, WhatTheConfigurationSaysOtherwiseIsNamed) {
       BucketsOf(SettingsWith({{"bucket/carts", R"({"n":5,"conflict":"lww","w":1})"}}));
   ASSERT_TRUE(buckets.has_value());
   EXPECT_THAT(BucketsNotObeyed(config, *buckets),
-              ElementsAre("bucket_defaults.r = 1, and the cluster goes by null",
-                          "bucket.redis.w = 3, and the cluster goes by null"));
+              ElementsAre("bucket_defaults.r = 1, and the cluster uses null",
+                          "bucket.redis.w = 3, and the cluster uses null"));
 }
 
 TEST(ClusterBuckets, MistakesAreNamed) {

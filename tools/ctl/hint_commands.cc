@@ -74,7 +74,7 @@ class Owners {
     if (found == members_.end() || found->second.standing == wire::Standing::kRemoved) {
       return "has left: goes to those who own its keys now";
     }
-    return found->second.reachable ? "being delivered" : "waits for the owner";
+    return found->second.reachable ? "being delivered" : "waits for the replica";
   }
 
  private:

@@ -69,7 +69,7 @@ void AddKeyOptions(Verb verb, KeyOptions* options) {
             "The bucket [default]; the keys of Redis clients are in bucket redis")
       .Value("NAME");
   verb.Flag("--strict", &options->strict,
-            "Only the key's owners count, no node that stands in for one that is down");
+            "Count only the key's primary replicas, and no fallback nodes");
   verb.Flag("--show-context", &options->show_context,
             "Print the causal context, for a later --context");
 }
