@@ -7,7 +7,7 @@ find_library(LUA_CJSON_LIBRARY liblua5.1-cjson.a REQUIRED)
 eddy_library(eddy_lua
   SOURCES lua.cc lua_alarm.cc lua_bit.cc lua_guards.cc lua_header.cc lua_internals.cc lua_json.cc lua_limits.cc
           lua_message_pack.cc lua_patterns.cc lua_replies.cc lua_sandbox.cc lua_struct.cc
-  LINKS eddy_base fmt::fmt OpenSSL::Crypto ${LUA_CJSON_LIBRARY} ${LUA_LIBRARY} ${CMAKE_DL_LIBS})
+  LINKS eddy_resp_writer eddy_base fmt::fmt OpenSSL::Crypto ${LUA_CJSON_LIBRARY} ${LUA_LIBRARY} ${CMAKE_DL_LIBS})
 target_include_directories(eddy_lua SYSTEM PRIVATE ${LUA_HEADERS})
 
 # Calls of these functions go to lua_internals.cc, also the calls within Lua's static library.

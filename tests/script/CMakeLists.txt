@@ -1,3 +1,3 @@
 eddy_test(script_test
   SOURCES lua_test.cc
-  LINKS eddy_resp)
+  LINKS eddy_lua)
