@@ -180,16 +180,15 @@ size_t GetOp::MachinesOfOwners(PlaceMask candidates) const {
   return static_cast<size_t>(placement.MachinesOf(candidates & placement.write_sets[0].places));
 }
 
-bool GetOp::SufficeAsOwners(PlaceMask candidates) const {
+bool GetOp::MeetPrimaryQuorum(PlaceMask candidates) const {
   const Placement& placement = coordination_.placement;
   const uint8_t machines = placement.write_sets[0].machines.pr;
   return Count(candidates, placement.readers) >= coordination_.quorum.pr &&
          (machines == 0 || MachinesOfOwners(candidates) >= machines);
 }
 
-bool GetOp::Suffice(PlaceMask candidates) const {
+bool GetOp::SpanEnoughMachines(PlaceMask candidates) const {
   const size_t replicas = Count(candidates, heirs_begin_);
-  if (replicas < coordination_.quorum.r || !SufficeAsOwners(candidates)) return false;
   const uint8_t machines = coordination_.placement.write_sets[0].machines.r;
   if (machines == 0) return true;
   // Each stand-in is on a machine of its own.

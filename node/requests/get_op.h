@@ -95,8 +95,17 @@ class GetOp {
   // Of the owners and stand-ins.
   PlaceMask HoldersOfJoin() const;
   // Whether these candidates are what the request asked for: pr, and r as well.
-  bool SufficeAsOwners(PlaceMask candidates) const;
-  bool Suffice(PlaceMask candidates) const;
+  // Inline, because every read asks many times, and most have no pr and no shared machine.
+  bool SufficeAsOwners(PlaceMask candidates) const {
+    return coordination_.quorum.pr == 0 || MeetPrimaryQuorum(candidates);
+  }
+  bool Suffice(PlaceMask candidates) const {
+    return Count(candidates, heirs_begin_) >= coordination_.quorum.r &&
+           SufficeAsOwners(candidates) &&
+           (coordination_.placement.shared_machines.empty() || SpanEnoughMachines(candidates));
+  }
+  bool MeetPrimaryQuorum(PlaceMask candidates) const;
+  bool SpanEnoughMachines(PlaceMask candidates) const;
   // On how many machines those of them are that are owners.
   size_t MachinesOfOwners(PlaceMask candidates) const;
   // What edits before this read have written may be in this node's store alone yet, and the next
