@@ -2,14 +2,18 @@
 // `./dev bench --micro` runs it.
 #include <cstring>
 #include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include <benchmark/benchmark.h>
 #include <fmt/core.h>
 
 #include "base/check.h"
 #include "bench/micro/coordinator.h"
+#include "cluster/settings.h"
 #include "lattice/record.h"
+#include "server/resp/resp_access.h"
 #include "server/resp/resp_parser.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
@@ -134,6 +138,29 @@ void UpdateTree(benchmark::State& state) {
   }
 }
 BENCHMARK(UpdateTree)->Arg(kSmall)->Arg(kLarge);
+
+// Of a SET and a GET by a restricted user, among so many users.
+void CheckRights(benchmark::State& state) {
+  cluster::SettingsOrder order;
+  for (int64_t i = 0; i < state.range(0); ++i) {
+    order.changes.push_back(
+        {.name = fmt::format("user/app{}", i),
+         .value = R"("on nopass ~cache:* ~key:* +@read +@write +@connection -@dangerous")"});
+  }
+  server::Authority authority([] { return Now(); }, false);
+  CHECK(authority.Follow(*cluster::Settings().With(std::move(order))));
+  const std::vector<std::string_view> commands[] = {{"SET", "key:000012345678", "value"},
+                                                    {"GET", "key:000012345678"}};
+  const server::RespCommand* const rows[] = {server::FindRespCommand(commands[0]),
+                                             server::FindRespCommand(commands[1])};
+  size_t next = 0;
+  for (auto _ : state) {
+    next ^= 1U;
+    CHECK(server::RespDenial(&authority, {{"app0", "10.0.0.7:4711"}}, *rows[next], commands[next])
+              .empty());
+  }
+}
+BENCHMARK(CheckRights)->Arg(10)->Arg(10'000);
 
 void CoordinatePut(benchmark::State& state) {
   Coordinator coordinator(static_cast<size_t>(state.range(0)));
