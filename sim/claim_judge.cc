@@ -6,6 +6,7 @@
 #include <fmt/core.h>
 
 #include "sim/register_judge.h"
+#include "sim/world.h"
 #include "storage/key.h"
 
 namespace eddy::sim {

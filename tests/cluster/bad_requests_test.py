@@ -13,9 +13,11 @@ from harness import Cluster
 DEEP = '{"writes":' + "[" * 60000 + "]" * 60000 + ',"bucket":"b"}'
 WIDE = "{" + ",".join('"k%05d":1' % i for i in range(10000)) + "}"
 MANY = '{"writes":[' + ",".join("1" * 300000) + "]}"
-WRONG_VALUES = (None, True, -1, 2 ** 64 - 1, 1.5, "", "text", [], [[]], [1], {}, {"a": {}}, [{"name": 1, "kind": [], "peer": {}, "value": 1}],
+WRONG_VALUES = (None, True, -1, 2 ** 64 - 1, 1.5, "", "text", [], [[]], [1], {}, {"a": {}},
+                [{"name": 1, "kind": [], "peer": {}, "value": 1}],
                 [{"name": "bucket/b", "value": {"n": {}, "consistency": 1}, "seen": "x"}], [{"name": "function/f", "value": {"code": 1}}],
-                [{"kind": "weight", "node": "n1", "weight": "x", "zone": 1, "by": 1}], [{"peer": "n1", "way": 1, "drop": "x", "delay_ms": []}])
+                [{"kind": "weight", "node": "n1", "weight": "x", "zone": 1, "by": 1}],
+                [{"peer": "n1", "way": 1, "drop": "x", "delay_ms": []}])
 
 
 def post(node, path, body):

@@ -124,7 +124,7 @@ class OperatorTest(unittest.TestCase):
         self.assertIn("n1  debug, was info", self.ask("log-level", "debug"))
         self.assertEqual([node["level"] for node in self.ask_json("log-level", "--all")["nodes"]],
                          ["debug", "info", "info"])
-        self.assertIn("shows debug and above", self.n1.log())
+        self.assertIn("log level is now debug", self.n1.log())
         self.ask("log-level", "info", "--all")
         self.assertIn("there are debug, info", self.refusal("log-level", "loud"))
 

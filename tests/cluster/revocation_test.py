@@ -1,6 +1,7 @@
 """Taking rights away reaches the connections that are open, at a node other than the one that is told."""
 
 import base64
+import hashlib
 import http.client
 import itertools
 import os
@@ -14,6 +15,11 @@ from harness import Cluster, RespError
 NUMBERS = itertools.count()
 
 
+def hashed(password):
+    """A rule with the password's SHA-256, whose check a node never puts off after wrong guesses."""
+    return "#" + hashlib.sha256(password.encode()).hexdigest()
+
+
 class RevocationTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -24,7 +30,7 @@ class RevocationTest(unittest.TestCase):
 
     def setUp(self):
         self.user = "user%d" % next(NUMBERS)
-        self.change("SETUSER", self.user, "on", ">secret", "allkeys", "allchannels", "allcommands")
+        self.change("SETUSER", self.user, "on", hashed("secret"), "allkeys", "allchannels", "allcommands")
 
     def change(self, *words):
         self.admin.ask("ACL", *words)
@@ -88,7 +94,7 @@ class RevocationTest(unittest.TestCase):
             self.n2.signal(signal.SIGSTOP)
             try:
                 self.admin.ask("ACL", "DELUSER", self.user)
-                self.admin.ask("ACL", "SETUSER", self.user, "on", ">new", "allkeys", "allchannels", "allcommands", "-sort")
+                self.admin.ask("ACL", "SETUSER", self.user, "on", hashed("new"), "allkeys", "allchannels", "allcommands", "-sort")
             finally:
                 self.n2.signal(signal.SIGCONT)
             self.change("SETUSER", "somebody-else")
@@ -126,7 +132,7 @@ class RevocationTest(unittest.TestCase):
         harness.wait_until(lambda: self.n1.put("before", "v", "--bucket", self.user) == 0 and b"before" in (watch.stdout.read() or b""),
                            "the watch to run")
         self.change("DELUSER", self.user)
-        self.change("SETUSER", self.user, "on", ">new", "allkeys", "allcommands")
+        self.change("SETUSER", self.user, "on", hashed("new"), "allkeys", "allcommands")
         self.n1.put("afterwards", "v", "--bucket", self.user)
         self.assertNotEqual(watch.wait(60), 0)
         self.assertNotIn(b"afterwards", watch.stdout.read() or b"")

@@ -58,7 +58,7 @@ class StartStopTest(unittest.TestCase):
             ended = self.run_eddyd("--cluster", "test", "--host", node.address, "--data-dir", node.directory + ".2",
                                    "--peer-port", "7999", free[0], "0", free[1], "0")
             self.assertEqual(ended.returncode, harness.NO_DOOR, ended)
-            for part in ("the %s door" % door, "%s:%d" % (node.address, port), "in use", flag):
+            for part in ("the %s listener" % door, "%s:%d" % (node.address, port), "in use", flag):
                 self.assertIn(part, ended.stderr)
         del cluster
 

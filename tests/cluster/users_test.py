@@ -169,8 +169,9 @@ class UsersTest(unittest.TestCase):
 
     def test_admin_calls_show_only_the_keys_and_hashes_that_the_rules_allow(self):
         root = self.client(self.n1, username="root", password=self.root[1]["EDDY_PASSWORD"])
-        root.execute_command("ACL SETUSER", "watcher", "on", ">w", "allkeys", "+@all", "-@dangerous")
-        root.execute_command("ACL SETUSER", "tenant", "on", ">t", "~cart:*", "~@shop/*", "+@all", "-admin|settings.change")
+        root.execute_command("ACL SETUSER", "watcher", "on", "#" + hashlib.sha256(b"w").hexdigest(), "allkeys", "+@all", "-@dangerous")
+        root.execute_command("ACL SETUSER", "tenant", "on", "#" + hashlib.sha256(b"t").hexdigest(), "~cart:*", "~@shop/*", "+@all",
+                             "-admin|settings.change")
         pipeline = root.pipeline(transaction=False)
         pipeline.set("patient-smith", "ill")
         for _ in range(20000):
@@ -205,43 +206,6 @@ class UsersTest(unittest.TestCase):
         self.assertRegex(made[0]["by"], r"^default at \S+ \(calls itself '.+'\), through n1$")
         self.assertIn("admin call settings.change by root at", self.n1.log())
 
-    def test_failed_logins_reach_the_log_and_a_metric_without_their_passwords(self):
-        def failed():
-            with urllib.request.urlopen("http://%s:%d/metrics" % (self.n2.address, harness.HTTP), timeout=20) as page:
-                return int(re.search(rb"^eddy_logins_failed_total (\d+)", page.read(), re.MULTILINE).group(1))
-        before = failed()
-        with self.n2.resp() as client, self.assertRaises(harness.RespError):
-            client.ask("AUTH", "hunter2-as-a-name", "x")
-        self.curl("/kv/shop/a", "-u", "reader:hunter2")
-        self.ctl(self.n2, "get", "k", environment={"EDDY_USER": "root", "EDDY_PASSWORD": "hunter2"})
-        self.assertGreaterEqual(failed(), before + 3)
-        self.assertRegex(self.n2.log(), r"failed login as user 'reader' from 127\.")
-        self.assertIn("failed login as user 'root'", self.n2.log())
-        self.assertNotIn("hunter2", self.n2.log())
-
-    def test_no_password_reaches_an_error_the_slow_log_or_a_monitor(self):
-        with self.n3.resp() as client, self.n3.resp() as monitor:
-            for each in (client, monitor):
-                each.ask("AUTH", "root", self.root[1]["EDDY_PASSWORD"])
-            monitor.ask("MONITOR")
-            client.ask("CONFIG", "SET", "slowlog-log-slower-than", "0")
-            shown = []
-            for line in ("AUTH a hunter2 x", "AUHT hunter2", "HELLO 2 AUTH nobody hunter2", "CONFIG SET requirepass hunter2",
-                         "CONFIG SET maxmemory 1 masterauth hunter2", "MIGRATE h 1 k 0 1 AUTH2 u hunter2", "ACL SETUSER x <hunter2",
-                         "ACL SETUSER x hunter2", "ACL SETUSER x #hunter2", "ACL SETUSER x (+get >hunter2)", "ALC SETUSER x >hunter2",
-                         "ACL DRYRUN root AUTH hunter2", "COMMAND GETKEYS AUTH hunter2", "AUTH\thunter2"):
-                try:
-                    shown.append(client.ask(*(word.replace("\t", " ") for word in line.split(" "))))
-                except harness.RespError as error:
-                    shown.append(error)
-            shown.append(client.ask("SLOWLOG", "GET", "-1"))
-            client.ask("CONFIG", "SET", "slowlog-log-slower-than", "10000")
-            client.ask("ECHO", "the-end")
-            while "the-end" not in str(shown[-1]):
-                shown.append(monitor.receive())
-        self.assertIn("requirepass", str(shown))
-        self.assertNotIn("hunter2", str(shown))
-
     def test_dropping_the_default_user_does_not_open_the_cluster(self):
         refused = self.as_root(self.n1, "user", "drop", "default")
         self.assertEqual(refused.returncode, USAGE)
@@ -262,6 +226,50 @@ class UsersTest(unittest.TestCase):
             self.n3.stop()
             self.n3.environment = {}
             self.n3.restart()
+
+
+class WrongPasswordsTest(unittest.TestCase):
+    """Each on a node of its own, because wrong passwords make a node put off other logins."""
+
+    def setUp(self):
+        self.node = self.enterContext(Cluster(1)).nodes[0]
+        for name in ("root", "reader"):
+            self.assertEqual(self.node.ctl("user", "set", name, "on", "--new-password").returncode, OK)
+
+    def test_failed_logins_reach_the_log_and_a_metric_without_their_passwords(self):
+        def failed():
+            with urllib.request.urlopen("http://%s:%d/metrics" % (self.node.address, harness.HTTP), timeout=20) as page:
+                return int(re.search(rb"^eddy_logins_failed_total (\d+)", page.read(), re.MULTILINE).group(1))
+        before = failed()
+        with self.node.resp() as client, self.assertRaises(harness.RespError):
+            client.ask("AUTH", "hunter2-as-a-name", "x")
+        subprocess.run(("curl", "-s", "-u", "reader:hunter2", "http://%s:%d/kv/shop/a" % (self.node.address, harness.HTTP)),
+                       capture_output=True, check=True, timeout=60)
+        UsersTest.ctl(self.node, "get", "k", environment={"EDDY_USER": "root", "EDDY_PASSWORD": "hunter2"})
+        self.assertGreaterEqual(failed(), before + 3)
+        self.assertRegex(self.node.log(), r"failed login as user 'reader' from 127\.")
+        self.assertIn("failed login as user 'root'", self.node.log())
+        self.assertNotIn("hunter2", self.node.log())
+
+    def test_no_password_reaches_an_error_the_slow_log_or_a_monitor(self):
+        with self.node.resp() as client, self.node.resp() as monitor:
+            monitor.ask("MONITOR")
+            client.ask("CONFIG", "SET", "slowlog-log-slower-than", "0")
+            shown = []
+            for line in ("AUTH a hunter2 x", "AUHT hunter2", "HELLO 2 AUTH nobody hunter2", "CONFIG SET requirepass hunter2",
+                         "CONFIG SET maxmemory 1 masterauth hunter2", "MIGRATE h 1 k 0 1 AUTH2 u hunter2", "ACL SETUSER x <hunter2",
+                         "ACL SETUSER x hunter2", "ACL SETUSER x #hunter2", "ACL SETUSER x (+get >hunter2)", "ALC SETUSER x >hunter2",
+                         "ACL DRYRUN root AUTH hunter2", "COMMAND GETKEYS AUTH hunter2", "AUTH\thunter2"):
+                try:
+                    shown.append(client.ask(*(word.replace("\t", " ") for word in line.split(" "))))
+                except harness.RespError as error:
+                    shown.append(error)
+            shown.append(client.ask("SLOWLOG", "GET", "-1"))
+            client.ask("ECHO", "the-end")
+            while "the-end" not in str(shown[-1]):
+                shown.append(monitor.receive())
+        self.assertIn("requirepass", str(shown))
+        self.assertNotIn("hunter2", str(shown))
 
 
 class ManyUsersTest(unittest.TestCase):

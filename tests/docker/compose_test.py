@@ -136,7 +136,7 @@ class ComposeTest(unittest.TestCase):
     def repaired(self):
         """Every replica was found equal to the others, now."""
         said = must(*eddyctl_words("repair", "--all", "--wait"), seconds=180)
-        self.assertIn("equal", said)
+        self.assertIn("are in sync", said)
 
     def test_what_is_written_through_one_door_is_read_through_every_other(self):
         self.assertEqual(redis_cli(1, "SET", "shop:cart:7", "two apples"), "OK")

@@ -126,7 +126,8 @@ TEST_F(RespSessionTest, ChangesTheProtocolForTheCommandsThatFollow) {
 TEST_F(RespSessionTest, RefusesAGreetingThatItCannotMeetAndChangesNothing) {
   EXPECT_EQ(Ask({"HELLO", "4"}), "-NOPROTO unsupported protocol version\r\n");
   EXPECT_EQ(Ask({"HELLO", "x"}), "-ERR Protocol version is not an integer or out of range\r\n");
-  EXPECT_THAT(Ask({"HELLO", "3", "AUTH", "user", "secret"}), StartsWith("-ERR there are no users"));
+  EXPECT_THAT(Ask({"HELLO", "3", "AUTH", "user", "secret"}),
+              StartsWith("-ERR this port has no users"));
   EXPECT_EQ(Ask({"HELLO", "3", "SETNAME"}), "-ERR Syntax error in HELLO\r\n");
   EXPECT_THAT(Ask({"HELLO", "3", "SETNAME", "a b"}), StartsWith("-ERR Client names cannot"));
   EXPECT_EQ(Ask({"GET", "none"}), "$-1\r\n");
@@ -456,7 +457,8 @@ TEST_F(RespSessionTest, AnswersConfigGetAsBenchmarksWantIt) {
 
 TEST_F(RespSessionTest, DescribesEveryCommandInTheFormOfRedis) {
   EXPECT_EQ(Ask({"COMMAND", "INFO", "get", "no-such"}),
-            "*2\r\n*10\r\n$3\r\nget\r\n:2\r\n*2\r\n+readonly\r\n+fast\r\n:1\r\n:1\r\n:1\r\n*0\r\n"
+            "*2\r\n*10\r\n$3\r\nget\r\n:2\r\n*2\r\n+readonly\r\n+fast\r\n:1\r\n:1\r\n:1\r\n"
+            "*3\r\n+@read\r\n+@string\r\n+@fast\r\n"
             "*0\r\n*0\r\n*0\r\n$-1\r\n");
   const std::string count = Ask({"COMMAND", "COUNT"});
   EXPECT_EQ("*" + count.substr(1), Ask({"COMMAND"}).substr(0, count.size()));

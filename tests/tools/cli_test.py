@@ -288,7 +288,7 @@ class CommandLineTest(CliTest):
         for words in (["help", "put"], ["put", "--help"]):
             self.assertIn("--context", self.ctl(*words, node=False).decode())
         for words in (["version"], ["--version"]):
-            self.assertRegex(self.ctl(*words, node=False).decode(), r"^eddyctl \d+\.\d+\.\d+ \(native protocol \d+\)\n$")
+            self.assertRegex(self.ctl(*words, node=False).decode(), r"^eddyctl \d+\.\d+\.\d+(\+[0-9a-f]{7,})? \(native protocol \d+\)\n$")
         self.assertIn("protocol", json.loads(self.ctl("version", "--json", node=False)))
 
 
