@@ -155,6 +155,8 @@ class Membership {
   // What another member has staged. True: it lacks something that is staged here.
   bool JoinStage(Context& context, const std::string& encoded);
   bool MayPropose() const;
+  // Whether the orders remove a core of a machine, and keep another of its cores that seems lost.
+  bool LeavesLostCore() const;
   bool DataMoves() const;
   Decided decided() const;
   // Whether every other member of the newest layout is one of these.

@@ -1,10 +1,13 @@
 // How the members decide on the next layout and the next settings, and what each keeps of it on
 // disk.
 #include <algorithm>
+#include <set>
+#include <string_view>
 #include <utility>
 
 #include "base/check.h"
 #include "cluster/membership.h"
+#include "ring/machine.h"
 
 namespace eddy::cluster {
 
@@ -56,10 +59,30 @@ bool Membership::OwesLayout() const {
 
 bool Membership::DataMoves() const { return history_->live().size() > 1 || OwesLayout(); }
 
+// The cores of a lost machine ask to be replaced one by one. A core that is alive acknowledges the
+// newest layout soon, so one that has not is taken for lost.
+bool Membership::LeavesLostCore() const {
+  const ring::Layout& newest = history_->newest();
+  std::set<NodeId> going;
+  std::set<std::string_view> machines;
+  for (const LayoutChange& order : orders_) {
+    const ring::Member* const lost = newest.Find(order.id);
+    if (lost == nullptr || (order.kind != Kind::kRemove && order.kind != Kind::kReplace)) continue;
+    going.insert(lost->id);
+    machines.insert(ring::MachineOf(lost->name));
+  }
+  return std::ranges::any_of(newest.members(), [&](const ring::Member& member) {
+    return machines.contains(ring::MachineOf(member.name)) && !going.contains(member.id) &&
+           history_->ProgressOf(member.id).acked < newest.version();
+  });
+}
+
 // One change at a time, but that what is lost for ever need not be waited for.
 bool Membership::MayPropose() const {
   if (history_->live().size() == 1) return true;
   if (history_->live().size() == LayoutHistory::kLiveMax) return false;
+  // No layout can follow the last one until all its members have caught up.
+  if (history_->live().size() + 1 == LayoutHistory::kLiveMax && LeavesLostCore()) return false;
   // The places on top of a change are for what was lost for ever, without which nothing can end:
   // whoever goes by its own will can wait.
   return std::ranges::any_of(orders_, [this](const LayoutChange& order) {

@@ -52,6 +52,9 @@ TEST(Seeds, ThatBrokeOneOnce) {
   EXPECT_EQ(RunSeed(3'401).violation, "");
   // A layout that was spread over machines was dealt anew when one node took over from another.
   EXPECT_EQ(RunSeed(1'754).violation, "");
+  // The cores of a lost machine took one live layout each, and none was left for the last core.
+  EXPECT_EQ(RunSeed(2'347).violation, "");
+  EXPECT_EQ(RunSeed(2'634).violation, "");
 }
 
 TEST(Seeds, KeepEveryPromiseInClustersOfAnySize) {
