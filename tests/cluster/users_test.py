@@ -193,6 +193,9 @@ class UsersTest(unittest.TestCase):
         for path in ("key.show?bucket=redis&key=cart:1", "siblings.page?bucket=shop", "settings.show", "cluster.doctor"):
             self.assertEqual(self.http(path, "tenant:t")[0], 200, path)
         self.assertEqual(self.http("process.show", "watcher:w")[0], 200)
+        doctor = self.ctl(self.n1, "doctor", environment={"EDDY_USER": "watcher", "EDDY_PASSWORD": "w"})
+        self.assertEqual(doctor.returncode, OK, doctor)
+        self.assertNotIn(b"patient-smith", doctor.stdout)
         with tempfile.TemporaryDirectory() as folder:
             backup = self.ctl(self.n1, "backup", "create", folder + "/b", environment={"EDDY_USER": "tenant", "EDDY_PASSWORD": "t"})
         self.assertIn(b"No permissions to access all keys", backup.stderr + backup.stdout)

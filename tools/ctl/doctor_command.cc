@@ -61,7 +61,8 @@ Result<std::vector<insight::NodeFacts>> Gather(const GlobalOptions& global) {
   auto configs = AskEachJson(global, answering, "config.show", Json::object());
   auto clusters = AskEachJson(global, answering, "cluster.show", Json::object());
   auto keys = AskEachJson(global, answering, "keys.top", Json::object());
-  for (const auto* answers : {&configs, &clusters, &keys}) {
+  // A user for monitoring may not see keys, and gets all other checks.
+  for (const auto* answers : {&configs, &clusters}) {
     if (const auto refusal = RefusalAmong(*answers)) return std::unexpected(*refusal);
   }
   for (size_t i = 0; i < who.size(); ++i) {
