@@ -21,7 +21,8 @@ constexpr std::string_view kSeeds = "EDDY_SEEDS";
 constexpr std::string_view kBucketPrefix = "EDDY_BUCKET_";
 constexpr std::string_view kBucketDefaultsPrefix = "EDDY_BUCKET_DEFAULTS_";
 // Whose names begin like ours: the command line's, and eddyctl's.
-constexpr std::string_view kOthers[] = {kConfigVariable, "EDDY_NODE"};
+constexpr std::string_view kOthers[] = {kConfigVariable, "EDDY_NODE", "EDDY_USER",
+                                        "EDDY_PASSWORD", "EDDY_CA",   "EDDY_CERT"};
 
 std::string Capitals(std::string_view text) {
   std::string capitals(text);

@@ -179,7 +179,8 @@ TEST(Environment, SaysWhatAVariableTakesAndWhatWasFound) {
 TEST(Environment, LeavesAloneWhatIsNotSetOrNotItsOwn) {
   Config config;
   EXPECT_THAT(ErrorsOfEnvironment({"EDDY_CLUSTER=", "EDDY_NODE=127.0.0.2", "EDDYFOO=1", "PATH=/bin",
-                                   "EDDY_CONFIG=eddy.toml"},
+                                   "EDDY_CONFIG=eddy.toml", "EDDY_USER=ann", "EDDY_PASSWORD=x",
+                                   "EDDY_CA=ca.crt", "EDDY_CERT=ann.crt"},
                                   &config),
               IsEmpty());
   EXPECT_EQ(config.cluster, "eddy");
