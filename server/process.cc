@@ -346,6 +346,7 @@ node::BucketTable Process::BucketsNow(const node::BucketTable& before) {
                           "Does it run an older version of Eddy?",
                           users.error().text));
   }
+  if (const auto revoked = authority_.TakeChanges()) ReviewConnections(*revoked);
   auto buckets = BucketsInForce(config_, cluster_->settings(), before, &wrong);
   if (!wrong.empty()) {
     log_->Log(LogLevel::kError,
@@ -359,7 +360,6 @@ node::BucketTable Process::BucketsNow(const node::BucketTable& before) {
 void Process::FollowSettings() {
   if (settings_ == cluster_->settings().version()) return;
   shard_->Follow(BucketsNow(shard_->buckets()));
-  if (const auto revoked = authority_.TakeChanges()) ReviewConnections(*revoked);
   key_watch_.Follow(cluster_->settings());
   resp_clients_.libraries().Follow(cluster_->settings());
   resp_clients_.eventual_databases = EventualDatabases(shard_->buckets());

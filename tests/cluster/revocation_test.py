@@ -161,6 +161,21 @@ class RevocationTest(unittest.TestCase):
             client.ask("ACL", "SETUSER", "default", "nopass")
             self.assertEqual(idle.ask("PING"), b"PONG")
 
+    def test_a_revocation_from_before_a_restart_logs_nobody_out_later(self):
+        with Cluster(1) as cluster:
+            node = cluster.nodes[0]
+            with node.resp() as client:
+                client.ask("ACL", "SETUSER", "root", "on", hashed("root"), "allkeys", "allcommands")
+                client.ask("AUTH", "root", "root")
+                client.ask("ACL", "SETUSER", "default", "off")
+                client.ask("ACL", "SETUSER", "default", "on", "resetpass", hashed("shared"))
+            node.stop()
+            node.restart()
+            with node.resp() as client:
+                client.ask("AUTH", "shared")
+                client.ask("ACL", "SETUSER", "somebody-else")
+                self.assertEqual(client.ask("PING"), b"PONG")
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)
