@@ -93,7 +93,7 @@ void ExamineAccess(Diagnosis* diagnosis, std::string& good) {
         fmt::format("anyone who can reach {} can read and change everything without a login",
                     fmt::join(to_clients, ", ")),
         {"create an administrator with '{}', then log in as admin and run '{}'{}",
-         Command("eddyctl user set admin on allkeys allcommands --new-password"),
+         Command("eddyctl user set admin on allkeys allchannels allcommands --new-password"),
          Command("eddyctl user set default off"), kMeant});
   }
   if (!to_peers.empty()) {

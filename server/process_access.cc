@@ -20,7 +20,8 @@ namespace eddy::server {
 
 namespace {
 
-constexpr std::string_view kFirstUser = "user set admin on allkeys allcommands --new-password";
+constexpr std::string_view kFirstUser =
+    "user set admin on allkeys allchannels allcommands --new-password";
 
 // As a client's address begins ("10.0.0.1:4711", "[fd00::1]:4711").
 std::set<std::string, std::less<>> AddressesOfMachine() {

@@ -273,7 +273,7 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
     return Fail(Code::kInvalidArgument,
                 "nothing was changed: nobody could change the settings any more. First give "
                 "somebody a password and everything: 'eddyctl user set admin on allkeys "
-                "allcommands --new-password'");
+                "allchannels allcommands --new-password'");
   }
   if (Status ok = CheckConsistency(process.buckets, *buckets, unused); !ok) {
     return std::unexpected(ok.error());

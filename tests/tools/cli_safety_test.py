@@ -91,7 +91,7 @@ class RefusalTest(CliTest):
                                              capture_output=True, check=True, timeout=60).stdout)
 
         # Generated passwords, because a node limits how fast it checks chosen ones.
-        cls.admin = set_user("admin on allkeys allcommands --new-password")["password"]
+        cls.admin = set_user("admin on allkeys allchannels allcommands --new-password")["password"]
         cls.reader = set_user("reader on allkeys +get --new-password")["password"]
         set_user("default off")
 
