@@ -33,9 +33,7 @@ else()
   target_link_options(eddy_options INTERFACE -Wl,-z,relro,-z,now)
 endif()
 
-# eddy_library(NAME SOURCES a.cc ... LINKS x y): a folder's library. A header compiles alone: one with a .cc of its
-# own is the first include there (the lint tests check that), and the others get a source file here that includes
-# nothing else.
+# eddy_library(NAME SOURCES a.cc ... LINKS x y): a static library.
 function(eddy_library name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LINKS" ${ARGN})
   add_library(${name} STATIC ${ARG_SOURCES})
@@ -44,26 +42,6 @@ function(eddy_library name)
   # g++ lets a unit grow by 40 % for inlining. Eight sources in one have used that up before a string's move is inlined.
   if(CMAKE_UNITY_BUILD AND name MATCHES "^eddy_(lattice|node|resp|server|storage|types|wire)$")
     target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=150>)
-  endif()
-
-  cmake_path(GET CMAKE_CURRENT_SOURCE_DIR FILENAME folder)
-  if(NOT name STREQUAL "eddy_${folder}")
-    return()
-  endif()
-  file(GLOB_RECURSE headers CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.h)
-  set(header_sources)
-  foreach(header ${headers})
-    string(REGEX REPLACE "\\.h$" ".cc" source ${header})
-    if(NOT EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${source})
-      set(alone ${CMAKE_CURRENT_BINARY_DIR}/header_alone/${source})
-      file(CONFIGURE OUTPUT ${alone} CONTENT "#include \"${folder}/${header}\"\n")
-      list(APPEND header_sources ${alone})
-    endif()
-  endforeach()
-  if(header_sources)
-    add_library(${name}_headers OBJECT ${header_sources})
-    target_link_libraries(${name}_headers PRIVATE ${name})
-    set_target_properties(${name}_headers PROPERTIES UNITY_BUILD OFF)
   endif()
 endfunction()
 

@@ -52,7 +52,6 @@ eddy_library(eddy_server
           admin/admin_buckets.cc admin/admin_history.cc request_history.cc
   LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_tls
         PkgConfig::UV http_parser Threads::Threads fmt::fmt)
-target_include_directories(eddy_server_headers SYSTEM PRIVATE ${LUA_HEADERS})
 target_link_libraries(eddy_server PUBLIC eddy_version)
 
 eddy_program(eddyd SOURCES main.cc
