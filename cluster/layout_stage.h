@@ -1,7 +1,7 @@
 // What people want the cluster to become and have not ordered yet: changes that are staged one by
 // one, looked at together, and committed as one layout, as Riak does it. Every member holds the
 // stage, in memory, and tells the others. It is a set that joins as a lattice does: each change has
-// a dot, those that are there are a record's siblings (lattice/record.h), and what its context
+// a dot, those that are there are a record's siblings (model/record/record.h), and what its context
 // covers and it does not hold was dropped, by whomever, and does not come back. A value, on the
 // node's thread.
 #pragma once
@@ -13,7 +13,7 @@
 
 #include "base/ids.h"
 #include "base/status.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "ring/layout.h"
 #include "ring/layout_change.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "lattice/record.h"
+#include "model/record/record.h"
 
 namespace eddy::insight {
 

@@ -12,7 +12,7 @@
 #include "base/hash.h"
 #include "base/text.h"
 #include "insight/element_differences.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "ring/token.h"
 
 namespace eddy::insight {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/time.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "wire/client_message.h"
 
 namespace eddy::insight {

@@ -8,7 +8,7 @@
 #include <optional>
 
 #include "base/random.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "storage/identity.h"
 
 namespace eddy::node {

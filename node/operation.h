@@ -12,8 +12,8 @@
 
 #include "base/hybrid_clock.h"
 #include "base/time.h"
-#include "lattice/round.h"
-#include "lattice/seen.h"
+#include "model/record/round.h"
+#include "model/record/seen.h"
 #include "node/bucket.h"
 #include "node/counters.h"
 #include "node/effects.h"
@@ -183,7 +183,7 @@ struct Coordination {
   uint64_t done_below = 0;  // as in wire::ClientRequest
   // Of an edit: its client wants the context of what it has made, and not its reply.
   bool shows_context = false;
-  // Likewise: it begins a round (lattice/round.h), as nothing else does that waits with it.
+  // Likewise: it begins a round (model/record/round.h), as nothing else does that waits with it.
   bool new_round = false;
   // What its client has seen of the key, if it is in a session.
   std::optional<lattice::Seen> seen = {};

@@ -64,7 +64,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "lattice/causal_context.h"
+#include "model/record/causal_context.h"
 #include "ring/layout.h"
 #include "sim/plan.h"
 #include "sim/sim_node.h"

@@ -16,7 +16,7 @@
 
 #include "base/random.h"
 #include "base/time.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "node/program.h"
 #include "sim/clock.h"
 #include "sim/plan.h"

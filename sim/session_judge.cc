@@ -5,7 +5,7 @@
 
 #include <fmt/core.h>
 
-#include "lattice/seen.h"
+#include "model/record/seen.h"
 
 namespace eddy::sim {
 

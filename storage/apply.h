@@ -1,6 +1,6 @@
-// What a verb makes of a record: the lattice's operations (lattice/record.h) on records as they are
-// stored, with the bounds that a store puts on them. Values that come into no result are not read.
-// Pure.
+// What a verb makes of a record: the lattice's operations (model/record/record.h) on records as
+// they are stored, with the bounds that a store puts on them. Values that come into no result are
+// not read. Pure.
 #pragma once
 
 #include <cstdint>
@@ -8,8 +8,8 @@
 #include <string_view>
 
 #include "base/status.h"
-#include "lattice/dot.h"
-#include "lattice/record.h"
+#include "model/record/dot.h"
+#include "model/record/record.h"
 #include "storage/store.h"
 
 namespace eddy::storage {

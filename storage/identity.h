@@ -26,7 +26,7 @@
 #include "base/ids.h"
 #include "base/random.h"
 #include "base/status.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "storage/damage.h"
 #include "storage/engine.h"
 #include "storage/hint_ledger.h"

@@ -9,7 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "lattice/sibling_bytes.h"
+#include "model/record/sibling_bytes.h"
 #include "storage/record_patch.h"
 #include "storage/voted.h"
 #include "types/chunks.h"

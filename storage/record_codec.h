@@ -25,10 +25,10 @@
 
 #include "base/hash.h"
 #include "base/status.h"
-#include "lattice/causal_context.h"
-#include "lattice/dot.h"
-#include "lattice/excerpt.h"
-#include "lattice/record.h"
+#include "model/record/causal_context.h"
+#include "model/record/dot.h"
+#include "model/record/excerpt.h"
+#include "model/record/record.h"
 
 namespace eddy::storage {
 

@@ -9,10 +9,10 @@
 // The caller decides when to sync: eddyd's sync thread runs one sync while the next batches are
 // applied, the simulator lets virtual time pass and crashes in between.
 //
-// The store keeps the history rule (lattice/record.h) for what it cannot tell from never having
-// been there: a record that comes into being where none was is remembered only since then, even if
-// the others say that we wrote some of it. So a partition that was dropped and acquired again, and
-// a row that somebody removed by hand, need nobody to notice.
+// The store keeps the history rule (model/record/record.h) for what it cannot tell from never
+// having been there: a record that comes into being where none was is remembered only since then,
+// even if the others say that we wrote some of it. So a partition that was dropped and acquired
+// again, and a row that somebody removed by hand, need nobody to notice.
 #pragma once
 
 #include <array>
@@ -29,7 +29,7 @@
 
 #include "base/hash.h"
 #include "base/status.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "storage/change_log.h"
 #include "storage/damage.h"
 #include "storage/engine.h"

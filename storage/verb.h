@@ -13,8 +13,8 @@
 
 #include "base/hash.h"
 #include "base/status.h"
-#include "lattice/record.h"
-#include "lattice/round.h"
+#include "model/record/record.h"
+#include "model/record/round.h"
 #include "storage/damage.h"
 #include "storage/fetch.h"
 #include "types/elements.h"

@@ -1,6 +1,6 @@
 // A record of a linearizable bucket: what one owner of the key has voted for. Its changes have one
-// order (lattice/round.h), so nothing is merged: of two such records the one of the greater ballot
-// takes the place of the other.
+// order (model/record/round.h), so nothing is merged: of two such records the one of the greater
+// ballot takes the place of the other.
 //
 //   voted = format(1 byte, = 3) accepted promised(round) record
 //   voted = format(1 byte, = 4) accepted promised(round) holder(bytes) held(bytes) record
@@ -22,9 +22,9 @@
 #include "base/ids.h"
 #include "base/status.h"
 #include "base/time.h"
-#include "lattice/causal_context.h"
-#include "lattice/record.h"
-#include "lattice/round.h"
+#include "model/record/causal_context.h"
+#include "model/record/record.h"
+#include "model/record/round.h"
 
 namespace eddy::storage {
 

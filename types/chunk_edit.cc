@@ -37,7 +37,7 @@ std::optional<ChunkEdit> ReadChunkEdit(std::string_view packed) {
 }
 
 // What the author has added to a number so far: his running total goes on, as long as he remembers
-// all of it (lattice/record.h). SIZE_MAX: none.
+// all of it (model/record/record.h). SIZE_MAX: none.
 size_t OwnTotal(const lattice::Record& record, std::string_view field,
                 const lattice::Author& author) {
   const auto own = std::ranges::find_if(record.siblings(), [&](const Sibling& sibling) {

@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "base/time.h"
-#include "lattice/dot.h"
-#include "lattice/excerpt.h"
-#include "lattice/record.h"
+#include "model/record/dot.h"
+#include "model/record/excerpt.h"
+#include "model/record/record.h"
 #include "types/elements.h"
 
 namespace eddy::types {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <string_view>
 
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "types/contents.h"
 
 namespace eddy::types {

@@ -22,8 +22,8 @@
 
 #include "base/limits.h"
 #include "base/status.h"
-#include "lattice/excerpt.h"
-#include "lattice/record.h"
+#include "model/record/excerpt.h"
+#include "model/record/record.h"
 #include "types/chunk_book.h"
 #include "types/chunk_edit.h"
 #include "types/chunks.h"

@@ -21,7 +21,7 @@
 #include <string_view>
 
 #include "base/ids.h"
-#include "lattice/causal_context.h"
+#include "model/record/causal_context.h"
 #include "types/stream_id.h"
 
 namespace eddy::types {

@@ -8,7 +8,7 @@
 
 #include "base/hybrid_clock.h"
 #include "base/time.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "types/elements.h"
 
 namespace eddy::types {

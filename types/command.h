@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "types/elements.h"
 #include "types/score_order.h"
 

@@ -12,8 +12,8 @@
 
 #include "base/hybrid_clock.h"
 #include "base/time.h"
-#include "lattice/excerpt.h"
-#include "lattice/record.h"
+#include "model/record/excerpt.h"
+#include "model/record/record.h"
 #include "types/stream_id.h"
 
 namespace eddy::types {

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "types/elements.h"
 
 namespace eddy::types {

@@ -1,5 +1,5 @@
 // What a record says of a key to those who know types: which type it has, and its elements. Each
-// element is a field of the record (lattice/record.h):
+// element is a field of the record (model/record/record.h):
 //
 //   type         field            value
 //   string       none             bytes, or a number
@@ -31,7 +31,7 @@
 
 #include "base/hybrid_clock.h"
 #include "base/time.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "types/contents.h"
 #include "types/number.h"
 
@@ -52,7 +52,7 @@ struct EditTerms {
   std::chrono::milliseconds ttl{0};  // of what gets no expiry of its own; zero: for ever
   uint64_t random = 0;
   bool last_writer_wins = true;  // and readers are shown no other of several plain values
-  // The number of the round (lattice/round.h) that begins with this change; 0: it begins none.
+  // The number of the round (model/record/round.h) that begins with this change; 0: it begins none.
   uint64_t new_round = 0;
 };
 

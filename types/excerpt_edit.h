@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "lattice/excerpt.h"
+#include "model/record/excerpt.h"
 #include "types/elements.h"
 
 namespace eddy::types {

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/text.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "types/number.h"
 #include "types/run.h"
 

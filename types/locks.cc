@@ -2,12 +2,12 @@
 // (docs/develop/redis.md#locks). The key becomes a string that holds the lock's token and expires
 // by itself, so the commands on strings give it back and extend it: DELIFEQ, SET .. IFEQ.
 //
-// A token is the number of a round (lattice/round.h) that begins with the change that takes the
-// lock, so it is greater than those of all who held the lock before, whatever the clocks say.
+// A token is the number of a round (model/record/round.h) that begins with the change that takes
+// the lock, so it is greater than those of all who held the lock before, whatever the clocks say.
 #include <array>
 #include <string>
 
-#include "lattice/round.h"
+#include "model/record/round.h"
 #include "types/expiry.h"
 #include "types/run.h"
 

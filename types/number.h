@@ -1,6 +1,6 @@
 // Numbers that several nodes add to at once, without one addition being lost: the plain value that
 // somebody has set, and beside it a running total of each node that has added to it
-// (lattice/record.h: Sibling::chain, Mark). What a reader sees is all of it together.
+// (model/record/record.h: Sibling::chain, Mark). What a reader sees is all of it together.
 //
 //   INCR by 3 at A      total of A's chain 5: 3
 //   DEL at B            nothing left, and a mark: chain 5 had come to 3

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "types/chunked_key.h"
 #include "types/edit_series.h"
 #include "types/elements.h"

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 
 namespace eddy::types {
 

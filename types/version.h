@@ -6,8 +6,8 @@
 #include <string>
 
 #include "base/time.h"
-#include "lattice/dot.h"
-#include "lattice/record.h"
+#include "model/record/dot.h"
+#include "model/record/record.h"
 
 namespace eddy::types {
 

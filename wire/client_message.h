@@ -14,8 +14,8 @@
 #include "base/limits.h"
 #include "base/status.h"
 #include "base/time.h"
-#include "lattice/dot.h"
-#include "lattice/record.h"
+#include "model/record/dot.h"
+#include "model/record/record.h"
 
 namespace eddy::wire {
 
@@ -121,8 +121,8 @@ struct ClientRequest {
   // All writes of the same client with a lesser sequence have their answers and are never sent
   // again, so that nobody need remember them.
   uint64_t done_below = 0;
-  // Of a client in a session: what it has seen of the key (lattice/seen.h, encoded). A read shows
-  // no less. Empty: it is in none.
+  // Of a client in a session: what it has seen of the key (model/record/seen.h, encoded). A read
+  // shows no less. Empty: it is in none.
   std::string seen = {};
 
   bool IsWrite() const {

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "base/status.h"
-#include "lattice/causal_context.h"
+#include "model/record/causal_context.h"
 
 namespace eddy::wire {
 

@@ -1,5 +1,5 @@
-// What the expiry of a PutAction can say beside a moment. kNever (lattice/record.h) leaves it to
-// the bucket, whose values may live for a time; kForEver is for a value that is to stay whatever
+// What the expiry of a PutAction can say beside a moment. kNever (model/record/record.h) leaves it
+// to the bucket, whose values may live for a time; kForEver is for a value that is to stay whatever
 // its bucket says. A node that does not know it takes it for the moment that it is, at the end of
 // all time.
 #pragma once
@@ -7,7 +7,7 @@
 #include <chrono>
 
 #include "base/time.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 
 namespace eddy::wire {
 

@@ -14,7 +14,7 @@
 #include "base/limits.h"
 #include "base/status.h"
 #include "base/time.h"
-#include "lattice/round.h"
+#include "model/record/round.h"
 #include "ring/member.h"
 #include "wire/client_message.h"
 

@@ -5,7 +5,7 @@
 #include "base/base64.h"
 #include "base/bytes.h"
 #include "base/hash.h"
-#include "lattice/seen.h"
+#include "model/record/seen.h"
 
 namespace eddy::wire {
 

@@ -12,7 +12,7 @@
 #include "base/check.h"
 #include "bench/micro/coordinator.h"
 #include "cluster/settings.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_parser.h"
 #include "storage/key.h"

@@ -10,7 +10,7 @@
 
 #include "base/random.h"
 #include "base/time.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "types/chunk_book.h"
 #include "types/chunks.h"
 

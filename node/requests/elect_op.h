@@ -1,5 +1,5 @@
 // Opens a key of a linearizable bucket for this node's next changes: sees to it that the node leads
-// the key (lattice/round.h), and learns the last change that a majority knew of.
+// the key (model/record/round.h), and learns the last change that a majority knew of.
 //
 //   Begin ── this store ── led already ───────────────────────────────────────────────▶ opened
 //                 └── promises a new round ── all other owners are asked to as well
@@ -13,8 +13,8 @@
 #include <cstdint>
 #include <string>
 
-#include "lattice/record.h"
-#include "lattice/round.h"
+#include "model/record/record.h"
+#include "model/record/round.h"
 #include "node/operation.h"
 
 namespace eddy::node {

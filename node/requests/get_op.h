@@ -31,7 +31,7 @@
 #include <vector>
 
 #include "base/hash.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "node/operation.h"
 #include "storage/store.h"
 #include "types/elements.h"

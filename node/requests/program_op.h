@@ -19,7 +19,7 @@
 #include <string_view>
 #include <vector>
 
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "node/operation.h"
 #include "node/program.h"
 #include "node/requests/large_key.h"

@@ -216,7 +216,7 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
 
 bool PutOp::OnStoreLate(const storage::StoreResult& result) {
   // The retry is then a new write. To take it for this one would be wrong: what the row says to
-  // have seen may cover the dot of a write that it has refused (lattice/record.h, History).
+  // have seen may cover the dot of a write that it has refused (model/record/record.h, History).
   if (!result.record && !again_) outcome_ = Outcome::kNotDone;
   return true;
 }

@@ -131,7 +131,7 @@ class PutOp {
   std::optional<lattice::Dot> again_;  // the dot of the earlier try
   // Where this node stands: as an owner, or in the first owner's stead. Always the first one's,
   // whoever can be reached: all that a stand-in writes of a key under its own name must be in one
-  // row, or a write to another row would claim to have seen it (lattice/record.h, History).
+  // row, or a write to another row would claim to have seen it (model/record/record.h, History).
   size_t own_place_;
   bool own_stands_in_;
 

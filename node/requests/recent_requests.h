@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "lattice/dot.h"
+#include "model/record/dot.h"
 #include "node/peers.h"
 
 namespace eddy::node {

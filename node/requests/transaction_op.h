@@ -1,6 +1,6 @@
 // A transaction on keys of linearizable buckets, wherever they lie, at its coordinator, which is
-// the first owner of the first key. Each key is a register (lattice/round.h), and so is the record
-// of the transaction, so nothing of it lies at the coordinator alone:
+// the first owner of the first key. Each key is a register (model/record/round.h), and so is the
+// record of the transaction, so nothing of it lies at the coordinator alone:
 //
 //   look at each key, and make the record: pending
 //     │ ▲

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/words.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "node/requests/large_key.h"
 #include "node/upkeep/partition_page.h"
 #include "ring/partition.h"

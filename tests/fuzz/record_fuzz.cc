@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/check.h"
-#include "lattice/excerpt.h"
+#include "model/record/excerpt.h"
 #include "storage/record_codec.h"
 #include "storage/record_patch.h"
 #include "storage/voted.h"

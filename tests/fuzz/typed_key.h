@@ -11,7 +11,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 
 namespace eddy::fuzz {
 

@@ -1,7 +1,7 @@
 // What a client in a session is promised, whoever coordinates: it reads no less than it has seen.
 #include <string>
 
-#include "lattice/seen.h"
+#include "model/record/seen.h"
 #include "tests/node/bench.h"
 
 namespace eddy::node {

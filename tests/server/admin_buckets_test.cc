@@ -10,7 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/base64.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "node/bucket.h"
 #include "ring/token.h"
 #include "server/admin/admin_looks.h"

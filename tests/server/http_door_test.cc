@@ -14,7 +14,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/words.h"
-#include "lattice/seen.h"
+#include "model/record/seen.h"
 #include "ring/token.h"
 #include "server/http/http_admin.h"
 #include "tests/server/fake_front.h"

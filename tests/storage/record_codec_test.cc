@@ -11,7 +11,7 @@
 
 #include "base/bytes.h"
 #include "storage/voted.h"
-#include "tests/lattice/generators.h"
+#include "tests/model/record/generators.h"
 
 namespace eddy::storage {
 namespace {

@@ -11,7 +11,7 @@
 
 #include "base/check.h"
 #include "base/random.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "storage/identity.h"
 #include "storage/key.h"
 #include "storage/memory_engine.h"

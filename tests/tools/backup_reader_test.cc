@@ -13,7 +13,7 @@
 #include "storage/key.h"
 #include "storage/memory_engine.h"
 #include "storage/record_codec.h"
-#include "tests/lattice/generators.h"
+#include "tests/model/record/generators.h"
 
 namespace eddy::tools {
 namespace {

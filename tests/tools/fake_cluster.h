@@ -15,7 +15,7 @@
 
 #include "base/check.h"
 #include "insight/collection_json.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "storage/record_codec.h"
 #include "tools/backup/bucket_settings.h"
 #include "types/collection.h"

@@ -11,7 +11,7 @@
 #include "ring/token.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
-#include "tests/lattice/generators.h"
+#include "tests/model/record/generators.h"
 #include "tools/backup/record_parts.h"
 
 namespace eddy::tools {

@@ -11,7 +11,7 @@
 
 #include "ring/token.h"
 #include "storage/key.h"
-#include "tests/lattice/generators.h"
+#include "tests/model/record/generators.h"
 #include "tests/tools/fake_cluster.h"
 #include "tools/backup/export.h"
 #include "tools/backup/import.h"

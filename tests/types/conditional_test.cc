@@ -7,7 +7,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "lattice/round.h"
+#include "model/record/round.h"
 #include "types/command.h"
 #include "types/reply.h"
 #include "types/version.h"

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "lattice/seen.h"
+#include "model/record/seen.h"
 
 namespace eddy::wire {
 namespace {

@@ -13,7 +13,7 @@
 
 #include "base/ids.h"
 #include "base/status.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "storage/engine.h"
 #include "storage/store.h"
 #include "tools/backup/backup_check.h"

@@ -33,7 +33,7 @@
 
 #include "base/status.h"
 #include "base/time.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "types/collection.h"
 #include "wire/key_list.h"
 

@@ -23,7 +23,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "tools/backup/backup_reader.h"
 #include "tools/backup/bucket_settings.h"
 #include "tools/backup/byte_window.h"

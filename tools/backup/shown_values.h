@@ -6,7 +6,7 @@
 
 #include "base/status.h"
 #include "base/time.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "tools/backup/json_lines.h"
 #include "types/elements.h"
 #include "wire/client_message.h"

@@ -9,8 +9,8 @@
 #include "base/hybrid_clock.h"
 #include "base/status.h"
 #include "base/time.h"
-#include "lattice/causal_context.h"
-#include "lattice/dot.h"
+#include "model/record/causal_context.h"
+#include "model/record/dot.h"
 
 namespace eddy::tools {
 

@@ -15,7 +15,7 @@
 
 #include "base/status.h"
 #include "base/time.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "tools/rdb/input.h"
 #include "tools/rdb/value.h"
 

@@ -1,4 +1,4 @@
-#include "lattice/causal_context.h"
+#include "model/record/causal_context.h"
 
 #include <rapidcheck.h>
 
@@ -11,7 +11,7 @@
 #include <rapidcheck/gtest.h>
 
 #include "base/bytes.h"
-#include "tests/lattice/generators.h"
+#include "tests/model/record/generators.h"
 
 namespace eddy::lattice {
 namespace {

@@ -10,8 +10,8 @@
 #include <string_view>
 
 #include "base/status.h"
-#include "lattice/causal_context.h"
-#include "lattice/record.h"
+#include "model/record/causal_context.h"
+#include "model/record/record.h"
 
 namespace eddy::lattice {
 

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "base/check.h"
-#include "lattice/record.h"
-#include "lattice/sibling_bytes.h"
+#include "model/record/record.h"
+#include "model/record/sibling_bytes.h"
 
 namespace eddy::lattice {
 

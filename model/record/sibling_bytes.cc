@@ -1,4 +1,4 @@
-#include "lattice/sibling_bytes.h"
+#include "model/record/sibling_bytes.h"
 
 namespace eddy::lattice {
 

@@ -1,7 +1,7 @@
 // A join-semilattice: what replicas exchange so that they converge whatever the order, the number
 // and the grouping of messages (Shapiro et al., CRDTs). Join must be commutative, associative and
 // idempotent, and must break ties by a total order. Every type that claims to be one is listed in
-// tests/lattice/laws_test.cc.
+// tests/model/record/laws_test.cc.
 #pragma once
 
 #include <concepts>

@@ -1,4 +1,4 @@
-#include "lattice/dot.h"
+#include "model/record/dot.h"
 
 #include <algorithm>
 #include <charconv>

@@ -11,7 +11,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "lattice/record.h"
+#include "model/record/record.h"
 #include "tests/storage/replica.h"
 
 namespace eddy::lattice {

@@ -1,11 +1,11 @@
-#include "lattice/seen.h"
+#include "model/record/seen.h"
 
 #include <rapidcheck.h>
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
-#include "tests/lattice/generators.h"
+#include "tests/model/record/generators.h"
 
 namespace eddy::lattice {
 namespace {

@@ -1,4 +1,4 @@
-#include "lattice/record.h"
+#include "model/record/record.h"
 
 #include <algorithm>
 #include <tuple>

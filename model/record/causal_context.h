@@ -15,7 +15,7 @@
 
 #include "base/bytes.h"
 #include "base/status.h"
-#include "lattice/dot.h"
+#include "model/record/dot.h"
 
 namespace eddy::lattice {
 

@@ -8,11 +8,11 @@
 #include <rapidcheck/gtest.h>
 
 #include "gossip/member.h"
-#include "lattice/causal_context.h"
-#include "lattice/lattice.h"
-#include "lattice/record.h"
+#include "model/record/causal_context.h"
+#include "model/record/lattice.h"
+#include "model/record/record.h"
 #include "tests/gossip/members.h"
-#include "tests/lattice/generators.h"
+#include "tests/model/record/generators.h"
 
 // Of one member, as all are that are joined. Few values, so that two states often share an
 // incarnation, a liveness or an address; and now and then the empty one.

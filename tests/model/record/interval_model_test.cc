@@ -15,7 +15,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 
 namespace eddy::lattice {
 namespace {

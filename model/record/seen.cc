@@ -1,4 +1,4 @@
-#include "lattice/seen.h"
+#include "model/record/seen.h"
 
 #include <algorithm>
 #include <cstdint>

@@ -14,8 +14,8 @@
 
 #include <fmt/core.h>
 
-#include "lattice/causal_context.h"
-#include "lattice/record.h"
+#include "model/record/causal_context.h"
+#include "model/record/record.h"
 
 namespace eddy::lattice {
 

@@ -1,4 +1,4 @@
-#include "lattice/excerpt.h"
+#include "model/record/excerpt.h"
 
 #include <algorithm>
 #include <cstring>

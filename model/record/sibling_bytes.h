@@ -9,7 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "lattice/record.h"
+#include "model/record/record.h"
 
 namespace eddy::lattice {
 

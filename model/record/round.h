@@ -7,7 +7,7 @@
 #include <compare>
 #include <cstdint>
 
-#include "lattice/dot.h"
+#include "model/record/dot.h"
 
 namespace eddy::lattice {
 

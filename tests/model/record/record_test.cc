@@ -1,4 +1,4 @@
-#include "lattice/record.h"
+#include "model/record/record.h"
 
 #include <string>
 #include <vector>
@@ -6,7 +6,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tests/lattice/generators.h"
+#include "tests/model/record/generators.h"
 
 namespace eddy::lattice {
 namespace {

@@ -1,4 +1,4 @@
-#include "lattice/causal_context.h"
+#include "model/record/causal_context.h"
 
 #include <algorithm>
 #include <limits>
