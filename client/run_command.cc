@@ -3,8 +3,8 @@
 
 #include "base/words.h"
 #include "client/client.h"
-#include "types/command.h"
-#include "types/reply.h"
+#include "model/types/command.h"
+#include "model/types/reply.h"
 
 namespace eddy::client {
 

@@ -1,7 +1,7 @@
 #include "client/transaction.h"
 
 #include "base/words.h"
-#include "types/reply.h"
+#include "model/types/reply.h"
 
 namespace eddy::client {
 

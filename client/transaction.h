@@ -25,7 +25,7 @@
 
 #include "base/status.h"
 #include "client/client.h"
-#include "types/key_steps.h"
+#include "model/types/key_steps.h"
 
 namespace eddy::client {
 

@@ -8,7 +8,7 @@
 
 #include "base/base64.h"
 #include "base/text.h"
-#include "types/number.h"
+#include "model/types/number.h"
 
 namespace eddy::insight {
 

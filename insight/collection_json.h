@@ -3,7 +3,7 @@
 //   hash         {"apples":"2","pears":"1"}
 //   set, list    ["apples","pears"]
 //   sorted set   [["ann",5],["bob",7.5],["cleo","inf"]]
-//   stream       [[part,value], ...], as types/stream.h keeps it
+//   stream       [[part,value], ...], as model/types/stream.h keeps it
 //
 // Bytes that are no text stand as {"base64":"/wE="}. Where the name of a field is none, the hash is
 // a list of [name, value], as it always is in an export. Pure functions.
@@ -14,7 +14,7 @@
 
 #include <nlohmann/json_fwd.hpp>
 
-#include "types/collection.h"
+#include "model/types/collection.h"
 
 namespace eddy::insight {
 

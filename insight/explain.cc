@@ -50,7 +50,7 @@ std::optional<lattice::Record> ElementsIn(const Json& record) {
 std::vector<std::string> ElementSentences(const std::vector<NodeOfKey>& nodes,
                                           const std::set<std::string>& owners) {
   std::vector<CopyOfElements> copies;
-  // Of the fields that are no elements (types/elements.h).
+  // Of the fields that are no elements (model/types/elements.h).
   const auto field = [](std::string_view name) { return fmt::format("{:016x}", Hash64(name)); };
   std::map<std::string, std::string> names = {{field(""), "the number"},
                                               {field("e"), "its expiry"}};

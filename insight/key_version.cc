@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "types/version.h"
+#include "model/types/version.h"
 
 namespace eddy::insight {
 

@@ -1,5 +1,5 @@
-// The version of a key (types/version.h) that a reader was shown, for whoever makes a write depend
-// on it. Pure.
+// The version of a key (model/types/version.h) that a reader was shown, for whoever makes a write
+// depend on it. Pure.
 #pragma once
 
 #include <string>

@@ -11,7 +11,7 @@
 #include "base/limits.h"
 #include "base/text.h"
 #include "insight/collection_json.h"
-#include "types/reply.h"
+#include "model/types/reply.h"
 
 namespace eddy::insight {
 

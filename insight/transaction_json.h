@@ -8,7 +8,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include "base/status.h"
-#include "types/key_steps.h"
+#include "model/types/key_steps.h"
 #include "wire/client_message.h"
 
 namespace eddy::insight {

@@ -254,7 +254,7 @@ class Node::Core {
   void CoordinateTransaction(OpContext& context, Coordination&& coordination,
                              std::vector<Origin> origins, std::string program,
                              const std::vector<std::string>& keys, bool across_buckets);
-  // `words`: see types/key_steps.h.
+  // `words`: see model/types/key_steps.h.
   void CoordinateSteps(OpContext& context, Coordination&& coordination, std::string&& words);
   // A program in a linearizable bucket needs these as well.
   void MakeTransaction(OpContext& context, uint64_t program, const std::vector<std::string>& more);

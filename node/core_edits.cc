@@ -7,14 +7,14 @@
 
 #include "base/text.h"
 #include "base/words.h"
+#include "model/types/chunks/chunk_edit.h"
+#include "model/types/chunks/chunked_key.h"
+#include "model/types/command.h"
+#include "model/types/key_steps.h"
+#include "model/types/number.h"
 #include "node/core.h"
 #include "storage/intent.h"
 #include "storage/key.h"
-#include "types/chunk_edit.h"
-#include "types/chunked_key.h"
-#include "types/command.h"
-#include "types/key_steps.h"
-#include "types/number.h"
 #include "wire/expiry.h"
 
 namespace eddy::node {

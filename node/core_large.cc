@@ -1,5 +1,5 @@
-// Large collections, which lie in several records (types/chunks.h): how the commands on one come to
-// the records that they need, and what they change to all of them.
+// Large collections, which lie in several records (model/types/chunks/chunks.h): how the commands
+// on one come to the records that they need, and what they change to all of them.
 //
 //   read of the key ── it is large ──▶ its queue ── all commands that wait run as one operation ──▶
 //     chunks that are lacking: read ──▶ chunks of what has ended: emptied ──▶ all others written
@@ -12,10 +12,10 @@
 
 #include "base/check.h"
 #include "base/words.h"
+#include "model/types/command.h"
 #include "node/core.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
-#include "types/command.h"
 #include "wire/context_token.h"
 
 namespace eddy::node {

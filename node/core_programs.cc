@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "base/words.h"
+#include "model/types/command.h"
+#include "model/types/overlay.h"
 #include "node/core.h"
 #include "storage/record_codec.h"
-#include "types/command.h"
-#include "types/overlay.h"
 
 namespace eddy::node {
 

@@ -8,15 +8,15 @@
 #include <fmt/core.h>
 
 #include "base/words.h"
+#include "model/types/command.h"
+#include "model/types/key_steps.h"
+#include "model/types/overlay.h"
+#include "model/types/reply.h"
 #include "node/core.h"
 #include "ring/token.h"
 #include "storage/intent.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
-#include "types/command.h"
-#include "types/key_steps.h"
-#include "types/overlay.h"
-#include "types/reply.h"
 
 namespace eddy::node {
 

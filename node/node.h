@@ -25,6 +25,7 @@
 #include "base/table_size.h"
 #include "base/time.h"
 #include "cluster/view.h"
+#include "model/types/chunks/chunks.h"
 #include "node/bucket.h"
 #include "node/effects.h"
 #include "node/hint_book.h"
@@ -35,7 +36,6 @@
 #include "ring/member.h"
 #include "storage/identity.h"
 #include "storage/store.h"
-#include "types/chunks.h"
 #include "wire/hello.h"
 
 namespace eddy::node {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/time.h"
-#include "types/overlay.h"
+#include "model/types/overlay.h"
 #include "wire/peer_message.h"
 
 namespace eddy::node {

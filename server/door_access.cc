@@ -10,6 +10,8 @@
 #include "base/base64.h"
 #include "base/text.h"
 #include "base/words.h"
+#include "model/types/command.h"
+#include "model/types/key_steps.h"
 #include "node/bucket.h"
 #include "server/admin/admin_calls.h"
 #include "server/admin/admin_table.h"
@@ -17,8 +19,6 @@
 #include "server/changes/change_question.h"
 #include "server/json_input.h"
 #include "server/resp/resp_access.h"
-#include "types/command.h"
-#include "types/key_steps.h"
 
 namespace eddy::server {
 

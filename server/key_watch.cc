@@ -8,8 +8,8 @@
 
 #include "base/text.h"
 #include "base/words.h"
+#include "model/types/reply.h"
 #include "node/program.h"
-#include "types/reply.h"
 
 namespace eddy::server {
 

@@ -17,10 +17,10 @@
 #include "base/random.h"
 #include "base/time.h"
 #include "model/record/record.h"
+#include "model/types/contents.h"
 #include "node/program.h"
 #include "sim/clock.h"
 #include "sim/plan.h"
-#include "types/contents.h"
 #include "wire/client_message.h"
 #include "wire/peer_message.h"
 

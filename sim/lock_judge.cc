@@ -5,9 +5,9 @@
 #include <fmt/core.h>
 
 #include "base/words.h"
+#include "model/types/reply.h"
 #include "ring/token.h"
 #include "storage/key.h"
-#include "types/reply.h"
 
 namespace eddy::sim {
 

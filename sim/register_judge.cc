@@ -6,12 +6,12 @@
 #include <fmt/core.h>
 
 #include "base/words.h"
+#include "model/types/command.h"
+#include "model/types/number.h"
+#include "model/types/reply.h"
 #include "ring/token.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
-#include "types/command.h"
-#include "types/number.h"
-#include "types/reply.h"
 
 namespace eddy::sim {
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/words.h"
+#include "model/types/chunks/chunk_edit.h"
 #include "node/operation.h"
 #include "sim/edit_judge.h"
 #include "sim/queue_judge.h"
@@ -15,7 +16,6 @@
 #include "storage/record_codec.h"
 #include "storage/record_patch.h"
 #include "storage/voted.h"
-#include "types/chunk_edit.h"
 
 namespace eddy::sim {
 

@@ -9,14 +9,14 @@
 #include <fmt/core.h>
 
 #include "base/words.h"
+#include "model/types/command.h"
+#include "model/types/number.h"
+#include "model/types/reply.h"
 #include "ring/token.h"
 #include "sim/register_judge.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/voted.h"
-#include "types/command.h"
-#include "types/number.h"
-#include "types/reply.h"
 
 namespace eddy::sim {
 

@@ -9,14 +9,14 @@
 #include "base/bytes.h"
 #include "base/limits.h"
 #include "base/words.h"
+#include "model/types/command.h"
+#include "model/types/excerpt_edit.h"
+#include "model/types/reply.h"
 #include "storage/intent.h"
 #include "storage/outcomes.h"
 #include "storage/record_codec.h"
 #include "storage/record_patch.h"
 #include "storage/voted.h"
-#include "types/command.h"
-#include "types/excerpt_edit.h"
-#include "types/reply.h"
 
 namespace eddy::storage {
 

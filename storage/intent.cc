@@ -7,8 +7,8 @@
 
 #include "base/hash.h"
 #include "base/words.h"
+#include "model/types/command.h"
 #include "storage/voted.h"
-#include "types/command.h"
 
 namespace eddy::storage {
 

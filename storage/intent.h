@@ -37,7 +37,7 @@ std::string PackSettle(const SettleWords& settle);
 std::optional<HoldWords> HoldIn(std::span<const std::string_view> words);
 std::optional<SettleWords> SettleIn(std::span<const std::string_view> words);
 
-// How many fresh dots the edit takes at most: see types/command.h.
+// How many fresh dots the edit takes at most: see model/types/command.h.
 uint64_t DotsForEdit(std::span<const std::string_view> words);
 
 // Another one after each change of the key, whatever its votes and holders. `record`: encoded.

@@ -6,8 +6,8 @@
 // Byte order is token order, so a partition, a Merkle segment and a transfer are each one
 // contiguous range. The same bytes name the key in every message between nodes.
 //
-// A large collection has records of its own beside the key's: chunks (types/chunks.h). They follow
-// the key's own record. Whoever lists keys leaves them out; to all else they are keys.
+// A large collection has records of its own beside the key's: chunks (model/types/chunks/chunks.h).
+// They follow the key's own record. Whoever lists keys leaves them out; to all else they are keys.
 #pragma once
 
 #include <cstddef>

@@ -10,9 +10,9 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "model/record/sibling_bytes.h"
+#include "model/types/chunks/chunks.h"
 #include "storage/record_patch.h"
 #include "storage/voted.h"
-#include "types/chunks.h"
 
 namespace eddy::storage {
 

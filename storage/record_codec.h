@@ -11,7 +11,7 @@
 //   record   = format(1 byte, = 2) context sibling-count(varint) (sibling field(bytes)
 //              chain(varint))* mark-count(varint) mark*          where it has fields or numbers
 //   record   = format(1 byte, = 5) as format 2           where the key has had chunks: its context
-//              counts their levels (types/chunks.h)
+//              counts their levels (model/types/chunks/chunks.h)
 //   mark     = field(bytes) actor(id) counter(varint) chain(varint) total(bytes)
 //   record   = voted                                             (storage/voted.h)
 //   stored   = record remembered-since(u64) checksum
@@ -60,7 +60,7 @@ bool HasFields(std::string_view encoded);
 uint32_t FormatNeeded(std::string_view encoded);
 // Of a record that is sound.
 size_t SiblingsIn(std::string_view encoded);
-// Whether the key has, or has had, records beside this one (types/chunks.h).
+// Whether the key has, or has had, records beside this one (model/types/chunks/chunks.h).
 bool HasChunks(std::string_view encoded);
 
 // What two replicas compare instead of sending values.

@@ -9,13 +9,13 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/words.h"
+#include "model/types/chunks/chunks.h"
 #include "storage/apply.h"
 #include "storage/hint_key.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/scan.h"
 #include "storage/voted.h"
-#include "types/chunks.h"
 
 namespace eddy::storage {
 

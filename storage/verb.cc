@@ -2,10 +2,10 @@
 
 #include "base/bytes.h"
 #include "base/words.h"
+#include "model/types/command.h"
 #include "storage/hint_key.h"
 #include "storage/record_codec.h"
 #include "storage/record_patch.h"
-#include "types/command.h"
 
 namespace eddy::storage {
 

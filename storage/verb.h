@@ -15,9 +15,9 @@
 #include "base/status.h"
 #include "model/record/record.h"
 #include "model/record/round.h"
+#include "model/types/elements.h"
 #include "storage/damage.h"
 #include "storage/fetch.h"
-#include "types/elements.h"
 
 namespace eddy::storage {
 
@@ -78,8 +78,8 @@ struct DeleteVerb {
   std::optional<lattice::CausalContext> seen;  // nullopt: all that this replica holds
 };
 
-// A command on the key that is coordinated here (types/command.h): its reply and what it makes of
-// the record, in one step. Results as for PutVerb; the reply is in the first one.
+// A command on the key that is coordinated here (model/types/command.h): its reply and what it
+// makes of the record, in one step. Results as for PutVerb; the reply is in the first one.
 struct EditVerb {
   std::string words;                // packed (base/words.h)
   std::vector<std::string> others;  // what other replicas hold of the key, joined first
@@ -224,7 +224,7 @@ struct StoreResult {
   uint32_t siblings = 0;
   // Of a join: it has changed a chunk of a collection, and `reply` is its key.
   bool chunk_changed = false;
-  // Of an edit, with its record: what the command answers (types/reply.h).
+  // Of an edit, with its record: what the command answers (model/types/reply.h).
   std::string reply = {};
   // Likewise: the record as a patch of what was stored (storage/record_patch.h); empty: none.
   std::string patch = {};

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "model/types/elements.h"
 #include "storage/record_codec.h"
-#include "types/elements.h"
 
 namespace eddy::storage {
 

@@ -40,10 +40,10 @@ struct GetAction {
   bool values = true;
   // This sibling alone, and the context of having seen just that; nothing, if it is gone.
   std::optional<lattice::Dot> only = {};
-  // Not empty: a command that looks at the key (types/command.h), packed (base/words.h). The reply
-  // holds what it answers, and no siblings.
+  // Not empty: a command that looks at the key (model/types/command.h), packed (base/words.h). The
+  // reply holds what it answers, and no siblings.
   std::string words = {};
-  // Where the siblings are parts of one value (types/collection.h), the reply's result is the
+  // Where the siblings are parts of one value (model/types/collection.h), the reply's result is the
   // record as well, encoded (storage/record_codec.h), unless `values` is false. A collection then
   // shows as one sibling without its value, and is an error otherwise.
   bool record = false;
@@ -69,9 +69,9 @@ struct DeleteAction {
   friend bool operator==(const DeleteAction&, const DeleteAction&) = default;
 };
 
-// A command that changes the key by what it holds (types/command.h), packed (base/words.h). It has
-// seen all that was acknowledged before it. Sent again with the same request id, it is not run
-// twice: see ClientRequest::sent_ago.
+// A command that changes the key by what it holds (model/types/command.h), packed (base/words.h).
+// It has seen all that was acknowledged before it. Sent again with the same request id, it is not
+// run twice: see ClientRequest::sent_ago.
 struct EditAction {
   std::string words;
 
@@ -173,7 +173,8 @@ struct ClientReply {
   std::string context;
   // Of a get: the siblings, in dot order; none: absent or deleted. Of a put and a delete: empty.
   std::vector<ShownSibling> siblings;
-  // What a command answers (types/reply.h): errors of its own too. Or the record, if asked for.
+  // What a command answers (model/types/reply.h): errors of its own too. Or the record, if asked
+  // for.
   std::string result = {};
   Waiting waiting = Waiting::kNo;
   // Of a client in a session: what it has seen of the key now. Empty: no more than before.

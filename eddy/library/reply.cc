@@ -6,8 +6,8 @@
 #include <tuple>
 #include <utility>
 
-#include "types/reply.h"
-#include "types/version.h"
+#include "model/types/reply.h"
+#include "model/types/version.h"
 #include "wire/expiry.h"
 
 namespace eddy::library {

@@ -35,7 +35,8 @@ namespace eddy::library {
 std::unique_ptr<eddy_reply> MakeReply(wire::ClientReply reply);
 // Of a command: what Redis would call an error of the command is kInvalidArgument.
 std::unique_ptr<eddy_reply> MakeCommandReply(wire::ClientReply reply);
-// Of a write that was to be done for one version of the key alone (types/conditional.cc).
+// Of a write that was to be done for one version of the key alone
+// (model/types/commands/conditional.cc).
 std::unique_ptr<eddy_reply> MakeConditionalReply(wire::ClientReply reply);
 std::unique_ptr<eddy_reply> MakeReply(Error error);
 // For a program, which frees them: without values, and with these.

@@ -3,11 +3,11 @@
 // vector sets of Almeida, Baquero et al., with intervals). A record with a context and no siblings
 // is the tombstone of a deleted key.
 //
-// A key may have fields: the elements of a hash, a set or a list (types/elements.h). Each sibling
-// is of one; those of different fields do not replace each other unless a write says so. And a
-// field may be a number that several nodes add to: then a sibling is what one of them has added so
-// far, and a mark says how much of that somebody had seen who set or deleted the number
-// (types/number.h).
+// A key may have fields: the elements of a hash, a set or a list (model/types/elements.h). Each
+// sibling is of one; those of different fields do not replace each other unless a write says so.
+// And a field may be a number that several nodes add to: then a sibling is what one of them has
+// added so far, and a mark says how much of that somebody had seen who set or deleted the number
+// (model/types/number.h).
 //
 // Invariants: siblings are sorted by dot, their dots are distinct, and the context covers each of
 // them and of the marks.

@@ -14,7 +14,7 @@ namespace eddy::lattice {
 // Belongs to one proposer for ever, since a dot does.
 struct Round {
   // Numbers are multiples of this, so that one divided by it is a whole number that every language
-  // has: what a lock gives out (types/locks.cc).
+  // has: what a lock gives out (model/types/commands/locks.cc).
   static constexpr uint64_t kStep = 1 << 12;
 
   uint64_t number = 0;  // a time (base/hybrid_clock.h), or more than what was refused; 0: none

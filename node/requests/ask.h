@@ -31,7 +31,7 @@ inline constexpr std::string_view kAtOnce = "NOW";
 
 wire::ClientRequest EditOf(std::string_view bucket, std::string_view key, std::string words);
 wire::ClientRequest LookAt(std::string_view bucket, std::string_view key, bool at_once);
-// Of the record of a transaction (types/verdicts.cc), by its name.
+// Of the record of a transaction (model/types/verdicts.cc), by its name.
 wire::ClientRequest EditOfRecord(std::string_view record, std::string_view command,
                                  std::string_view argument = {});
 

@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "types/chunked_key.h"
+#include "model/types/chunks/chunked_key.h"
 
 namespace eddy::node {
 

@@ -1,5 +1,5 @@
-// The books (types/chunk_book.h) that this node keeps of large collections whose commands it runs:
-// those used last, up to a number of bytes. Part of the node, on its thread.
+// The books (model/types/chunks/chunk_book.h) that this node keeps of large collections whose
+// commands it runs: those used last, up to a number of bytes. Part of the node, on its thread.
 #pragma once
 
 #include <cstddef>
@@ -11,8 +11,8 @@
 #include "base/random.h"
 #include "base/time.h"
 #include "model/record/record.h"
-#include "types/chunk_book.h"
-#include "types/chunks.h"
+#include "model/types/chunks/chunk_book.h"
+#include "model/types/chunks/chunks.h"
 
 namespace eddy::node {
 

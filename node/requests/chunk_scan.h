@@ -1,6 +1,7 @@
-// A page of the chunks of one large collection (types/chunks.h), as a quorum of its owners holds
-// them: this node brings its own records, the others say with digests whether they hold the same.
-// What differs has to be read by itself. Only owners are asked, and not who stands in for them.
+// A page of the chunks of one large collection (model/types/chunks/chunks.h), as a quorum of its
+// owners holds them: this node brings its own records, the others say with digests whether they
+// hold the same. What differs has to be read by itself. Only owners are asked, and not who stands
+// in for them.
 #pragma once
 
 #include <cstdint>

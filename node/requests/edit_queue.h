@@ -1,10 +1,10 @@
-// Commands that depend on what a key holds (types/command.h) run at its first owner that can be
-// reached, one after the other. Each must find what was acknowledged before it, by whomever, so the
-// key is first read from a quorum. One read serves all edits that had come when it left the node.
-// Those that come while it is under way wait for the next one; or the others are asked for their
-// digests again at once, and if that check finds what the read has found, the read serves them too.
-// A program on several keys (node/requests/program_op.h) waits in the queue of each, in the same
-// order everywhere. Part of the node, on its thread.
+// Commands that depend on what a key holds (model/types/command.h) run at its first owner that can
+// be reached, one after the other. Each must find what was acknowledged before it, by whomever, so
+// the key is first read from a quorum. One read serves all edits that had come when it left the
+// node. Those that come while it is under way wait for the next one; or the others are asked for
+// their digests again at once, and if that check finds what the read has found, the read serves
+// them too. A program on several keys (node/requests/program_op.h) waits in the queue of each, in
+// the same order everywhere. Part of the node, on its thread.
 #pragma once
 
 #include <cstddef>

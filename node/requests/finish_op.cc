@@ -3,11 +3,11 @@
 #include <utility>
 
 #include "base/words.h"
+#include "model/types/reply.h"
+#include "model/types/verdict.h"
 #include "node/bucket.h"
 #include "storage/intent.h"
 #include "storage/key.h"
-#include "types/reply.h"
-#include "types/verdict.h"
 
 namespace eddy::node {
 

@@ -5,15 +5,15 @@
 #include <fmt/core.h>
 
 #include "base/words.h"
+#include "model/types/collection.h"
+#include "model/types/command.h"
+#include "model/types/reply.h"
 #include "node/requests/ask.h"
 #include "node/requests/get_op.h"
 #include "node/requests/large_key.h"
 #include "storage/intent.h"
 #include "storage/record_codec.h"
 #include "storage/voted.h"
-#include "types/collection.h"
-#include "types/command.h"
-#include "types/reply.h"
 #include "wire/context_token.h"
 
 namespace eddy::node {

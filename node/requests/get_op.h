@@ -32,9 +32,9 @@
 
 #include "base/hash.h"
 #include "model/record/record.h"
+#include "model/types/elements.h"
 #include "node/operation.h"
 #include "storage/store.h"
-#include "types/elements.h"
 
 namespace eddy::node {
 

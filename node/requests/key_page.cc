@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "model/types/reply.h"
 #include "storage/hash_tree.h"
 #include "storage/key.h"
-#include "types/reply.h"
 
 namespace eddy::node {
 

@@ -1,5 +1,6 @@
-// A collection that lies in several records (types/chunks.h), as an operation has it before it:
-// what was read of it so far, and what its commands make of that (types/chunked_key.h).
+// A collection that lies in several records (model/types/chunks/chunks.h), as an operation has it
+// before it: what was read of it so far, and what its commands make of that
+// (model/types/chunks/chunked_key.h).
 #pragma once
 
 #include <cstdint>
@@ -9,10 +10,10 @@
 #include <string>
 #include <string_view>
 
+#include "model/types/chunks/chunked_key.h"
 #include "node/operation.h"
 #include "node/requests/chunk_scan.h"
 #include "node/requests/edit_queue.h"
-#include "types/chunked_key.h"
 #include "wire/client_message.h"
 
 namespace eddy::node {

@@ -7,11 +7,11 @@
 
 #include "base/limits.h"
 #include "base/words.h"
+#include "model/types/reply.h"
 #include "node/requests/finish_op.h"
 #include "ring/token.h"
 #include "storage/intent.h"
 #include "storage/key.h"
-#include "types/reply.h"
 
 namespace eddy::node {
 

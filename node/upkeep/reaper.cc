@@ -5,14 +5,14 @@
 
 #include "base/words.h"
 #include "model/record/record.h"
+#include "model/types/chunks/chunked_key.h"
+#include "model/types/elements.h"
 #include "node/requests/large_key.h"
 #include "node/upkeep/partition_page.h"
 #include "ring/partition.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/voted.h"
-#include "types/chunked_key.h"
-#include "types/elements.h"
 
 namespace eddy::node {
 

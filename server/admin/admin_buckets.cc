@@ -13,12 +13,12 @@
 #include <fmt/core.h>
 
 #include "base/base64.h"
+#include "model/types/elements.h"
 #include "node/bucket.h"
 #include "ring/partition.h"
 #include "server/admin/admin_looks.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
-#include "types/elements.h"
 
 namespace eddy::server {
 
@@ -130,7 +130,8 @@ class BucketCounter {
   void Count(const storage::RecordKey& key, const lattice::Record& record) {
     const types::Elements elements(record, now_);
     const auto ends_key = [&](const lattice::Sibling& each) {
-      return each.field == "e" && each.ExpiredAt(now_);  // the key's expiry (types/elements.h)
+      return each.field == "e" &&
+             each.ExpiredAt(now_);  // the key's expiry (model/types/elements.h)
     };
     if (!key.IsChunk() && elements.type() == types::Type::kNone &&
         std::ranges::any_of(record.siblings(), ends_key)) {

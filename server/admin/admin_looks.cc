@@ -13,6 +13,8 @@
 #include "base/hash.h"
 #include "base/limits.h"
 #include "insight/collection_json.h"
+#include "model/types/collection.h"
+#include "model/types/elements.h"
 #include "ring/token.h"
 #include "server/admin/admin_buckets.h"
 #include "server/admin/admin_calls.h"
@@ -20,8 +22,6 @@
 #include "storage/hint_key.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
-#include "types/collection.h"
-#include "types/elements.h"
 
 namespace eddy::server {
 

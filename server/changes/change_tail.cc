@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "types/reply.h"
+#include "model/types/reply.h"
 
 namespace eddy::server {
 

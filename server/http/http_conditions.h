@@ -1,6 +1,7 @@
 // If-Match and If-None-Match (RFC 9110, 13.1): whether a request is done depends on which version
-// of the value is there (types/version.h), which an ETag names. Of a read the door judges; a write
-// goes to the key's first owner with its conditions, as types/conditional.cc has them. Pure.
+// of the value is there (model/types/version.h), which an ETag names. Of a read the door judges; a
+// write goes to the key's first owner with its conditions, as model/types/commands/conditional.cc
+// has them. Pure.
 #pragma once
 
 #include <optional>

@@ -8,10 +8,10 @@
 #include <nlohmann/json.hpp>
 
 #include "base/text.h"
+#include "model/types/reply.h"
 #include "ring/token.h"
 #include "server/http/http_json.h"
 #include "server/http/http_kv.h"
-#include "types/reply.h"
 
 namespace eddy::server {
 

@@ -15,12 +15,12 @@
 #include "base/words.h"
 #include "insight/collection_json.h"
 #include "insight/key_version.h"
+#include "model/types/collection.h"
+#include "model/types/elements.h"
+#include "model/types/reply.h"
 #include "server/http/http_changes.h"
 #include "server/http/http_json.h"
 #include "storage/record_codec.h"
-#include "types/collection.h"
-#include "types/elements.h"
-#include "types/reply.h"
 #include "wire/context_token.h"
 
 namespace eddy::server {
@@ -347,7 +347,7 @@ HttpReply NotAsWanted(std::string_view version) {
   return refusal;
 }
 
-// To a write with conditions (types/conditional.cc).
+// To a write with conditions (model/types/commands/conditional.cc).
 HttpReply ConditionalReply(const wire::ClientReply& reply) {
   const auto said = types::ReplyReader(reply.result).Next();
   if (!said || said->kind == types::ReplyKind::kError) {

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
+#include "model/types/key_steps.h"
 #include "server/http/http_message.h"
-#include "types/key_steps.h"
 #include "wire/client_message.h"
 
 namespace eddy::server {

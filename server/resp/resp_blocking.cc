@@ -9,13 +9,13 @@
 #include <vector>
 
 #include "base/words.h"
+#include "model/types/reply.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_error.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_program.h"
 #include "server/resp/resp_steps.h"
 #include "server/resp/resp_wait.h"
-#include "types/reply.h"
 
 namespace eddy::server {
 

@@ -10,10 +10,10 @@
 #include <string_view>
 #include <vector>
 
+#include "model/types/overlay.h"
 #include "server/front.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_program.h"
-#include "types/overlay.h"
 
 namespace eddy::server {
 

@@ -9,13 +9,13 @@
 #include <string_view>
 
 #include "base/text.h"
+#include "model/types/number.h"
+#include "model/types/run.h"
 #include "server/front.h"
 #include "server/resp/resp_clients.h"
 #include "server/resp/resp_command.h"
 #include "server/resp/resp_pipeline.h"
 #include "server/resp/resp_session.h"
-#include "types/number.h"
-#include "types/run.h"
 #include "wire/client_message.h"
 
 namespace eddy::server {

@@ -1,14 +1,14 @@
-// The commands on keys. What depends on what a key holds runs at its first owner (types/command.h);
-// what only reads, or only writes, goes to any.
+// The commands on keys. What depends on what a key holds runs at its first owner
+// (model/types/command.h); what only reads, or only writes, goes to any.
 #include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/words.h"
+#include "model/types/expiry.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_handlers.h"
-#include "types/expiry.h"
 
 namespace eddy::server {
 

@@ -8,10 +8,10 @@
 #include <fmt/format.h>
 
 #include "base/limits.h"
+#include "model/types/expiry.h"
 #include "node/bucket.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_handlers.h"
-#include "types/expiry.h"
 #include "wire/context_token.h"
 
 namespace eddy::server {

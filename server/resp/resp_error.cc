@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
-#include "types/run.h"
+#include "model/types/run.h"
 
 namespace eddy::server {
 

@@ -5,11 +5,11 @@
 #include <vector>
 
 #include "base/words.h"
+#include "model/types/reply.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_program.h"
 #include "server/script/lua_header.h"
-#include "types/reply.h"
 
 namespace eddy::server {
 

@@ -32,7 +32,7 @@ class RespEvents {
   bool tells_expiry() const;
 
   // What is to be published once this command on one key has answered so; the reply is that of a
-  // command (types/reply.h), or of a plain write.
+  // command (model/types/reply.h), or of a plain write.
   std::vector<wire::Publication> Of(const wire::ClientRequest& request,
                                     std::string_view reply) const;
   std::vector<wire::Publication> OfExpired(std::string_view bucket, std::string_view key) const;

@@ -4,10 +4,10 @@
 #include <utility>
 #include <vector>
 
+#include "model/types/reply.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_steps.h"
-#include "types/reply.h"
 
 namespace eddy::server {
 

@@ -3,9 +3,9 @@
 #include <utility>
 #include <vector>
 
+#include "model/types/registers.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_steps.h"
-#include "types/registers.h"
 
 namespace eddy::server {
 

@@ -6,9 +6,9 @@
 
 #include <fmt/format.h>
 
+#include "model/types/common_subsequence.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_steps.h"
-#include "types/common_subsequence.h"
 
 namespace eddy::server {
 

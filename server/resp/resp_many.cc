@@ -10,11 +10,11 @@
 #include <vector>
 
 #include "base/limits.h"
+#include "model/types/reply.h"
 #include "node/bucket.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_reply.h"
 #include "server/resp/resp_steps.h"
-#include "types/reply.h"
 
 namespace eddy::server {
 

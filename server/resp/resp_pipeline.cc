@@ -8,10 +8,10 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "model/types/reply.h"
 #include "server/resp/resp_error.h"
 #include "server/resp/resp_reply.h"
 #include "server/resp/resp_times.h"
-#include "types/reply.h"
 
 namespace eddy::server {
 

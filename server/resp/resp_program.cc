@@ -5,12 +5,12 @@
 #include <utility>
 
 #include "base/words.h"
+#include "model/types/reply.h"
 #include "node/bucket.h"
 #include "ring/token.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_error.h"
 #include "server/resp/resp_steps.h"
-#include "types/reply.h"
 
 namespace eddy::server {
 

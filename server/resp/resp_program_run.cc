@@ -10,6 +10,7 @@
 #include "base/base64.h"
 #include "base/glob.h"
 #include "base/words.h"
+#include "model/types/reply.h"
 #include "node/bucket.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_blocking.h"
@@ -17,7 +18,6 @@
 #include "server/resp/resp_program.h"
 #include "server/resp/resp_walk.h"
 #include "server/script/lua.h"
-#include "types/reply.h"
 
 namespace eddy::server {
 

@@ -1,7 +1,7 @@
 #include "server/resp/resp_reply.h"
 
-#include "types/number.h"
-#include "types/reply.h"
+#include "model/types/number.h"
+#include "model/types/reply.h"
 
 namespace eddy::server {
 

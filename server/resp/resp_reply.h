@@ -1,4 +1,4 @@
-// What a command on a key answers (types/reply.h), said in RESP.
+// What a command on a key answers (model/types/reply.h), said in RESP.
 #pragma once
 
 #include <string_view>

@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "base/limits.h"
+#include "model/types/reply.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_steps.h"
-#include "types/reply.h"
 
 namespace eddy::server {
 

@@ -3,11 +3,11 @@
 #include <memory>
 
 #include "base/words.h"
+#include "model/types/command.h"
+#include "model/types/reply.h"
 #include "node/bucket.h"
 #include "server/resp/resp_error.h"
 #include "server/resp/resp_reply.h"
-#include "types/command.h"
-#include "types/reply.h"
 
 namespace eddy::server {
 

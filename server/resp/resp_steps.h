@@ -124,7 +124,7 @@ void RespListKeys(RespSteps::Way way, std::string pattern,
 // The number, or the text, of a reply that is one value.
 int64_t NumberIn(const wire::ClientReply& reply);
 
-// A key as a whole (types/whole.cc).
+// A key as a whole (model/types/whole.cc).
 struct WholeKey {
   std::string type;  // "none": there is no key
   int64_t expires_ms = -1;

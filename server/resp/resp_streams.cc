@@ -1,5 +1,5 @@
-// Streams. Each command is one on its key (types/streams.cc); XREAD and XREADGROUP ask several, and
-// may wait for them.
+// Streams. Each command is one on its key (model/types/commands/streams.cc); XREAD and XREADGROUP
+// ask several, and may wait for them.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -9,11 +9,11 @@
 #include <fmt/format.h>
 
 #include "base/words.h"
+#include "model/types/reply.h"
 #include "server/resp/resp_blocking.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_reply.h"
 #include "server/resp/resp_steps.h"
-#include "types/reply.h"
 
 namespace eddy::server {
 

@@ -10,11 +10,11 @@
 
 #include "base/limits.h"
 #include "base/words.h"
+#include "model/types/reply.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_eval.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_steps.h"
-#include "types/reply.h"
 
 namespace eddy::server {
 

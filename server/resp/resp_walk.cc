@@ -11,12 +11,12 @@
 #include <vector>
 
 #include "base/glob.h"
+#include "model/types/reply.h"
 #include "node/bucket.h"
 #include "ring/token.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_steps.h"
-#include "types/reply.h"
 
 namespace eddy::server {
 

@@ -14,11 +14,11 @@
 #include "client/node_pool.h"
 #include "client/routing.h"
 #include "client/transaction.h"
+#include "model/types/key_steps.h"
+#include "model/types/reply.h"
 #include "ring/planner.h"
 #include "ring/token.h"
 #include "tests/client/fake_node.h"
-#include "types/key_steps.h"
-#include "types/reply.h"
 
 namespace eddy::client {
 namespace {

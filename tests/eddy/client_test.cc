@@ -13,8 +13,8 @@
 
 #include "base/words.h"
 #include "client/address.h"
+#include "model/types/reply.h"
 #include "tests/client/fake_node.h"
-#include "types/reply.h"
 #include "wire/client_message.h"
 
 namespace eddy {

@@ -12,9 +12,9 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/hash.h"
+#include "model/types/run.h"
 #include "tests/fuzz/target.h"
 #include "tests/fuzz/typed_key.h"
-#include "types/run.h"
 
 namespace eddy::fuzz {
 

@@ -6,13 +6,13 @@
 #include <utility>
 
 #include "base/check.h"
+#include "model/types/collection.h"
+#include "model/types/command.h"
+#include "model/types/elements.h"
+#include "model/types/excerpt_edit.h"
+#include "model/types/reply.h"
 #include "storage/record_codec.h"
 #include "storage/record_patch.h"
-#include "types/collection.h"
-#include "types/command.h"
-#include "types/elements.h"
-#include "types/excerpt_edit.h"
-#include "types/reply.h"
 
 namespace eddy::fuzz {
 

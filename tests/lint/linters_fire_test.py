@@ -101,7 +101,7 @@ class Exemption(unittest.TestCase):
 
     def test_a_new_file_with_the_name_of_an_exempt_one_is_checked(self):
         self.assertEqual(new_files.without_exempt(["ring/member.h", "a/member.h"], ["ring/member.h"]), ["a/member.h"])
-        self.assertEqual(new_files.without_exempt(["model/types/run.h", "a/run.h"], ["types/run.h"]), ["a/run.h"])
+        self.assertEqual(new_files.without_exempt(["model/types/run.h", "a/run.h"], ["model/types/run.h"]), ["a/run.h"])
 
     def test_moved_files_of_one_name_all_stay_exempt(self):
         self.assertEqual(new_files.without_exempt(["x/a/key.h", "x/b/key.h"], ["a/key.h", "b/key.h"]), [])

@@ -1,10 +1,10 @@
 // Promises of commands at a key's first owner: they build on what a quorum holds, however briefly
 // that is asked for, and every owner gets what they make, however briefly that is told.
 #include "base/words.h"
+#include "model/types/chunks/chunks.h"
+#include "model/types/reply.h"
 #include "storage/record_patch.h"
 #include "tests/node/bench.h"
-#include "types/chunks.h"
-#include "types/reply.h"
 
 namespace eddy::node {
 namespace {

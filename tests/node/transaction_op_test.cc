@@ -5,11 +5,11 @@
 #include <gtest/gtest.h>
 
 #include "base/words.h"
+#include "model/types/reply.h"
+#include "model/types/verdict.h"
 #include "node/requests/finish_op.h"
 #include "storage/intent.h"
 #include "storage/key.h"
-#include "types/reply.h"
-#include "types/verdict.h"
 
 namespace eddy::node {
 namespace {

@@ -12,9 +12,9 @@
 #include "access/hashed/password.h"
 #include "base/random.h"
 #include "base/words.h"
+#include "model/types/key_steps.h"
 #include "server/door_access.h"
 #include "server/resp/resp_access.h"
-#include "types/key_steps.h"
 
 namespace eddy::server {
 namespace {

@@ -12,8 +12,8 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "model/types/reply.h"
 #include "storage/key.h"
-#include "types/reply.h"
 
 namespace eddy::server {
 namespace {

@@ -9,12 +9,12 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "model/types/reply.h"
+#include "model/types/version.h"
 #include "server/changes/change_desk.h"
 #include "server/http/http_door.h"
 #include "storage/key.h"
 #include "tests/server/fake_front.h"
-#include "types/reply.h"
-#include "types/version.h"
 #include "wire/context_token.h"
 
 namespace eddy::server {

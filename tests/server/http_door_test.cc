@@ -15,11 +15,11 @@
 
 #include "base/words.h"
 #include "model/record/seen.h"
+#include "model/types/reply.h"
 #include "ring/token.h"
 #include "server/http/http_admin.h"
 #include "tests/server/fake_front.h"
 #include "tests/storage/temp_dir.h"
-#include "types/reply.h"
 #include "wire/context_token.h"
 #include "wire/session_token.h"
 

@@ -5,10 +5,10 @@
 #include <gtest/gtest.h>
 
 #include "base/words.h"
+#include "model/types/overlay.h"
 #include "node/program.h"
 #include "server/resp/resp_program.h"
 #include "tests/server/resp_fakes.h"
-#include "types/overlay.h"
 
 namespace eddy::server {
 namespace {

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "base/words.h"
-#include "types/reply.h"
+#include "model/types/reply.h"
 
 namespace eddy::server {
 namespace {

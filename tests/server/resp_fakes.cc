@@ -6,8 +6,8 @@
 
 #include "base/check.h"
 #include "base/words.h"
-#include "types/command.h"
-#include "types/reply.h"
+#include "model/types/command.h"
+#include "model/types/reply.h"
 #include "wire/context_token.h"
 
 namespace eddy::server {

@@ -4,9 +4,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "model/types/command.h"
 #include "server/resp/resp_command.h"
 #include "tests/server/resp_fakes.h"
-#include "types/command.h"
 #include "wire/context_token.h"
 
 namespace eddy::server {

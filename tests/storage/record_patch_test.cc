@@ -10,9 +10,9 @@
 
 #include "base/random.h"
 #include "base/words.h"
+#include "model/types/command.h"
 #include "storage/apply.h"
 #include "storage/record_codec.h"
-#include "types/command.h"
 
 namespace eddy::storage {
 namespace {

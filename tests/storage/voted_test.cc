@@ -1,10 +1,10 @@
 #include "storage/voted.h"
 
 #include "base/words.h"
+#include "model/types/reply.h"
 #include "storage/intent.h"
 #include "storage/outcomes.h"
 #include "tests/storage/store_fixture.h"
-#include "types/reply.h"
 
 namespace eddy::storage {
 namespace {

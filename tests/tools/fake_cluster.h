@@ -16,9 +16,9 @@
 #include "base/check.h"
 #include "insight/collection_json.h"
 #include "model/record/record.h"
+#include "model/types/collection.h"
 #include "storage/record_codec.h"
 #include "tools/backup/bucket_settings.h"
-#include "types/collection.h"
 #include "wire/client_message.h"
 #include "wire/context_token.h"
 

@@ -8,8 +8,8 @@
 #include <gtest/gtest.h>
 
 #include "base/words.h"
-#include "types/chunks.h"
-#include "types/command.h"
+#include "model/types/chunks/chunks.h"
+#include "model/types/command.h"
 
 namespace eddy::tools {
 namespace {

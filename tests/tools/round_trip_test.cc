@@ -9,6 +9,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
+#include "model/types/command.h"
 #include "ring/token.h"
 #include "storage/key.h"
 #include "tests/model/record/generators.h"
@@ -16,7 +17,6 @@
 #include "tools/backup/export.h"
 #include "tools/backup/import.h"
 #include "tools/backup/restore.h"
-#include "types/command.h"
 
 namespace eddy::tools {
 namespace {

@@ -10,12 +10,12 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "model/types/collection.h"
+#include "model/types/reply.h"
 #include "tools/backup/load_commands.h"
 #include "tools/backup/record_parts.h"
 #include "tools/backup/returned_record.h"
 #include "tools/backup/shown_values.h"
-#include "types/collection.h"
-#include "types/reply.h"
 #include "wire/context_token.h"
 
 namespace eddy::tools {

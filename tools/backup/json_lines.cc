@@ -13,8 +13,8 @@
 #include "base/nearest.h"
 #include "base/text.h"
 #include "insight/collection_json.h"
+#include "model/types/number.h"
 #include "tools/json_input.h"
-#include "types/number.h"
 
 namespace eddy::tools {
 

@@ -34,7 +34,7 @@
 #include "base/status.h"
 #include "base/time.h"
 #include "model/record/record.h"
-#include "types/collection.h"
+#include "model/types/collection.h"
 #include "wire/key_list.h"
 
 namespace eddy::tools {

@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "base/words.h"
-#include "types/chunks.h"
-#include "types/number.h"
+#include "model/types/chunks/chunks.h"
+#include "model/types/number.h"
 
 namespace eddy::tools {
 
@@ -52,7 +52,7 @@ std::string Packed(const std::vector<std::string>& words) {
   return PackWords(std::vector<std::string_view>(words.begin(), words.end()));
 }
 
-// EDDY.LOAD (types/whole.cc) makes the key anew, with the expiry of each field.
+// EDDY.LOAD (model/types/whole.cc) makes the key anew, with the expiry of each field.
 std::string FirstCommand(Type type, ElementSpan elements, WallTime expires_at) {
   std::vector<std::string> words = {"EDDY.LOAD", std::string(types::NameOf(type)),
                                     MillisecondsOf(expires_at)};

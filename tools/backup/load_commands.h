@@ -1,7 +1,7 @@
 // The commands that put a large hash, set, sorted set or list together, part by part. So its
-// elements lie in chunks (types/chunks.h), and no node is held up by all of them at once, as by a
-// record that comes back whole. Between the first one and the last a reader sees a part of it.
-// Pure.
+// elements lie in chunks (model/types/chunks/chunks.h), and no node is held up by all of them at
+// once, as by a record that comes back whole. Between the first one and the last a reader sees a
+// part of it. Pure.
 #pragma once
 
 #include <cstddef>
@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/time.h"
-#include "types/collection.h"
+#include "model/types/collection.h"
 
 namespace eddy::tools {
 

@@ -5,13 +5,13 @@
 #include <utility>
 
 #include "base/check.h"
+#include "model/types/chunks/chunks.h"
+#include "model/types/collection.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "tools/backup/record_parts.h"
 #include "tools/backup/returned_record.h"
 #include "tools/backup/shown_values.h"
-#include "types/chunks.h"
-#include "types/collection.h"
 #include "wire/context_token.h"
 
 namespace eddy::tools {

@@ -4,8 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "model/types/collection.h"
 #include "storage/record_codec.h"
-#include "types/collection.h"
 
 namespace eddy::tools {
 

@@ -7,8 +7,8 @@
 #include "base/status.h"
 #include "base/time.h"
 #include "model/record/record.h"
+#include "model/types/elements.h"
 #include "tools/backup/json_lines.h"
-#include "types/elements.h"
 #include "wire/client_message.h"
 
 namespace eddy::tools {

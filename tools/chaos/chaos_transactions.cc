@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "base/words.h"
-#include "types/key_steps.h"
-#include "types/number.h"
-#include "types/reply.h"
+#include "model/types/key_steps.h"
+#include "model/types/number.h"
+#include "model/types/reply.h"
 
 namespace eddy::tools {
 

@@ -20,14 +20,14 @@
 #include "base/words.h"
 #include "insight/collection_json.h"
 #include "insight/key_version.h"
+#include "model/types/collection.h"
+#include "model/types/reply.h"
 #include "storage/record_codec.h"
 #include "tools/backup/json_lines.h"
 #include "tools/backup/shown_values.h"
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/session.h"
-#include "types/collection.h"
-#include "types/reply.h"
 #include "wire/context_token.h"
 
 namespace eddy::tools {
@@ -236,7 +236,8 @@ std::expected<std::string, ExitCode> ContextToWrite(client::Client* client,
   return std::move(seen.context);
 }
 
-// Makes the write one that is done only if the key has that version (types/conditional.cc).
+// Makes the write one that is done only if the key has that version
+// (model/types/commands/conditional.cc).
 wire::EditAction Conditional(const wire::ClientRequest& request, const std::string& if_version) {
   const std::string condition = if_version == kNoVersion ? "!*" : "=" + if_version;
   const auto* put = std::get_if<wire::PutAction>(&request.action);

@@ -13,10 +13,10 @@
 #include "base/table.h"
 #include "base/words.h"
 #include "insight/key_loads.h"
+#include "model/types/reply.h"
 #include "tools/backup/json_lines.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
-#include "types/reply.h"
 
 namespace eddy::tools {
 

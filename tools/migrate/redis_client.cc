@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "types/number.h"
+#include "model/types/number.h"
 
 namespace eddy::tools {
 

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "types/registers.h"
+#include "model/types/registers.h"
 
 namespace eddy::rdb {
 

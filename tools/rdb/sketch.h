@@ -8,7 +8,7 @@
 
 namespace eddy::rdb {
 
-// Encoded as types/registers.h has them; nullopt: the string is no HyperLogLog.
+// Encoded as model/types/registers.h has them; nullopt: the string is no HyperLogLog.
 std::optional<std::string> RegistersOf(std::string_view string);
 
 }  // namespace eddy::rdb

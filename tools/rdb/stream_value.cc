@@ -8,11 +8,11 @@
 
 #include "base/hash.h"
 #include "base/random.h"
+#include "model/types/elements.h"
+#include "model/types/number.h"
+#include "model/types/stream.h"
 #include "tools/rdb/gathered.h"
 #include "tools/rdb/packed.h"
-#include "types/elements.h"
-#include "types/number.h"
-#include "types/stream.h"
 
 namespace eddy::rdb {
 

@@ -10,13 +10,13 @@
 
 #include "base/figures.h"
 #include "base/limits.h"
+#include "model/types/number.h"
 #include "tools/rdb/checksum.h"
 #include "tools/rdb/gathered.h"
 #include "tools/rdb/module_value.h"
 #include "tools/rdb/packed.h"
 #include "tools/rdb/sketch.h"
 #include "tools/rdb/stream_value.h"
-#include "types/number.h"
 
 namespace eddy::rdb {
 

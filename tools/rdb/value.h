@@ -9,8 +9,8 @@
 #include <string_view>
 
 #include "base/status.h"
+#include "model/types/collection.h"
 #include "tools/rdb/input.h"
-#include "types/collection.h"
 
 namespace eddy::rdb {
 

@@ -13,10 +13,10 @@
 
 #include "base/text.h"
 #include "base/words.h"
+#include "model/types/number.h"
+#include "model/types/registers.h"
+#include "model/types/stream.h"
 #include "tests/tools/rdb/writer.h"
-#include "types/number.h"
-#include "types/registers.h"
-#include "types/stream.h"
 
 namespace eddy::rdb {
 namespace {

@@ -8,10 +8,10 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
+#include "model/types/number.h"
 #include "tests/tools/rdb/writer.h"
 #include "tools/rdb/checksum.h"
 #include "tools/rdb/lzf.h"
-#include "types/number.h"
 
 namespace eddy::rdb {
 namespace {

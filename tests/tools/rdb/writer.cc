@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <map>
 
+#include "model/types/number.h"
 #include "tools/rdb/checksum.h"
-#include "types/number.h"
 
 namespace eddy::rdb {
 

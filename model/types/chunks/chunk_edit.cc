@@ -1,0 +1,124 @@
+#include "model/types/chunks/chunk_edit.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/words.h"
+#include "model/types/chunks/chunks.h"
+#include "model/types/number.h"
+
+namespace eddy::types {
+
+namespace {
+
+using lattice::Sibling;
+
+std::optional<ChunkEdit> ReadChunkEdit(std::string_view packed) {
+  ByteReader reader(packed);
+  ChunkEdit edit;
+  edit.levels = static_cast<unsigned>(reader.Varint());
+  for (uint64_t left = reader.Varint(); left > 0 && reader.ok(); --left) {
+    lattice::Dot& dot = edit.dropped.emplace_back();
+    dot.actor.high = reader.U64();
+    dot.actor.low = reader.U64();
+    dot.counter = reader.Varint();
+  }
+  for (uint64_t left = reader.Varint(); left > 0 && reader.ok(); --left) {
+    ChunkEdit::Added& added = edit.added.emplace_back();
+    added.field = reader.Bytes();
+    added.value = reader.Bytes();
+    added.expires_at = WallTime(WallTime::duration(static_cast<WallTime::rep>(reader.U64())));
+    added.adds = reader.U8() != 0;
+  }
+  return reader.AtEnd() && edit.levels <= kChunkLevelsMax ? std::optional(std::move(edit))
+                                                          : std::nullopt;
+}
+
+// What the author has added to a number so far: his running total goes on, as long as he remembers
+// all of it (model/record/record.h). SIZE_MAX: none.
+size_t OwnTotal(const lattice::Record& record, std::string_view field,
+                const lattice::Author& author) {
+  const auto own = std::ranges::find_if(record.siblings(), [&](const Sibling& sibling) {
+    return sibling.chain != 0 && sibling.field == field && sibling.dot.actor == author.actor &&
+           sibling.dot.counter >= author.history.begin;
+  });
+  return own == record.siblings().end() ? SIZE_MAX
+                                        : static_cast<size_t>(own - record.siblings().begin());
+}
+
+}  // namespace
+
+std::string PackChunkEdit(const ChunkEdit& edit) {
+  std::string packed;
+  AppendVarint(&packed, edit.levels);
+  AppendVarint(&packed, edit.dropped.size());
+  for (const lattice::Dot& dot : edit.dropped) {
+    AppendU64(&packed, dot.actor.high);
+    AppendU64(&packed, dot.actor.low);
+    AppendVarint(&packed, dot.counter);
+  }
+  AppendVarint(&packed, edit.added.size());
+  for (const ChunkEdit::Added& added : edit.added) {
+    AppendBytes(&packed, added.field);
+    AppendBytes(&packed, added.value);
+    AppendU64(&packed, static_cast<uint64_t>(added.expires_at.time_since_epoch().count()));
+    AppendU8(&packed, added.adds ? 1 : 0);
+  }
+  const std::string dots = std::to_string(edit.added.size());
+  return PackWords(std::vector<std::string_view>{kChunkEdit, dots, packed});
+}
+
+uint64_t DotsOfChunkEdit(std::span<const std::string_view> words) {
+  const auto dots = words.size() == 3 ? ParseInteger(words[1]) : std::nullopt;
+  return dots && *dots > 0 ? static_cast<uint64_t>(*dots) : 0;
+}
+
+void EditChunk(std::span<const std::string_view> words, const EditTerms& terms,
+               lattice::Excerpt* excerpt) {
+  auto edit = words.size() == 3 ? ReadChunkEdit(words[2]) : std::nullopt;
+  if (!edit || edit->added.size() > terms.dots) return;
+  std::ranges::sort(edit->dropped);
+  const bool adds = std::ranges::any_of(edit->added, &ChunkEdit::Added::adds);
+  if (adds || !edit->dropped.empty()) {
+    excerpt->Read([&](const lattice::SiblingView& sibling) {
+      const auto is_of = [&](const ChunkEdit::Added& each) { return each.field == sibling.field; };
+      return std::ranges::binary_search(edit->dropped, sibling.dot) ||
+             (adds && sibling.chain != 0 && std::ranges::any_of(edit->added, is_of));
+    });
+  }
+  lattice::Record* const record = &excerpt->record();
+  const std::vector<Sibling>& siblings = record->siblings();
+  std::vector<size_t> dropped;
+  for (const lattice::Dot& dot : edit->dropped) {
+    const auto place = std::ranges::lower_bound(siblings, dot, {}, &Sibling::dot);
+    if (place != siblings.end() && place->dot == dot) {
+      dropped.push_back(static_cast<size_t>(place - siblings.begin()));
+    }
+  }
+  std::vector<Sibling> added;
+  for (const ChunkEdit::Added& each : edit->added) {
+    Sibling& sibling = added.emplace_back();
+    sibling.dot = {terms.author.actor, terms.first_counter + added.size() - 1};
+    sibling.timestamp = terms.timestamp;
+    sibling.expires_at = each.expires_at;
+    sibling.value = each.value;
+    sibling.field = each.field;
+    if (!each.adds) continue;
+    sibling.chain = sibling.dot.counter;
+    const size_t own = OwnTotal(*record, each.field, terms.author);
+    if (own == SIZE_MAX || std::ranges::find(dropped, own) != dropped.end()) continue;
+    Amount total = DecodeAmount(siblings[own].value);
+    sibling.value = EncodeAmount(total += DecodeAmount(each.value));
+    sibling.chain = siblings[own].chain;
+    dropped.push_back(own);
+  }
+  std::ranges::sort(dropped);
+  dropped.erase(std::ranges::unique(dropped).begin(), dropped.end());
+  record->Edit(terms.author, dropped, std::move(added));
+  if (edit->levels == 0) return;
+  excerpt->ReadAll().Join(*lattice::Record::FromParts(ContextOfLevels(edit->levels), {}));
+}
+
+}  // namespace eddy::types

@@ -1,0 +1,47 @@
+// A change of one record of a collection that lies in several (model/types/chunks/chunks.h), as
+// whoever has run the command on all of them wants it (model/types/chunks/chunked_key.h): siblings
+// that go, fields that are set, and what is added to numbers. As a command it is one of the node's
+// own, which no client may send.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/time.h"
+#include "model/record/dot.h"
+#include "model/record/excerpt.h"
+#include "model/record/record.h"
+#include "model/types/elements.h"
+
+namespace eddy::types {
+
+inline constexpr std::string_view kChunkEdit = "EDDY.CHUNK";
+
+struct ChunkEdit {
+  struct Added {
+    std::string field;
+    std::string value;  // of a number: an amount (model/types/number.h)
+    WallTime expires_at = lattice::Sibling::kNever;
+    bool adds = false;  // to a number
+  };
+
+  unsigned levels = 0;  // the key has at least so many from now on
+  std::vector<lattice::Dot> dropped;
+  std::vector<Added> added;
+
+  bool empty() const { return levels == 0 && dropped.empty() && added.empty(); }
+};
+
+// The words, packed.
+std::string PackChunkEdit(const ChunkEdit& edit);
+
+// How many fresh dots it takes, and its execution. What was not packed here
+// changes nothing.
+uint64_t DotsOfChunkEdit(std::span<const std::string_view> words);
+void EditChunk(std::span<const std::string_view> words, const EditTerms& terms,
+               lattice::Excerpt* excerpt);
+
+}  // namespace eddy::types

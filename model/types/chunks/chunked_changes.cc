@@ -1,0 +1,191 @@
+// What a command has made of its view of a large collection, as an edit of each record.
+#include <algorithm>
+#include <utility>
+
+#include "base/hash.h"
+#include "model/types/chunks/chunked_fields.h"
+#include "model/types/chunks/chunked_key.h"
+#include "model/types/scores.h"
+
+namespace eddy::types {
+
+namespace {
+
+using lattice::Dot;
+using lattice::Record;
+using lattice::Sibling;
+
+std::vector<Dot> DotsOf(const Record& record) {
+  std::vector<Dot> dots;
+  dots.reserve(record.siblings().size());
+  for (const Sibling& sibling : record.siblings()) dots.push_back(sibling.dot);
+  return dots;
+}
+
+}  // namespace
+
+void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
+  auto& [excerpt, contents, dropped] = row->second;
+  Record& record = excerpt.record();
+  std::vector<size_t> places;
+  for (const Dot& dot : changes.dropped) {
+    const auto place = std::ranges::lower_bound(record.siblings(), dot, {}, &Sibling::dot);
+    places.push_back(static_cast<size_t>(place - record.siblings().begin()));
+    if (dot.actor != terms_.author.actor) dropped.push_back(dot);
+  }
+  const Record before = excerpt.whole() ? Record() : record;
+  record.Edit(terms_.author, places, std::move(changes.added));
+  row == own_row() ? root_index_.reset() : book_->NoteChange();
+  if (excerpt.whole()) return Recount(row);
+
+  // What was not read counts as it did.
+  const Contents after = ContentsOf(record.siblings(), terms_.now);
+  contents.Subtract(ContentsOf(before.siblings(), terms_.now));
+  contents.Add(after);
+  contents.until = std::min(contents.until, after.until);
+  contents.written_at = std::max(contents.written_at, after.written_at);
+  if (HasSeveralTypes(contents.counts)) return Recount(row);
+  book_->Set(row->first, contents);
+  if (book_->order().size() == 0 && after.counts[Type::kSortedSet] == 0) return;
+  book_->order().Replace(row->first, ByScore(Elements(before, terms_.now)),
+                         ByScore(Elements(record, terms_.now)));
+}
+
+void ChunkedKey::ClearAll() {
+  Rows::value_type* const own = own_row();
+  if (!own->second.record().siblings().empty())
+    Change(own, {.dropped = DotsOf(own->second.record())});
+  ClearChunks();
+}
+
+void ChunkedKey::ClearChunks() {
+  for (auto& row : rows_) {
+    if (row.first.empty() || row.second.excerpt.ReadAll().siblings().empty()) continue;
+    Change(&row, {.dropped = DotsOf(row.second.record())});
+  }
+  std::vector<std::string> others;
+  for (const auto& [chunk, contents] : book_->chunks()) others.push_back(chunk);
+  for (const std::string& chunk : others) {
+    cleared_.insert(chunk);
+    Book(chunk, {}, {});
+  }
+}
+
+void ChunkedKey::Scatter(bool cleared) {
+  ChangesOf changes;
+  if (cleared) {
+    ClearAll();
+  } else {
+    auto left = view_.siblings().begin();
+    for (const auto& [dot, row] : origins_) {
+      while (left != view_.siblings().end() && left->dot < dot) ++left;
+      if (left == view_.siblings().end() || left->dot != dot) changes[row].dropped.push_back(dot);
+    }
+  }
+  for (const Sibling& sibling : view_.siblings()) {
+    const Dot& dot = sibling.dot;
+    if (dot.actor != terms_.author.actor || dot.counter < terms_.first_counter) continue;
+    Changes& place = changes[PlaceOf(sibling, cleared, changes)];
+    place.added.push_back(sibling);
+    place.bytes += BytesOf(sibling);
+  }
+  for (auto& [row, change] : changes) Change(row, std::move(change));
+}
+
+bool ChunkedKey::HasRoom(const Rows::value_type& row, size_t elements,
+                         const ChangesOf& changes) const {
+  const auto pending = changes.find(const_cast<Rows::value_type*>(&row));
+  const Changes none;
+  const Changes& more = pending == changes.end() ? none : pending->second;
+  return row.second.contents.siblings + more.added.size() < elements + more.dropped.size() &&
+         row.second.contents.bytes + more.bytes < limits_.bytes();
+}
+
+ChunkedKey::Rows::value_type* ChunkedKey::PlaceOf(const Sibling& added, bool cleared,
+                                                  const ChangesOf& changes) {
+  Rows::value_type* const own = own_row();
+  if (!IsElement(added) || limits_.elements == 0) return own;
+  if (IsStreamEntry(added)) return PlaceOfEntry(IdOfEntry(added), changes);
+  if (!HasName(added)) {
+    if (HasRoom(*own, limits_.elements, changes)) return own;
+    levels_ = std::max(levels_, 1U);
+    return RowOf(ChunkOfPosition(NameIn(added)));
+  }
+  const std::string_view name = NameIn(added);
+  // It stays where it is.
+  for (unsigned level = 0; level <= levels_ && !cleared; ++level) {
+    if (level == 0 && std::ranges::count(root_index().names, Hash64(name)) == 0) continue;
+    const auto row = level == 0 ? rows_.begin() : rows_.find(ChunkOf(name, level));
+    const auto is_same = [&](const Sibling& there) { return there.field == added.field; };
+    if (row != rows_.end() && std::ranges::any_of(row->second.record().siblings(), is_same)) {
+      return &*row;
+    }
+  }
+  if (HasRoom(*own, limits_.elements, changes)) return own;
+  for (unsigned level = 1;; ++level) {
+    Rows::value_type* const row = RowOf(ChunkOf(name, level));
+    if (level < kChunkLevelsMax && !HasRoom(*row, limits_.elements, changes)) continue;
+    levels_ = std::max(levels_, level);
+    return row;
+  }
+}
+
+// The book's id stands in the key's own record as long as there is a key.
+void ChunkedKey::Mark() {
+  if (levels_ == 0 || book_ == nullptr) return;
+  Rows::value_type* const own = own_row();
+  const std::vector<Sibling>& siblings = own->second.record().siblings();
+  const bool is_there =
+      !book_->chunks().empty() ||
+      std::ranges::any_of(siblings, [](const Sibling& s) { return !IsOfBook(s); });
+  const auto right = std::ranges::count_if(siblings, [&](const Sibling& sibling) {
+    return IsOfBook(sibling) && sibling.value == book_->id();
+  });
+  const auto all = std::ranges::count_if(siblings, IsOfBook);
+  if (all == right && all == (is_there ? 1 : 0)) return;
+  Changes changes;
+  for (const Sibling& sibling : siblings) {
+    if (IsOfBook(sibling)) changes.dropped.push_back(sibling.dot);
+  }
+  if (is_there) {
+    Sibling& mark = changes.added.emplace_back();
+    mark.dot = {terms_.author.actor, terms_.first_counter++};
+    mark.timestamp = terms_.timestamp;
+    mark.value = book_->id();
+    mark.field = kBookField;
+  }
+  Change(own, std::move(changes));
+}
+
+std::vector<ChunkedKey::Edit> ChunkedKey::Edits() {
+  Mark();
+  std::vector<Edit> edits;
+  for (const auto& [chunk, row] : rows_) {
+    Edit edit{.chunk = chunk, .edit = {.dropped = row.dropped}};
+    if (chunk.empty() && levels_ > levels_before_) edit.edit.levels = levels_;
+    for (const Sibling& sibling : row.record().siblings()) {
+      if (sibling.dot.actor != terms_.author.actor) continue;
+      edit.edit.added.push_back({.field = sibling.field,
+                                 .value = sibling.value,
+                                 .expires_at = sibling.expires_at,
+                                 .adds = sibling.chain != 0});
+    }
+    if (!edit.edit.empty()) edits.push_back(std::move(edit));
+  }
+  return edits;
+}
+
+void ChunkedKey::Minted(std::string_view chunk, const EditTerms& terms) {
+  if (chunk.empty()) return;
+  auto& [name, row] = *rows_.find(chunk);
+  Dot real{terms.author.actor, terms.first_counter};
+  for (const Sibling& sibling : row.record().siblings()) {
+    if (sibling.dot.actor != terms_.author.actor) continue;
+    row.contents.state += StateOf(real) - StateOf(sibling.dot);
+    row.contents.written_at = std::max(row.contents.written_at, terms.timestamp);
+    ++real.counter;
+  }
+  book_->Set(name, row.contents);
+}
+
+}  // namespace eddy::types

@@ -1,0 +1,339 @@
+#include "model/types/chunks/chunked_key.h"
+
+#include <algorithm>
+#include <array>
+
+#include <fmt/format.h>
+
+#include "base/hash.h"
+#include "base/random.h"
+#include "base/text.h"
+#include "model/types/chunks/chunked_fields.h"
+#include "model/types/command.h"
+#include "model/types/reach.h"
+#include "model/types/reply.h"
+#include "model/types/scores.h"
+
+namespace eddy::types {
+
+namespace {
+
+using lattice::Record;
+using lattice::Sibling;
+
+constexpr std::string_view kExpiryField = "e";
+constexpr unsigned kBytesPerMegabyteBits = 20;
+
+std::string TooLargeText(const Contents& total) {
+  return fmt::format(
+      "a command that looks at all of a collection takes up to {} MB, and this one has {}: use "
+      "HSCAN, SSCAN, ZSCAN or XRANGE with a COUNT, or name its elements",
+      ChunkedKey::kWholeBytesMax >> kBytesPerMegabyteBits, total.bytes >> kBytesPerMegabyteBits);
+}
+
+std::string RefusalOf(const std::string& why) {
+  std::string reply;
+  ReplyWriter(&reply).Error("ERR " + why);
+  return reply;
+}
+
+}  // namespace
+
+ChunkedKey::ChunkedKey(Record root, ChunkBook* book, const ChunkLimits& limits,
+                       const EditTerms& terms)
+    : book_(book),
+      limits_(limits),
+      terms_(terms),
+      levels_before_(ChunkLevels(root.context())),
+      levels_(levels_before_) {
+  // Nobody sees these dots: they only have to follow each other.
+  terms_.author = {.actor = Random(terms.random).NextId<ActorId>(), .history = {.begin = 1}};
+  terms_.first_counter = 1;
+  Row& own = rows_[""];
+  own.contents = ContentsOf(root.siblings(), terms_.now);
+  own.excerpt = lattice::Excerpt(std::move(root));
+}
+
+bool ChunkedKey::IsCurrent(const ChunkBook& book, const Record& root) {
+  const auto is_other = [&](const Sibling& sibling) {
+    return IsOfBook(sibling) && sibling.value != book.id();
+  };
+  return std::ranges::any_of(root.siblings(), IsOfBook) &&
+         std::ranges::none_of(root.siblings(), is_other);
+}
+
+bool ChunkedKey::ShowsChunks(const Record& root, WallTime now) {
+  const Elements own(root, now);
+  if (own.type() != Type::kNone) return own.type() != Type::kString;
+  WallTime until = WallTime::min();
+  for (const Sibling& sibling : root.siblings()) {
+    if (sibling.field == kExpiryField) until = std::max(until, sibling.expires_at);
+  }
+  return until > now && std::ranges::any_of(root.siblings(), IsOfBook);
+}
+
+// --- What is here, and what is lacking
+
+Contents ChunkedKey::Total() const {
+  Contents total = root().contents;
+  if (book_ == nullptr) return total;
+  total.Add(book_->totals());
+  total.state = root().contents.state + book_->state();
+  total.written_at = std::max(total.written_at, book_->totals().written_at);
+  return total;
+}
+
+ChunkedKey::Rows::value_type* ChunkedKey::Need(const std::string& chunk) {
+  if (const auto row = rows_.find(chunk); row != rows_.end()) return &*row;
+  if (cleared_.contains(chunk)) return RowOf(chunk);
+  if (lacking_.chunks.insert(chunk).second) {
+    ++reached_.chunks;
+    reached_.bytes += BytesIn(chunk);
+  }
+  return nullptr;
+}
+
+size_t ChunkedKey::BytesIn(const std::string& chunk) const {
+  if (book_ == nullptr) return 0;
+  const auto booked = book_->chunks().find(chunk);
+  return booked == book_->chunks().end() ? 0 : booked->second.bytes;
+}
+
+bool ChunkedKey::LacksDensely() const {
+  if (book_ == nullptr || lacking_.chunks.empty()) return false;
+  // A chunk in a page is cheaper than one that is asked for by name: half of a page may be waste.
+  auto next = book_->chunks().lower_bound(*lacking_.chunks.begin());
+  std::ranges::advance(next, std::ssize(lacking_.chunks) * 2, book_->chunks().end());
+  return next == book_->chunks().end() || next->first > *lacking_.chunks.rbegin();
+}
+
+bool ChunkedKey::HasAll(const std::set<std::string>& chunks) {
+  return std::ranges::count(chunks, nullptr, [&](const auto& chunk) { return Need(chunk); }) == 0;
+}
+
+bool ChunkedKey::HasCounts() {
+  if (book_ == nullptr) return true;
+  if (levels_ == 0) book_->BecomeWhole();
+  if (!book_->whole()) {
+    lacking_.count = true;
+    return false;
+  }
+  const Reached by_commands = reached_;
+  bool has = true;
+  for (const std::string& chunk : book_->Outdated(terms_.now)) {
+    Rows::value_type* const row = Need(chunk);
+    if (row != nullptr) Recount(row);
+    has = has && row != nullptr;
+  }
+  has = has && Settle();
+  reached_ = by_commands;
+  return has;
+}
+
+void ChunkedKey::Book(const std::string& chunk, const Record& record, const Contents& contents) {
+  book_->Set(chunk, contents);
+  if (contents.counts[Type::kSortedSet] == 0) return book_->order().Set(chunk, {});
+  book_->order().Set(chunk, ByScore(Elements(record, terms_.now)));
+}
+
+void ChunkedKey::Recount(Rows::value_type* row) {
+  const Record& record = row->second.excerpt.ReadAll();
+  row->second.contents = ContentsOf(record.siblings(), terms_.now);
+  if (row != own_row() && book_->whole()) Book(row->first, record, row->second.contents);
+}
+
+void ChunkedKey::Add(const std::string& chunk, lattice::Excerpt record) {
+  lacking_.chunks.erase(chunk);
+  Rows::value_type* const row = RowOf(chunk);
+  lattice::Excerpt& excerpt = row->second.excerpt = std::move(record);
+  if (book_ == nullptr) return;
+  // Mostly it is as this node has left it.
+  const auto known = book_->chunks().find(chunk);
+  if (!book_->whole() || known == book_->chunks().end() ||
+      !known->second.AreOf(excerpt, terms_.now) || !excerpt.record().marks().empty()) {
+    return Recount(row);
+  }
+  row->second.contents = known->second;
+  if (IsOfList(chunk) || IsOfStream(chunk) || HasSeveralTypes(known->second.counts)) {
+    excerpt.ReadAll();
+  }
+}
+
+void ChunkedKey::Count(const std::string& chunk, const Record& record) {
+  Book(chunk, record, ContentsOf(record.siblings(), terms_.now));
+  if (counted_.empty()) {
+    for (const Sibling& sibling : root().record().siblings()) {
+      if (HasName(sibling)) counted_.insert(Hash64(sibling.field));
+    }
+  }
+  const bool is_last_level = !chunk.empty() && static_cast<uint8_t>(chunk[0]) >= kChunkLevelsMax;
+  std::vector<uint64_t> own;
+  for (const Sibling& sibling : record.siblings()) {
+    if (!HasName(sibling)) continue;
+    const uint64_t hash = Hash64(sibling.field);
+    if (counted_.contains(hash)) book_->doubled().emplace(NameIn(sibling));
+    if (!is_last_level) own.push_back(hash);
+  }
+  counted_.insert(own.begin(), own.end());
+}
+
+void ChunkedKey::Counted() {
+  lacking_.count = false;
+  counted_.clear();
+  book_->BecomeWhole();
+  book_->Keep();
+  if (std::exchange(suspects_, false) && book_->chunks().empty()) levels_ = levels_before_;
+}
+
+// --- Commands
+
+bool ChunkedKey::Grows(std::string_view command) {
+  static constexpr auto kGrowing = std::to_array<std::string_view>(
+      {"EDDY.LOAD", "GEOADD", "HINCRBY", "HINCRBYFLOAT", "HMSET", "HSET", "HSETNX", "LINSERT",
+       "LPUSH", "LPUSHX", "RESTORE", "RPUSH", "RPUSHX", "SADD", "XADD", "ZADD", "ZINCRBY"});
+  return std::ranges::any_of(kGrowing,
+                             [&](std::string_view growing) { return WordIs(command, growing); });
+}
+
+void ChunkedKey::Suspect() {
+  if (levels_ > 0) return;
+  levels_ = kChunkLevelsMax;
+  suspects_ = true;
+}
+
+void ChunkedKey::Foresee(std::span<const std::string_view> words) {
+  if (levels_ == 0 || !HasCounts()) return;
+  const Reach reach = ReachOf(words, 0);
+  for (const std::string_view name : reach.names) {
+    for (unsigned level = 1; level <= levels_; ++level) {
+      const std::string chunk = ChunkOf(name, level);
+      if (reached_.bytes + BytesIn(chunk) > limits_.reach_bytes) return;
+      Need(chunk);
+    }
+  }
+}
+
+bool ChunkedKey::Tend() {
+  if (!HasCounts()) return false;
+  View({});
+  const Elements key(view_, terms_, beyond_);
+  if (key.type() == Type::kNone) {
+    ClearAll();
+  } else if (!beyond_.counts[key.type()]) {
+    ClearChunks();
+  }
+  return true;
+}
+
+std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> words,
+                                           uint64_t random) {
+  if (words.front() == kTend) return Tend() ? std::optional<std::string>("") : std::nullopt;
+  if (!HasCounts()) return std::nullopt;
+  const Contents total = Total();
+  const Reach reach = levels_ == 0 ? Reach() : ReachOf(words, total.counts[ShownOf(total.counts)]);
+  if (book_ == nullptr && reach.kind != Reach::Kind::kNames) return std::nullopt;
+  if (reach.kind == Reach::Kind::kAll && levels_ > 0 && total.bytes > kWholeBytesMax) {
+    return RefusalOf(TooLargeText(total));
+  }
+  if (reach.kind == Reach::Kind::kEntries) return RunOnEntries(words, random);
+  std::vector<Seen> seen;
+  if (!Gather(reach, random, &seen)) return std::nullopt;
+  // What is not here may be all that there is, or of another type.
+  if (book_ == nullptr && seen.empty() && !total.counts.any()) return std::nullopt;
+  View(std::move(seen));
+  if (reach.kind == Reach::Kind::kRanks) return RunByRanks(words, random);
+  terms_.random = random;
+  terms_.dots = DotsFor(words);
+  Elements key(view_, terms_, beyond_, next_page_);
+  const std::vector<std::string> for_view =
+      reach.figures == 0 ? std::vector<std::string>() : WordsForView(words, reach, skipped_);
+  const std::vector<std::string_view> instead(for_view.begin(), for_view.end());
+  std::string reply = RunOn(instead.empty() ? words : instead, &key, random);
+  if (MannerOf(words) == Manner::kLooks) return reply;
+  if (key.type() != Type::kNone && key.size() > total.counts[key.type()]) {
+    if (const auto why = WhyNoMore(key)) return RefusalOf(*why);
+  }
+  Finish(&key);
+  return reply;
+}
+
+std::optional<std::string> ChunkedKey::WhyNoMore(const Elements& key) const {
+  const Type type = key.type();
+  const bool is_named = type == Type::kHash || type == Type::kSet || type == Type::kSortedSet;
+  if (is_named && key.size() > limits_.named_max) {
+    return fmt::format(
+        "nothing written: a hash, set or sorted set takes up to {} elements: remove some, or "
+        "spread them over several keys",
+        limits_.named_max);
+  }
+  if (type == Type::kSortedSet && book_->order().bytes() > limits_.order_bytes) {
+    return fmt::format(
+        "the order of this sorted set takes {} MiB, a quarter of its key leader's memory_limit: "
+        "remove members, spread them over several keys, or raise the limit",
+        limits_.order_bytes >> kBytesPerMegabyteBits);
+  }
+  return std::nullopt;
+}
+
+void ChunkedKey::Finish(Elements* key) {
+  key->Finish(&view_);
+  Scatter(key->cleared());
+  terms_.first_counter += terms_.dots;
+}
+
+std::optional<std::string> ChunkedKey::RunByRanks(std::span<const std::string_view> words,
+                                                  uint64_t random) {
+  book_->order().Set("", ByScore(Elements(root().record(), terms_.now)));
+  OrderedKey ordered{book_->order()};
+  Elements key(view_, terms_, beyond_);
+  std::string reply = RunOn(words, &key, random, &ordered);
+  if (reply.size() > kWholeBytesMax) return RefusalOf(TooLargeText(Total()));
+  if (ordered.removed.empty()) return reply;
+  std::vector<std::string_view> removal = {"ZREM"};
+  removal.insert(removal.end(), ordered.removed.begin(), ordered.removed.end());
+  if (!Run(removal, random)) return std::nullopt;
+  return reply;
+}
+
+std::optional<Result<Record>> ChunkedKey::Whole() {
+  if (!HasCounts()) return std::nullopt;
+  const Contents total = Total();
+  if (total.bytes > kWholeBytesMax) return Fail(Code::kTooLarge, TooLargeText(total));
+  std::vector<Seen> seen;
+  if (!GatherAll(&seen)) return std::nullopt;
+  View(std::move(seen));
+  return view_;
+}
+
+std::optional<ChunkedKey::Outline> ChunkedKey::Show() {
+  if (!HasCounts()) return std::nullopt;
+  View({});
+  const Elements key(view_, terms_, beyond_);
+  return Outline{.type = key.type(),
+                 .expires_at = key.expires_at(),
+                 .bytes = key.bytes(),
+                 .written_at = std::max(beyond_.written_at, Timestamp())};
+}
+
+bool ChunkedKey::Settle() {
+  const std::set<std::string>& doubled = book_->doubled();
+  if (settled_ || doubled.empty()) return true;
+  const std::vector<std::string_view> names(doubled.begin(), doubled.end());
+  std::vector<Seen> seen;
+  if (!GatherNames(names, &seen)) return false;
+  View(std::move(seen));
+  terms_.dots = names.size() + 1;
+  Elements key(view_, terms_, beyond_);
+  for (const std::string_view name : names) {
+    const Elements::Element* const element = key.Find(name);
+    if (element == nullptr || key.type() == Type::kString) continue;
+    const std::string value =
+        key.type() == Type::kSortedSet ? EncodeScore(element->score) : std::string(element->value);
+    key.Set(key.type(), name, value, element->expires_at);
+  }
+  settled_ = true;
+  Finish(&key);
+  return true;
+}
+
+}  // namespace eddy::types

@@ -1,0 +1,227 @@
+// Runs commands on a collection that lies in several records (model/types/chunks/chunks.h), without
+// all of them: it says which it lacks, and goes on when it has them. Commands see the elements that
+// they reach for (model/types/reach.h), and how many others there are. What they change is taken
+// apart again, into an edit of each record. Pure.
+//
+//   Run(command) ── nullopt: something is lacking ──▶ Add, or Count and Counted ──▶ Run again
+//        │
+//   Cleared(): what else went with a collection that has ended: to be emptied before
+//   Edits():   the rest is written
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <unordered_set>
+#include <utility>
+#include <vector>
+
+#include "base/limits.h"
+#include "base/status.h"
+#include "model/record/excerpt.h"
+#include "model/record/record.h"
+#include "model/types/chunks/chunk_book.h"
+#include "model/types/chunks/chunk_edit.h"
+#include "model/types/chunks/chunks.h"
+#include "model/types/elements.h"
+
+namespace eddy::types {
+
+struct Reach;
+
+// As a command on such a key: what others have left of it is settled. Where the key is something
+// else now, or has expired, its chunks are emptied; where they hold something that its own record
+// does not know of, that shows again. Answers nothing.
+inline constexpr std::string_view kTend = "EDDY.TEND";
+
+class ChunkedKey {
+ public:
+  // A command that looks at all elements is refused where they are more than a client is shown.
+  static constexpr size_t kWholeBytesMax = kRecordBytesMax;
+
+  // Borrows the book, which is that of this key; null: it looks at elements by name, and at nothing
+  // else. `terms`: as for an Overlay: dots that nobody sees.
+  ChunkedKey(lattice::Record root, ChunkBook* book, const ChunkLimits& limits,
+             const EditTerms& terms);
+  ChunkedKey(ChunkedKey&&) = default;
+
+  // Whether the book was what the last edit of the key has gone by.
+  static bool IsCurrent(const ChunkBook& book, const lattice::Record& root);
+
+  // Whether what its chunks hold is part of what a reader is shown, by the key's own record.
+  static bool ShowsChunks(const lattice::Record& root, WallTime now);
+
+  // The reply; nullopt: see `lacking`. Without a book also where it cannot tell, and then nothing
+  // is lacking. The key as one command leaves it is what the next one finds.
+  std::optional<std::string> Run(std::span<const std::string_view> words, uint64_t random);
+  // All siblings in one record, whose context says nothing; nullopt: see `lacking`. kTooLarge
+  // beyond kWholeBytesMax.
+  std::optional<Result<lattice::Record>> Whole();
+  // What can be said of the key without its elements; nullopt likewise.
+  struct Outline {
+    Type type = Type::kNone;
+    WallTime expires_at = lattice::Sibling::kNever;
+    size_t bytes = 0;
+    Timestamp written_at;
+  };
+  std::optional<Outline> Show();
+  // Nothing says that the key has chunks, and somebody has seen one.
+  void Suspect();
+  // Whether a command can make a collection so large that it gets chunks.
+  static bool Grows(std::string_view command);
+  // The chunks that this command names are noted as lacking, as far as they are and `reached` stays
+  // within the limit.
+  void Foresee(std::span<const std::string_view> words);
+
+  struct Lacking {
+    std::set<std::string> chunks;
+    bool count = false;  // all that there are are to be counted
+
+    bool any() const { return count || !chunks.empty(); }
+  };
+  const Lacking& lacking() const { return lacking_; }
+  // Whether those chunks lie so close together that it is best to read all from the first on.
+  bool LacksDensely() const;
+  // The chunks that were lacking for commands so far, by the book. Not those that are needed to
+  // count right: no command could do without them.
+  struct Reached {
+    size_t chunks = 0;
+    size_t bytes = 0;
+  };
+  const Reached& reached() const { return reached_; }
+  // What a quorum holds of a chunk that was lacking. What it borrows stays until Edits.
+  void Add(const std::string& chunk, lattice::Excerpt record);
+  // Of a chunk, in the order of their names; then that these were all.
+  void Count(const std::string& chunk, const lattice::Record& record);
+  void Counted();
+
+  // Chunks with what was removed that was never read.
+  const std::set<std::string>& cleared() const { return cleared_; }
+  struct Edit {
+    std::string chunk;  // empty: the key's own record
+    ChunkEdit edit;
+  };
+  // What is to be done to each record, once. The book goes by it when it is kept.
+  std::vector<Edit> Edits();
+  // The edit of this chunk is made on these terms: the book knows it again by their dots, and says
+  // of it what counting it anew would.
+  void Minted(std::string_view chunk, const EditTerms& terms);
+
+ private:
+  struct Row {
+    // Whole, but for a chunk of named elements of one type that is as it was booked. Of an element
+    // all siblings are read, or none.
+    lattice::Excerpt excerpt = {};
+    Contents contents = {};                  // of all of it
+    std::vector<lattice::Dot> dropped = {};  // of those that it came with
+
+    const lattice::Record& record() const { return excerpt.record(); }
+  };
+  using Rows = std::map<std::string, Row, std::less<>>;  // by chunk
+  // A sibling that a command sees.
+  struct Seen {
+    const lattice::Sibling* sibling;
+    Rows::value_type* row;
+  };
+  // Of the key's own record, which every command looks into; made anew when that changes.
+  struct RootIndex {
+    std::vector<Seen> others;     // that are no elements
+    std::vector<uint64_t> names;  // the hashes of those that have one, by place
+    std::vector<Seen> ends;       // of a list: the first and the last
+  };
+  struct Changes {
+    std::vector<lattice::Dot> dropped = {};
+    std::vector<lattice::Sibling> added = {};
+    size_t bytes = 0;  // of those
+  };
+  using ChangesOf = std::map<Rows::value_type*, Changes>;
+
+  const Row& root() const { return rows_.begin()->second; }
+  // What there is, wherever it lies.
+  Contents Total() const;
+  // Null: it is not here, and is noted as lacking.
+  Rows::value_type* Need(const std::string& chunk);
+  // Likewise.
+  bool HasAll(const std::set<std::string>& chunks);
+  bool HasCounts();
+  // By the book; 0 without one.
+  size_t BytesIn(const std::string& chunk) const;
+  void Book(const std::string& chunk, const lattice::Record& record, const Contents& contents);
+  // Reads all of it for that.
+  void Recount(Rows::value_type* row);
+
+  // --- What a command sees (chunked_view.cc).
+
+  // The elements that a command reaches for; false: something is lacking.
+  bool Gather(const Reach& reach, uint64_t random, std::vector<Seen>* seen);
+  bool GatherAll(std::vector<Seen>* seen);
+  bool GatherName(std::string_view name, std::vector<Seen>* seen);
+  bool GatherNames(std::span<const std::string_view> names, std::vector<Seen>* seen);
+  bool GatherEnds(size_t left, size_t right, std::vector<Seen>* seen);
+  static void KeepEnds(size_t left, size_t right, std::vector<Seen>* list);
+  bool GatherStretch(size_t first, size_t count, std::vector<Seen>* seen);
+  bool GatherSome(size_t count, uint64_t random, std::vector<Seen>* seen);
+  bool GatherPage(size_t count, uint64_t cursor, std::vector<Seen>* seen);
+  template <class Wanted>
+  bool GatherRows(const std::set<std::string>& chunks, bool with_root, std::vector<Seen>* seen,
+                  Wanted wanted);
+  const RootIndex& root_index();
+  // Makes `view_` of them, and of what is no element.
+  void View(std::vector<Seen> seen);
+
+  // --- Commands.
+
+  bool Tend();
+  // On the view and the order of a sorted set; as Run.
+  std::optional<std::string> RunByRanks(std::span<const std::string_view> words, uint64_t random);
+  // Of a stream (chunked_stream.cc); as Run.
+  std::optional<std::string> RunOnEntries(std::span<const std::string_view> words, uint64_t random);
+  // Requires that its chunks are here.
+  void GatherEntries(const StreamRange& range, std::vector<Seen>* seen);
+  Rows::value_type* PlaceOfEntry(StreamId id, const ChangesOf& changes);
+  // Of a view that a command has enlarged: the limit that refuses it, for people; nullopt: none.
+  std::optional<std::string> WhyNoMore(const Elements& key) const;
+  // Makes the changes of a command that has run on the view.
+  void Finish(Elements* key);
+  // One element that several rows hold, as replicas that were apart have made it, is in one again.
+  bool Settle();
+
+  // --- What they change (chunked_changes.cc).
+
+  // Gives the rows what was made of the view. `cleared`: and all that was there before has gone.
+  void Scatter(bool cleared);
+  void ClearAll();
+  void ClearChunks();
+  Rows::value_type* PlaceOf(const lattice::Sibling& added, bool cleared, const ChangesOf& changes);
+  bool HasRoom(const Rows::value_type& row, size_t elements, const ChangesOf& changes) const;
+  Rows::value_type* own_row() { return &*rows_.begin(); }
+  Rows::value_type* RowOf(const std::string& chunk) { return &*rows_.try_emplace(chunk).first; }
+  void Change(Rows::value_type* row, Changes changes);
+  void Mark();
+
+  ChunkBook* book_;
+  ChunkLimits limits_;
+  EditTerms terms_;
+  unsigned levels_before_;
+  unsigned levels_;
+  bool suspects_ = false;
+  Rows rows_;
+  std::optional<RootIndex> root_index_;
+  Lacking lacking_;
+  Reached reached_;
+  std::set<std::string> cleared_;
+  std::unordered_set<uint64_t> counted_;  // lookup only: hashes of the first rows' fields
+  bool settled_ = false;
+
+  lattice::Record view_;
+  std::vector<std::pair<lattice::Dot, Rows::value_type*>> origins_;  // of its siblings
+  Contents beyond_;                                                  // the view
+  uint64_t next_page_ = 0;
+  size_t skipped_ = 0;  // elements before the stretch of a list that the view lacks
+};
+
+}  // namespace eddy::types

@@ -1,0 +1,86 @@
+// Commands on a stream that lies in several records. Which entries one needs depends on groups and
+// on what is pending, so it is run to find out, and again with those that it has asked for.
+#include <algorithm>
+#include <iterator>
+
+#include <fmt/format.h>
+
+#include "model/types/chunks/chunked_key.h"
+#include "model/types/command.h"
+#include "model/types/reply.h"
+
+namespace eddy::types {
+
+namespace {
+
+std::string TooManyEntries(size_t bytes) {
+  std::string reply;
+  ReplyWriter(&reply).Error(fmt::format(
+      "ERR a command takes up to {} MB of a stream, and this one asks for {}: read with "
+      "a smaller COUNT, or trim in steps with ~ and LIMIT",
+      ChunkedKey::kWholeBytesMax >> 20, bytes >> 20));
+  return reply;
+}
+
+}  // namespace
+
+std::optional<std::string> ChunkedKey::RunOnEntries(std::span<const std::string_view> words,
+                                                    uint64_t random) {
+  terms_.random = random;
+  terms_.dots = DotsFor(words);
+  // Every command asks for that one.
+  for (std::set<StreamRange> ranges = {kLastEntry};;) {
+    std::set<std::string> chunks;
+    for (const StreamRange& range : ranges) chunks.merge(book_->ChunksOf(range));
+    size_t bytes = 0;
+    for (const std::string& chunk : chunks) bytes += book_->chunks().at(chunk).bytes;
+    if (bytes > kWholeBytesMax) return TooManyEntries(bytes);
+    if (!HasAll(chunks)) return std::nullopt;
+    std::vector<Seen> seen;
+    for (const StreamRange& range : ranges) GatherEntries(range, &seen);
+    std::ranges::sort(seen, {}, &Seen::sibling);
+    seen.erase(std::ranges::unique(seen, {}, &Seen::sibling).begin(), seen.end());
+    View(std::move(seen));
+
+    Elements key(view_, terms_, beyond_);
+    std::string reply = RunOn(words, &key, random);
+    const size_t gathered = ranges.size();
+    ranges.insert(key.asked_for().begin(), key.asked_for().end());
+    if (ranges.size() > gathered) continue;
+    if (MannerOf(words) != Manner::kLooks) Finish(&key);
+    return reply;
+  }
+}
+
+void ChunkedKey::GatherEntries(const StreamRange& range, std::vector<Seen>* seen) {
+  std::vector<Seen> within;
+  const auto take = [&](Rows::value_type* row) {
+    for (const lattice::Sibling& sibling : row->second.record().siblings()) {
+      if (!IsStreamEntry(sibling)) continue;
+      const StreamId id = IdOfEntry(sibling);
+      if (id >= range.first && id <= range.last) within.push_back({&sibling, row});
+    }
+  };
+  take(own_row());
+  for (const std::string& chunk : book_->ChunksOf(range)) take(RowOf(chunk));
+  const auto end =
+      within.begin() + static_cast<std::ptrdiff_t>(std::min(range.count, within.size()));
+  std::ranges::nth_element(within, end, [&](const Seen& a, const Seen& b) {
+    return range.backwards ? a.sibling->field > b.sibling->field
+                           : a.sibling->field < b.sibling->field;
+  });
+  seen->insert(seen->end(), within.begin(), end);
+}
+
+ChunkedKey::Rows::value_type* ChunkedKey::PlaceOfEntry(StreamId id, const ChangesOf& changes) {
+  // The last record that may hold it, which the command has read. That is the key's own until there
+  // are chunks: it is written with each command, so it stays empty once it was trimmed.
+  const std::string fresh = ChunkFrom(id);
+  auto last = std::prev(rows_.upper_bound(fresh));
+  if (!IsOfStream(last->first)) last = rows_.begin();
+  if (HasRoom(*last, limits_.elements, changes)) return &*last;
+  levels_ = std::max(levels_, 1U);
+  return RowOf(fresh);
+}
+
+}  // namespace eddy::types

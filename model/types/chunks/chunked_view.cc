@@ -1,0 +1,265 @@
+// What a command sees of a collection that lies in several records: the siblings that it reaches
+// for, put together as one record.
+#include <algorithm>
+#include <iterator>
+#include <map>
+#include <ranges>
+#include <tuple>
+
+#include "base/check.h"
+#include "base/hash.h"
+#include "base/inline_vector.h"
+#include "base/random.h"
+#include "model/types/chunks/chunked_fields.h"
+#include "model/types/chunks/chunked_key.h"
+#include "model/types/reach.h"
+
+namespace eddy::types {
+
+using lattice::Record;
+using lattice::Sibling;
+
+bool ChunkedKey::Gather(const Reach& reach, uint64_t random, std::vector<Seen>* seen) {
+  switch (reach.kind) {
+    case Reach::Kind::kAll:
+      return GatherAll(seen);
+    case Reach::Kind::kNames:
+    case Reach::Kind::kRanks:
+      return GatherNames(reach.names, seen);
+    case Reach::Kind::kSize:
+    case Reach::Kind::kEntries:
+      return true;
+    case Reach::Kind::kEnds:
+      return GatherEnds(reach.left, reach.right, seen);
+    case Reach::Kind::kStretch:
+      return GatherStretch(reach.left, reach.count, seen);
+    case Reach::Kind::kSome:
+      return GatherSome(reach.count, random, seen);
+    case Reach::Kind::kPage:
+      return GatherPage(reach.count, reach.cursor, seen);
+  }
+  return true;
+}
+
+template <class Wanted>
+bool ChunkedKey::GatherRows(const std::set<std::string>& chunks, bool with_root,
+                            std::vector<Seen>* seen, Wanted wanted) {
+  if (!HasAll(chunks)) return false;
+  const auto take = [&](Rows::value_type* row) {
+    for (const Sibling& sibling : row->second.excerpt.ReadAll().siblings()) {
+      if (wanted(sibling)) seen->push_back({&sibling, row});
+    }
+  };
+  if (with_root) take(own_row());
+  for (const std::string& chunk : chunks) take(RowOf(chunk));
+  return true;
+}
+
+bool ChunkedKey::GatherAll(std::vector<Seen>* seen) {
+  std::set<std::string> chunks;
+  for (const auto& [chunk, contents] : book_->chunks()) chunks.insert(chunk);
+  return GatherRows(chunks, true, seen, IsElement);
+}
+
+const ChunkedKey::RootIndex& ChunkedKey::root_index() {
+  if (root_index_) return *root_index_;
+  RootIndex& index = root_index_.emplace();
+  index.names.reserve(root().record().siblings().size());
+  for (const Sibling& sibling : root().record().siblings()) {
+    const Seen one{&sibling, own_row()};
+    index.names.push_back(HasName(sibling) ? Hash64(NameIn(sibling)) : 0);
+    if (!IsElement(sibling) && !IsOfBook(sibling)) index.others.push_back(one);
+    if (HasPosition(sibling)) index.ends.push_back(one);
+  }
+  KeepEnds(1, 1, &index.ends);
+  return index;
+}
+
+bool ChunkedKey::GatherName(std::string_view name, std::vector<Seen>* seen) {
+  InlineVector<Rows::value_type*, kChunkLevelsMax> rows;
+  for (unsigned level = 1; level <= levels_; ++level) {
+    if (Rows::value_type* const row = Need(ChunkOf(name, level))) rows.push_back(row);
+  }
+  if (rows.size() < levels_) return false;
+  const auto take = [&](Rows::value_type* row) {
+    for (const Sibling& sibling : row->second.record().siblings()) {
+      if (HasName(sibling) && NameIn(sibling) == name) seen->push_back({&sibling, row});
+    }
+  };
+  if (std::ranges::count(root_index().names, Hash64(name)) > 0) take(own_row());
+  for (Rows::value_type* const row : rows) {
+    if (lattice::Excerpt& excerpt = row->second.excerpt; excerpt.MayHold(name)) {
+      excerpt.Read([&](const auto& sibling) { return sibling.field.substr(1) == name; });
+    }
+    take(row);
+  }
+  return true;
+}
+
+bool ChunkedKey::GatherNames(std::span<const std::string_view> names, std::vector<Seen>* seen) {
+  if (names.size() == 1) return GatherName(names.front(), seen);
+  std::set<std::string> chunks;
+  for (const std::string_view name : names) {
+    for (unsigned level = 1; level <= levels_; ++level) chunks.insert(ChunkOf(name, level));
+  }
+  const std::unordered_set<std::string_view> named(names.begin(), names.end());  // lookup only
+  if (!HasAll(chunks)) return false;
+  chunks.emplace();
+  for (const std::string& chunk : chunks) {
+    Rows::value_type* const row = RowOf(chunk);
+    row->second.excerpt.Read(
+        [&](const auto& each) { return named.contains(each.field.substr(1)); });
+    for (const Sibling& sibling : row->second.record().siblings()) {
+      if (HasName(sibling) && named.contains(NameIn(sibling))) seen->push_back({&sibling, row});
+    }
+  }
+  return true;
+}
+
+void ChunkedKey::KeepEnds(size_t left, size_t right, std::vector<Seen>* list) {
+  if (left + right >= list->size()) return;
+  const auto place = [](const Seen& one) { return std::tie(one.sibling->field, one.sibling->dot); };
+  const auto first = list->begin() + static_cast<std::ptrdiff_t>(left);
+  const auto last = list->end() - static_cast<std::ptrdiff_t>(right);
+  std::ranges::partial_sort(*list, first, {}, place);
+  std::ranges::partial_sort(list->rbegin(), std::reverse_iterator(last),
+                            std::reverse_iterator(first), std::ranges::greater(), place);
+  list->erase(first, last);
+}
+
+bool ChunkedKey::GatherEnds(size_t left, size_t right, std::vector<Seen>* seen) {
+  std::set<std::string> chunks;
+  const auto take = [&](const auto& in_order, size_t wanted) {
+    for (const auto& [chunk, contents] : in_order) {
+      if (wanted == 0 || !IsOfList(chunk)) break;
+      chunks.insert(chunk);
+      wanted -= std::min(wanted, contents.counts[Type::kList]);
+    }
+  };
+  const auto first = book_->chunks().lower_bound(ChunkAt(UINT64_MAX));
+  take(std::ranges::subrange(first, book_->chunks().end()), left);
+  take(std::ranges::subrange(std::make_reverse_iterator(book_->chunks().end()),
+                             std::make_reverse_iterator(first)),
+       right);
+  // Those of the key's own record may lie anywhere between, so they are no end for that.
+  const bool ends_suffice = left <= 1 && right <= 1;
+  if (ends_suffice) *seen = root_index().ends;
+  if (!GatherRows(chunks, !ends_suffice, seen, HasPosition)) return false;
+  KeepEnds(left, right, seen);
+  return true;
+}
+
+bool ChunkedKey::GatherStretch(size_t first, size_t count, std::vector<Seen>* seen) {
+  // Those of the key's own record may all lie before the stretch, or all behind it.
+  const size_t from = first - std::min(first, root().contents.counts[Type::kList]);
+  std::set<std::string> chunks;
+  size_t before = skipped_ = 0;
+  auto next = book_->chunks().lower_bound(ChunkAt(UINT64_MAX));
+  for (; next != book_->chunks().end() && before < first + count; ++next) {
+    before += next->second.counts[Type::kList];
+    if (before <= from) {
+      skipped_ = before;
+    } else {
+      chunks.insert(next->first);
+    }
+  }
+  return GatherRows(chunks, true, seen, HasPosition);
+}
+
+bool ChunkedKey::GatherSome(size_t count, uint64_t random, std::vector<Seen>* seen) {
+  const Contents total = Total();
+  const Type type = ShownOf(total.counts);
+  Random draws(random);
+  std::set<uint64_t> ranks;
+  while (ranks.size() < count) ranks.insert(draws.Below(total.counts[type]));
+  std::map<std::string, std::vector<size_t>> places;  // of those elements, by chunk
+  auto rank = ranks.begin();
+  size_t before = 0;
+  const auto pass = [&](const std::string& chunk, const Contents& contents) {
+    const size_t behind = before + contents.counts[type];
+    for (; rank != ranks.end() && *rank < behind; ++rank) places[chunk].push_back(*rank - before);
+    before = behind;
+  };
+  pass({}, root().contents);
+  for (auto chunk = book_->chunks().begin(); rank != ranks.end(); ++chunk) {
+    CHECK(chunk != book_->chunks().end());
+    pass(chunk->first, chunk->second);
+  }
+  const auto chunks = std::views::keys(places);
+  if (!HasAll({chunks.begin(), chunks.end()})) return false;
+  // These alone: a command that saw their neighbours would favour those of full records.
+  for (const auto& [chunk, drawn] : places) {
+    Rows::value_type* const row = RowOf(chunk);
+    const Record& record = row->second.excerpt.ReadAll();
+    const Elements own(record, terms_.now);
+    const auto all = own.All();
+    std::set<std::string_view> names;
+    for (const size_t place : drawn) {
+      // The record of a key that has expired shows none.
+      if (place < all.size()) names.insert(all[place]->name);
+    }
+    for (const Sibling& sibling : record.siblings()) {
+      if (HasName(sibling) && names.contains(NameIn(sibling))) seen->push_back({&sibling, row});
+    }
+  }
+  return true;
+}
+
+bool ChunkedKey::GatherPage(size_t count, uint64_t cursor, std::vector<Seen>* seen) {
+  next_page_ = 0;
+  std::set<std::string> chunks;
+  size_t found = cursor == 0 ? root().contents.siblings : 0;
+  auto next = book_->chunks().lower_bound(ChunkAt(cursor));
+  const auto at_end = [&] {
+    return next == book_->chunks().end() || IsOfList(next->first) || IsOfStream(next->first);
+  };
+  // COUNT is a wish: a page may be shorter.
+  constexpr size_t kPageBytesMax = size_t{4} << 20;
+  for (size_t bytes = 0; found < count && bytes < kPageBytesMax && !at_end(); ++next) {
+    chunks.insert(next->first);
+    bytes += next->second.bytes;
+    found += next->second.siblings;
+  }
+  if (!GatherRows(chunks, cursor == 0, seen, IsElement)) return false;
+  if (!at_end()) next_page_ = CursorAt(next->first);
+  return true;
+}
+
+void ChunkedKey::View(std::vector<Seen> seen) {
+  Rows::value_type* const own = own_row();
+  std::set<Rows::value_type*> rows = {own};
+  for (const Seen& one : seen) rows.insert(one.row);
+  seen.insert(seen.end(), root_index().others.begin(), root_index().others.end());
+  std::ranges::sort(seen, {}, [](const Seen& one) { return one.sibling->dot; });
+  origins_.clear();
+  std::vector<Sibling> siblings;
+  siblings.reserve(seen.size() + 1);
+  for (const Seen& one : seen) {
+    origins_.emplace_back(one.sibling->dot, one.row);
+    if (siblings.empty() || siblings.back().dot != one.sibling->dot) {
+      siblings.push_back(*one.sibling);
+    }
+  }
+  lattice::CausalContext context;
+  std::vector<lattice::Mark> marks;
+  for (const Rows::value_type* row : rows) {
+    context.Join(row->second.record().context());
+    const auto& own_marks = row->second.record().marks();
+    marks.insert(marks.end(), own_marks.begin(), own_marks.end());
+  }
+  const auto chain = [](const lattice::Mark& mark) {
+    return std::tie(mark.field, mark.seen.actor, mark.chain);
+  };
+  // Of one chain the later one.
+  std::ranges::sort(marks, [&](const lattice::Mark& a, const lattice::Mark& b) {
+    return std::tuple(chain(a), b.seen.counter) < std::tuple(chain(b), a.seen.counter);
+  });
+  marks.erase(std::ranges::unique(marks, {}, chain).begin(), marks.end());
+  auto view = Record::FromParts(std::move(context), std::move(siblings), std::move(marks));
+  CHECK(view.has_value());
+  view_ = *std::move(view);
+  beyond_ = Total();
+  beyond_.Subtract(ContentsOf(view_.siblings(), terms_.now));
+}
+
+}  // namespace eddy::types

@@ -1,0 +1,69 @@
+// Where the elements of a large collection lie. A key is one record until that has as many elements
+// as it may have; what comes then goes to chunks, records of their own beside it (storage/key.h):
+//
+//   elements of hashes   the first bits of their hash name a chunk on each level: one of 2^9, then
+//   and sets             of 2^13. A new one goes to the first level that has room for it
+//   of lists             64 neighbours share a chunk
+//   of streams           entries fill one chunk after the other, each named by its first id
+//
+// Sorted sets lie as sets do, and have their order in memory (model/types/score_order.h).
+//
+// An element never moves: whoever looks for one reads the key's own record and its chunk on each
+// level. So no record's context ever says anything about another one's elements, records are joined
+// each for itself, and the collection is what all of them hold together. How many levels there are
+// stands in the context of the key's own record, as dots of an actor that is nobody: so it only
+// grows, whoever joins, deletes or replaces what (docs/internals/decisions/large-collections.md).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/ids.h"
+#include "model/record/causal_context.h"
+#include "model/types/stream_id.h"
+
+namespace eddy::types {
+
+struct ChunkLimits {
+  // From so many elements on a collection gets chunks, and a chunk on the first level is full with
+  // as many; 0: it is one record, however large.
+  uint32_t elements = 128;
+  // From so many on a hash, set or sorted set takes no new ones: a chunk of the last level, which a
+  // write stores whole, has 512 then.
+  size_t named_max = size_t{1} << 22;
+  // For the orders of all sorted sets at a node. One that needs it alone takes no new members.
+  size_t order_bytes = size_t{64} << 20;
+  // Of chunks that a node reads for one command or program, which it holds until that is written.
+  size_t reach_bytes = size_t{64} << 20;
+
+  // Either counts as full with so many bytes, too.
+  size_t bytes() const { return size_t{512} * elements; }
+};
+
+inline constexpr ActorId kChunksActor{.high = 0x6368756e6b730000, .low = 0};
+inline constexpr unsigned kChunkLevelsMax = 2;
+
+// Of a key's own record; 0: it has never had chunks.
+inline unsigned ChunkLevels(const lattice::CausalContext& context) {
+  return static_cast<unsigned>(context.LastOf(kChunksActor).last);
+}
+// What a context says of a key with so many levels.
+lattice::CausalContext ContextOfLevels(unsigned levels);
+
+// The names of chunks: the rest of a record key, behind its kind. `level`: from 1 on.
+std::string ChunkOf(std::string_view element, unsigned level);
+std::string ChunkOfPosition(std::string_view position);
+// In the order of these names lists have theirs.
+bool IsOfList(std::string_view chunk);
+// Of a chunk that begins with this entry; in the order of ids. No entry lies in a chunk behind it.
+std::string ChunkFrom(StreamId id);
+bool IsOfStream(std::string_view chunk);
+
+// Where a walk over a collection (HSCAN) goes on with this chunk, which is of a level; and the
+// first chunk at or behind it. 0 is the beginning.
+uint64_t CursorAt(std::string_view chunk);
+std::string ChunkAt(uint64_t cursor);
+
+}  // namespace eddy::types

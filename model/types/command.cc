@@ -1,0 +1,208 @@
+#include "model/types/command.h"
+
+#include <algorithm>
+#include <array>
+#include <functional>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/check.h"
+#include "base/text.h"
+#include "base/words.h"
+#include "model/types/chunks/chunk_edit.h"
+#include "model/types/edit_series.h"
+#include "model/types/run.h"
+
+namespace eddy::types {
+
+namespace {
+
+constexpr size_t kNameBytesMax = 32;
+
+// In capitals.
+class CommandName {
+ public:
+  explicit CommandName(std::string_view name) : size_(std::min(name.size(), kNameBytesMax)) {
+    std::ranges::transform(name.substr(0, size_), name_.begin(), [](char c) {
+      return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+    });
+  }
+  std::string_view view() const { return {name_.data(), size_}; }
+
+ private:
+  std::array<char, kNameBytesMax> name_{};
+  size_t size_;
+};
+
+// All of them, by name.
+auto AllCommands() {
+  std::unordered_map<std::string_view, const Command*> all;  // lookup only
+  for (const auto commands :
+       {StringCommands(),      HashCommands(),        KeyCommands(),         ListCommands(),
+        SetCommands(),         SortedSetCommands(),   BitCommands(),         BitFieldCommands(),
+        GeoCommands(),         GeoSearchCommands(),   HyperLogLogCommands(), StreamCommands(),
+        StreamGroupCommands(), StreamInfoCommands(),  TraitCommands(),       TransferCommands(),
+        WholeCommands(),       ConditionalCommands(), LockCommands(),        VerdictCommands()}) {
+    for (const Command& command : commands) all.emplace(command.name, &command);
+  }
+  return all;
+}
+
+const Command* FindCommand(std::string_view name) {
+  // A command is looked for at each node that it passes, and there are twenty tables.
+  static const auto kAll = AllCommands();
+  const auto found = kAll.find(CommandName(name).view());
+  return found == kAll.end() ? nullptr : found->second;
+}
+
+void RunCommand(const Call& call) {
+  const Command* const command = FindCommand(call.name());
+  CHECK(command != nullptr);
+  if (call.words.size() < command->words) return call.WrongWords();
+  command->run(call);
+}
+
+// Of several commands in one.
+void ForEach(std::span<const std::string_view> words,
+             const std::function<void(uint64_t, std::span<const std::string_view>)>& run) {
+  for (size_t at = 1; at + 1 < words.size(); at += 2) {
+    const auto random = ParseInteger(words[at]);
+    const auto one = UnpackWords(words[at + 1]);
+    if (random && one && MannerOf(one->front()) != Manner::kUnknown)
+      run(static_cast<uint64_t>(*random), *one);
+  }
+}
+
+}  // namespace
+
+Manner MannerOf(std::string_view name) {
+  const Command* const command = FindCommand(name);
+  return command == nullptr ? Manner::kUnknown : command->manner;
+}
+
+Manner MannerOf(std::span<const std::string_view> words) {
+  if (words.front() == kChunkEdit)
+    return DotsOfChunkEdit(words) > 0 ? Manner::kGrows : Manner::kShrinks;
+  if (words.front() != kSeveral) return MannerOf(words.front());
+  Manner manner = Manner::kShrinks;
+  ForEach(words, [&](uint64_t /*random*/, std::span<const std::string_view> one) {
+    manner = std::max(manner, MannerOf(one));
+  });
+  return manner;
+}
+
+uint64_t DotsFor(std::span<const std::string_view> words) {
+  if (words.front() == kChunkEdit) return DotsOfChunkEdit(words);
+  if (words.front() == kSeveral) {
+    uint64_t dots = 0;
+    ForEach(words, [&](uint64_t /*random*/, auto one) { dots += DotsFor(one); });
+    return dots;
+  }
+  // An element a word, and the expiry of a new key. Payloads hold more, and streams give more.
+  const bool restores = words.size() > 2 && WordIs(words[0], "RESTORE");
+  return words.size() + (restores ? RestoredElements(words[2]) : StreamDotsFor(words)) + 2;
+}
+
+std::string Look(std::span<const std::string_view> words, const lattice::Record& record,
+                 WallTime now, uint64_t random) {
+  Elements key(record, now);
+  return RunOn(words, &key, random);
+}
+
+std::string RunOn(std::span<const std::string_view> words, Elements* key, uint64_t random,
+                  OrderedKey* ordered) {
+  std::string reply;
+  ReplyWriter writer(&reply);
+  Random draws(random);
+  RunCommand({words, *key, writer, draws, ordered});
+  return reply;
+}
+
+std::string Edit(std::span<const std::string_view> words, const EditTerms& terms,
+                 lattice::Record* record) {
+  if (words.front() == kSeveral) {
+    EditSeries series(record, terms);
+    ForEach(words, [&](uint64_t random, auto one) { series.Run(one, random); });
+    series.Finish();
+    return {};
+  }
+  Elements key(*record, terms);
+  std::string reply = RunOn(words, &key, terms.random);
+  key.Finish(record);
+  return reply;
+}
+
+// --- What commands share
+
+bool Call::Is(Type type) const {
+  if (key.type() == type || key.type() == Type::kNone) return true;
+  reply.Error(kWrongType);
+  return false;
+}
+
+void Call::WrongWords() const {
+  reply.Error(fmt::format("ERR wrong number of arguments for '{}' command", LowerCase(name())));
+}
+
+std::optional<int64_t> Call::Integer(std::string_view word) const {
+  const auto number = ParseInteger(word);
+  if (!number) reply.Error(kNotAnInteger);
+  return number;
+}
+
+void ReplaceText(const Call& call, std::string value) {
+  const bool there = call.key.type() != Type::kNone;
+  call.key.SetString(std::move(value), there ? std::optional(call.key.expires_at()) : std::nullopt);
+}
+
+std::optional<ScanOptions> ReadScanOptions(const Call& call) {
+  ScanOptions options;
+  const auto fail = [&](std::string_view error) {
+    call.reply.Error(error);
+    return std::nullopt;
+  };
+  // Which elements the cursor means is settled before the command runs.
+  if (!ParseInteger(call.words[1])) return fail("ERR invalid cursor");
+  for (size_t at = 2; at < call.words.size(); ++at) {
+    const bool more = at + 1 < call.words.size();
+    if (WordIs(call.words[at], "MATCH") && more) {
+      options.pattern = call.words[++at];
+    } else if (WordIs(call.words[at], "COUNT") && more) {
+      const auto count = ParseInteger(call.words[++at]);
+      if (!count) return fail(kNotAnInteger);
+      if (*count < 1) return fail(kSyntaxError);
+    } else if (WordIs(call.words[at], "NOVALUES")) {
+      options.no_values = true;
+    } else {
+      return fail(kSyntaxError);
+    }
+  }
+  return options;
+}
+
+Range RangeOf(int64_t start, int64_t stop, size_t size) {
+  const auto all = static_cast<int64_t>(size);
+  if (start < 0) start = std::max<int64_t>(start + all, 0);
+  if (stop < 0) stop += all;
+  return {start, std::min(stop, all - 1)};
+}
+
+std::vector<const Elements::Element*> Draw(const Elements& key, int64_t count, Random* random) {
+  std::vector<const Elements::Element*> all = key.All();
+  std::vector<const Elements::Element*> drawn;
+  if (all.empty()) return drawn;
+  if (count < 0) {
+    for (int64_t i = 0; i < -count; ++i) drawn.push_back(all[random->Below(all.size())]);
+    return drawn;
+  }
+  for (size_t i = 0; i < all.size() && std::cmp_less(i, count); ++i) {
+    std::swap(all[i], all[i + random->Below(all.size() - i)]);
+    drawn.push_back(all[i]);
+  }
+  return drawn;
+}
+
+}  // namespace eddy::types

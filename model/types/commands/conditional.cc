@@ -1,0 +1,114 @@
+// Writes that are made only if the key has a certain version (model/types/version.h): what If-Match
+// and If-None-Match of the HTTP door and eddyctl's --if-version are made of.
+//
+//   EDDY.PUTIF value expires-ms condition+    expires-ms: empty: as the bucket has it
+//   EDDY.DELIF condition+
+//   EDDY.CHECK condition+                      only looks: for transactions (model/types/key_steps.h)
+//   EDDY.SHOW                                  likewise: the version, and the string or null
+//
+//   condition = "=" versions | "!" versions    the key has one of them; it has none of them
+//             | "$" text                       it is a string, and that
+//   versions  = "*" | [version ("," version)*] "*": any
+//
+// The reply is a status where the conditions hold: the key's new version, where it was written.
+// Otherwise it is a string, the version that the key has. An empty one: there is no key.
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <string>
+#include <string_view>
+
+#include "model/types/run.h"
+#include "model/types/version.h"
+
+namespace eddy::types {
+
+namespace {
+
+bool Names(std::string_view versions, std::string_view version) {
+  if (version.empty()) return false;
+  if (versions == "*") return true;
+  while (!versions.empty()) {
+    const std::string_view first = versions.substr(0, versions.find(','));
+    if (first == version) return true;
+    versions.remove_prefix(std::min(first.size() + 1, versions.size()));
+  }
+  return false;
+}
+
+std::string VersionOfKey(const Call& call, bool last_writer_wins) {
+  if (call.key.type() == Type::kNone) return {};
+  return VersionOf(call.key.record(), call.key.now(), last_writer_wins);
+}
+
+// Whether all conditions hold; answers where not, and where they make no sense.
+bool MayWrite(const Call& call, std::span<const std::string_view> conditions,
+              bool last_writer_wins) {
+  const std::string version = VersionOfKey(call, last_writer_wins);
+  for (const std::string_view condition : conditions) {
+    if (condition.starts_with('$')) {
+      if (call.key.type() == Type::kString && call.key.text() == condition.substr(1)) continue;
+      call.reply.Bulk(version);
+      return false;
+    }
+    const bool wanted = condition.starts_with('=');
+    if (!wanted && !condition.starts_with('!')) {
+      call.SyntaxError();
+      return false;
+    }
+    if (Names(condition.substr(1), version) != wanted) {
+      call.reply.Bulk(version);
+      return false;
+    }
+  }
+  return true;
+}
+
+void RunPutIf(const Call& call) {
+  std::optional<WallTime> expires_at;
+  if (!call.words[2].empty()) {
+    const auto ms = call.Integer(call.words[2]);
+    if (!ms) return;
+    expires_at = WallTime(std::chrono::milliseconds(*ms));
+  }
+  if (!MayWrite(call, call.words.subspan(3), call.key.terms().last_writer_wins)) return;
+  call.key.SetString(std::string(call.words[1]), expires_at);
+  // The value is all that is there now, under the first of the fresh dots.
+  const EditTerms& terms = call.key.terms();
+  const lattice::Dot dot{.actor = terms.author.actor, .counter = terms.first_counter};
+  call.reply.Status(VersionOf({&dot, 1}));
+}
+
+void RunDelIf(const Call& call) {
+  if (!MayWrite(call, call.arguments(), call.key.terms().last_writer_wins)) return;
+  if (call.key.type() != Type::kNone) call.key.Clear();
+  call.reply.Status("");
+}
+
+// Where keys have one order there is one value, so nobody is shown another one than the last.
+void RunCheck(const Call& call) {
+  if (MayWrite(call, call.arguments(), true)) call.reply.Status("OK");
+}
+
+void RunShow(const Call& call) {
+  if (!call.Is(Type::kString)) return;
+  call.reply.Array(2);
+  call.reply.Bulk(VersionOfKey(call, true));
+  const bool there = call.key.type() != Type::kNone;
+  call.reply.BulkOrNull(there ? std::optional(call.key.text()) : std::nullopt);
+}
+
+}  // namespace
+
+std::span<const Command> ConditionalCommands() {
+  using enum Manner;
+  static constexpr auto kCommands = std::to_array<Command>({
+      {"EDDY.CHECK", 2, kLooks, RunCheck},
+      {"EDDY.DELIF", 2, kShrinks, RunDelIf},
+      {"EDDY.PUTIF", 4, kGrows, RunPutIf},
+      {"EDDY.SHOW", 1, kLooks, RunShow},
+  });
+  return kCommands;
+}
+
+}  // namespace eddy::types

@@ -1,0 +1,60 @@
+// Commands on HyperLogLogs. PFMERGE, and PFCOUNT of several keys, are made of these by the doors.
+#include <algorithm>
+#include <array>
+#include <string>
+
+#include "model/types/registers.h"
+#include "model/types/run.h"
+
+namespace eddy::types {
+
+namespace {
+
+// Redis keeps them as strings, and has an error of its own for those that are none.
+bool IsSketch(const Call& call) {
+  if (call.key.type() != Type::kString) return call.Is(Type::kHyperLogLog);
+  call.reply.Error(kNoHyperLogLog);
+  return false;
+}
+
+Registers RegistersOf(const Elements& key) {
+  const Elements::Element* const element = key.Find({});
+  return element == nullptr ? Registers() : Registers(element->value);
+}
+
+void RunPfAdd(const Call& call) {
+  if (!IsSketch(call)) return;
+  Registers registers = RegistersOf(call.key);
+  bool changes = call.key.type() == Type::kNone;
+  for (const std::string_view element : call.arguments()) changes |= registers.Add(element);
+  if (changes) call.key.Set(Type::kHyperLogLog, {}, registers.Encode());
+  call.reply.Integer(changes ? 1 : 0);
+}
+
+void RunPfCount(const Call& call) {
+  if (IsSketch(call)) call.reply.Integer(RegistersOf(call.key).Estimate());
+}
+
+// Encoded registers of other keys.
+void RunPfJoin(const Call& call) {
+  if (!IsSketch(call)) return;
+  Registers registers = RegistersOf(call.key);
+  for (const std::string_view encoded : call.arguments()) registers.Join(encoded);
+  call.key.Set(Type::kHyperLogLog, {}, registers.Encode());
+  call.reply.Status("OK");
+}
+
+}  // namespace
+
+std::span<const Command> HyperLogLogCommands() {
+  using enum Manner;
+  static constexpr auto kCommands = std::to_array<Command>({
+      {"EDDY.PFJOIN", 1, kGrows, RunPfJoin},
+      {"PFADD", 1, kGrows, RunPfAdd},
+      {"PFCOUNT", 1, kLooks, RunPfCount},
+  });
+  static_assert(std::ranges::is_sorted(kCommands, {}, &Command::name));
+  return kCommands;
+}
+
+}  // namespace eddy::types

@@ -1,0 +1,239 @@
+// Commands on keys of any type.
+#include <algorithm>
+#include <array>
+#include <string>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "model/types/expiry.h"
+#include "model/types/run.h"
+
+namespace eddy::types {
+
+namespace {
+
+constexpr WallTime kNever = lattice::Sibling::kNever;
+// What TTL and its kin answer for a key without expiry, and for none.
+constexpr int64_t kLivesForEver = -1;
+constexpr int64_t kNoKey = -2;
+
+bool IsThere(const Elements& key) { return key.type() != Type::kNone; }
+
+void RunDel(const Call& call) {
+  call.reply.Integer(IsThere(call.key) ? 1 : 0);
+  if (IsThere(call.key)) call.key.Clear();
+}
+
+void RunExists(const Call& call) { call.reply.Integer(IsThere(call.key) ? 1 : 0); }
+
+// For whoever tells that it has: in milliseconds since 1970; 0: it has not.
+void RunExpired(const Call& call) {
+  const auto expired_at = call.key.expired_at();
+  call.reply.Integer(expired_at ? expired_at->time_since_epoch().count() : 0);
+}
+
+void RunType(const Call& call) { call.reply.Status(NameOf(call.key.type())); }
+
+// In milliseconds since `origin`, or one of the two answers above.
+int64_t ExpirySince(WallTime origin, bool there, WallTime expires_at) {
+  if (!there) return kNoKey;
+  return expires_at == kNever ? kLivesForEver : (expires_at - origin).count();
+}
+
+int64_t InSeconds(int64_t ms) { return ms < 0 ? ms : ms / 1000 + (ms % 1000 >= 500 ? 1 : 0); }
+
+int64_t ExpirySince(const Call& call, WallTime origin) {
+  return ExpirySince(origin, IsThere(call.key), call.key.expires_at());
+}
+void RunTtl(const Call& call) { call.reply.Integer(InSeconds(ExpirySince(call, call.key.now()))); }
+void RunPTtl(const Call& call) { call.reply.Integer(ExpirySince(call, call.key.now())); }
+void RunExpireTime(const Call& call) { call.reply.Integer(InSeconds(ExpirySince(call, {}))); }
+void RunPExpireTime(const Call& call) { call.reply.Integer(ExpirySince(call, {})); }
+
+// When an expiry may be changed, given the one that is there; what lives for ever counts as
+// expiring last.
+struct Conditions {
+  bool if_none = false;
+  bool if_some = false;
+  bool if_later = false;
+  bool if_earlier = false;
+
+  // False: the word is none of them.
+  bool Take(std::string_view word) {
+    if (WordIs(word, "NX")) return if_none = true;
+    if (WordIs(word, "XX")) return if_some = true;
+    if (WordIs(word, "GT")) return if_later = true;
+    if (WordIs(word, "LT")) return if_earlier = true;
+    return false;
+  }
+  // Empty: they can be met.
+  std::string_view Contradiction() const {
+    if (if_none && (if_some || if_later || if_earlier)) {
+      return "ERR NX and XX, GT or LT options at the same time are not compatible";
+    }
+    if (if_later && if_earlier) {
+      return "ERR GT and LT options at the same time are not compatible";
+    }
+    return {};
+  }
+  bool Allow(WallTime present, WallTime wanted) const {
+    if (if_none && present != kNever) return false;
+    if (if_some && present == kNever) return false;
+    if (if_later && wanted <= present) return false;
+    if (if_earlier && wanted >= present) return false;
+    return true;
+  }
+};
+
+void Expire(const Call& call, ExpiryUnit unit) {
+  Conditions conditions;
+  for (const std::string_view word : call.words.subspan(2)) {
+    if (!conditions.Take(word)) {
+      return call.reply.Error(fmt::format("ERR Unsupported option {}", word.substr(0, 128)));
+    }
+  }
+  if (const auto error = conditions.Contradiction(); !error.empty()) {
+    return call.reply.Error(error);
+  }
+  const auto when = ReadExpiry(call.name(), call.words[1], unit, ExpirySign::kAny, call.key.now());
+  if (!when) return call.reply.Error(when.error());
+  const bool changes = IsThere(call.key) && conditions.Allow(call.key.expires_at(), *when);
+  call.reply.Integer(changes ? 1 : 0);
+  if (!changes) return;
+  if (*when <= call.key.now()) {
+    call.key.Clear();
+  } else {
+    call.key.Expire(*when);
+  }
+}
+
+void RunExpire(const Call& call) { Expire(call, {.seconds = true, .absolute = false}); }
+void RunExpireAt(const Call& call) { Expire(call, {.seconds = true, .absolute = true}); }
+void RunPExpire(const Call& call) { Expire(call, {.seconds = false, .absolute = false}); }
+void RunPExpireAt(const Call& call) { Expire(call, {.seconds = false, .absolute = true}); }
+
+void RunPersist(const Call& call) {
+  const bool changes = IsThere(call.key) && call.key.expires_at() != kNever;
+  call.reply.Integer(changes ? 1 : 0);
+  if (changes) call.key.Expire(kNever);
+}
+
+// --- Of the fields of a hash
+
+// NAME ... FIELDS count field ... from `at` on; answers the error, and returns nothing.
+std::optional<std::span<const std::string_view>> ReadFields(const Call& call, size_t at) {
+  const auto fail = [&](std::string_view error) {
+    call.reply.Error(error);
+    return std::nullopt;
+  };
+  if (call.words.size() < at + 3 || !WordIs(call.words[at], "FIELDS")) {
+    return fail("ERR Mandatory argument FIELDS is missing or not at the right position");
+  }
+  const auto count = ParseInteger(call.words[at + 1]);
+  if (!count || *count < 1) return fail("ERR Number of fields must be a positive integer");
+  const auto fields = call.words.subspan(at + 2);
+  if (std::cmp_not_equal(*count, fields.size())) {
+    return fail("ERR The `numfields` parameter must match the number of arguments");
+  }
+  return fields;
+}
+
+void ExpireFields(const Call& call, ExpiryUnit unit) {
+  Conditions conditions;
+  size_t at = 2;
+  if (call.words.size() > at && conditions.Take(call.words[at])) ++at;
+  const auto fields = ReadFields(call, at);
+  if (!fields) return;
+  const auto when = ReadExpiry(call.name(), call.words[1], unit, ExpirySign::kAny, call.key.now());
+  if (!when) return call.reply.Error(when.error());
+  if (!call.Is(Type::kHash)) return;
+  call.reply.Array(fields->size());
+  for (const std::string_view field : *fields) {
+    const Elements::Element* const element = call.key.Find(field);
+    if (element == nullptr) {
+      call.reply.Integer(kNoKey);
+    } else if (!conditions.Allow(element->expires_at, *when)) {
+      call.reply.Integer(0);
+    } else if (*when <= call.key.now()) {
+      call.reply.Integer(2);
+      call.key.Remove(element);
+    } else {
+      call.reply.Integer(1);
+      call.key.Set(Type::kHash, field, std::string(element->value), *when);
+    }
+  }
+}
+
+void RunHExpire(const Call& call) { ExpireFields(call, {.seconds = true, .absolute = false}); }
+void RunHExpireAt(const Call& call) { ExpireFields(call, {.seconds = true, .absolute = true}); }
+void RunHPExpire(const Call& call) { ExpireFields(call, {.seconds = false, .absolute = false}); }
+void RunHPExpireAt(const Call& call) { ExpireFields(call, {.seconds = false, .absolute = true}); }
+
+void RunHPersist(const Call& call) {
+  const auto fields = ReadFields(call, 1);
+  if (!fields || !call.Is(Type::kHash)) return;
+  call.reply.Array(fields->size());
+  for (const std::string_view field : *fields) {
+    const Elements::Element* const element = call.key.Find(field);
+    if (element == nullptr) {
+      call.reply.Integer(kNoKey);
+    } else if (element->expires_at == kNever) {
+      call.reply.Integer(kLivesForEver);
+    } else {
+      call.reply.Integer(1);
+      call.key.Set(Type::kHash, field, std::string(element->value));
+    }
+  }
+}
+
+void ShowFieldExpiry(const Call& call, WallTime origin, bool in_seconds) {
+  const auto fields = ReadFields(call, 1);
+  if (!fields || !call.Is(Type::kHash)) return;
+  call.reply.Array(fields->size());
+  for (const std::string_view field : *fields) {
+    const Elements::Element* const element = call.key.Find(field);
+    const int64_t ms =
+        ExpirySince(origin, element != nullptr, element == nullptr ? kNever : element->expires_at);
+    call.reply.Integer(in_seconds ? InSeconds(ms) : ms);
+  }
+}
+
+void RunHTtl(const Call& call) { ShowFieldExpiry(call, call.key.now(), true); }
+void RunHPTtl(const Call& call) { ShowFieldExpiry(call, call.key.now(), false); }
+void RunHExpireTime(const Call& call) { ShowFieldExpiry(call, {}, true); }
+void RunHPExpireTime(const Call& call) { ShowFieldExpiry(call, {}, false); }
+
+}  // namespace
+
+std::span<const Command> KeyCommands() {
+  using enum Manner;
+  static constexpr auto kCommands = std::to_array<Command>({
+      {"DEL", 1, kShrinks, RunDel},
+      {"EDDY.EXPIRED", 1, kLooks, RunExpired},
+      {"EXISTS", 1, kLooks, RunExists},
+      {"EXPIRE", 2, kShrinks, RunExpire},
+      {"EXPIREAT", 2, kShrinks, RunExpireAt},
+      {"EXPIRETIME", 1, kLooks, RunExpireTime},
+      {"HEXPIRE", 5, kShrinks, RunHExpire},
+      {"HEXPIREAT", 5, kShrinks, RunHExpireAt},
+      {"HEXPIRETIME", 4, kLooks, RunHExpireTime},
+      {"HPERSIST", 4, kShrinks, RunHPersist},
+      {"HPEXPIRE", 5, kShrinks, RunHPExpire},
+      {"HPEXPIREAT", 5, kShrinks, RunHPExpireAt},
+      {"HPEXPIRETIME", 4, kLooks, RunHPExpireTime},
+      {"HPTTL", 4, kLooks, RunHPTtl},
+      {"HTTL", 4, kLooks, RunHTtl},
+      {"PERSIST", 1, kShrinks, RunPersist},
+      {"PEXPIRE", 2, kShrinks, RunPExpire},
+      {"PEXPIREAT", 2, kShrinks, RunPExpireAt},
+      {"PEXPIRETIME", 1, kLooks, RunPExpireTime},
+      {"PTTL", 1, kLooks, RunPTtl},
+      {"TTL", 1, kLooks, RunTtl},
+      {"TYPE", 1, kLooks, RunType},
+  });
+  static_assert(std::ranges::is_sorted(kCommands, {}, &Command::name));
+  return kCommands;
+}
+
+}  // namespace eddy::types

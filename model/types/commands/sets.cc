@@ -1,0 +1,124 @@
+// Commands on sets.
+#include <algorithm>
+#include <array>
+#include <string>
+#include <utility>
+
+#include "base/glob.h"
+#include "model/types/run.h"
+
+namespace eddy::types {
+
+namespace {
+
+using Element = Elements::Element;
+
+void RunSAdd(const Call& call) {
+  if (!call.Is(Type::kSet)) return;
+  int64_t added = 0;
+  for (const std::string_view member : call.arguments()) {
+    if (call.key.Find(member) != nullptr) continue;
+    call.key.Set(Type::kSet, member, {});
+    ++added;
+  }
+  call.reply.Integer(added);
+}
+
+void RunSRem(const Call& call) {
+  if (!call.Is(Type::kSet)) return;
+  int64_t removed = 0;
+  for (const std::string_view member : call.arguments()) {
+    const Element* const element = call.key.Find(member);
+    if (element == nullptr) continue;
+    call.key.Remove(element);
+    ++removed;
+  }
+  call.reply.Integer(removed);
+}
+
+void RunSCard(const Call& call) {
+  if (call.Is(Type::kSet)) call.reply.Integer(static_cast<int64_t>(call.key.size()));
+}
+
+void RunSIsMember(const Call& call) {
+  if (call.Is(Type::kSet)) call.reply.Integer(call.key.Find(call.words[1]) != nullptr ? 1 : 0);
+}
+
+void RunSMIsMember(const Call& call) {
+  if (!call.Is(Type::kSet)) return;
+  call.reply.Array(call.arguments().size());
+  for (const std::string_view member : call.arguments()) {
+    call.reply.Integer(call.key.Find(member) != nullptr ? 1 : 0);
+  }
+}
+
+void RunSMembers(const Call& call) {
+  if (!call.Is(Type::kSet)) return;
+  call.reply.Set(call.key.size());
+  for (const Element* element : call.key.All()) call.reply.Bulk(element->name);
+}
+
+void RunSPop(const Call& call) {
+  if (call.words.size() > 2) return call.SyntaxError();
+  const bool many = call.words.size() == 2;
+  const auto count = many ? ParseInteger(call.words[1]) : 1;
+  if (!count || *count < 0) {
+    return call.reply.Error("ERR value is out of range, must be positive");
+  }
+  if (!call.Is(Type::kSet)) return;
+  const auto drawn = Draw(call.key, *count, &call.random);
+  if (many) {
+    call.reply.Set(drawn.size());
+  } else if (drawn.empty()) {
+    call.reply.Null();
+  }
+  for (const Element* element : drawn) {
+    call.reply.Bulk(element->name);
+    call.key.Remove(element);
+  }
+}
+
+void RunSRandMember(const Call& call) {
+  if (call.words.size() > 2) return call.SyntaxError();
+  const bool many = call.words.size() == 2;
+  const auto count = many ? call.Integer(call.words[1]) : 1;
+  if (!count || !call.Is(Type::kSet)) return;
+  if (*count < -kDrawnMax) return call.reply.Error("ERR value is out of range");
+  const auto drawn = Draw(call.key, *count, &call.random);
+  if (!many) return drawn.empty() ? call.reply.Null() : call.reply.Bulk(drawn.front()->name);
+  call.reply.Array(drawn.size());
+  for (const Element* element : drawn) call.reply.Bulk(element->name);
+}
+
+void RunSScan(const Call& call) {
+  const auto options = ReadScanOptions(call);
+  if (!options || !call.Is(Type::kSet)) return;
+  std::vector<const Element*> found = call.key.All();
+  std::erase_if(
+      found, [&](const Element* element) { return !GlobMatches(options->pattern, element->name); });
+  call.reply.Array(2);
+  call.reply.Bulk(std::to_string(call.key.next_page()));
+  call.reply.Array(found.size());
+  for (const Element* element : found) call.reply.Bulk(element->name);
+}
+
+}  // namespace
+
+std::span<const Command> SetCommands() {
+  using enum Manner;
+  static constexpr auto kCommands = std::to_array<Command>({
+      {"SADD", 2, kGrows, RunSAdd},
+      {"SCARD", 1, kLooks, RunSCard},
+      {"SISMEMBER", 2, kLooks, RunSIsMember},
+      {"SMEMBERS", 1, kLooks, RunSMembers},
+      {"SMISMEMBER", 2, kLooks, RunSMIsMember},
+      {"SPOP", 1, kShrinks, RunSPop},
+      {"SRANDMEMBER", 1, kLooks, RunSRandMember},
+      {"SREM", 2, kShrinks, RunSRem},
+      {"SSCAN", 2, kLooks, RunSScan},
+  });
+  static_assert(std::ranges::is_sorted(kCommands, {}, &Command::name));
+  return kCommands;
+}
+
+}  // namespace eddy::types

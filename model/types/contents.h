@@ -1,0 +1,85 @@
+// What siblings come to without being read as a key: how many elements of which type, and what else
+// can be added up. So a collection that lies in several records (model/types/chunks/chunks.h) is
+// counted without looking at all of it.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "base/hybrid_clock.h"
+#include "base/time.h"
+#include "model/record/excerpt.h"
+#include "model/record/record.h"
+#include "model/types/stream_id.h"
+
+namespace eddy::types {
+
+enum class Type : uint8_t { kNone, kString, kHash, kSet, kSortedSet, kList, kHyperLogLog, kStream };
+inline constexpr size_t kTypes = 8;
+
+// Numbers of elements, by type.
+struct TypeCounts {
+  std::array<size_t, kTypes> counts{};
+
+  size_t& operator[](Type type) { return counts[static_cast<size_t>(type)]; }
+  size_t operator[](Type type) const { return counts[static_cast<size_t>(type)]; }
+  bool any() const {
+    return std::ranges::any_of(counts, [](size_t count) { return count > 0; });
+  }
+
+  friend bool operator==(const TypeCounts&, const TypeCounts&) = default;
+};
+
+struct Contents {
+  TypeCounts counts;
+  size_t siblings = 0;
+  size_t bytes = 0;      // about, in a store
+  uint64_t state = 0;    // another one after each change
+  Timestamp written_at;  // of the last of them, or later
+  // When an element expires first, and the counts are wrong.
+  WallTime until = lattice::Sibling::kNever;
+  StreamId last_entry = {};  // of a stream
+
+  bool empty() const { return siblings == 0; }
+  // Whether ContentsOf its siblings would come to the same, by their dots.
+  bool AreOf(const lattice::Excerpt& record, WallTime now) const;
+  // `until`, `written_at` and `last_entry` stay where they are.
+  void Add(const Contents& more);
+  void Subtract(const Contents& less);
+
+  friend bool operator==(const Contents&, const Contents&) = default;
+};
+
+// Of the elements of hashes, sets, sorted sets and lists, and the entries of streams, among them.
+Contents ContentsOf(std::span<const lattice::Sibling> siblings, WallTime now);
+
+// What a sibling adds to `state`.
+uint64_t StateOf(const lattice::Dot& dot);
+
+// The hash, set, sorted set or list that has such fields; kNone for any other field.
+inline Type CollectionOf(std::string_view field) {
+  switch (field.empty() ? '\0' : field.front()) {
+    case 'h':
+      return Type::kHash;
+    case 's':
+      return Type::kSet;
+    case 'z':
+      return Type::kSortedSet;
+    case 'l':
+      return Type::kList;
+    default:
+      return Type::kNone;
+  }
+}
+// Whether it is an element, which may lie in a chunk.
+inline bool IsElement(const lattice::Sibling& sibling) {
+  return CollectionOf(sibling.field) != Type::kNone || IsStreamEntry(sibling);
+}
+// About what it takes.
+size_t BytesOf(const lattice::Sibling& sibling);
+
+}  // namespace eddy::types

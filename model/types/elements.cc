@@ -1,0 +1,543 @@
+#include "model/types/elements.h"
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <cmath>
+#include <tuple>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/check.h"
+#include "base/hash.h"
+#include "model/types/registers.h"
+#include "model/types/stream.h"
+
+namespace eddy::types {
+
+namespace {
+
+using lattice::Sibling;
+
+constexpr char kExpiryTag = 'e';
+// In the order in which they show.
+constexpr auto kTags = std::to_array<std::pair<char, Type>>({{'h', Type::kHash},
+                                                             {'s', Type::kSet},
+                                                             {'z', Type::kSortedSet},
+                                                             {'l', Type::kList},
+                                                             {'p', Type::kHyperLogLog},
+                                                             {'x', Type::kStream}});
+// Until it has a dot.
+constexpr uint64_t kNewChain = UINT64_MAX;
+
+char TagOf(Type type) {
+  const auto found = std::ranges::find(kTags, type, &std::pair<char, Type>::second);
+  return found == kTags.end() ? '\0' : found->first;
+}
+
+char TagOf(const Sibling& sibling) { return sibling.field.empty() ? '\0' : sibling.field[0]; }
+
+std::string FieldOf(Type type, std::string_view name) {
+  std::string field;
+  if (type == Type::kString) return field;
+  field.reserve(name.size() + 1);
+  field.push_back(TagOf(type));
+  return field.append(name);
+}
+
+// What a value counts as when something is added to it; nullopt: it is no number.
+std::optional<Amount> NumberIn(std::string_view value) {
+  if (const auto whole = ParseInteger(value)) return Amount{.whole = *whole};
+  if (const auto real = ParseFloat(value)) return Amount{.fraction = *real};
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::string_view NameOf(Type type) {
+  switch (type) {
+    case Type::kNone:
+      return "none";
+    case Type::kString:
+      return "string";
+    case Type::kHash:
+      return "hash";
+    case Type::kSet:
+      return "set";
+    case Type::kSortedSet:
+      return "zset";
+    case Type::kList:
+      return "list";
+    case Type::kHyperLogLog:
+      return "hyperloglog";
+    case Type::kStream:
+      return "stream";
+  }
+  return "none";
+}
+
+Type TypeNamed(std::string_view name) {
+  if (name == NameOf(Type::kString)) return Type::kString;
+  const auto found =
+      std::ranges::find(kTags, name, [](const auto& tag) { return NameOf(tag.second); });
+  return found == kTags.end() ? Type::kNone : found->second;
+}
+
+// --- Reading
+
+Elements::Elements(const lattice::Record& record, WallTime now)
+    : record_(record), terms_(nullptr), now_(now) {
+  Read();
+}
+
+Elements::Elements(const lattice::Record& record, const EditTerms& terms, const Contents& beyond,
+                   uint64_t next_page)
+    : record_(record), terms_(&terms), now_(terms.now), beyond_(beyond), next_page_(next_page) {
+  Read();
+}
+
+uint64_t Elements::state() const {
+  std::string dots;
+  for (const Sibling& sibling : record_.siblings()) {
+    if (sibling.ExpiredAt(now_)) continue;
+    AppendU64(&dots, sibling.dot.actor.high);
+    AppendU64(&dots, sibling.dot.actor.low);
+    AppendU64(&dots, sibling.dot.counter);
+  }
+  return Hash64(dots, beyond_.state);
+}
+
+std::string_view Elements::Keep(std::string_view text) {
+  auto* const kept = static_cast<char*>(arena_.allocate(text.size(), 1));
+  return {kept, text.copy(kept, text.size())};
+}
+
+void Elements::Read() {
+  std::array<bool, kTags.size()> empty{};
+  for (;;) {
+    FindType(empty);
+    if (type_ == Type::kNone) return;
+    ReadElements(TagOf(type_));
+    if (size() > 0) return;
+    // Nothing is left but additions to what has expired.
+    const auto of = std::ranges::find(kTags, type_, &std::pair<char, Type>::second);
+    empty[static_cast<size_t>(of - kTags.begin())] = true;
+    elements_.clear();
+    slots_.clear();
+    hidden_.clear();
+    type_ = Type::kNone;
+  }
+}
+
+void Elements::FindType(std::span<const bool> empty) {
+  expiries_.clear();
+  const Sibling* base = nullptr;
+  bool adds = false;
+  std::array<bool, kTags.size()> there{};
+  for (size_t i = 0; i < kTags.size(); ++i) {
+    there[i] = beyond_.counts[kTags[i].second] > 0;
+  }
+  WallTime until = WallTime::min();
+  const auto siblings = std::span(record_.siblings());
+  for (size_t place = 0; place < siblings.size(); ++place) {
+    const Sibling& sibling = siblings[place];
+    const char tag = TagOf(sibling);
+    if (tag == '\0') {
+      adds |= sibling.chain != 0;
+      const bool later = base == nullptr || sibling.timestamp >= base->timestamp;
+      if (sibling.chain == 0 && later) base = &sibling;
+    } else if (tag == kExpiryTag) {
+      until = std::max(until, sibling.expires_at);
+      expiries_.push_back(place);
+    } else {
+      const auto of = std::ranges::find(kTags, tag, &std::pair<char, Type>::first);
+      if (of == kTags.end() || sibling.ExpiredAt(now_)) continue;
+      const auto number = static_cast<size_t>(of - kTags.begin());
+      there[number] |= !empty[number];
+    }
+  }
+  if (base != nullptr ? !base->ExpiredAt(now_) : adds) {
+    type_ = Type::kString;
+    if (base != nullptr) expires_at_ = base->expires_at;
+  } else if (expiries_.empty() || until > now_) {
+    const auto first = std::ranges::find(there, true);
+    if (first != there.end()) {
+      type_ = kTags[static_cast<size_t>(first - there.begin())].second;
+    }
+    if (!expiries_.empty()) expires_at_ = until;
+  }
+  if (type_ == Type::kNone) expires_at_ = Sibling::kNever;
+}
+
+void Elements::ReadElements(char tag) {
+  const std::vector<Sibling>& siblings = record_.siblings();
+  next_.assign(siblings.size(), kNone);
+  if (tag != 'l') slots_.assign(std::bit_ceil(4 * siblings.size() + 4), 0);
+  uint32_t named = 0;
+  // Backwards, so that siblings of one field are in the order of their dots.
+  for (size_t place = siblings.size(); place-- > 0;) {
+    const Sibling& sibling = siblings[place];
+    if (TagOf(sibling) != tag) {
+      if (TagOf(sibling) != kExpiryTag || tag == '\0') hidden_.push_back(place);
+      continue;
+    }
+    const std::string_view name = std::string_view(sibling.field).substr(tag == '\0' ? 0 : 1);
+    if (tag != 'l') {
+      uint32_t& slot = slots_[SlotOf(name)];
+      if (slot != 0) {
+        next_[place] = std::exchange(elements_[slot - 1].place, place);
+        continue;
+      }
+      slot = ++named;
+    }
+    Element& element = elements_.emplace_back();
+    element.name = name;
+    element.place = place;
+  }
+  for (Element& element : elements_) {
+    if (Resolve(&element)) {
+      ++size_;
+      continue;
+    }
+    element.gone = true;
+    for (size_t place = element.place; place != kNone; place = next_[place]) {
+      hidden_.push_back(place);
+    }
+  }
+}
+
+bool Elements::Resolve(Element* element) {
+  const std::vector<Sibling>& siblings = record_.siblings();
+  const Sibling* base = nullptr;
+  Amount sum;
+  bool adds = false;
+  for (size_t place = element->place; place != kNone; place = next_[place]) {
+    const Sibling& sibling = siblings[place];
+    if (sibling.chain != 0) {
+      adds = true;
+      sum += TotalOf(sibling);
+    } else if (base == nullptr || sibling.timestamp >= base->timestamp) {
+      base = &sibling;
+    }
+  }
+  if (base != nullptr && base->ExpiredAt(now_)) return false;
+  if (base != nullptr) {
+    element->expires_at = base->expires_at;
+    element->value = base->value;
+  }
+  if (type_ == Type::kSortedSet) {
+    const long double more = static_cast<long double>(sum.whole) + sum.fraction;
+    const auto score = static_cast<double>(DecodeScore(element->value) + more);
+    // Concurrent writes can add opposite infinities, and NaN has no place in a sort order.
+    element->score = std::isnan(score) ? 0 : score;
+  } else if (type_ == Type::kHyperLogLog && next_[element->place] != kNone) {
+    Registers registers;
+    for (size_t place = element->place; place != kNone; place = next_[place]) {
+      registers.Join(siblings[place].value);
+    }
+    element->value = Keep(registers.Encode());
+  } else if (type_ == Type::kStream && next_[element->place] != kNone) {
+    std::vector<std::string_view> values;
+    for (size_t place = element->place; place != kNone; place = next_[place]) {
+      values.push_back(siblings[place].value);
+    }
+    values.push_back(element->value);
+    element->value = Keep(JoinStreamValues(element->name, values));
+  } else if (adds) {
+    const auto number = base == nullptr ? Amount() : NumberIn(base->value);
+    // Somebody has set a text at the same time: that shows.
+    if (number) element->value = Keep(FormatAmount(sum += *number));
+  }
+  return true;
+}
+
+Amount Elements::TotalOf(const Sibling& part) const {
+  Amount total = DecodeAmount(part.value);
+  for (const lattice::Mark& mark : record_.marks()) {
+    if (mark.chain == part.chain && mark.seen.actor == part.dot.actor && mark.field == part.field) {
+      total -= DecodeAmount(mark.total);
+    }
+  }
+  return total;
+}
+
+std::optional<WallTime> Elements::expired_at() const {
+  std::optional<WallTime> last;
+  for (const Sibling& sibling : record_.siblings()) {
+    if (sibling.ExpiredAt(now_)) last = std::max(last, std::optional(sibling.expires_at));
+  }
+  return type_ == Type::kNone ? last : std::nullopt;
+}
+
+WallTime Elements::written_at() const {
+  Timestamp last = beyond_.written_at;
+  for (const Sibling& sibling : record_.siblings()) last = std::max(last, sibling.timestamp);
+  return last.wall();
+}
+
+size_t Elements::bytes() const {
+  size_t bytes = beyond_.bytes;
+  for (const Sibling& sibling : record_.siblings()) bytes += BytesOf(sibling);
+  return bytes;
+}
+
+size_t Elements::SlotOf(std::string_view name) const {
+  for (size_t slot = Hash64(name);; ++slot) {
+    slot &= slots_.size() - 1;
+    if (slots_[slot] == 0 || elements_[slots_[slot] - 1].name == name) return slot;
+  }
+}
+
+Elements::Element* Elements::Seek(std::string_view name) const {
+  const uint32_t found = slots_.empty() ? 0 : slots_[SlotOf(name)];
+  return found == 0 ? nullptr : const_cast<Element*>(&elements_[found - 1]);
+}
+
+void Elements::Index(size_t element) {
+  if (2 * elements_.size() >= slots_.size()) {
+    slots_.assign(std::max<size_t>(16, 2 * slots_.size()), 0);
+    for (size_t i = 0; i < element; ++i) Index(i);
+  }
+  slots_[SlotOf(elements_[element].name)] = static_cast<uint32_t>(element + 1);
+}
+
+const Elements::Element* Elements::Find(std::string_view name) const {
+  const Element* const found = Seek(name);
+  return found == nullptr || found->gone ? nullptr : found;
+}
+
+auto Elements::OrderOf(const Element* element) const {
+  return std::tuple(type_ == Type::kList ? element->name : std::string_view(), element->place,
+                    std::min(element->added, element->sum));
+}
+
+const Elements::Element* Elements::End(bool left) const {
+  const Element* end = nullptr;
+  for (const Element& element : elements_) {
+    if (element.gone) continue;
+    if (end == nullptr || (OrderOf(&element) < OrderOf(end)) == left) end = &element;
+  }
+  return end;
+}
+
+std::vector<const Elements::Element*> Elements::All() const {
+  std::vector<const Element*> all;
+  all.reserve(size_);
+  for (const Element& element : elements_) {
+    if (!element.gone) all.push_back(&element);
+  }
+  const auto order = [&](const Element* element) { return OrderOf(element); };
+  // They are read from the last place to the first: so what was pushed to the front of a list comes
+  // in order, and then the other way round what was pushed to its end, like all that has no order.
+  const auto turn = std::ranges::is_sorted_until(all, {}, order);
+  std::reverse(turn, all.end());
+  if (std::ranges::is_sorted(turn, all.end(), {}, order)) {
+    std::ranges::inplace_merge(all, turn, {}, order);
+  } else {
+    std::ranges::sort(all, {}, order);
+  }
+  return all;
+}
+
+// --- Changes
+
+void Elements::Drop(Element* element) {
+  dropped_.resize(record_.siblings().size());
+  for (size_t place = element->place; place != kNone; place = next_[place]) dropped_[place] = true;
+  if (element->added != kNone) taken_back_[element->added] = true;
+  if (element->sum != kNone) taken_back_[element->sum] = true;
+  element->place = element->added = element->sum = kNone;
+}
+
+void Elements::Clear() {
+  cleared_ = true;
+  beyond_ = {};
+  dropped_.assign(record_.siblings().size(), true);
+  taken_back_.assign(added_.size(), true);
+  elements_.clear();
+  slots_.clear();
+  size_ = 0;
+  type_ = Type::kNone;
+  expires_at_ = Sibling::kNever;
+  expiry_added_ = kNone;
+}
+
+void Elements::Begin(Type type) {
+  if (type_ != Type::kNone) {
+    CHECK(type_ == type);
+    dropped_.resize(record_.siblings().size());
+    for (const size_t place : hidden_) dropped_[place] = true;
+    return;
+  }
+  Clear();
+  type_ = type;
+  // Says never, if so: a former life's expiry, which somebody sets elsewhere just now, must not end
+  // this one.
+  Expire(terms_->ttl.count() > 0 ? now_ + terms_->ttl : Sibling::kNever);
+}
+
+Elements::Element& Elements::Make(std::string_view name) {
+  if (Element* const known = type_ == Type::kList ? nullptr : Seek(name)) {
+    if (!known->gone) return *known;
+    const std::string_view same = known->name;
+    *known = Element();
+    known->name = same;
+    ++size_;
+    return *known;
+  }
+  Element element;
+  element.name = Keep(name);
+  elements_.push_back(element);
+  if (type_ != Type::kList) Index(elements_.size() - 1);
+  ++size_;
+  return elements_.back();
+}
+
+Sibling& Elements::NewSibling(Type type, std::string_view name) {
+  taken_back_.push_back(false);
+  Sibling& sibling = added_.emplace_back();
+  sibling.timestamp = terms_->timestamp;
+  sibling.field = FieldOf(type, name);
+  return sibling;
+}
+
+Sibling& Elements::Put(Element* element, Type type) {
+  if (element->added != kNone) taken_back_[element->added] = true;
+  element->added = added_.size();
+  return NewSibling(type, element->name);
+}
+
+void Elements::SetString(std::string value, std::optional<WallTime> expires_at) {
+  const WallTime usual = terms_->ttl.count() > 0 ? now_ + terms_->ttl : Sibling::kNever;
+  Clear();
+  type_ = Type::kString;
+  expires_at_ = expires_at.value_or(usual);
+  Element& element = Make({});
+  Sibling& sibling = Put(&element, Type::kString);
+  sibling.expires_at = element.expires_at = expires_at_;
+  element.value = Keep(value);
+  sibling.value = std::move(value);
+}
+
+void Elements::Set(Type type, std::string_view name, std::string value, WallTime expires_at) {
+  Begin(type);
+  Element& element = Make(name);
+  Drop(&element);
+  Sibling& sibling = Put(&element, type);
+  sibling.expires_at = element.expires_at = expires_at;
+  element.value = Keep(value);
+  if (type == Type::kSortedSet) element.score = DecodeScore(value);
+  sibling.value = std::move(value);
+}
+
+void Elements::Add(Type type, std::string_view name, const Amount& amount) {
+  if (type != Type::kString || type_ != Type::kNone) {
+    Begin(type);
+  } else if (terms_->ttl.count() > 0) {
+    SetString("0", std::nullopt);
+  } else {
+    Clear();
+    type_ = Type::kString;
+  }
+  Element& element = Make(name);
+  const std::vector<Sibling>& siblings = record_.siblings();
+  Amount total = amount;
+  uint64_t chain = kNewChain;
+  if (element.sum != kNone) {
+    total += DecodeAmount(added_[element.sum].value);
+    chain = added_[element.sum].chain;
+    taken_back_[element.sum] = true;
+  }
+  for (size_t place = element.sum == kNone ? element.place : kNone; place != kNone;
+       place = next_[place]) {
+    const Sibling& part = siblings[place];
+    const lattice::Author& author = terms_->author;
+    const bool own = part.chain != 0 && part.dot.actor == author.actor &&
+                     part.dot.counter >= author.history.begin;
+    if (!own) continue;
+    // The chain goes on.
+    dropped_.resize(siblings.size());
+    dropped_[place] = true;
+    total += DecodeAmount(part.value);
+    chain = part.chain;
+  }
+  element.sum = added_.size();
+  Sibling& sibling = NewSibling(type, element.name);
+  sibling.value = EncodeAmount(total);
+  sibling.chain = chain;
+  if (type == Type::kSortedSet) {
+    element.score += static_cast<double>(static_cast<long double>(amount.whole) + amount.fraction);
+  } else {
+    Amount now = NumberIn(element.value).value_or(Amount());
+    element.value = Keep(FormatAmount(now += amount));
+  }
+}
+
+void Elements::Remove(const Element* element) {
+  Element& removed = *const_cast<Element*>(element);
+  Drop(&removed);
+  removed.gone = true;
+  --size_;
+}
+
+void Elements::Expire(WallTime expires_at) {
+  expires_at_ = expires_at;
+  if (type_ == Type::kString) {
+    // The value with another expiry; what was added to it stays beside it.
+    Begin(Type::kString);
+    Element& element = elements_[0];
+    const Sibling* base = nullptr;
+    size_t parts = kNone;
+    for (size_t place = element.place; place != kNone;) {
+      const size_t next = next_[place];
+      const Sibling& sibling = record_.siblings()[place];
+      if (sibling.chain != 0) {
+        next_[place] = std::exchange(parts, place);
+      } else {
+        dropped_[place] = true;
+        if (base == nullptr || sibling.timestamp >= base->timestamp) base = &sibling;
+      }
+      place = next;
+    }
+    element.place = parts;
+    Sibling& sibling = Put(&element, Type::kString);
+    sibling.value = base == nullptr ? "0" : base->value;
+    sibling.expires_at = element.expires_at = expires_at;
+    return;
+  }
+  dropped_.resize(record_.siblings().size());
+  for (const size_t place : expiries_) dropped_[place] = true;
+  if (expiry_added_ != kNone) taken_back_[expiry_added_] = true;
+  expiry_added_ = added_.size();
+  taken_back_.push_back(false);
+  Sibling& sibling = added_.emplace_back();
+  sibling.timestamp = terms_->timestamp;
+  sibling.field = kExpiryTag;
+  sibling.expires_at = expires_at;
+}
+
+void Elements::Finish(lattice::Record* record) {
+  CHECK(record == &record_);
+  const bool changes = !dropped_.empty() || !added_.empty();
+  if (!changes) return;
+  if (size() == 0) Clear();
+  std::pmr::vector<size_t> dropped(&arena_);
+  for (size_t place = 0; place < dropped_.size(); ++place) {
+    if (dropped_[place]) dropped.push_back(place);
+  }
+  size_t added = 0;
+  for (size_t i = 0; i < added_.size(); ++i) {
+    if (taken_back_[i]) continue;
+    Sibling& sibling = added_[added];
+    if (i != added) sibling = std::move(added_[i]);
+    sibling.dot = {terms_->author.actor, terms_->first_counter + added++};
+    if (sibling.chain == kNewChain) sibling.chain = sibling.dot.counter;
+    // A record cannot hold a time before 1970, and any such expiry is equally past.
+    sibling.expires_at = std::max(sibling.expires_at, WallTime());
+  }
+  CHECK(added <= terms_->dots);
+  added_.resize(added);
+  record->Edit(terms_->author, dropped, std::move(added_));
+}
+
+}  // namespace eddy::types

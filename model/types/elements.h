@@ -1,0 +1,190 @@
+// What a record says of a key to those who know types: which type it has, and its elements. Each
+// element is a field of the record (model/record/record.h):
+//
+//   type         field            value
+//   string       none             bytes, or a number
+//   hash         'h' name         bytes, or a number; may expire by itself
+//   set          's' member       none
+//   sorted set   'z' member       the score, a number
+//   list         'l' position     bytes (model/types/list_position.h)
+//   hyperloglog  'p'              registers (model/types/registers.h)
+//   stream       'x' part         entries, groups and what they have read (model/types/stream.h)
+//   any but a string   'e'        none; its expiry is that of the key
+//
+// Concurrent changes merge by field: additions to one number add up, of two values of one field the
+// later shows, a removal takes what it has seen, registers join. Where replicas that were apart
+// have made two types of one key, the first in the list above shows, and the next write ends the
+// other. Of two expiries the later counts, and none at all most of all.
+#pragma once
+
+#include <array>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory_resource>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/hybrid_clock.h"
+#include "base/time.h"
+#include "model/record/record.h"
+#include "model/types/contents.h"
+#include "model/types/number.h"
+
+namespace eddy::types {
+
+// As Redis calls it; it has no name for a HyperLogLog.
+std::string_view NameOf(Type type);
+// kNone for any other name.
+Type TypeNamed(std::string_view name);
+
+// All that an edit depends on besides the record, so that it is a function.
+struct EditTerms {
+  lattice::Author author;
+  uint64_t first_counter = 0;  // of the fresh dots
+  uint64_t dots = 0;
+  Timestamp timestamp;
+  WallTime now;
+  std::chrono::milliseconds ttl{0};  // of what gets no expiry of its own; zero: for ever
+  uint64_t random = 0;
+  bool last_writer_wins = true;  // and readers are shown no other of several plain values
+  // The number of the round (model/record/round.h) that begins with this change; 0: it begins none.
+  uint64_t new_round = 0;
+};
+
+class Elements {
+ public:
+  struct Element {
+    std::string_view name;  // of a list: the position
+    std::string_view value;
+    double score = 0;
+    WallTime expires_at = lattice::Sibling::kNever;
+
+   private:
+    friend class Elements;
+    size_t place = kNone;  // of its first sibling
+    size_t added = kNone;  // of the one that this edit has made
+    size_t sum = kNone;    // of what this edit adds to that, or to what there was
+    bool gone = false;
+  };
+
+  // To look at. Borrows the record.
+  Elements(const lattice::Record& record, WallTime now);
+  // To change as well. `beyond`: what the key has besides, which is not looked at
+  // (model/types/chunks/chunked_key.h); `next_page`: of a walk over its elements (HSCAN) the next
+  // cursor.
+  Elements(const lattice::Record& record, const EditTerms& terms, const Contents& beyond = {},
+           uint64_t next_page = 0);
+
+  Type type() const { return type_; }
+  WallTime now() const { return now_; }
+  // Of the key.
+  WallTime expires_at() const { return expires_at_; }
+  // Of a key that is there no more: when it expired; nullopt: it has not.
+  std::optional<WallTime> expired_at() const;
+  size_t size() const { return size_ + unseen(); }
+  // It has elements that All does not show, and Find does not find.
+  bool has_more() const { return unseen() > 0; }
+  size_t unseen() const { return beyond_.counts[type_]; }
+  // What a command on a stream does is right only if these entries are not among the unseen.
+  void AskFor(const StreamRange& range) {
+    if (has_more()) asked_for_.push_back(range);
+  }
+  std::span<const StreamRange> asked_for() const { return asked_for_; }
+  uint64_t next_page() const { return next_page_; }
+  // When any of what the record holds was written last.
+  WallTime written_at() const;
+  // About what the record takes in a store.
+  size_t bytes() const;
+  // Null: there is none. Of a string, the name is empty.
+  const Element* Find(std::string_view name) const;
+  // In the order of a list; otherwise about in that in which they came.
+  std::vector<const Element*> All() const;
+  // The first or the last of those of a list; null: there is none.
+  const Element* End(bool left) const;
+  // Another one after each change, by whomever.
+  uint64_t state() const;
+  const lattice::Record& record() const { return record_; }
+  // Of an edit.
+  const EditTerms& terms() const { return *terms_; }
+  // As text, whole as long as no fraction was added.
+  std::string_view text() const { return type_ == Type::kString ? elements_[0].value : ""; }
+
+  // Changes. A key that is absent, or expired, begins anew. Elements stay where they are until
+  // Finish. Each adds one fresh dot at most, and the first of a new key one more.
+
+  // The whole key. `expires_at`: nullopt: as long as the bucket's values live.
+  void SetString(std::string value, std::optional<WallTime> expires_at);
+  // Of a collection of this type, which the key has, or which it becomes.
+  void Set(Type type, std::string_view name, std::string value,
+           WallTime expires_at = lattice::Sibling::kNever);
+  // Adds to a number: the string, or an element.
+  void Add(Type type, std::string_view name, const Amount& amount);
+  void Remove(const Element* element);
+  void Clear();
+  // Requires that there is a key.
+  void Expire(WallTime expires_at);
+  // All that there was has gone, also what was not looked at.
+  bool cleared() const { return cleared_; }
+
+  // Makes the changes: `record` is the one that was borrowed.
+  void Finish(lattice::Record* record);
+
+ private:
+  static constexpr size_t kNone = SIZE_MAX;
+
+  void Read();
+  // Which siblings belong to the type that shows; the others are what the next write ends.
+  // `empty`: the types of which there are no elements after all.
+  void FindType(std::span<const bool> empty);
+  void ReadElements(char tag);
+  // What its siblings come to; false: it has expired.
+  bool Resolve(Element* element);
+  Amount TotalOf(const lattice::Sibling& part) const;
+  // Where the element is in `slots_`, or would be.
+  size_t SlotOf(std::string_view name) const;
+  auto OrderOf(const Element* element) const;
+  Element* Seek(std::string_view name) const;
+  void Index(size_t element);
+
+  void Begin(Type type);
+  Element& Make(std::string_view name);
+  lattice::Sibling& NewSibling(Type type, std::string_view name);
+  // Replaces what this edit has made of the element before.
+  lattice::Sibling& Put(Element* element, Type type);
+  // What there is of it, also what this edit has made.
+  void Drop(Element* element);
+  // A copy that lives as long as this.
+  std::string_view Keep(std::string_view text);
+
+  const lattice::Record& record_;
+  const EditTerms* const terms_;
+  const WallTime now_;
+  Contents beyond_;
+  const uint64_t next_page_ = 0;
+  bool cleared_ = false;
+  Type type_ = Type::kNone;
+  WallTime expires_at_ = lattice::Sibling::kNever;
+
+  // Most keys are small, and looked at for one command: their tables take no allocation.
+  alignas(std::max_align_t) std::array<std::byte, 1024> room_;
+  std::pmr::monotonic_buffer_resource arena_{room_.data(), room_.size()};
+  std::pmr::deque<Element> elements_{&arena_};
+  size_t size_ = 0;
+  std::pmr::vector<size_t> next_{&arena_};     // by place: the next sibling of the same field
+  std::pmr::vector<uint32_t> slots_{&arena_};  // by the hash of a name: the element, counted from 1
+  std::pmr::vector<size_t> hidden_{&arena_};   // places
+  std::pmr::vector<size_t> expiries_{&arena_};  // places
+  std::pmr::vector<StreamRange> asked_for_{&arena_};
+
+  std::pmr::vector<uint8_t> dropped_{&arena_};  // by place: whether it is; empty: none yet
+  std::vector<lattice::Sibling> added_;
+  std::pmr::vector<uint8_t> taken_back_{&arena_};  // of those
+  size_t expiry_added_ = kNone;
+};
+
+}  // namespace eddy::types

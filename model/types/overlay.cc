@@ -1,0 +1,83 @@
+#include "model/types/overlay.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/check.h"
+#include "base/words.h"
+#include "model/types/command.h"
+#include "model/types/reply.h"
+
+namespace eddy::types {
+
+namespace {
+
+constexpr std::array<std::string_view, 1> kTypeOfKey = {"TYPE"};
+
+}  // namespace
+
+Overlay::Overlay(Records records, const EditTerms& terms, uint64_t random)
+    : records_(std::move(records)), terms_(terms), random_(random) {
+  // Nobody sees these dots: they only have to follow each other.
+  terms_.author = {.actor = random_.NextId<ActorId>(), .history = {.begin = 1}};
+  terms_.first_counter = 1;
+}
+
+std::string Overlay::Run(std::string_view key, std::string_view packed_words) {
+  const auto words = UnpackWords(packed_words);
+  CHECK(words.has_value());
+  if (const auto large = large_.find(key); large != large_.end()) {
+    auto reply = large->second->Run(*words, random_.Next());
+    return reply ? *std::move(reply) : Look(kTypeOfKey, lattice::Record(), terms_.now, 0);
+  }
+  auto record = records_.find(key);
+  if (record == records_.end()) {
+    lacking_.emplace_back(key);
+    record = records_.emplace(key, lattice::Record()).first;
+  }
+  const uint64_t random = random_.Next();
+  EditSeries& series = series_.try_emplace(record->first, &record->second, terms_).first->second;
+  std::string reply = series.Run(*words, random);
+  if (MannerOf(*words) == Manner::kLooks) return reply;
+  const auto answer = ReplyReader(reply).Next();
+  if (!answer || answer->kind != ReplyKind::kError) {
+    edits_.push_back({std::string(key), std::string(packed_words), random});
+  }
+  return reply;
+}
+
+std::vector<std::string> Overlay::Names() const {
+  std::vector<std::string> names;
+  for (const auto& [key, record] : records_) names.push_back(key);
+  for (const auto& [key, large] : large_) names.push_back(key);
+  return names;
+}
+
+std::vector<std::string> Overlay::Outgrown(const ChunkLimits& limits) {
+  std::vector<std::string> keys;
+  for (auto& [key, series] : series_) series.Finish();
+  if (limits.elements == 0) return keys;
+  for (const Edit& edit : edits_) {
+    const auto& siblings = records_.find(edit.key)->second.siblings();
+    const bool is_large = siblings.size() > limits.elements &&
+                          std::ranges::count_if(siblings, IsElement) > limits.elements;
+    if (is_large && std::ranges::find(keys, edit.key) == keys.end()) keys.push_back(edit.key);
+  }
+  return keys;
+}
+
+std::string PackEdits(const std::vector<const Overlay::Edit*>& edits) {
+  std::vector<std::string> draws;
+  draws.reserve(edits.size());
+  std::vector<std::string_view> words;
+  words.reserve(1 + 2 * edits.size());
+  words.push_back(kSeveral);
+  for (const Overlay::Edit* edit : edits) {
+    words.push_back(draws.emplace_back(std::to_string(static_cast<int64_t>(edit->random))));
+    words.push_back(edit->words);
+  }
+  return PackWords(words);
+}
+
+}  // namespace eddy::types

@@ -1,0 +1,73 @@
+// The keys of a program while it runs (node/program.h): what they held when it began, as its own
+// commands have changed them since. Nothing is written here: `edits` says which commands are to run
+// on the keys themselves, in this order and with the same draws, and come to the same there.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/random.h"
+#include "model/record/record.h"
+#include "model/types/chunks/chunked_key.h"
+#include "model/types/edit_series.h"
+#include "model/types/elements.h"
+
+namespace eddy::types {
+
+class Overlay {
+ public:
+  using Records = std::map<std::string, lattice::Record, std::less<>>;
+
+  struct Edit {
+    std::string key;
+    std::string words;  // packed (base/words.h)
+    uint64_t random = 0;
+  };
+
+  // Of `terms` what is the same for all commands: the times.
+  Overlay(Records records, const EditTerms& terms, uint64_t random);
+
+  // This key lies in several records. Borrowed: it tells itself what it lacks and what is to be
+  // changed, and what it says without all of it means nothing.
+  void Add(std::string key, ChunkedKey* large) { large_.emplace(std::move(key), large); }
+
+  // What the command answers (model/types/reply.h). Requires one that is known
+  // (model/types/command.h). A key that was not given is noted, and absent.
+  std::string Run(std::string_view key, std::string_view packed_words);
+
+  // The keys that were given, or lacking.
+  std::vector<std::string> Names() const;
+  // For draws of the program's own: the same when it is run anew with more keys.
+  uint64_t seed() const { return terms_.author.actor.low; }
+
+  // Nothing is to be changed after all.
+  void TakeBack() {
+    edits_.clear();
+    taken_back_ = true;
+  }
+  bool taken_back() const { return taken_back_; }
+
+  // Keys that have so many elements now that they are to lie in several records.
+  std::vector<std::string> Outgrown(const ChunkLimits& limits);
+  const std::vector<std::string>& lacking() const { return lacking_; }
+  const std::vector<Edit>& edits() const { return edits_; }
+
+ private:
+  Records records_;
+  std::map<std::string_view, EditSeries> series_;  // by key, on its record
+  std::map<std::string, ChunkedKey*, std::less<>> large_;
+  EditTerms terms_;
+  Random random_;
+  std::vector<std::string> lacking_;
+  std::vector<Edit> edits_;
+  bool taken_back_ = false;
+};
+
+// All edits of one key as one command on it.
+std::string PackEdits(const std::vector<const Overlay::Edit*>& edits);
+
+}  // namespace eddy::types

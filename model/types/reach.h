@@ -1,0 +1,44 @@
+// How much of a collection a command must see (model/types/chunks/chunked_key.h): mostly the
+// elements that it names, or an end of a list. Internal to types/.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace eddy::types {
+
+struct Reach {
+  enum class Kind : uint8_t {
+    kAll,
+    kNames,    // these elements, if they are there
+    kSize,     // which type the key has, its expiry, and how many elements
+    kEnds,     // of a list: so many elements from the left, and from the right
+    kStretch,  // of a list: `count` elements, behind the first `left`
+    kSome,     // so many elements, whichever
+    kPage,     // about so many, from the cursor on
+    kRanks,    // of a sorted set: the order of its members, and those named
+    kEntries,  // of a stream: those that it turns out to ask for
+  };
+  Kind kind = Kind::kAll;
+  std::vector<std::string_view> names = {};
+  size_t left = 0;
+  size_t right = 0;
+  size_t count = 0;
+  uint64_t cursor = 0;
+  // Of a command that says by indexes which elements of a list it means: how many arguments do.
+  size_t figures = 0;
+};
+
+// The command's name first. `size`: of the key. Of a command that is wrong, or unknown, anything.
+Reach ReachOf(std::span<const std::string_view> words, size_t size);
+
+// Of one with `figures`: the same command for a view that has what it reaches for, and lacks the
+// first `skipped` elements of a stretch.
+std::vector<std::string> WordsForView(std::span<const std::string_view> words, const Reach& reach,
+                                      size_t skipped);
+
+}  // namespace eddy::types

@@ -1,0 +1,67 @@
+#include "model/types/reply.h"
+
+#include <bit>
+
+#include "base/bytes.h"
+
+namespace eddy::types {
+
+void ReplyWriter::Integer(int64_t value) {
+  Tag(ReplyKind::kInteger);
+  AppendU64(out_, static_cast<uint64_t>(value));
+}
+
+void ReplyWriter::Double(double value) {
+  Tag(ReplyKind::kDouble);
+  AppendU64(out_, std::bit_cast<uint64_t>(value));
+}
+
+void ReplyWriter::LongDouble(double value) {
+  Tag(ReplyKind::kLongDouble);
+  AppendU64(out_, std::bit_cast<uint64_t>(value));
+}
+
+void ReplyWriter::Text(ReplyKind kind, std::string_view text) {
+  Tag(kind);
+  AppendBytes(out_, text);
+}
+
+void ReplyWriter::Size(ReplyKind kind, size_t size) {
+  Tag(kind);
+  AppendVarint(out_, size);
+}
+
+std::optional<ReplyValue> ReplyReader::Next() {
+  ByteReader reader(rest_);
+  ReplyValue value{.kind = static_cast<ReplyKind>(reader.U8())};
+  switch (value.kind) {
+    case ReplyKind::kNull:
+    case ReplyKind::kNoArray:
+      break;
+    case ReplyKind::kInteger:
+      value.number = static_cast<int64_t>(reader.U64());
+      break;
+    case ReplyKind::kDouble:
+    case ReplyKind::kLongDouble:
+      value.real = std::bit_cast<double>(reader.U64());
+      break;
+    case ReplyKind::kBulk:
+    case ReplyKind::kStatus:
+    case ReplyKind::kError:
+      value.text = reader.Bytes();
+      break;
+    case ReplyKind::kArray:
+    case ReplyKind::kSet:
+    case ReplyKind::kMap:
+    case ReplyKind::kPairs:
+      value.number = static_cast<int64_t>(reader.Varint());
+      break;
+    default:
+      return std::nullopt;
+  }
+  if (!reader.ok()) return std::nullopt;
+  rest_ = reader.rest();
+  return value;
+}
+
+}  // namespace eddy::types

@@ -1,0 +1,120 @@
+// What the elements of a stream say (model/types/elements.h). Each is named by a letter and what
+// follows:
+//
+//   'i'                            last id, greatest id that was deleted, how many were ever added
+//   'e' id salt                    an entry: its fields and values, packed (base/words.h)
+//   'g' group                      id that was delivered last, how many were read by then
+//   'c' group consumer             when it asked last, and when it was given something last
+//   'p' group id                   an entry that a consumer has and has not acknowledged
+//
+// Ids are 16 bytes whose order is theirs, names of groups have their length before them. The salt
+// keeps entries apart that two sides of a partition have given one id: both stay. Of what both
+// sides say of 'i', 'g' and 'c' each figure is the greater one; of 'p' the later delivery counts.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/random.h"
+#include "model/types/elements.h"
+#include "model/types/stream_id.h"
+
+namespace eddy::types {
+
+std::string TextOf(StreamId id);
+// "7-1", or "7": then the sequence is `missing`.
+std::optional<StreamId> ParseStreamId(std::string_view text, uint64_t missing);
+// nullopt: there is none.
+std::optional<StreamId> NextOf(StreamId id);
+std::optional<StreamId> Before(StreamId id);
+
+// What concurrent siblings of one element of a stream come to; `values`: at least one, the latest
+// last.
+std::string JoinStreamValues(std::string_view name, std::span<const std::string_view> values);
+
+// A stream; what is changed is written to the elements at once. Borrows them. They may lack entries
+// (model/types/chunks/chunked_key.h): then they are told which ranges were asked for.
+class Stream {
+ public:
+  using Element = Elements::Element;
+
+  struct Entry {
+    StreamId id;
+    const Element* element;
+  };
+  struct Pending {
+    std::string consumer;
+    int64_t delivered_ms = 0;
+    uint64_t deliveries = 0;
+    const Element* element = nullptr;
+  };
+  struct Consumer {
+    int64_t seen_ms = 0;
+    int64_t active_ms = -1;  // never
+    const Element* element = nullptr;
+  };
+  struct Group {
+    StreamId last;
+    std::optional<uint64_t> read;  // nullopt: nobody knows
+    const Element* element = nullptr;
+    std::map<std::string, Consumer, std::less<>> consumers = {};
+    std::map<StreamId, Pending> pending = {};
+  };
+
+  enum class Part : uint8_t { kAll, kEnd };  // at its end one can only Add
+
+  // Requires that the key is a stream, or absent.
+  explicit Stream(Elements* key, Part part = Part::kAll);
+
+  bool exists() const { return key_.type() != Type::kNone; }
+  StreamId last() const { return last_; }
+  StreamId deleted_max() const { return deleted_max_; }
+  uint64_t added() const { return added_; }
+  size_t size() const { return entries_.size() + key_.unseen(); }
+  // Ascending, until the next change.
+  std::span<const Entry> Range(const StreamRange& range) const;
+  // Of the first entry of it; zero: there is none.
+  StreamId IdOf(const StreamRange& range) const;
+  const std::map<std::string, Group, std::less<>>& groups() const { return groups_; }
+  // Null: there is none.
+  Group* FindGroup(std::string_view name);
+
+  // Requires an id greater than last().
+  void Add(StreamId id, std::span<const std::string_view> fields, Random* random);
+  // Of each id that is there. Notes it, if it was a client who wanted just this one gone.
+  size_t Delete(StreamId id);
+  // Returns how many have gone.
+  size_t Trim(const StreamRange& range);
+  // `added` and `deleted_max`: as they were, if not given.
+  void SetLast(StreamId last, std::optional<uint64_t> added, std::optional<StreamId> deleted_max);
+
+  // Makes it, or writes what has changed in it.
+  void Save(std::string_view name, const Group& group);
+  void Save(std::string_view group, std::string_view name, const Consumer& consumer);
+  void Save(std::string_view group, StreamId id, const Pending& pending);
+  void Remove(const Element* element) { key_.Remove(element); }
+  void RemoveGroup(std::string_view name);
+
+  // How many had been added when the one with this id was; nullopt: nobody knows any more.
+  std::optional<uint64_t> AddedBy(StreamId id) const;
+  // Whether one was deleted from this id on.
+  bool HasGapsFrom(StreamId id) const;
+
+ private:
+  void Read(const Element* element);
+  void SaveInfo();
+
+  Elements& key_;
+  StreamId last_;
+  StreamId deleted_max_;
+  uint64_t added_ = 0;
+  std::vector<Entry> entries_;
+  std::map<std::string, Group, std::less<>> groups_;
+};
+
+}  // namespace eddy::types

@@ -1,0 +1,105 @@
+// A key as a whole, of whatever type, to be put under another name: EDDY.DUMP shows it, and
+// EDDY.LOAD makes one of what that has shown. EDDY.STATE tells whether it has changed. Not for
+// clients: doors make RENAME, COPY, WATCH and the like of them.
+#include <algorithm>
+#include <array>
+#include <string>
+#include <utility>
+
+#include "model/types/list_position.h"
+#include "model/types/run.h"
+
+namespace eddy::types {
+
+namespace {
+
+constexpr int64_t kForEver = -1;
+
+int64_t ExpiryMs(WallTime expires_at) {
+  return expires_at == lattice::Sibling::kNever ? kForEver : expires_at.time_since_epoch().count();
+}
+
+WallTime ExpiryAt(int64_t ms) {
+  return ms == kForEver ? lattice::Sibling::kNever : WallTime(std::chrono::milliseconds(ms));
+}
+
+// How many words an element takes: one of a sorted set has its score, one of a stream its value, a
+// field of a hash that and its own expiry.
+size_t WordsOfElement(Type type) {
+  if (type == Type::kHash) return 3;
+  return type == Type::kSortedSet || type == Type::kStream ? 2 : 1;
+}
+
+// type expires-ms element*
+void RunDump(const Call& call) {
+  const auto all = call.key.All();
+  const bool pairs = call.key.type() == Type::kHash || call.key.type() == Type::kSortedSet ||
+                     call.key.type() == Type::kStream;
+  call.reply.Array(2 + all.size() * WordsOfElement(call.key.type()));
+  call.reply.Status(NameOf(call.key.type()));
+  call.reply.Integer(ExpiryMs(call.key.expires_at()));
+  for (const Elements::Element* element : all) {
+    if (pairs || call.key.type() == Type::kSet) call.reply.Bulk(element->name);
+    if (call.key.type() == Type::kSortedSet) {
+      call.reply.Bulk(FormatScore(element->score));
+    } else if (call.key.type() != Type::kSet) {
+      call.reply.Bulk(element->value);
+    }
+    if (call.key.type() == Type::kHash) {
+      call.reply.Bulk(std::to_string(ExpiryMs(element->expires_at)));
+    }
+  }
+}
+
+// Where words make no sense, as no dump has them, the key is gone in the end.
+void RunLoad(const Call& call) {
+  const auto expires_ms = call.Integer(call.words[2]);
+  if (!expires_ms) return;
+  const WallTime expires_at = ExpiryAt(*expires_ms);
+  const std::string_view type = call.words[1];
+  const auto elements = call.words.subspan(3);
+  call.reply.Status("OK");
+  if (call.key.type() != Type::kNone) call.key.Clear();
+  std::string position = FirstPosition();
+  for (size_t at = 0; at < elements.size(); ++at) {
+    const std::string_view element = elements[at];
+    const bool has_more = at + 1 < elements.size();
+    if (type == NameOf(Type::kString)) {
+      return call.key.SetString(std::string(element), expires_at);
+    }
+    if (type == NameOf(Type::kSet)) {
+      call.key.Set(Type::kSet, element, {});
+    } else if (type == NameOf(Type::kList)) {
+      call.key.Set(Type::kList, position, std::string(element));
+      position = PositionAfter(position);
+    } else if (type == NameOf(Type::kHyperLogLog)) {
+      call.key.Set(Type::kHyperLogLog, {}, std::string(element));
+    } else if (type == NameOf(Type::kHash) && at + 2 < elements.size()) {
+      const int64_t until = ParseInteger(elements[at + 2]).value_or(kForEver);
+      call.key.Set(Type::kHash, element, std::string(elements[at + 1]), ExpiryAt(until));
+      at += 2;
+    } else if (type == NameOf(Type::kStream) && has_more) {
+      call.key.Set(Type::kStream, element, std::string(elements[++at]));
+    } else if (type == NameOf(Type::kSortedSet) && has_more) {
+      const double score = ParseScore(elements[++at]).value_or(0);
+      call.key.Set(Type::kSortedSet, element, EncodeScore(score));
+    }
+  }
+  if (call.key.size() > 0) call.key.Expire(expires_at);
+}
+
+void RunState(const Call& call) { call.reply.Bulk(std::to_string(call.key.state())); }
+
+}  // namespace
+
+std::span<const Command> WholeCommands() {
+  using enum Manner;
+  static constexpr auto kCommands = std::to_array<Command>({
+      {"EDDY.DUMP", 1, kLooks, RunDump},
+      {"EDDY.LOAD", 3, kGrows, RunLoad},
+      {"EDDY.STATE", 1, kLooks, RunState},
+  });
+  return kCommands;
+}
+
+}  // namespace eddy::types

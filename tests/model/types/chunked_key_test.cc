@@ -1,0 +1,608 @@
+// A collection that lies in several records answers what one record would, whatever is done to it;
+// and replicas that were apart make one of it as they would of one record.
+#include "model/types/chunks/chunked_key.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "base/random.h"
+#include "base/words.h"
+#include "model/types/command.h"
+#include "model/types/reply.h"
+#include "storage/record_codec.h"
+
+namespace eddy::types {
+namespace {
+
+using lattice::Record;
+using Words = std::vector<std::string>;
+
+constexpr WallTime kChunkedNow{std::chrono::milliseconds(1'000'000)};
+constexpr ChunkLimits kFew{.elements = 4};
+
+std::vector<std::string_view> Views(const Words& words) { return {words.begin(), words.end()}; }
+
+// What one replica holds of the key, and the node that runs commands there.
+class ChunkedReplica {
+ public:
+  explicit ChunkedReplica(uint64_t number, const ChunkLimits& limits = kFew)
+      : limits_(limits), actor_{.high = 0, .low = number} {}
+
+  std::string Run(const Words& words, bool is_written = true) {
+    return RunTurn({words}, is_written).front();
+  }
+
+  std::vector<std::string> RunTurn(const std::vector<Words>& commands, bool is_written = true) {
+    if (!book_ || !(ChunkedKey::IsCurrent(*book_, rows[""]) || rows[""].siblings().empty())) {
+      book_ =
+          std::make_unique<ChunkBook>(std::to_string(actor_.low) + "." + std::to_string(++books_));
+    }
+    ChunkedKey key(rows[""], book_.get(), limits_, Terms(0));
+    std::vector<std::string> replies;
+    for (const Words& words : commands) {
+      const uint64_t random = ++randoms_;
+      std::optional<std::string> reply;
+      while (!(reply = key.Run(Views(words), random)) && key.lacking().any()) Bring(&key);
+      EXPECT_TRUE(reply.has_value());
+      replies.push_back(reply.value_or(""));
+    }
+    if (!is_written) {
+      book_->TakeBack();
+      return replies;
+    }
+    for (const std::string& chunk : key.cleared()) {
+      Record& record = rows[chunk];
+      record.Delete(Record(record).context());
+    }
+    for (const ChunkedKey::Edit& edit : key.Edits()) {
+      const std::string packed = PackChunkEdit(edit.edit);
+      const auto change = *UnpackWords(packed);
+      const EditTerms terms = Terms(DotsFor(change));
+      counter_ += terms.dots;
+      lattice::Excerpt excerpt = ExcerptOf(edit.chunk);
+      EditChunk(change, terms, &excerpt);
+      rows[edit.chunk] = excerpt.ReadAll();
+      key.Minted(edit.chunk, terms);
+      ++edits;
+    }
+    book_->Keep();
+    book_->doubled().clear();
+    return replies;
+  }
+
+  Timestamp booked_written_at() const { return book_->totals().written_at; }
+
+  // Every record for itself, some of them.
+  void Join(const ChunkedReplica& other, Random* random) {
+    book_.reset();
+    for (const auto& [chunk, record] : other.rows) {
+      if (random == nullptr || random->Chance(2, 3)) rows[chunk].Join(record);
+    }
+  }
+
+  std::map<std::string, Record> rows = {{"", Record()}};
+  size_t reads = 0;
+  size_t edits = 0;
+
+ private:
+  EditTerms Terms(uint64_t dots) {
+    return {.author = {actor_, {1}},
+            .first_counter = counter_ + 1,
+            .dots = dots,
+            .timestamp = {(uint64_t{1'000'000} << 16) + ++clock_},
+            .now = kChunkedNow,
+            .random = ++randoms_};
+  }
+  lattice::Excerpt ExcerptOf(const std::string& chunk) {
+    return *storage::DecodeExcerpt(encoded_[chunk] = storage::EncodeRecord(rows[chunk]));
+  }
+  void Bring(ChunkedKey* key) {
+    if (key->lacking().count) {
+      for (const auto& [chunk, record] : rows) {
+        if (!chunk.empty()) key->Count(chunk, record);
+      }
+      key->Counted();
+    }
+    for (const std::string& chunk : std::set<std::string>(key->lacking().chunks)) {
+      key->Add(chunk, ExcerptOf(chunk));
+      ++reads;
+    }
+  }
+
+  const ChunkLimits limits_;
+  const ActorId actor_;
+  uint64_t counter_ = 0;
+  uint64_t books_ = 0;
+  uint64_t randoms_ = 0;
+  inline static uint64_t clock_ = 0;
+  std::unique_ptr<ChunkBook> book_;
+  std::map<std::string, std::string> encoded_;  // which excerpts borrow
+};
+
+// The values, those of what has no order sorted.
+std::vector<std::string> ValuesOf(const std::string& reply, bool ordered) {
+  std::vector<std::string> values;
+  ReplyReader reader(reply);
+  while (const auto value = reader.Next()) {
+    values.push_back(std::string(1, static_cast<char>(value->kind)) + std::string(value->text) +
+                     ":" + std::to_string(value->number) + ":" + std::to_string(value->real));
+  }
+  if (!ordered) std::ranges::sort(values);
+  return values;
+}
+
+int64_t IntegerIn(const std::string& reply) {
+  const auto value = ReplyReader(reply).Next();
+  return value ? value->number : -1;
+}
+
+std::set<std::string> SetOf(const std::string& reply) {
+  std::set<std::string> members;
+  ReplyReader reader(reply);
+  reader.Next();
+  while (const auto value = reader.Next()) members.emplace(value->text);
+  return members;
+}
+
+// One of sixty that share a few chunks, as the elements of a large collection do.
+std::string CrowdedName(Random* random) {
+  static const Words kNames = [] {
+    Words names;
+    for (int i = 0; names.size() < 60; ++i) {
+      const std::string name = "e" + std::to_string(i);
+      if (CursorAt(ChunkOf(name, 2)) % 4096 < 3) names.push_back(name);
+    }
+    return names;
+  }();
+  return kNames[random->Below(kNames.size())];
+}
+
+Words RandomCommand(Random* random) {
+  const std::string name = CrowdedName(random);
+  const std::string other = CrowdedName(random);
+  const std::string number = std::to_string(random->Below(20));
+  const std::string least = std::to_string(static_cast<int64_t>(random->Below(60)) - 30);
+  const std::string most = std::to_string(static_cast<int64_t>(random->Below(60)) - 30);
+  const std::vector<std::vector<Words>> of_types = {{{"SADD", name, other},
+                                                     {"SADD", name},
+                                                     {"SREM", name, other},
+                                                     {"SISMEMBER", name},
+                                                     {"SMISMEMBER", name, other},
+                                                     {"SCARD"},
+                                                     {"SMEMBERS"}},
+                                                    {{"HSET", name, number, other, number},
+                                                     {"HSETNX", name, number},
+                                                     {"HINCRBY", name, number},
+                                                     {"HDEL", name},
+                                                     {"HGET", name},
+                                                     {"HMGET", name, other},
+                                                     {"HLEN"},
+                                                     {"HGETALL"}},
+                                                    {{"ZADD", number, name, least, other},
+                                                     {"ZINCRBY", number, name},
+                                                     {"ZREM", name},
+                                                     {"ZSCORE", name},
+                                                     {"ZCARD"},
+                                                     {"ZPOPMIN"},
+                                                     {"ZRANGE", "0", "-1", "WITHSCORES"}},
+                                                    {{"RPUSH", name, other, name},
+                                                     {"LPUSH", name, other},
+                                                     {"LPOP"},
+                                                     {"RPOP", number},
+                                                     {"LLEN"},
+                                                     {"LINDEX", least},
+                                                     {"LSET", least, name},
+                                                     {"LRANGE", least, most},
+                                                     {"LTRIM", least, most},
+                                                     {"LINSERT", "BEFORE", name, other},
+                                                     {"LREM", "1", name},
+                                                     {"LMOVE", "LEFT", "RIGHT"}}};
+  const std::vector<Words> of_all = {{"TYPE"}, {"EXISTS"}, {"DEL"}, {"PTTL"}, {"EXPIRE", "100"}};
+  // Mostly of one type for a while.
+  const auto& commands = of_types[random->Below(of_types.size())];
+  return random->Chance(1, 30) ? of_all[random->Below(of_all.size())]
+                               : commands[random->Below(commands.size())];
+}
+
+TEST(ChunkedKey, BooksTheTimeOfTheWriteAndNotThatOfTheCommand) {
+  ChunkedReplica replica(1);
+  for (int i = 0; i < 20; ++i) replica.Run({"SADD", std::to_string(i)});
+  const Timestamp booked = replica.booked_written_at();
+  // It forgets its book, and counts anew.
+  replica.Join(ChunkedReplica(2), nullptr);
+  replica.Run({"SCARD"});
+  EXPECT_EQ(replica.booked_written_at(), booked);
+}
+
+TEST(ChunkedKey, AnswersWhatOneRecordWould) {
+  for (uint64_t seed = 0; seed < 150; ++seed) {
+    Random random(seed);
+    ChunkedReplica chunked(1);
+    ChunkedReplica whole(2, {.elements = 0});
+    for (int step = 0; step < 150; ++step) {
+      const Words words = RandomCommand(&random);
+      const bool ordered = words[0][0] == 'L' || words[0][0] == 'Z' || words[0][0] == 'R';
+      ASSERT_EQ(ValuesOf(chunked.Run(words), ordered), ValuesOf(whole.Run(words), ordered))
+          << "seed " << seed << ", step " << step << ": " << words[0];
+    }
+  }
+}
+
+TEST(ChunkedKey, AnswersTheSameWithManyCommandsInATurnAndTurnsThatAreTakenBack) {
+  for (uint64_t seed = 0; seed < 150; ++seed) {
+    Random random(seed);
+    ChunkedReplica chunked(1);
+    ChunkedReplica whole(2, {.elements = 0});
+    for (int step = 0; step < 60; ++step) {
+      std::vector<Words> turn(1 + random.Below(12));
+      std::ranges::generate(turn, [&] { return RandomCommand(&random); });
+      const bool is_written = random.Chance(7, 8);
+      const auto replies = chunked.RunTurn(turn, is_written);
+      const auto expected = whole.RunTurn(turn, is_written);
+      for (size_t i = 0; i < turn.size(); ++i) {
+        const bool ordered = turn[i][0][0] != 'S' && turn[i][0][0] != 'H';
+        ASSERT_EQ(ValuesOf(replies[i], ordered), ValuesOf(expected[i], ordered))
+            << "seed " << seed << ", step " << step << ": " << turn[i][0];
+      }
+    }
+  }
+}
+
+// The command that makes what a reader is shown of the key.
+Words LoadOf(ChunkedReplica* replica) {
+  const std::string dump = replica->Run({"EDDY.DUMP"});
+  ReplyReader reader(dump);
+  reader.Next();
+  Words load = {"EDDY.LOAD"};
+  while (const auto word = reader.Next()) {
+    const bool is_number = word->kind == ReplyKind::kInteger;
+    load.push_back(is_number ? std::to_string(word->number) : std::string(word->text));
+  }
+  return load;
+}
+
+TEST(ChunkedKey, WhatWasMergedGoesOnAsIfOneClientHadMadeIt) {
+  for (uint64_t seed = 0; seed < 300; ++seed) {
+    Random random(seed);
+    const ChunkLimits limits{.elements = seed % 2 == 0 ? 4U : 0U};
+    ChunkedReplica sides[] = {ChunkedReplica(1, limits), ChunkedReplica(2, limits),
+                              ChunkedReplica(3, limits)};
+    // Mostly of one type: where there are several, a hash hides the others.
+    const std::string_view initials = std::array{"S", "H", "Z", "LR", "SHZLRTEDP"}[seed % 5];
+    const auto draw = [&] {
+      Words words;
+      do {
+        words = RandomCommand(&random);
+      } while (!initials.contains(words[0][0]));
+      return words;
+    };
+    for (int step = 0; step < 80; ++step) {
+      const size_t side = random.Below(3);
+      if (random.Chance(1, 10)) sides[side].Join(sides[(side + 1) % 3], nullptr);
+      sides[side].Run(draw());
+    }
+    ChunkedReplica& merged = sides[0];
+    merged.Join(sides[1], nullptr);
+    merged.Join(sides[2], nullptr);
+    ChunkedReplica clean(4, {.elements = 0});
+    clean.Run(LoadOf(&merged));
+    for (int step = 0; step < 60; ++step) {
+      const Words words = draw();
+      const bool ordered = words[0][0] != 'S' && words[0][0] != 'H';
+      ASSERT_EQ(ValuesOf(merged.Run(words), ordered), ValuesOf(clean.Run(words), ordered))
+          << "seed " << seed << ", step " << step << ": " << testing::PrintToString(words);
+    }
+  }
+}
+
+Words RandomStreamCommand(Random* random, uint64_t newest) {
+  const auto id = [&] { return std::to_string(random->Below(newest + 2)); };
+  const auto few = [&] { return std::to_string(1 + random->Below(9)); };
+  const std::string next = std::to_string(newest);
+  if (random->Chance(1, 2)) return {"XADD", "s", next, "f", next};
+  if (random->Chance(1, 200)) return {"DEL"};
+  const std::vector<Words> commands = {{"XADD", "s", "MAXLEN", "60", next, "f", next},
+                                       {"XTRIM", "s", "MINID", "~", id(), "LIMIT", few()},
+                                       {"XDEL", "s", id(), id(), next, std::to_string(newest - 1)},
+                                       {"XLEN", "s"},
+                                       {"XRANGE", "s", id(), id()},
+                                       {"XRANGE", "s", id(), "+", "COUNT", few()},
+                                       {"XREVRANGE", "s", id(), "-", "COUNT", few()},
+                                       {"XREAD", "s", id(), few()},
+                                       {"XGROUP|CREATE", "s", "g", "0"},
+                                       {"XREADGROUP", "s", "g", "ann", ">", few(), "ACK"},
+                                       {"XREADGROUP", "s", "g", "ann", id(), few(), "ACK"},
+                                       {"XACK", "s", "g", id(), id()},
+                                       {"XCLAIM", "s", "g", "bob", "0", id(), id(), "FORCE"},
+                                       {"XAUTOCLAIM", "s", "g", "bob", "0", id(), "COUNT", few()},
+                                       {"XINFO|STREAM", "s"},
+                                       {"XINFO|STREAM", "s", "FULL"},
+                                       {"SSCAN", "0"},
+                                       {"RPOP"}};
+  return commands[random->Below(commands.size())];
+}
+
+TEST(ChunkedKey, AStreamAnswersWhatOneRecordWouldAlsoAfterReplicasWereApart) {
+  for (uint64_t seed = 0; seed < 80; ++seed) {
+    Random random(seed);
+    ChunkedReplica chunked[] = {ChunkedReplica(1), ChunkedReplica(2)};
+    ChunkedReplica whole[] = {ChunkedReplica(1, {.elements = 0}),
+                              ChunkedReplica(2, {.elements = 0})};
+    for (uint64_t step = 1; step < 400; ++step) {
+      const size_t side = random.Chance(seed % 3, 5) ? 1 : 0;
+      if (random.Chance(1, 40)) {
+        chunked[side].Join(chunked[1 - side], nullptr);
+        whole[side].Join(whole[1 - side], nullptr);
+      }
+      if (random.Chance(1, 10)) chunked[side].Run(RandomStreamCommand(&random, step), false);
+      const Words words = RandomStreamCommand(&random, step);
+      ASSERT_EQ(chunked[side].Run(words), whole[side].Run(words))
+          << "seed " << seed << ", step " << step << ": " << testing::PrintToString(words);
+    }
+  }
+}
+
+TEST(ChunkedKey, ALongStreamIsReadAndWrittenInAFewRecords) {
+  ChunkedReplica replica(1);
+  for (int i = 1; i <= 1000; ++i) replica.Run({"XADD", "s", std::to_string(i), "f", "v"});
+  replica.Run({"XGROUP|CREATE", "s", "g", "500"});
+  for (const Words& words : std::vector<Words>{{"XADD", "s", "MAXLEN", "995", "*", "f", "v"},
+                                               {"XREVRANGE", "s", "700", "-", "COUNT", "3"},
+                                               {"XREADGROUP", "s", "g", "c", ">", "3", "ACK"}}) {
+    replica.reads = replica.edits = 0;
+    EXPECT_NE(ReplyReader(replica.Run(words)).Next()->kind, ReplyKind::kError);
+    EXPECT_LE(replica.reads, 5U) << words[0];
+    EXPECT_LE(replica.edits, 3U) << words[0];
+  }
+  EXPECT_GT(replica.rows.size(), 200U);
+}
+
+TEST(ChunkedKey, WhoWatchesIsToldOfChangesAndNotOfLooks) {
+  ChunkedReplica replica(1);
+  std::set<std::string> states;
+  for (int i = 0; i < 100; ++i) {
+    const std::string field = std::to_string(i % 30);
+    replica.Run({"HSET", field, "same"});
+    const std::string state = replica.Run({"EDDY.STATE"});
+    EXPECT_TRUE(states.insert(state).second);
+    replica.Run({"HGET", field});
+    replica.Run({"HDEL", field}, false);
+    EXPECT_EQ(replica.Run({"EDDY.STATE"}), state);
+  }
+}
+
+TEST(ChunkedKey, RanksWhatOneRecordWould) {
+  for (uint64_t seed = 0; seed < 60; ++seed) {
+    Random random(seed);
+    ChunkedReplica chunked(1);
+    ChunkedReplica whole(2, {.elements = 0});
+    const auto name = [&] { return "e" + std::to_string(random.Below(90)); };
+    const auto number = [&] { return std::to_string(static_cast<int64_t>(random.Below(24)) - 6); };
+    const auto score = [&] { return seed % 3 == 0 ? "0" : number(); };
+    for (int step = 0; step < 300; ++step) {
+      const std::vector<Words> commands = {
+          {"ZINCRBY", score(), name()},
+          {"ZRANK", name()},
+          {"ZREVRANK", name()},
+          {"ZPOPMAX", "2"},
+          {"ZPOPMIN"},
+          {"ZREVRANGE", number(), number(), "WITHSCORES"},
+          {"ZCOUNT", "(" + number(), number()},
+          {"ZRANGE", number(), number(), "BYSCORE", "REV", "LIMIT", number(), number()},
+          {"ZRANGEBYLEX", "[" + name(), "(" + name()},
+          {"ZREMRANGEBYRANK", number(), number()},
+          {"ZREMRANGEBYSCORE", number(), number()},
+          {"ZCARD"}};
+      Words words = commands[random.Below(commands.size())];
+      if (random.Chance(1, 2)) words = {"ZADD", score(), name(), score(), name()};
+      if (random.Chance(1, 150)) words = {"DEL"};
+      if (random.Chance(1, 10)) chunked.Run(commands[random.Below(commands.size())], false);
+      ASSERT_EQ(chunked.Run(words), whole.Run(words))
+          << "seed " << seed << ", step " << step << ": " << words[0];
+    }
+  }
+}
+
+TEST(ChunkedKey, ASortedSetReadsNoChunkForARangeAndHasALimit) {
+  ChunkedReplica set(1, {.order_bytes = 1 << 20});
+  int size = 0;
+  while (size < 20'000 &&
+         IntegerIn(set.Run({"ZADD", std::to_string(size), std::to_string(size)})) == 1)
+    ++size;
+  EXPECT_TRUE(set.Run({"ZADD", "1", "more"}).contains("memory_limit"));
+  EXPECT_EQ(IntegerIn(set.Run({"ZADD", "CH", "-1", "7000"})), 1);
+  set.reads = 0;
+  EXPECT_EQ(SetOf(set.Run({"ZRANGEBYSCORE", "6999", "7001"})),
+            (std::set<std::string>{"6999", "7001"}));
+  EXPECT_EQ(set.reads, 0u);
+  EXPECT_TRUE(SetOf(set.Run({"ZPOPMIN"})).contains("7000"));
+  EXPECT_EQ(set.reads, 1u);
+  EXPECT_EQ(IntegerIn(set.Run({"ZCARD"})), size - 1);
+}
+
+TEST(ChunkedKey, AFullHashTakesNoNewFieldAndAllElse) {
+  ChunkedReplica hash(1, {.elements = 4, .named_max = 100});
+  for (int i = 0; i < 99; ++i) hash.Run({"HSET", std::to_string(i), "1"});
+  EXPECT_TRUE(hash.Run({"HSET", "0", "2", "a", "1", "b", "1"}).contains("up to 100 elements"));
+  EXPECT_EQ(IntegerIn(hash.Run({"HLEN"})), 99);
+  EXPECT_EQ(IntegerIn(hash.Run({"HSET", "a", "1"})), 1);
+  EXPECT_TRUE(hash.Run({"HINCRBY", "b", "1"}).contains("up to 100 elements"));
+  EXPECT_EQ(IntegerIn(hash.Run({"HINCRBY", "0", "1"})), 2);
+  EXPECT_EQ(IntegerIn(hash.Run({"HDEL", "a"})), 1);
+  EXPECT_EQ(IntegerIn(hash.Run({"HSET", "b", "1"})), 1);
+
+  ChunkedReplica list(1, {.elements = 4, .named_max = 100});
+  for (int i = 1; i <= 200; ++i) ASSERT_EQ(IntegerIn(list.Run({"RPUSH", "e"})), i);
+}
+
+TEST(ChunkedKey, DrawsAndWalksComeToAllElements) {
+  ChunkedReplica set(1);
+  std::set<std::string> added;
+  for (int i = 0; i < 500; ++i) {
+    added.insert(std::to_string(i));
+    set.Run({"SADD", std::to_string(i)});
+  }
+  std::set<std::string> walked;
+  std::string cursor = "0";
+  int pages = 0;
+  do {
+    const std::string page = set.Run({"SSCAN", cursor, "COUNT", "20"});
+    ReplyReader reader(page);
+    reader.Next();
+    cursor = reader.Next()->text;
+    reader.Next();
+    while (const auto member = reader.Next()) walked.emplace(member->text);
+    ++pages;
+  } while (cursor != "0");
+  EXPECT_EQ(walked, added);
+  EXPECT_GT(pages, 10);
+  std::set<std::string> popped;
+  for (size_t left = 500; left > 0; --left) {
+    ASSERT_EQ(IntegerIn(set.Run({"SCARD"})), static_cast<int64_t>(left));
+    const std::string member(ReplyReader(set.Run({"SPOP"})).Next()->text);
+    EXPECT_TRUE(popped.insert(member).second);
+  }
+  EXPECT_EQ(popped, added);
+  EXPECT_EQ(IntegerIn(set.Run({"EXISTS"})), 0);
+}
+
+TEST(ChunkedKey, ADrawFavoursNoRecordForBeingFull) {
+  ChunkedReplica set(1, ChunkLimits());
+  for (int i = 0; i < 1000; ++i) set.Run({"SADD", std::to_string(i)});
+  for (const int count : {20, -20}) {
+    int of_own_record = 0;
+    for (int draw = 0; draw < 50; ++draw) {
+      const std::string reply = set.Run({"SRANDMEMBER", std::to_string(count)});
+      ASSERT_EQ(IntegerIn(reply), 20);
+      for (const std::string& member : SetOf(reply)) of_own_record += std::stoi(member) < 128;
+    }
+    EXPECT_NEAR(of_own_record, 128, 40) << count;
+  }
+}
+
+TEST(ChunkedKey, AnAddReadsAndWritesAFewRecordsHoweverLargeTheSet) {
+  ChunkedReplica set(1, ChunkLimits());
+  for (int i = 0; i < 30'000; ++i) set.Run({"SADD", std::to_string(i)});
+  set.reads = set.edits = 0;
+  for (int i = 0; i < 100; ++i) set.Run({"SADD", "more" + std::to_string(i)});
+  EXPECT_LE(set.reads, 200u);
+  EXPECT_EQ(set.edits, 100u);
+  size_t most = 0;
+  for (const auto& [chunk, record] : set.rows) most = std::max(most, record.siblings().size());
+  EXPECT_LE(most, 130u) << "elements, the expiry and the book";
+}
+
+TEST(ChunkedKey, TheMiddleOfAListTakesAFewRecordsHoweverLongItIs) {
+  ChunkedReplica list(1, ChunkLimits());
+  for (int i = 0; i < 20'000; ++i) list.Run({"RPUSH", std::to_string(i)});
+  for (const Words& words : std::vector<Words>{
+           {"LSET", "9000", "set"}, {"LINDEX", "-11000"}, {"LRANGE", "9000", "9010"}}) {
+    list.reads = 0;
+    EXPECT_THAT(list.Run(words), testing::HasSubstr(words[0] == "LSET" ? "OK" : "set"));
+    EXPECT_LE(list.reads, 4U) << words[0];
+  }
+}
+
+// The key's own record gets room again and again, and fills it from all over the list.
+TEST(ChunkedKey, IndexesOfAListAreThoseOfAllOfItAlsoAfterReplicasWereApart) {
+  for (uint64_t seed = 0; seed < 12; ++seed) {
+    Random random(seed);
+    const ChunkLimits limits{.elements = seed % 2 == 0 ? 4U : 100U};
+    ChunkedReplica sides[] = {ChunkedReplica(1, limits), ChunkedReplica(2, limits)};
+    int pushed = 0;
+    for (int step = 0; step < 160; ++step) {
+      const size_t side = random.Chance(seed % 3, 5) ? 1 : 0;
+      ChunkedReplica& list = sides[side];
+      if (random.Chance(1, 30)) list.Join(sides[1 - side], nullptr);
+      Words push = {random.Chance(1, 2) ? "LPUSH" : "RPUSH"};
+      for (uint64_t left = 1 + random.Below(9); left > 0; --left) {
+        push.push_back(std::to_string(++pushed));
+      }
+      list.Run(push);
+      if (random.Chance(1, 4)) list.Run({"LREM", "0", std::to_string(random.Below(20 + step))});
+
+      std::vector<std::string> all = ValuesOf(list.Run({"LRANGE", "0", "-1"}), true);
+      if (all.size() == 1) continue;
+      const size_t first = random.Below(all.size() - 1);
+      const size_t last = std::min<size_t>(first + random.Below(80), all.size() - 2);
+      const auto some =
+          ValuesOf(list.Run({"LRANGE", std::to_string(first), std::to_string(last)}), true);
+      // Behind the array's length.
+      ASSERT_TRUE(std::ranges::equal(std::span(some).subspan(1),
+                                     std::span(all).subspan(1 + first, last - first + 1)))
+          << "seed " << seed << ", step " << step;
+      const std::string value = "set at " + std::to_string(step);
+      list.Run({"LSET", std::to_string(first), value});
+      all[1 + first] = ValuesOf(list.Run({"LINDEX", std::to_string(first)}), true).front();
+      ASSERT_THAT(all[1 + first], testing::HasSubstr(value));
+      ASSERT_EQ(ValuesOf(list.Run({"LRANGE", "0", "-1"}), true), all);
+    }
+  }
+}
+
+TEST(ChunkedKey, APageOfAWalkIsShorterThanAskedForWhereElementsAreLarge) {
+  ChunkedReplica hash(1);
+  const std::string value(200'000, 'v');
+  for (int i = 0; i < 60; ++i) hash.Run({"HSET", std::to_string(i), value});
+  EXPECT_LT(hash.Run({"HSCAN", "0", "COUNT", "1000000"}).size(), 6'000'000U);
+}
+
+// Two sides of a partition, which may both have chunks, or one of them: what either has added is
+// there in the end, and what either has removed of what it saw is not.
+TEST(ChunkedKey, JoinsKeepWhatEitherSideAddedAndForgetWhatItRemoved) {
+  for (uint64_t seed = 0; seed < 1'000; ++seed) {
+    Random random(seed);
+    ChunkedReplica a(1);
+    ChunkedReplica b(2);
+    std::set<std::string> before;
+    for (uint64_t i = random.Below(30); i > 0; --i) {
+      before.insert(std::to_string(random.Below(50)));
+      a.Run({"SADD", *before.rbegin()});
+    }
+    before = SetOf(a.Run({"SMEMBERS"}));
+    b.Join(a, nullptr);
+    std::set<std::string> added;
+    std::set<std::string> kept = before;
+    for (ChunkedReplica* const side : {&a, &b}) {
+      std::set<std::string> own;
+      for (uint64_t i = random.Below(25); i > 0; --i) {
+        const std::string member = std::to_string(random.Below(80));
+        if (random.Chance(1, 40)) {
+          side->Run({"DEL"});
+          own.clear();
+          kept.clear();
+        } else if (before.contains(member)) {
+          side->Run({"SREM", member});
+          kept.erase(member);
+        } else {
+          side->Run({"SADD", member});
+          own.insert(member);
+        }
+      }
+      added.merge(own);
+    }
+    // Messages come in any order, some twice.
+    a.Join(b, &random);
+    b.Join(a, &random);
+    a.Join(b, nullptr);
+    b.Join(a, nullptr);
+    std::set<std::string> expected = added;
+    expected.merge(kept);
+    ASSERT_EQ(a.rows, b.rows);
+    ASSERT_EQ(SetOf(a.Run({"SMEMBERS"})), expected) << "seed " << seed;
+    ASSERT_EQ(IntegerIn(a.Run({"SCARD"})), static_cast<int64_t>(expected.size()))
+        << "seed " << seed;
+    ASSERT_EQ(SetOf(b.Run({"SMEMBERS"})), expected) << "seed " << seed;
+  }
+}
+
+}  // namespace
+}  // namespace eddy::types

@@ -1,0 +1,147 @@
+// A series comes to what its commands do one by one.
+#include "model/types/edit_series.h"
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "base/random.h"
+#include "model/types/command.h"
+#include "model/types/reply.h"
+
+namespace eddy::types {
+namespace {
+
+constexpr WallTime kSeriesTime{std::chrono::milliseconds(1'000'000)};
+
+// Hashes and sets show their elements in any order.
+std::string InOrder(std::string_view reply) {
+  const auto first = ReplyReader(reply).Next();
+  if (!first || (first->kind != ReplyKind::kMap && first->kind != ReplyKind::kSet)) {
+    return std::string(reply);
+  }
+  ReplyReader reader(reply);
+  reader.Next();
+  std::vector<std::string> elements;
+  while (const auto element = reader.Next()) {
+    elements.emplace_back(element->text);
+    if (first->kind == ReplyKind::kMap) elements.back().append(" ").append(reader.Next()->text);
+  }
+  std::ranges::sort(elements);
+  std::string all;
+  for (const std::string& element : elements) all += element + "\n";
+  return all;
+}
+
+class EditSeriesTest : public ::testing::Test {
+ protected:
+  using Words = std::vector<std::string>;
+
+  Words Draw() {
+    const std::string name(1, static_cast<char>('a' + random_.Below(4)));
+    const std::string number = std::to_string(random_.Below(9));
+    switch (random_.Below(26)) {
+      case 0:
+        return {"HSET", name, number};
+      case 1:
+        return {"HINCRBY", name, number};
+      case 2:
+        return {"HINCRBYFLOAT", name, "0.5"};
+      case 3:
+        return {"HDEL", name};
+      case 4:
+        return {"HGETALL"};
+      case 5:
+        return {"SADD", name, "x"};
+      case 6:
+        return {"SREM", name, "x"};
+      case 7:
+        return {"SMEMBERS"};
+      case 8:
+        return {"ZADD", number, name};
+      case 9:
+        return {"ZINCRBY", number, name};
+      case 10:
+        return {"ZADD", "GT", "CH", number, name};
+      case 11:
+        return {"ZREM", name};
+      case 12:
+        return {"ZRANGE", "0", "-1", "WITHSCORES"};
+      case 13:
+        return {"RPUSH", name, number};
+      case 14:
+        return {"LPUSH", name};
+      case 15:
+        return {"LPOP"};
+      case 16:
+        return {"RPOP", "2"};
+      case 17:
+        return {"LRANGE", "0", "-1"};
+      case 18:
+        return {"DEL"};
+      case 19:
+        return {"PEXPIRE", "5000"};
+      case 20:
+        return {"TYPE"};
+      case 21:
+        return {"SET", number};
+      case 22:
+        return {"INCRBY", number};
+      case 23:
+        return {"HGET", name};
+      case 24:
+        return {"ZSCORE", name};
+      default:
+        return {"PTTL"};
+    }
+  }
+
+  EditTerms TermsFrom(uint64_t counter) {
+    return {.author = {ActorId{.high = 0, .low = 1}, {1}},
+            .first_counter = counter,
+            .timestamp = {uint64_t{1'000'000} << 16},
+            .now = kSeriesTime};
+  }
+
+  Random random_{1};
+};
+
+TEST_F(EditSeriesTest, AnswersAndLeavesWhatTheCommandsDoAlone) {
+  constexpr int kCommands = 40;
+  for (int round = 0; round < 3'000; ++round) {
+    lattice::Record together;
+    lattice::Record one_by_one;
+    uint64_t counter = 1;
+    EditSeries series(&together, TermsFrom(counter));
+    std::string asked;
+    for (int i = 0; i < kCommands; ++i) {
+      const Words drawn = Draw();
+      const std::vector<std::string_view> words(drawn.begin(), drawn.end());
+      for (const std::string& word : drawn) asked += word + " ";
+      asked += "; ";
+      std::string expected;
+      if (MannerOf(words) == Manner::kLooks) {
+        expected = Look(words, one_by_one, kSeriesTime, 7);
+      } else {
+        EditTerms terms = TermsFrom(counter);
+        terms.dots = DotsFor(words);
+        terms.random = 7;
+        counter += terms.dots;
+        expected = Edit(words, terms, &one_by_one);
+      }
+      ASSERT_EQ(InOrder(series.Run(words, 7)), InOrder(expected)) << asked;
+    }
+    series.Finish();
+    for (const std::string_view look : {"EDDY.DUMP", "PTTL", "TYPE"}) {
+      const std::vector words = {look};
+      ASSERT_EQ(Look(words, together, kSeriesTime, 0), Look(words, one_by_one, kSeriesTime, 0))
+          << asked;
+    }
+  }
+}
+
+}  // namespace
+}  // namespace eddy::types
