@@ -22,7 +22,7 @@ find_package(fmt REQUIRED)
 find_package(FlatBuffers CONFIG REQUIRED)
 
 # One library a folder, each linking only its row of the include table (docs/internals/architecture.md).
-set(client_folders base tls model/record ring model/types wire client eddy)
+set(client_folders base model/record ring model/types wire client eddy)
 if(EDDY_CLIENT_ONLY)
   # Quickly, and of the others what the last one needs.
   set(CMAKE_UNITY_BUILD ON)

@@ -36,9 +36,9 @@
 #include "base/time.h"
 #include "client/address.h"
 #include "ring/layout.h"
-#include "tls/context.h"
 #include "wire/client_message.h"
 #include "wire/hello.h"
+#include "wire/tls/context.h"
 
 namespace eddy::client {
 

@@ -26,13 +26,13 @@
 #include "base/status.h"
 #include "base/time.h"
 #include "client/address.h"
-#include "tls/session.h"
 #include "wire/admin.h"
 #include "wire/client_message.h"
 #include "wire/codec.h"
 #include "wire/frame.h"
 #include "wire/hello.h"
 #include "wire/key_list.h"
+#include "wire/tls/session.h"
 
 namespace eddy::client {
 

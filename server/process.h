@@ -58,8 +58,8 @@
 #include "server/shard.h"
 #include "server/watchdog.h"
 #include "storage/engine.h"
-#include "tls/datagram.h"
-#include "tls/node_certificates.h"
+#include "wire/tls/datagram.h"
+#include "wire/tls/node_certificates.h"
 
 namespace eddy::server {
 

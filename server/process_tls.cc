@@ -7,8 +7,8 @@
 
 #include "server/config/cores.h"
 #include "server/process.h"
-#include "tls/issue.h"
 #include "wire/codec.h"
+#include "wire/tls/issue.h"
 
 namespace eddy::server {
 

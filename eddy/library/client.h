@@ -30,7 +30,7 @@
 #include "eddy/library/options.h"
 #include "eddy/library/reply.h"
 #include "eddy/library/request.h"
-#include "tls/context.h"
+#include "wire/tls/context.h"
 
 struct eddy_client {
  public:

@@ -7,7 +7,7 @@
 #include "base/status.h"
 #include "client/client.h"
 #include "eddy/eddy.h"
-#include "tls/context.h"
+#include "wire/tls/context.h"
 
 struct eddy_options {
   eddy::client::ClientOptions client;

@@ -23,7 +23,7 @@
 #include "gossip/member.h"
 #include "gossip/packet.h"
 #include "server/net/fault_table.h"
-#include "tls/datagram.h"
+#include "wire/tls/datagram.h"
 
 namespace eddy::server {
 

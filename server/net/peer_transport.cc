@@ -9,8 +9,8 @@
 #include "ring/layout.h"
 #include "server/config/cores.h"
 #include "server/net/handshake.h"
-#include "tls/issue.h"
 #include "wire/frame.h"
+#include "wire/tls/issue.h"
 
 namespace eddy::server {
 

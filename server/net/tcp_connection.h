@@ -28,7 +28,7 @@
 #include "server/net/session.h"
 #include "server/net/tls_gate.h"
 #include "server/request_memory.h"
-#include "tls/session.h"
+#include "wire/tls/session.h"
 
 namespace eddy::server {
 

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "tls/context.h"
+#include "wire/tls/context.h"
 
 namespace eddy::server {
 

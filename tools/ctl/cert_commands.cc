@@ -12,8 +12,8 @@
 #include <nlohmann/json.hpp>
 
 #include "base/figures.h"
-#include "tls/issue.h"
 #include "tools/ctl/command.h"
+#include "wire/tls/issue.h"
 
 namespace eddy::tools {
 

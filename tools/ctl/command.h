@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "base/time.h"
-#include "tls/context.h"
 #include "tools/ctl/output.h"
 #include "tools/ctl/verb.h"
+#include "wire/tls/context.h"
 
 namespace eddy::tools {
 

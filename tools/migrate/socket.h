@@ -10,10 +10,10 @@
 
 #include "base/status.h"
 #include "client/address.h"
-#include "tls/context.h"
-#include "tls/session.h"
 #include "tools/load/load_socket.h"
 #include "tools/migrate/source.h"
+#include "wire/tls/context.h"
+#include "wire/tls/session.h"
 
 namespace eddy::tools {
 

@@ -1,4 +1,4 @@
-#include "tls/node_certificates.h"
+#include "wire/tls/node_certificates.h"
 
 #include <algorithm>
 #include <fstream>

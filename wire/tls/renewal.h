@@ -9,7 +9,7 @@
 #include <openssl/ssl.h>
 
 #include "base/status.h"
-#include "tls/context.h"
+#include "wire/tls/context.h"
 
 namespace eddy::tls {
 

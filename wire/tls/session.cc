@@ -1,4 +1,4 @@
-#include "tls/session.h"
+#include "wire/tls/session.h"
 
 #include <arpa/inet.h>
 
@@ -10,7 +10,7 @@
 #include <openssl/x509v3.h>
 
 #include "base/check.h"
-#include "tls/openssl_error.h"
+#include "wire/tls/openssl_error.h"
 
 namespace eddy::tls {
 

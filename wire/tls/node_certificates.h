@@ -1,5 +1,5 @@
 // A node's TLS contexts, kept up to date with its certificate files. Files that fail a check in
-// tls/renewal.h never replace the ones in use. One thread.
+// wire/tls/renewal.h never replace the ones in use. One thread.
 #pragma once
 
 #include <array>
@@ -14,8 +14,8 @@
 
 #include "base/log.h"
 #include "base/status.h"
-#include "tls/context.h"
-#include "tls/renewal.h"
+#include "wire/tls/context.h"
+#include "wire/tls/renewal.h"
 
 namespace eddy::tls {
 

@@ -1,4 +1,4 @@
-#include "tls/context.h"
+#include "wire/tls/context.h"
 
 #include <algorithm>
 #include <cstring>
@@ -9,8 +9,8 @@
 #include <openssl/x509.h>
 #include <openssl/x509v3.h>
 
-#include "tls/chain.h"
-#include "tls/openssl_error.h"
+#include "wire/tls/chain.h"
+#include "wire/tls/openssl_error.h"
 
 namespace eddy::tls {
 

@@ -1,5 +1,5 @@
 // Certificate renewals on a running node: each kind of bad file, and the good ones that look odd.
-#include "tls/node_certificates.h"
+#include "wire/tls/node_certificates.h"
 
 #include <cstdlib>
 #include <filesystem>
@@ -8,7 +8,7 @@
 
 #include <gmock/gmock.h>
 
-#include "tls/issue.h"
+#include "wire/tls/issue.h"
 
 namespace eddy::tls {
 namespace {

@@ -1,6 +1,6 @@
 // Two ends of a TLS connection that talk through strings: certificates of an authority of their
 // own, and every kind of certificate that must not be let in.
-#include "tls/session.h"
+#include "wire/tls/session.h"
 
 #include <cstdlib>
 #include <filesystem>
@@ -12,8 +12,8 @@
 #include <gmock/gmock.h>
 
 #include "base/random.h"
-#include "tls/context.h"
-#include "tls/issue.h"
+#include "wire/tls/context.h"
+#include "wire/tls/issue.h"
 
 namespace eddy::tls {
 namespace {

@@ -1,4 +1,4 @@
-#include "tls/chain.h"
+#include "wire/tls/chain.h"
 
 #include <openssl/err.h>
 #include <openssl/x509v3.h>

@@ -1,4 +1,4 @@
-#include "tls/datagram.h"
+#include "wire/tls/datagram.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "tls/renewal.h"
+#include "wire/tls/renewal.h"
 
 #include <algorithm>
 #include <string_view>
@@ -9,8 +9,8 @@
 #include <openssl/x509v3.h>
 
 #include "base/text.h"
-#include "tls/chain.h"
-#include "tls/issue.h"
+#include "wire/tls/chain.h"
+#include "wire/tls/issue.h"
 
 namespace eddy::tls {
 

@@ -1,4 +1,4 @@
-#include "tls/issue.h"
+#include "wire/tls/issue.h"
 
 #include <arpa/inet.h>
 
@@ -15,7 +15,7 @@
 #include <openssl/x509.h>
 #include <openssl/x509v3.h>
 
-#include "tls/openssl_error.h"
+#include "wire/tls/openssl_error.h"
 
 namespace eddy::tls {
 
