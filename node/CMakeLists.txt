@@ -7,3 +7,5 @@ eddy_library(eddy_node
           upkeep/sync_exchange.cc upkeep/sync_page.cc upkeep/sync_row.cc upkeep/sync_server.cc upkeep/syncing.cc
           upkeep/tree_build.cc read_choice.cc staleness_target.cc core_opening.cc requests/digest_read.cc
   LINKS eddy_base eddy_cluster eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_types eddy_wire fmt::fmt)
+
+add_subdirectory(cluster)

@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
-#include "cluster/messages.h"
+#include "node/cluster/messages.h"
 #include "ring/planner.h"
 #include "ring/token.h"
 #include "storage/key.h"

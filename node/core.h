@@ -14,9 +14,9 @@
 #include <vector>
 
 #include "base/hybrid_clock.h"
-#include "cluster/gossiper.h"
-#include "cluster/view.h"
 #include "node/actor_lease.h"
+#include "node/cluster/gossiper.h"
+#include "node/cluster/view.h"
 #include "node/hint_book.h"
 #include "node/node.h"
 #include "node/operation.h"

@@ -24,9 +24,9 @@
 #include "base/random.h"
 #include "base/table_size.h"
 #include "base/time.h"
-#include "cluster/view.h"
 #include "model/types/chunks/chunks.h"
 #include "node/bucket.h"
+#include "node/cluster/view.h"
 #include "node/effects.h"
 #include "node/hint_book.h"
 #include "node/program.h"
@@ -141,8 +141,8 @@ class Node {
   void Block(Now now, uint64_t ticket, wire::ClientRequest request, Duration wait_max);
   // Nobody waits for it any longer: it is answered soon, as it may have been already.
   void Unblock(Now now, uint64_t ticket);
-  // A message from a member, none of the cluster's own (cluster/messages.h). Anything malformed is
-  // counted and dropped.
+  // A message from a member, none of the cluster's own (node/cluster/messages.h). Anything
+  // malformed is counted and dropped.
   void Receive(Now now, NodeId from, wire::PeerMessage&& message);
   // A result of a store verb that this node asked for.
   void Complete(Now now, storage::StoreResult&& result);

@@ -1,6 +1,6 @@
 // Who may do what at this node's doors: the users among the settings that the members decide
-// together (cluster/settings.h), as `user/NAME` with the rules of access/user.h. Looked up here, so
-// that no door ever has to ask another node.
+// together (node/cluster/settings.h), as `user/NAME` with the rules of access/user.h. Looked up
+// here, so that no door ever has to ask another node.
 //
 // Who has not logged in is the user `default`, who may do everything until somebody says otherwise,
 // as in Redis. Loop thread only.
@@ -19,7 +19,7 @@
 #include "access/user.h"
 #include "base/status.h"
 #include "base/time.h"
-#include "cluster/settings.h"
+#include "node/cluster/settings.h"
 
 namespace eddy::server {
 

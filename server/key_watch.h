@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "base/time.h"
-#include "cluster/settings.h"
+#include "node/cluster/settings.h"
 #include "server/front.h"
 #include "server/resp/resp_events.h"
 

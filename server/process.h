@@ -22,7 +22,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "cluster/cluster.h"
+#include "node/cluster/cluster.h"
 #include "ring/layout.h"
 #include "server/admin/admin.h"
 #include "server/admin/member_rounds.h"

@@ -9,7 +9,7 @@
 #include <fmt/core.h>
 #include <fmt/ranges.h>
 
-#include "cluster/settings_book.h"
+#include "node/cluster/settings_book.h"
 #include "ring/layout_history.h"
 #include "server/net/socket_address.h"
 #include "server/process.h"

@@ -6,7 +6,7 @@
 
 #include <fmt/core.h>
 
-#include "cluster/cluster.h"
+#include "node/cluster/cluster.h"
 #include "storage/kept_trees.h"
 
 namespace eddy::server {

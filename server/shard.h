@@ -21,7 +21,7 @@
 #include "base/random.h"
 #include "base/status.h"
 #include "base/time.h"
-#include "cluster/view.h"
+#include "node/cluster/view.h"
 #include "node/effects.h"
 #include "node/node.h"
 #include "node/read_choice.h"

@@ -10,7 +10,7 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
-#include "cluster/decided.h"
+#include "node/cluster/decided.h"
 #include "ring/layout.h"
 #include "ring/token.h"
 #include "sim/cluster_world.h"

@@ -147,7 +147,7 @@ struct Plan {
   std::vector<BucketPlan> buckets;
   NetworkPlan network;
   DiskPlan disk;
-  // How long a view takes from the cluster to its node, and a report back (cluster/view.h).
+  // How long a view takes from the cluster to its node, and a report back (node/cluster/view.h).
   Span views;
   uint64_t hint_bytes_max = storage::HintLedger::kBytesMaxDefault;
   WorkloadPlan workload;

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "base/random.h"
-#include "cluster/settings.h"
 #include "node/bucket.h"
+#include "node/cluster/settings.h"
 #include "sim/plan.h"
 
 namespace eddy::sim {

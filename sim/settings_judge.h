@@ -11,7 +11,7 @@
 
 #include "base/random.h"
 #include "base/time.h"
-#include "cluster/settings.h"
+#include "node/cluster/settings.h"
 
 namespace eddy::sim {
 

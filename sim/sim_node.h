@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "cluster/cluster.h"
+#include "node/cluster/cluster.h"
 #include "node/node.h"
 #include "ring/layout.h"
 #include "ring/layout_change.h"

@@ -10,9 +10,9 @@
 //   actor             ActorId and the end of its lease (u64); one row, so they never part
 //   clean             u64: where the history began; only between a clean stop and the next start
 //   layouts           the live layouts and every member's progress (ring/layout_history.h)
-//   votes             what this node has promised as an acceptor (cluster/acceptor.h)
-//   settings          what was decided beside the layouts (cluster/settings_book.h)
-//   layout-log        who has ordered the layouts (cluster/layout_log.h); may be missing
+//   votes             what this node has promised as an acceptor (node/cluster/acceptor.h)
+//   settings          what was decided beside the layouts (node/cluster/settings_book.h)
+//   layout-log        who has ordered the layouts (node/cluster/layout_log.h); may be missing
 //   witness/<actor>   a lease that another node announced (node/actor_lease.h)
 //   damaged/<range>   tokens for which this replica does not answer (storage/damage.h)
 #pragma once

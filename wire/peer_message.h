@@ -212,8 +212,8 @@ struct JoinReply {
 };
 
 // What the sender knows of the layouts (ring/layout_history.h), of changes that are staged
-// (cluster/layout_stage.h), of the settings (cluster/settings.h), and of who has ordered the
-// layouts (cluster/layout_log.h).
+// (node/cluster/layout_stage.h), of the settings (node/cluster/settings.h), and of who has ordered
+// the layouts (node/cluster/layout_log.h).
 struct LayoutNews {
   uint64_t op = 0;
   std::string history;
@@ -224,7 +224,7 @@ struct LayoutNews {
   std::string log = {};          // empty: none
   uint8_t settings_format = 1;   // of settings, the newest that the sender reads
   bool reads_outcomes = false;   // of requests, in a record (storage/outcomes.h)
-  bool counts_machines = false;  // in votes (cluster/decided.h)
+  bool counts_machines = false;  // in votes (node/cluster/decided.h)
 
   friend bool operator==(const LayoutNews&, const LayoutNews&) = default;
 };

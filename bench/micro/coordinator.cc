@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "base/words.h"
-#include "cluster/cluster.h"
+#include "node/cluster/cluster.h"
 #include "ring/planner.h"
 #include "ring/token.h"
 #include "storage/identity.h"

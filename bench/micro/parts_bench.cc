@@ -11,8 +11,8 @@
 
 #include "base/check.h"
 #include "bench/micro/coordinator.h"
-#include "cluster/settings.h"
 #include "model/record/record.h"
+#include "node/cluster/settings.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_parser.h"
 #include "storage/key.h"

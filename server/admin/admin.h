@@ -4,7 +4,7 @@
 #pragma once
 
 #include "base/time.h"
-#include "cluster/cluster.h"
+#include "node/cluster/cluster.h"
 #include "node/node.h"
 #include "server/net/fault_table.h"
 #include "storage/hint_ledger.h"

@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "base/random.h"
 #include "base/time.h"
-#include "cluster/cluster.h"
+#include "node/cluster/cluster.h"
 #include "node/node.h"
 #include "node/read_choice.h"
 #include "ring/member.h"

@@ -1,4 +1,4 @@
-// The admin calls about the settings that the members decide together (cluster/settings.h).
+// The admin calls about the settings that the members decide together (node/cluster/settings.h).
 #pragma once
 
 #include "server/admin/admin_calls.h"

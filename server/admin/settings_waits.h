@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/time.h"
-#include "cluster/cluster.h"
+#include "node/cluster/cluster.h"
 #include "server/front.h"
 #include "wire/admin.h"
 

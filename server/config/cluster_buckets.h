@@ -1,5 +1,5 @@
-// The buckets among the settings that the members decide together (cluster/settings.h): names, and
-// JSON objects with the keys of [bucket.NAME] that are set.
+// The buckets among the settings that the members decide together (node/cluster/settings.h): names,
+// and JSON objects with the keys of [bucket.NAME] that are set.
 //
 //   bucket_defaults   {"r":1}
 //   bucket/carts      {"n":5,"conflict":"lww"}
@@ -18,8 +18,8 @@
 #include <vector>
 
 #include "base/status.h"
-#include "cluster/settings.h"
 #include "node/bucket.h"
+#include "node/cluster/settings.h"
 #include "server/config/config.h"
 
 namespace eddy::server {

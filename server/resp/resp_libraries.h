@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cluster/settings.h"
+#include "node/cluster/settings.h"
 #include "server/script/lua.h"
 
 namespace eddy::server {

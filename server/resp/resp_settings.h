@@ -4,7 +4,7 @@
 #include <functional>
 #include <vector>
 
-#include "cluster/settings.h"
+#include "node/cluster/settings.h"
 #include "server/resp/resp_call.h"
 
 namespace eddy::server {

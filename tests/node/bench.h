@@ -14,7 +14,7 @@
 
 #include <gtest/gtest.h>
 
-#include "cluster/cluster.h"
+#include "node/cluster/cluster.h"
 #include "node/node.h"
 #include "ring/planner.h"
 #include "storage/key.h"

@@ -1,5 +1,5 @@
 // Who has ordered which layout: noted where it was ordered, known to all, and kept.
-#include "cluster/layout_log.h"
+#include "node/cluster/layout_log.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // Staged changes: joined as a lattice does it, so that news of them may be lost, repeated and late;
 // nothing that was dropped or done comes back; and one node is told one thing.
-#include "cluster/layout_stage.h"
+#include "node/cluster/layout_stage.h"
 
 #include <gtest/gtest.h>
 

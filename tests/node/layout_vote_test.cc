@@ -10,8 +10,8 @@
 #include <gtest/gtest.h>
 
 #include "base/check.h"
-#include "cluster/acceptor.h"
-#include "cluster/proposer.h"
+#include "node/cluster/acceptor.h"
+#include "node/cluster/proposer.h"
 #include "ring/layout_change.h"
 #include "ring/planner.h"
 

@@ -7,7 +7,7 @@
 
 #include <gtest/gtest.h>
 
-#include "cluster/decided.h"
+#include "node/cluster/decided.h"
 #include "node/topology.h"
 #include "ring/machine.h"
 #include "tests/node/bench.h"

@@ -5,7 +5,7 @@
 
 #include <gmock/gmock.h>
 
-#include "cluster/layout_stage.h"
+#include "node/cluster/layout_stage.h"
 #include "ring/layout_change.h"
 #include "tests/node/bench.h"
 

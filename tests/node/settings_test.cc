@@ -1,13 +1,13 @@
 // Settings that the members decide together: one order makes one version, two that have not seen
 // each other do not both count, and what was decided is what the bytes say.
-#include "cluster/settings.h"
+#include "node/cluster/settings.h"
 
 #include <string>
 
 #include <gmock/gmock.h>
 
 #include "base/random.h"
-#include "cluster/settings_book.h"
+#include "node/cluster/settings_book.h"
 #include "ring/planner.h"
 
 namespace eddy::cluster {

@@ -9,8 +9,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "cluster/counters.h"
 #include "gossip/counters.h"
+#include "node/cluster/counters.h"
 #include "node/counters.h"
 #include "server/latencies.h"
 #include "server/net/loop_meter.h"

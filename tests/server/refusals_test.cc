@@ -8,8 +8,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "cluster/counters.h"
 #include "gossip/counters.h"
+#include "node/cluster/counters.h"
 #include "node/counters.h"
 
 namespace eddy::server {

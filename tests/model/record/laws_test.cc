@@ -1,7 +1,7 @@
 // The laws of every lattice type: whatever the order, the number and the grouping of messages, all
 // replicas come to the same (Shapiro et al., CRDTs; Dynamo, section 4.4). A new lattice type is
 // added to LatticeTypes. Those that can refuse to be joined keep the laws within one cluster's
-// life, which their own tests draw: ring/layout_history.h and cluster/layout_stage.h.
+// life, which their own tests draw: ring/layout_history.h and node/cluster/layout_stage.h.
 #include <rapidcheck.h>
 
 #include <gtest/gtest.h>

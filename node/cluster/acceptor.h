@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "base/status.h"
-#include "cluster/decided.h"
+#include "node/cluster/decided.h"
 #include "wire/peer_message.h"
 
 namespace eddy::cluster {

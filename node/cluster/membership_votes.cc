@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "cluster/membership.h"
+#include "node/cluster/membership.h"
 #include "ring/machine.h"
 
 namespace eddy::cluster {

@@ -13,7 +13,7 @@
 // only people can say that it is not waited for (docs/internals/decisions/cluster-bootstrap.md).
 //
 // What this node says of itself to others is durable before it leaves: whoever owns this writes the
-// rows that NextRow asks for. A value machine; part of the cluster (cluster/cluster.h).
+// rows that NextRow asks for. A value machine; part of the cluster (node/cluster/cluster.h).
 #pragma once
 
 #include <cstdint>
@@ -26,12 +26,12 @@
 
 #include "base/random.h"
 #include "base/time.h"
-#include "cluster/context.h"
-#include "cluster/layout_log.h"
-#include "cluster/layout_stage.h"
-#include "cluster/options.h"
-#include "cluster/settings_book.h"
-#include "cluster/voting.h"
+#include "node/cluster/context.h"
+#include "node/cluster/layout_log.h"
+#include "node/cluster/layout_stage.h"
+#include "node/cluster/options.h"
+#include "node/cluster/settings_book.h"
+#include "node/cluster/voting.h"
 #include "ring/layout_change.h"
 #include "ring/layout_history.h"
 #include "ring/member.h"
@@ -84,8 +84,9 @@ class Membership {
                const Orderer& orderer = {});
   // The layout that these, and those that wait already, would make.
   Result<ring::Plan> PlanOf(std::span<const ring::LayoutChange> changes) const;
-  // What is staged: see cluster/layout_stage.h. Staged changes are ordered by Commit, at the member
-  // that is asked, as one layout; `plan` is the digest of the layout that PlanOf gave for them.
+  // What is staged: see node/cluster/layout_stage.h. Staged changes are ordered by Commit, at the
+  // member that is asked, as one layout; `plan` is the digest of the layout that PlanOf gave for
+  // them.
   const LayoutStage& stage() const { return stage_; }
   // What would be, with these.
   LayoutStage StageWith(std::span<const ring::LayoutChange> changes) const;

@@ -1,7 +1,7 @@
-#include "cluster/acceptor.h"
+#include "node/cluster/acceptor.h"
 
 #include "base/bytes.h"
-#include "cluster/settings.h"
+#include "node/cluster/settings.h"
 
 namespace eddy::cluster {
 

@@ -1,4 +1,4 @@
-#include "cluster/cluster.h"
+#include "node/cluster/cluster.h"
 
 #include <utility>
 

@@ -1,7 +1,7 @@
 // The decisions of a cluster, one after the other: each makes the next layout or the next settings
-// (cluster/settings.h). How many there were numbers the next one, and the members of the newest
-// layout vote on it. So a member must never know a layout without the settings that were decided
-// before it, or the other way round: it would take the next decision for another one.
+// (node/cluster/settings.h). How many there were numbers the next one, and the members of the
+// newest layout vote on it. So a member must never know a layout without the settings that were
+// decided before it, or the other way round: it would take the next decision for another one.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,7 @@
 // This member's part in the votes: it answers everybody's ballots as an acceptor
-// (cluster/acceptor.h), and brings its own wishes about as a proposer (cluster/proposer.h). What is
-// wished for, and what becomes of a decision, is for whoever owns this.
+// (node/cluster/acceptor.h), and brings its own wishes about as a proposer
+// (node/cluster/proposer.h). What is wished for, and what becomes of a decision, is for whoever
+// owns this.
 //
 //   Begin ──▶ own vote, made durable ──▶ ballot to all ──▶ votes ──▶ OnVote: the value, once a
 //                                                                    majority has chosen it
@@ -17,10 +18,10 @@
 
 #include "base/random.h"
 #include "base/time.h"
-#include "cluster/acceptor.h"
-#include "cluster/context.h"
-#include "cluster/decided.h"
-#include "cluster/proposer.h"
+#include "node/cluster/acceptor.h"
+#include "node/cluster/context.h"
+#include "node/cluster/decided.h"
+#include "node/cluster/proposer.h"
 #include "wire/peer_message.h"
 
 namespace eddy::cluster {

@@ -1,9 +1,9 @@
-#include "cluster/voting.h"
+#include "node/cluster/voting.h"
 
 #include <utility>
 
 #include "base/check.h"
-#include "cluster/settings.h"
+#include "node/cluster/settings.h"
 
 namespace eddy::cluster {
 

@@ -2,7 +2,7 @@
 // together with the process's connections. Probes and news go as datagrams; whole states, and
 // probes that datagrams leave unanswered, over the connections. What is found out says whom to ask
 // first and whom to do without, and where a member is now; it never decides who owns what. A value
-// machine; part of the cluster (cluster/cluster.h).
+// machine; part of the cluster (node/cluster/cluster.h).
 #pragma once
 
 #include <chrono>
@@ -14,9 +14,9 @@
 
 #include "base/random.h"
 #include "base/time.h"
-#include "cluster/context.h"
-#include "cluster/options.h"
 #include "gossip/swim.h"
+#include "node/cluster/context.h"
+#include "node/cluster/options.h"
 #include "ring/member.h"
 #include "wire/peer_message.h"
 

@@ -1,4 +1,4 @@
-#include "cluster/layout_stage.h"
+#include "node/cluster/layout_stage.h"
 
 #include <algorithm>
 #include <functional>

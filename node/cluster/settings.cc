@@ -1,4 +1,4 @@
-#include "cluster/settings.h"
+#include "node/cluster/settings.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,7 +1,7 @@
 // What the members decide together beside the layouts, and all of them go by: names with values, as
 // the properties of buckets. Each version follows from the one before by one order, and every
 // member holds all of it, so whoever looks something up asks nobody; a change takes a vote
-// (cluster/voting.h). What names and values mean is for those who use them. A value.
+// (node/cluster/voting.h). What names and values mean is for those who use them. A value.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-#include "cluster/settings_book.h"
+#include "node/cluster/settings_book.h"
 
 #include <algorithm>
 #include <utility>

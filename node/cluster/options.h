@@ -1,4 +1,4 @@
-// How a process finds its cluster, and what it asks of it; see cluster/membership.h.
+// How a process finds its cluster, and what it asks of it; see node/cluster/membership.h.
 #pragma once
 
 #include <cstdint>

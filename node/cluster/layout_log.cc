@@ -1,4 +1,4 @@
-#include "cluster/layout_log.h"
+#include "node/cluster/layout_log.h"
 
 #include <algorithm>
 #include <utility>

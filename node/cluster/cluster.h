@@ -1,6 +1,6 @@
 // What a process has once, however many nodes serve its partitions: it decides with the others who
 // is a member and what the layouts are, finds out who of them is well, and publishes both as a view
-// (cluster/view.h). A pure value machine, like node::Node: time, messages and results of store
+// (node/cluster/view.h). A pure value machine, like node::Node: time, messages and results of store
 // verbs come in; effects go out, and are performed as node/node.h says.
 #pragma once
 
@@ -18,12 +18,12 @@
 #include "base/random.h"
 #include "base/table_size.h"
 #include "base/time.h"
-#include "cluster/context.h"
-#include "cluster/gossiper.h"
-#include "cluster/membership.h"
-#include "cluster/messages.h"
-#include "cluster/options.h"
-#include "cluster/view.h"
+#include "node/cluster/context.h"
+#include "node/cluster/gossiper.h"
+#include "node/cluster/membership.h"
+#include "node/cluster/messages.h"
+#include "node/cluster/options.h"
+#include "node/cluster/view.h"
 #include "storage/identity.h"
 #include "storage/verb.h"
 #include "wire/hello.h"
@@ -63,8 +63,8 @@ class Cluster {
   const ring::LayoutHistory* layouts() const { return membership_.history(); }
   // Changes whenever layouts() does.
   uint64_t layout_changes() const { return membership_.changes(); }
-  // This process is to be made anew, with this number; see cluster/membership.h, also for all that
-  // follows.
+  // This process is to be made anew, with this number; see node/cluster/membership.h, also for all
+  // that follows.
   std::optional<unsigned> other_partition_bits() const {
     return membership_.other_partition_bits();
   }

@@ -1,4 +1,4 @@
-#include "cluster/gossiper.h"
+#include "node/cluster/gossiper.h"
 
 #include <algorithm>
 #include <utility>

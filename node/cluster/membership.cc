@@ -1,4 +1,4 @@
-#include "cluster/membership.h"
+#include "node/cluster/membership.h"
 
 #include <algorithm>
 #include <utility>
@@ -498,7 +498,7 @@ void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& 
     askers_.clear();
     return Changed();
   }
-  // All of what was decided or nothing: see cluster/decided.h.
+  // All of what was decided or nothing: see node/cluster/decided.h.
   if (news.settings_next > settings_known && !newer) return Tell(context, from);
   const auto learnt = history_->Join(*theirs);
   if (!learnt) return context.counters.Add(Count::kLayoutsRefused);

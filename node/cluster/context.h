@@ -7,8 +7,8 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "cluster/counters.h"
-#include "cluster/effects.h"
+#include "node/cluster/counters.h"
+#include "node/cluster/effects.h"
 
 namespace eddy::cluster {
 

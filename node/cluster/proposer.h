@@ -1,5 +1,5 @@
 // Brings a decision on the next layout about, as one of those who vote for it (Lamport, Paxos Made
-// Simple; the acceptor is cluster/acceptor.h). Whoever proposes may find that another value
+// Simple; the acceptor is node/cluster/acceptor.h). Whoever proposes may find that another value
 // was accepted before; then it helps that one through, and asks for its own with the version after.
 //
 //   Begin ── ballot ──▶ members ── a majority promises ──▶ Propose: the value that the highest
@@ -15,7 +15,7 @@
 #include "base/ids.h"
 #include "base/random.h"
 #include "base/time.h"
-#include "cluster/decided.h"
+#include "node/cluster/decided.h"
 #include "wire/peer_message.h"
 
 namespace eddy::cluster {

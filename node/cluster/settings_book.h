@@ -2,9 +2,9 @@
 // row that keeps them over a restart:
 //
 //   settings   layouts{bytes} settings{bytes}: the layouts (ring/layout_history.h) that were known
-//              with them, so that neither is ever known without the other (cluster/decided.h)
+//              with them, so that neither is ever known without the other (node/cluster/decided.h)
 //
-// A value machine; part of cluster/membership.h.
+// A value machine; part of node/cluster/membership.h.
 #pragma once
 
 #include <cstddef>
@@ -16,7 +16,7 @@
 
 #include "base/status.h"
 #include "base/time.h"
-#include "cluster/settings.h"
+#include "node/cluster/settings.h"
 #include "ring/layout_history.h"
 
 namespace eddy::cluster {

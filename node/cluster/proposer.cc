@@ -1,4 +1,4 @@
-#include "cluster/proposer.h"
+#include "node/cluster/proposer.h"
 
 #include <algorithm>
 #include <utility>
