@@ -17,7 +17,7 @@
 #include "server/config/cores.h"
 #include "server/service_manager.h"
 #include "storage/identity.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 
 namespace eddy::server {
 

@@ -20,7 +20,7 @@
 #include "storage/identity.h"
 #include "storage/kept_trees.h"
 #include "storage/memory_engine.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 
 namespace eddy::server {
 

@@ -6,6 +6,6 @@ eddy_library(eddy_storage
 # RocksDB apart, so that what is pure can be built and tested without it.
 find_package(RocksDB CONFIG REQUIRED)
 eddy_library(eddy_rocks_engine
-  SOURCES rocks_crc.cc rocks_directory.cc rocks_engine.cc rocks_families.cc rocks_log_check.cc rocks_log_format.cc rocks_log_mend.cc
-          rocks_memtable.cc rocks_meta_copy.cc rocks_open.cc rocks_options.cc rocks_pacer.cc rocks_reclaim.cc rocks_recovery.cc rocks_salvage.cc rocks_synced_mark.cc
+  SOURCES rocks/rocks_crc.cc rocks/rocks_directory.cc rocks/rocks_engine.cc rocks/rocks_families.cc rocks/rocks_log_check.cc rocks/rocks_log_format.cc rocks/rocks_log_mend.cc
+          rocks/rocks_memtable.cc rocks/rocks_meta_copy.cc rocks/rocks_open.cc rocks/rocks_options.cc rocks/rocks_pacer.cc rocks/rocks_reclaim.cc rocks/rocks_recovery.cc rocks/rocks_salvage.cc rocks/rocks_synced_mark.cc
   LINKS eddy_storage RocksDB::rocksdb-shared)

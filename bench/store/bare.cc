@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 #include "bench/store/stopwatch.h"
-#include "storage/rocks_options.h"
+#include "storage/rocks/rocks_options.h"
 
 namespace eddy::bench {
 

@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "bench/store/stopwatch.h"
 #include "server/config/memory_plan.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 
 namespace eddy::bench {
 

@@ -5,7 +5,7 @@
 #include <fmt/core.h>
 
 #include "storage/hash_tree.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 
 namespace eddy::server {
 

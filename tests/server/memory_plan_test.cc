@@ -13,7 +13,7 @@
 #include "server/config/machine_memory.h"
 #include "server/net/buffer_pool.h"
 #include "server/request_memory.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 #include "tests/storage/temp_dir.h"
 
 namespace eddy::server {

@@ -23,7 +23,7 @@
 #include "storage/key.h"
 #include "storage/memory_engine.h"
 #include "storage/record_codec.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 #include "storage/store.h"
 #include "tests/storage/temp_dir.h"
 

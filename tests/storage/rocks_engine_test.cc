@@ -1,4 +1,4 @@
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 
 #include <algorithm>
 #include <chrono>
@@ -17,7 +17,7 @@
 #include <rocksdb/write_buffer_manager.h>
 
 #include "base/check.h"
-#include "storage/rocks_options.h"
+#include "storage/rocks/rocks_options.h"
 #include "tests/storage/data_files.h"
 #include "tests/storage/engine_promises.h"
 #include "tests/storage/scan_promises.h"

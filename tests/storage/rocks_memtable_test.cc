@@ -1,5 +1,5 @@
 // Through RocksDB, which is who calls it. Nothing is flushed, so all is read from the memtable.
-#include "storage/rocks_memtable.h"
+#include "storage/rocks/rocks_memtable.h"
 
 #include <array>
 #include <atomic>

@@ -1,5 +1,5 @@
 // A database whose compactions stand still, so that it slows every write down.
-#include "storage/rocks_pacer.h"
+#include "storage/rocks/rocks_pacer.h"
 
 #include <future>
 #include <memory>
@@ -44,7 +44,7 @@ TEST(RocksPacer, SleepsForThoseWhoMustNot) {
   options.level0_slowdown_writes_trigger = 2;
   options.level0_stop_writes_trigger = 1000;
   options.delayed_write_rate = 16 << 20;
-  options.avoid_flush_during_shutdown = true;  // as storage/rocks_options.cc has it
+  options.avoid_flush_during_shutdown = true;  // as storage/rocks/rocks_options.cc has it
   options.listeners.push_back(std::make_shared<Standstill>(go_on.get_future().share()));
   rocksdb::DB* opened = nullptr;
   ASSERT_TRUE(rocksdb::DB::Open(options, directory / "db", &opened).ok());

@@ -1,6 +1,6 @@
 // That a store which could not write a file for a while refuses writes at once, says why, and takes
 // them again by itself, with all that it had acknowledged.
-#include "storage/rocks_recovery.h"
+#include "storage/rocks/rocks_recovery.h"
 
 #include <fcntl.h>
 #include <sys/resource.h>
@@ -19,7 +19,7 @@
 #include <gtest/gtest.h>
 
 #include "base/check.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 #include "tests/storage/temp_dir.h"
 
 namespace eddy::storage {

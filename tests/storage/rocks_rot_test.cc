@@ -17,9 +17,9 @@
 #include "storage/damage.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
-#include "storage/rocks_engine.h"
-#include "storage/rocks_log_check.h"
-#include "storage/rocks_salvage.h"
+#include "storage/rocks/rocks_engine.h"
+#include "storage/rocks/rocks_log_check.h"
+#include "storage/rocks/rocks_salvage.h"
 #include "tests/storage/data_files.h"
 #include "tests/storage/temp_dir.h"
 

@@ -10,9 +10,9 @@
 #include "base/figures.h"
 #include "storage/identity.h"
 #include "storage/key.h"
-#include "storage/rocks_engine.h"
-#include "storage/rocks_log_check.h"
-#include "storage/rocks_salvage.h"
+#include "storage/rocks/rocks_engine.h"
+#include "storage/rocks/rocks_log_check.h"
+#include "storage/rocks/rocks_salvage.h"
 #include "tools/backup/backup_folder.h"
 
 namespace eddy::tools {

@@ -9,7 +9,7 @@
 
 #include "ring/layout_history.h"
 #include "storage/identity.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 
 namespace eddy::tools {
 

@@ -18,8 +18,8 @@
 
 #include "base/figures.h"
 #include "storage/key.h"
-#include "storage/rocks_engine.h"
-#include "storage/rocks_log_check.h"
+#include "storage/rocks/rocks_engine.h"
+#include "storage/rocks/rocks_log_check.h"
 #include "tools/backup/backup_check.h"
 #include "tools/backup/backup_folder.h"
 #include "tools/backup/backup_reader.h"

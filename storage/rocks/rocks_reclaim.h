@@ -1,6 +1,6 @@
 // What a column family whose tables have partly rotted still says of a range of keys, brought to
-// another one that has its sound tables alone (storage/rocks_salvage.h): that one lacks what the
-// bad tables added, and shows what they had replaced or removed.
+// another one that has its sound tables alone (storage/rocks/rocks_salvage.h): that one lacks what
+// the bad tables added, and shows what they had replaced or removed.
 #pragma once
 
 #include <set>

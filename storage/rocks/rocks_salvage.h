@@ -23,8 +23,8 @@
 
 #include "base/status.h"
 #include "storage/damage.h"
-#include "storage/rocks_families.h"
-#include "storage/rocks_options.h"
+#include "storage/rocks/rocks_families.h"
+#include "storage/rocks/rocks_options.h"
 
 namespace eddy::storage {
 

@@ -1,4 +1,4 @@
-#include "storage/rocks_reclaim.h"
+#include "storage/rocks/rocks_reclaim.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -10,7 +10,7 @@
 #include <rocksdb/write_batch.h>
 
 #include "storage/hint_key.h"
-#include "storage/rocks_families.h"
+#include "storage/rocks/rocks_families.h"
 
 namespace eddy::storage {
 

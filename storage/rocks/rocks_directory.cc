@@ -1,4 +1,4 @@
-#include "storage/rocks_directory.h"
+#include "storage/rocks/rocks_directory.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -10,7 +10,7 @@
 #include <fmt/core.h>
 #include <rocksdb/env.h>
 
-#include "storage/rocks_families.h"
+#include "storage/rocks/rocks_families.h"
 
 namespace eddy::storage {
 

@@ -1,4 +1,4 @@
-#include "storage/rocks_recovery.h"
+#include "storage/rocks/rocks_recovery.h"
 
 #include <algorithm>
 #include <utility>

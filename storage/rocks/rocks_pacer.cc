@@ -1,4 +1,4 @@
-#include "storage/rocks_pacer.h"
+#include "storage/rocks/rocks_pacer.h"
 
 #include <rocksdb/convenience.h>
 

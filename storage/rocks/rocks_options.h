@@ -11,7 +11,7 @@
 #include <rocksdb/options.h>
 
 #include "storage/engine.h"
-#include "storage/rocks_memtable.h"
+#include "storage/rocks/rocks_memtable.h"
 
 namespace eddy::storage {
 

@@ -1,4 +1,4 @@
-#include "storage/rocks_families.h"
+#include "storage/rocks/rocks_families.h"
 
 #include <algorithm>
 #include <cerrno>

@@ -1,5 +1,5 @@
 // The engine on disk: RocksDB, one instance a shard, one column family a space. How it is tuned is
-// in storage/rocks_options.h.
+// in storage/rocks/rocks_options.h.
 //
 // Threads: one writes; Get, Scan, Sync, Health and Checkpoint may be called from others at the same
 // time.
@@ -16,12 +16,12 @@
 
 #include "base/status.h"
 #include "storage/engine.h"
-#include "storage/rocks_families.h"
-#include "storage/rocks_memtable.h"
-#include "storage/rocks_options.h"
-#include "storage/rocks_pacer.h"
-#include "storage/rocks_recovery.h"
-#include "storage/rocks_synced_mark.h"
+#include "storage/rocks/rocks_families.h"
+#include "storage/rocks/rocks_memtable.h"
+#include "storage/rocks/rocks_options.h"
+#include "storage/rocks/rocks_pacer.h"
+#include "storage/rocks/rocks_recovery.h"
+#include "storage/rocks/rocks_synced_mark.h"
 
 namespace eddy::storage {
 
@@ -42,7 +42,7 @@ class RocksEngine final : public Engine {
   // something else, is missing and must not be made, or the memory limit is too small; kIo when it
   // cannot be used; kCorruption when RocksDB cannot make sense of it.
   //
-  // What has rotted does not keep it from opening: storage/rocks_open.h.
+  // What has rotted does not keep it from opening: storage/rocks/rocks_open.h.
   [[nodiscard]] static Result<std::unique_ptr<RocksEngine>> Open(const RocksEngineOptions& options);
 
   // Changes nothing, on disk or otherwise: what the log holds is read, and not recovered; writes

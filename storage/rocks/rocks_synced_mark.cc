@@ -1,4 +1,4 @@
-#include "storage/rocks_synced_mark.h"
+#include "storage/rocks/rocks_synced_mark.h"
 
 #include <fcntl.h>
 #include <unistd.h>

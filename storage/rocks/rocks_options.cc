@@ -1,4 +1,4 @@
-#include "storage/rocks_options.h"
+#include "storage/rocks/rocks_options.h"
 
 #include <algorithm>
 #include <memory>
@@ -15,7 +15,7 @@ namespace {
 constexpr size_t kMiB = size_t{1} << 20;
 
 // The larger it is, the fewer files are written and compacted, and the more keys were written again
-// before that. Searches do not get longer (storage/rocks_memtable.h).
+// before that. Searches do not get longer (storage/rocks/rocks_memtable.h).
 constexpr size_t kDataMemtableBytesMax = 32 * kMiB;
 constexpr size_t kHintsMemtableBytes = 4 * kMiB;
 constexpr size_t kMetaMemtableBytes = kMiB;

@@ -1,4 +1,4 @@
-#include "storage/rocks_open.h"
+#include "storage/rocks/rocks_open.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -16,10 +16,10 @@
 #include <fmt/core.h>
 
 #include "storage/damage.h"
-#include "storage/rocks_log_check.h"
-#include "storage/rocks_meta_copy.h"
-#include "storage/rocks_salvage.h"
-#include "storage/rocks_synced_mark.h"
+#include "storage/rocks/rocks_log_check.h"
+#include "storage/rocks/rocks_meta_copy.h"
+#include "storage/rocks/rocks_salvage.h"
+#include "storage/rocks/rocks_synced_mark.h"
 
 namespace eddy::storage {
 

@@ -7,7 +7,7 @@
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
 
-#include "storage/rocks_families.h"
+#include "storage/rocks/rocks_families.h"
 
 namespace eddy::storage {
 

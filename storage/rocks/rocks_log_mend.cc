@@ -1,4 +1,4 @@
-#include "storage/rocks_log_mend.h"
+#include "storage/rocks/rocks_log_mend.h"
 
 #include <algorithm>
 #include <string_view>
@@ -9,8 +9,8 @@
 #include "base/check.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
-#include "storage/rocks_crc.h"
-#include "storage/rocks_log_format.h"
+#include "storage/rocks/rocks_crc.h"
+#include "storage/rocks/rocks_log_format.h"
 
 namespace eddy::storage {
 

@@ -1,4 +1,4 @@
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 
 #include <algorithm>
 #include <cstdarg>
@@ -12,10 +12,10 @@
 #include <rocksdb/perf_level.h>
 #include <rocksdb/utilities/checkpoint.h>
 
-#include "storage/rocks_directory.h"
-#include "storage/rocks_open.h"
-#include "storage/rocks_options.h"
-#include "storage/rocks_salvage.h"
+#include "storage/rocks/rocks_directory.h"
+#include "storage/rocks/rocks_open.h"
+#include "storage/rocks/rocks_options.h"
+#include "storage/rocks/rocks_salvage.h"
 
 namespace eddy::storage {
 

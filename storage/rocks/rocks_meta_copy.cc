@@ -1,4 +1,4 @@
-#include "storage/rocks_meta_copy.h"
+#include "storage/rocks/rocks_meta_copy.h"
 
 #include <fcntl.h>
 #include <unistd.h>

@@ -1,4 +1,4 @@
-#include "storage/rocks_memtable.h"
+#include "storage/rocks/rocks_memtable.h"
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-#include "storage/rocks_salvage.h"
+#include "storage/rocks/rocks_salvage.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -18,8 +18,8 @@
 #include <rocksdb/write_batch.h>
 
 #include "base/check.h"
-#include "storage/rocks_meta_copy.h"
-#include "storage/rocks_reclaim.h"
+#include "storage/rocks/rocks_meta_copy.h"
+#include "storage/rocks/rocks_reclaim.h"
 
 namespace eddy::storage {
 
