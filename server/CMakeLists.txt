@@ -4,11 +4,12 @@ pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
 
 # Who may do what, which all doors ask.
 eddy_library(eddy_authority
-  SOURCES authority.cc
+  SOURCES auth/authority.cc
   LINKS eddy_access eddy_password eddy_cluster eddy_base fmt::fmt)
 
 # Apart, because scripts write their replies with it too.
 eddy_library(eddy_resp_writer SOURCES resp/resp_writer.cc LINKS eddy_base fmt::fmt)
+add_subdirectory(auth/acl)
 add_subdirectory(script)
 eddy_library(eddy_process_figures SOURCES process_figures.cc)
 
@@ -35,7 +36,7 @@ add_custom_command(
 set_source_files_properties(${page} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # so that others need not wait for it
 
 eddy_library(eddy_server
-  SOURCES admission.cc backup_keeper.cc door_access.cc inspector.cc key_lister.cc key_samples.cc key_tracer.cc key_watch.cc latencies.cc log_sink.cc metrics.cc process.cc process_access.cc process_disk.cc process_doors.cc process_members.cc
+  SOURCES admission.cc backup_keeper.cc auth/door_access.cc inspector.cc key_lister.cc key_samples.cc key_tracer.cc key_watch.cc latencies.cc log_sink.cc metrics.cc process.cc process_access.cc process_disk.cc process_doors.cc process_members.cc
           process_metrics.cc process_reload.cc process_status.cc process_stop.cc process_tls.cc reader_pool.cc service_manager.cc shard.cc slow_operations.cc store_runner.cc sync_thread.cc watchdog.cc
           admin/admin.cc admin/admin_changes.cc admin/admin_cluster.cc admin/admin_faults.cc admin/admin_hints.cc admin/admin_keys.cc
           admin/admin_looks.cc admin/admin_process.cc admin/admin_settings.cc admin/admin_slow.cc admin/admin_table.cc admin/admin_tasks.cc admin/cluster_answers.cc admin/member_rounds.cc admin/replica_moves.cc admin/settings_waits.cc

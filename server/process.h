@@ -27,7 +27,7 @@
 #include "server/admin/admin.h"
 #include "server/admin/member_rounds.h"
 #include "server/admin/settings_waits.h"
-#include "server/authority.h"
+#include "server/auth/authority.h"
 #include "server/backup_keeper.h"
 #include "server/changes/cache_feed.h"
 #include "server/changes/change_desk.h"

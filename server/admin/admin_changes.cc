@@ -212,7 +212,7 @@ AdminAnswer PlanOf(const AdminSubject& subject, const std::vector<LayoutChange>&
               {"digest", fmt::format("{:016x}{:016x}", after.digest().high, after.digest().low)}};
 }
 
-// The port has put the authenticated user into `by` (server/door_access.h).
+// The port has put the authenticated user into `by` (server/auth/door_access.h).
 cluster::Orderer OrdererOf(const AdminSubject& subject, const Json& arguments) {
   const auto by = arguments.find("by");
   const bool is_said = by != arguments.end() && by->is_string() && !by->get<std::string>().empty();

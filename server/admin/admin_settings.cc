@@ -11,9 +11,9 @@
 #include <nlohmann/json.hpp>
 
 #include "server/admin/replica_moves.h"
-#include "server/authority.h"
+#include "server/auth/authority.h"
+#include "server/auth/door_access.h"
 #include "server/config/cluster_buckets.h"
-#include "server/door_access.h"
 #include "server/resp/resp_events.h"
 #include "server/resp/resp_libraries.h"
 

@@ -12,7 +12,7 @@
 #include "base/base64.h"
 #include "base/text.h"
 #include "insight/health.h"
-#include "server/door_access.h"
+#include "server/auth/door_access.h"
 #include "server/http/http_admin.h"
 #include "server/http/http_browser.h"
 #include "server/http/http_changes.h"

@@ -23,7 +23,7 @@
 #include <utility>
 
 #include "base/limits.h"
-#include "server/authority.h"
+#include "server/auth/authority.h"
 #include "server/changes/change_hub.h"
 #include "server/front.h"
 #include "server/http/http_hosts.h"

@@ -4,8 +4,8 @@
 
 #include <fmt/core.h>
 
+#include "server/auth/door_access.h"
 #include "server/changes/change_hub.h"
-#include "server/door_access.h"
 #include "server/net/handshake.h"
 
 namespace eddy::server {

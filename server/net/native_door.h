@@ -9,7 +9,7 @@
 #include <string>
 #include <unordered_map>
 
-#include "server/authority.h"
+#include "server/auth/authority.h"
 #include "server/front.h"
 #include "server/net/session.h"
 #include "wire/codec.h"

@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "access/user.h"
-#include "server/authority.h"
+#include "server/auth/acl/user.h"
+#include "server/auth/authority.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_command.h"
 

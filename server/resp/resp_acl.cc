@@ -7,9 +7,9 @@
 
 #include <fmt/core.h>
 
-#include "access/hashed/password.h"
-#include "access/user.h"
-#include "server/authority.h"
+#include "server/auth/acl/hashed/password.h"
+#include "server/auth/acl/user.h"
+#include "server/auth/authority.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_handlers.h"

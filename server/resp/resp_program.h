@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "node/program.h"
-#include "server/authority.h"
+#include "server/auth/authority.h"
 #include "server/front.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_steps.h"

@@ -3,7 +3,7 @@
 // queued transaction outlast that check. Loop thread only, and never from inside a command.
 #pragma once
 
-#include "server/authority.h"
+#include "server/auth/authority.h"
 #include "server/resp/resp_clients.h"
 
 namespace eddy::server {

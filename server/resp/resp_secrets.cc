@@ -4,9 +4,9 @@
 #include <array>
 #include <string>
 
-#include "access/user.h"
 #include "base/nearest.h"
 #include "base/text.h"
+#include "server/auth/acl/user.h"
 
 namespace eddy::server {
 

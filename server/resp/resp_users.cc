@@ -12,9 +12,9 @@
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
 
-#include "access/hashed/typed_rules.h"
-#include "access/user.h"
-#include "server/authority.h"
+#include "server/auth/acl/hashed/typed_rules.h"
+#include "server/auth/acl/user.h"
+#include "server/auth/authority.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_settings.h"

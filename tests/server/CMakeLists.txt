@@ -34,3 +34,4 @@ eddy_test(resp_session_test SOURCES resp_blocking_test.cc resp_events_test.cc re
 eddy_test(store_runner_test SOURCES store_runner_test.cc LINKS eddy_server)
 eddy_test(sync_thread_test SOURCES sync_thread_test.cc LINKS eddy_server)
 eddy_test(tcp_test SOURCES tcp_test.cc LINKS eddy_server)
+add_subdirectory(auth)

@@ -1,6 +1,6 @@
 // Who may log in and do what at a node's doors, by the settings; and for every command of the Redis
 // door, that a key outside a user's patterns is refused.
-#include "server/authority.h"
+#include "server/auth/authority.h"
 
 #include <optional>
 #include <set>
@@ -9,11 +9,11 @@
 
 #include <gmock/gmock.h>
 
-#include "access/hashed/password.h"
 #include "base/random.h"
 #include "base/words.h"
 #include "model/types/key_steps.h"
-#include "server/door_access.h"
+#include "server/auth/acl/hashed/password.h"
+#include "server/auth/door_access.h"
 #include "server/resp/resp_access.h"
 
 namespace eddy::server {

@@ -10,10 +10,10 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "access/hashed/password.h"
-#include "access/hashed/typed_rules.h"
-#include "access/user.h"
 #include "base/table.h"
+#include "server/auth/acl/hashed/password.h"
+#include "server/auth/acl/hashed/typed_rules.h"
+#include "server/auth/acl/user.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/settings_calls.h"

@@ -15,8 +15,8 @@
 #include <string_view>
 #include <vector>
 
-#include "access/request.h"
 #include "base/status.h"
+#include "server/auth/acl/request.h"
 
 namespace eddy::access {
 

@@ -1,6 +1,6 @@
 // Who may do what at this node's doors: the users among the settings that the members decide
-// together (node/cluster/settings.h), as `user/NAME` with the rules of access/user.h. Looked up
-// here, so that no door ever has to ask another node.
+// together (node/cluster/settings.h), as `user/NAME` with the rules of server/auth/acl/user.h.
+// Looked up here, so that no door ever has to ask another node.
 //
 // Who has not logged in is the user `default`, who may do everything until somebody says otherwise,
 // as in Redis. Loop thread only.
@@ -16,10 +16,10 @@
 #include <string_view>
 #include <utility>
 
-#include "access/user.h"
 #include "base/status.h"
 #include "base/time.h"
 #include "node/cluster/settings.h"
+#include "server/auth/acl/user.h"
 
 namespace eddy::server {
 

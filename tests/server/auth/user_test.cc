@@ -1,5 +1,5 @@
 // What a user may do follows from the words of Redis's ACL, the later ones first.
-#include "access/user.h"
+#include "server/auth/acl/user.h"
 
 #include <string>
 #include <vector>

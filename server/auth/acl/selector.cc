@@ -1,4 +1,4 @@
-#include "access/selector.h"
+#include "server/auth/acl/selector.h"
 
 #include <algorithm>
 #include <array>

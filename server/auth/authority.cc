@@ -1,4 +1,4 @@
-#include "server/authority.h"
+#include "server/auth/authority.h"
 
 #include <algorithm>
 #include <iterator>
@@ -7,8 +7,8 @@
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
 
-#include "access/hashed/password.h"
 #include "base/text.h"
+#include "server/auth/acl/hashed/password.h"
 
 namespace eddy::server {
 

@@ -6,8 +6,8 @@
 #include <span>
 #include <string_view>
 
-#include "access/user.h"
 #include "base/status.h"
+#include "server/auth/acl/user.h"
 
 namespace eddy::access {
 

@@ -1,11 +1,11 @@
-#include "access/hashed/typed_rules.h"
+#include "server/auth/acl/hashed/typed_rules.h"
 
 #include <algorithm>
 #include <string>
 
 #include <fmt/core.h>
 
-#include "access/hashed/password.h"
+#include "server/auth/acl/hashed/password.h"
 
 namespace eddy::access {
 

@@ -12,7 +12,7 @@
 #include <string_view>
 
 #include "base/status.h"
-#include "server/authority.h"
+#include "server/auth/authority.h"
 #include "storage/change_log.h"
 #include "wire/admin.h"
 #include "wire/client_message.h"

@@ -1,4 +1,4 @@
-#include "server/door_access.h"
+#include "server/auth/door_access.h"
 
 #include <algorithm>
 #include <variant>

@@ -1,4 +1,4 @@
-#include "access/user.h"
+#include "server/auth/acl/user.h"
 
 #include <algorithm>
 #include <charconv>

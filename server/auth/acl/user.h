@@ -2,8 +2,8 @@
 //
 //   on off                       whether the user may log in
 //   nopass resetpass             no password is asked for; none is right
-//   #HEX $HASH !HEX !$HASH       adds a hashed password (access/hashed/password.h), or removes it
-//   +get ~key* &channel* ..      the user's main permissions (access/selector.h)
+//   #HEX $HASH !HEX !$HASH       adds a hashed password (server/auth/acl/hashed/password.h), or removes it
+//   +get ~key* &channel* ..      the user's main permissions (server/auth/acl/selector.h)
 //   (RULE ..) clearselectors     adds another set of permissions; removes all of these
 //   reset                        as a new user: off, without passwords or permissions
 //
@@ -17,9 +17,9 @@
 #include <string_view>
 #include <vector>
 
-#include "access/request.h"
-#include "access/selector.h"
 #include "base/status.h"
+#include "server/auth/acl/request.h"
+#include "server/auth/acl/selector.h"
 
 namespace eddy::access {
 

@@ -1,5 +1,5 @@
 // Passwords as they are kept, Redis's own hashes among them.
-#include "access/hashed/password.h"
+#include "server/auth/acl/hashed/password.h"
 
 #include <string>
 

@@ -1,4 +1,4 @@
-#include "access/hashed/password.h"
+#include "server/auth/acl/hashed/password.h"
 
 #include <array>
 #include <charconv>
