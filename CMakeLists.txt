@@ -41,7 +41,7 @@ if(EDDY_TESTS)
   enable_testing()
 endif()
 
-foreach(folder ${client_folders} gossip storage insight node sim server bench tools)
+foreach(folder ${client_folders} gossip storage node sim server bench tools)
   add_subdirectory(${folder})
 endforeach()
 if(EDDY_TESTS)

@@ -10,6 +10,7 @@ eddy_library(eddy_authority
 # Apart, because scripts write their replies with it too.
 eddy_library(eddy_resp_writer SOURCES resp/resp_writer.cc LINKS eddy_base fmt::fmt)
 add_subdirectory(auth/acl)
+add_subdirectory(insight)
 add_subdirectory(script)
 eddy_library(eddy_process_figures SOURCES process_figures.cc)
 

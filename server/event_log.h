@@ -1,6 +1,6 @@
-// The last events that this node has noted (insight/events.h), in a file beside its store: so they
-// are kept when the store takes nothing. The file is not synced, and what is damaged in it is left
-// out. Loop thread only.
+// The last events that this node has noted (server/insight/events.h), in a file beside its store:
+// so they are kept when the store takes nothing. The file is not synced, and what is damaged in it
+// is left out. Loop thread only.
 #pragma once
 
 #include <cstddef>
@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "insight/events.h"
+#include "server/insight/events.h"
 
 namespace eddy::server {
 

@@ -1,5 +1,5 @@
 # Tests mirror the tree: tests/X holds the promises of X.
-foreach(folder base model/record ring gossip model/types storage wire insight node sim script server client eddy bench tools cluster docker fuzz lint)
+foreach(folder base model/record ring gossip model/types storage wire node sim server client eddy bench tools cluster docker fuzz lint)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()

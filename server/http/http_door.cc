@@ -11,7 +11,6 @@
 
 #include "base/base64.h"
 #include "base/text.h"
-#include "insight/health.h"
 #include "server/auth/door_access.h"
 #include "server/http/http_admin.h"
 #include "server/http/http_browser.h"
@@ -21,6 +20,7 @@
 #include "server/http/http_kv.h"
 #include "server/http/http_page.h"
 #include "server/http/http_transaction.h"
+#include "server/insight/health.h"
 #include "wire/admin.h"
 
 namespace eddy::server {

@@ -4,8 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "insight/transaction_json.h"
 #include "server/http/http_json.h"
+#include "server/insight/transaction_json.h"
 #include "server/json_input.h"
 
 namespace eddy::server {

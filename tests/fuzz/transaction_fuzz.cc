@@ -10,9 +10,9 @@
 
 #include "base/check.h"
 #include "base/json_limits.h"
-#include "insight/transaction_json.h"
 #include "model/types/key_steps.h"
 #include "model/types/overlay.h"
+#include "server/insight/transaction_json.h"
 #include "tests/fuzz/target.h"
 #include "tests/fuzz/typed_key.h"
 

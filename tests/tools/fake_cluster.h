@@ -14,9 +14,9 @@
 #include <nlohmann/json.hpp>
 
 #include "base/check.h"
-#include "insight/collection_json.h"
 #include "model/record/record.h"
 #include "model/types/collection.h"
+#include "server/insight/collection_json.h"
 #include "storage/record_codec.h"
 #include "tools/backup/bucket_settings.h"
 #include "wire/client_message.h"

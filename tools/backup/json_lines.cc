@@ -12,8 +12,8 @@
 #include "base/limits.h"
 #include "base/nearest.h"
 #include "base/text.h"
-#include "insight/collection_json.h"
 #include "model/types/number.h"
+#include "server/insight/collection_json.h"
 #include "tools/json_input.h"
 
 namespace eddy::tools {

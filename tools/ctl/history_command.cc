@@ -12,7 +12,7 @@
 
 #include "base/figures.h"
 #include "base/table.h"
-#include "insight/events.h"
+#include "server/insight/events.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/member_calls.h"

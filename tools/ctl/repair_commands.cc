@@ -13,7 +13,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/routing.h"
-#include "insight/repair.h"
+#include "server/insight/repair.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"

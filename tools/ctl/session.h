@@ -10,7 +10,7 @@
 #include "base/status.h"
 #include "client/client.h"
 #include "client/connection.h"
-#include "insight/cluster_view.h"
+#include "server/insight/cluster_view.h"
 #include "tools/ctl/command.h"
 #include "wire/hello.h"
 

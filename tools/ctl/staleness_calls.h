@@ -4,7 +4,7 @@
 #include <map>
 #include <string>
 
-#include "insight/staleness.h"
+#include "server/insight/staleness.h"
 #include "tools/ctl/command.h"
 #include "wire/hello.h"
 

@@ -12,7 +12,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/table.h"
-#include "insight/tasks.h"
+#include "server/insight/tasks.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"

@@ -15,7 +15,7 @@
 
 #include "base/figures.h"
 #include "base/table.h"
-#include "insight/request_times.h"
+#include "server/insight/request_times.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/interrupt.h"

@@ -17,7 +17,7 @@
 #include "base/table.h"
 #include "base/text.h"
 #include "client/client.h"
-#include "insight/trace.h"
+#include "server/insight/trace.h"
 #include "tools/backup/json_lines.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/each_member.h"

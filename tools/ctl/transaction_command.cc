@@ -11,7 +11,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/text.h"
-#include "insight/transaction_json.h"
+#include "server/insight/transaction_json.h"
 #include "tools/backup/json_lines.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/session.h"

@@ -6,7 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "insight/transfers.h"
+#include "server/insight/transfers.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/member_calls.h"
 #include "tools/ctl/session.h"

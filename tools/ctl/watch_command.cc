@@ -13,7 +13,7 @@
 
 #include "base/text.h"
 #include "client/follower.h"
-#include "insight/collection_json.h"
+#include "server/insight/collection_json.h"
 #include "tools/backup/json_lines.h"
 #include "tools/backup/shown_values.h"
 #include "tools/ctl/cluster_terms.h"

@@ -1,0 +1,585 @@
+#include "server/insight/doctor.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "base/figures.h"
+#include "server/insight/diagnosis.h"
+#include "server/insight/doctor_access.h"
+#include "server/insight/doctor_keys.h"
+
+namespace eddy::insight {
+
+namespace {
+
+using Json = nlohmann::ordered_json;
+using std::chrono::milliseconds;
+
+// Who writes at two nodes within that time may see the earlier write win, where the last writer
+// does; and values expire that much too early or late.
+constexpr milliseconds kClocksApartWarning{500};
+constexpr milliseconds kClocksApartProblem{5'000};
+// Of the disk, free: compactions write before they delete.
+constexpr uint64_t kDiskPercentWarning = 20;
+constexpr uint64_t kDiskPercentProblem = 8;
+// Since all replicas were last found equal.
+constexpr uint64_t kUnprovenSecondsWarning = 6 * 3600;
+// How long one node's answers usually take another one, when that is worth a word: so long, and so
+// many times what the quickest of the others takes.
+constexpr uint64_t kSlowMicroseconds = 10'000;
+constexpr uint64_t kSlowTimes = 4;
+// Of a node that does not say for how many clients its files are enough: it has those of the engine
+// and of the peers as well.
+constexpr uint64_t kOtherFiles = 1000;
+
+// A figure that a node gave, or nothing.
+std::optional<uint64_t> Figure(const std::optional<Json>& object, const char* name) {
+  if (!object) return std::nullopt;
+  const auto found = object->find(name);
+  if (found == object->end() || !found->is_number_unsigned()) return std::nullopt;
+  return found->get<uint64_t>();
+}
+
+std::string Text(const std::optional<Json>& object, const char* name) {
+  if (!object) return {};
+  const auto found = object->find(name);
+  return found != object->end() && found->is_string() ? found->get<std::string>() : "";
+}
+
+// What to do about nodes that do not answer. Who takes a lost one's place is voted on, so without a
+// majority the lost ones must be given up first.
+Advice AdviseSilent(const std::string& name, const std::vector<std::string>& silent,
+                    size_t members) {
+  if (2 * silent.size() < members) {
+    return {
+        "restart the node and it catches up by itself; if its disk is lost, start a replacement "
+        "with an empty data directory and --replace {}",
+        ShellQuoted(name)};
+  }
+  return {
+      "restart the node and it catches up by itself; if a majority of the nodes is permanently "
+      "lost, remove them: {}; then start their replacements with empty data directories and "
+      "without --replace",
+      Command("eddyctl cluster force-layout --lost {} --yes", fmt::join(silent, ","))};
+}
+
+void ExamineNodes(Diagnosis* diagnosis, std::string& good) {
+  std::vector<std::string> silent;
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    if (!node.view.status) silent.push_back(node.view.member.name);
+  }
+  good = fmt::format("all {} nodes are up and ready", diagnosis->nodes().size());
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    const wire::MemberStatus& member = node.view.member;
+    if (!node.view.status) {
+      diagnosis->Problem(fmt::format("{}: {}", member.name, node.view.status.error().text),
+                         AdviseSilent(member.name, silent, diagnosis->nodes().size()));
+    } else if (!node.view.status->ready) {
+      diagnosis->Problem(fmt::format("{} is not ready: {}", member.name, node.view.status->reason),
+                         "check the node's log for the cause");
+    } else if (!node.process || !node.config || !node.cluster) {
+      diagnosis->Warning(
+          fmt::format("{} did not answer every request, so some checks leave it out", member.name),
+          {"the node may be overloaded; try again with a longer timeout: {}",
+           Command("eddyctl doctor --timeout 10s")});
+    }
+  }
+}
+
+// Whom the nodes meet and belong to no cluster with: of each side only some may be asked here.
+void ExamineClusters(Diagnosis* diagnosis, std::string&) {
+  std::map<std::string, std::string> apart;  // where each answers, by name
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    if (!node.process) continue;
+    for (const Json& other : node.process->value("founded_apart", Json::array())) {
+      apart[other.at("name").get<std::string>()] =
+          fmt::format("{}:{}", other.at("host").get<std::string>(), other.at("native").get<int>());
+    }
+  }
+  if (apart.empty()) return;
+  std::vector<std::string> names;
+  for (const auto& [name, address] : apart) names.push_back(name);
+  diagnosis->Problem(
+      fmt::format("{} {} to another cluster with the same name that was bootstrapped separately: "
+                  "the two do not share data",
+                  Listed(names), names.size() == 1 ? "belongs" : "belong"),
+      {"inspect the other cluster with '{}' and decide which one to keep; save any data that only "
+       "the other one has with '{}'; then stop its nodes, empty their data directories and start "
+       "them with the seeds of the cluster you keep (add --replace NAME if it has a member of the "
+       "same name)",
+       Command("eddyctl status --node {}", apart.begin()->second), Command("eddyctl export")});
+}
+
+// Two releases call themselves 0.1.0. Only the second one has users, and reports on its ports.
+std::string ReleaseOf(const NodeFacts& node) {
+  const std::string& software = node.view.status->software;
+  const bool is_first = software == "eddyd 0.1.0" && !CounterOf(node.view, "now_open_to_clients");
+  return is_first ? software + " (first release)" : software;
+}
+
+void ExamineVersions(Diagnosis* diagnosis, std::string_view version, std::string& good) {
+  std::map<std::string, std::vector<std::string>> nodes;  // by software
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    if (node.view.status) nodes[ReleaseOf(node)].push_back(node.view.member.name);
+  }
+  if (nodes.size() > 1) {
+    std::vector<std::string> parts;
+    for (const auto& [software, names] : nodes) {
+      parts.push_back(fmt::format("{} runs {}", Listed(names), software));
+    }
+    diagnosis->Warning(
+        fmt::format("{}", fmt::join(parts, "; ")),
+        "mixed versions are supported only during a rolling upgrade: finish the upgrade");
+  } else if (!nodes.empty()) {
+    good = fmt::format("all nodes run {}", nodes.begin()->first);
+    if (!nodes.begin()->first.ends_with(fmt::format(" {}", version))) {
+      diagnosis->Warning(
+          fmt::format("the nodes run {}, and this is eddyctl {}", nodes.begin()->first, version),
+          "use the same version of eddyctl as the nodes");
+    }
+  }
+}
+
+void ExamineClocks(Diagnosis* diagnosis, std::string& good) {
+  const NodeFacts* first = nullptr;
+  const NodeFacts* last = nullptr;
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    if (!node.clock) continue;
+    if (first == nullptr || node.clock->ahead < first->clock->ahead) first = &node;
+    if (last == nullptr || node.clock->ahead > last->clock->ahead) last = &node;
+  }
+  if (first == nullptr) {
+    return diagnosis->Warning("not checked: no node reported its time",
+                              "check that the nodes are up, then try again");
+  }
+  const milliseconds apart = last->clock->ahead - first->clock->ahead;
+  const milliseconds uncertain = first->clock->uncertain + last->clock->uncertain;
+  good = fmt::format("within {} ms of each other (measured to within {} ms)", apart.count(),
+                     uncertain.count());
+  const milliseconds at_least = apart - uncertain;
+  if (at_least < kClocksApartWarning) return;
+  const std::string text =
+      fmt::format("{} is {} ms ahead of {} (measured to within {} ms)", last->view.member.name,
+                  apart.count(), first->view.member.name, uncertain.count());
+  const Advice advice =
+      "synchronise the clocks with NTP (chrony, or timedatectl set-ntp true): with clock skew, "
+      "last-writer-wins can keep the older write and keys expire early or late";
+  if (at_least < kClocksApartProblem) return diagnosis->Warning(text, advice);
+  diagnosis->Problem(text, advice);
+}
+
+void ExamineDisks(Diagnosis* diagnosis, std::string& good) {
+  uint64_t least_percent = 100;
+  bool known = false;
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    const std::string& name = node.view.member.name;
+    if (const std::string refuses = Text(node.process, "store_refuses"); !refuses.empty()) {
+      diagnosis->Problem(
+          fmt::format("{} refuses writes: {}", name, refuses),
+          {"check its disk; if the disk is failing, start a replacement node with --replace {}",
+           ShellQuoted(name)});
+    }
+    if (node.process && node.process->value("store_stalled", false)) {
+      diagnosis->Warning(fmt::format("the disk of {} does not keep up with its writes", name),
+                         "reduce the write load, add nodes, or use a faster disk");
+    }
+    const auto disk = node.process ? node.process->find("disk") : Json::const_iterator();
+    if (!node.process || disk == node.process->end() || !disk->is_object()) continue;
+    const std::optional<Json> figures = *disk;
+    const auto bytes = Figure(figures, "bytes");
+    const auto free = Figure(figures, "bytes_free");
+    if (!bytes || !free || *bytes == 0) continue;
+    known = true;
+    const auto percent =
+        static_cast<uint64_t>(static_cast<double>(*free) * 100 / static_cast<double>(*bytes));
+    least_percent = std::min(least_percent, percent);
+    if (percent >= kDiskPercentWarning) continue;
+    const std::string text =
+        fmt::format("{} has {} free of {} ({}%) at {}", name, FormatBytes(*free),
+                    FormatBytes(*bytes), percent, Text(node.process, "data_dir"));
+    const Advice advice("free disk space, enlarge the disk, or move data to other nodes: {}",
+                        Command("eddyctl cluster set-weight {} {}", name,
+                                std::max(node.view.member.weight / 2, 1U)));
+    percent < kDiskPercentProblem ? diagnosis->Problem(text, advice)
+                                  : diagnosis->Warning(text, advice);
+  }
+  good = known ? fmt::format("at least {}% free on every node", least_percent)
+               : "no node reported a data disk";
+}
+
+void ExamineFiles(Diagnosis* diagnosis, std::string&) {
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    const auto most = Figure(node.process, "open_files_max");
+    if (!most || !node.config) continue;
+    uint64_t connections = 0;
+    for (const Json& setting : node.config->at("settings")) {
+      if (setting.at("key") == "connections_max") {
+        connections = setting.at("value").get<uint64_t>();
+      }
+    }
+    const uint64_t clients =
+        Figure(node.process, "clients_max").value_or(*most - std::min(*most, kOtherFiles));
+    if (clients >= connections) continue;
+    diagnosis->Warning(fmt::format("{} may open {} files: enough for {} clients, but "
+                                   "connections_max is {}",
+                                   node.view.member.name, *most, clients, connections),
+                       "raise the limit (LimitNOFILE= in the unit, ulimit -n in a shell), or lower "
+                       "connections_max");
+  }
+}
+
+void ExamineLayout(Diagnosis* diagnosis, std::string& good) {
+  std::set<uint64_t> reading;
+  std::set<uint64_t> newest;
+  std::map<std::string, uint64_t> weight_of_zone;
+  std::vector<std::string> without_zone;
+  uint64_t members = 0;
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    ++members;
+    const wire::MemberStatus& member = node.view.member;
+    if (member.zone.empty()) without_zone.push_back(member.name);
+    weight_of_zone[member.zone] += member.weight;
+    if (!node.view.status) continue;
+    reading.insert(node.view.status->layout_version);
+    newest.insert(node.view.status->layout_newest);
+    for (const char* list : {"orders", "askers"}) {
+      if (!node.cluster || !node.cluster->contains(list)) continue;
+      for (const Json& name : node.cluster->at(list)) {
+        const std::string text = name.get<std::string>();
+        if (std::string_view(list) == "orders") {
+          diagnosis->Warning(
+              fmt::format("{} has a pending membership change: {}", member.name, text),
+              "a majority of the members must be up to commit it");
+        } else {
+          diagnosis->Warning(fmt::format("{} asks to join", text),
+                             {"to admit it, run: {}", Command("eddyctl cluster join {}", text)});
+        }
+      }
+    }
+  }
+  if (!newest.empty() &&
+      (reading.size() > 1 || newest.size() > 1 || *reading.begin() != *newest.rbegin())) {
+    diagnosis->Warning(
+        fmt::format(
+            "rebalancing is in progress: data is streaming to layout {}, and reads use layout {}",
+            *newest.rbegin(), fmt::join(reading, " and ")),
+        {"'{}' shows which nodes are not done yet; '{}' waits until all are",
+         Command("eddyctl members"), Command("eddyctl cluster wait")});
+  }
+  if (members < 3) {
+    diagnosis->Warning(
+        fmt::format("{} member{} cannot hold three replicas", members, members == 1 ? "" : "s"),
+        "add nodes: three replicas of each key need at least three nodes");
+  } else if (weight_of_zone.size() - weight_of_zone.contains("") == 0) {
+    diagnosis->Warning(
+        "no member has a zone",
+        {"give each member its failure domain, such as a rack or an availability zone: {}",
+         Command("eddyctl cluster set-zone {} rack1", without_zone.front())});
+  } else if (!without_zone.empty()) {
+    diagnosis->Warning(
+        fmt::format("no zone is set for {}, although other members have one", Listed(without_zone)),
+        {"set the zone, for example: {}",
+         Command("eddyctl cluster set-zone {} {}", without_zone.front(),
+                 weight_of_zone.rbegin()->first)});
+  } else if (weight_of_zone.size() < 3) {
+    diagnosis->Warning(
+        fmt::format("the three replicas of each key are in only {} zone{}", weight_of_zone.size(),
+                    weight_of_zone.size() == 1 ? "" : "s"),
+        "use at least three zones, so that all keys stay available when a whole zone fails");
+  }
+  good = fmt::format("version {} on every node, {} members in {} zones",
+                     newest.empty() ? 0 : *newest.begin(), members, weight_of_zone.size());
+}
+
+// What all nodes must be told alike, and what is worth a word where it is so.
+void ExamineConfiguration(Diagnosis* diagnosis, std::string& good) {
+  struct Seen {
+    std::map<std::string, std::vector<std::string>> nodes;  // by value
+  };
+  std::map<std::string, Seen> settings;
+  std::set<std::string> buckets;
+  size_t nodes = 0;
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    if (!node.config) continue;
+    ++nodes;
+    const std::string& name = node.view.member.name;
+    for (const Json& setting : node.config->at("settings")) {
+      const std::string section = setting.at("section").get<std::string>();
+      const std::string key = setting.at("key").get<std::string>();
+      const Json& value = setting.at("value");
+      const bool alike = section.starts_with("bucket") || section == "limits" ||
+                         section == "background" || section == "storage" || key == "auto_join";
+      if (alike) settings[section + "." + key].nodes[value.dump()].push_back(name);
+      if (section == "storage" && key == "engine" && value == "memory") {
+        diagnosis->Warning(
+            fmt::format("{} keeps everything in memory", name),
+            "engine = \"memory\" is for tests: the node loses its data when it restarts");
+      }
+      if (section == "storage" && key == "durability" && value != "sync") {
+        diagnosis->Warning(
+            fmt::format("{} acknowledges writes before they are on its disk (durability = {})",
+                        name, value.dump()),
+            "set durability = \"sync\", unless you can accept losing the most recent writes when "
+            "several machines fail at once");
+      }
+      if (key == "anti_entropy_seconds" && value == 0) {
+        diagnosis->Warning(fmt::format("anti-entropy is turned off on {}", name),
+                           "set anti_entropy_seconds in [background], for example to 60");
+      }
+    }
+    for (const Json& differing : node.config->value("not_obeyed", Json::array())) {
+      diagnosis->Warning(
+          fmt::format("{}'s configuration is not obeyed: {}", name, differing.get<std::string>()),
+          {"the cluster-wide setting overrides it; remove it from the node's configuration, or "
+           "apply it to the whole cluster with '{}'",
+           Command("eddyctl bucket set")});
+    }
+    if (node.config->value("fault_injection", false)) {
+      diagnosis->Problem(
+          fmt::format("fault injection is enabled on {}: clients can break its network", name),
+          "restart it without --enable-fault-injection, unless this is a test cluster");
+    }
+  }
+  for (const auto& [setting, seen] : settings) {
+    size_t said = 0;
+    for (const auto& [value, names] : seen.nodes) said += names.size();
+    // A bucket that some know and others do not: those go by the defaults.
+    const bool missing = setting.starts_with("bucket.") && said < nodes;
+    if (seen.nodes.size() < 2 && !missing) continue;
+    std::vector<std::string> parts;
+    for (const auto& [value, names] : seen.nodes) {
+      parts.push_back(fmt::format("{} on {}", value, Listed(names)));
+    }
+    if (missing) parts.push_back("not set on the others");
+    const std::string text = fmt::format("{} is {}", setting, fmt::join(parts, ", "));
+    if (setting.starts_with("bucket") && setting.ends_with(".n")) {
+      diagnosis->Problem(text,
+                         "n decides which nodes are replicas of a key: set the same value on all "
+                         "nodes and restart them");
+    } else {
+      diagnosis->Warning(text,
+                         "set the same value on all nodes, unless the difference is intended");
+    }
+  }
+  good = nodes == 0 ? "not checked: no node reported its configuration"
+                    : fmt::format("consistent on {} node{}", nodes, nodes == 1 ? "" : "s");
+}
+
+void ExamineReplicas(Diagnosis* diagnosis, std::string& good) {
+  std::vector<std::string> unproven;
+  std::optional<uint64_t> oldest;
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    if (!node.view.status) continue;
+    if (const auto ago = node.view.status->equal_seconds_ago) {
+      oldest = std::max(oldest.value_or(0), *ago);
+    } else {
+      unproven.push_back(node.view.member.name);
+    }
+    if (!node.process || !node.process->contains("hints_for")) continue;
+    for (const Json& owner : node.process->at("hints_for")) {
+      const auto is_owner = [&](const NodeFacts& other) {
+        return owner == other.view.member.name && other.view.ready();
+      };
+      if (std::ranges::none_of(diagnosis->nodes(), is_owner)) continue;
+      diagnosis->Warning(fmt::format("{} still holds hints for {}, which is ready",
+                                     node.view.member.name, owner.get<std::string>()),
+                         {"this is normal shortly after a node returns; otherwise check that the "
+                          "two nodes can reach each other: {}",
+                          Command("eddyctl members --node {}", node.view.member.doors.host)});
+    }
+  }
+  if (!unproven.empty() && diagnosis->nodes().size() > 1) {
+    diagnosis->Warning(
+        fmt::format("{} {} not completed an anti-entropy round since {} started", Listed(unproven),
+                    unproven.size() == 1 ? "has" : "have", unproven.size() == 1 ? "it" : "they"),
+        {"this is normal shortly after a start; '{}' shows the progress, and '{}' runs a repair "
+         "now",
+         Command("eddyctl repair status"), Command("eddyctl repair --all --wait")});
+  } else if (oldest && *oldest > kUnprovenSecondsWarning) {
+    diagnosis->Warning(
+        fmt::format("some replicas have not been verified in sync for {}", FormatSeconds(*oldest)),
+        {"usually a replica is down; to list the partitions, run: {}",
+         Command("eddyctl repair status --partitions")});
+  }
+  good = oldest ? fmt::format("all verified in sync {} ago", FormatSeconds(*oldest))
+                : "no replicas have been compared";
+}
+
+void ExamineNetwork(Diagnosis* diagnosis, std::string&) {
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    if (!node.view.status) continue;
+    for (const wire::MemberStatus& seen : node.view.status->members) {
+      const auto is_it = [&](const NodeFacts& other) {
+        return other.view.member.id == seen.id && other.view.ready();
+      };
+      if (seen.reachable || std::ranges::none_of(diagnosis->nodes(), is_it)) continue;
+      diagnosis->Problem(
+          fmt::format("{} cannot reach {}, which is ready", node.view.member.name, seen.name),
+          {"check the network and the firewall between them: TCP and UDP on port {}",
+           seen.doors.peer});
+    }
+    uint64_t by_connection = 0;
+    for (const wire::Counter& counter : node.view.status->counters) {
+      if (counter.name == "gossip_answers_by_connection") by_connection = counter.value;
+    }
+    if (by_connection == 0) continue;
+    diagnosis->Warning(fmt::format("{} got {} answers to its probes by TCP only since it started",
+                                   node.view.member.name, by_connection),
+                       "if this number grows, UDP is blocked on the peer port: open it, so that "
+                       "failed nodes are detected sooner");
+  }
+}
+
+// What one node's reads, or writes, usually take another one, in microseconds, and those of the
+// quickest of all others.
+struct Wait {
+  uint64_t time = 0;
+  uint64_t others = 0;
+};
+
+// Nothing where `observer` says nothing of it, or finds it no slower than others.
+std::optional<Wait> FindSlow(const NodeFacts& observer, const std::string& name,
+                             const char* figure) {
+  if (!observer.cluster || !observer.cluster->contains("members")) return std::nullopt;
+  std::optional<uint64_t> own;
+  std::optional<uint64_t> quickest;
+  for (const Json& member : observer.cluster->at("members")) {
+    const std::string other = member.value("name", "");
+    const auto time = Figure(member, figure);
+    if (!time) continue;
+    if (other == name) {
+      own = time;
+    } else if (other != observer.view.member.name) {
+      quickest = std::min(quickest.value_or(*time), *time);
+    }
+  }
+  const bool slow = own && quickest && *own >= kSlowMicroseconds && *own >= kSlowTimes * *quickest;
+  return slow ? std::optional(Wait{*own, *quickest}) : std::nullopt;
+}
+
+void ExamineSpeed(Diagnosis* diagnosis, std::string&) {
+  struct Slow {
+    std::vector<std::string> observers;
+    std::map<std::string_view, Wait> waits;  // by what is waited for; the longest
+  };
+  // Whoever is slow finds others slow: what it says of them counts for nothing.
+  std::set<std::string> sure;
+  const auto look = [&](const std::string& name) {
+    Slow slow;
+    for (const NodeFacts& observer : diagnosis->nodes()) {
+      const std::string& by = observer.view.member.name;
+      if (by != name && sure.contains(by)) continue;
+      bool found = false;
+      for (const auto& [figure, work] :
+           {std::pair("read_us", "reads"), std::pair("write_us", "writes")}) {
+        const auto wait = FindSlow(observer, name, figure);
+        if (!wait) continue;
+        found = true;
+        Wait& most = slow.waits[work];
+        most = {std::max(most.time, wait->time), std::max(most.others, wait->others)};
+      }
+      if (found) slow.observers.push_back(by);
+    }
+    return slow;
+  };
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    const std::string& name = node.view.member.name;
+    if (look(name).observers.size() > 1) sure.insert(name);
+  }
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    const std::string& name = node.view.member.name;
+    const Slow slow = look(name);
+    if (slow.observers.empty()) continue;
+    std::vector<std::string> waits;
+    for (const auto& [work, wait] : slow.waits) {
+      waits.push_back(fmt::format("{:.1f} ms for its {} ({:.1f} ms for other nodes)",
+                                  static_cast<double>(wait.time) / 1'000, work,
+                                  static_cast<double>(wait.others) / 1'000));
+    }
+    const std::string& first = slow.observers.front();
+    const bool one_way =
+        slow.observers.size() == 1 && first != name && diagnosis->nodes().size() > 2;
+    diagnosis->Warning(
+        fmt::format("{} is slow: {} wait{} {}", name, Listed(slow.observers),
+                    slow.observers.size() == 1 ? "s" : "", fmt::join(waits, " and ")),
+        one_way ? Advice("no other node finds it slow: check the network between {} and {}", first,
+                         name)
+                : Advice("clients wait for it only when a quorum needs it; check its disk, load "
+                         "and network, and if that does not help, move data to other nodes: {}",
+                         Command("eddyctl cluster set-weight {} 50", name)));
+  }
+}
+
+}  // namespace
+
+std::string_view WeightName(Weight weight) {
+  switch (weight) {
+    case Weight::kGood:
+      return "good";
+    case Weight::kWarning:
+      return "warning";
+    case Weight::kProblem:
+      return "problem";
+  }
+  return "";
+}
+
+void TakeProcess(Json process, milliseconds asked, milliseconds answered, NodeFacts* node) {
+  if (const auto wall = process.find("wall_ms");
+      wall != process.end() && wall->is_number_integer()) {
+    const milliseconds one_way = (answered - asked) / 2;
+    node->clock = {milliseconds(wall->get<int64_t>()) - (asked + one_way),
+                   one_way + milliseconds(1)};
+  }
+  node->process = std::move(process);
+}
+
+std::vector<Finding> Diagnose(const std::vector<NodeFacts>& nodes, std::string_view version) {
+  Diagnosis diagnosis(nodes);
+  diagnosis.Subject("nodes", "", [&](std::string& good) { ExamineNodes(&diagnosis, good); });
+  diagnosis.Subject("network", "every node reaches every other",
+                    [&](std::string& good) { ExamineNetwork(&diagnosis, good); });
+  diagnosis.Subject("speed", "no node is much slower than the others",
+                    [&](std::string& good) { ExamineSpeed(&diagnosis, good); });
+  diagnosis.Subject("keys", "no hot keys",
+                    [&](std::string& good) { ExamineKeys(&diagnosis, good); });
+  diagnosis.Subject("clusters", "no contact from a separately bootstrapped cluster",
+                    [&](std::string& good) { ExamineClusters(&diagnosis, good); });
+  diagnosis.Subject("replicas", "", [&](std::string& good) { ExamineReplicas(&diagnosis, good); });
+  diagnosis.Subject("layout", "", [&](std::string& good) { ExamineLayout(&diagnosis, good); });
+  diagnosis.Subject("clocks", "", [&](std::string& good) { ExamineClocks(&diagnosis, good); });
+  diagnosis.Subject("disk", "", [&](std::string& good) { ExamineDisks(&diagnosis, good); });
+  diagnosis.Subject("files", "open-file limits are high enough",
+                    [&](std::string& good) { ExamineFiles(&diagnosis, good); });
+  diagnosis.Subject("versions", "not checked: no node reported its version",
+                    [&](std::string& good) { ExamineVersions(&diagnosis, version, good); });
+  diagnosis.Subject("configuration", "",
+                    [&](std::string& good) { ExamineConfiguration(&diagnosis, good); });
+  diagnosis.Subject("access", "connections from other machines must authenticate",
+                    [&](std::string& good) { ExamineAccess(&diagnosis, good); });
+  return diagnosis.Take();
+}
+
+Json ToJson(const std::vector<Finding>& findings) {
+  const auto count = [&](Weight weight) {
+    return std::ranges::count(findings, weight, &Finding::weight);
+  };
+  Json rows = Json::array();
+  for (const Finding& finding : findings) {
+    rows.push_back({{"weight", WeightName(finding.weight)},
+                    {"subject", finding.subject},
+                    {"text", finding.text},
+                    {"advice", finding.advice},
+                    {"commands", finding.commands}});
+  }
+  return {{"problems", count(Weight::kProblem)},
+          {"warnings", count(Weight::kWarning)},
+          {"findings", std::move(rows)}};
+}
+
+}  // namespace eddy::insight

@@ -1,0 +1,12 @@
+// Who may pass the doors, as doctor judges it: strangers, and nodes whose certificate runs out.
+#pragma once
+
+#include <string>
+
+#include "server/insight/diagnosis.h"
+
+namespace eddy::insight {
+
+void ExamineAccess(Diagnosis* diagnosis, std::string& good);
+
+}  // namespace eddy::insight

@@ -1,0 +1,345 @@
+#include "server/insight/doctor.h"
+
+#include <algorithm>
+#include <array>
+
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+namespace eddy::insight {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using Json = nlohmann::ordered_json;
+using std::chrono::milliseconds;
+
+Json Setting(const char* section, const char* key, Json value) {
+  return {{"section", section}, {"key", key}, {"value", std::move(value)}, {"default", nullptr}};
+}
+
+// Three members that are as they should be.
+std::vector<NodeFacts> GoodNodes() {
+  wire::NodeStatus status{.software = "eddyd 1.2", .ready = true};
+  status.layout_version = status.layout_newest = 4;
+  status.equal_seconds_ago = 30;
+  for (uint32_t i = 1; i <= 3; ++i) {
+    wire::MemberStatus member{.id = NodeId{.high = 0, .low = i},
+                              .name = fmt::format("n{}", i),
+                              .zone = fmt::format("z{}", i),
+                              .weight = 100,
+                              .reachable = true};
+    member.doors.host = fmt::format("10.0.0.{}", i);
+    status.members.push_back(member);
+  }
+  std::vector<NodeFacts> nodes;
+  for (const wire::MemberStatus& member : status.members) {
+    nodes.push_back({.view = {member, status},
+                     .process = Json{{"data_dir", "/var/lib/eddy"},
+                                     {"disk", {{"bytes", 1000U}, {"bytes_free", 500U}}},
+                                     {"open_files_max", 65536U},
+                                     {"store_refuses", nullptr},
+                                     {"store_stalled", false},
+                                     {"hints_for", Json::array()}},
+                     .config = Json{{"settings",
+                                     {Setting("limits", "connections_max", 10000U),
+                                      Setting("storage", "engine", "rocksdb"),
+                                      Setting("storage", "durability", "sync"),
+                                      Setting("background", "anti_entropy_seconds", 60U),
+                                      Setting("bucket_defaults", "n", 3U)}},
+                                    {"fault_injection", false}},
+                     .cluster = Json{{"orders", Json::array()}, {"askers", Json::array()}},
+                     .clock = ClockReading{milliseconds(3), milliseconds(2)}});
+  }
+  return nodes;
+}
+
+// Those of the subject that are not good, as one text; each says what to do.
+std::string Complaints(const std::vector<NodeFacts>& nodes, std::string_view subject,
+                       Weight* worst = nullptr) {
+  std::string text;
+  for (const Finding& finding : Diagnose(nodes, "1.2")) {
+    if (finding.weight == Weight::kGood) {
+      EXPECT_THAT(finding.advice, IsEmpty());
+      continue;
+    }
+    EXPECT_FALSE(finding.advice.empty()) << finding.text;
+    for (const std::string& command : finding.commands) {
+      EXPECT_THAT(finding.advice, HasSubstr(command));
+    }
+    EXPECT_EQ(finding.commands.empty(),
+              !finding.advice.contains("eddyctl ") || subject == "versions")
+        << finding.advice;
+    EXPECT_EQ(finding.subject, subject) << finding.text;
+    if (worst != nullptr) *worst = std::max(*worst, finding.weight);
+    text += finding.text + "; ";
+  }
+  return text;
+}
+
+TEST(Doctor, NamesNodesOfAClusterThatWasFoundedApart) {
+  std::vector<NodeFacts> nodes = GoodNodes();
+  for (const size_t i : {size_t{0}, size_t{2}}) {
+    (*nodes[i].process)["founded_apart"] =
+        Json::array({Json{{"name", "n7"}, {"host", "10.0.0.7"}, {"native", 7400}}});
+  }
+  Weight worst = Weight::kGood;
+  EXPECT_THAT(Complaints(nodes, "clusters", &worst), HasSubstr("n7 belongs to another cluster"));
+  EXPECT_EQ(worst, Weight::kProblem);
+}
+
+TEST(Doctor, NamesDoorsThatAskNobodyWhoHeIsUnlessTheyAreMeantTo) {
+  std::vector<NodeFacts> nodes = GoodNodes();
+  for (NodeFacts& node : nodes) {
+    node.view.status->counters = {{"now_open_to_clients", 1}, {"now_open_to_peers", 1}};
+  }
+  Weight worst = Weight::kGood;
+  const std::string said = Complaints(nodes, "access", &worst);
+  EXPECT_THAT(said, HasSubstr("anyone who can reach n1, n2, n3 can read and change everything"));
+  EXPECT_THAT(said, HasSubstr("can act as a node"));
+  EXPECT_EQ(worst, Weight::kWarning);
+  for (NodeFacts& node : nodes) {
+    (*node.config)["settings"].push_back(Setting("doors", "insecure", true));
+  }
+  EXPECT_THAT(Complaints(nodes, "access"), IsEmpty());
+}
+
+TEST(Doctor, NamesAKeyThatTakesALargePartOfABusyCluster) {
+  std::vector<NodeFacts> nodes = GoodNodes();
+  const auto ask = [&](unsigned hot, unsigned others) {
+    for (size_t i = 0; i < 2; ++i) {
+      // "b" and "hot"
+      nodes[i].keys = Json{{"seconds", 10.0},
+                           {"requests", hot + others},
+                           {"keys",
+                            {{{"bucket_base64", "Yg=="},
+                              {"key_base64", "aG90"},
+                              {"key_bytes", 3U},
+                              {"reads", hot},
+                              {"writes", 0U},
+                              {"bytes", 10U}}}}};
+    }
+  };
+  ask(5'000, 5'000);
+  Weight worst = Weight::kGood;
+  EXPECT_THAT(Complaints(nodes, "keys", &worst),
+              HasSubstr("50 % of all requests are for one key, 'hot' in bucket 'b': 1,000 reads"));
+  EXPECT_EQ(worst, Weight::kWarning);
+  ask(5'000, 50'000);
+  EXPECT_THAT(Complaints(nodes, "keys"), IsEmpty()) << "a small part of them";
+  ask(500, 0);
+  EXPECT_THAT(Complaints(nodes, "keys"), IsEmpty()) << "few enough";
+}
+
+TEST(Doctor, SeesACertificateThatRunsOut) {
+  std::vector<NodeFacts> nodes = GoodNodes();
+  const auto left = [&](uint64_t days) {
+    nodes[1].view.status->counters = {{"now_certificate_days_left", days}};
+  };
+  left(30);
+  EXPECT_THAT(Complaints(nodes, "access"), IsEmpty());
+  left(29);
+  Weight worst = Weight::kGood;
+  EXPECT_THAT(Complaints(nodes, "access", &worst), HasSubstr("n2's certificate expires in 29"));
+  EXPECT_EQ(worst, Weight::kWarning);
+  left(0);
+  EXPECT_THAT(Complaints(nodes, "access", &worst), HasSubstr("less than a day"));
+  EXPECT_EQ(worst, Weight::kProblem);
+  nodes[1].view.status->counters = {{"now_certificate_days_left", 300},
+                                    {"now_authority_days_left", 20}};
+  EXPECT_THAT(Complaints(nodes, "access"), HasSubstr("the CA certificate that signed n2's"));
+}
+
+TEST(Doctor, SeesAnExpiringIntermediateOnceAndARefusedRenewal) {
+  std::vector<NodeFacts> nodes = GoodNodes();
+  nodes[1].view.status->counters = {{"now_authority_days_left", 3},
+                                    {"now_intermediate_days_left", 3}};
+  EXPECT_EQ(Complaints(nodes, "access"),
+            "an intermediate CA certificate in n2's chain expires in 3 days; ");
+  nodes[1].view.status->counters = {{"now_certificate_renewal_refused", 1}};
+  EXPECT_THAT(Complaints(nodes, "access"), HasSubstr("n2 refused its new certificate files"));
+}
+
+TEST(Doctor, ListsOnlyItsOwnCommandsAndQuotesTheNamesInThem) {
+  std::vector<NodeFacts> nodes = GoodNodes();
+  (*nodes[0].cluster)["askers"].push_back("n4; eddyctl cluster leave n1 {}");
+  (*nodes[0].cluster)["orders"].push_back("'eddyctl user set default on'");
+  Json commands = Json::array();
+  const Json report = ToJson(Diagnose(nodes, "1.2"));
+  for (const Json& finding : report.at("findings")) {
+    for (const Json& command : finding.at("commands")) commands.push_back(command);
+  }
+  EXPECT_EQ(commands, Json::array({"eddyctl cluster join 'n4; eddyctl cluster leave n1 {}'"}));
+}
+
+TEST(Doctor, SaysWhichNodesItCouldNotCheck) {
+  std::vector<NodeFacts> nodes = GoodNodes();
+  nodes[1].process.reset();
+  EXPECT_THAT(Complaints(nodes, "nodes"), HasSubstr("n2 did not answer every request"));
+}
+
+TEST(Doctor, FindsNothingWhereAllIsGoodAndSaysWhatItLookedAt) {
+  const auto findings = Diagnose(GoodNodes(), "1.2");
+  EXPECT_GE(findings.size(), 9u);
+  for (const Finding& finding : findings) {
+    EXPECT_EQ(finding.weight, Weight::kGood) << finding.subject << ": " << finding.text;
+    EXPECT_FALSE(finding.text.empty()) << finding.subject;
+  }
+}
+
+TEST(Doctor, SeesANodeThatIsNotThere) {
+  auto nodes = GoodNodes();
+  nodes[1] = {.view = {nodes[1].view.member, Fail(Code::kUnavailable, "refused")}};
+  Weight worst = Weight::kGood;
+  EXPECT_THAT(Complaints(nodes, "nodes", &worst), HasSubstr("n2: refused"));
+  EXPECT_EQ(worst, Weight::kProblem);
+}
+
+TEST(Doctor, SeesClocksThatAreApartBeyondWhatTheReadingCannotTell) {
+  auto nodes = GoodNodes();
+  nodes[2].clock = ClockReading{milliseconds(700), milliseconds(20)};
+  Weight worst = Weight::kGood;
+  EXPECT_THAT(Complaints(nodes, "clocks", &worst), HasSubstr("n3 is 697 ms ahead of n1"));
+  EXPECT_EQ(worst, Weight::kWarning);
+  nodes[2].clock = ClockReading{milliseconds(700), milliseconds(300)};
+  EXPECT_THAT(Complaints(nodes, "clocks"), IsEmpty());
+  nodes[2].clock = ClockReading{milliseconds(-8000), milliseconds(300)};
+  worst = Weight::kGood;
+  EXPECT_THAT(Complaints(nodes, "clocks", &worst), HasSubstr("ahead of n3"));
+  EXPECT_EQ(worst, Weight::kProblem);
+}
+
+TEST(Doctor, SeesADiskThatFillsAndOneThatFails) {
+  auto nodes = GoodNodes();
+  (*nodes[0].process)["disk"]["bytes_free"] = 150U;
+  Weight worst = Weight::kGood;
+  EXPECT_THAT(Complaints(nodes, "disk", &worst), HasSubstr("n1 has 150 B free of 1000 B (15%)"));
+  EXPECT_EQ(worst, Weight::kWarning);
+  (*nodes[0].process)["disk"]["bytes_free"] = 50U;
+  (*nodes[1].process)["store_refuses"] = "an I/O error";
+  (*nodes[2].process)["store_stalled"] = true;
+  const std::string text = Complaints(nodes, "disk", &worst);
+  EXPECT_EQ(worst, Weight::kProblem);
+  EXPECT_THAT(text, HasSubstr("n2 refuses writes: an I/O error"));
+  EXPECT_THAT(text, HasSubstr("n3 does not keep up"));
+  (*nodes[0].process)["disk"] = nullptr;
+}
+
+TEST(Doctor, TellsTheTwoReleasesOfOneVersionApart) {
+  auto nodes = GoodNodes();
+  for (NodeFacts& node : nodes) node.view.status->software = "eddyd 0.1.0";
+  nodes[2].view.status->counters.push_back({.name = "now_open_to_clients", .value = 0});
+  EXPECT_THAT(Complaints(nodes, "versions"), HasSubstr("eddyd 0.1.0 (first release)"));
+  EXPECT_THAT(Complaints(nodes, "versions"), HasSubstr("n3 runs eddyd 0.1.0;"));
+}
+
+TEST(Doctor, SeesTwoVersions) {
+  auto nodes = GoodNodes();
+  nodes[2].view.status->software = "eddyd 1.3";
+  EXPECT_THAT(Complaints(nodes, "versions"), HasSubstr("n3 runs eddyd 1.3"));
+  for (NodeFacts& node : nodes) node.view.status->software = "eddyd 1.3";
+  EXPECT_THAT(Complaints(nodes, "versions"), HasSubstr("this is eddyctl 1.2"));
+}
+
+TEST(Doctor, SeesALayoutThatMovesAndMembersThatFailTogether) {
+  auto nodes = GoodNodes();
+  for (NodeFacts& node : nodes) node.view.status->layout_newest = 5;
+  EXPECT_THAT(Complaints(nodes, "layout"), HasSubstr("streaming to layout 5"));
+  nodes = GoodNodes();
+  nodes[0].view.member.zone = "z2";
+  EXPECT_THAT(Complaints(nodes, "layout"), HasSubstr("in only 2 zones"));
+  for (NodeFacts& node : nodes) node.view.member.zone = "";
+  EXPECT_THAT(Complaints(nodes, "layout"), HasSubstr("no member has a zone"));
+  nodes = GoodNodes();
+  (*nodes[0].cluster)["askers"].push_back("n4");
+  (*nodes[0].cluster)["orders"].push_back("leave n2");
+  const std::string text = Complaints(nodes, "layout");
+  EXPECT_THAT(text, HasSubstr("n4 asks to join"));
+  EXPECT_THAT(text, HasSubstr("n1 has a pending membership change: leave n2"));
+  nodes.pop_back();
+  EXPECT_THAT(Complaints({nodes[1]}, "layout"), HasSubstr("1 member cannot hold three replicas"));
+}
+
+TEST(Doctor, SeesConfigurationsThatDifferAndWhatIsRisky) {
+  auto nodes = GoodNodes();
+  (*nodes[1].config)["settings"][4]["value"] = 5U;
+  Weight worst = Weight::kGood;
+  EXPECT_THAT(Complaints(nodes, "configuration", &worst),
+              HasSubstr("bucket_defaults.n is 3 on n1 and n3, 5 on n2"));
+  EXPECT_EQ(worst, Weight::kProblem);
+
+  nodes = GoodNodes();
+  (*nodes[1].config)["settings"].push_back(Setting("bucket.carts", "w", 3U));
+  EXPECT_THAT(Complaints(nodes, "configuration"), HasSubstr("not set on the others"));
+
+  nodes = GoodNodes();
+  for (NodeFacts& node : nodes) {
+    (*node.config)["settings"][1]["value"] = "memory";
+    (*node.config)["settings"][2]["value"] = "os";
+    (*node.config)["settings"][3]["value"] = 0U;
+  }
+  (*nodes[0].config)["fault_injection"] = true;
+  const std::string text = Complaints(nodes, "configuration");
+  EXPECT_THAT(text, HasSubstr("in memory"));
+  EXPECT_THAT(text, HasSubstr("before they are on its disk"));
+  EXPECT_THAT(text, HasSubstr("anti-entropy is turned off"));
+  EXPECT_THAT(text, HasSubstr("break its network"));
+}
+
+TEST(Doctor, SeesTooFewFiles) {
+  auto nodes = GoodNodes();
+  (*nodes[1].process)["open_files_max"] = 1024U;
+  EXPECT_THAT(Complaints(nodes, "files"), HasSubstr("n2 may open 1024 files"));
+}
+
+TEST(Doctor, SeesReplicasThatNobodyComparedAndHintsThatDoNotLeave) {
+  auto nodes = GoodNodes();
+  nodes[1].view.status->equal_seconds_ago.reset();
+  EXPECT_THAT(Complaints(nodes, "replicas"),
+              HasSubstr("n2 has not completed an anti-entropy round"));
+  nodes[1].view.status->equal_seconds_ago = 7 * 3600;
+  EXPECT_THAT(Complaints(nodes, "replicas"), HasSubstr("for 7 h"));
+  nodes = GoodNodes();
+  (*nodes[0].process)["hints_for"].push_back("n3");
+  EXPECT_THAT(Complaints(nodes, "replicas"), HasSubstr("n1 still holds hints for n3"));
+}
+
+TEST(Doctor, SeesNodesThatDoNotReachEachOther) {
+  auto nodes = GoodNodes();
+  nodes[0].view.status->members[2].reachable = false;
+  EXPECT_THAT(Complaints(nodes, "network"), HasSubstr("n1 cannot reach n3"));
+  nodes = GoodNodes();
+  nodes[0].view.status->counters.push_back({"gossip_answers_by_connection", 7});
+  EXPECT_THAT(Complaints(nodes, "network"), HasSubstr("7 answers to its probes by TCP"));
+}
+
+TEST(Doctor, NamesTheNodeThatIsSlowAndTheWayThatIs) {
+  const auto times = [](std::array<uint64_t, 3> read_us) {
+    Json members = Json::array();
+    for (size_t i = 0; i < read_us.size(); ++i) {
+      members.push_back(
+          {{"name", fmt::format("n{}", i + 1)}, {"read_us", read_us[i]}, {"write_us", nullptr}});
+    }
+    return members;
+  };
+  auto nodes = GoodNodes();
+  for (NodeFacts& node : nodes) (*node.cluster)["members"] = times({400, 450, 8'000});
+  EXPECT_THAT(Complaints(nodes, "speed"), IsEmpty());
+  (*nodes[0].cluster)["members"] = times({20, 400, 50'400});
+  (*nodes[1].cluster)["members"] = times({300, 20, 50'600});
+  // It has asked n1 before its network got slow, and n2 since.
+  (*nodes[2].cluster)["members"] = times({500, 50'200, 20});
+  EXPECT_EQ(Complaints(nodes, "speed"),
+            "n3 is slow: n1 and n2 wait 50.6 ms for its reads (0.4 ms for other nodes); ");
+
+  (*nodes[1].cluster)["members"] = times({400, 20, 500});
+  (*nodes[2].cluster)["members"] = times({50'200, 500, 20});
+  const auto findings = Diagnose(nodes, "1.2");
+  EXPECT_TRUE(std::ranges::any_of(findings, [](const Finding& finding) {
+    return finding.advice.find("the network between n1 and n3") != std::string::npos;
+  }));
+}
+
+}  // namespace
+}  // namespace eddy::insight
