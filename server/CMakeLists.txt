@@ -12,7 +12,7 @@ eddy_library(eddy_resp_writer SOURCES resp/resp_writer.cc LINKS eddy_base fmt::f
 add_subdirectory(auth/acl)
 add_subdirectory(insight)
 add_subdirectory(script)
-eddy_library(eddy_process_figures SOURCES process_figures.cc)
+eddy_library(eddy_process_figures SOURCES monitor/process_figures.cc)
 
 # The RESP door knows no socket, so it is tested, and fuzzed, without libuv.
 eddy_library(eddy_resp
@@ -37,8 +37,8 @@ add_custom_command(
 set_source_files_properties(${page} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # so that others need not wait for it
 
 eddy_library(eddy_server
-  SOURCES admission.cc backup_keeper.cc auth/door_access.cc inspector.cc key_lister.cc key_samples.cc key_tracer.cc key_watch.cc latencies.cc log_sink.cc metrics.cc process.cc process_access.cc process_disk.cc process_doors.cc process_members.cc
-          process_metrics.cc process_reload.cc process_status.cc process_stop.cc process_tls.cc reader_pool.cc service_manager.cc shard.cc slow_operations.cc store_runner.cc sync_thread.cc watchdog.cc
+  SOURCES admission.cc backup_keeper.cc auth/door_access.cc inspector.cc key_lister.cc monitor/key_samples.cc monitor/key_tracer.cc key_watch.cc monitor/latencies.cc monitor/log_sink.cc monitor/metrics.cc process.cc process_access.cc process_disk.cc process_doors.cc process_members.cc
+          process_metrics.cc process_reload.cc process_status.cc process_stop.cc process_tls.cc reader_pool.cc service_manager.cc shard.cc monitor/slow_operations.cc store_runner.cc sync_thread.cc watchdog.cc
           admin/admin.cc admin/admin_changes.cc admin/admin_cluster.cc admin/admin_faults.cc admin/admin_hints.cc admin/admin_keys.cc
           admin/admin_looks.cc admin/admin_process.cc admin/admin_settings.cc admin/admin_slow.cc admin/admin_table.cc admin/admin_tasks.cc admin/cluster_answers.cc admin/member_rounds.cc admin/replica_moves.cc admin/settings_waits.cc
           changes/cache_feed.cc changes/change_desk.cc changes/change_hub.cc changes/change_position.cc changes/change_question.cc changes/change_tail.cc
@@ -50,8 +50,8 @@ eddy_library(eddy_server
           net/fault_gate.cc net/fault_table.cc net/gossip_door.cc net/handshake.cc net/input_buffer.cc
           net/native_door.cc net/peer_dialling.cc net/peer_transport.cc net/refusals.cc net/socket_address.cc net/tcp_connection.cc
           net/tcp_listener.cc
-          config/cores.cc core_processes.cc event_log.cc process_events.cc fatal_signals.cc json_input.cc
-          admin/admin_buckets.cc admin/admin_history.cc request_history.cc
+          config/cores.cc core_processes.cc monitor/event_log.cc process_events.cc fatal_signals.cc json_input.cc
+          admin/admin_buckets.cc admin/admin_history.cc monitor/request_history.cc
   LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_tls
         PkgConfig::UV http_parser Threads::Threads fmt::fmt)
 target_link_libraries(eddy_server PUBLIC eddy_version)

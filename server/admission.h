@@ -17,8 +17,8 @@
 
 #include "base/time.h"
 #include "server/front.h"
+#include "server/monitor/slow_operations.h"
 #include "server/request_memory.h"
-#include "server/slow_operations.h"
 #include "wire/client_message.h"
 
 namespace eddy::server {

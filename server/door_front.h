@@ -8,8 +8,8 @@
 #include "server/clock.h"
 #include "server/front.h"
 #include "server/key_watch.h"
+#include "server/monitor/slow_operations.h"
 #include "server/shard.h"
-#include "server/slow_operations.h"
 
 namespace eddy::server {
 

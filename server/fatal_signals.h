@@ -5,7 +5,7 @@
 
 #include <string_view>
 
-#include "server/log_sink.h"
+#include "server/monitor/log_sink.h"
 
 namespace eddy::server {
 

@@ -39,7 +39,7 @@ class Front {
   // Tells the other nodes, for their clients.
   virtual void Publish(wire::Publication publication) = 0;
   virtual wire::NodeStatus Status() = 0;
-  // As Prometheus reads it (server/metrics.h).
+  // As Prometheus reads it (server/monitor/metrics.h).
   virtual std::string Metrics() = 0;
   virtual const ring::Layout& layout() = 0;
   virtual Now now() = 0;

@@ -10,7 +10,7 @@
 #include "server/config/cores.h"
 #include "server/core_processes.h"
 #include "server/fatal_signals.h"
-#include "server/log_sink.h"
+#include "server/monitor/log_sink.h"
 #include "server/process.h"
 
 namespace eddy::server {

@@ -13,7 +13,7 @@
 #include "server/config/cluster_buckets.h"
 #include "server/config/seed.h"
 #include "server/locked_engine.h"
-#include "server/process_figures.h"
+#include "server/monitor/process_figures.h"
 #include "server/resp/resp_program.h"
 #include "server/service_manager.h"
 #include "server/version.h"

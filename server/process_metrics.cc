@@ -10,9 +10,9 @@
 #include <fmt/format.h>
 
 #include "base/text.h"
-#include "server/metrics.h"
+#include "server/monitor/metrics.h"
+#include "server/monitor/process_figures.h"
 #include "server/process.h"
-#include "server/process_figures.h"
 
 namespace eddy::server {
 

@@ -9,8 +9,8 @@
 #include "base/base64.h"
 #include "base/limits.h"
 #include "ring/token.h"
-#include "server/key_samples.h"
-#include "server/key_tracer.h"
+#include "server/monitor/key_samples.h"
+#include "server/monitor/key_tracer.h"
 #include "storage/key.h"
 
 namespace eddy::server {

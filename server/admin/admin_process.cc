@@ -18,7 +18,7 @@
 #include "server/admin/admin_slow.h"
 #include "server/config/cluster_buckets.h"
 #include "server/config/config_show.h"
-#include "server/process_figures.h"
+#include "server/monitor/process_figures.h"
 #include "server/version.h"
 #include "wire/hello.h"
 

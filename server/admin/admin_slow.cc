@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/base64.h"
-#include "server/slow_operations.h"
+#include "server/monitor/slow_operations.h"
 
 namespace eddy::server {
 

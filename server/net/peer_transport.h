@@ -29,7 +29,7 @@
 #include "base/time.h"
 #include "ring/member.h"
 #include "server/config/seed.h"
-#include "server/log_sink.h"
+#include "server/monitor/log_sink.h"
 #include "server/net/fault_gate.h"
 #include "server/net/fault_table.h"
 #include "server/net/tcp_connection.h"

@@ -12,7 +12,7 @@
 
 #include "base/limits.h"
 #include "base/text.h"
-#include "server/process_figures.h"
+#include "server/monitor/process_figures.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_handlers.h"
 

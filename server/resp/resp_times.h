@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "base/time.h"
+#include "server/monitor/slow_limits.h"
 #include "server/resp/resp_command.h"
-#include "server/slow_limits.h"
 
 namespace eddy::server {
 

@@ -1,5 +1,5 @@
 // What a trace makes of what goes in and out of a node.
-#include "server/key_tracer.h"
+#include "server/monitor/key_tracer.h"
 
 #include <string>
 

@@ -1,5 +1,5 @@
 // The daemon's log: lines that machines can read whatever is in them, and no floods.
-#include "server/log_sink.h"
+#include "server/monitor/log_sink.h"
 
 #include <string>
 #include <vector>

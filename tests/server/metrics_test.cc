@@ -1,4 +1,4 @@
-#include "server/metrics.h"
+#include "server/monitor/metrics.h"
 
 #include <set>
 #include <sstream>
@@ -12,7 +12,7 @@
 #include "gossip/counters.h"
 #include "node/cluster/counters.h"
 #include "node/counters.h"
-#include "server/latencies.h"
+#include "server/monitor/latencies.h"
 #include "server/net/loop_meter.h"
 
 namespace eddy::server {
@@ -65,7 +65,7 @@ TEST(Metrics, EveryCounterHasItsOwnHelpText) {
   for (const std::string& counter : counters) {
     const std::string_view help = CounterHelp(counter);
     EXPECT_THAT(std::string(help), testing::EndsWith("."))
-        << "describe " << counter << " in server/metrics.cc";
+        << "describe " << counter << " in server/monitor/metrics.cc";
     EXPECT_TRUE(texts.insert(help).second) << counter << " has the help text of another counter";
   }
 }

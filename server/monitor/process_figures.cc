@@ -1,4 +1,4 @@
-#include "server/process_figures.h"
+#include "server/monitor/process_figures.h"
 
 #include <dirent.h>
 #include <sys/resource.h>

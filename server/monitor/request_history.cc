@@ -1,4 +1,4 @@
-#include "server/request_history.h"
+#include "server/monitor/request_history.h"
 
 #include <cstddef>
 

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/time.h"
-#include "server/latencies.h"
+#include "server/monitor/latencies.h"
 
 namespace eddy::server {
 

@@ -1,4 +1,4 @@
-#include "server/latencies.h"
+#include "server/monitor/latencies.h"
 
 #include <algorithm>
 #include <variant>

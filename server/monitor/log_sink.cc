@@ -1,4 +1,4 @@
-#include "server/log_sink.h"
+#include "server/monitor/log_sink.h"
 
 #include <unistd.h>
 

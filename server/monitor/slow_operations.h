@@ -14,7 +14,7 @@
 
 #include "base/time.h"
 #include "node/effects.h"
-#include "server/slow_limits.h"
+#include "server/monitor/slow_limits.h"
 #include "wire/client_message.h"
 
 namespace eddy::server {

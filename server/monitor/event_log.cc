@@ -1,4 +1,4 @@
-#include "server/event_log.h"
+#include "server/monitor/event_log.h"
 
 #include <algorithm>
 #include <cstdio>

@@ -1,4 +1,4 @@
-#include "server/key_tracer.h"
+#include "server/monitor/key_tracer.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,7 +6,7 @@
 
 #include "base/limits.h"
 #include "ring/token.h"
-#include "server/latencies.h"
+#include "server/monitor/latencies.h"
 #include "storage/key.h"
 
 namespace eddy::server {

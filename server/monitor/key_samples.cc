@@ -1,4 +1,4 @@
-#include "server/key_samples.h"
+#include "server/monitor/key_samples.h"
 
 #include <algorithm>
 #include <map>

@@ -1,4 +1,4 @@
-#include "server/slow_operations.h"
+#include "server/monitor/slow_operations.h"
 
 #include <variant>
 
