@@ -41,10 +41,11 @@ if(EDDY_TESTS)
   enable_testing()
 endif()
 
-foreach(folder ${client_folders} gossip storage node sim server bench tools)
+foreach(folder ${client_folders} gossip storage node server bench tools)
   add_subdirectory(${folder})
 endforeach()
-if(EDDY_TESTS)
+# The image is built without this folder.
+if(EXISTS ${PROJECT_SOURCE_DIR}/tests)
   add_subdirectory(tests)
 endif()
 include(cmake/package.cmake)

@@ -1,5 +1,11 @@
+# The simulator needs none of the tests' packages.
+add_subdirectory(simulator)
+if(NOT EDDY_TESTS)
+  return()
+endif()
+
 # Tests mirror the tree: tests/X holds the promises of X.
-foreach(folder base model/record ring gossip model/types storage wire node sim server client eddy bench tools cluster docker fuzz lint)
+foreach(folder base model/record ring gossip model/types storage wire node server client eddy bench tools cluster docker fuzz lint)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()

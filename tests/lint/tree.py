@@ -28,7 +28,8 @@ class Source:
 
     @property
     def in_tests(self):
-        return self.path.startswith("tests/")
+        """The simulator is a program, and follows the rules of programs."""
+        return re.match(r"tests/(?!simulator/[^/]+$)", self.path) is not None
 
     def includes(self):
         """(line number, quoted or angled, name) of each include."""

@@ -1,0 +1,29 @@
+# The schema of the next version: this one's, with a field more in every table (tests/simulator/next_version.h).
+set(schema ${CMAKE_SOURCE_DIR}/wire/eddy.fbs)
+set(next_schema ${CMAKE_CURRENT_BINARY_DIR}/eddy_next.fbs)
+set(generated ${CMAKE_CURRENT_BINARY_DIR}/eddy_next_generated.h)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${schema})
+file(READ ${schema} text)
+string(REPLACE "namespace eddy.wire.flat" "namespace eddy.wire.next" text "${text}")
+string(REGEX REPLACE "(table [A-Za-z]+ {[^}]*)}" "\\1  in_the_next_version: ulong = 7;\n}" text "${text}")
+file(GENERATE OUTPUT ${next_schema} CONTENT "${text}\nroot_type PeerMessage;\n")
+add_custom_command(
+  OUTPUT ${generated}
+  COMMAND flatbuffers::flatc --cpp --scoped-enums --gen-object-api -o ${CMAKE_CURRENT_BINARY_DIR} ${next_schema}
+  DEPENDS ${next_schema}
+  COMMENT "Compiling the next version's schema")
+
+eddy_library(eddy_sim
+  SOURCES checker.cc checker_replies.cc claim_judge.cc cluster.cc cluster_end.cc cluster_judges.cc cluster_machines.cc edit_judge.cc event_queue.cc faults.cc lock_judge.cc machines.cc minimize.cc mutants.cc network.cc next_version.cc plan.cc queue_judge.cc register_judge.cc replica_changes.cc scenario.cc scenario_conditions.cc scenario_finding.cc scenario_run.cc scenario_steps.cc session_judge.cc settings_judge.cc sim_node.cc sim_node_bugs.cc sim_node_disk.cc sim_node_store.cc trace.cc transaction_judge.cc
+          workload.cc ${generated}
+  LINKS eddy_cluster eddy_node eddy_storage eddy_wire eddy_ring eddy_lattice eddy_types eddy_base fmt::fmt)
+
+find_package(CLI11 CONFIG REQUIRED)
+find_package(nlohmann_json REQUIRED)
+eddy_program(eddy-sim SOURCES eddy_sim.cc
+  LINKS eddy_sim CLI11::CLI11 nlohmann_json::nlohmann_json)
+eddy_allocator(eddy-sim)
+
+if(EDDY_TESTS)
+  add_subdirectory(tests)
+endif()

@@ -1,0 +1,237 @@
+// The clients that have judges of their own: what they are asked to do while everything breaks, and
+// what came of it.
+#include <algorithm>
+#include <array>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/core.h>
+
+#include "storage/intent.h"
+#include "storage/record_codec.h"
+#include "storage/voted.h"
+#include "tests/simulator/cluster_world.h"
+
+namespace eddy::sim {
+
+void Cluster::AskEdits() {
+  if ((!plan_.edits && !queue_.watches()) || !edits_.watches()) return;
+  constexpr Duration kPatience = std::chrono::seconds(5);
+  const bool stands = KnowEachOther() &&
+                      std::ranges::all_of(nodes_, [](const auto& node) { return node->ready(); });
+  edits_begun_ |= stands || (!edits_.calm() && world_.now > VirtualTime(kPatience));
+  if (!edits_begun_) return;
+  if (queue_.watches()) AskQueue();
+  if (!plan_.edits) return;
+  for (uint64_t left = random_.Below(4); left > 0; --left) {
+    for (EditJudge::Ask& ask : edits_.Draw(world_.now)) {
+      const NodeIndex node{static_cast<uint8_t>(random_.Below(plan_.nodes))};
+      if (!Submit(node, ask.ticket, std::move(ask.request))) edits_.Refused(ask.ticket);
+    }
+  }
+  if (edits_.strict()) RaceForLock();
+}
+
+void Cluster::RaceForLock() {
+  auto [write, read] = locks_.Draw();
+  const NodeIndex first = FirstOwnerOf(read.key);
+  faults_->Jostle(first);
+  Submit(first, read.ticket, std::move(read.request));
+  const NodeIndex node{static_cast<uint8_t>(random_.Below(plan_.nodes))};
+  Submit(node, write.ticket, std::move(write.request));
+}
+
+void Cluster::ClaimLock(uint64_t written) {
+  LockJudge::Ask claim = locks_.Claim(written);
+  Submit(FirstOwnerOf(claim.key), claim.ticket, std::move(claim.request));
+}
+
+NodeIndex Cluster::FirstOwnerOf(const std::string& key) const {
+  SimKey named{.key = {}, .encoded = key, .walk = {}};
+  PutOnRing(&named, layout_);
+  return named.walk.front();
+}
+
+void Cluster::EditAnswered(uint64_t ticket, const wire::ClientReply& reply) {
+  const std::string member(edits_.Answered(ticket, reply, world_.now));
+  if (member.empty() || plan_.MembersChange() || !KeptAllDisks()) return;
+  std::vector<NodeId> owners;
+  for (const auto& node : nodes_) owners.push_back(node->id());
+  const auto is_it = [&](const lattice::Sibling& sibling) {
+    return types::IsElement(sibling) && sibling.field.substr(1) == member;
+  };
+  const auto holders = std::ranges::count_if(nodes_, [&](const auto& node) {
+    return std::ranges::any_of(edits_.PlacesOf(member), [&](const std::string& key) {
+      return std::ranges::any_of(node->Kept(key, owners).siblings(), is_it);
+    });
+  });
+  if (holders > 1) return;
+  checker_.Fail(fmt::format("{} is acknowledged, and {} nodes hold it", member, holders));
+}
+
+void Cluster::AskQueue() {
+  // The next push or pop would hide that somebody was not woken.
+  constexpr Duration kLull = std::chrono::milliseconds(1500);
+  if (edits_.calm() && world_.now.time_since_epoch() / kLull % 2 == 1) return;
+  for (uint64_t left = random_.Below(4); left > 0; --left) {
+    const NodeIndex node{static_cast<uint8_t>(random_.Below(plan_.nodes))};
+    QueueJudge::Ask ask = queue_.Draw(node, world_.now);
+    SimNode& target = *nodes_[node.value];
+    if (!ask.wait_max) {
+      if (!Submit(node, ask.ticket, std::move(ask.request))) queue_.Refused(ask.ticket);
+    } else if (target.running() && !target.stopping()) {
+      target.Block(ask.ticket, std::move(ask.request), *ask.wait_max);
+    } else {
+      queue_.Refused(ask.ticket);
+    }
+  }
+}
+
+std::string Cluster::Joined(const std::string& key) const {
+  const auto join = [&](const std::string& row) {
+    lattice::Record all;
+    for (const auto& node : nodes_) {
+      if (const auto record = storage::DecodeRecord(node->RecordOf(row))) all.Join(*record);
+    }
+    return all;
+  };
+  std::map<std::string, lattice::Record> chunks;
+  for (const auto& node : nodes_) {
+    for (const std::string& chunk : node->ChunksOf(key)) {
+      chunks.try_emplace(chunk.substr(key.size()), join(chunk));
+    }
+  }
+  return storage::EncodeRecord(EditJudge::Whole(join(key), chunks));
+}
+
+void Cluster::CountWhileHintsTravel() {
+  if (!plan_.edits || !edits_.watches()) return;
+  if (std::ranges::none_of(nodes_,
+                           [](const auto& node) { return node->running() && node->HoldsHints(); }))
+    return;
+  EditJudge::Ask ask = edits_.DrawEarlyCount();
+  Submit(NodeIndex{0}, ask.ticket, std::move(ask.request));
+}
+
+bool Cluster::AskForCount() {
+  // Only there have replicas become equal in what nobody has read.
+  const bool compares = plan_.node.anti_entropy_period > Duration{};
+  if (!plan_.edits || !edits_.watches() || !compares) return false;
+  auto ask = edits_.DrawCount();
+  return ask ? Submit(NodeIndex{0}, ask->ticket, std::move(ask->request)) : BringLateChunk();
+}
+
+bool Cluster::BringLateChunk() {
+  std::optional<wire::WriteRequest> late;
+  for (size_t i = 0; i < nodes_.size(); ++i) {
+    const std::string root = nodes_[i]->RecordOf(edits_.keys()[1]);
+    if (!late) late = edits_.DrawLateChunk(root);
+    if (late && !root.empty()) nodes_[i]->Receive(nodes_[(i + 1) % nodes_.size()]->id(), *late);
+  }
+  return late.has_value();
+}
+
+void Cluster::CheckEdits() {
+  if (queue_.watches()) {
+    const std::string wrong = queue_.Check(Joined(queue_.key()));
+    if (!wrong.empty()) return checker_.Fail(wrong);
+  }
+  if (!plan_.edits || !edits_.watches()) return;
+  if (KeptAllDisks() && !locks_.wrong().empty()) return checker_.Fail(locks_.wrong());
+  std::array<std::string, EditJudge::kKeys> records;
+  std::ranges::transform(edits_.keys(), records.begin(),
+                         [&](const std::string& key) { return Joined(key); });
+  const std::string wrong = edits_.Check(records, KeptAllDisks());
+  if (!wrong.empty()) checker_.Fail(wrong);
+}
+
+bool Cluster::KeptAllDisks() const {
+  const auto& faults = faults_->counts();
+  return std::ranges::none_of(std::to_array({Fault::kWipe, Fault::kRot}),
+                              [&](Fault fault) { return faults[static_cast<size_t>(fault)] > 0; });
+}
+
+void Cluster::AskRegisters() {
+  // Until it stands, there is nobody to ask.
+  constexpr Duration kFounding = std::chrono::seconds(2);
+  if (!plan_.registers || world_.now < VirtualTime(kFounding)) return;
+  for (uint64_t left = random_.Below(8); left > 0; --left) {
+    RegisterJudge::Ask ask = registers_.Draw(world_.now);
+    const NodeIndex node{static_cast<uint8_t>(random_.Below(plan_.nodes))};
+    if (!Submit(node, ask.ticket, std::move(ask.request))) registers_.Refused(ask.ticket);
+  }
+  for (uint64_t left = plan_.claims ? random_.Below(8) : 0; left > 0; --left) {
+    ClaimJudge::Ask ask = claims_.Draw(world_.now);
+    const NodeIndex node{static_cast<uint8_t>(random_.Below(plan_.nodes))};
+    Submit(node, ask.ticket, std::move(ask.request));
+  }
+}
+
+void Cluster::AskTransactions() {
+  constexpr Duration kFounding = std::chrono::seconds(2);
+  if (!plan_.transactions || world_.now < VirtualTime(kFounding)) return;
+  for (uint64_t left = random_.Below(6); left > 0; --left) {
+    AskTransaction(transactions_.Draw(world_.now));
+  }
+}
+
+void Cluster::AskTransaction(TransactionJudge::Ask&& ask) {
+  const NodeIndex node{static_cast<uint8_t>(random_.Below(plan_.nodes))};
+  if (!Submit(node, ask.ticket, std::move(ask.request))) transactions_.Refused(ask.ticket);
+}
+
+void Cluster::ReadAfterTransactions() {
+  const node::BucketTable buckets = BucketsOf(buckets_, nodes_.front()->settings());
+  const size_t owners = std::min<size_t>(buckets.Find(kRegisterBucket).n, nodes_.size());
+  TransactionJudge::Holds of_minority;
+  for (const std::string& key : transactions_.keys()) {
+    std::map<std::string, size_t> votes;
+    for (const auto& node : nodes_) ++votes[std::string(storage::HolderIn(node->RecordOf(key)))];
+    for (const auto& [holder, count] : votes) {
+      if (2 * count <= owners) of_minority.emplace(key, holder);
+    }
+  }
+  for (TransactionJudge::Ask& ask : transactions_.DrawLast(world_.now, std::move(of_minority))) {
+    AskTransaction(std::move(ask));
+  }
+}
+
+void Cluster::CheckTransactions() {
+  if (!plan_.transactions) return;
+  std::vector<std::string> records;
+  for (const std::string& key : transactions_.keys()) {
+    std::string& last = records.emplace_back();
+    for (const auto& node : nodes_) {
+      const auto later = storage::JoinVoted(last, node->RecordOf(key));
+      if (later) last = *later;
+    }
+  }
+  const std::string wrong = transactions_.Check(records, KeptAllDisks());
+  if (!wrong.empty()) checker_.Fail(wrong);
+}
+
+void Cluster::CheckRegisters() {
+  if (!plan_.registers) return;
+  for (size_t key = 0; key < registers_.keys().size(); ++key) {
+    std::string last;
+    for (const auto& node : nodes_) {
+      const auto later = storage::JoinVoted(last, node->RecordOf(registers_.keys()[key]));
+      if (later) last = *later;
+    }
+    const std::string wrong = registers_.CheckFinal(key, last, KeptAllDisks());
+    if (!wrong.empty()) return checker_.Fail(wrong);
+  }
+}
+
+void Cluster::AskSessions() {
+  constexpr Duration kFounding = std::chrono::seconds(2);
+  if (!plan_.sessions || world_.now < VirtualTime(kFounding)) return;
+  for (SessionJudge::Ask& ask : sessions_.Draw(world_.now)) {
+    const NodeIndex node{static_cast<uint8_t>(random_.Below(plan_.nodes))};
+    if (!Submit(node, ask.ticket, std::move(ask.request))) sessions_.Refused(ask.ticket);
+  }
+}
+
+}  // namespace eddy::sim

@@ -1,0 +1,66 @@
+// What must hold where several members run on one machine: copies and votes count once for each
+// machine. Who shares one is taken from the plan, not from the names that the nodes go by.
+#include <algorithm>
+#include <set>
+
+#include <fmt/core.h>
+
+#include "storage/key.h"
+#include "tests/simulator/cluster_world.h"
+
+namespace eddy::sim {
+
+Checker::Copies Cluster::CopiesOf(KeyIndex key, std::span<const lattice::Dot> dots) const {
+  const SimKey& named = keys_[key.value];
+  const ring::Token token{storage::TokenOfKey(named.encoded)};
+  Checker::Copies copies{.machines_holding = 0, .machines_listed = plan_.nodes};
+  std::set<NodeId> ever_members;
+  for (const auto& [version, layout] : layouts_) {
+    std::set<uint32_t> listed;
+    const uint8_t n = plan_.buckets[named.bucket].properties.n;
+    for (const ring::MemberIndex owner : layout.PreferenceList(layout.PartitionOf(token), n)) {
+      ever_members.insert(layout.member(owner).id);
+      listed.insert(plan_.MachineOf(IndexOf(layout.member(owner).id).value));
+    }
+    copies.machines_listed = std::min(copies.machines_listed, listed.size());
+  }
+  const std::vector<NodeId> owners(ever_members.begin(), ever_members.end());
+  std::set<uint32_t> holding;
+  for (uint32_t i = 0; i < plan_.nodes; ++i) {
+    const lattice::Record kept = nodes_[i]->Kept(named.encoded, owners);
+    const auto is_kept = [&](const lattice::Dot& dot) { return kept.context().Covers(dot); };
+    if (std::ranges::any_of(dots, is_kept)) holding.insert(plan_.MachineOf(i));
+  }
+  copies.machines_holding = holding.size();
+  return copies;
+}
+
+void Cluster::Sent(NodeIndex from, NodeId to, wire::PeerMessage message) {
+  const auto* vote = std::get_if<wire::LayoutVote>(&message);
+  if (vote != nullptr && vote->accepts && vote->granted) {
+    // A proposer's own vote is not sent.
+    accepted_on_[vote->version].insert(
+        {plan_.MachineOf(from.value), plan_.MachineOf(IndexOf(to).value)});
+  }
+  Machines::Sent(from, to, std::move(message));
+}
+
+void Cluster::CheckVotes(NodeIndex at) {
+  const SimNode& node = *nodes_[at.value];
+  const uint64_t decision = node.layouts()->newest().version() + node.settings().version();
+  if (decision <= decided_) return;
+  decided_ = decision;
+  // The first layout is founded, not voted on.
+  if (layouts_.empty()) return;
+  std::set<uint32_t> machines;
+  for (const ring::Member& member : layouts_.rbegin()->second.members()) {
+    machines.insert(plan_.MachineOf(IndexOf(member.id).value));
+  }
+  std::set<uint32_t>& accepted = accepted_on_[decision];
+  accepted.insert(plan_.MachineOf(at.value));
+  if (2 * accepted.size() > machines.size()) return;
+  checker_.Fail(fmt::format("decision {} was made on {} of {} machines", decision, accepted.size(),
+                            machines.size()));
+}
+
+}  // namespace eddy::sim

@@ -1,0 +1,33 @@
+// Somebody gives a bucket another number of replicas while everything breaks, as operators do by
+// the settings (server/config/cluster_buckets.h), here in words of their own:
+//
+//   n/moving          5
+//   replicas_before   moving 3
+//
+// Keys of such a bucket are judged like all others, but that nothing is known of a quorum except
+// that it was a majority of however many replicas there were: the next one must meet it. Pure
+// functions.
+#pragma once
+
+#include <string_view>
+#include <vector>
+
+#include "base/random.h"
+#include "node/bucket.h"
+#include "node/cluster/settings.h"
+#include "tests/simulator/plan.h"
+
+namespace eddy::sim {
+
+// Wanted by somebody who has seen `known`; `made`: the buckets as they began.
+std::vector<cluster::SettingsChange> DrawReplicaChange(const Plan& plan,
+                                                       const node::BucketTable& made,
+                                                       const cluster::Settings& known,
+                                                       Random* random);
+
+// The buckets that follow from the settings. `at_once`: a planted bug, by which a number counts
+// before the layout that it comes with.
+node::BucketTable BucketsOf(const node::BucketTable& made, const cluster::Settings& settings,
+                            bool at_once = false);
+
+}  // namespace eddy::sim

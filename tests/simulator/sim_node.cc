@@ -1,0 +1,460 @@
+#include "tests/simulator/sim_node.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "base/check.h"
+#include "storage/identity.h"
+#include "storage/kept_trees.h"
+#include "tests/simulator/replica_changes.h"
+
+namespace eddy::sim {
+
+namespace {
+
+using std::chrono::microseconds;
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+constexpr Duration kStopCheckPeriod = milliseconds(10);
+constexpr Duration kStopPatience = seconds(5);
+// What a slow disk multiplies its times by.
+constexpr int kDiskSlowness = 50;
+// So few that records come and go.
+constexpr size_t kRecordCacheBytes = 4096;
+
+}  // namespace
+
+SimNode::SimNode(const Setting& setting, Random random)
+    : setting_(setting),
+      world_(setting.world),
+      disk_(setting.plan->disk),
+      random_(random),
+      member_(setting.member),
+      waits_(setting.founding == nullptr && setting.plan->joining != Plan::Joining::kFreely) {}
+
+Now SimNode::ProcessNow() const {
+  const Duration read = clock_.Read(world_->now);
+  const auto wall_ms = std::chrono::duration_cast<milliseconds>(read) + skew_;
+  return Now{MonotonicTime(read - started_at_), kWallAtStart + wall_ms};
+}
+
+Duration SimNode::Draw(const Span& span) {
+  return Duration(random_.Between(static_cast<uint64_t>(span.least.count()),
+                                  static_cast<uint64_t>(span.most.count())));
+}
+
+Duration SimNode::DrawDisk(const Span& span) {
+  const Duration drawn = Draw(span);
+  return disk_slow_ ? drawn * kDiskSlowness : drawn;
+}
+
+void SimNode::ScheduleMine(Duration after, Event::Kind kind) {
+  world_->Schedule(after,
+                   Event{.kind = kind, .node = setting_.index, .peer = {}, .argument = life_});
+}
+
+// --- The machine
+
+bool SimNode::Start() {
+  CHECK(!running());
+  ++life_;
+  const bool trees_are_kept =
+      storage::TreesAreKept(&engine_) || setting_.bug == PlantedBug::kTreesOutlive;
+  auto identity = storage::OpenIdentity(
+      &engine_, {.cluster = std::string(kClusterName), .node = member_.id}, &random_);
+  if (!identity) {
+    // Whatever was written before the failure is as if the power had gone.
+    engine_.Crash(engine_.unsynced_batches());
+    return false;
+  }
+  PlantInIdentity(&*identity);
+  if (disk_.cold_starts) engine_.EvictAll();
+  if (setting_.bug == PlantedBug::kColdIsEmpty) engine_.MistakeColdRows();
+  started_at_ = clock_.Read(world_->now);
+  if (identity->layouts.empty() && births_ == 0 && !setting_.plan->found &&
+      setting_.founding != nullptr) {
+    identity->layouts = ring::LayoutHistory(*setting_.founding).Encode();
+  }
+  MakeCluster(*identity);
+  buckets_ = BucketsNow();
+  trees_.emplace(storage::TreeKeeper::Options{
+      .partition_bits = setting_.plan->partition_bits,
+      .replicas_of =
+          [this](std::string_view bucket) {
+            const bool missed =
+                (setting_.bug == PlantedBug::kTreeMissed && random_.Chance(1, 200)) ||
+                (setting_.bug == PlantedBug::kTreeKeepsOld && tree_misses_);
+            return missed ? uint8_t{0} : buckets_.Find(bucket).replicas().byte();
+          },
+      .replicas_digest = [this] { return buckets_.ReplicasDigest(); }});
+  if (trees_are_kept) identity->trees = storage::RestoreTrees(&engine_, &*trees_);
+  // Some bugs are planted in the engine, where a cache would hide them.
+  turns_.emplace(this, std::make_unique<storage::Store>(
+                           &engine_, identity->lease, &*trees_,
+                           setting_.bug == PlantedBug::kNone ? kRecordCacheBytes : 0,
+                           storage::HintLedger(setting_.plan->hint_bytes_max, identity->hints),
+                           identity->damaged));
+  turns_->RefuseForRoom(NoRoom());
+  node::NodeOptions options = setting_.plan->node;
+  if (setting_.bug == PlantedBug::kLimitsForgotten) {
+    options.recent_requests_max = node::NodeOptions().recent_requests_max;
+  }
+  if (setting_.bug == PlantedBug::kSlowAskedFirst) options.slack = seconds(3600);
+  node_ = std::make_unique<node::Node>(options, buckets_, member_, cluster_->View(),
+                                       *std::move(identity), random_.Fork());
+  node_->NoRoom(disk_full_);
+  node_->SetProgramRunner([this](const node::ProgramInput& input) { return Run(input); });
+  layout_changes_ = 0;
+  settings_learnt_ = 0;
+  world_->trace.Mix(node_->actor().high);
+  tick_at_ = world_->now;
+  ScheduleMine(Duration{}, Event::Kind::kTick);
+  return true;
+}
+
+void SimNode::MakeCluster(const storage::Identity& identity) {
+  cluster::Options options{
+      .cluster = std::string(kClusterName),
+      // Also the one that has lost its disk, and knows nothing of the cluster that there is.
+      .founder = setting_.index.value == 0 && (setting_.plan->found || births_ > 0),
+      .is_seed = setting_.index.value < setting_.plan->founders,
+      .auto_join = setting_.plan->joining != Plan::Joining::kOrdered && !waits_,
+      .partition_bits = setting_.plan->partition_bits};
+  for (uint32_t i = 0; i < setting_.plan->founders; ++i) {
+    if (i != setting_.index.value)
+      options.seeds.push_back(MemberName(*setting_.plan, i, setting_.bug));
+  }
+  if (setting_.bug == PlantedBug::kFoundUnasked && births_ > 0) options.seeds.clear();
+  if (replaces_) options.replaces = member_.name;
+  cluster_ =
+      std::make_unique<cluster::Cluster>(std::move(options), member_, identity, random_.Fork());
+  view_ = cluster_->views();
+  settings_told_ = settings().version();
+  report_ = {};
+}
+
+node::BucketTable SimNode::BucketsNow() const {
+  return BucketsOf(*setting_.buckets, settings(), setting_.bug == PlantedBug::kReplicasAtOnce);
+}
+
+void SimNode::Stop() {
+  node_.reset();
+  cluster_.reset();
+  views_.clear();
+  reports_.clear();
+  turns_.reset();
+  trees_.reset();
+  stopping_ = false;
+  paused_until_ = {};
+  verbs_.clear();
+  turn_scheduled_ = false;
+  commit_scheduled_ = false;
+  sync_wanted_.reset();
+  syncing_.reset();
+  reading_.clear();
+}
+
+void SimNode::PowerLoss(Tail tail) {
+  CHECK(running());
+  Stop();
+  // The disk may have been faster than it was asked to be.
+  const size_t unsynced = engine_.unsynced_batches();
+  engine_.Crash(tail == Tail::kDrawn  ? random_.Below(unsynced + 1)
+                : tail == Tail::kKept ? unsynced
+                                      : 0);
+}
+
+void SimNode::Kill() {
+  CHECK(running());
+  Stop();
+  engine_.Crash(engine_.unsynced_batches());
+}
+
+void SimNode::Rebirth(bool lost) {
+  CHECK(!running());
+  // One that was lost before it got its place is replaced by the next.
+  replaces_ = lost;
+  waits_ = !lost && setting_.plan->joining != Plan::Joining::kFreely;
+  ++births_;
+  member_.id.high = setting_.member.id.high + births_;
+  engine_ = storage::MemoryEngine();
+  stale_records_.clear();
+}
+
+void SimNode::BeginStop() {
+  CHECK(running());
+  stopping_ = true;
+  cluster_->BeginStop(ProcessNow());
+  node_->BeginStop();
+  Perform();
+  stop_by_ = world_->now + kStopPatience;
+  ScheduleMine(Duration{}, Event::Kind::kStopCheck);
+}
+
+void SimNode::StopCheck() {
+  const bool idle =
+      node_->operations_in_flight() == 0 && verbs_.empty() && turns_->idle() && !syncing_;
+  if (!idle && world_->now < stop_by_)
+    return ScheduleMine(kStopCheckPeriod, Event::Kind::kStopCheck);
+  const bool clean = idle && storage::CloseIdentity(&engine_, node_->history()).has_value();
+  if (clean) static_cast<void>(storage::KeepTrees(&engine_, *trees_));  // or they are built anew
+  Stop();
+  engine_.Crash(engine_.unsynced_batches());
+  setting_.listener->Stopped(setting_.index, clean);
+}
+
+bool SimNode::ready() const {
+  std::string_view reason;
+  return running() && node_->Ready(&reason);
+}
+
+bool SimNode::Settled() const {
+  const ring::LayoutHistory* history = layouts();
+  return history != nullptr && history->live().size() == 1 && cluster_->orders().empty() &&
+         views_.empty() && node_->handed_over();
+}
+
+bool SimNode::Believes(NodeId other) const {
+  const gossip::Swim* swim = running() ? cluster_->swim() : nullptr;
+  const gossip::MemberState* found = swim == nullptr ? nullptr : swim->Find(other);
+  return found != nullptr && found->liveness == gossip::Liveness::kAlive && node_->Reachable(other);
+}
+
+Status SimNode::Order(ring::LayoutChange change) {
+  CHECK(running());
+  if (setting_.bug == PlantedBug::kTakenAtOnce &&
+      change.kind == ring::LayoutChange::Kind::kTakeOver) {
+    change.kind = ring::LayoutChange::Kind::kReplace;
+  }
+  return cluster_->Order({&change, 1});
+}
+
+bool SimNode::Order(cluster::SettingsOrder order) {
+  CHECK(running());
+  return cluster_->Order(ProcessNow(), std::move(order)).has_value();
+}
+
+bool SimNode::Stage(const ring::LayoutChange& change) {
+  CHECK(running());
+  const bool staged = cluster_->Stage(ProcessNow(), {&change, 1}).has_value();
+  Perform();
+  return staged;
+}
+
+std::vector<ring::LayoutChange> SimNode::staged() const {
+  const bool is_member = layouts() != nullptr && layouts()->newest().Find(id()) != nullptr;
+  return is_member ? cluster_->StagedWith({}) : std::vector<ring::LayoutChange>();
+}
+
+bool SimNode::Commit() {
+  CHECK(running());
+  const auto plan = cluster_->PlanOf(cluster_->StagedWith({}));
+  const bool done = plan && cluster_->Commit(ProcessNow(), plan->layout.digest()).has_value();
+  Perform();
+  return done;
+}
+
+void SimNode::ClearStage() {
+  CHECK(running());
+  static_cast<void>(cluster_->ClearStage(ProcessNow()));
+  Perform();
+}
+
+size_t SimNode::operations_in_flight() const {
+  return running() ? node_->operations_in_flight() : 0;
+}
+
+std::vector<wire::Counter> SimNode::Counters() const {
+  if (!running()) return {};
+  return wire::AddUp(node_->Counters(), cluster_->Counters());
+}
+
+std::optional<VirtualTime> SimNode::EqualSince() const {
+  const auto since = running() ? node_->equal_since() : std::nullopt;
+  if (!since) return std::nullopt;
+  return *since == MonotonicTime::max() ? VirtualTime::max()
+                                        : clock_.When(started_at_ + since->time_since_epoch());
+}
+
+// --- The process
+
+void SimNode::Submit(uint64_t ticket, wire::ClientRequest request) {
+  CHECK(running() && !stopping_);
+  // The reply still names the request, but no two attempts are alike.
+  if (setting_.bug == PlantedBug::kNoRequestIds) request.id.client = ticket << 8;
+  if (setting_.bug == PlantedBug::kSessionForgotten) request.seen.clear();
+  node_->Submit(ProcessNow(), ticket, std::move(request));
+  Perform();
+}
+
+void SimNode::Block(uint64_t ticket, wire::ClientRequest request, Duration wait_max) {
+  CHECK(running() && !stopping_);
+  node_->Block(ProcessNow(), ticket, std::move(request), wait_max);
+  Perform();
+}
+
+void SimNode::Receive(NodeId from, wire::PeerMessage message) {
+  CHECK(running());
+  PlantInMessage(from, &message);
+  if (cluster::IsOfCluster(message)) {
+    cluster_->Receive(ProcessNow(), from, std::move(message));
+  } else {
+    node_->Receive(ProcessNow(), from, std::move(message));
+  }
+  Perform();
+}
+
+void SimNode::ReceiveDatagram(const gossip::Address& from, std::string_view bytes) {
+  CHECK(running());
+  cluster_->ReceivePacket(ProcessNow(), from, bytes);
+  Perform();
+}
+
+void SimNode::PeerUp(NodeId peer) {
+  CHECK(running());
+  cluster_->PeerUp(ProcessNow(), peer);
+  node_->PeerUp(ProcessNow(), peer);
+  Perform();
+}
+
+void SimNode::PeerDown(NodeId peer) {
+  CHECK(running());
+  cluster_->PeerDown(peer);
+  node_->PeerDown(ProcessNow(), peer);
+  Perform();
+}
+
+void SimNode::OnEvent(const Event& event) {
+  // Reads are numbered over all lives, and those of an earlier one are forgotten.
+  if (event.kind == Event::Kind::kFetched) return ReadDone(event.argument);
+  if (!running() || event.argument != life_) return;
+  switch (event.kind) {
+    case Event::Kind::kTick:
+      // A sooner one took its place.
+      if (world_->now < tick_at_) return;
+      cluster_->Tick(ProcessNow());
+      node_->Tick(ProcessNow());
+      CheckTables();
+      return Perform();
+    case Event::Kind::kStoreTurn:
+      return StoreTurn();
+    case Event::Kind::kStoreCommit:
+      return StoreCommit();
+    case Event::Kind::kSyncDone:
+      return SyncDone();
+    case Event::Kind::kStopCheck:
+      return StopCheck();
+    case Event::Kind::kView:
+      return TakeView();
+    case Event::Kind::kReport:
+      return TakeReport();
+    default:
+      CHECK(false);
+  }
+}
+
+void SimNode::ExchangeViews() {
+  const bool other_buckets =
+      setting_.plan->replicas_change && settings_told_ != settings().version();
+  if (view_ != cluster_->views() || other_buckets) {
+    view_ = cluster_->views();
+    settings_told_ = settings().version();
+    views_.push_back({.view = cluster_->View(), .buckets = {}});
+    if (other_buckets) views_.back().buckets = BucketsNow();
+    ScheduleMine(Draw(setting_.plan->views), Event::Kind::kView);
+  }
+  if (report_ != node_->report()) {
+    report_ = node_->report();
+    reports_.push_back(report_);
+    ScheduleMine(Draw(setting_.plan->views), Event::Kind::kReport);
+  }
+}
+
+// In their order, whichever event comes first.
+void SimNode::TakeView() {
+  News news = std::move(views_.front());
+  views_.pop_front();
+  if (news.buckets) {
+    const bool moves = news.buckets->replicas_since() != buckets_.replicas_since();
+    if (moves && setting_.bug != PlantedBug::kTreesMiscount) trees_->ForgetAll();
+    buckets_ = *std::move(news.buckets);
+    node_->Follow(ProcessNow(), buckets_);
+  }
+  node_->Follow(ProcessNow(), std::move(news.view));
+  Perform();
+}
+
+void SimNode::TakeReport() {
+  cluster::Report report = reports_.front();
+  reports_.pop_front();
+  PlantInReport(&report);
+  cluster_->Follow(report);
+  Perform();
+}
+
+void SimNode::SendAll(std::vector<wire::Send>* sends) {
+  for (wire::Send& send : *sends) {
+    std::move(send).Unfold([&](NodeId to, wire::PeerMessage message) {
+      if (!PlantInSend(to, &message)) return;
+      if (const auto* reap = std::get_if<wire::ReapRequest>(&message)) {
+        setting_.listener->Reaped(setting_.index, reap->key, reap->tombstone);
+      }
+      setting_.listener->Sent(setting_.index, to, std::move(message));
+    });
+  }
+}
+
+void SimNode::Perform() {
+  if (layout_changes_ != cluster_->layout_changes()) {
+    layout_changes_ = cluster_->layout_changes();
+    setting_.listener->Learnt(setting_.index, *cluster_->layouts());
+  }
+  if (settings_learnt_ != settings().version()) {
+    settings_learnt_ = settings().version();
+    setting_.listener->Learnt(setting_.index, settings());
+  }
+  ExchangeViews();
+  cluster_->TakeEffects(&cluster_effects_);
+  SendAll(&cluster_effects_.sends);
+  for (gossip::SendPacket& packet : cluster_effects_.packets) {
+    if (setting_.bug == PlantedBug::kGossipMute) continue;
+    setting_.listener->SentDatagram(setting_.index, packet.to, std::move(packet.bytes));
+  }
+  for (storage::StoreVerb& verb : cluster_effects_.verbs) TakeVerb(std::move(verb));
+  node_->TakeEffects(&effects_);
+  SendAll(&effects_.sends);
+  for (storage::StoreVerb& verb : effects_.verbs) {
+    TellReaped(verb);
+    TakeVerb(std::move(verb));
+  }
+  for (node::ClientAnswer& answer : effects_.answers) {
+    if (!PlantInAnswer(answer.ticket, &answer.reply)) continue;
+    setting_.listener->Answered(setting_.index, answer.ticket, std::move(answer.reply));
+  }
+  ArmTick();
+}
+
+void SimNode::CheckTables() {
+  // The node is not the judge of the bounds that it was given.
+  const node::NodeOptions& given = setting_.plan->node;
+  const auto check = [&](const TableSize& table) {
+    if (table.size > table.most) setting_.listener->Overfull(setting_.index, table);
+  };
+  for (TableSize table : node_->Tables()) {
+    if (table.table == "recent-requests") table.most = given.recent_requests_max;
+    check(table);
+  }
+  std::ranges::for_each(cluster_->Tables(), check);
+}
+
+void SimNode::ArmTick() {
+  const Duration period = node_->TickPeriod();
+  if (tick_at_ > world_->now && tick_at_ <= world_->now + period) return;
+  tick_at_ = world_->now + period;
+  ScheduleMine(period, Event::Kind::kTick);
+}
+
+}  // namespace eddy::sim

@@ -1,0 +1,322 @@
+// One machine of a simulated cluster: a disk that outlives its processes, and at most one process,
+// which is the very Node and Store that eddyd runs. What eddyd does with threads, this does with
+// virtual time: verbs are executed in turns, turns are committed, one sync at a time runs beside
+// them, records that are not in memory are fetched first. Between any two of these the process can
+// stop.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/random.h"
+#include "node/cluster/cluster.h"
+#include "node/node.h"
+#include "ring/layout.h"
+#include "ring/layout_change.h"
+#include "ring/layout_history.h"
+#include "storage/memory_engine.h"
+#include "storage/store.h"
+#include "storage/turns.h"
+#include "tests/simulator/clock.h"
+#include "tests/simulator/plan.h"
+#include "tests/simulator/planted_bug.h"
+#include "tests/simulator/world.h"
+
+namespace eddy::sim {
+
+// A write as the store of its coordinating replica applied it.
+struct AppliedWrite {
+  std::string_view key;  // encoded
+  bool stands_in = false;
+  // The new sibling; null for a delete.
+  const lattice::Sibling* sibling = nullptr;
+  // It replaced whatever this replica held, not what its client said.
+  bool saw_all = false;
+  std::string_view record;  // encoded, afterwards
+};
+
+// Where what a process does becomes visible. Nothing here may call back into the node.
+class SimNodeListener {
+ public:
+  virtual ~SimNodeListener() = default;
+  virtual void Sent(NodeIndex from, NodeId to, wire::PeerMessage message) = 0;
+  virtual void SentDatagram(NodeIndex from, const gossip::Address& to, std::string bytes) = 0;
+  virtual void Answered(NodeIndex at, uint64_t ticket, wire::ClientReply reply) = 0;
+  virtual void Applied(NodeIndex at, const AppliedWrite& write) = 0;
+  // A tombstone is dropped for ever.
+  virtual void Reaped(NodeIndex at, std::string_view key, std::string_view tombstone) = 0;
+  // What the process knows of the layouts has changed.
+  virtual void Learnt(NodeIndex at, const ring::LayoutHistory& layouts) = 0;
+  // Or of the settings.
+  virtual void Learnt(NodeIndex at, const cluster::Settings& settings) = 0;
+  // The process keeps more than it may: what, how much and how much at most.
+  virtual void Overfull(NodeIndex at, const TableSize& table) = 0;
+  // A clean stop has ended, or was given up.
+  virtual void Stopped(NodeIndex at, bool clean) = 0;
+};
+
+class SimNode {
+ public:
+  struct Setting {
+    World* world = nullptr;
+    SimNodeListener* listener = nullptr;
+    NodeIndex index;
+    ring::Member member;  // as which the machine begins
+    const Plan* plan = nullptr;
+    const ring::Layout* founding = nullptr;  // the first layout; null: it has to join
+    const node::BucketTable* buckets = nullptr;
+    PlantedBug bug = PlantedBug::kNone;
+  };
+  static constexpr std::string_view kClusterName = "sim";
+
+  // The name of that node of the plan, by which the others tell which machine it runs on.
+  static std::string MemberName(const Plan& plan, uint32_t index, PlantedBug bug);
+
+  SimNode(const Setting& setting, Random random);
+
+  // The machine.
+  [[nodiscard]] bool Start();  // false: the disk failed; nothing runs
+  // Of what no sync has covered yet.
+  enum class Tail : uint8_t { kDrawn, kLost, kKept };
+  void PowerLoss(Tail tail = Tail::kDrawn);  // requires running()
+  void Kill();                               // likewise
+  // Requires !running(): the disk is empty, and the node another one, which asks for the place of
+  // the one before if that was lost, and otherwise for one of its own.
+  void Rebirth(bool lost);
+  void BeginStop();  // requires running(); Stopped is called later
+  void Pause(VirtualTime until) { paused_until_ = until; }
+  void FailNextCalls();
+  // A bit flips in one of the records on the disk, or hints of one, for which `may` says so: which
+  // one's; nullopt: there is none.
+  std::optional<std::string> RotOne(const std::function<bool(const std::string& key)>& may);
+  void FailNextCall(storage::MemoryEngine::Call call);
+  // Require !running(): the disk, to be put back later; and a record that is gone without a trace.
+  storage::MemoryEngine CopyDisk() const;
+  void RestoreDisk(storage::MemoryEngine disk);
+  void Forget(const std::string& key);
+  NodeId id() const { return member_.id; }
+  const ring::Member& member() const { return member_; }
+  // It is for an order to let this node in: it belongs to no layout before.
+  bool waits() const { return waits_; }
+  const std::string& name() const { return member_.name; }
+  gossip::Address address() const { return {member_.doors.host, member_.doors.peer}; }
+  uint64_t births() const { return births_; }
+  void SlowDisk(bool slow) { disk_slow_ = slow; }
+  void FillDisk(bool full);
+  bool disk_full() const { return disk_full_; }
+  void SetSkew(std::chrono::milliseconds skew) { skew_ = skew; }
+  void Leap(Duration by) { clock_.Leap(by); }
+  void SetDrift(int64_t ppm) { clock_.SetDrift(world_->now, ppm); }
+
+  bool running() const { return node_ != nullptr; }
+  bool stopping() const { return stopping_; }
+  bool paused(VirtualTime now) const { return now < paused_until_; }
+  VirtualTime paused_until() const { return paused_until_; }
+  bool ready() const;
+  // Changes with every process that starts here.
+  uint64_t life() const { return life_; }
+  size_t operations_in_flight() const;
+  // Null: none runs, or it knows of no cluster.
+  const ring::LayoutHistory* layouts() const { return running() ? cluster_->layouts() : nullptr; }
+  // Nothing is left to do about layouts: one is live, and whatever this node holds is its own.
+  bool Settled() const;
+  // The process has found that the other one is well.
+  bool Believes(NodeId other) const;
+  // Changes of the cluster wait here.
+  size_t orders() const { return running() ? cluster_->orders().size() : 0; }
+  [[nodiscard]] Status Order(ring::LayoutChange change);
+  [[nodiscard]] bool Stage(const ring::LayoutChange& change);
+  // What is staged, as this node knows it.
+  std::vector<ring::LayoutChange> staged() const;
+  // All of it; false: it was refused, and nothing was ordered.
+  [[nodiscard]] bool Commit();
+  void ClearStage();
+
+  // What it knows of the settings; requires running(), as does a wish to change them.
+  const cluster::Settings& settings() const { return cluster_->settings(); }
+  [[nodiscard]] bool Order(cluster::SettingsOrder order);
+
+  // The process. All require running(); Submit and Block also that the process is not stopping.
+  void Submit(uint64_t ticket, wire::ClientRequest request);
+  void Block(uint64_t ticket, wire::ClientRequest request, Duration wait_max);
+  void Receive(NodeId from, wire::PeerMessage message);
+  void ReceiveDatagram(const gossip::Address& from, std::string_view bytes);
+  void PeerUp(NodeId peer);
+  void PeerDown(NodeId peer);
+  // kTick to kReport; those of an earlier life do nothing.
+  void OnEvent(const Event& event);
+
+  // How many rows with this record on the disk have rotted, known or not: its own, and hints.
+  uint64_t RottenCopies(const std::string& key);
+  // What a read of this replica would find now, as bytes; for the final comparison. One that has
+  // rotted is like no other.
+  std::string RecordOf(const std::string& key);
+  // The join of that and its hints for these owners, as far as they are sound. Meets no failure.
+  lattice::Record Kept(const std::string& key, std::span<const NodeId> owners) const;
+  // The keys of the records that it has of a collection beside the key's own.
+  std::vector<std::string> ChunksOf(const std::string& key);
+
+  bool HoldsHints();
+  // By owner.
+  std::map<NodeId, storage::HintUsage> Hints();
+  bool HoldsHintOf(std::string_view key);
+  // Whether the store's ledger says of its hints what is there; true while it is not running.
+  bool HintsAreCounted();
+  bool HoldsTombstones();
+  // Since when, in the world's time, this node has known all it shares to be equal; see
+  // Node::equal_since.
+  std::optional<VirtualTime> EqualSince() const;
+
+  std::vector<wire::Counter> Counters() const;
+
+ private:
+  // The turns of eddyd, with somebody who looks on.
+  class WatchedTurns final : public storage::Turns {
+   public:
+    WatchedTurns(SimNode* node, std::unique_ptr<storage::Store> store)
+        : Turns(&node->engine_, std::move(store), kTurnLimits), node_(node) {}
+
+   private:
+    bool Run(storage::StoreVerb* verb, storage::Fetch* fetch,
+             std::vector<storage::StoreResult>* results) override;
+
+    SimNode* const node_;
+  };
+  // So small that a simulated cluster reaches them.
+  static constexpr storage::TurnLimits kTurnLimits = {.reads_waiting_max = 16,
+                                                      .writes_waiting_max = 64,
+                                                      .scans_waiting_max = 4,
+                                                      .background_rows = 4};
+
+  // Now as this process sees it.
+  Now ProcessNow() const;
+  Duration Draw(const Span& span);
+  Duration DrawDisk(const Span& span);
+  void ScheduleMine(Duration after, Event::Kind kind);
+
+  // Requires a visitor that bears being begun again: a failure may have been planned for others.
+  void ScanAll(storage::Space space, const std::function<void()>& begin,
+               const storage::Engine::Visitor& visit);
+
+  void Stop();  // whatever it ended by: the process is no more
+  void MakeCluster(const storage::Identity& identity);
+  void Perform();
+  void SendAll(std::vector<wire::Send>* sends);
+  // Sends the cluster's view, or the node's report, on its way to the other one where it is news.
+  void ExchangeViews();
+  void TakeView();
+  void TakeReport();
+  void ArmTick();
+  void CheckTables();
+  // Why the store refuses what needs room; nullopt: there is some.
+  std::optional<Error> NoRoom() const;
+  void CheckHints(const std::map<NodeId, storage::HintUsage>& before);
+  void TellReaped(const storage::StoreVerb& verb);
+  void TakeVerb(storage::StoreVerb verb);
+  void ScheduleTurn();
+  void StoreTurn();
+  void EndTurn();
+  void BeginRead(storage::DiskRead read);
+  void ReadDone(uint64_t number);
+  void ScheduleCommit();
+  void StoreCommit();
+  void BeginSync();
+  void SyncDone();
+  void StopCheck();
+  void CompleteResults();
+
+  // The planted bugs of this seam.
+  void PlantInIdentity(storage::Identity* identity);
+  node::BucketTable BucketsNow() const;
+  void PlantInReport(cluster::Report* report) const;
+  bool PlantInVerb(storage::StoreVerb* verb);
+  void PlantInTransaction(const std::string& key, std::string* packed);
+  void PlantInPage(const storage::StoreVerb& scan, storage::StoreResult* page) const;
+  bool PlantInSend(NodeId to, wire::PeerMessage* message);
+  void PlantInDigests(wire::DigestReply* reply);
+  void PlantInMessage(NodeId from, wire::PeerMessage* message);
+  bool PlantInAnswer(uint64_t ticket, wire::ClientReply* reply);
+  // The runner of programs: transfers, and those who wait for work.
+  node::ProgramOutput Run(const node::ProgramInput& input) const;
+
+  const Setting setting_;
+  World* const world_;
+  const DiskPlan& disk_;
+  Random random_;
+
+  // The machine.
+  ring::Member member_;
+  uint64_t births_ = 0;
+  bool replaces_ = false;
+  bool waits_;
+  storage::MemoryEngine engine_;
+  Clock clock_;
+  std::chrono::milliseconds skew_{};  // of its wall clock besides
+  bool disk_slow_ = false;
+  bool disk_full_ = false;
+  VirtualTime paused_until_;
+  uint64_t life_ = 0;
+  uint64_t reads_ = 0;
+
+  // The process, while one runs.
+  std::unique_ptr<cluster::Cluster> cluster_;
+  std::unique_ptr<node::Node> node_;
+  // On their way, and what was sent last.
+  struct News {
+    cluster::View view;
+    std::optional<node::BucketTable> buckets;  // nullopt: as before
+  };
+  std::deque<News> views_;
+  std::deque<cluster::Report> reports_;
+  uint64_t view_ = 0;           // of cluster_->views()
+  uint64_t settings_told_ = 0;  // the version by which the last buckets were sent
+  node::BucketTable buckets_;   // that the node goes by
+  cluster::Report report_;
+  std::optional<storage::TreeKeeper> trees_;
+  std::optional<WatchedTurns> turns_;
+  uint64_t layout_changes_ = 0;
+  uint64_t settings_learnt_ = 0;  // version
+  Duration started_at_{};         // by the machine's clock
+  VirtualTime tick_at_;
+  bool stopping_ = false;
+  VirtualTime stop_by_;
+  std::vector<storage::StoreVerb> verbs_;  // for the next turn
+  bool turn_scheduled_ = false;
+  bool commit_scheduled_ = false;
+  std::optional<uint64_t> sync_wanted_;  // up to this commit, when the one under way has ended
+  std::optional<uint64_t> syncing_;
+  size_t syncing_batches_ = 0;
+  std::map<uint64_t, storage::DiskRead> reading_;
+
+  // Of the planted bugs.
+  std::optional<uint64_t> first_counter_;
+  std::map<std::string, std::string> stale_records_;
+  bool tree_misses_ = false;                            // what the verb under way changes
+  std::set<std::pair<NodeId, uint64_t>> reads_served_;  // by whose, and which operation
+  struct DigestsAsked {
+    std::string keys;  // packed
+    VirtualTime at;
+  };
+  struct DigestTold {
+    Digest digest;
+    VirtualTime at;
+  };
+  std::map<uint64_t, DigestsAsked> digests_asked_;  // by operation
+  std::map<std::string, DigestTold> digests_told_;  // last, by key
+
+  cluster::Effects cluster_effects_;  // scratch
+  node::Effects effects_;
+  std::vector<storage::StoreResult> results_;
+};
+
+}  // namespace eddy::sim

@@ -1,0 +1,178 @@
+// What server/store_runner.h does with threads, in virtual time: it drives the turns of the store,
+// runs one sync at a time beside them, and reads what a slow disk takes its time for.
+#include <algorithm>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "node/operation.h"
+#include "storage/record_codec.h"
+#include "tests/simulator/sim_node.h"
+
+namespace eddy::sim {
+
+// Where a key has but one owner nothing is sent.
+void SimNode::TellReaped(const storage::StoreVerb& verb) {
+  const auto* remove = std::get_if<storage::RemoveVerb>(&verb.action);
+  if (remove == nullptr || verb.hint_owner || verb.id != node::kNobodyWaits) return;
+  const std::string record = RecordOf(verb.key);
+  if (storage::RecordDigest(record) != remove->digest) return;
+  setting_.listener->Reaped(setting_.index, verb.key, record);
+}
+
+void SimNode::TakeVerb(storage::StoreVerb verb) {
+  verbs_.push_back(std::move(verb));
+  ScheduleTurn();
+}
+
+void SimNode::ScheduleTurn() {
+  if (turn_scheduled_) return;
+  turn_scheduled_ = true;
+  ScheduleMine(DrawDisk(disk_.turn), Event::Kind::kStoreTurn);
+}
+
+void SimNode::StoreTurn() {
+  turn_scheduled_ = false;
+  std::vector<storage::StoreVerb> verbs;
+  std::swap(verbs, verbs_);
+  for (const storage::StoreVerb& verb : verbs) {
+    if (disk_.miss_per_1000 == 0 || !random_.Chance(disk_.miss_per_1000, 1'000)) continue;
+    for (const storage::RowName& row : storage::RowsOf(verb)) engine_.Evict(row.space, row.key);
+  }
+  turns_->Execute(&verbs, &results_);
+  turns_->ExecuteBackground(&results_);
+  if (turns_->has_background()) ScheduleTurn();
+  EndTurn();
+}
+
+// As what eddyd's loop does after whatever has woken it.
+void SimNode::EndTurn() {
+  for (storage::DiskRead& read : turns_->TakeReads()) BeginRead(std::move(read));
+  ScheduleCommit();
+  CompleteResults();
+}
+
+bool SimNode::WatchedTurns::Run(storage::StoreVerb* verb, storage::Fetch* fetch,
+                                std::vector<storage::StoreResult>* results) {
+  if (!node_->PlantInVerb(verb)) return true;
+  // What the checker must know of a write is taken before the store takes the verb apart.
+  std::optional<lattice::Sibling> sibling;
+  bool coordinated = false;
+  bool saw_all = false;
+  if (const auto* put = std::get_if<storage::PutVerb>(&verb->action)) {
+    coordinated = true;
+    sibling = put->sibling;
+    saw_all = !put->seen.has_value();
+  } else if (const auto* remove = std::get_if<storage::DeleteVerb>(&verb->action)) {
+    coordinated = true;
+    saw_all = !remove->seen.has_value();
+  }
+  const bool reads = std::holds_alternative<storage::ReadVerb>(verb->action);
+  const bool stands_in = verb->hint_owner.has_value();
+  const std::string key = verb->key;
+  const size_t results_before = results->size();
+  if (!Turns::Run(verb, fetch, results)) return false;
+  if (results->size() == results_before) return true;
+  storage::StoreResult& result = results->back();
+  const Setting& setting = node_->setting_;
+  if (setting.bug == PlantedBug::kErrorIsAbsent && reads && !result.record) {
+    result.record = std::string();
+  }
+  if (coordinated && result.record) {
+    setting.listener->Applied(setting.index, AppliedWrite{.key = key,
+                                                          .stands_in = stands_in,
+                                                          .sibling = sibling ? &*sibling : nullptr,
+                                                          .saw_all = saw_all,
+                                                          .record = *result.record});
+  }
+  return true;
+}
+
+// Read at one moment, taken at a later one, as by a thread of its own.
+void SimNode::BeginRead(storage::DiskRead read) {
+  if (read.scan && disk_.page_rows_max > 0) {
+    uint32_t& rows_max = std::get<storage::ScanVerb>(read.scan->action).rows_max;
+    rows_max = std::min(rows_max, disk_.page_rows_max);
+  }
+  read.Run(&engine_);
+  if (read.scan) PlantInPage(*read.scan, &*read.page);
+  const uint64_t number = ++reads_;
+  reading_.emplace(number, std::move(read));
+  world_->Schedule(
+      DrawDisk(disk_.fetch),
+      Event{.kind = Event::Kind::kFetched, .node = setting_.index, .peer = {}, .argument = number});
+}
+
+void SimNode::ReadDone(uint64_t number) {
+  auto read = reading_.extract(number);
+  if (!read) return;
+  turns_->Arrived(std::move(read.mapped()), &results_);
+  EndTurn();
+}
+
+void SimNode::ScheduleCommit() {
+  if (commit_scheduled_) return;
+  if (disk_.commit.most == Duration{}) return StoreCommit();
+  commit_scheduled_ = true;
+  ScheduleMine(DrawDisk(disk_.commit), Event::Kind::kStoreCommit);
+}
+
+// Where an owner's hints have reached their bound, a commit makes them no more.
+void SimNode::CheckHints(const std::map<NodeId, storage::HintUsage>& before) {
+  const auto& after = turns_->hints().usage();
+  for (const auto& [owner, usage] : before) {
+    const auto now = after.find(owner);
+    const bool grew = now != after.end() && now->second.bytes > usage.bytes;
+    if (grew && usage.bytes >= setting_.plan->hint_bytes_max) {
+      setting_.listener->Overfull(setting_.index, {"hint-bytes", now->second.bytes, usage.bytes});
+    }
+  }
+}
+
+void SimNode::StoreCommit() {
+  commit_scheduled_ = false;
+  const std::map<NodeId, storage::HintUsage> hints = turns_->hints().usage();
+  const auto sync = turns_->Commit(&results_);
+  CheckHints(hints);
+  if (sync) {
+    sync_wanted_ = sync->commit;
+    if (setting_.bug == PlantedBug::kAckBeforeSync) turns_->Synced(sync->commit, {}, &results_);
+    if (!syncing_) BeginSync();
+  }
+  CompleteResults();
+}
+
+void SimNode::BeginSync() {
+  syncing_ = std::exchange(sync_wanted_, std::nullopt);
+  syncing_batches_ = engine_.unsynced_batches();
+  ScheduleMine(DrawDisk(disk_.sync), Event::Kind::kSyncDone);
+}
+
+void SimNode::SyncDone() {
+  const Status status = engine_.SyncFirst(syncing_batches_);
+  const uint64_t commit = *std::exchange(syncing_, std::nullopt);
+  if (setting_.bug != PlantedBug::kAckBeforeSync) turns_->Synced(commit, status, &results_);
+  // One that failed is tried again until it succeeds, and covers all that was written by then.
+  if (!status) sync_wanted_ = commit;
+  if (sync_wanted_) BeginSync();
+  EndTurn();
+}
+
+void SimNode::CompleteResults() {
+  if (results_.empty()) return;
+  std::vector<storage::StoreResult> results;
+  std::swap(results, results_);
+  for (storage::StoreResult& result : results) {
+    if (cluster::Cluster::IsMine(result.id)) {
+      if (!result.record) node_->StoreFailed(result.record.error());
+      cluster_->Complete(ProcessNow(), result);
+    } else {
+      result.chunk_changed &= setting_.bug != PlantedBug::kChunksUnnoticed;
+      node_->Complete(ProcessNow(), std::move(result));
+    }
+  }
+  Perform();
+}
+
+}  // namespace eddy::sim

@@ -1,0 +1,89 @@
+// Every promise is kept in some hundred worlds. `./dev sim` runs thousands.
+
+#include <gtest/gtest.h>
+
+#include "tests/simulator/cluster.h"
+
+namespace eddy::sim {
+namespace {
+
+Report RunSeed(uint64_t seed, std::optional<uint32_t> nodes = std::nullopt) {
+  RunOptions options;
+  options.plan.seed = seed;
+  options.plan.nodes = nodes;
+  return RunWorld(options);
+}
+
+TEST(Seeds, KeepEveryPromise) {
+  Report sum;
+  for (uint64_t seed = 1; seed <= 400; ++seed) {
+    const Report report = RunSeed(seed);
+    ASSERT_EQ(report.violation, "") << "eddy-sim --seed " << seed << " --trace";
+    sum.done += report.done;
+    sum.unknown += report.unknown;
+    for (size_t kind = 0; kind < kFaults; ++kind) sum.faults[kind] += report.faults[kind];
+    for (const auto& [name, value] : report.counters) sum.counters[name] += value;
+  }
+  // Worlds in which nothing happens keep every promise, too.
+  EXPECT_GT(sum.done, 100'000u);
+  EXPECT_GT(sum.unknown, 1'000u);
+  for (size_t kind = 0; kind < kFaults; ++kind)
+    EXPECT_GT(sum.faults[kind], 20u) << kFaultNames[kind];
+  for (const char* name : {"forwards", "read_repairs", "hedges", "retries_recognised",
+                           "reads_diverged", "store_errors", "histories_begun", "late_replies",
+                           "digest_reads", "patches_sent", "patches_refused"}) {
+    EXPECT_GT(sum.counters[name], 0u) << name;
+  }
+}
+
+TEST(Seeds, KeepEveryPromiseWithSeveralCoresAndWithKeysThatComeAndGo) {
+  size_t worlds = 0;
+  for (uint64_t seed = kPinnedSeedsMax + 1; worlds < 100; ++seed) {
+    const Plan plan = DrawPlan({.seed = seed, .nodes = {}, .operations_per_second = {}});
+    if (plan.machine_of.empty() && !plan.claims) continue;
+    ++worlds;
+    ASSERT_EQ(RunSeed(seed).violation, "") << "eddy-sim --seed " << seed << " --trace";
+  }
+}
+
+TEST(Seeds, ThatBrokeOneOnce) {
+  // A linearizable read was answered though too few of those could be reached who own the key by
+  // the next layout, and was gone when that one came into force.
+  EXPECT_EQ(RunSeed(3'401).violation, "");
+  // A layout that was spread over machines was dealt anew when one node took over from another.
+  EXPECT_EQ(RunSeed(1'754).violation, "");
+  // The cores of a lost machine took one live layout each, and none was left for the last core.
+  EXPECT_EQ(RunSeed(2'347).violation, "");
+  EXPECT_EQ(RunSeed(2'634).violation, "");
+}
+
+TEST(Seeds, KeepEveryPromiseInClustersOfAnySize) {
+  for (const uint32_t nodes : {1, 2, 3, 4, 5, 6, 7, 8, 9, 15, 50}) {
+    for (uint64_t seed = 1'000; seed < 1'005; ++seed) {
+      EXPECT_EQ(RunSeed(seed, nodes).violation, "")
+          << "eddy-sim --seed " << seed << " --nodes " << nodes << " --trace";
+    }
+  }
+}
+
+// There a script that only reads was answered with a change that never got its votes.
+TEST(Seeds, WhoOnlyReadsInAProgramIsShownWhatIsVotedFor) { EXPECT_EQ(RunSeed(403).violation, ""); }
+
+// There each held a key that the other had read, and a round without a vote hid who held it.
+TEST(Seeds, TransactionsDoNotWaitForEachOther) { EXPECT_EQ(RunSeed(1'533).violation, ""); }
+
+TEST(Seeds, CommandsHaveOneOrderWhileAllIsWell) {
+  uint64_t edits = 0;
+  for (uint64_t seed = 2'000; seed < 2'200; ++seed) {
+    RunOptions options{.length = std::chrono::seconds(5), .listener = {}};
+    options.plan.seed = seed;
+    options.plan.without.fill(true);
+    Report report = RunWorld(options);
+    ASSERT_EQ(report.violation, "") << "seed " << seed;
+    edits += report.counters["edits"];
+  }
+  EXPECT_GT(edits, 500u);
+}
+
+}  // namespace
+}  // namespace eddy::sim
