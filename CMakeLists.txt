@@ -41,7 +41,7 @@ if(EDDY_TESTS)
   enable_testing()
 endif()
 
-foreach(folder ${client_folders} gossip storage node server bench tools)
+foreach(folder ${client_folders} gossip storage node server tools)
   add_subdirectory(${folder})
 endforeach()
 # The image is built without this folder.

@@ -39,3 +39,5 @@ eddy_program(eddyctl
           ctl/keys_command.cc ctl/live_keys.cc ctl/restore_command.cc ctl/rotate_command.cc ctl/ring_command.cc ctl/settings_commands.cc ctl/shell_command.cc ctl/siblings_command.cc ctl/slow_command.cc ctl/task_commands.cc ctl/transaction_command.cc
           ctl/top_command.cc ctl/top_keys.cc ctl/trace_command.cc ctl/transfers_command.cc ctl/user_commands.cc ctl/watch_command.cc
   LINKS eddy_tools eddy_access eddy_password eddy_rocks_engine)
+
+add_subdirectory(bench)

@@ -201,7 +201,7 @@ class DocCommandsTest(unittest.TestCase):
                     options |= set(re.findall(r"--[a-z][-a-z]*", say(str(ROOT / "dev"), "fuzz", "--help").stdout))
                 elif verb == "bench":
                     kind = [word for word in command if word in ("--scaling", "--fault", "--moves", "--cores", "--commands", "--against")]
-                    text = say(sys.executable, str(ROOT / "tools/bench.py"), BIN, *kind, "--help").stdout
+                    text = say(sys.executable, str(ROOT / "tools/bench/bench.py"), BIN, *kind, "--help").stdout
                     options |= set(re.findall(r"--[a-z][-a-z]*", text))
                 for word in command[2:]:
                     if word.startswith("--"):

@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
-#include "bench/floor/frame.h"
+#include "tools/bench/floor/frame.h"
 #include "wire/codec.h"
 #include "wire/frame.h"
 

@@ -1,4 +1,4 @@
-#include "bench/micro/coordinator.h"
+#include "tools/bench/micro/coordinator.h"
 
 #include <utility>
 #include <variant>

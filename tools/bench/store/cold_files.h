@@ -9,7 +9,7 @@
 
 #include <rocksdb/db.h>
 
-#include "bench/store/rows.h"
+#include "tools/bench/store/rows.h"
 
 namespace eddy::bench {
 

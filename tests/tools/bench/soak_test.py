@@ -9,13 +9,13 @@ import tempfile
 import unittest
 
 ROOT = os.environ["EDDY_ROOT"]
-sys.path.insert(0, os.path.join(ROOT, "tools"))
+sys.path.insert(0, os.path.join(ROOT, "tools", "bench"))
 from soak_records import Records
 
 
 def soak(*words):
     """The ended process. One that takes too long is told to end, and not killed, so that its nodes end with it."""
-    command = ["timeout", "270", sys.executable, os.path.join(ROOT, "tools", "soak.py"), os.environ["EDDY_BIN"], *words]
+    command = ["timeout", "270", sys.executable, os.path.join(ROOT, "tools", "bench", "soak.py"), os.environ["EDDY_BIN"], *words]
     return subprocess.run(command, capture_output=True, text=True)
 
 

@@ -1,6 +1,6 @@
 // eddy-turns KIND COUNT: so many coordinator's turns (`put`, `get`, `edit`), or of a loop to
 // compare them with (`reference`), for a program that counts instructions
-// (tests/bench/turn_cost_test.py).
+// (tests/tools/bench/turn_cost_test.py).
 #include <charconv>
 #include <cstdint>
 #include <cstdio>
@@ -8,7 +8,7 @@
 #include <map>
 #include <string>
 
-#include "bench/micro/coordinator.h"
+#include "tools/bench/micro/coordinator.h"
 
 namespace eddy::bench {
 namespace {

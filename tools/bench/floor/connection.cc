@@ -1,4 +1,4 @@
-#include "bench/floor/connection.h"
+#include "tools/bench/floor/connection.h"
 
 #include <algorithm>
 #include <utility>

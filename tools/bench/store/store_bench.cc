@@ -18,9 +18,9 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
-#include "bench/store/bare.h"
-#include "bench/store/clients.h"
-#include "bench/store/cold_files.h"
+#include "tools/bench/store/bare.h"
+#include "tools/bench/store/clients.h"
+#include "tools/bench/store/cold_files.h"
 
 namespace eddy::bench {
 namespace {

@@ -19,8 +19,8 @@
 #include <vector>
 
 #include "base/check.h"
-#include "bench/floor/connection.h"
-#include "bench/floor/store.h"
+#include "tools/bench/floor/connection.h"
+#include "tools/bench/floor/store.h"
 
 namespace eddy::bench {
 

@@ -1,11 +1,11 @@
-#include "bench/store/cold_files.h"
+#include "tools/bench/store/cold_files.h"
 
 #include <atomic>
 #include <thread>
 
 #include "base/check.h"
-#include "bench/store/stopwatch.h"
 #include "storage/rocks/rocks_options.h"
+#include "tools/bench/store/stopwatch.h"
 
 namespace eddy::bench {
 

@@ -1,4 +1,4 @@
-#include "bench/store/clients.h"
+#include "tools/bench/store/clients.h"
 
 #include <chrono>
 #include <fstream>
@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "base/check.h"
-#include "bench/store/stopwatch.h"
 #include "server/config/memory_plan.h"
 #include "storage/rocks/rocks_engine.h"
+#include "tools/bench/store/stopwatch.h"
 
 namespace eddy::bench {
 

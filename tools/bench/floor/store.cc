@@ -1,4 +1,4 @@
-#include "bench/floor/store.h"
+#include "tools/bench/floor/store.h"
 
 #include <array>
 

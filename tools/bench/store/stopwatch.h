@@ -5,7 +5,7 @@
 
 #include <chrono>
 
-#include "bench/store/rows.h"
+#include "tools/bench/store/rows.h"
 
 namespace eddy::bench {
 

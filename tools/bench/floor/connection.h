@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "bench/floor/frame.h"
+#include "tools/bench/floor/frame.h"
 
 namespace eddy::bench {
 

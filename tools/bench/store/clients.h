@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "base/histogram.h"
-#include "bench/store/rows.h"
 #include "server/store_runner.h"
 #include "storage/engine.h"
 #include "storage/tree_keeper.h"
+#include "tools/bench/store/rows.h"
 
 namespace eddy::bench {
 

@@ -10,7 +10,6 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
-#include "bench/micro/coordinator.h"
 #include "model/record/record.h"
 #include "node/cluster/settings.h"
 #include "server/resp/resp_access.h"
@@ -18,6 +17,7 @@
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/tree_keeper.h"
+#include "tools/bench/micro/coordinator.h"
 #include "wire/codec.h"
 #include "wire/frame.h"
 

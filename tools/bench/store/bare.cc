@@ -1,4 +1,4 @@
-#include "bench/store/bare.h"
+#include "tools/bench/store/bare.h"
 
 #include <atomic>
 #include <condition_variable>
@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "base/check.h"
-#include "bench/store/stopwatch.h"
 #include "storage/rocks/rocks_options.h"
+#include "tools/bench/store/stopwatch.h"
 
 namespace eddy::bench {
 

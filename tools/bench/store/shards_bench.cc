@@ -15,8 +15,8 @@
 #include <rocksdb/memtablerep.h>
 
 #include "base/check.h"
-#include "bench/store/stopwatch.h"
 #include "storage/rocks/rocks_options.h"
+#include "tools/bench/store/stopwatch.h"
 
 namespace eddy::bench {
 namespace {
