@@ -14,8 +14,8 @@ if(PROJECT_IS_TOP_LEVEL)
 endif()
 option(EDDY_CLIENT_ONLY "Build the client library and nothing else, which needs neither RocksDB nor libuv" ${other_project})
 
-include(cmake/eddy.cmake)
-include(cmake/commit.cmake)
+include(tools/cmake/eddy.cmake)
+include(tools/cmake/commit.cmake)
 
 find_package(Threads REQUIRED)
 find_package(fmt REQUIRED)
@@ -48,6 +48,6 @@ endforeach()
 if(EXISTS ${PROJECT_SOURCE_DIR}/tests)
   add_subdirectory(tests)
 endif()
-include(cmake/package.cmake)
+include(tools/cmake/package.cmake)
 # A project of its own, which finds the library where it is installed (tests/cluster/library_test.py).
 install(DIRECTORY examples DESTINATION share/doc/libeddy-dev COMPONENT development)

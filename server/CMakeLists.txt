@@ -31,8 +31,8 @@ file(GLOB page_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/http/page/*)
 set(page ${CMAKE_CURRENT_BINARY_DIR}/page_html.cc)
 add_custom_command(
   OUTPUT ${page}
-  COMMAND ${CMAKE_COMMAND} -D PAGE=${CMAKE_CURRENT_SOURCE_DIR}/http/page -D OUT=${page} -P ${PROJECT_SOURCE_DIR}/cmake/page.cmake
-  DEPENDS ${page_files} ${PROJECT_SOURCE_DIR}/cmake/page.cmake
+  COMMAND ${CMAKE_COMMAND} -D PAGE=${CMAKE_CURRENT_SOURCE_DIR}/http/page -D OUT=${page} -P ${PROJECT_SOURCE_DIR}/tools/cmake/page.cmake
+  DEPENDS ${page_files} ${PROJECT_SOURCE_DIR}/tools/cmake/page.cmake
   COMMENT "Putting the page of the HTTP door together")
 set_source_files_properties(${page} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # so that others need not wait for it
 

@@ -1,6 +1,6 @@
 // The page for people at '/': one HTML file, put together from server/http/page/ when eddyd is
-// built (cmake/page.cmake). It has no data in it, so it needs no login: its script asks for what it
-// shows, as whoever logs in there. Pure functions.
+// built (tools/cmake/page.cmake). It has no data in it, so it needs no login: its script asks for
+// what it shows, as whoever logs in there. Pure functions.
 #pragma once
 
 #include <string_view>

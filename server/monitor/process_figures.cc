@@ -7,7 +7,7 @@
 
 #include <fstream>
 
-// Of jemalloc, where the program is linked with it (cmake/eddy.cmake, eddy_allocator).
+// Of jemalloc, where the program is linked with it (tools/cmake/eddy.cmake, eddy_allocator).
 extern "C" [[gnu::weak]] int mallctl(const char* name, void* old, size_t* old_size, void* fresh,
                                      size_t fresh_size);
 

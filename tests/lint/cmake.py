@@ -1,4 +1,4 @@
-"""What the CMakeLists.txt of the folders declare with the functions of cmake/eddy.cmake."""
+"""What the CMakeLists.txt of the folders declare with the functions of tools/cmake/eddy.cmake."""
 
 import posixpath
 import re

@@ -217,7 +217,7 @@ class CompletionTest(unittest.TestCase):
         page = self.ctl("man").stdout
         for verb in re.findall(r"^  ([a-z-]+) ", self.ctl("help").stdout.decode().split("Subcommands:")[1], re.M):
             self.assertIn(verb.replace("-", "\\-").encode(), page)
-        with open(os.path.join(os.environ["EDDY_ROOT"], "packaging/eddyd.8"), "rb") as file:
+        with open(os.path.join(os.environ["EDDY_ROOT"], "tools/packaging/eddyd.8"), "rb") as file:
             for text in (page, file.read()):
                 ended = subprocess.run(["groff", "-man", "-Tutf8", "-ww", "-z"], input=text, capture_output=True)
                 self.assertEqual((ended.returncode, ended.stderr), (0, b""))

@@ -23,8 +23,8 @@ package_output(_eddyctl completion zsh)
 package_output(eddyctl.fish completion fish)
 add_custom_command(OUTPUT ${package_dir}/eddyd.8.gz
   COMMAND ${CMAKE_COMMAND} -E make_directory ${package_dir}
-  COMMAND bash -c "gzip -9n <${CMAKE_SOURCE_DIR}/packaging/eddyd.8 >${package_dir}/eddyd.8.gz"
-  DEPENDS ${CMAKE_SOURCE_DIR}/packaging/eddyd.8 VERBATIM)
+  COMMAND bash -c "gzip -9n <${CMAKE_SOURCE_DIR}/tools/packaging/eddyd.8 >${package_dir}/eddyd.8.gz"
+  DEPENDS ${CMAKE_SOURCE_DIR}/tools/packaging/eddyd.8 VERBATIM)
 list(APPEND package_files ${package_dir}/eddyd.8.gz)
 add_custom_target(package_files ALL DEPENDS ${package_files})
 add_dependencies(package_files eddy)
@@ -33,8 +33,8 @@ add_dependencies(package_files eddy)
 set(CMAKE_SKIP_INSTALL_ALL_DEPENDENCY TRUE)
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME node)
 install(TARGETS eddyd eddyctl RUNTIME DESTINATION bin)
-install(FILES packaging/eddyd.service DESTINATION lib/systemd/system)
-install(FILES packaging/eddy.toml DESTINATION /etc/eddy)
+install(FILES tools/packaging/eddyd.service DESTINATION lib/systemd/system)
+install(FILES tools/packaging/eddy.toml DESTINATION /etc/eddy)
 install(FILES ${package_dir}/eddyctl.1.gz DESTINATION share/man/man1)
 install(FILES ${package_dir}/eddyd.8.gz DESTINATION share/man/man8)
 install(FILES ${package_dir}/eddyctl.bash DESTINATION share/bash-completion/completions RENAME eddyctl)
