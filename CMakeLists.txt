@@ -22,15 +22,13 @@ find_package(fmt REQUIRED)
 find_package(FlatBuffers CONFIG REQUIRED)
 
 # One library a folder, each linking only its row of the include table (docs/internals/architecture.md).
-set(client_folders base model/record ring model/types wire client eddy)
+set(client_folders base model/record model/types ring wire client)
 if(EDDY_CLIENT_ONLY)
-  # Quickly, and of the others what the last one needs.
   set(CMAKE_UNITY_BUILD ON)
-  list(REMOVE_ITEM client_folders eddy)
   foreach(folder ${client_folders})
     add_subdirectory(${folder} EXCLUDE_FROM_ALL)
   endforeach()
-  add_subdirectory(eddy)
+  add_subdirectory(client/library)
   return()
 endif()
 
@@ -41,7 +39,7 @@ if(EDDY_TESTS)
   enable_testing()
 endif()
 
-foreach(folder ${client_folders} gossip storage node server tools)
+foreach(folder ${client_folders} client/library gossip storage node server tools)
   add_subdirectory(${folder})
 endforeach()
 # The image is built without this folder.
@@ -50,4 +48,4 @@ if(EXISTS ${PROJECT_SOURCE_DIR}/tests)
 endif()
 include(tools/cmake/package.cmake)
 # A project of its own, which finds the library where it is installed (tests/cluster/library_test.py).
-install(DIRECTORY examples DESTINATION share/doc/libeddy-dev COMPONENT development)
+install(DIRECTORY client/examples DESTINATION share/doc/libeddy-dev COMPONENT development)

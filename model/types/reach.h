@@ -1,5 +1,5 @@
 // How much of a collection a command must see (model/types/chunks/chunked_key.h): mostly the
-// elements that it names, or an end of a list. Internal to types/.
+// elements that it names, or an end of a list. Internal to model/types/.
 #pragma once
 
 #include <cstddef>

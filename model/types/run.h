@@ -1,4 +1,4 @@
-// What the commands share among themselves. Internal to types/.
+// What the commands share among themselves. Internal to model/types/.
 #pragma once
 
 #include <cstdint>

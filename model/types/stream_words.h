@@ -1,5 +1,5 @@
 // What the commands on streams share: their words are {name, key, ...}, since errors name the key.
-// Internal to types/.
+// Internal to model/types/.
 #pragma once
 
 #include <cstdint>

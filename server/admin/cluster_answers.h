@@ -1,5 +1,6 @@
 // The admin calls about the whole cluster: what each member is asked for one, and the one answer
-// that is made of theirs, by the judgements of insight/, which eddyctl shares. Pure functions.
+// that is made of theirs, by the judgements of server/insight/, which eddyctl shares. Pure
+// functions.
 //
 //   cluster.status   as 'eddyctl status --json', and its sentences; of each node also how long its
 //                    clients' requests took

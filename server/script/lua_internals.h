@@ -1,6 +1,6 @@
 // What Eddy needs of Lua 5.1 beyond its public interface. The linker redirects a few calls between
 // Lua's own object files to lua_internals.cc (see CMakeLists.txt), which alone knows the layout of
-// Lua's structures. tests/script fails if the library is built differently.
+// Lua's structures. tests/server/script fails if the library is built differently.
 #pragma once
 
 #include <bitset>

@@ -1,5 +1,5 @@
 """The programs in docs/develop/applications.md, as they stand there, against three real nodes of which one dies half-way; and
-examples/jobs.py, of which a worker dies as well. library_test.py and http_clients_test.py run the other examples."""
+client/examples/jobs.py, of which a worker dies as well. library_test.py and http_clients_test.py run the other examples."""
 
 import os
 import re
@@ -33,7 +33,7 @@ class ExamplesTest(unittest.TestCase):
         jobs = {"job%d" % k for k in range(60)}
         with harness.Cluster() as cluster, tempfile.TemporaryDirectory() as folder:
             done = os.path.join(folder, "done")
-            queue = [sys.executable, os.path.join(ROOT, "examples", "jobs.py"), ",".join(node.address for node in cluster.nodes)]
+            queue = [sys.executable, os.path.join(ROOT, "client", "examples", "jobs.py"), ",".join(node.address for node in cluster.nodes)]
             environment = {**os.environ, "LEASE": "3"}
             subprocess.run([*queue, "add", *jobs], check=True, timeout=60)
             work = [*queue, "work", "sh", "-c", 'echo "$1" >>"$0"', done]

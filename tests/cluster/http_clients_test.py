@@ -39,7 +39,7 @@ class HttpClientsTest(unittest.TestCase):
         """From a copy, since setuptools builds beside its sources."""
         sources = os.path.join(self.folder, "sources")
         installed = os.path.join(self.folder, "installed")
-        shutil.copytree(os.path.join(ROOT, "clients", "python"), sources)
+        shutil.copytree(os.path.join(ROOT, "client", "python"), sources)
         pip = [sys.executable, "-m", "pip", "--disable-pip-version-check"]
         run(*pip, "wheel", "--no-index", "--no-deps", "--no-build-isolation", "-w", self.folder, sources)
         (wheel,) = [name for name in os.listdir(self.folder) if name.endswith(".whl")]
@@ -91,7 +91,7 @@ class HttpClientsTest(unittest.TestCase):
             nobody.get("carts", "bob")
 
     def install_for_javascript(self):
-        sources = os.path.join(ROOT, "clients", "javascript")
+        sources = os.path.join(ROOT, "client", "javascript")
         if shutil.which("npm") is None:  # Debian's nodejs comes without it
             return shutil.copytree(sources, os.path.join(self.folder, "node_modules", "eddy-client"))
         package = run("npm", "pack", sources, cwd=self.folder).split()[-1]
@@ -119,7 +119,7 @@ class HttpClientsTest(unittest.TestCase):
                   console.log(await client.put("bank", "bob", "1", { context }).catch((error) => error.code));
                   client.close();
                 })();"""
-            self.assertEqual(run("node", "-e", script, os.path.join(ROOT, "clients", "javascript"), self.nodes[0]), "conflict\n")
+            self.assertEqual(run("node", "-e", script, os.path.join(ROOT, "client", "javascript"), self.nodes[0]), "conflict\n")
 
     def test_forked_workers_get_their_own_answers(self):
         eddy = self.install_for_python()
@@ -155,7 +155,7 @@ class HttpClientsTest(unittest.TestCase):
 
     def test_a_list_that_people_change_without_a_network(self):
         self.install_for_javascript()
-        program = shutil.copy(os.path.join(ROOT, "examples", "list.mjs"), self.folder)
+        program = shutil.copy(os.path.join(ROOT, "client", "examples", "list.mjs"), self.folder)
 
         def change(who, *words):
             return run("node", program, os.path.join(self.folder, who), *words)

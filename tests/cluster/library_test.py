@@ -15,7 +15,7 @@ import harness
 
 BUILD = sys.argv.pop(1)
 ROOT = os.environ["EDDY_ROOT"]
-EXAMPLES = os.path.join(ROOT, "examples")
+EXAMPLES = os.path.join(ROOT, "client", "examples")
 
 
 def run(*words, **options):

@@ -19,7 +19,7 @@ from harness import daemon_environment
 
 BIN = os.environ["EDDY_BIN"]
 EDDYCTL = os.path.join(BIN, "eddyctl")
-sys.path.insert(0, os.path.join(os.environ["EDDY_ROOT"], "tools"))
+sys.path.insert(0, os.path.join(os.environ["EDDY_ROOT"], "tools", "packaging"))
 
 import package_index  # noqa: E402
 

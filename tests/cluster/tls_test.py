@@ -16,7 +16,7 @@ import redis
 import harness
 from harness import EDDYCTL, OK, Cluster
 
-sys.path.insert(0, os.path.join(os.environ["EDDY_ROOT"], "clients", "python"))
+sys.path.insert(0, os.path.join(os.environ["EDDY_ROOT"], "client", "python"))
 import eddy_client  # noqa: E402
 
 

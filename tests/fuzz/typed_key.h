@@ -1,5 +1,5 @@
-// A key on which fuzz targets run commands of types/, checking after each one that its reply is
-// well formed and that its record can be stored and read back.
+// A key on which fuzz targets run commands of model/types/, checking after each one that its reply
+// is well formed and that its record can be stored and read back.
 #pragma once
 
 #include <chrono>

@@ -31,6 +31,8 @@ def findings(root):
 
 
 def ours(root, table, part, name):
+    if name.startswith("eddy/"):  # the public headers are named as they are installed
+        name = "client/include/" + name
     other = table.part_of(name)
     if other is None:
         return f'"{name}" does not start at the root of the tree, or is in no part of {PAGE}'

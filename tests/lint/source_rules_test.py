@@ -9,6 +9,9 @@ from include_table import IncludeTable
 
 COLUMNS_MAX = 100
 
+# Folders that their parent does not add: the root adds the library, and the examples are a project of their own.
+STANDS_APART = {"client/library", "client/examples"}
+
 # What would make a pure part depend on more than the values that it is given.
 IMPURE_INCLUDES = {
     "atomic", "barrier", "condition_variable", "coroutine", "ctime", "filesystem", "fstream", "future", "iostream",
@@ -115,6 +118,8 @@ def built(root):
         folder, name = posixpath.split(path)
         if name == "CMakeLists.txt":
             if not folder:
+                continue
+            if folder in STANDS_APART:
                 continue
             folder, name = posixpath.split(folder)
         while folder and not (root / folder / "CMakeLists.txt").exists():

@@ -5,10 +5,10 @@ import re
 import tree
 
 COPIES = {
-    "eddy/eddy.h": r'#define EDDY_VERSION "(.*)"',
-    "clients/python/pyproject.toml": r'(?m)^version = "(.*)"',
-    "clients/python/eddy_client/__init__.py": r'__version__ = "(.*)"',
-    "clients/javascript/package.json": r'"version": "(.*)"',
+    "client/include/eddy/eddy.h": r'#define EDDY_VERSION "(.*)"',
+    "client/python/pyproject.toml": r'(?m)^version = "(.*)"',
+    "client/python/eddy_client/__init__.py": r'__version__ = "(.*)"',
+    "client/javascript/package.json": r'"version": "(.*)"',
     "CHANGELOG.md": r"(?m)^## (\d\S*)",
 }
 

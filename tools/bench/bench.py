@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures Eddy against the bare quorum store of bench/floor on this machine, in turn, and prints what an operation costs
+"""Measures Eddy against the bare quorum store of tools/bench/floor on this machine, in turn, and prints what an operation costs
 the servers of each: processor time (user and system, all threads) over the three processes. Machines differ and are
 noisy, so it is the ratio that says something. `./dev bench` builds and calls this.
 

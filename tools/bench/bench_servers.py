@@ -119,7 +119,7 @@ class Eddy(Servers):
 
 
 class Floor(Servers):
-    """The bare quorum store of bench/floor."""
+    """The bare quorum store of tools/bench/floor."""
 
     door = "floor"
 

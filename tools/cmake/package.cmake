@@ -1,4 +1,4 @@
-# What is installed, and the Debian packages: ./dev deb. That of the client library is in eddy/CMakeLists.txt. The manual page of eddyctl and its completions come from eddyctl
+# What is installed, and the Debian packages: ./dev deb. That of the client library is in client/library/CMakeLists.txt. The manual page of eddyctl and its completions come from eddyctl
 # itself, so they are as it is.
 set(package_dir ${CMAKE_BINARY_DIR}/package)
 set(package_files)

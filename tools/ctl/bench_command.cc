@@ -422,7 +422,7 @@ void AddBenchCommand(Verb app) {
   const auto bench = std::make_shared<BenchOptions>();
   TakeList(verb, "--door", &bench->doors,
            "Protocols: native, resp [both; with --workload, --mix or --rate: native, or resp for "
-           "scans]; floor: the eddy-floor baseline (bench/floor) at --node; redis: the Redis "
+           "scans]; floor: the eddy-floor baseline at --node; redis: the Redis "
            "Cluster master that has the slot of {key}, where a set counts once WAIT 1 confirms it")
       .OneOf({"native", "resp", "floor", "redis"});
   TakeList(verb, "--op", &bench->operations, "Operations: get, set [both]").OneOf({"get", "set"});

@@ -15,8 +15,8 @@
 
 namespace eddy::tools {
 
-// kFloor: that of the bare quorum store in bench/floor. kRedis: a master of Redis Cluster, where a
-// set counts once a replica has it, too.
+// kFloor: that of the bare quorum store in tools/bench/floor. kRedis: a master of Redis Cluster,
+// where a set counts once a replica has it, too.
 enum class Door { kNative, kResp, kFloor, kRedis };
 
 // "native", "resp", "floor", "redis".

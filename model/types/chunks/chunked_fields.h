@@ -1,5 +1,5 @@
 // What the parts of ChunkedKey (model/types/chunks/chunked_key.h) tell siblings apart by. Internal
-// to types/.
+// to model/types/.
 #pragma once
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// What the geo commands share. Internal to types/.
+// What the geo commands share. Internal to model/types/.
 #pragma once
 
 #include <optional>

@@ -1,5 +1,5 @@
-// Every file of tests/simulator/scenarios: all is as it says, by whatever chance; each of its expectations
-// can fail; and the planted bugs that it names break it.
+// Every file of tests/simulator/scenarios: all is as it says, by whatever chance; each of its
+// expectations can fail; and the planted bugs that it names break it.
 #include <algorithm>
 #include <cctype>
 #include <filesystem>

@@ -9,7 +9,7 @@ import tempfile
 import unittest
 
 BIN = os.environ["EDDY_BIN"]
-BENCH = os.path.join(os.environ["EDDY_ROOT"], "tools", "bench.py")
+BENCH = os.path.join(os.environ["EDDY_ROOT"], "tools", "bench", "bench.py")
 SHORT = ("--keys", "300", "--duration", "200ms", "--warm-up", "10ms", "--connections", "4", "--rounds", "1")
 
 

@@ -8,7 +8,7 @@ import unittest
 
 class CoresBenchTest(unittest.TestCase):
     def test_both_tables_are_whole(self):
-        ended = subprocess.run([os.path.join(os.environ["EDDY_ROOT"], "tools", "bench.py"), os.environ["EDDY_BIN"], "--cores", "1,2", "--quick", "--json"],
+        ended = subprocess.run([os.path.join(os.environ["EDDY_ROOT"], "tools", "bench", "bench.py"), os.environ["EDDY_BIN"], "--cores", "1,2", "--quick", "--json"],
                                capture_output=True, text=True, timeout=250)
         self.assertEqual(ended.returncode, 0, ended.stderr)
         said = json.loads(ended.stdout)

@@ -9,7 +9,7 @@ import tempfile
 import unittest
 import xml.etree.ElementTree
 
-BENCH = os.path.join(os.environ["EDDY_ROOT"], "tools", "bench.py")
+BENCH = os.path.join(os.environ["EDDY_ROOT"], "tools", "bench", "bench.py")
 
 
 class Fault(unittest.TestCase):

@@ -8,7 +8,7 @@ import sys
 import tempfile
 import unittest
 
-BENCH = os.path.join(os.environ["EDDY_ROOT"], "tools", "bench.py")
+BENCH = os.path.join(os.environ["EDDY_ROOT"], "tools", "bench", "bench.py")
 
 
 class Moves(unittest.TestCase):

@@ -8,7 +8,7 @@ import tempfile
 import unittest
 import xml.etree.ElementTree
 
-BENCH = os.path.join(os.environ["EDDY_ROOT"], "tools", "bench.py")
+BENCH = os.path.join(os.environ["EDDY_ROOT"], "tools", "bench", "bench.py")
 SHORT = ("--base-keys", "300", "--duration", "100ms", "--warm-up", "10ms", "--rounds", "1", "--idle-seconds", "1", "--quiet")
 
 

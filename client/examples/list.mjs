@@ -6,7 +6,7 @@
 //   node list.mjs FILE sync NODES NAME     merges it with that of the cluster, and keeps the result
 //
 // A list is a set of lines, "+ ID ITEM" and "- ID", and merging takes all lines of both copies: whoever comes when, all get
-// the same list. It needs `npm install eddy-client` (clients/javascript).
+// the same list. It needs `npm install eddy-client` (client/javascript).
 import { randomUUID } from "node:crypto";
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { Client } from "eddy-client";

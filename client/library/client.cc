@@ -1,4 +1,4 @@
-#include "eddy/library/client.h"
+#include "client/library/client.h"
 
 #include <signal.h>
 #include <sys/eventfd.h>

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/text.h"
-#include "eddy/library/client.h"
-#include "eddy/library/replica_store.h"
+#include "client/library/client.h"
+#include "client/library/replica_store.h"
 
 namespace eddy::library {
 

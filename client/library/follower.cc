@@ -6,7 +6,7 @@
 
 #include <utility>
 
-#include "eddy/library/client.h"
+#include "client/library/client.h"
 
 namespace eddy::library {
 

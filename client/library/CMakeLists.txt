@@ -1,15 +1,15 @@
-# libeddy, for programs outside of this tree (docs/develop/client-libraries.md): the headers of this folder are all that they see of it.
+# libeddy, for programs outside of this tree (docs/develop/client-libraries.md): the headers in client/include are all that they see of it.
 set(kind SHARED)
 if(DEFINED BUILD_SHARED_LIBS AND NOT BUILD_SHARED_LIBS)
   set(kind STATIC)
 endif()
 find_package(SQLite3 REQUIRED)
-add_library(eddy ${kind} library/client.cc library/follower.cc library/options.cc library/replica.cc library/replica_store.cc library/reply.cc
-  library/request.cc library/sqlite.cc library/transaction.cc)
+add_library(eddy ${kind} client.cc follower.cc options.cc replica.cc replica_store.cc reply.cc
+  request.cc sqlite.cc transaction.cc)
 add_library(eddy::eddy ALIAS eddy)
 target_link_libraries(eddy PRIVATE eddy_options eddy_client_core eddy_replies SQLite::SQLite3 Threads::Threads)
 target_compile_definitions(eddy PRIVATE EDDY_PROJECT_VERSION="${PROJECT_VERSION}")
-target_include_directories(eddy INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}> $<INSTALL_INTERFACE:include>)
+target_include_directories(eddy PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/client/include> $<INSTALL_INTERFACE:include>)
 
 # Nothing but its functions can be seen of the shared library, so it may change inside. The version behind its name grows
 # with each change that breaks a program which was linked with an older one.
@@ -36,6 +36,6 @@ install(TARGETS eddy EXPORT eddyConfig
 install(EXPORT eddyConfig NAMESPACE eddy:: DESTINATION ${config_dir} COMPONENT development)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/eddyConfigVersion.cmake DESTINATION ${config_dir} COMPONENT development)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/eddy.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT development)
-install(FILES eddy.h client.h follower.h replica.h session.h transaction.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/eddy COMPONENT development)
+install(FILES ../include/eddy/eddy.h ../include/eddy/client.h ../include/eddy/follower.h ../include/eddy/replica.h ../include/eddy/session.h ../include/eddy/transaction.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/eddy COMPONENT development)
 # For clients in other languages (docs/reference/protocol.md).
 install(FILES ${PROJECT_SOURCE_DIR}/wire/eddy.fbs DESTINATION ${CMAKE_INSTALL_DATADIR}/eddy COMPONENT development)

@@ -1,4 +1,4 @@
-#include "eddy/library/reply.h"
+#include "client/library/reply.h"
 
 #include <algorithm>
 #include <optional>

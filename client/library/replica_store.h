@@ -20,7 +20,7 @@
 
 #include "base/status.h"
 #include "client/follower.h"
-#include "eddy/library/sqlite.h"
+#include "client/library/sqlite.h"
 #include "wire/client_message.h"
 
 namespace eddy::library {

@@ -1,4 +1,4 @@
-#include "eddy/library/options.h"
+#include "client/library/options.h"
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-#include "eddy/library/request.h"
+#include "client/library/request.h"
 
 #include <algorithm>
 #include <limits>

@@ -1,4 +1,4 @@
-#include "eddy/library/replica_store.h"
+#include "client/library/replica_store.h"
 
 #include <algorithm>
 #include <array>
@@ -8,7 +8,7 @@
 
 #include "base/limits.h"
 #include "base/text.h"
-#include "eddy/library/reply.h"
+#include "client/library/reply.h"
 #include "wire/context_token.h"
 
 namespace eddy::library {

@@ -1,5 +1,5 @@
 # Programs against the installed library. By themselves, as a project of yours would be:
-#   cmake -S examples -B build/examples && cmake --build build/examples
+#   cmake -S client/examples -B build/examples && cmake --build build/examples
 cmake_minimum_required(VERSION 3.16)
 project(eddy_examples LANGUAGES C CXX)
 

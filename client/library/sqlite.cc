@@ -1,4 +1,4 @@
-#include "eddy/library/sqlite.h"
+#include "client/library/sqlite.h"
 
 #include <utility>
 

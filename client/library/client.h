@@ -27,9 +27,9 @@
 #include "base/status.h"
 #include "client/client.h"
 #include "client/connection.h"
-#include "eddy/library/options.h"
-#include "eddy/library/reply.h"
-#include "eddy/library/request.h"
+#include "client/library/options.h"
+#include "client/library/reply.h"
+#include "client/library/request.h"
 #include "wire/tls/context.h"
 
 struct eddy_client {

@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "eddy/library/client.h"
+#include "client/library/client.h"
 
 using eddy::library::Copy;
 using eddy::library::NewReply;
