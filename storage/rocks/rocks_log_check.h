@@ -3,7 +3,7 @@
 // rest, or refuses to open. A hole is
 //
 //   put right   where one byte is wrong (storage/rocks/rocks_log_mend.h);
-//   the end     where no sync had come so far (storage/rocks/rocks_synced_mark.h): a power cut leaves
+//   the end     where no sync had come so far (rocks_synced_mark.h): a power cut leaves
 //               what was on its way in any order, and what lies before the first gap is kept;
 //   filled      where it was synced, and so has rotted: what follows is sound and goes on, but what
 //               was lost could be anywhere, so all is damaged (storage/damage.h).

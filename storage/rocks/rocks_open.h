@@ -1,8 +1,8 @@
 // Opens a database whose files may have rotted, so that a node that has lost something is there for
 // the rest. In this order:
 //
-//   the log     holes in it are mended (storage/rocks/rocks_log_check.h), before recovery stops at them
-//   the tables  are salvaged (storage/rocks/rocks_salvage.h) where that was asked for, or where RocksDB
+//   the log     holes in it are mended (rocks_log_check.h), before recovery stops at them
+//   the tables  are salvaged (rocks_salvage.h) where that was asked for, or where RocksDB
 //               cannot open them or read the rows that say who the node is
 //   the ranges  of which anything is lost are marked as damaged (storage/damage.h); all of them,
 //               where the log has lost what had been synced, since that could be anywhere

@@ -9,7 +9,7 @@
 //           | "place" KEY "on" NAME..       names the nodes in the order of KEY's preference list
 //           | "anti-entropy every" TIME | "reap after" TIME | "hints at most" N "bytes"
 //           | "deadline" TIME
-//           | "fails with" BUG..            planted bugs (tests/simulator/planted_bug.h) that break this one
+//           | "fails with" BUG..            planted bugs (planted_bug.h) that break this one
 //   step    = ["begin"] request | "await" NAME | "retry" NAME "at" NODE
 //           | "partition" NODE.. "|" NODE.. ["|" NODE..].. | "cut" NODE.. "->" NODE.. | "heal"
 //           | "kill" NODE.. | "power-loss" NODE.. ["keeping-tail"] | "stop" NODE..

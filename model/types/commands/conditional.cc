@@ -3,7 +3,7 @@
 //
 //   EDDY.PUTIF value expires-ms condition+    expires-ms: empty: as the bucket has it
 //   EDDY.DELIF condition+
-//   EDDY.CHECK condition+                      only looks: for transactions (model/types/key_steps.h)
+//   EDDY.CHECK condition+                      only looks: for transactions (key_steps.h)
 //   EDDY.SHOW                                  likewise: the version, and the string or null
 //
 //   condition = "=" versions | "!" versions    the key has one of them; it has none of them

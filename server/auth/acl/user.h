@@ -2,7 +2,7 @@
 //
 //   on off                       whether the user may log in
 //   nopass resetpass             no password is asked for; none is right
-//   #HEX $HASH !HEX !$HASH       adds a hashed password (server/auth/acl/hashed/password.h), or removes it
+//   #HEX $HASH !HEX !$HASH       adds a hashed password (hashed/password.h), or removes it
 //   +get ~key* &channel* ..      the user's main permissions (server/auth/acl/selector.h)
 //   (RULE ..) clearselectors     adds another set of permissions; removes all of these
 //   reset                        as a new user: off, without passwords or permissions
