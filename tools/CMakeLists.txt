@@ -1,4 +1,5 @@
 find_package(CLI11 CONFIG REQUIRED)
+find_package(CURL REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(EDIT REQUIRED IMPORTED_TARGET libedit)
@@ -30,6 +31,7 @@ eddy_library(eddy_tools
           backup/load_commands.cc chaos/chaos_order.cc chaos/chaos_transactions.cc ctl/wrap.cc ctl/terminal_text.cc json_input.cc
   LINKS eddy_rdb eddy_client eddy_insight eddy_rocks_engine eddy_storage eddy_types eddy_wire eddy_ring eddy_base CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::EDIT Threads::Threads)
 target_link_libraries(eddy_tools PUBLIC eddy_version)
+target_link_libraries(eddy_tools PUBLIC CURL::libcurl)
 
 eddy_program(eddyctl
   SOURCES ctl/backup_commands.cc ctl/bench_command.cc ctl/bucket_commands.cc ctl/cert_commands.cc ctl/change_commands.cc ctl/confirm.cc ctl/replica_plan.cc ctl/chaos_command.cc
