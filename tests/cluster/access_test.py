@@ -3,7 +3,6 @@
 import os
 import re
 import shlex
-import socket
 import subprocess
 import tempfile
 import textwrap
@@ -14,11 +13,7 @@ from harness import BAD_CONFIG, EDDYCTL, EDDYD, OK, REFUSED
 
 
 def free_ports(count):
-    sockets = [socket.create_server(("0.0.0.0", 0)) for _ in range(count)]
-    ports = [each.getsockname()[1] for each in sockets]
-    for each in sockets:
-        each.close()
-    return ports
+    return [harness.reserve_port() for _ in range(count)]
 
 
 class AccessTest(unittest.TestCase):

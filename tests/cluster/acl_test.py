@@ -1,7 +1,6 @@
 """An ACL rule grants what it grants in Redis 7: both servers get the same users, and are asked the same questions."""
 
 import os
-import subprocess
 import unittest
 
 import harness
@@ -52,11 +51,9 @@ class AclTest(unittest.TestCase):
         cluster = cls.enterClassContext(Cluster(1))
         cls.node = cluster.nodes[0]
         cls.eddy = cls.enterClassContext(cls.node.resp())
-        address = harness.free_network(1) + ".1"
-        server = subprocess.Popen(("redis-server", "--bind", address, "--port", str(harness.RESP), "--save", "", "--dir", cluster.folder,
-                                   "--protected-mode", "no", "--logfile", os.path.join(cluster.folder, "redis.log")))
-        cls.addClassCleanup(server.wait)
-        cls.addClassCleanup(server.kill)
+        address = cluster.host(2)
+        cluster.launch(("redis-server", "--bind", address, "--port", str(harness.RESP), "--save", "", "--dir", cluster.folder,
+                        "--protected-mode", "no"), os.path.join(cluster.folder, "redis.log"))
 
         def connect():
             try:

@@ -4,7 +4,6 @@ on through every node, nothing that was acknowledged is lost, and with room agai
 import json
 import os
 import shutil
-import subprocess
 import time
 import unittest
 
@@ -16,17 +15,11 @@ SECONDS = 90
 
 @unittest.skipUnless(harness.may_mount(), "no mount namespaces here")
 class DiskFullTest(unittest.TestCase):
-    def start_on_small_disk(self, cluster, node, *more):
-        """As node.start(), but its data directory is a small tmpfs that nobody else sees."""
-        os.makedirs(node.directory, exist_ok=True)
-        flags = ("--cluster", cluster.name, "--name", node.name, "--seeds", cluster.seeds, "--data-dir", node.directory,
-                 *more)
+    def use_small_disk(self, node):
+        """Its data directory will be a small tmpfs that nobody else sees."""
+        os.makedirs(node.directory)
         script = 'mount -t tmpfs -o size=%dm tmpfs "$1" && shift && exec "$@"' % DISK_MIB
-        with open(node.log_path, "ab") as log:
-            node.process = subprocess.Popen(
-                ["unshare", "-rm", "sh", "-c", script, "sh", node.directory, harness.EDDYD, *flags],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=harness.daemon_environment(**node.environment))
-        cluster.processes.append(node.process)
+        node.wrapper = ("unshare", "-rm", "sh", "-c", script, "sh", node.directory)
 
     def disk(self, node):
         """The node's data directory as it sees it."""
@@ -38,6 +31,7 @@ class DiskFullTest(unittest.TestCase):
         self.addCleanup(os.close, disk)
         node.kill()
         shutil.copytree("/proc/self/fd/%d" % disk, node.directory, dirs_exist_ok=True)
+        node.wrapper = ()
         node.restart()
 
     def now(self, asked, node, name):
@@ -55,11 +49,8 @@ class DiskFullTest(unittest.TestCase):
     def test_a_full_disk_refuses_puts_alone_and_the_others_stand_in(self):
         with harness.Cluster(4, start=False) as cluster:
             small = cluster.nodes[0]
-            self.start_on_small_disk(cluster, small)
-            for node in cluster.nodes[1:]:
-                node.start()
-            for node in cluster.nodes:
-                node.wait_ready()
+            self.use_small_disk(small)
+            cluster.start()
             for i in range(50):
                 self.assertEqual(small.put("before%d" % i, "v"), harness.OK)
 
@@ -93,11 +84,8 @@ class DiskFullTest(unittest.TestCase):
     def test_a_disk_that_somebody_fills_to_the_brim_brings_nothing_down_for_good(self):
         with harness.Cluster(3, start=False) as cluster:
             small = cluster.nodes[0]
-            self.start_on_small_disk(cluster, small)
-            for node in cluster.nodes[1:]:
-                node.start()
-            for node in cluster.nodes:
-                node.wait_ready()
+            self.use_small_disk(small)
+            cluster.start()
             self.assertEqual(small.put("before", "v"), harness.OK)
             self.fill_to(small, 0)
             # Whatever the engine meets there before the reserve is noticed, the others make the quorum.
@@ -118,8 +106,9 @@ class DiskFullTest(unittest.TestCase):
             # Without a reserve the engine itself is the first to notice.
             alone.environment = {"EDDY_STORAGE_DISK_RESERVE_PERCENT": "0", "EDDY_BUCKET_DEFAULTS_N": "1",
                                  "EDDY_BUCKET_redis_N": "1"}
-            self.start_on_small_disk(cluster, alone, "--memory-limit", "128MiB")
-            alone.wait_ready()
+            alone.flags = ("--memory-limit", "128MiB")
+            self.use_small_disk(alone)
+            cluster.start()
             self.fill_to(alone, 40)
             with alone.resp() as client:
                 stored = 0

@@ -20,16 +20,10 @@ class NamesTest(unittest.TestCase):
                     # At the others nobody listens, whatever order the system gives them in.
                     for address in (cluster.network + ".250", node.address, cluster.network + ".251"):
                         file.write("%s %s\n" % (address, self.name_of(node)))
-            cluster.seeds = ",".join("%s@%s:%d" % (node.name, self.name_of(node), harness.PEER) for node in cluster.nodes)
+            seeds = ",".join("%s@%s:%d" % (node.name, self.name_of(node), harness.PEER) for node in cluster.nodes)
             for node in cluster.nodes:
-                with open(node.log_path, "ab") as log:
-                    node.process = subprocess.Popen(
-                        self.seeing(hosts, harness.EDDYD, "--cluster", cluster.name, "--name", node.name, "--seeds",
-                                    cluster.seeds, "--listen", node.address, "--data-dir", node.directory),
-                        stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=harness.daemon_environment())
-                cluster.processes.append(node.process)
-            for node in cluster.nodes:
-                node.wait_ready()
+                node.wrapper, node.seeds, node.flags = self.seeing(hosts), seeds, ("--listen", node.address)
+            cluster.start()
 
             def counters(node):
                 said = self.ctl(hosts, node, "status", "--json")

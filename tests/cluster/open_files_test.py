@@ -5,7 +5,6 @@ import json
 import os
 import resource
 import socket
-import subprocess
 import unittest
 
 import harness
@@ -19,13 +18,9 @@ class OpenFilesTest(unittest.TestCase):
         _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
         with harness.Cluster(1, start=False) as cluster:
             node = cluster.nodes[0]
-            with open(node.log_path, "ab") as log:
-                node.process = subprocess.Popen(
-                    [harness.EDDYD, "--host", node.address, "--data-dir", node.directory, "--memory-limit", "128MiB"],
-                    stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=harness.daemon_environment(),
-                    preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (64, FILES)))
-            cluster.processes.append(node.process)
-            node.wait_ready()
+            node.wrapper = ("prlimit", "--nofile=64:%d" % FILES)
+            node.seeds, node.flags = "", ("--host", node.address, "--memory-limit", "128MiB")
+            cluster.start()
             process = json.loads(node.ctl("doctor", "--json").stdout)
             self.assertIn("512 files", json.dumps(process), "the soft limit is raised, and doctor says that it is low")
 

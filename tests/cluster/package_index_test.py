@@ -3,22 +3,14 @@ record that was acknowledged is read back byte for byte, through the native door
 
 import json
 import os
-import random
-import shutil
-import signal
-import socket
 import subprocess
 import sys
-import tempfile
-import time
 import unittest
 
 import redis
 
-from harness import daemon_environment
+from harness import EDDYCTL, RESP, Cluster
 
-BIN = os.environ["EDDY_BIN"]
-EDDYCTL = os.path.join(BIN, "eddyctl")
 sys.path.insert(0, os.path.join(os.environ["EDDY_ROOT"], "tools", "packaging"))
 
 import package_index  # noqa: E402
@@ -27,71 +19,9 @@ import package_index  # noqa: E402
 BUCKET = "redis"
 
 
-def free_network():
-    """The first three numbers of loopback addresses on which nobody has the doors' usual ports."""
-    while True:
-        network = "127.%d.%d" % (random.randrange(20, 220), random.randrange(1, 255))
-        sockets = []
-        try:
-            for k in (1, 2, 3):
-                for port in (7400, 7401, 7379, 7480):
-                    sockets.append(socket.socket())
-                    sockets[-1].bind(("%s.%d" % (network, k), port))
-            return network
-        except OSError:
-            pass
-        finally:
-            for bound in sockets:
-                bound.close()
-
-
-class Cluster:
-    """Three nodes with the default N=3 and majorities, in a folder that goes with them."""
-
-    def __init__(self):
-        self.folder = tempfile.mkdtemp(prefix="eddy-packages-")
-        self.network = free_network()
-        self.processes = {}
-        for k in (1, 2, 3):
-            self.start(k)
-        for k in (1, 2, 3):
-            self.wait_ready(k)
-
-    def address(self, k):
-        return "%s.%d" % (self.network, k)
-
-    def start(self, k):
-        seeds = ",".join("n%d@%s:7401/z%d" % (i, self.address(i), i) for i in (1, 2, 3))
-        with open(os.path.join(self.folder, "n%d.log" % k), "ab") as log:
-            self.processes[k] = subprocess.Popen(
-                [os.path.join(BIN, "eddyd"), "--cluster", "packages", "--name", "n%d" % k, "--seeds", seeds,
-                 "--data-dir", os.path.join(self.folder, "n%d" % k)],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=daemon_environment())
-
-    def wait_ready(self, k):
-        deadline = time.monotonic() + 60
-        while subprocess.run([EDDYCTL, "health", "--node", self.address(k)], capture_output=True).returncode != 0:
-            if time.monotonic() > deadline or self.processes[k].poll() is not None:
-                with open(os.path.join(self.folder, "n%d.log" % k), encoding="utf-8") as log:
-                    raise RuntimeError("n%d is not ready:\n%s" % (k, log.read()[-4000:]))
-            time.sleep(0.05)  # poll
-
-    def kill(self, k):
-        self.processes[k].send_signal(signal.SIGKILL)
-        self.processes[k].wait(30)
-
-    def stop(self):
-        for process in self.processes.values():
-            process.terminate()
-        for process in self.processes.values():
-            process.wait(30)
-        shutil.rmtree(self.folder)
-
-
 class PackageIndexTest(unittest.TestCase):
     def setUp(self):
-        self.cluster = Cluster()
-        self.addCleanup(self.cluster.stop)
+        self.cluster = self.enterContext(Cluster())
         self.packages = package_index.packages()
         # Also a machine without apt's lists has as many packages installed.
         self.assertGreater(len(self.packages), 100)
@@ -103,12 +33,12 @@ class PackageIndexTest(unittest.TestCase):
     def load_and_kill_one_half_way(self):
         """Gives how many lines were acknowledged; those that were not are in the file 'errors'."""
         with subprocess.Popen([EDDYCTL, "import", "-", "--errors", self.path("errors"), "--json",
-                               "--node", ",".join(self.cluster.address(k) for k in (1, 2, 3))],
+                               "--node", ",".join(node.address for node in self.cluster.nodes)],
                               stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
             half = len(self.lines) // 2
             process.stdin.writelines(self.lines[:half])
             process.stdin.flush()
-            self.cluster.kill(3)
+            self.cluster.nodes[2].kill()
             process.stdin.writelines(self.lines[half:])
             process.stdin.close()
             report = json.loads(process.stdout.read())
@@ -124,10 +54,10 @@ class PackageIndexTest(unittest.TestCase):
 
     def read_natively(self, k):
         """Everything, as node k alone gives it."""
-        return self.export("--keys", self.path("keys"), "--direct", "--node", self.cluster.address(k))
+        return self.export("--keys", self.path("keys"), "--direct", "--node", self.cluster.host(k))
 
     def read_by_resp(self, k):
-        client = redis.Redis(self.cluster.address(k), 7379, socket_timeout=30)
+        client = redis.Redis(self.cluster.host(k), RESP, socket_timeout=30)
         names = list(self.packages)
         read = {}
         for i in range(0, len(names), 500):
@@ -144,8 +74,7 @@ class PackageIndexTest(unittest.TestCase):
         # Two of three replicas were there all the time: what was on its way to the killed node was sent again.
         self.assertEqual(not_acknowledged, set())
 
-        self.cluster.start(3)
-        self.cluster.wait_ready(3)
+        self.cluster.nodes[2].restart()
         with open(self.path("keys"), "wb") as keys:
             keys.writelines(self.lines)
         for k in (1, 2, 3):
@@ -154,7 +83,7 @@ class PackageIndexTest(unittest.TestCase):
                 wrong = [name for name, stanza in self.packages.items() if found.get(name) != stanza]
                 self.assertEqual(wrong[:10], [], "through the %s door of n%d" % (door, k))
         # And without being told the keys: the lists of the three nodes, merged.
-        self.assertEqual(self.export("--node", self.cluster.address(3)), self.packages)
+        self.assertEqual(self.export("--node", self.cluster.host(3)), self.packages)
 
 
 if __name__ == "__main__":

@@ -4,7 +4,6 @@ the same, whichever node is asked."""
 import os
 import random
 import shutil
-import socket
 import subprocess
 import tempfile
 import unittest
@@ -244,9 +243,7 @@ class RedisServer:
         self.client_class = client
 
     def __enter__(self):
-        with socket.socket() as free:
-            free.bind(("127.0.0.1", 0))
-            self.port = free.getsockname()[1]
+        self.port = harness.reserve_port()
         self.folder = tempfile.mkdtemp(prefix="eddy-redis-")
         self.process = subprocess.Popen(
             ["redis-server", "--port", str(self.port), "--bind", "127.0.0.1", "--save", "", "--dir", self.folder],

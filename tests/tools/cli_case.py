@@ -2,71 +2,27 @@
 
 import json
 import os
-import random
 import re
-import shutil
-import socket
 import subprocess
-import tempfile
-import time
+import sys
 import unittest
 
-BIN = os.environ["EDDY_BIN"]
-EDDYCTL = os.path.join(BIN, "eddyctl")
-# In eddyd's environment EDDY_ variables are settings; those of the tests are not for it.
-DAEMON_ENVIRONMENT = {name: text for name, text in os.environ.items() if not name.startswith("EDDY_")}
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
+
+from harness import BIN, EDDYCTL, Cluster, daemon_environment  # noqa: E402
 
 OK, FAILED, USAGE, NOT_FOUND, UNAVAILABLE, UNKNOWN, SIBLINGS, PARTIAL, UNHEALTHY, REFUSED = range(10)
 BINARY = bytes(range(256)) * 3
 
 
-def free_address():
-    """A loopback address on which nobody has the doors' usual ports."""
-    while True:
-        address = "127.%d.%d.%d" % (random.randrange(20, 220), random.randrange(1, 255), random.randrange(1, 255))
-        sockets = []
-        try:
-            for port in (7400, 7401, 7379, 7480):
-                sockets.append(socket.socket())
-                sockets[-1].bind((address, port))
-            return address
-        except OSError:
-            pass
-        finally:
-            for bound in sockets:
-                bound.close()
-
-
-class Node:
-    """A cluster of one, named n1, in a folder that goes with it."""
-
-    def __init__(self):
-        self.folder = tempfile.mkdtemp(prefix="eddy-cli-")
-        self.address = free_address()
-        self.log = open(os.path.join(self.folder, "log"), "wb")
-        self.process = subprocess.Popen(
-            [os.path.join(BIN, "eddyd"), "--cluster", "test", "--name", "n1", "--host", self.address]
-            + ["--data-dir", os.path.join(self.folder, "data"), "--durability", "os"],
-            stdin=subprocess.DEVNULL, stdout=self.log, stderr=self.log, env=DAEMON_ENVIRONMENT)
-        deadline = time.monotonic() + 30
-        while subprocess.run([EDDYCTL, "health", "--node", self.address], capture_output=True).returncode != OK:
-            if time.monotonic() > deadline or self.process.poll() is not None:
-                self.stop()
-                raise RuntimeError("the node did not become ready")
-            time.sleep(0.02)  # poll
-
-    def stop(self):
-        self.process.terminate()
-        self.process.wait(30)
-        self.log.close()
-        shutil.rmtree(self.folder)
-
-
 class CliTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.node = Node()
-        cls.addClassCleanup(cls.node.stop)
+        cluster = cls.enterClassContext(Cluster(1, flags=("--durability", "os"), start=False))
+        cls.folder = cluster.folder
+        (cls.node,) = cluster.nodes
+        cls.node.seeds, cls.node.flags = "", ("--host", cls.node.address)
+        cluster.start()
 
     def run_ctl(self, *words, stdin=b"", node=None, environment=None):
         command = [EDDYCTL, *words]
@@ -98,7 +54,7 @@ class CliTest(unittest.TestCase):
     @staticmethod
     def type(command):
         """The exit code of a command line in a shell whose environment names no node."""
-        environment = {**DAEMON_ENVIRONMENT, "PATH": "%s:%s" % (BIN, os.environ["PATH"])}
+        environment = daemon_environment(PATH="%s:%s" % (BIN, os.environ["PATH"]))
         ended = subprocess.run(["bash", "-c", command], stdin=subprocess.DEVNULL, capture_output=True, timeout=60,
                                env=environment)
         # On a terminal it would ask.
@@ -115,7 +71,7 @@ class CliTest(unittest.TestCase):
         return self.id().rsplit(".", 1)[1]
 
     def folder_file(self, name, content=b""):
-        path = os.path.join(self.node.folder, name)
+        path = os.path.join(self.folder, name)
         with open(path, "wb") as file:
             file.write(content)
         return path

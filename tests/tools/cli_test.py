@@ -326,7 +326,7 @@ class ImportTest(CliTest):
                          {("a", 4102444800000), ("b", None)})
 
     def test_lines_that_fail_are_named_and_kept(self):
-        errors = os.path.join(self.node.folder, "errors")
+        errors = os.path.join(self.folder, "errors")
         bad = b'{"key":"x","vlaue":""}\n'
         source = self.folder_file("lines", self.lines({"key": self.key(), "value": "1"}) + bad + b"\n" +
                                   self.lines({"key": self.key() + "2", "value": "2"}))
@@ -383,7 +383,7 @@ class ImportTest(CliTest):
 
     def test_errors_are_not_written_over_what_is_read(self):
         source = self.folder_file("lines", self.lines({"key": self.key(), "value": "1"}))
-        link = os.path.join(self.node.folder, "link")
+        link = os.path.join(self.folder, "link")
         os.symlink(source, link)
         for errors in (source, link):
             self.assert_error(["import", source, "--errors", errors], USAGE,
@@ -427,7 +427,7 @@ class AdviceTest(CliTest):
         for words in (["siblings", "top"], ["import", bad, "--bucket", "b"], ["repair", "--all"], ["doctor"], ["status"], ["members"],
                       ["explain", "a 'key'"], ["cluster", "set-weight", "n1", "200"], ["members"], ["cluster", "clear"],
                       ["cluster", "commit", "--yes"], ["cluster", "leave", "n1", "--wait"], ["config", "effective", "nothing"],
-                      ["backup", "restore", self.node.folder, "--backup", "x"]):
+                      ["backup", "restore", self.folder, "--backup", "x"]):
             ended = self.run_ctl(*words)
             for command in self.proposed(ended.stdout + b"\n" + ended.stderr):
                 with self.subTest(words=words, command=command):

@@ -3,26 +3,30 @@ know of them, and what processor time they took."""
 
 import json
 import os
-import random
 import shutil
 import subprocess
+import sys
 import time
 
 from bench_console import fail
 
-READY_SECONDS = 30
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+
+from local_cluster import READY_SECONDS, RESP, Cluster, ClusterError, ProcessGroup, cpu_seconds, wait_until  # noqa: E402
+
 SETTLE_SECONDS = 20
-FLOOR_PORT, REDIS_PORT, RESP_PORT = 7500, 6379, 7379
+STOP_SECONDS = 10
+FLOOR_PORT, REDIS_PORT, RESP_PORT = 7500, 6379, RESP
 
 
 class Servers:
     """Processes of one kind. As a context they are stopped at its end."""
 
-    def __init__(self, options, folder):
+    def __init__(self, options, folder, group=None):
         self.bin = options.bin
         self.folder = folder
-        self.network = "127.%d.%d" % (random.randrange(20, 220), random.randrange(1, 250))
-        self.processes = []
+        self.group = group or ProcessGroup(folder)
+        self.processes = self.group.processes
 
     def __enter__(self):
         return self
@@ -31,48 +35,33 @@ class Servers:
         self.stop()
 
     def host(self, k):
-        return "%s.%d" % (self.network, k)
+        return self.group.host(k)
 
-    def spawn(self, name, command, settings=None, **kwargs):
-        log = os.path.join(self.folder, name + ".log")
-        # What is measured is what is said here: no EDDY_ variable from outside is a setting of it.
-        environment = {word: text for word, text in os.environ.items() if not word.startswith("EDDY_")}
-        environment.update(settings or {})
-        with open(log, "ab") as errors:
-            process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=errors, env=environment, **kwargs)
-        process.log = log
-        self.processes.append(process)
-        return process
+    def spawn(self, name, command, **options):
+        return self.group.launch(command, os.path.join(self.folder, name + ".log"), **options)
 
     def end_of(self, process):
-        with open(process.log, encoding="utf-8", errors="replace") as log:
-            return "%s ended with code %d:\n%s" % (process.args[0], process.wait(), log.read()[-2000:])
+        return self.group.describe_end(process)
 
     def wait_until(self, done, what):
         """Polls a condition for as long as all processes live."""
-        deadline = time.monotonic() + READY_SECONDS
-        while not done():
+        def is_done():
             for process in self.processes:
                 if process.poll() is not None:
                     fail(self.end_of(process))
-            if time.monotonic() > deadline:
-                fail("%s within %d s: is the machine busy? Try again" % (what, READY_SECONDS))
-            time.sleep(0.1)
+            return done()
+
+        try:
+            wait_until(is_done, what, READY_SECONDS)
+        except ClusterError:
+            fail("%s within %d s: is the machine busy? Try again" % (what, READY_SECONDS))
 
     def pids(self):
         return ",".join(str(process.pid) for process in self.processes)
 
     def stop(self):
-        for process in self.processes:
-            process.terminate()
-        for process in self.processes:
-            try:
-                process.wait(10)
-            except subprocess.TimeoutExpired:
-                process.kill()
-                process.wait()
-            if process.stdout:
-                process.stdout.close()
+        self.group.terminate(STOP_SECONDS)
+        self.group.close()
 
 
 class Eddy(Servers):
@@ -80,13 +69,11 @@ class Eddy(Servers):
 
     def __init__(self, options, folder, durability="os", nodes=3, door="native", settings=None, can_be_slowed=None):
         """`can_be_slowed`: the node that `slow_down` is for."""
-        super().__init__(options, folder)
+        flags = ["--durability", durability, *options.eddyd]
+        super().__init__(options, folder, Cluster(os.path.join(options.bin, "eddyd"), folder, "bench", nodes, flags, settings))
         self.door = door
         self.can_be_slowed = can_be_slowed
         self.node = self.host(1)
-        self.settings = settings
-        self.flags = ["--durability", durability, *options.eddyd]
-        self.seeds = ",".join("n%d@%s:7401/z%d" % (k, self.host(k), k) for k in range(1, nodes + 1))
         try:
             for k in range(1, nodes + 1):
                 self.start(k)
@@ -98,11 +85,9 @@ class Eddy(Servers):
 
     def start(self, k, *flags):
         """Again with the data that it had, or a new one, which joins."""
-        return self.spawn("n%d" % k,
-                          [os.path.join(self.bin, "eddyd"), "--cluster", "bench", "--name", "n%d" % k, "--host", self.host(k),
-                           "--zone", "z%d" % k, "--seeds", self.seeds, "--data-dir", os.path.join(self.folder, "n%d" % k),
-                            *self.flags, *(["--enable-fault-injection"] if k == self.can_be_slowed else []), *flags],
-                          settings=self.settings, stdout=subprocess.DEVNULL)
+        while len(self.group.nodes) < k:
+            self.group.add()
+        return self.group.nodes[k - 1].start(*(["--enable-fault-injection"] if k == self.can_be_slowed else []), *flags)
 
     def slow_down(self, milliseconds):
         """What that node and each other one send each other takes so much longer, each way; 0: no longer."""
@@ -114,8 +99,10 @@ class Eddy(Servers):
             fail("no slow network: " + done.stderr.strip())
 
     def is_ready(self, k):
-        ask = [os.path.join(self.bin, "eddyctl"), "health", "--node", self.host(k)]
-        return subprocess.run(ask, capture_output=True).returncode == 0
+        try:
+            return self.group.nodes[k - 1].is_ready()
+        except ClusterError as ended:
+            fail(str(ended))
 
 
 class Floor(Servers):
@@ -191,11 +178,6 @@ class Redis(Servers):
 
     def has_replica(self, host):
         return "state=online" in self.ask(host, "info", "replication")
-
-
-def cpu_seconds(processes):
-    """By the clocks that clock_getcpuclockid names, which Python lacks: /proc counts in hundredths of a second."""
-    return sum(time.clock_gettime(~process.pid << 3 | 2) for process in processes)
 
 
 def settle(*all_servers):

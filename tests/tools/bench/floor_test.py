@@ -1,12 +1,16 @@
 """The bare quorum store stores: what it is measured with is work that was done."""
 
 import os
-import random
 import socket
 import struct
 import subprocess
+import sys
 import tempfile
 import unittest
+
+sys.path.append(os.path.join(os.environ["EDDY_ROOT"], "tools"))
+
+from local_cluster import reserve_network  # noqa: E402
 
 FLOOR = os.path.join(os.environ["EDDY_BIN"], "eddy-floor")
 PUT, GET, DONE, VALUE = 2, 3, 4, 5
@@ -36,7 +40,7 @@ class Floor(unittest.TestCase):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
         self.folder = folder.name
-        network = "127.%d.%d" % (random.randrange(20, 220), random.randrange(1, 250))
+        network = reserve_network()
         self.hosts = ["%s.%d" % (network, k) for k in (1, 2, 3)]
         self.nodes = []
 
