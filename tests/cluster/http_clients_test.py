@@ -110,16 +110,15 @@ class HttpClientsTest(unittest.TestCase):
             with self.assertRaises(eddy.EddyError) as refused:
                 client.update("bank", "ann", after_another)
             self.assertEqual((refused.exception.code, client.get("bank", "ann").value), ("conflict", b"100"))
-        if shutil.which("node"):
-            script = """
-                const client = new (require(process.argv[1]).Client)(process.argv[2]);
-                (async () => {
-                  const { context } = await client.get("bank", "bob");
-                  await client.update("bank", "bob", () => "100");
-                  console.log(await client.put("bank", "bob", "1", { context }).catch((error) => error.code));
-                  client.close();
-                })();"""
-            self.assertEqual(run("node", "-e", script, os.path.join(ROOT, "client", "javascript"), self.nodes[0]), "conflict\n")
+        script = """
+            const client = new (require(process.argv[1]).Client)(process.argv[2]);
+            (async () => {
+              const { context } = await client.get("bank", "bob");
+              await client.update("bank", "bob", () => "100");
+              console.log(await client.put("bank", "bob", "1", { context }).catch((error) => error.code));
+              client.close();
+            })();"""
+        self.assertEqual(run("node", "-e", script, os.path.join(ROOT, "client", "javascript"), self.nodes[0]), "conflict\n")
 
     def test_forked_workers_get_their_own_answers(self):
         eddy = self.install_for_python()

@@ -79,17 +79,25 @@ function(eddy_test name)
   set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT})
 endfunction()
 
-# eddy_python_test(NAME SCRIPT file.py [ARGS ...] [TIMEOUT seconds] [LONG]): a test in Python 3 (standard library, python3-redis).
-# It finds the programs that were built in EDDY_BIN and the tree in EDDY_ROOT. The interpreter is Debian's, since another
-# one in the PATH does not see Debian's python3-redis.
+# eddy_python_test(NAME SCRIPT file.py [ARGS ...] [TIMEOUT seconds] [COST seconds] [PROCESSORS n] [LONG]): a test in Python 3
+# (standard library, python3-redis). It finds the programs that were built in EDDY_BIN and the tree in EDDY_ROOT. The
+# interpreter is Debian's, since another one in the PATH does not see Debian's python3-redis.
+# COST is the usual duration, by which ctest starts long tests first. PROCESSORS is the number of ctest's jobs that the test
+# takes. A LONG test runs only with `./dev test --long`.
 function(eddy_python_test name)
-  cmake_parse_arguments(ARG "LONG" "SCRIPT;TIMEOUT" "ARGS" ${ARGN})
+  cmake_parse_arguments(ARG "LONG" "SCRIPT;TIMEOUT;COST;PROCESSORS" "ARGS" ${ARGN})
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 300)
   endif()
-  add_test(NAME ${name} COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_SCRIPT} ${ARG_ARGS})
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT}
+  add_test(NAME ${name} COMMAND /usr/bin/python3 ${PROJECT_SOURCE_DIR}/tests/python_runner.py
+                                ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_SCRIPT} ${ARG_ARGS})
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} SKIP_RETURN_CODE 77
     ENVIRONMENT "EDDY_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};EDDY_ROOT=${CMAKE_SOURCE_DIR};PYTHONDONTWRITEBYTECODE=1")
+  foreach(property COST PROCESSORS)
+    if(ARG_${property})
+      set_property(TEST ${name} PROPERTY ${property} ${ARG_${property}})
+    endif()
+  endforeach()
   if(ARG_LONG)
     set_property(TEST ${name} APPEND PROPERTY LABELS long)
   endif()
