@@ -2,7 +2,8 @@ eddy_python_test(alerts_test SCRIPT alerts_test.py)
 # Alone, since building images and ten processes more would take the time that others wait for. A sanitizer's libraries
 # are not in the image.
 if(NOT EDDY_SANITIZE)
-  eddy_python_test(compose_test SCRIPT compose_test.py TIMEOUT 1800)
-  eddy_python_test(install_test SCRIPT install_test.py ARGS ${CMAKE_BINARY_DIR} TIMEOUT 1800)
-  set_tests_properties(compose_test install_test PROPERTIES LABELS docker RUN_SERIAL TRUE)
+  eddy_python_test(compose_test SCRIPT compose_test.py TIMEOUT 1800 LONG)
+  eddy_python_test(install_test SCRIPT install_test.py ARGS ${CMAKE_BINARY_DIR} TIMEOUT 1800 LONG)
+  set_tests_properties(compose_test install_test PROPERTIES RUN_SERIAL TRUE)
+  set_property(TEST compose_test install_test APPEND PROPERTY LABELS docker)
 endif()
