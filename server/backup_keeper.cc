@@ -12,6 +12,7 @@
 
 #include <fmt/core.h>
 
+#include "base/check.h"
 #include "base/ids.h"
 #include "base/stream_hash.h"
 #include "server/admin/admin_calls.h"
@@ -111,40 +112,34 @@ Status BackupKeeper::Remove() {
 
 wire::AdminReply BackupKeeper::Run(const wire::AdminRequest& request, MonotonicTime now,
                                    const std::optional<Error>& no_room) {
+  const auto handler = FindAdminHandler<BackupHandler>(request.call);
+  CHECK(handler != nullptr);
   std::string data;
-  wire::AdminReply reply =
-      RunAdminCall(request, [&] { return Dispatch(request, now, no_room, &data); });
+  wire::AdminReply reply = RunAdminCall(request, [&]() -> Answer {
+    const Answer arguments = AdminArgumentsOf(request);
+    if (!arguments) return arguments;
+    if (!make_) {
+      return Fail(
+          Code::kUnsupported,
+          "this node keeps its data in memory alone (engine = \"memory\"), and has no files "
+          "that could be backed up; eddyctl export reads its keys");
+    }
+    return (this->*handler)(
+        {.arguments = *arguments, .now = now, .no_room = no_room, .data = &data});
+  });
   if (!reply.error) reply.data = std::move(data);
   return reply;
 }
 
-BackupKeeper::Answer BackupKeeper::Dispatch(const wire::AdminRequest& request, MonotonicTime now,
-                                            const std::optional<Error>& no_room,
-                                            std::string* data) {
-  const Answer arguments = AdminArgumentsOf(request);
-  if (!arguments) return arguments;
-  if (!make_) {
-    return Fail(Code::kUnsupported,
-                "this node keeps its data in memory alone (engine = \"memory\"), and has no files "
-                "that could be backed up; eddyctl export reads its keys");
-  }
-  if (request.call == "backup.begin") return Begin(*arguments, now, no_room);
-  if (request.call == "backup.digest") return Digest(*arguments, now);
-  if (request.call == "backup.read") return Read(*arguments, now, data);
-  if (request.call == "backup.release") return Release(*arguments);
-  return Show(*arguments, now);
-}
-
-BackupKeeper::Answer BackupKeeper::Begin(const Json& arguments, MonotonicTime now,
-                                         const std::optional<Error>& no_room) {
-  const auto id = IdOf(arguments);
+BackupKeeper::Answer BackupKeeper::Begin(const BackupCall& call) {
+  const auto id = IdOf(call.arguments);
   if (!id) return std::unexpected(id.error());
-  const Json supersede = arguments.value("supersede", Json(false));
+  const Json supersede = call.arguments.value("supersede", Json(false));
   if (!supersede.is_boolean()) {
     return Fail(Code::kInvalidArgument, "supersede must be true or false");
   }
   if (held_ && held_->id != *id) {
-    const Duration unasked = now - held_->asked_at;
+    const Duration unasked = call.now - held_->asked_at;
     if (unasked < kTakenFor && !supersede.get<bool>()) {
       return Fail(Code::kConflict,
                   fmt::format("this node holds the backup {} of somebody who asked for it {} s "
@@ -153,14 +148,14 @@ BackupKeeper::Answer BackupKeeper::Begin(const Json& arguments, MonotonicTime no
     }
   }
   if (!held_ || held_->id != *id) {
-    if (no_room) return std::unexpected(*no_room);
+    if (call.no_room) return std::unexpected(*call.no_room);
     Drop(fmt::format("another one, {}, has taken its place", *id));
     if (Status removed = Remove(); !removed) return std::unexpected(removed.error());
     std::error_code error;
     if (fs::create_directory(directory_, error); error) {
       return Fail(Code::kIo, fmt::format("cannot make {}: {}", directory_, error.message()));
     }
-    Held held{.id = *id, .made_at = now, .asked_at = now, .files = {}};
+    Held held{.id = *id, .made_at = call.now, .asked_at = call.now, .files = {}};
     Status made = make_(DirectoryOf(*id));
     if (made) made = ListFiles(&held);
     if (!made) {
@@ -170,7 +165,7 @@ BackupKeeper::Answer BackupKeeper::Begin(const Json& arguments, MonotonicTime no
     held_ = std::move(held);
     holds_ = true;
   }
-  held_->asked_at = now;
+  held_->asked_at = call.now;
   Json files = Json::array();
   for (const auto& [name, bytes] : held_->files) {
     files.push_back({{"name", name}, {"bytes", bytes}});
@@ -213,8 +208,8 @@ Result<std::string> BackupKeeper::AskFile(const Json& arguments, MonotonicTime n
   return file;
 }
 
-BackupKeeper::Answer BackupKeeper::Digest(const Json& arguments, MonotonicTime now) {
-  const auto file = AskFile(arguments, now);
+BackupKeeper::Answer BackupKeeper::Digest(const BackupCall& call) {
+  const auto file = AskFile(call.arguments, call.now);
   if (!file) return std::unexpected(file.error());
   const File opened(DirectoryOf(held_->id) + "/" + *file);
   StreamHash hash;
@@ -228,34 +223,33 @@ BackupKeeper::Answer BackupKeeper::Digest(const Json& arguments, MonotonicTime n
   return Json{{"xxh3", IdToHex(digest.high, digest.low)}};
 }
 
-BackupKeeper::Answer BackupKeeper::Read(const Json& arguments, MonotonicTime now,
-                                        std::string* data) {
-  const auto file = AskFile(arguments, now);
+BackupKeeper::Answer BackupKeeper::Read(const BackupCall& call) {
+  const auto file = AskFile(call.arguments, call.now);
   if (!file) return std::unexpected(file.error());
-  const auto offset = NumberWithin(arguments, "offset", 0, held_->files.at(*file));
+  const auto offset = NumberWithin(call.arguments, "offset", 0, held_->files.at(*file));
   if (!offset) return std::unexpected(offset.error());
   const File opened(DirectoryOf(held_->id) + "/" + *file);
-  if (Status read = opened.Read(offset->value_or(0), data); !read) {
+  if (Status read = opened.Read(offset->value_or(0), call.data); !read) {
     return std::unexpected(read.error());
   }
   return Json::object();
 }
 
-BackupKeeper::Answer BackupKeeper::Release(const Json& arguments) {
-  const auto id = IdOf(arguments);
+BackupKeeper::Answer BackupKeeper::Release(const BackupCall& call) {
+  const auto id = IdOf(call.arguments);
   if (!id) return std::unexpected(id.error());
   const bool released = held_ && held_->id == *id && Drop("it was released");
   return Json{{"released", released}};
 }
 
-BackupKeeper::Answer BackupKeeper::Show(const Json& /*none*/, MonotonicTime now) const {
+BackupKeeper::Answer BackupKeeper::Show(const BackupCall& call) {
   if (!held_) return Json{{"held", nullptr}, {"why", dropped_}};
   return Json{{"held",
                {{"id", held_->id},
                 {"files", held_->files.size()},
                 {"bytes", held_->bytes},
-                {"made_seconds_ago", Seconds(now - held_->made_at)},
-                {"asked_seconds_ago", Seconds(now - held_->asked_at)}}}};
+                {"made_seconds_ago", Seconds(call.now - held_->made_at)},
+                {"asked_seconds_ago", Seconds(call.now - held_->asked_at)}}}};
 }
 
 void BackupKeeper::DropUnasked(MonotonicTime now) {

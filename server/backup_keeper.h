@@ -35,6 +35,14 @@
 
 namespace eddy::server {
 
+// What a handler of a backup call is given.
+struct BackupCall {
+  const nlohmann::ordered_json& arguments;
+  MonotonicTime now;
+  const std::optional<Error>& no_room;
+  std::string* data;  // of the reply
+};
+
 class BackupKeeper {
  public:
   // After this long without a question it is dropped; and so long nobody else's takes its place,
@@ -62,6 +70,14 @@ class BackupKeeper {
   // Drops whatever is held; `why` is what whoever asks for it is told. True: something was.
   bool Drop(std::string why);
 
+  // The handlers that the admin table names. Call them through Run.
+  using Answer = Result<nlohmann::ordered_json>;
+  Answer Begin(const BackupCall& call);
+  Answer Digest(const BackupCall& call);
+  Answer Read(const BackupCall& call);
+  Answer Release(const BackupCall& call);
+  Answer Show(const BackupCall& call);
+
   // Any thread.
   bool holds() const { return holds_; }
 
@@ -73,16 +89,7 @@ class BackupKeeper {
     std::map<std::string, uint64_t> files;  // sizes by name
     uint64_t bytes = 0;
   };
-  using Answer = Result<nlohmann::ordered_json>;
 
-  Answer Dispatch(const wire::AdminRequest& request, MonotonicTime now,
-                  const std::optional<Error>& no_room, std::string* data);
-  Answer Begin(const nlohmann::ordered_json& arguments, MonotonicTime now,
-               const std::optional<Error>& no_room);
-  Answer Digest(const nlohmann::ordered_json& arguments, MonotonicTime now);
-  Answer Read(const nlohmann::ordered_json& arguments, MonotonicTime now, std::string* data);
-  Answer Release(const nlohmann::ordered_json& arguments);
-  Answer Show(const nlohmann::ordered_json& arguments, MonotonicTime now) const;
   // The held one, if the arguments name it; kConflict, saying what has become of it, if not.
   [[nodiscard]] Status Ask(const nlohmann::ordered_json& arguments, MonotonicTime now);
   // Likewise one of its files.

@@ -60,7 +60,7 @@ void Process::Admin(wire::AdminRequest request, Answered answered) {
 }
 
 void Process::AdminHere(wire::AdminRequest request, Answered answered) {
-  if (IsAbout(request.call, AdminCall::About::kProcess)) {
+  if (FindAdminHandler<ProcessHandler>(request.call)) {
     wire::AdminReply reply = RunProcessCall({.cluster = *cluster_,
                                              .node = shard_->node(),
                                              .engine = *engine_,
@@ -87,7 +87,7 @@ void Process::AdminHere(wire::AdminRequest request, Answered answered) {
     }
     return answered(std::move(reply));
   }
-  if (IsAbout(request.call, AdminCall::About::kBackup)) {
+  if (FindAdminHandler<BackupHandler>(request.call)) {
     std::optional<Error> no_room;
     if (no_room_) {
       no_room = Error{Code::kUnavailable,
@@ -103,7 +103,7 @@ void Process::AdminHere(wire::AdminRequest request, Answered answered) {
         },
         std::move(answered));
   }
-  if (!IsAbout(request.call, AdminCall::About::kRows)) {
+  if (!FindAdminHandler<RowsHandler>(request.call)) {
     return answered(RunAdmin({.cluster = *cluster_,
                               .node = shard_->node(),
                               .now = now(),

@@ -1,7 +1,6 @@
 #include "server/admin/admin.h"
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <optional>
 #include <ranges>
@@ -28,7 +27,30 @@ int64_t Microseconds(MonotonicTime time) {
   return std::chrono::duration_cast<std::chrono::microseconds>(time.time_since_epoch()).count();
 }
 
-Answer RepairStatus(const AdminSubject& subject, const Json& /*none*/) {
+Answer Run(const AdminSubject& subject, const wire::AdminRequest& request) {
+  const auto arguments = AdminArgumentsOf(request);
+  if (!arguments) return std::unexpected(arguments.error());
+  const bool of_faults = request.call.starts_with("fault.");
+  if (of_faults && subject.faults == nullptr) {
+    return Fail(Code::kUnsupported,
+                "this node breaks nothing on purpose: only a test cluster should be started with "
+                "--enable-fault-injection");
+  }
+  if (const auto handler = FindAdminHandler<NodeHandler>(request.call)) {
+    return handler(subject, *arguments);
+  }
+  if (of_faults) {
+    return Fail(Code::kUnsupported,
+                "this node does not know that call; of faults it knows fault.set, fault.show");
+  }
+  return Fail(Code::kUnsupported,
+              fmt::format("this node does not know that call; it knows {}",
+                          fmt::join(AdminTable() | std::views::transform(&AdminCall::name), ", ")));
+}
+
+}  // namespace
+
+AdminAnswer RepairStatus(const AdminSubject& subject, const Json& /*none*/) {
   Json partitions = Json::array();
   for (const node::SyncState& state : subject.node.SyncStates()) {
     Json row = {{"partition", state.partition}, {"equal_ms_ago", nullptr}};
@@ -50,7 +72,7 @@ Answer RepairStatus(const AdminSubject& subject, const Json& /*none*/) {
               {"partitions", std::move(partitions)}};
 }
 
-Answer RepairStart(const AdminSubject& subject, const Json& arguments) {
+AdminAnswer RepairStart(const AdminSubject& subject, const Json& arguments) {
   const auto partition =
       NumberWithin(arguments, "partition", 0, subject.node.layout().partition_count() - 1);
   if (!partition) return std::unexpected(partition.error());
@@ -62,53 +84,6 @@ Answer RepairStart(const AdminSubject& subject, const Json& arguments) {
   return Json{{"begun", subject.node.StartSync(subject.now, *partition)},
               {"begun_at_us", Microseconds(subject.now.monotonic)}};
 }
-
-struct Handler {
-  std::string_view call;
-  Answer (*run)(const AdminSubject& subject, const Json& arguments);
-};
-constexpr std::array<Handler, 18> kHandlers = {{
-    {"cluster.clear", ClearCluster},
-    {"cluster.commit", CommitCluster},
-    {"cluster.force", ForceCluster},
-    {"cluster.found", FoundCluster},
-    {"cluster.history", ShowLayoutLog},
-    {"cluster.order", OrderCluster},
-    {"cluster.plan", PlanCluster},
-    {"cluster.ring", ShowRing},
-    {"cluster.show", ShowCluster},
-    {"cluster.stage", StageCluster},
-    {"cluster.transfers", ShowTransfers},
-    {"fault.set", SetFaults},
-    {"fault.show", ShowFaults},
-    {"hints.show", ShowHints},
-    {"repair.start", RepairStart},
-    {"repair.status", RepairStatus},
-    {"tasks.cancel", CancelTask},
-    {"tasks.show", ShowTasks},
-}};
-
-Answer Run(const AdminSubject& subject, const wire::AdminRequest& request) {
-  const auto arguments = AdminArgumentsOf(request);
-  if (!arguments) return std::unexpected(arguments.error());
-  const bool of_faults = request.call.starts_with("fault.");
-  if (of_faults && subject.faults == nullptr) {
-    return Fail(Code::kUnsupported,
-                "this node breaks nothing on purpose: only a test cluster should be started with "
-                "--enable-fault-injection");
-  }
-  const auto handler = std::ranges::find(kHandlers, std::string_view(request.call), &Handler::call);
-  if (handler != kHandlers.end()) return handler->run(subject, *arguments);
-  if (of_faults) {
-    return Fail(Code::kUnsupported,
-                "this node does not know that call; of faults it knows fault.set, fault.show");
-  }
-  return Fail(Code::kUnsupported,
-              fmt::format("this node does not know that call; it knows {}",
-                          fmt::join(AdminTable() | std::views::transform(&AdminCall::name), ", ")));
-}
-
-}  // namespace
 
 AdminAnswer AdminArgumentsOf(const wire::AdminRequest& request) {
   if (request.arguments.empty()) return Json::object();

@@ -14,11 +14,10 @@
 #include "base/status.h"
 #include "ring/layout.h"
 #include "server/admin/admin.h"
+#include "server/admin/admin_table.h"
 #include "wire/admin.h"
 
 namespace eddy::server {
-
-using AdminAnswer = Result<nlohmann::ordered_json>;
 
 // The arguments as an object; empty where none are given. kInvalidArgument for one that the call
 // does not take (server/admin/admin_table.h).
@@ -44,6 +43,11 @@ Result<std::optional<uint64_t>> NumberWithin(const nlohmann::ordered_json& argum
 // By owner: keys and bytes of the hints that are kept here, and how many were noted and delivered
 // in this life of the node (node/hint_book.h).
 AdminAnswer ShowHints(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
+
+// When each partition was last found equal on its replicas; and starts anti-entropy for `partition`,
+// or for all.
+AdminAnswer RepairStatus(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
+AdminAnswer RepairStart(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 
 // What this node does now that takes long: `tasks`, objects with kind (repair: comparisons that
 // somebody has begun; transfer: filling it with what the newest layout gives it; handover; mend:

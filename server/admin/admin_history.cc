@@ -11,7 +11,8 @@
 
 namespace eddy::server {
 
-AdminAnswer ShowRequestHistory(const ProcessSubject& process) {
+AdminAnswer ShowRequestHistory(const ProcessSubject& process,
+                               const nlohmann::ordered_json& /*none*/) {
   if (process.history == nullptr || process.latencies == nullptr) {
     return Fail(Code::kUnsupported, "this node serves no clients");
   }

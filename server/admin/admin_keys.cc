@@ -81,7 +81,7 @@ AdminAnswer ShowKeyLoads(const ProcessSubject& process, const Json& arguments) {
               {"keys", std::move(keys)}};
 }
 
-AdminAnswer ShowStaleness(const ProcessSubject& process) {
+AdminAnswer ShowStaleness(const ProcessSubject& process, const nlohmann::ordered_json& /*none*/) {
   const auto share = [](uint32_t of_whole) {
     return static_cast<double>(of_whole) / node::Staleness::kWhole;
   };

@@ -19,6 +19,6 @@ AdminAnswer TraceKey(const ProcessSubject& process, const nlohmann::ordered_json
 
 // By bucket (node/staleness.h): `predicted`, the share of reads with `r` that would miss a write
 // so long after its answer; `observed`, of reads with r = 1; and of how many `writes` and `reads`.
-AdminAnswer ShowStaleness(const ProcessSubject& process);
+AdminAnswer ShowStaleness(const ProcessSubject& process, const nlohmann::ordered_json& arguments);
 
 }  // namespace eddy::server

@@ -10,12 +10,12 @@
 #include <nlohmann/json.hpp>
 
 #include "base/base64.h"
+#include "base/check.h"
 #include "base/hash.h"
 #include "base/limits.h"
 #include "model/types/collection.h"
 #include "model/types/elements.h"
 #include "ring/token.h"
-#include "server/admin/admin_buckets.h"
 #include "server/admin/admin_calls.h"
 #include "server/insight/collection_json.h"
 #include "server/key_lister.h"
@@ -117,6 +117,8 @@ Result<std::optional<std::string>> BytesOf(const Json& arguments, const char* na
   return Fail(Code::kInvalidArgument, fmt::format("{} must be bytes in Base64", name));
 }
 
+}  // namespace
+
 AdminAnswer ShowKey(storage::Engine* engine, const LookSubject& subject, const Json& arguments) {
   const auto bucket = BytesOf(arguments, "bucket_base64");
   if (!bucket) return std::unexpected(bucket.error());
@@ -141,7 +143,8 @@ AdminAnswer ShowKey(storage::Engine* engine, const LookSubject& subject, const J
       {"n", subject.buckets.Find(**bucket).n}, {"record", *record}, {"hints", std::move(hints)}};
 }
 
-AdminAnswer PageOfSiblings(storage::Engine* engine, WallTime now, const Json& arguments) {
+AdminAnswer PageOfSiblings(storage::Engine* engine, const LookSubject& subject,
+                           const Json& arguments) {
   const auto least = NumberWithin(arguments, "least", 1, kSiblingsLeastMax);
   if (!least) return std::unexpected(least.error());
   const auto bucket = BytesOf(arguments, "bucket_base64");
@@ -169,7 +172,7 @@ AdminAnswer PageOfSiblings(storage::Engine* engine, WallTime now, const Json& ar
     // Elements, and what was added to a number, are nothing that somebody has to resolve.
     const auto siblings =
         std::ranges::count_if(record->siblings(), [&](const lattice::Sibling& each) {
-          return each.field.empty() && each.chain == 0 && !each.ExpiredAt(now);
+          return each.field.empty() && each.chain == 0 && !each.ExpiredAt(subject.now);
         });
     if (std::cmp_less(siblings, least->value_or(2))) return true;
     keys.push_back({{"bucket_base64", EncodeBase64(key->bucket, Base64::kStandard)},
@@ -188,17 +191,13 @@ AdminAnswer PageOfSiblings(storage::Engine* engine, WallTime now, const Json& ar
   return page;
 }
 
-}  // namespace
-
 wire::AdminReply RunLook(storage::Engine* engine, const LookSubject& subject,
                          const wire::AdminRequest& request) {
   const auto arguments = AdminArgumentsOf(request);
   if (!arguments) return AdminReplyOf(request, std::unexpected(arguments.error()));
-  return RunAdminCall(request, [&] {
-    if (request.call == "buckets.page") return CountBucketsPage(engine, subject.now, *arguments);
-    return request.call == "key.show" ? ShowKey(engine, subject, *arguments)
-                                      : PageOfSiblings(engine, subject.now, *arguments);
-  });
+  const auto handler = FindAdminHandler<RowsHandler>(request.call);
+  CHECK(handler != nullptr);
+  return RunAdminCall(request, [&] { return handler(engine, subject, *arguments); });
 }
 
 }  // namespace eddy::server

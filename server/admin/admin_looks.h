@@ -14,6 +14,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "node/bucket.h"
+#include "server/admin/admin_table.h"
 #include "storage/engine.h"
 #include "wire/admin.h"
 
@@ -30,7 +31,12 @@ struct LookSubject {
   std::vector<NodeId> hint_owners;  // for whom there may be hints here
 };
 
-// Requires a call about rows (server/admin/admin_table.h). Errors as with RunAdmin.
+AdminAnswer ShowKey(storage::Engine* engine, const LookSubject& subject,
+                    const nlohmann::ordered_json& arguments);
+AdminAnswer PageOfSiblings(storage::Engine* engine, const LookSubject& subject,
+                           const nlohmann::ordered_json& arguments);
+
+// Requires a call with a RowsHandler (server/admin/admin_table.h). Errors as with RunAdmin.
 wire::AdminReply RunLook(storage::Engine* engine, const LookSubject& subject,
                          const wire::AdminRequest& request);
 

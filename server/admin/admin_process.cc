@@ -10,12 +10,9 @@
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
 
+#include "base/check.h"
 #include "node/program.h"
 #include "server/admin/admin_calls.h"
-#include "server/admin/admin_history.h"
-#include "server/admin/admin_keys.h"
-#include "server/admin/admin_settings.h"
-#include "server/admin/admin_slow.h"
 #include "server/config/cluster_buckets.h"
 #include "server/config/config_show.h"
 #include "server/monitor/process_figures.h"
@@ -36,6 +33,8 @@ Json DiskJson(const std::string& directory) {
   if (!disk) return nullptr;
   return {{"bytes", disk->bytes}, {"bytes_free", disk->bytes_free}};
 }
+
+}  // namespace
 
 AdminAnswer ShowProcess(const ProcessSubject& process, const Json& /*none*/) {
   Json hints = Json::array();
@@ -122,32 +121,13 @@ AdminAnswer ShowRequests(const ProcessSubject& process, const Json& /*none*/) {
   return shown;
 }
 
-AdminAnswer ShowEvents(const ProcessSubject& process) {
+AdminAnswer ShowEvents(const ProcessSubject& process, const Json& /*none*/) {
   Json shown = {{"events", Json::array()}};
   if (process.events == nullptr) return shown;
   for (const insight::Event& event : process.events->events())
     shown["events"].push_back(insight::ToJson(event));
   return shown;
 }
-
-AdminAnswer Run(const ProcessSubject& process, const wire::AdminRequest& request) {
-  const AdminAnswer arguments = AdminArgumentsOf(request);
-  if (!arguments) return arguments;
-  if (request.call == "process.show") return ShowProcess(process, *arguments);
-  if (request.call == "requests.show") return ShowRequests(process, *arguments);
-  if (request.call == "requests.history") return ShowRequestHistory(process);
-  if (request.call == "config.show") return ShowSettings(process, *arguments);
-  if (request.call == "events.show") return ShowEvents(process);
-  if (request.call == "keys.top") return ShowKeyLoads(process, *arguments);
-  if (request.call == "key.trace") return TraceKey(process, *arguments);
-  if (request.call == "staleness.show") return ShowStaleness(process);
-  if (request.call == "slow.show") return ShowSlowOperations(process);
-  if (request.call == "settings.show") return ShowClusterSettings(process, *arguments);
-  if (request.call == "settings.change") return ChangeClusterSettings(process, *arguments);
-  return LevelOfLog(process, *arguments);
-}
-
-}  // namespace
 
 std::string NameOfMember(const cluster::Cluster& cluster, NodeId id) {
   const ring::LayoutHistory* const layouts = cluster.layouts();
@@ -160,7 +140,12 @@ std::string_view ShownCommand(std::string_view command) {
 }
 
 wire::AdminReply RunProcessCall(const ProcessSubject& process, const wire::AdminRequest& request) {
-  return RunAdminCall(request, [&] { return Run(process, request); });
+  const auto handler = FindAdminHandler<ProcessHandler>(request.call);
+  CHECK(handler != nullptr);
+  return RunAdminCall(request, [&] {
+    const AdminAnswer arguments = AdminArgumentsOf(request);
+    return arguments ? handler(process, *arguments) : arguments;
+  });
 }
 
 }  // namespace eddy::server

@@ -13,6 +13,7 @@
 #include "node/node.h"
 #include "node/read_choice.h"
 #include "ring/member.h"
+#include "server/admin/admin_table.h"
 #include "server/config/config.h"
 #include "server/monitor/event_log.h"
 #include "server/monitor/key_samples.h"
@@ -57,7 +58,13 @@ std::string NameOfMember(const cluster::Cluster& cluster, NodeId id);
 // Transactions and scripts run under a name that nobody types.
 std::string_view ShownCommand(std::string_view command);
 
-// Requires a call about the process (server/admin/admin_table.h).
+AdminAnswer ShowProcess(const ProcessSubject& process, const nlohmann::ordered_json& arguments);
+AdminAnswer ShowSettings(const ProcessSubject& process, const nlohmann::ordered_json& arguments);
+AdminAnswer ShowRequests(const ProcessSubject& process, const nlohmann::ordered_json& arguments);
+AdminAnswer ShowEvents(const ProcessSubject& process, const nlohmann::ordered_json& arguments);
+AdminAnswer LevelOfLog(const ProcessSubject& process, const nlohmann::ordered_json& arguments);
+
+// Requires a call with a ProcessHandler (server/admin/admin_table.h).
 wire::AdminReply RunProcessCall(const ProcessSubject& process, const wire::AdminRequest& request);
 
 }  // namespace eddy::server

@@ -16,7 +16,8 @@ using Json = nlohmann::ordered_json;
 
 }  // namespace
 
-AdminAnswer ShowSlowOperations(const ProcessSubject& process) {
+AdminAnswer ShowSlowOperations(const ProcessSubject& process,
+                               const nlohmann::ordered_json& /*none*/) {
   if (process.slow == nullptr) return Fail(Code::kUnsupported, "this node notes no operations");
   Json operations = Json::array();
   for (const SlowOperation& each : process.slow->all()) {

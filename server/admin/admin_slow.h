@@ -6,6 +6,7 @@
 
 namespace eddy::server {
 
-AdminAnswer ShowSlowOperations(const ProcessSubject& process);
+AdminAnswer ShowSlowOperations(const ProcessSubject& process,
+                               const nlohmann::ordered_json& arguments);
 
 }  // namespace eddy::server

@@ -79,12 +79,27 @@ std::optional<Json> KnownJson(const MemberAnswers& member, size_t question) {
   return json ? std::optional(*std::move(json)) : std::nullopt;
 }
 
+using Questions = Result<std::vector<wire::AdminRequest>>;
+
+std::vector<wire::AdminRequest> WithoutArguments(std::initializer_list<std::string_view> calls) {
+  std::vector<wire::AdminRequest> questions;
+  for (const std::string_view call : calls) {
+    questions.push_back({.call = std::string(call), .arguments = {}});
+  }
+  return questions;
+}
+
 // ---- cluster.status
+
+Questions StatusQuestions(const ClusterSubject&, const Json&) {
+  return WithoutArguments({kStatusQuestion, "process.show", "requests.show"});
+}
 
 // What a node says of its machine that people look at with its status.
 constexpr const char* kFiguresOfProcess[] = {"disk", "resident_bytes"};
 
-AdminAnswer StatusOfAll(const ClusterSubject& subject, const std::vector<MemberAnswers>& answers) {
+AdminAnswer StatusOfAll(const ClusterSubject& subject, const Json&,
+                        const std::vector<MemberAnswers>& answers) {
   insight::ClusterView view{
       .first = subject.status, .layout = subject.layout, .members = {}, .hints = {}};
   std::vector<std::optional<Json>> processes;
@@ -114,7 +129,14 @@ AdminAnswer StatusOfAll(const ClusterSubject& subject, const std::vector<MemberA
 
 // ---- cluster.doctor
 
-AdminAnswer FindingsOfAll(const ClusterSubject& subject,
+Questions DoctorQuestions(const ClusterSubject&, const Json& arguments) {
+  auto questions =
+      WithoutArguments({kStatusQuestion, "process.show", "config.show", "cluster.show"});
+  if (arguments.value("hot_keys", Json()) != false) questions.push_back({.call = "keys.top"});
+  return questions;
+}
+
+AdminAnswer FindingsOfAll(const ClusterSubject& subject, const Json&,
                           const std::vector<MemberAnswers>& answers) {
   std::vector<insight::NodeFacts> nodes;
   for (const MemberAnswers& member : answers) {
@@ -138,7 +160,12 @@ AdminAnswer FindingsOfAll(const ClusterSubject& subject,
 
 // ---- cluster.events
 
-AdminAnswer EventsOfAll(const Json& arguments, const std::vector<MemberAnswers>& answers) {
+Questions EventsQuestions(const ClusterSubject&, const Json&) {
+  return WithoutArguments({"events.show"});
+}
+
+AdminAnswer EventsOfAll(const ClusterSubject&, const Json& arguments,
+                        const std::vector<MemberAnswers>& answers) {
   const auto after = NumberWithin(arguments, "after_ms", 0, INT64_MAX);
   if (!after) return std::unexpected(after.error());
   Json shown = {{"events", Json::array()}, {"silent", Json::array()}};
@@ -162,7 +189,12 @@ AdminAnswer EventsOfAll(const Json& arguments, const std::vector<MemberAnswers>&
 
 // ---- cluster.tasks
 
-AdminAnswer TasksOfAll(const std::vector<MemberAnswers>& answers) {
+Questions TasksQuestions(const ClusterSubject&, const Json&) {
+  return WithoutArguments({"tasks.show", "cluster.transfers"});
+}
+
+AdminAnswer TasksOfAll(const ClusterSubject&, const Json&,
+                       const std::vector<MemberAnswers>& answers) {
   Json tasks = Json::array();
   std::vector<std::pair<std::string, Json>> transfers;
   for (const MemberAnswers& member : answers) {
@@ -180,7 +212,12 @@ AdminAnswer TasksOfAll(const std::vector<MemberAnswers>& answers) {
 
 // ---- cluster.repair
 
-AdminAnswer RepairOfAll(const std::vector<MemberAnswers>& answers) {
+Questions RepairQuestions(const ClusterSubject&, const Json&) {
+  return WithoutArguments({"repair.status"});
+}
+
+AdminAnswer RepairOfAll(const ClusterSubject&, const Json&,
+                        const std::vector<MemberAnswers>& answers) {
   std::vector<insight::NodeRepair> said;
   for (const MemberAnswers& member : answers) {
     insight::NodeRepair node{.node = member.member.name, .state = insight::RepairState{}};
@@ -213,6 +250,15 @@ Result<insight::KeyAsked> KeyAskedBy(const ClusterSubject& subject, const Json& 
   const uint64_t n = subject.buckets.Find(*bucket).n;
   return insight::KeyAsked{
       .bucket = *std::move(bucket), .key = *std::move(key), .partition = partition, .n = n};
+}
+
+Questions ExplainQuestions(const ClusterSubject& subject, const Json& arguments) {
+  const auto key = KeyAskedBy(subject, arguments);
+  if (!key) return std::unexpected(key.error());
+  auto questions = WithoutArguments({"key.show", "repair.status", "cluster.ring"});
+  questions[0].arguments = arguments.dump();
+  questions[2].arguments = Json{{"partition", key->partition}, {"replicas", key->n}}.dump();
+  return questions;
 }
 
 AdminAnswer ExplainToAll(const ClusterSubject& subject, const Json& arguments,
@@ -259,19 +305,22 @@ AdminAnswer AnswerTo(const ClusterSubject& subject, const wire::AdminRequest& re
   const AdminAnswer arguments = AdminArgumentsOf(request);
   if (!arguments) return arguments;
   try {
-    if (request.call == "cluster.status") return StatusOfAll(subject, answers);
-    if (request.call == "cluster.doctor") return FindingsOfAll(subject, answers);
-    if (request.call == "cluster.events") return EventsOfAll(*arguments, answers);
-    if (request.call == "cluster.tasks") return TasksOfAll(answers);
-    if (request.call == "cluster.repair") return RepairOfAll(answers);
-    if (request.call == "key.explain") return ExplainToAll(subject, *arguments, answers);
-    return JsonOf(answers.front(), 0);
+    const auto handler = FindAdminHandler<ClusterHandler>(request.call);
+    return handler != nullptr ? handler->merge(subject, *arguments, answers)
+                              : JsonOf(answers.front(), 0);
   } catch (const Json::exception&) {
     return Fail(Code::kCorruption, "a node answers what this one cannot read");
   }
 }
 
 }  // namespace
+
+const ClusterCall kClusterStatusCall{StatusQuestions, StatusOfAll};
+const ClusterCall kClusterDoctorCall{DoctorQuestions, FindingsOfAll};
+const ClusterCall kClusterEventsCall{EventsQuestions, EventsOfAll};
+const ClusterCall kClusterTasksCall{TasksQuestions, TasksOfAll};
+const ClusterCall kClusterRepairCall{RepairQuestions, RepairOfAll};
+const ClusterCall kExplainKeyCall{ExplainQuestions, ExplainToAll};
 
 wire::AdminReply StatusAnswer(RequestId id, const wire::NodeStatus& status) {
   wire::AdminReply reply{.id = id, .error = {}, .result = {}, .data = {}};
@@ -280,19 +329,18 @@ wire::AdminReply StatusAnswer(RequestId id, const wire::NodeStatus& status) {
 }
 
 bool IsForMembers(const wire::AdminRequest& request) {
-  if (IsAbout(request.call, AdminCall::About::kCluster)) return true;
   const AdminCall* const call = FindAdminCall(request.call);
-  if (call == nullptr || std::ranges::count(call->arguments(), "node", &AdminArgument::name) == 0) {
-    return false;
-  }
+  if (call == nullptr) return false;
+  if (call->Has<ClusterHandler>()) return true;
+  if (!call->Takes("node")) return false;
   const AdminAnswer arguments = AdminArgumentsOf(request);
   return arguments && arguments->contains("node");
 }
 
 bool IsForNodes(std::string_view call) {
   const AdminCall* const known = FindAdminCall(call);
-  return known != nullptr && !known->changes && known->about != AdminCall::About::kBackup &&
-         known->about != AdminCall::About::kCluster;
+  return known != nullptr && !known->changes &&
+         (known->Has<NodeHandler>() || known->Has<ProcessHandler>() || known->Has<RowsHandler>());
 }
 
 Result<MemberQuestions> QuestionsFor(const ClusterSubject& subject,
@@ -301,33 +349,11 @@ Result<MemberQuestions> QuestionsFor(const ClusterSubject& subject,
   if (!arguments) return std::unexpected(arguments.error());
   auto members = insight::CurrentMembers(subject.status);
   std::ranges::sort(members, {}, &wire::MemberStatus::name);
-  const auto ask = [&](std::initializer_list<std::string_view> calls) {
-    MemberQuestions asked{.members = std::move(members), .questions = {}};
-    for (const std::string_view call : calls) {
-      asked.questions.push_back({.call = std::string(call), .arguments = {}});
-    }
-    return asked;
-  };
-  if (request.call == "cluster.status") {
-    return ask({kStatusQuestion, "process.show", "requests.show"});
-  }
-  if (request.call == "cluster.doctor") {
-    MemberQuestions asked = ask({kStatusQuestion, "process.show", "config.show", "cluster.show"});
-    if (arguments->value("hot_keys", Json()) != false)
-      asked.questions.push_back({.call = "keys.top"});
-    return asked;
-  }
-  if (request.call == "cluster.events") return ask({"events.show"});
-  if (request.call == "cluster.tasks") return ask({"tasks.show", "cluster.transfers"});
-  if (request.call == "cluster.repair") return ask({"repair.status"});
-  if (arguments->contains("node"))
-    return ForwardToNode(std::move(members), request.call, *arguments);
-  const auto key = KeyAskedBy(subject, *arguments);
-  if (!key) return std::unexpected(key.error());
-  MemberQuestions asked = ask({"key.show", "repair.status", "cluster.ring"});
-  asked.questions[0].arguments = arguments->dump();
-  asked.questions[2].arguments = Json{{"partition", key->partition}, {"replicas", key->n}}.dump();
-  return asked;
+  const auto handler = FindAdminHandler<ClusterHandler>(request.call);
+  if (handler == nullptr) return ForwardToNode(std::move(members), request.call, *arguments);
+  auto questions = handler->questions(subject, *arguments);
+  if (!questions) return std::unexpected(questions.error());
+  return MemberQuestions{.members = std::move(members), .questions = *std::move(questions)};
 }
 
 wire::AdminReply AnswerOfMembers(const ClusterSubject& subject, const wire::AdminRequest& request,

@@ -19,6 +19,7 @@
 #include "base/status.h"
 #include "node/bucket.h"
 #include "ring/layout.h"
+#include "server/admin/admin_table.h"
 #include "server/admin/member_rounds.h"
 #include "wire/admin.h"
 #include "wire/hello.h"
@@ -40,6 +41,21 @@ struct ClusterSubject {
   const ring::Layout& layout;
   const node::BucketTable& buckets;
 };
+
+// The handler of a call about the whole cluster. `merge` gets each member's answers in the order of
+// `questions`.
+struct ClusterCall {
+  Result<std::vector<wire::AdminRequest>> (*questions)(const ClusterSubject& subject,
+                                                       const nlohmann::ordered_json& arguments);
+  AdminAnswer (*merge)(const ClusterSubject& subject, const nlohmann::ordered_json& arguments,
+                       const std::vector<MemberAnswers>& answers);
+};
+extern const ClusterCall kClusterStatusCall;
+extern const ClusterCall kClusterDoctorCall;
+extern const ClusterCall kClusterEventsCall;
+extern const ClusterCall kClusterTasksCall;
+extern const ClusterCall kClusterRepairCall;
+extern const ClusterCall kExplainKeyCall;
 
 struct MemberQuestions {
   std::vector<wire::MemberStatus> members;

@@ -40,7 +40,6 @@ void SettingsWaits::Look(const cluster::Cluster& cluster) {
 }
 
 bool WantsToWait(const wire::AdminRequest& request) {
-  if (request.call != "settings.change") return false;
   const AdminAnswer arguments = AdminArgumentsOf(request);
   return arguments && arguments->value("wait", Json()) == true &&
          arguments->value("plan", Json()) != true;

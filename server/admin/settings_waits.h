@@ -30,7 +30,7 @@ class SettingsWaits {
   std::vector<Waiting> waiting_;
 };
 
-// Whether a settings.change says so.
+// Whether the arguments say so. Only settings.change takes `wait`.
 bool WantsToWait(const wire::AdminRequest& request);
 
 }  // namespace eddy::server

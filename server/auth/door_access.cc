@@ -143,11 +143,6 @@ class AdminAccess {
   access::KeyUse use_;
 };
 
-bool TakesArgument(const AdminCall& call, std::string_view name) {
-  const auto taken = call.arguments();
-  return std::ranges::find(taken, name, &AdminArgument::name) != taken.end();
-}
-
 // Everybody shares the user `default`, so there what the client says of itself is worth keeping.
 std::string AuthorOf(const Caller& caller, const nlohmann::ordered_json& claim) {
   const bool is_shared = caller.user.empty() || caller.user == kDefaultUser;
@@ -274,17 +269,17 @@ Status AuthorizeCall(Authority* authority, std::string_view user, wire::AdminReq
   }
   // Whoever may change users needs their hashes for that, and could set any password anyway.
   const bool hides_passwords =
-      TakesArgument(*call, "passwords") &&
+      call->Takes("passwords") &&
       !authority->Allows(caller, AdminAccess("settings.change").WithoutKeys());
   const bool hides_keys =
-      TakesArgument(*call, "hot_keys") &&
+      call->Takes("hot_keys") &&
       !authority->Allows(caller, AdminAccess("keys.top").WithKeys(nlohmann::ordered_json()));
-  if (!hides_passwords && !hides_keys && !TakesArgument(*call, "by")) return {};
+  if (!hides_passwords && !hides_keys && !call->Takes("by")) return {};
   AdminAnswer arguments = AdminArgumentsOf(*request);
   if (!arguments) return std::unexpected(arguments.error());
   if (hides_passwords) (*arguments)["passwords"] = false;
   if (hides_keys) (*arguments)["hot_keys"] = false;
-  if (TakesArgument(*call, "by")) {
+  if (call->Takes("by")) {
     std::string author = AuthorOf(caller, (*arguments)["by"]);
     (*arguments)["by"] = std::move(author);
   }

@@ -30,14 +30,12 @@ constexpr size_t kQueryParametersMax = 16;
 // The keys that a node holds, and the node itself: no admin calls elsewhere, since the native
 // protocol has frames for them.
 constexpr AdminCall kKeysPage{.name = "keys.page",
-                              .about = AdminCall::About::kRows,
                               .changes = false,
                               .text = "lists the keys stored on this node, one page at a time",
                               .taken = {{{"bucket_base64", AdminArgument::Kind::kBytes},
                                          {"cursor", AdminArgument::Kind::kBytes}}}};
 constexpr AdminCall kStatus{
     .name = "status",
-    .about = AdminCall::About::kNode,
     .changes = false,
     .text = "returns the status of this node and its view of the other members"};
 
@@ -45,7 +43,7 @@ constexpr AdminCall kStatus{
 std::vector<const AdminCall*> KnownCalls() {
   std::vector<const AdminCall*> calls = {&kStatus, &kKeysPage};
   for (const AdminCall& call : AdminTable()) {
-    if (call.about != AdminCall::About::kBackup) calls.push_back(&call);
+    if (!call.Has<BackupHandler>()) calls.push_back(&call);
   }
   std::ranges::sort(calls, {}, &AdminCall::name);
   return calls;
@@ -196,8 +194,7 @@ HttpAdminCall ReadAdminCall(const HttpRequest& request) {
   const std::vector<const AdminCall*> known = KnownCalls();
   const auto found = std::ranges::find(known, name, &AdminCall::name);
   if (!name.empty() && found == known.end()) return UnknownCall(name);
-  constexpr AdminCall kList{
-      .name = "", .about = AdminCall::About::kNode, .changes = false, .text = ""};
+  constexpr AdminCall kList{.name = "", .changes = false, .text = ""};
   const AdminCall& call = name.empty() ? kList : **found;
   const bool looks = !call.changes;
   const bool is_read = request.method == HTTP_GET || request.method == HTTP_HEAD;

@@ -146,7 +146,8 @@ TEST_F(AdminTest, ShowsWhatTakesLongAndCancelsWhatCanBe) {
 
 TEST_F(AdminTest, EveryNameThatIsToldIsACall) {
   for (const AdminCall& call : AdminTable()) {
-    if (call.about != AdminCall::About::kNode || call.name.starts_with("fault.")) continue;
+    EXPECT_FALSE(call.Has<std::monostate>()) << call.name;
+    if (!call.Has<NodeHandler>() || call.name.starts_with("fault.")) continue;
     const auto reply =
         RunAdmin({cluster_, *node_, {}, hints_}, {{1, 2}, std::string(call.name), "{}"});
     EXPECT_TRUE(!reply.error || reply.error->code != Code::kUnsupported) << call.name;
