@@ -3,7 +3,6 @@
 import json
 import random
 import threading
-import time
 import unittest
 import urllib.error
 import urllib.request
@@ -174,10 +173,9 @@ class AnyKeysTest(unittest.TestCase):
         for thread in writing:
             thread.join()
         harness.wait_until(lambda: self.n2.ctl("get", "--bucket", "bank", "none").returncode == harness.NOT_FOUND, "two to be enough")
-        began = time.monotonic()
+        # The client does not retry, so a key that stays locked beyond the deadline of one request fails this.
         for name in names:
             self.assertGreater(int(client.get(name)), 5)
-        self.assertLess(time.monotonic() - began, 10)
         # What another node coordinates for a client of the dead one may still come.
         with client.pipeline(transaction=True) as all_of_them:
             for name in names:

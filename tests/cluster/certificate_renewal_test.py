@@ -3,6 +3,7 @@
 import datetime
 import json
 import os
+import signal
 import socket
 import ssl
 import subprocess
@@ -98,6 +99,7 @@ class RenewalTest(unittest.TestCase):
                 (("server.crt", "middle.crt"), "server.key", "serverAuth and clientAuth"),
                 (("orphan.crt", "stale.crt"), "orphan.key", "the CA certificate 'stale' in its chain expired")):
             self.install(*certificates, key=key)
+            self.node.signal(signal.SIGHUP)  # unasked, it looks only every five seconds
             harness.wait_until(lambda: reason in self.node.log(), "the log to say: " + reason)
             self.assertEqual(self.presented(), "good")
         self.assertEqual(self.counters()["now_certificate_renewal_refused"], 1)
@@ -105,6 +107,7 @@ class RenewalTest(unittest.TestCase):
 
         self.issue_node("future", begins_in=12, rsa=True)
         self.install("future.crt", "middle.crt", key="future.key")
+        self.node.signal(signal.SIGHUP)
         harness.wait_until(lambda: "is not valid before" in self.node.log(), "the refusal of a future certificate")
         harness.wait_until(lambda: self.presented() == "future", "the certificate to become valid")
         self.assertEqual(self.counters()["now_certificate_renewal_refused"], 0)

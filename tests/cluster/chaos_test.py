@@ -1,4 +1,4 @@
-"""eddyctl chaos, with one seed and for a minute: the cluster that it breaks keeps its promises, every kind of fault
+"""eddyctl chaos, with one seed: the cluster that it breaks keeps its promises, every kind of fault
 was made, and the report is there. And what the fault door refuses."""
 
 import json
@@ -10,7 +10,7 @@ import unittest
 import harness
 from harness import EDDYCTL, OK, USAGE, Cluster
 
-SECONDS = 60
+SECONDS = 60 if harness.LONG else 20
 
 
 class ChaosTest(unittest.TestCase):

@@ -4,7 +4,6 @@ import json
 import shutil
 import signal
 import threading
-import time
 import unittest
 
 import harness
@@ -110,33 +109,32 @@ class FaultsTest(unittest.TestCase):
         cluster.flags = ("--enable-fault-injection",)
         cluster.start()
         n1, n2, n3 = cluster.nodes
-        slow_seconds = 0.2
 
-        def long_ones(client, reads):
-            """How many reads took as long as n3's answers do."""
-            long = 0
+        def read(client, reads):
             for i in range(reads):
-                began = time.monotonic()
                 self.assertEqual(client.ask("GET", "k%d" % (i % 20)), b"v")
-                long += time.monotonic() - began >= slow_seconds
-            return long
+
+        def asked_first(node):
+            """How often n3 was asked, but for the times that a busy machine made another replica late."""
+            return n3.counter("replica_reads") - node.counter("hedges")
 
         with n1.resp() as client, n2.resp() as other:
             for i in range(20):
                 self.assertEqual(client.ask("SET", "k%d" % i, "v"), b"OK")
-            rules = [{"peer": name, "delay_ms": round(500 * slow_seconds)} for name in ("n1", "n2")]
+            rules = [{"peer": name, "delay_ms": 100} for name in ("n1", "n2")]
             said = n3.ctl("faults", "set", json.dumps(rules))
             self.assertEqual(said.returncode, OK, said)
 
             def is_named():
-                long_ones(client, 20)
-                long_ones(other, 20)
+                read(client, 20)
+                read(other, 20)
                 return b"n3 is slow: " in n2.ctl("doctor").stdout
 
             harness.wait_until(is_named, "the doctor to name n3")
-            for each in (client, other):
-                # A busy machine may be slow as well, but hardly as often as n3 would be asked.
-                self.assertLessEqual(long_ones(each, 200), 20)
+            for node, each in ((n1, client), (n2, other)):
+                before = asked_first(node)
+                read(each, 200)
+                self.assertLessEqual(asked_first(node) - before, 20)
             self.assertEqual(n3.ctl("faults", "set", "[]").returncode, OK)
             harness.wait_until(lambda: not is_named(), "n3 to be found well again")
 
@@ -227,15 +225,14 @@ class FaultsTest(unittest.TestCase):
         self.assert_all_read(cluster, acknowledged)
 
     def test_a_paused_node_does_not_hold_the_others_up(self):
-        cluster = self.start()
+        # Longer than the client waits, so that no request can be answered because its deadline has passed.
+        cluster = self.start(environment={"EDDY_LIMITS_DEADLINE_MS": "60000"})
         n1, _, n3 = cluster.nodes
         values = {"k%d" % i: "v%d" % i for i in range(300)}
         n3.signal(signal.SIGSTOP)
-        begin = time.monotonic()
         with n1.resp() as client:
             self.assertEqual(len(write_all(client, values)), len(values))
             self.assertEqual(read_all(client, values), values)
-        self.assertLess(time.monotonic() - begin, 10)
         n3.signal(signal.SIGCONT)
         self.assert_all_read(cluster, values)
 

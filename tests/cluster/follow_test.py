@@ -290,9 +290,12 @@ class FollowTest(unittest.TestCase):
         wait(n3, "", timeout="300ms")
         self.assertEqual(answers.pop()[0], 304)
 
-        self.assertEqual(request(n1, "PUT", "/kv/shop/cart?ttl=1500ms", "pears")[0], 204)
-        status, headers, _ = request(n2, "GET", "/kv/shop/cart")
-        self.assertEqual(status, 200)
+        def read_before_it_expires():
+            self.assertEqual(request(n1, "PUT", "/kv/shop/cart?ttl=1500ms", "pears")[0], 204)
+            status, headers, _ = request(n2, "GET", "/kv/shop/cart")
+            return status == 200 and headers
+
+        headers = wait_until(read_before_it_expires, "a value with an expiry")
         wait(n2, headers["ETag"], timeout="20s")
         self.assertEqual(answers.pop()[0], 404, "it has expired meanwhile")
 

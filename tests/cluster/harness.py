@@ -1,6 +1,7 @@
 """Real eddyd processes for tests: the clusters of tools/local_cluster.py in a folder that goes with them, and clients for their
 nodes. Waiting is polling with a bounded deadline; only processes started here are ended, and all of them."""
 
+import json
 import os
 import re
 import shutil
@@ -8,6 +9,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import time
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools"))
 
@@ -19,6 +21,9 @@ BIN = os.environ["EDDY_BIN"]
 EDDYD = os.path.join(BIN, "eddyd")
 EDDYCTL = os.path.join(BIN, "eddyctl")
 
+# Set for the tests of the long tier. A test file that is in both tiers chooses its size by this.
+LONG = bool(os.environ.get("EDDY_LONG"))
+
 # eddyd's exit codes, and eddyctl's.
 STOPPED, FAILED, BAD_CONFIG, NO_DOOR, NO_DIRECTORY = range(5)
 OK, _, USAGE, NOT_FOUND, NOT_DONE, UNKNOWN, SIBLINGS, PARTIAL, UNHEALTHY, REFUSED = range(10)
@@ -26,6 +31,17 @@ OK, _, USAGE, NOT_FOUND, NOT_DONE, UNKNOWN, SIBLINGS, PARTIAL, UNHEALTHY, REFUSE
 
 def free_network(_nodes):
     return reserve_network()
+
+
+def assert_no_wait_for_timer(action, timer_seconds, what):
+    """Repeats the action until it ends before the timer could have. A busy machine costs more attempts, whereas an action
+    that waits for the timer never passes."""
+    def is_sooner():
+        began = time.monotonic()
+        action()
+        return time.monotonic() - began < timer_seconds
+
+    wait_until(is_sooner, what + " not to wait for its timer", READY_SECONDS)
 
 
 def as_if_local(text):
@@ -58,6 +74,24 @@ class Node(local_cluster.Node):
         if ended.returncode != OK:
             raise AssertionError("get %s from %s: %s" % (key, self.name, ended))
         return ended.stdout.decode()
+
+    def put_new(self, values, *options):
+        """Stores new keys over one connection, which costs far less than an eddyctl for each. A refusal fails."""
+        with self.resp() as client:
+            for key, value in values.items():
+                client.ask("EDDY.PUT", "default", key, value, *options)
+
+    def assert_holds(self, values, *options):
+        """Reads over one connection that each key has this value and no sibling."""
+        with self.resp() as client:
+            for key, value in values.items():
+                found = client.ask("EDDY.GET", "default", key, *options)[1]
+                if found != [value.encode()]:
+                    raise AssertionError("%s from %s is %s, and not %r" % (key, self.name, found, value))
+
+    def counter(self, name):
+        nodes = json.loads(self.ctl("status", "--json").stdout)["nodes"]
+        return next(node for node in nodes if node["name"] == self.name)["counters"][name]
 
     def resp(self):
         return RespClient(self.address)

@@ -26,7 +26,25 @@ def union(*more):
     return lambda carts: b"\n".join(sorted({line for cart in (*carts, *more) for line in cart.split(b"\n")}))
 
 
+def install_for_python(folder):
+    """From a copy, since setuptools builds beside its sources. Gives the folder that it is installed in."""
+    sources = os.path.join(folder, "sources")
+    installed = os.path.join(folder, "installed")
+    shutil.copytree(os.path.join(ROOT, "client", "python"), sources)
+    pip = [sys.executable, "-m", "pip", "--disable-pip-version-check"]
+    run(*pip, "wheel", "--no-index", "--no-deps", "--no-build-isolation", "-w", folder, sources)
+    (wheel,) = [name for name in os.listdir(folder) if name.endswith(".whl")]
+    run(*pip, "install", "--no-index", "--no-deps", "--target", installed, os.path.join(folder, wheel))
+    return installed
+
+
 class HttpClientsTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.installed = install_for_python(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        sys.path.insert(0, cls.installed)
+        cls.eddy = importlib.import_module("eddy_client")
+
     def setUp(self):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
@@ -35,22 +53,9 @@ class HttpClientsTest(unittest.TestCase):
         self.addCleanup(self.cluster.close)
         self.nodes = [node.address for node in self.cluster.nodes]
 
-    def install_for_python(self):
-        """From a copy, since setuptools builds beside its sources."""
-        sources = os.path.join(self.folder, "sources")
-        installed = os.path.join(self.folder, "installed")
-        shutil.copytree(os.path.join(ROOT, "client", "python"), sources)
-        pip = [sys.executable, "-m", "pip", "--disable-pip-version-check"]
-        run(*pip, "wheel", "--no-index", "--no-deps", "--no-build-isolation", "-w", self.folder, sources)
-        (wheel,) = [name for name in os.listdir(self.folder) if name.endswith(".whl")]
-        run(*pip, "install", "--no-index", "--no-deps", "--target", installed, os.path.join(self.folder, wheel))
-        self.assertTrue(os.path.exists(os.path.join(installed, "eddy_client", "py.typed")))
-        sys.path.insert(0, installed)
-        self.addCleanup(sys.path.remove, installed)
-        return importlib.import_module("eddy_client")
-
     def test_the_client_for_python(self):
-        eddy = self.install_for_python()
+        self.assertTrue(os.path.exists(os.path.join(self.installed, "eddy_client", "py.typed")))
+        eddy = self.eddy
         client = eddy.Client(self.nodes)
         self.addCleanup(client.close)
 
@@ -101,7 +106,7 @@ class HttpClientsTest(unittest.TestCase):
         self.assertEqual(self.cluster.nodes[0].ctl("bucket", "create", "bank", "consistency=linearizable").returncode, harness.OK)
         for node in self.cluster.nodes:
             harness.wait_until(lambda node=node: b"bank" in node.ctl("bucket", "list").stdout, "the bucket")
-        eddy = self.install_for_python()
+        eddy = self.eddy
         with eddy.Client(self.nodes) as client:
             def after_another(_):
                 client.update("bank", "ann", lambda _: "100")
@@ -121,7 +126,7 @@ class HttpClientsTest(unittest.TestCase):
         self.assertEqual(run("node", "-e", script, os.path.join(ROOT, "client", "javascript"), self.nodes[0]), "conflict\n")
 
     def test_forked_workers_get_their_own_answers(self):
-        eddy = self.install_for_python()
+        eddy = self.eddy
         client = eddy.Client(self.nodes[0])
         self.addCleanup(client.close)
         for user in range(5):

@@ -1,5 +1,5 @@
 """eddyd is killed (SIGKILL) at random moments under load, with durability sync, over and over: every acknowledged write
-is there afterwards, in order, and no record is torn. EDDY_KILL_SECONDS says for how long."""
+is there afterwards, in order, and no record is torn. EDDY_KILL_SECONDS says for how long at least."""
 
 import os
 import random
@@ -10,7 +10,8 @@ import unittest
 
 import harness
 
-SECONDS = float(os.environ.get("EDDY_KILL_SECONDS", "25"))
+SECONDS = float(os.environ.get("EDDY_KILL_SECONDS", 25 if harness.LONG else 0))
+KILLS_MIN = 15
 WRITERS = 4
 BATCH = 16
 HOT = 8
@@ -71,7 +72,7 @@ class KillTest(unittest.TestCase):
         with harness.Cluster(1) as cluster:
             node = cluster.nodes[0]
             ends = time.monotonic() + SECONDS
-            while time.monotonic() < ends:
+            while kills < KILLS_MIN or time.monotonic() < ends:
                 writers = [Writer(node, i, first[i]) for i in range(WRITERS)]
                 for writer in writers:
                     writer.start()

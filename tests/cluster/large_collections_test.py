@@ -128,13 +128,15 @@ class LargeCollectionsTest(unittest.TestCase):
                 self.assertEqual((b.ask("DBSIZE"), b.ask("LLEN", "list")), (0, 0))
 
     def test_a_stream_is_longer_than_a_record_and_outlives_its_nodes(self):
-        entries, text = 4_500, b"x" * 16_000
+        # 72 MB either way. Each entry rewrites its chunk, so fewer and larger ones cost less.
+        step = 500 if harness.LONG else 50
+        entries, text, first_unread = 9 * step, b"x" * (8_000_000 // step), b"%d-0" % (6 * step + 1)
         with Cluster(3) as cluster:
             with cluster.nodes[0].resp() as client:
                 for i in range(entries):
                     client.ask("XADD", "log", i + 1, "text", text)
-                client.ask("XGROUP", "CREATE", "log", "group", 3000)
-                self.assertEqual(client.ask("XREADGROUP", "GROUP", "group", "ann", "COUNT", 1, "STREAMS", "log", ">")[0][1][0][0], b"3001-0")
+                client.ask("XGROUP", "CREATE", "log", "group", 6 * step)
+                self.assertEqual(client.ask("XREADGROUP", "GROUP", "group", "ann", "COUNT", 1, "STREAMS", "log", ">")[0][1][0][0], first_unread)
             for node in cluster.nodes:
                 node.kill()
                 node.restart()
@@ -143,14 +145,14 @@ class LargeCollectionsTest(unittest.TestCase):
                     with contextlib.suppress(RespError):
                         return client.ask("XLEN", "log")
                 self.assertEqual(harness.wait_until(length, "the chunks to be counted"), entries)
-                self.assertEqual(client.ask("XAUTOCLAIM", "log", "group", "bob", 0, 0)[1], [[b"3001-0", [b"text", text]]])
+                self.assertEqual(client.ask("XAUTOCLAIM", "log", "group", "bob", 0, 0)[1], [[first_unread, [b"text", text]]])
                 waiting.send("XREAD", "BLOCK", 0, "STREAMS", "log", entries)
                 last = client.ask("XADD", "log", "MAXLEN", entries, "*", "text", "last")
                 self.assertEqual(waiting.receive(), [[b"log", [[last, [b"text", b"last"]]]]])
                 for words in (("XRANGE", "log", "-", "+"), ("XTRIM", "log", "MAXLEN", 1)):
                     with self.assertRaisesRegex(RespError, "smaller COUNT, or trim in steps"):
                         client.ask(*words)
-                self.assertEqual([client.ask("XTRIM", "log", "MAXLEN", "~", 1, "LIMIT", 500) for _ in range(9)], [500] * 8 + [499])
+                self.assertEqual([client.ask("XTRIM", "log", "MAXLEN", "~", 1, "LIMIT", step) for _ in range(9)], [step] * 8 + [step - 1])
                 self.assertEqual(waiting.ask("XRANGE", "log", "-", "+"), [[last, [b"text", b"last"]]])
 
     def test_a_node_holds_only_so_much_of_a_collection_at_a_time(self):

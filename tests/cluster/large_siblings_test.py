@@ -16,7 +16,7 @@ TIMEOUT = ("--timeout", "50s")
 class LargeSiblingsTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster(3)
+        cls.cluster = Cluster(3, environment={"EDDY_LIMITS_DEADLINE_MS": "25000"})
         cls.nodes = cls.cluster.nodes
         with tempfile.NamedTemporaryFile(dir=cls.cluster.folder, delete=False) as file:
             file.write(os.urandom(PHOTO_BYTES))
@@ -34,10 +34,11 @@ class LargeSiblingsTest(unittest.TestCase):
         refused = self.nodes[0].ctl(*upload)
         self.assertEqual(refused.returncode, harness.USAGE, refused.stderr)
         self.assertIn(b"eddyctl put does", harness.as_if_local(refused.stderr))
-        harness.wait_until(lambda: self.is_equal(key), "all owners to hold the same")
+        harness.wait_until(lambda: self.is_equal(key), "all owners to hold the same", 120, every=0.5)
 
     def is_equal(self, key):
-        return json.loads(self.nodes[0].ctl("explain", key, "--json").stdout)["converged"]
+        ended = self.nodes[0].ctl("explain", key, "--json", *TIMEOUT)
+        return ended.stdout and json.loads(ended.stdout)["converged"]
 
     def curl(self, target, *flags):
         ended = subprocess.run(["curl", "-sS", "--noproxy", "*", "--max-time", "50", *flags,
@@ -55,7 +56,7 @@ class LargeSiblingsTest(unittest.TestCase):
             self.assertEqual(node.ctl("get", "ctl", "--dot", listed[1]["dot"], *TIMEOUT).stdout, file.read())
         settled = node.ctl("put", "ctl", "one", *TIMEOUT)
         self.assertEqual(settled.returncode, harness.OK, settled.stderr)
-        self.assertEqual(node.ctl("get", "ctl").stdout, b"one")
+        self.assertEqual(node.ctl("get", "ctl", *TIMEOUT).stdout, b"one")
 
     def test_with_http(self):
         self.crowd("http")

@@ -12,6 +12,8 @@ import harness
 from harness import NOT_DONE, OK, Cluster
 
 SETTLE_SECONDS = 90
+# Between the requests of a client. Without it, clients take all processor time for as long as the cluster waits for a timer.
+PAUSE_SECONDS = 0 if harness.LONG else 0.005
 
 
 class Load:
@@ -24,7 +26,7 @@ class Load:
         self.issued = {}
         self.operations = 0
         self.wrong = []
-        self.stopping = False
+        self.stopping = threading.Event()
         self.lock = threading.Lock()
         self.threads = [threading.Thread(target=self.run, args=(client,)) for client in range(clients)]
         for thread in self.threads:
@@ -32,12 +34,12 @@ class Load:
 
     def run(self, client):
         drawn = random.Random(client)
-        while not self.stopping:
+        while not self.stopping.is_set():
             node = drawn.choice(self.nodes)
             try:
                 with node.resp() as connection:
                     for _ in range(50):
-                        if self.stopping or node not in self.nodes:
+                        if self.stopping.wait(PAUSE_SECONDS) or node not in self.nodes:
                             break
                         self.step(drawn, connection, "%d:%d" % (client, drawn.randrange(self.keys)))
             except (OSError, ConnectionError):
@@ -61,9 +63,13 @@ class Load:
             pass  # not done, or not known to be
 
     def stop(self):
-        self.stopping = True
-        for thread in self.threads:
-            thread.join()
+        try:
+            if not self.stopping.is_set():
+                harness.wait_until(lambda: len(self.acknowledged) > 100, "clients to have written enough keys")
+        finally:
+            self.stopping.set()
+            for thread in self.threads:
+                thread.join()
 
 
 class MembershipTest(unittest.TestCase):
@@ -128,7 +134,7 @@ class MembershipTest(unittest.TestCase):
             try:
                 cluster.add().start()
                 for _ in range(6):
-                    moment = load.operations + drawn.randrange(1, 600)  # of the move, whichever
+                    moment = load.operations + drawn.randrange(1, 150 if PAUSE_SECONDS else 600)  # of the move, whichever
                     harness.wait_until(lambda moment=moment: load.operations >= moment, "clients to go on")
                     victim = drawn.choice(cluster.nodes)
                     victim.kill()
@@ -144,8 +150,8 @@ class MembershipTest(unittest.TestCase):
     def test_what_is_lost_is_replaced_and_only_when_told(self):
         with Cluster(3) as cluster:
             n1, n2, n3 = cluster.nodes
-            for k in range(100):
-                self.assertEqual(n1.put("k%d" % k, "v%d" % k, "-w", "3"), OK)
+            values = {"k%d" % k: "v%d" % k for k in range(100)}
+            n1.put_new(values, "W", 3)
             # The first seed, which founded the cluster: it founds no second one.
             n1.kill()
             shutil.rmtree(n1.directory)
@@ -158,8 +164,7 @@ class MembershipTest(unittest.TestCase):
             self.settle(n2)
             self.assertEqual(len(self.members(n2)), 3)
             n2.kill()
-            for k in range(100):
-                self.assertEqual(n1.get("k%d" % k), "v%d" % k)
+            n1.assert_holds(values)
 
     def test_a_node_takes_over_from_another_while_clients_go_on(self):
         with Cluster(4, addresses=5) as cluster:
@@ -270,8 +275,8 @@ class MembershipTest(unittest.TestCase):
     def test_a_wiped_node_takes_its_place_by_an_order(self):
         with Cluster(3) as cluster:
             n1, n2, n3 = cluster.nodes
-            for k in range(50):
-                self.assertEqual(n1.put("k%d" % k, "v%d" % k, "-w", "3"), OK)
+            values = {"k%d" % k: "v%d" % k for k in range(50)}
+            n1.put_new(values, "W", 3)
             n3.kill()
             shutil.rmtree(n3.directory)
             n3.start()
@@ -283,8 +288,7 @@ class MembershipTest(unittest.TestCase):
             n3.wait_ready()
             self.assertEqual(set(self.members(n3)), {"n1", "n2", "n3"})
             n2.kill()
-            for k in range(50):
-                self.assertEqual(n3.get("k%d" % k), "v%d" % k)
+            n3.assert_holds(values)
 
     def test_where_nobody_joins_by_himself_an_order_lets_him_in(self):
         with Cluster(3, start=False, addresses=4) as cluster:

@@ -35,10 +35,15 @@ class NamesTest(unittest.TestCase):
             # Probes are answered by datagrams, and not only by the connection.
             harness.wait_until(lambda: all(counters(node)["gossip_datagrams_received"] > 10 for node in cluster.nodes),
                                "datagrams from both")
-            before = [counters(node)["gossip_answers_by_connection"] for node in cluster.nodes]
-            seen = counters(one)["gossip_datagrams_received"]
-            harness.wait_until(lambda: counters(one)["gossip_datagrams_received"] > seen + 20, "more datagrams")
-            self.assertEqual([counters(node)["gossip_answers_by_connection"] for node in cluster.nodes], before)
+
+            def by_datagrams_alone():
+                """On a busy machine a probe may be late, and is then repeated over the connection."""
+                before = [counters(node)["gossip_answers_by_connection"] for node in cluster.nodes]
+                seen = counters(one)["gossip_datagrams_received"]
+                harness.wait_until(lambda: counters(one)["gossip_datagrams_received"] > seen + 20, "more datagrams")
+                return [counters(node)["gossip_answers_by_connection"] for node in cluster.nodes] == before
+
+            harness.wait_until(by_datagrams_alone, "twenty datagrams without an answer by the connection")
 
     @staticmethod
     def name_of(node):

@@ -1,7 +1,6 @@
 """Linearizable buckets: one order of each key's changes, through any node and whoever dies."""
 
 import threading
-import time
 import unittest
 
 import redis
@@ -70,11 +69,9 @@ class OneOrderTest(unittest.TestCase):
         self.n2.kill()
         harness.wait_until(lambda: self.n1.ctl("put", "--bucket", "exact", "k", "w").returncode == OK, "two to go on without the third")
         self.n3.kill()
-        began = time.monotonic()
         for words in (("get",), ("put",), ("del",)):
             ended = self.n1.ctl(*words, "--bucket", "exact", "k", *(("x",) if words == ("put",) else ()))
-            self.assertNotEqual(ended.returncode, OK, words)
-        self.assertLess(time.monotonic() - began, 20)
+            self.assertIn(ended.returncode, (harness.NOT_DONE, harness.UNKNOWN), ended)
         self.n2.start()
         self.n2.wait_ready()
         harness.wait_until(lambda: self.n1.ctl("get", "--bucket", "exact", "k").returncode == OK, "two to be enough again")

@@ -1,6 +1,7 @@
 """The Debian package index of this machine, stored by a cluster of three of which one node is killed half-way: every
 record that was acknowledged is read back byte for byte, through the native door and through RESP, from each node."""
 
+import itertools
 import json
 import os
 import subprocess
@@ -9,7 +10,7 @@ import unittest
 
 import redis
 
-from harness import EDDYCTL, RESP, Cluster
+from harness import EDDYCTL, LONG, RESP, Cluster
 
 sys.path.insert(0, os.path.join(os.environ["EDDY_ROOT"], "tools", "packaging"))
 
@@ -17,12 +18,13 @@ import package_index  # noqa: E402
 
 # Both doors see the bucket that holds the keys of Redis clients.
 BUCKET = "redis"
+PACKAGES_MAX = None if LONG else 5000
 
 
 class PackageIndexTest(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(Cluster())
-        self.packages = package_index.packages()
+        self.packages = dict(itertools.islice(package_index.packages().items(), PACKAGES_MAX))
         # Also a machine without apt's lists has as many packages installed.
         self.assertGreater(len(self.packages), 100)
         self.lines = [package_index.line(BUCKET, name, stanza).encode() + b"\n" for name, stanza in self.packages.items()]

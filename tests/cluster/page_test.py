@@ -7,7 +7,6 @@ import os
 import signal
 import subprocess
 import threading
-import time
 import unittest
 import urllib.request
 
@@ -97,10 +96,8 @@ class PageTest(unittest.TestCase):
             page.wait("document.getElementById('slow-log').innerText.includes('No data from n3')", "the slow log of the other nodes")
             picture(page, "degraded")
             for words in (("status",), ("doctor",), ("members",), ("top", "--count", "1", "--interval", "100ms")):
-                begun = time.monotonic()
-                self.assertIn(b"n3", self.n1.ctl(*words).stdout)
-                # Half of what a request may take that somebody waits for; it is far less where the machine is idle.
-                self.assertLess(time.monotonic() - begun, 2.5, words)
+                # Half of what a request may take that somebody waits for.
+                harness.assert_no_wait_for_timer(lambda: self.assertIn(b"n3", self.n1.ctl(*words).stdout), 2.5, words[0])
         finally:
             self.n3.signal(signal.SIGCONT)
         self.wait_for_verdict(page, "safe")

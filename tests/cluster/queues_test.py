@@ -4,7 +4,6 @@ import concurrent.futures
 import contextlib
 import itertools
 import threading
-import time
 import unittest
 
 import redis
@@ -253,16 +252,17 @@ class QueuesTest(unittest.TestCase):
         client.config_set("notify-keyspace-events", "")
 
     def test_a_node_that_stops_sends_its_clients_elsewhere(self):
-        with Cluster(1) as cluster, RespClient(cluster.nodes[0].address) as client:
-            client.send("BLPOP", "queue", "0")
-            node = redis.Redis(cluster.nodes[0].address, harness.RESP)
-            self.addCleanup(node.close)
-            harness.wait_until(lambda: node.info("clients")["blocked_clients"] == 1, "the client to wait")
-            began = time.monotonic()
-            cluster.nodes[0].stop()
-            self.assertLess(time.monotonic() - began, 3)
-            with self.assertRaises(OSError):
-                client.receive()
+        def stop_while_a_client_waits():
+            with Cluster(1) as cluster, RespClient(cluster.nodes[0].address) as client:
+                client.send("BLPOP", "queue", "0")
+                with redis.Redis(cluster.nodes[0].address, harness.RESP) as node:
+                    harness.wait_until(lambda: node.info("clients")["blocked_clients"] == 1, "the client to wait")
+                cluster.nodes[0].stop()
+                with self.assertRaises(OSError):
+                    client.receive()
+
+        # A stopping node gives the requests that it has taken three seconds.
+        harness.assert_no_wait_for_timer(stop_while_a_client_waits, 3, "the stop")
 
 
 if __name__ == "__main__":

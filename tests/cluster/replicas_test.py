@@ -41,7 +41,7 @@ class ReplicasTest(unittest.TestCase):
 
         def write():
             count = 0
-            while not over.is_set():
+            while not over.wait(0.05):
                 count += 1
                 node = self.cluster.nodes[count % 5]
                 put = node.ctl("put", "--bucket", "carts", "live", str(count))

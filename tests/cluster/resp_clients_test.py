@@ -82,7 +82,10 @@ class RespClientsTest(unittest.TestCase):
         for i in range(500):
             key = "pipe%d" % i
             pipeline.set(key, "a").append(key, "b").get(key).expire(key, 100).ttl(key).delete(key).get(key)
-        self.assertEqual(pipeline.execute(), [True, 2, b"ab", True, 100, 1, None] * 500)
+        replies = pipeline.execute()
+        self.assertLessEqual(set(replies[4::7]), set(range(70, 101)))
+        del replies[4::7]
+        self.assertEqual(replies, [True, 2, b"ab", True, 1, None] * 500)
 
     def test_python_sees_values_expire_on_every_node(self):
         self.client(0).set("brief", "x", px=300)

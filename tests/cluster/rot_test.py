@@ -43,10 +43,9 @@ class RotTest(unittest.TestCase):
         mine = next(each for each in status["nodes"] if each["name"] == node.name)
         return mine.get("counters", {}).get(name)
 
-    def assert_all_there(self, node, *flags):
+    def assert_all_there(self, node):
         """Every key, read through this node: some other value, or none, would be a lie."""
-        for i in range(0, KEYS, 7):
-            self.assertEqual(node.get("k%d" % i, *flags), "%d-" % i + "x" * 500)
+        node.assert_holds({"k%d" % i: "%d-" % i + "x" * 500 for i in range(0, KEYS, 7)})
 
     def mended(self, node):
         return self.now(node, "now_damaged_ranges") == 0

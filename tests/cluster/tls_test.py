@@ -32,7 +32,7 @@ class Writer(threading.Thread):
         self.start()
 
     def run(self):
-        while not self.ended.is_set():
+        while not self.ended.wait(0.002):
             key = "k%d" % (self.done % 100)
             for client in self.clients:
                 try:
@@ -51,8 +51,11 @@ class Writer(threading.Thread):
                 self.refused.append("no node takes it")
 
     def stop(self):
-        self.ended.set()
-        self.join()
+        try:
+            harness.wait_until(lambda: self.done > 300 or self.refused, "enough writes")
+        finally:
+            self.ended.set()
+            self.join()
         for client in self.clients:
             client.close()
         return self.done, self.refused

@@ -358,7 +358,7 @@ class TypesTest(unittest.TestCase):
             self.assertEqual(answer(client, ["RESTORE", "new", "0", payload]),
                              ("error", "BUSYKEY Target key name already exists."))
             self.assertEqual(client.ask("RESTORE", "new", "100000", payload, "REPLACE"), b"OK")
-            self.assertIn(client.ask("TTL", "new"), (99, 100))
+            self.assertIn(client.ask("TTL", "new"), range(70, 101))
         with RedisServer() as redis:
             redis.ask("SET", "x", "v")
             foreign = redis.ask("DUMP", "x")

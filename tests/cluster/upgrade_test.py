@@ -15,8 +15,14 @@ GOLDEN = os.path.join(os.environ["EDDY_ROOT"], "tests", "storage", "golden")
 
 
 class UpgradeTest(unittest.TestCase):
-    def read(self, node, record, *flags):
+    def read(self, node, record, r=None):
         """The values of a key, as that node shows them."""
+        # The records of Redis types are what eddyctl shows. For plain values it is the long tier that pays a process for each.
+        if record["bucket"] != "redis" and not harness.LONG:
+            with node.resp() as client:
+                _, values = client.ask("EDDY.GET", record["bucket"], record["key"], *(("R", r) if r else ()))
+            return sorted(value.decode() for value in values)
+        flags = ("-r", str(r)) if r else ()
         ended = node.ctl("get", "--all", "--json", "--bucket", record["bucket"], *flags, "--", record["key"])
         if ended.returncode == NOT_FOUND:
             return []
@@ -25,7 +31,7 @@ class UpgradeTest(unittest.TestCase):
 
     def alone(self, record):
         """What has one node answer for itself; in a linearizable bucket none does."""
-        return () if record["bucket"] == "exact" else ("-r", "1")
+        return None if record["bucket"] == "exact" else 1
 
     def check(self, version, records):
         with Cluster(3, start=False) as cluster:
@@ -40,15 +46,15 @@ class UpgradeTest(unittest.TestCase):
                 node.wait_ready()
             for record in records:
                 alone = self.alone(record)
-                for node, flags in ((running[0], ()), (running[0], alone), (running[1], alone)):
-                    self.assertEqual(self.read(node, record, *flags), record["values"], (record["key"], node.name, flags))
+                for node, r in ((running[0], None), (running[0], alone), (running[1], alone)):
+                    self.assertEqual(self.read(node, record, r), record["values"], (record["key"], node.name, r))
             # What was kept for n3 is for nobody else: its successor is filled by the others.
             successor = cluster.nodes[2]
             successor.start("--replace", "n3")
             successor.wait_ready()
             self.assertEqual(running[0].ctl("cluster", "wait").returncode, OK)
             for record in records:
-                self.assertEqual(self.read(successor, record, *self.alone(record)), record["values"], record["key"])
+                self.assertEqual(self.read(successor, record, self.alone(record)), record["values"], record["key"])
 
     def test_nodes_go_on_with_what_every_earlier_version_has_left(self):
         known = sorted(glob.glob(os.path.join(GOLDEN, "*", "records.json")))

@@ -5,12 +5,12 @@ eddy_test(tools_test
           permutation_test.cc progress_test.cc rates_test.cc restore_test.cc round_trip_test.cc run_program_test.cc shell_test.cc zipfian_test.cc
           chaos_order_test.cc wrap_test.cc json_input_test.cc terminal_text_test.cc
   LINKS eddy_tools TIMEOUT 900)
-eddy_python_test(cli_bench_test SCRIPT cli_bench_test.py)
+eddy_python_test(cli_bench_test SCRIPT cli_bench_test.py COST 10)
 eddy_python_test(cert_test SCRIPT cert_test.py)
 eddy_python_test(cli_safety_test SCRIPT cli_safety_test.py)
 eddy_python_test(cli_test SCRIPT cli_test.py)
 eddy_python_test(shell_test SCRIPT shell_test.py)
-eddy_python_test(doc_commands_test SCRIPT doc_commands_test.py)
+eddy_python_test(doc_commands_test SCRIPT doc_commands_test.py COST 15)
 eddy_python_test(package_test SCRIPT package_test.py ARGS ${CMAKE_BINARY_DIR} LONG)
 eddy_test(rdb_test SOURCES rdb/file_test.cc rdb/value_test.cc rdb/writer.cc LINKS eddy_rdb)
 target_compile_definitions(rdb_test PRIVATE EDDY_RDB_DATA="${CMAKE_CURRENT_SOURCE_DIR}/rdb/data")

@@ -9,7 +9,7 @@ import socket
 import subprocess
 import unittest
 
-from cli_case import EDDYCTL, FAILED, REFUSED, UNAVAILABLE, USAGE, CliTest
+from cli_case import EDDYCTL, FAILED, REFUSED, UNAVAILABLE, USAGE, CliTest, wait_until
 
 
 class BenchTest(CliTest):
@@ -68,10 +68,9 @@ class BenchTest(CliTest):
         # Where siblings are kept, blind writes pile up, and those that carry what they have read do not.
         bucket = self.key()
         self.ctl("put", "key:000000000000", "to be replaced", "--bucket", bucket)
-        row, = self.ctl_json("bench", "--mix", "rmw=1", "--bucket", bucket, "--keys", "1", "--no-fill", "--value-bytes", "10",
-                             "--connections", "1", "--depth", "1", "--rate", "100", "--duration", "100ms",
-                             "--warm-up", "0ms")["rows"]
-        self.assertGreater(row["kinds"]["rmw"]["operations"], 1)
+        words = ("bench", "--mix", "rmw=1", "--bucket", bucket, "--keys", "1", "--no-fill", "--value-bytes", "10",
+                 "--connections", "1", "--depth", "1", "--rate", "100", "--duration", "100ms", "--warm-up", "0ms")
+        wait_until(lambda: self.ctl_json(*words)["rows"][0]["kinds"]["rmw"]["operations"] > 1, "a run with several operations")
         self.assertEqual(len(self.ctl("get", "key:000000000000", "--bucket", bucket)), 10)
 
     def test_an_open_loop_accounts_for_every_request_that_was_due(self):

@@ -9,7 +9,7 @@ import unittest
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
 
-from harness import BIN, EDDYCTL, Cluster, daemon_environment  # noqa: E402
+from harness import BIN, EDDYCTL, Cluster, daemon_environment, wait_until  # noqa: E402, F401
 
 OK, FAILED, USAGE, NOT_FOUND, UNAVAILABLE, UNKNOWN, SIBLINGS, PARTIAL, UNHEALTHY, REFUSED = range(10)
 BINARY = bytes(range(256)) * 3

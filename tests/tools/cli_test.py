@@ -7,10 +7,10 @@ import os
 import pty
 import random
 import subprocess
-import time
 import unittest
 
-from cli_case import (BINARY, EDDYCTL, FAILED, NOT_FOUND, OK, PARTIAL, REFUSED, SIBLINGS, UNAVAILABLE, UNHEALTHY, USAGE, CliTest)
+from cli_case import (BINARY, EDDYCTL, FAILED, NOT_FOUND, OK, PARTIAL, REFUSED, SIBLINGS, UNAVAILABLE, UNHEALTHY, USAGE, CliTest,
+                      wait_until)
 
 
 class KeysTest(CliTest):
@@ -109,9 +109,7 @@ class KeysTest(CliTest):
         self.ctl("put", self.key(), "value", "--ttl", "1h")
         self.assertEqual(self.ctl("get", self.key()), b"value")
         self.ctl("put", self.key(), "value", "--ttl", "1ms")
-        deadline = time.monotonic() + 10
-        while self.run_ctl("get", self.key()).returncode != NOT_FOUND:
-            self.assertLess(time.monotonic(), deadline, "the value did not expire")
+        wait_until(lambda: self.run_ctl("get", self.key()).returncode == NOT_FOUND, "the value to expire")
 
     def test_json(self):
         put = self.ctl_json("put", self.key(), "value")
@@ -360,9 +358,7 @@ class ImportTest(CliTest):
                               stdout=subprocess.PIPE) as process:
             process.stdin.write(self.lines({"key": self.key(), "value": "v"}))
             process.stdin.flush()
-            deadline = time.monotonic() + 30
-            while self.run_ctl("get", self.key()).returncode != OK:
-                self.assertLess(time.monotonic(), deadline, "the line was not stored while more might come")
+            wait_until(lambda: self.run_ctl("get", self.key()).returncode == OK, "the line to be stored while more might come")
             process.stdin.close()
             self.assertEqual(process.wait(30), OK)
 
@@ -370,9 +366,7 @@ class ImportTest(CliTest):
         lines = self.folder_file("lines", self.lines(*({"key": str(i), "value": "v"} for i in range(20000))))
         with subprocess.Popen([EDDYCTL, "import", lines, "--rate", "100", "--node", self.node.address],
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
-            deadline = time.monotonic() + 30
-            while self.run_ctl("get", "0").returncode != OK:
-                self.assertLess(time.monotonic(), deadline, "the import did not begin")
+            wait_until(lambda: self.run_ctl("get", "0").returncode == OK, "the import to begin")
             process.send_signal(2)
             shown, errors = process.communicate(timeout=30)
             self.assertEqual(process.returncode, 130)

@@ -83,7 +83,7 @@ endfunction()
 # (standard library, python3-redis). It finds the programs that were built in EDDY_BIN and the tree in EDDY_ROOT. The
 # interpreter is Debian's, since another one in the PATH does not see Debian's python3-redis.
 # COST is the usual duration, by which ctest starts long tests first. PROCESSORS is the number of ctest's jobs that the test
-# takes. A LONG test runs only with `./dev test --long`.
+# takes. A LONG test runs only with `./dev test --long`, and finds EDDY_LONG set.
 function(eddy_python_test name)
   cmake_parse_arguments(ARG "LONG" "SCRIPT;TIMEOUT;COST;PROCESSORS" "ARGS" ${ARGN})
   if(NOT ARG_TIMEOUT)
@@ -100,5 +100,6 @@ function(eddy_python_test name)
   endforeach()
   if(ARG_LONG)
     set_property(TEST ${name} APPEND PROPERTY LABELS long)
+    set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT EDDY_LONG=1)
   endif()
 endfunction()
