@@ -1,7 +1,5 @@
 """What more cores give a node. Clients share the machine, so each cell is judged by its busiest loop: `could do` is how many operations a
-second that thread has time for. Each core has a load of its own, from clients that know the ring.
-
-Then how so many shards could share a disk, by bare RocksDB: as processes, as databases of one process, or as families of one database."""
+second that thread has time for. Each core has a load of its own, from clients that know the ring."""
 
 import argparse
 import binascii
@@ -15,7 +13,6 @@ import subprocess
 from bench_console import check_programs, count, fail, folder_of, list_of, parser_of, positive, say, show, show_json
 from bench_servers import Eddy
 
-WAYS = ("processes", "databases", "families")
 KEYS = 50_000  # of each core
 
 
@@ -83,38 +80,20 @@ def measure_nodes(options: argparse.Namespace) -> list[dict]:
              "could_do": 1e6 / statistics.median(loop for _, loop in costs)} for (op, depth, cores), costs in samples.items()]
 
 
-def measure_disk(options: argparse.Namespace) -> list[dict]:
-    samples = {cell: [] for cell in itertools.product(("os", "sync"), [cores for cores in options.cores if cores > 1], WAYS)}
-    for _, (durability, shards, way) in itertools.product(range(options.rounds), samples):
-        say(options, "%d %s, %s" % (shards, way, durability))
-        processes = shards if way == "processes" else 1
-        with contextlib.ExitStack() as stack:
-            said = [json.loads(text) for text in all_at_once(
-                [[os.path.join(options.bin, "eddy-shards-bench"), stack.enter_context(folder_of(options)), "0.3" if options.quick else "2",
-                  str(shards // processes), way, durability] for _ in range(processes)])]
-        puts, seconds, cpu_seconds = (sum(each[name] for each in said) for name in ("puts", "seconds", "cpu_seconds"))
-        samples[durability, shards, way].append((puts * processes / seconds, 1e6 * cpu_seconds / puts))
-    return [{"durability": durability, "shards": shards, "way": way, "per_second": statistics.median(rate for rate, _ in costs),
-             "us": statistics.median(us for _, us in costs)} for (durability, shards, way), costs in samples.items()]
-
-
 def main(arguments: list[str]) -> None:
     parser = parser_of("./dev bench --cores", __doc__)
     parser.add_argument("cores", nargs="?", type=list_of(positive), default=[1, 2], help="of each node [1,2]")
     parser.add_argument("--nodes", type=int, choices=(1, 3), default=1, help="and as many replicas [1]")
     parser.add_argument("--durability", choices=("os", "sync"), default="os", help="of the nodes [os]")
-    parser.add_argument("--only", choices=("nodes", "disk"), help="one of the two tables")
+    parser.add_argument("--only", choices=("nodes", "disk"), help="for older scripts: there is only the table of nodes, so disk measures nothing")
     options = parser.parse_args(arguments)
     options.rounds, options.requests = (1, 10_000) if options.quick else (3, 60_000 // options.nodes)
-    check_programs(options, "eddyd", "eddyctl", "eddy-shards-bench")
+    check_programs(options, "eddyd", "eddyctl")
     nodes = measure_nodes(options) if options.only != "disk" else []
-    disk = measure_disk(options) if options.only != "nodes" else []
+    if options.only == "disk":
+        say(options, "ways to share a disk are no longer measured: see 'Multiple cores' in docs/reference/benchmarks.md for the result")
     if options.json:
-        return show_json({"nodes": nodes, "disk": disk})
+        return show_json({"nodes": nodes, "disk": []})
     if nodes:
         show(["op", "depth", "cores", "us", "could do"],
              [[row["op"], str(row["depth"]), str(row["cores"]), "%.1f" % row["us"], count(row["could_do"])] for row in nodes])
-    if disk:
-        print()
-        show(["durability", "shards", "as", "puts/s", "us"],
-             [[row["durability"], str(row["shards"]), row["way"], count(row["per_second"]), "%.2f" % row["us"]] for row in disk])
