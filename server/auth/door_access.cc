@@ -98,6 +98,9 @@ Status MayAsk(const wire::ClientRequest& request) {
       "newer");
 }
 
+// It shows no more than what each node says of itself to everybody.
+bool IsPublicCall(std::string_view call) { return call == "cluster.status"; }
+
 bool NeedsNoCheck(const Authority* authority, const Caller& caller) {
   return authority == nullptr || authority->IsUnlimited(caller);
 }
@@ -228,8 +231,9 @@ Status MayEnter(Authority* authority, std::string_view user, std::string_view co
   return authority == nullptr ? Status() : authority->CheckLoggedIn({user, from}, command);
 }
 
-// It shows no more than what each node says of itself to everybody.
-bool IsPublicCall(std::string_view call) { return call == "cluster.status"; }
+void DropBodyUnlessLoggedIn(const Authority* authority, const Caller& caller, std::string* body) {
+  if (authority != nullptr && authority->RightsOf(caller) == nullptr) body->clear();
+}
 
 Status MayBeginCall(Authority* authority, std::string_view user, std::string_view call,
                     std::string_view from) {
@@ -256,10 +260,6 @@ Status MayCall(Authority* authority, std::string_view user, const wire::AdminReq
 
 Status AuthorizeCall(Authority* authority, std::string_view user, wire::AdminRequest* request,
                      std::string_view from) {
-  if (IsPublicCall(request->call) && authority != nullptr &&
-      authority->RightsOf({user, from}) == nullptr) {
-    request->arguments.clear();
-  }
   if (Status ok = MayCall(authority, user, *request, from); !ok) return ok;
   const AdminCall* const call = FindAdminCall(request->call);
   if (authority == nullptr || call == nullptr) return {};

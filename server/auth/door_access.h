@@ -39,8 +39,8 @@ Status MayFollow(Authority* authority, std::string_view user, const storage::Cha
 // Before a body is parsed: kDenied if the client has to log in first.
 Status MayEnter(Authority* authority, std::string_view user, std::string_view command,
                 std::string_view from);
-// Whether anybody may make this admin call. Its body is ignored until the client has logged in.
-bool IsPublicCall(std::string_view call);
+// Before the body of an admin call is parsed. The calls that need no login take no arguments.
+void DropBodyUnlessLoggedIn(const Authority* authority, const Caller& caller, std::string* body);
 // What can be checked of an admin call without parsing its arguments.
 Status MayBeginCall(Authority* authority, std::string_view user, std::string_view call,
                     std::string_view from);

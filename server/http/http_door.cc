@@ -248,8 +248,7 @@ class HttpSession final : public Session {
     if (const auto name = AdminCallNamedBy(request)) {
       if (Status may = MayBeginCall(authority, user, *name, from_); !may) return deny(may);
     }
-    // What is left for a client that has not logged in takes no arguments.
-    if (authority != nullptr && authority->RightsOf({user, from_}) == nullptr) request.body.clear();
+    DropBodyUnlessLoggedIn(authority, {user, from_}, &request.body);
     const auto& own = door_->options_.hosts_of_orders;
     const bool logged_in =
         request.Header("authorization") != nullptr || !outlet_->certified_name().empty();

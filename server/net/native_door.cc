@@ -170,6 +170,7 @@ Status NativeSession::OnAdminRequest(std::string_view payload) {
   if (!request) return std::unexpected(request.error());
   const bool logs_in = request->call == kLogInCall;
   Authority* const authority = door_->options_.authority;
+  if (!logs_in) DropBodyUnlessLoggedIn(authority, {user_, from_}, &request->arguments);
   if (Status ok = logs_in ? LogInBy(authority, *request, from_, &user_)
                           : AuthorizeCall(authority, user_, &*request, from_);
       !ok || logs_in) {
