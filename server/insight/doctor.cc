@@ -184,6 +184,15 @@ void ExamineDisks(Diagnosis* diagnosis, std::string& good) {
           {"check its disk; if the disk is failing, start a replacement node with --replace {}",
            ShellQuoted(name)});
     }
+    const bool out_of_space = IsOutOfSpace(node.view);
+    if (out_of_space) {
+      diagnosis->Problem(
+          fmt::format("{} refuses writes other than deletes: {}% of its disk is free, and it keeps "
+                      "disk_reserve_percent in reserve",
+                      name, CounterOf(node.view, "now_disk_free_percent").value_or(0)),
+          "free disk space, enlarge the disk, or add nodes; to gain time, lower "
+          "disk_reserve_percent in [storage] and reload the node");
+    }
     if (node.process && node.process->value("store_stalled", false)) {
       diagnosis->Warning(fmt::format("the disk of {} does not keep up with its writes", name),
                          "reduce the write load, add nodes, or use a faster disk");
@@ -198,7 +207,7 @@ void ExamineDisks(Diagnosis* diagnosis, std::string& good) {
     const auto percent =
         static_cast<uint64_t>(static_cast<double>(*free) * 100 / static_cast<double>(*bytes));
     least_percent = std::min(least_percent, percent);
-    if (percent >= kDiskPercentWarning) continue;
+    if (percent >= kDiskPercentWarning || out_of_space) continue;
     const std::string text =
         fmt::format("{} has {} free of {} ({}%) at {}", name, FormatBytes(*free),
                     FormatBytes(*bytes), percent, Text(node.process, "data_dir"));

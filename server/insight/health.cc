@@ -57,11 +57,10 @@ void Advise(const std::vector<NodeView>& views, Health* health) {
   AdviseOnReach(views, health);
   std::set<uint64_t> layouts;
   for (const NodeView& view : views) {
-    if (CounterOf(view, "now_out_of_room").value_or(0) > 0) {
-      health->advice.push_back(
-          fmt::format("{} has {} % of its disk free and accepts only deletes; other nodes hold "
-                      "hints for it. Free disk space, or add nodes.",
-                      view.member.name, CounterOf(view, "now_disk_free_percent").value_or(0)));
+    if (IsOutOfSpace(view)) {
+      health->advice.push_back(fmt::format(
+          "{} has {} % of its disk free and accepts only deletes. Free disk space, or add nodes.",
+          view.member.name, CounterOf(view, "now_disk_free_percent").value_or(0)));
     }
     if (CounterOf(view, "now_founded_apart").value_or(0) > 0) {
       health->advice.push_back(
@@ -134,7 +133,7 @@ std::string NodesThat(const std::vector<std::string>& names, std::string_view st
   return fmt::format("{} {} {}", Listed(names), names.size() == 1 ? "is" : "are", state);
 }
 
-// Requires a node that is not ready, or a cut network.
+// Requires a node that is not ready or out of disk space, or a cut network.
 std::string SayWhatFailed(const std::vector<NodeView>& views, bool cut) {
   const auto down = NamesOf(views, [](const NodeView& view) { return !view.status; });
   const auto unready =
@@ -142,6 +141,8 @@ std::string SayWhatFailed(const std::vector<NodeView>& views, bool cut) {
   std::vector<std::string> parts;
   if (!down.empty()) parts.push_back(NodesThat(down, "down"));
   if (!unready.empty()) parts.push_back(NodesThat(unready, "not ready"));
+  const auto full = NamesOf(views, IsOutOfSpace);
+  if (!full.empty()) parts.push_back(NodesThat(full, "out of disk space"));
   if (parts.empty())
     return fmt::format("all {} nodes are ready, but not all reach each other", views.size());
   if (cut) parts.emplace_back("not all of the other nodes reach each other");
@@ -156,6 +157,8 @@ std::optional<uint64_t> CounterOf(const NodeView& view, std::string_view name) {
   const auto found = std::ranges::find(counters, name, &wire::Counter::name);
   return found == counters.end() ? std::nullopt : std::optional(found->value);
 }
+
+bool IsOutOfSpace(const NodeView& view) { return CounterOf(view, "now_out_of_room") > 0U; }
 
 std::string_view VerdictName(Verdict verdict) {
   switch (verdict) {
@@ -186,6 +189,17 @@ std::set<std::set<NodeId>> WithinReach(const std::vector<NodeView>& views) {
   return reach;
 }
 
+std::set<std::set<NodeId>> WritableWithinReach(const std::vector<NodeView>& views) {
+  std::set<std::set<NodeId>> writable;
+  for (std::set<NodeId> reached : WithinReach(views)) {
+    for (const NodeView& view : views) {
+      if (IsOutOfSpace(view)) reached.erase(view.member.id);
+    }
+    writable.insert(std::move(reached));
+  }
+  return writable;
+}
+
 std::vector<NodeView> SeenBy(const wire::NodeStatus& status, const ring::Layout& layout) {
   std::vector<NodeView> views;
   for (const wire::MemberStatus& member : status.members) {
@@ -204,15 +218,18 @@ std::vector<NodeView> SeenBy(const wire::NodeStatus& status, const ring::Layout&
 Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views) {
   const std::set<std::set<NodeId>> reach = WithinReach(views);
   const bool cut = reach.size() > 1;
+  const std::set<std::set<NodeId>> writable = WritableWithinReach(views);
   Health health;
   size_t replicas = 0;
+  uint32_t unreadable = 0;
   for (uint32_t i = 0; i < layout.partition_count(); i++) {
     const auto list = layout.PreferenceList(ring::PartitionId{i}, kReplicasDefault);
     replicas = list.size();
     const auto has_quorum = [&](const std::set<NodeId>& reached) {
       return HasQuorum(layout, list, reached);
     };
-    if (!std::ranges::all_of(reach, has_quorum)) health.partitions_impaired++;
+    if (!std::ranges::all_of(reach, has_quorum)) unreadable++;
+    if (!std::ranges::all_of(writable, has_quorum)) health.partitions_impaired++;
   }
   const size_t majority = replicas / 2 + 1;
   health.failures_tolerated = JudgeSafety(layout, views).serving.nodes;
@@ -220,29 +237,33 @@ Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views) {
   const auto silent = NamesOf(views, [](const NodeView& view) { return !view.ready(); });
   const auto damaged = NamesOf(
       views, [](const NodeView& view) { return CounterOf(view, "now_damaged_partitions") > 0; });
-  const auto full = NamesOf(views, [](const NodeView& view) {
-    return CounterOf(view, "now_out_of_room").value_or(0) > 0;
-  });
+  const bool full = std::ranges::any_of(views, IsOutOfSpace);
   const std::string margin = health.failures_tolerated == 0
                                  ? "One more failure would make some keys unavailable."
                                  : fmt::format("They stay available if any {} fail{}.",
                                                Plural(health.failures_tolerated, "node", "nodes"),
                                                health.failures_tolerated == 1 ? "s" : "");
   health.verdict = Verdict::kDegraded;
-  if (health.partitions_impaired > 0) {
-    health.verdict = Verdict::kImpaired;
+  if (health.partitions_impaired > 0) health.verdict = Verdict::kImpaired;
+  if (health.partitions_impaired > unreadable) {
+    const bool none_writable = writable == std::set<std::set<NodeId>>{std::set<NodeId>()};
+    health.headline = fmt::format(
+        "NOT SAFE: {}. {}{}", SayWhatFailed(views, cut),
+        none_writable
+            ? "No node accepts writes other than deletes."
+            : fmt::format("{} of {} partitions have fewer than {} of {} replicas that accept "
+                          "writes, so quorum writes of their keys can fail.",
+                          health.partitions_impaired, layout.partition_count(), majority, replicas),
+        unreadable == 0 ? "" : fmt::format(" Quorum reads can fail in {} partitions.", unreadable));
+  } else if (unreadable > 0) {
     health.headline = fmt::format(
         "NOT SAFE: {}. {} of {} partitions have fewer than {} of {} replicas{}, so quorum reads "
         "and writes of their keys can fail.",
         SayWhatFailed(views, cut), health.partitions_impaired, layout.partition_count(), majority,
         replicas, cut ? " within reach of some node" : "");
-  } else if (!silent.empty() || cut) {
+  } else if (!silent.empty() || cut || full) {
     health.headline = fmt::format("DEGRADED: {}. All keys are readable and writable. {}",
                                   SayWhatFailed(views, cut), margin);
-  } else if (!full.empty()) {
-    health.headline = fmt::format(
-        "DEGRADED: {}. All nodes are ready, and writes for {} are stored as hints on other nodes.",
-        NodesThat(full, "out of disk space"), full.size() == 1 ? "it" : "them");
   } else if (!damaged.empty()) {
     health.headline =
         fmt::format("DEGRADED: {}. All nodes are ready.",

@@ -31,6 +31,9 @@ struct NodeView {
 // A figure of those that it counts, or nothing where it does not have that.
 std::optional<uint64_t> CounterOf(const NodeView& view, std::string_view name);
 
+// Whether it refuses writes other than deletes, because of disk_reserve_percent.
+bool IsOutOfSpace(const NodeView& view);
+
 enum class Verdict {
   kSafe,      // every node is ready, and one more may fail
   kDegraded,  // reads and writes go on everywhere, but there is something to do
@@ -45,7 +48,7 @@ struct Health {
   // With the default n, and r and w majorities: how many more nodes may fail, whichever they are,
   // with every key still readable and writable.
   uint32_t failures_tolerated = 0;
-  // Of which some node that is ready does not reach a majority of replicas.
+  // Of which some node that is ready does not reach a majority of replicas that accept writes.
   uint32_t partitions_impaired = 0;
 };
 
@@ -53,6 +56,9 @@ struct Health {
 // of it): one set where all reach each other, more where the network between them is cut; one that
 // is empty where nobody is ready.
 std::set<std::set<NodeId>> WithinReach(const std::vector<NodeView>& views);
+
+// The same, without the members that are out of disk space.
+std::set<std::set<NodeId>> WritableWithinReach(const std::vector<NodeView>& views);
 
 // The members of a layout as one of them sees them. Of the others it knows no more than whether it
 // reaches them, so those that it does count as ready.

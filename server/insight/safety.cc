@@ -96,7 +96,7 @@ Safety JudgeSafety(const ring::Layout& layout, const std::vector<NodeView>& view
   Safety safety;
   // Reads and writes are served as far as each node reaches; kept is what is there, whoever reaches
   // it now.
-  const std::set<std::set<NodeId>> reach = WithinReach(views);
+  const std::set<std::set<NodeId>> reach = WritableWithinReach(views);
   std::set<NodeId> ready;
   std::set<std::string> zones;
   bool proven = !views.empty();

@@ -58,6 +58,21 @@ class ReloadTest(unittest.TestCase):
         self.assertEqual(self.node.stop(), harness.STOPPED)
         self.told("STOPPING=1")
 
+    def test_status_and_doctor_report_a_disk_reserve_that_stops_all_writes(self):
+        self.node.wait_ready()
+        self.node.stop()
+        self.cluster.flags += ("--enable-fault-injection",)
+        self.node.start()
+        self.node.wait_ready()
+        self.assertEqual(self.node.ctl("faults", "set", "[]", "--disk-full").returncode, harness.OK)
+        harness.wait_until(lambda: self.node.put("k", "v") != harness.OK, "writes to be refused")
+        status = self.node.ctl("status")
+        self.assertEqual(status.returncode, harness.UNHEALTHY)
+        self.assertIn(b"No node accepts writes", status.stdout)
+        doctor = self.node.ctl("doctor")
+        self.assertEqual(doctor.returncode, harness.UNHEALTHY)
+        self.assertRegex(doctor.stdout, rb"problem +disk +n1 refuses writes")
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

@@ -226,6 +226,15 @@ TEST(Doctor, SeesADiskThatFillsAndOneThatFails) {
   (*nodes[0].process)["disk"] = nullptr;
 }
 
+TEST(Doctor, ReportsANodeThatRefusesWritesToKeepItsReserve) {
+  auto nodes = GoodNodes();
+  nodes[1].view.status->counters = {{"now_out_of_room", 1}, {"now_disk_free_percent", 50}};
+  Weight worst = Weight::kGood;
+  EXPECT_THAT(Complaints(nodes, "disk", &worst),
+              HasSubstr("n2 refuses writes other than deletes: 50% of its disk is free"));
+  EXPECT_EQ(worst, Weight::kProblem);
+}
+
 TEST(Doctor, TellsTheTwoReleasesOfOneVersionApart) {
   auto nodes = GoodNodes();
   for (NodeFacts& node : nodes) node.view.status->software = "eddyd 0.1.0";

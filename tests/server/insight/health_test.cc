@@ -47,6 +47,46 @@ Health JudgeWithDown(uint32_t count, uint32_t down) {
   return Judge(*client::LayoutOf(status), views);
 }
 
+// The first `full` members are out of disk space, and the last `down` do not answer.
+Health JudgeWithFullDisks(uint32_t count, uint32_t full, uint32_t down = 0) {
+  wire::NodeStatus status = StatusOf(count);
+  std::vector<NodeView> views;
+  for (uint32_t i = 0; i < count; i++) {
+    status.counters = {{"now_out_of_room", i < full ? 1U : 0U}};
+    views.push_back({status.members[i], status});
+    if (i + down >= count) views.back().status = Fail(Code::kUnavailable, "connection refused");
+  }
+  return Judge(*client::LayoutOf(status), views);
+}
+
+TEST(Health, OneFullDiskOfThreeLeavesNothingToSpare) {
+  const Health health = JudgeWithFullDisks(3, 1);
+  EXPECT_EQ(health.verdict, Verdict::kDegraded);
+  EXPECT_EQ(health.failures_tolerated, 0U);
+  EXPECT_THAT(
+      health.headline,
+      HasSubstr("n1 is out of disk space. All keys are readable and writable. One more failure"));
+}
+
+TEST(Health, WritesNeedAMajorityOfReplicasWithDiskSpace) {
+  for (const Health& health : {JudgeWithFullDisks(3, 2), JudgeWithFullDisks(3, 1, 1)}) {
+    EXPECT_EQ(health.verdict, Verdict::kImpaired);
+    EXPECT_EQ(health.partitions_impaired, 16U);
+    EXPECT_THAT(health.headline, HasSubstr("fewer than 2 of 3 replicas that accept writes"));
+  }
+  EXPECT_THAT(JudgeWithFullDisks(3, 1, 1).headline,
+              HasSubstr("n3 is down, and n1 is out of disk space"));
+}
+
+TEST(Health, NothingIsWritableWhenAllDisksAreFull) {
+  for (const Health& health : {JudgeWithFullDisks(1, 1), JudgeWithFullDisks(3, 3)}) {
+    EXPECT_EQ(health.verdict, Verdict::kImpaired);
+    EXPECT_THAT(health.headline, testing::EndsWith("No node accepts writes other than deletes."));
+  }
+  EXPECT_THAT(JudgeWithFullDisks(3, 1, 2).headline,
+              HasSubstr("reads and writes of their keys can fail"));
+}
+
 TEST(Health, ThreeReadyNodesAreSafeAndOneMayFail) {
   const Health health = JudgeWithDown(3, 0);
   EXPECT_EQ(health.verdict, Verdict::kSafe);
