@@ -103,6 +103,14 @@ HintsAt ReadHints(const std::string& node, const Json& process) {
   return at;
 }
 
+std::set<std::string> ReleasesIn(const std::vector<NodeView>& members) {
+  std::set<std::string> releases;
+  for (const NodeView& view : members) {
+    if (view.status) releases.insert(ReleaseOf(view));
+  }
+  return releases;
+}
+
 std::string StateOf(const NodeView& view) {
   if (!view.status) return "unreachable";
   const std::string_view standing = StandingName(view.member.standing);

@@ -2,6 +2,8 @@
 // 'eddyctl status --json' prints, and what a node answers to cluster.status. Pure functions.
 #pragma once
 
+#include <set>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -29,6 +31,9 @@ struct ClusterView {
 
 // For whom a node keeps hints, by its answer to process.show.
 HintsAt ReadHints(const std::string& node, const nlohmann::ordered_json& process);
+
+// The releases that the members run, of those that answered.
+std::set<std::string> ReleasesIn(const std::vector<NodeView>& members);
 
 // "ready", "not ready" or "unreachable", with its standing.
 std::string StateOf(const NodeView& view);

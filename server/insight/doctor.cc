@@ -115,17 +115,10 @@ void ExamineClusters(Diagnosis* diagnosis, std::string&) {
        Command("eddyctl status --node {}", apart.begin()->second), Command("eddyctl export")});
 }
 
-// Two releases call themselves 0.1.0. Only the second one has users, and reports on its ports.
-std::string ReleaseOf(const NodeFacts& node) {
-  const std::string& software = node.view.status->software;
-  const bool is_first = software == "eddyd 0.1.0" && !CounterOf(node.view, "now_open_to_clients");
-  return is_first ? software + " (first release)" : software;
-}
-
 void ExamineVersions(Diagnosis* diagnosis, std::string_view version, std::string& good) {
   std::map<std::string, std::vector<std::string>> nodes;  // by software
   for (const NodeFacts& node : diagnosis->nodes()) {
-    if (node.view.status) nodes[ReleaseOf(node)].push_back(node.view.member.name);
+    if (node.view.status) nodes[ReleaseOf(node.view)].push_back(node.view.member.name);
   }
   if (nodes.size() > 1) {
     std::vector<std::string> parts;

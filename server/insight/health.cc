@@ -160,6 +160,13 @@ std::optional<uint64_t> CounterOf(const NodeView& view, std::string_view name) {
 
 bool IsOutOfSpace(const NodeView& view) { return CounterOf(view, "now_out_of_room") > 0U; }
 
+// Two releases call themselves 0.1.0. Only the second one has users, and reports on its ports.
+std::string ReleaseOf(const NodeView& view) {
+  const std::string& software = view.status->software;
+  const bool is_first = software == "eddyd 0.1.0" && !CounterOf(view, "now_open_to_clients");
+  return is_first ? software + " (first release)" : software;
+}
+
 std::string_view VerdictName(Verdict verdict) {
   switch (verdict) {
     case Verdict::kSafe:

@@ -52,6 +52,7 @@ class OperatorTest(unittest.TestCase):
         self.assertIn("any 2 nodes, or any 2 zones of 3 for data that is verified in sync", lines[3])
         self.assertTrue(lines[4].startswith("repair        every partition was verified in sync"), lines)
         self.assertEqual(lines[5], "hints         none")
+        self.assertTrue(lines[7].endswith(" partitions, " + self.ask_json("status")["nodes"][0]["software"]), lines)
         self.assertNotIn("\033", "".join(lines))
 
         self.n3.kill()

@@ -1,6 +1,8 @@
 // status, health: what the cluster looks like.
 #include <algorithm>
 #include <memory>
+#include <set>
+#include <string>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -89,14 +91,20 @@ void ShowCluster(const Output& output, const ClusterView& view, const insight::H
                                            ? "unknown: refused; log in with --user to see them"
                                            : insight::SayHints(view.hints)));
   output.Line("");
-  output.Line(fmt::format("cluster {}, layout {}, {} partitions{}", view.first.cluster,
+  const std::set<std::string> releases = insight::ReleasesIn(view.members);
+  const bool mixed = releases.size() > 1;
+  output.Line(fmt::format("cluster {}, layout {}, {} partitions{}{}", view.first.cluster,
                           view.layout.version(), view.layout.partition_count(),
+                          mixed              ? ", mixed versions"
+                          : releases.empty() ? ""
+                                             : ", " + *releases.begin(),
                           view.first.layout_newest > view.layout.version()
                               ? fmt::format("; rebalancing to layout {}", view.first.layout_newest)
                               : ""));
 
   std::vector<std::vector<std::string>> rows = {{"node", "state", "host", "native resp http peer",
                                                  "zone", "partitions", "records", "data", "up"}};
+  if (mixed) rows.front().emplace_back("version");
   for (const insight::NodeView& member : view.members) {
     const std::string zone = member.member.zone.empty() ? "-" : member.member.zone;
     std::vector<std::string> row = {member.member.name, insight::StateOf(member),
@@ -109,6 +117,7 @@ void ShowCluster(const Output& output, const ClusterView& view, const insight::H
     } else {
       row.insert(row.end(), 4, "-");
     }
+    if (mixed) row.push_back(member.status ? insight::ReleaseOf(member) : "-");
     rows.push_back(std::move(row));
   }
   for (const std::string& line : FormatTable(rows)) output.Line(line);
