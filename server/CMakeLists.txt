@@ -37,8 +37,10 @@ add_custom_command(
 set_source_files_properties(${page} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # so that others need not wait for it
 
 eddy_library(eddy_server
-  SOURCES admission.cc backup_keeper.cc auth/door_access.cc inspector.cc key_lister.cc monitor/key_samples.cc monitor/key_tracer.cc key_watch.cc monitor/latencies.cc monitor/log_sink.cc monitor/metrics.cc process.cc process_access.cc process_disk.cc process_doors.cc process_members.cc
-          process_metrics.cc process_reload.cc process_status.cc process_stop.cc process_tls.cc reader_pool.cc service_manager.cc shard.cc monitor/slow_operations.cc store_runner.cc sync_thread.cc watchdog.cc
+  SOURCES admission.cc backup_keeper.cc auth/door_access.cc inspector.cc key_lister.cc monitor/key_samples.cc monitor/key_tracer.cc key_watch.cc monitor/latencies.cc monitor/log_sink.cc monitor/metrics.cc process.cc
+          reader_pool.cc service_manager.cc shard.cc monitor/slow_operations.cc store_runner.cc sync_thread.cc watchdog.cc
+          data_directory.cc event_loop.cc listeners.cc reload.cc shutdown.cc admin/admin_router.cc net/exposure.cc net/peer_network.cc net/tls_gates.cc
+          monitor/disk_monitor.cc monitor/monitor.cc monitor/node_events.cc monitor/node_metrics.cc monitor/readiness_log.cc
           admin/admin.cc admin/admin_changes.cc admin/admin_cluster.cc admin/admin_faults.cc admin/admin_hints.cc admin/admin_keys.cc
           admin/admin_looks.cc admin/admin_process.cc admin/admin_settings.cc admin/admin_slow.cc admin/admin_table.cc admin/admin_tasks.cc admin/cluster_answers.cc admin/member_rounds.cc admin/replica_moves.cc admin/settings_waits.cc
           changes/cache_feed.cc changes/change_desk.cc changes/change_hub.cc changes/change_position.cc changes/change_question.cc changes/change_tail.cc
@@ -50,7 +52,7 @@ eddy_library(eddy_server
           net/fault_gate.cc net/fault_table.cc net/gossip_door.cc net/handshake.cc net/input_buffer.cc
           net/native_door.cc net/peer_dialling.cc net/peer_transport.cc net/refusals.cc net/socket_address.cc net/tcp_connection.cc
           net/tcp_listener.cc
-          config/cores.cc core_processes.cc monitor/event_log.cc process_events.cc fatal_signals.cc json_input.cc
+          config/cores.cc core_processes.cc monitor/event_log.cc fatal_signals.cc json_input.cc
           admin/admin_buckets.cc admin/admin_history.cc monitor/request_history.cc
   LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_tls
         PkgConfig::UV http_parser Threads::Threads fmt::fmt)

@@ -5,6 +5,7 @@
 #include <chrono>
 
 #include "base/time.h"
+#include "server/net/fault_table.h"
 
 namespace eddy::server {
 
@@ -15,6 +16,9 @@ inline MonotonicTime Moment() {
 
 class TurnClock {
  public:
+  // `faults` may shift the wall clock; it outlives this.
+  explicit TurnClock(const FaultTable* faults = nullptr) : faults_(faults) {}
+
   Now Read() {
     if (stale_) {
       stale_ = false;
@@ -22,12 +26,15 @@ class TurnClock {
       now_.wall = WallTime(std::chrono::duration_cast<WallTime::duration>(
           std::chrono::system_clock::now().time_since_epoch()));
     }
-    return now_;
+    Now now = now_;
+    if (faults_ != nullptr) now.wall += faults_->machine().clock_offset;
+    return now;
   }
   // The loop may have waited since.
   void NextTurn() { stale_ = true; }
 
  private:
+  const FaultTable* const faults_;
   bool stale_ = true;
   Now now_;
 };

@@ -33,17 +33,17 @@ ExitCode RunMember(Config config, const Process::Reread& reread,
                    const std::function<void()>& started) {
   LineLog log = LogOf(config);
   LogFatalSignals(LogFormOf(config), config.name);
-  for (bool again = false;; again = true) {
-    Process process(config, &log, &log, again);
-    process.SetReread(reread);
+  for (bool reopened = false;; reopened = true) {
+    Process process(config, &log, {.levels = &log, .reread = reread, .reopened = reopened});
     if (const auto problem = process.Start()) {
       log.Log(LogLevel::kError, problem->text);
       return problem->exit;
     }
-    if (!again) started();
+    if (!reopened) started();
     const ExitCode exit = process.Run();
-    if (!process.open_again()) return exit;
-    config = process.ConfigAgain();
+    const auto next = process.ReopenWith();
+    if (!next) return exit;
+    config = *next;
   }
 }
 

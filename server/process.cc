@@ -3,37 +3,29 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <chrono>
 #include <csignal>
-#include <filesystem>
-#include <utility>
+#include <string_view>
+#include <variant>
 
 #include <fmt/core.h>
 
 #include "base/check.h"
+#include "server/admin/admin_process.h"
 #include "server/config/cluster_buckets.h"
+#include "server/config/file_plan.h"
 #include "server/config/seed.h"
-#include "server/locked_engine.h"
-#include "server/monitor/process_figures.h"
-#include "server/resp/resp_program.h"
+#include "server/reload.h"
 #include "server/service_manager.h"
 #include "server/version.h"
-#include "storage/identity.h"
-#include "storage/kept_trees.h"
-#include "storage/memory_engine.h"
-#include "storage/rocks/rocks_engine.h"
 
 namespace eddy::server {
 
 namespace {
 
-constexpr Duration kCheckTimesEvery = std::chrono::seconds(1);
-// Of these no machine that is well comes near.
-constexpr Duration kLoopHangs = std::chrono::seconds(2);
-constexpr Duration kSyncHangs = std::chrono::seconds(10);
+constexpr Duration kSampleEvery = std::chrono::seconds(1);
 // Of a cluster of one seed that others may have joined: they dial it twice a second.
 constexpr Duration kFoundAloneAfter = std::chrono::seconds(1);
-// What passes by itself sooner is not worth a warning.
-constexpr Duration kUnreadyLong = std::chrono::seconds(2);
 
 uint64_t SystemSeed() {
   uint64_t seed = 0;
@@ -41,335 +33,259 @@ uint64_t SystemSeed() {
   return seed;
 }
 
-template <class Handle>
-uv_handle_t* Base(Handle* handle) {
-  return reinterpret_cast<uv_handle_t*>(handle);
+ring::Doors PortsOfConfig(const Config& config) {
+  return {.host = config.host,
+          .native = config.native,
+          .peer = *config.peer,
+          .resp = config.resp,
+          .http = config.http};
 }
 
-Process* Self(void* data) { return static_cast<Process*>(data); }
-
-std::set<uint32_t> EventualDatabases(const node::BucketTable& buckets) {
-  std::set<uint32_t> databases;
-  for (uint32_t database = 0; database < node::BucketTable::kRedisDatabases; ++database) {
-    if (!buckets.Find(node::BucketTable::RedisBucket(database)).one_order())
-      databases.insert(database);
+cluster::Options ClusterOptionsOf(const Config& config, unsigned partition_bits) {
+  const auto& seeds = config.seeds;
+  cluster::Options options{
+      .cluster = config.cluster,
+      .founder = seeds.empty() || seeds.front().name == config.name,
+      .is_seed = seeds.empty() || std::ranges::find(seeds, config.name, &Seed::name) != seeds.end(),
+      // Where nobody can reach it, nobody can have joined it.
+      .found_after = *config.peer == 0 ? Duration{} : kFoundAloneAfter,
+      .replaces = config.replaces,
+      .auto_join = config.auto_join,
+      .partition_bits = partition_bits};
+  for (const Seed& seed : seeds) {
+    if (seed.name != config.name) options.seeds.push_back(seed.name);
   }
-  return databases;
+  return options;
+}
+
+// By the settings that the members have decided; `before` if this version cannot apply them.
+node::BucketTable BucketsOfSettings(const ProcessContext& context,
+                                    const cluster::Settings& settings,
+                                    const node::BucketTable& before) {
+  std::string wrong;
+  auto buckets = BucketsInForce(context.config, settings, before, &wrong);
+  if (!wrong.empty()) {
+    context.log.Log(
+        LogLevel::kError,
+        fmt::format("version {} of the cluster's settings cannot be applied, and this node keeps "
+                    "the previous one: {}. Does it run an older version of Eddy?",
+                    settings.version(), wrong));
+  }
+  return buckets;
+}
+
+void AnnounceStart(const Config& config, LogSink* log) {
+  WritePidFile(config.pid_file, log);
+  TellServiceManager("READY=1");
+  if (config.trust_local) {
+    log->Log(LogLevel::kWarning,
+             "every client on this machine may do everything (trust_local): remove that setting "
+             "once the users are set up");
+  }
+  log->Log(LogLevel::kInfo,
+           fmt::format("{} started: node {} of cluster '{}', data in {}, listening on {}: native "
+                       "{}, peer {}, resp {}, http {}",
+                       Software(), config.name, config.cluster, config.data_dir, config.listen,
+                       config.native, *config.peer, config.resp, config.http));
 }
 
 }  // namespace
 
-Process::Process(Config config, LogSink* log, LineLog* levels, bool again)
+// --- Starting
+
+Process::Process(Config config, LogSink* log, Options options)
     : config_(std::move(config)),
-      log_(log),
-      levels_(levels),
-      limited_log_(log),
-      refusals_(&limited_log_),
+      options_(std::move(options)),
+      log_(*log),
       random_(SystemSeed()),
-      authority_([this] { return now(); }, config_.trust_local),
-      again_(again) {
-  CHECK(uv_loop_init(&loop_) == 0);
-  clients_.loop = &loop_;
+      faults_(config_.fault_injection ? std::make_unique<FaultTable>(random_.Fork()) : nullptr),
+      context_{.config = config_,
+               .loop = loop_.uv(),
+               .clock = clock_,
+               .log = log_,
+               .limited_log = limited_log_},
+      authority_([this] { return now(); }, config_.trust_local) {
   authority_.SetAudit([this](std::string_view cause, std::string_view text) {
-    if (cause.empty()) return log_->Log(LogLevel::kInfo, text);
+    if (cause.empty()) return log_.Log(LogLevel::kInfo, text);
     login_log_.Log(clock(), cause, LogLevel::kWarning, text);
   });
 }
 
 Process::~Process() {
-  CloseHandles();
-  uv_run(&loop_, UV_RUN_DEFAULT);
-  listeners_.clear();
-  transport_.reset();
-  gossip_.reset();
+  Close();
+  loop_.Run();
+  // First, because the callbacks of its unanswered requests refer to the other parts.
   shard_.reset();
-  CHECK(uv_loop_close(&loop_) == 0);
 }
 
 std::optional<Process::Problem> Process::Start() {
   std::signal(SIGPIPE, SIG_IGN);
-  started_at_ = clock();
+  const MonotonicTime started_at = clock();
 
-  ShareOutFiles();
-  if (auto problem = ShareOutMemory()) return problem;
-  if (auto problem = LoadCertificates()) return problem;
-  JudgeOrigins();
-  if (auto problem = OpenEngine()) return problem;
-  if (auto problem = RefuseToBeOpen()) return problem;
-
-  wire::Hello hello{.cluster = config_.cluster,
-                    .software = Software(),
-                    .node_name = config_.name,
-                    .doors = {.host = config_.host,
-                              .native = config_.native,
-                              .peer = *config_.peer,
-                              .resp = config_.resp,
-                              .http = config_.http}};
-  if (auto problem = OpenDoors(hello)) return problem;
-
-  const auto before = storage::PeekIdentity(engine_.get());
-  const bool trees_are_kept = storage::TreesAreKept(engine_.get());
-  auto identity = storage::OpenIdentity(
-      engine_.get(), {.cluster = config_.cluster, .name = config_.name}, &random_);
-  if (!identity) {
-    return Problem{ExitCode::kDataDirectory,
-                   fmt::format("data directory {}: {}", config_.data_dir, identity.error().text)};
+  const uint64_t files_max = RaiseFileLimit();
+  const FilePlan files = PlanFiles(files_max);
+  if (files.clients < config_.connections_max) {
+    log_.Log(LogLevel::kWarning,
+             fmt::format("this process may open {} files, so it takes {} clients at most, whatever "
+                         "connections_max says: raise its hard limit (LimitNOFILE in the service, "
+                         "ulimit -Hn in a shell)",
+                         files_max, files.clients));
   }
-  unsigned partition_bits = config_.partition_bits;
-  if (!identity->layouts.empty()) {
-    const auto layouts = ring::LayoutHistory::Decode(identity->layouts);
-    if (!layouts) {
-      return Problem{ExitCode::kDataDirectory,
-                     fmt::format("data directory {}: {}", config_.data_dir, layouts.error().text)};
-    }
-    partition_bits = layouts->newest().partition_bits();
-    const uint64_t trees =
-        (sizeof(storage::HashTree) << partition_bits) * config_.buckets.ReplicaCounts().size();
-    if (trees > memory_.trees) {
-      log_->Log(LogLevel::kWarning,
-                fmt::format("the cluster has {} partitions, whose hash trees may take {} MiB "
-                            "instead of {}: set partitions to that number, so that memory_limit "
-                            "is shared out by it",
-                            1U << partition_bits, trees >> 20, memory_.trees >> 20));
-    }
+  const auto memory = PlanMemory(NeedsOf(config_));
+  if (!memory) return Problem{ExitCode::kConfig, memory.error().text};
+  memory_ = *memory;
+  if (Status ok = tls_.Load(config_, &log_); !ok) {
+    return Problem{ExitCode::kConfig, ok.error().text};
   }
-  transport_->SetSelf(identity->node);
-  native_->SetSelf(identity->node);
-  inspector_ = std::make_unique<Inspector>(&loop_, engine_.get());
-  backups_ = std::make_unique<BackupKeeper>(config_.data_dir, std::move(make_backup_));
-  backup_thread_ = std::make_unique<Inspector>(&loop_, engine_.get());
-  CHECK(backup_thread_->Begin([this](storage::Engine*) { backups_->RemoveLeftovers(); }, [] {}));
-  const ring::Member self{.id = identity->node,
+  if (Status ok = directory_.Open(memory_, files, &random_); !ok) {
+    return Problem{ExitCode::kDataDirectory, ok.error().text};
+  }
+  if (Status ok = exposure_.CheckStart(directory_.engine()); !ok) {
+    return Problem{ExitCode::kConfig, ok.error().text};
+  }
+  if (Status ok = OpenPorts(files_max, files.clients); !ok) {
+    return Problem{ExitCode::kDoor, ok.error().text};
+  }
+  auto claimed = directory_.Claim(memory_, &random_);
+  if (!claimed) return Problem{ExitCode::kDataDirectory, claimed.error().text};
+
+  MakeNode(*std::move(claimed), started_at);
+  loop_.Start(this);
+  AnnounceStart(config_, &log_);
+  return std::nullopt;
+}
+
+Status Process::OpenPorts(uint64_t files_max, size_t clients_max) {
+  if (faults_ != nullptr) {
+    log_.Log(LogLevel::kWarning,
+             "fault injection is on: any client with admin rights can cut this node off; start it "
+             "without --enable-fault-injection unless it is for tests");
+  }
+  const wire::Hello hello{.cluster = config_.cluster,
+                          .software = Software(),
+                          .node_name = config_.name,
+                          .doors = PortsOfConfig(config_)};
+  peers_.emplace(context_,
+                 PeerNetwork::Options{.hello = hello,
+                                      .queues_bytes_max = memory_.peers / 2,
+                                      .input_age = &input_age_,
+                                      .tls = tls_.peer(),
+                                      .faults = faults_.get(),
+                                      .handler = this},
+                 random_.Fork());
+  if (Status ok = peers_->Open(); !ok) return ok;
+  listeners_.emplace(context_, Listeners::Options{.hello = hello,
+                                                  .files_max = files_max,
+                                                  .clients_max = clients_max,
+                                                  .input_age = &input_age_,
+                                                  .authority = &authority_,
+                                                  .exposure = &exposure_,
+                                                  .tls = &tls_});
+  return listeners_->Open();
+}
+
+void Process::MakeNode(DataDirectory::Claimed claimed, MonotonicTime started_at) {
+  const ring::Member self{.id = claimed.identity.node,
                           .name = config_.name,
                           .zone = config_.zone,
                           .weight = config_.weight,
-                          .doors = hello.doors};
-  MakeCluster(*identity, self, partition_bits);
-  shard_ =
-      std::make_unique<Shard>(Shard::Setting{.host = this,
-                                             .loop = &loop_,
-                                             .engine = engine_.get(),
-                                             .config = &config_,
-                                             .memory = &memory_,
-                                             .log = &limited_log_,
-                                             .slow = &resp_clients_.times().limits()},
-                              self, cluster_->View(), BucketsNow(config_.buckets),
-                              *std::move(identity), trees_are_kept, partition_bits, random_.Fork());
-  changes_asked_ = std::make_unique<ChangeDesk>(&shard_->changes(),
-                                                [this] { return shard_->node().equal_since(); });
-  clients_.memory = &shard_->memory();
-  shard_->node().SetProgramRunner([this](const node::ProgramInput& input) {
-    return RunRespProgram({.front = this, .clients = &resp_clients_, .authority = &authority_},
-                          input);
-  });
-  key_watch_.Follow(cluster_->settings());
-  resp_clients_.libraries().Follow(cluster_->settings());
-  resp_clients_.eventual_databases = EventualDatabases(shard_->buckets());
-  FollowLayouts();
-  NoteStart(before && !before->clean);
-  WatchRoom();
-  WatchStore();
-  StartHandles();
-  StartWatchdog();
-  WritePidFile(config_.pid_file, log_);
-  TellServiceManager("READY=1");
-  if (config_.trust_local) {
-    log_->Log(LogLevel::kWarning,
-              "every client on this machine may do everything (trust_local): remove that setting "
-              "once the users are set up");
-  }
-  log_->Log(LogLevel::kInfo,
-            fmt::format("{} started: node {} of cluster '{}', data in {}, listening on {}: native "
-                        "{}, peer {}, resp {}, http {}",
-                        Software(), config_.name, config_.cluster, config_.data_dir, config_.listen,
-                        config_.native, *config_.peer, config_.resp, config_.http));
-  return std::nullopt;
-}
-
-void Process::MakeCluster(const storage::Identity& identity, const ring::Member& self,
-                          unsigned partition_bits) {
-  const auto& seeds = config_.seeds;
-  cluster::Options options{
-      .cluster = config_.cluster,
-      .founder = seeds.empty() || seeds.front().name == config_.name,
-      .is_seed =
-          seeds.empty() || std::ranges::find(seeds, config_.name, &Seed::name) != seeds.end(),
-      // Where nobody can reach it, nobody can have joined it.
-      .found_after = *config_.peer == 0 ? Duration{} : kFoundAloneAfter,
-      .replaces = config_.replaces,
-      .auto_join = config_.auto_join,
-      .partition_bits = partition_bits};
-  for (const Seed& seed : seeds) {
-    if (seed.name != config_.name) options.seeds.push_back(seed.name);
-  }
-  cluster_ = std::make_unique<cluster::Cluster>(std::move(options), self, identity, random_.Fork());
+                          .doors = PortsOfConfig(config_)};
+  inspector_.emplace(loop_.uv(), directory_.engine());
+  cluster_.emplace(ClusterOptionsOf(config_, claimed.partition_bits), self, claimed.identity,
+                   random_.Fork());
   view_ = cluster_->views();
+  settings_version_ = cluster_->settings().version();
+  shard_.emplace(
+      Shard::Setting{.host = this,
+                     .loop = loop_.uv(),
+                     .engine = directory_.engine(),
+                     .config = &config_,
+                     .memory = &memory_,
+                     .log = &limited_log_,
+                     .slow = listeners_->slow_limits()},
+      self, cluster_->View(), BucketsOfSettings(context_, cluster_->settings(), config_.buckets),
+      std::move(claimed.identity), claimed.trees_are_kept, claimed.partition_bits, random_.Fork());
+  monitor_.emplace(
+      context_,
+      MonitoredParts{.cluster = *cluster_,
+                     .shard = *shard_,
+                     .engine = *directory_.engine(),
+                     .loop = loop_,
+                     .listeners = *listeners_,
+                     .peers = *peers_,
+                     .tls = tls_,
+                     .authority = authority_,
+                     .exposure = exposure_,
+                     .shutdown = shutdown_,
+                     .faults = faults_.get()},
+      Monitor::Start{
+          .at = started_at, .after_crash = claimed.crashed, .reopened = options_.reopened});
+  admin_.emplace(context_,
+                 AdminRouter::Parts{.cluster = *cluster_,
+                                    .shard = *shard_,
+                                    .directory = directory_,
+                                    .inspector = *inspector_,
+                                    .transport = peers_->transport(),
+                                    .monitor = *monitor_,
+                                    .authority = authority_,
+                                    .change_feed_front = listeners_->http_front(),
+                                    .faults = faults_.get(),
+                                    .levels = options_.levels,
+                                    .clients_max = listeners_->tcp().connections_max},
+                 random_.Fork());
+  peers_->Serve(self.id, &*cluster_);
+  listeners_->Serve(
+      {.shard = &*shard_, .peers = &*peers_, .admin = &*admin_, .monitor = &*monitor_});
+  listeners_->Follow(cluster_->settings());
 }
 
-std::optional<Process::Problem> Process::ShareOutMemory() {
-  const auto plan = PlanMemory(NeedsOf(config_));
-  if (!plan) return Problem{ExitCode::kConfig, plan.error().text};
-  memory_ = *plan;
-  clients_.input_age = &input_age_;
-  return std::nullopt;
-}
-
-std::optional<Process::Problem> Process::OpenEngine() {
-  if (config_.engine == EngineKind::kMemory) {
-    engine_ = std::make_unique<LockedEngine>(std::make_unique<storage::MemoryEngine>());
-    return std::nullopt;
-  }
-  std::error_code failed;
-  std::filesystem::create_directories(config_.data_dir, failed);
-  auto engine =
-      storage::RocksEngine::Open({.path = config_.data_dir,
-                                  .memory_limit_bytes = memory_.engine,
-                                  .draw = random_.Next(),
-                                  .sizes = {.open_tables_max = static_cast<int>(files_.tables)}});
-  if (!engine) return Problem{ExitCode::kDataDirectory, engine.error().text};
-  if (!(*engine)->news().empty()) {
-    log_->Log(LogLevel::kError, fmt::format("{}: {}", config_.data_dir, (*engine)->news()));
-  }
-  make_backup_ = [rocks = engine->get()](const std::string& directory) {
-    return rocks->Checkpoint(directory);
-  };
-  engine_ = *std::move(engine);
-  return std::nullopt;
-}
-
-std::array<uv_handle_t*, 7> Process::Handles() {
-  return {Base(&prepare_),    Base(&check_),      Base(&idle_),      Base(&timer_),
-          Base(&signals_[0]), Base(&signals_[1]), Base(&signals_[2])};
-}
-
-void Process::StartHandles() {
-  handles_open_ = true;
-  for (uv_handle_t* handle : Handles()) {
-    handle->data = this;
-  }
-  uv_prepare_init(&loop_, &prepare_);
-  uv_prepare_start(&prepare_, [](uv_prepare_t* handle) {
-    Process* process = Self(handle->data);
-    process->RunTurn();
-    const uint64_t now_ns = uv_hrtime();
-    process->round_at_ns_ = now_ns;
-    process->loop_meter_.Waits(MonotonicTime(std::chrono::microseconds(now_ns / 1000)));
-  });
-  uv_check_init(&loop_, &check_);
-  uv_check_start(&check_, [](uv_check_t* handle) {
-    Process* process = Self(handle->data);
-    // Where something has come, its handling read the clock before.
-    process->loop_meter_.Woke(process->clock_.Read().monotonic);
-    if (std::exchange(process->tick_due_, false)) process->Tick();
-    process->RunTurn();
-  });
-  uv_idle_init(&loop_, &idle_);
-  uv_timer_init(&loop_, &timer_);
-  constexpr int kSignals[] = {SIGTERM, SIGINT, SIGHUP};
-  for (int i = 0; i < 3; ++i) {
-    uv_signal_init(&loop_, &signals_[i]);
-    uv_signal_start(
-        &signals_[i], [](uv_signal_t* handle, int signal) { Self(handle->data)->OnSignal(signal); },
-        kSignals[i]);
-  }
-}
-
-void Process::StartWatchdog() {
-  // A timer wakes the loop many times a second, so it goes round even where nothing happens.
-  HangJudge loop("the event loop has stood still",
-                 "requests, replies and gossip wait. It is in a call that does not return, or has "
-                 "no processor: top -H and gdb -p show which",
-                 kLoopHangs);
-  HangJudge sync(
-      "a sync of the write-ahead log has been under way",
-      "writes wait for it. Look at the disk (iostat -x 1, dmesg); replace the node if it "
-      "is failing",
-      kSyncHangs);
-  std::vector<Watchdog::Watched> watched;
-  watched.push_back({std::move(loop), [this]() -> std::optional<MonotonicTime> {
-                       const uint64_t at = round_at_ns_;
-                       if (at == 0) return std::nullopt;
-                       return MonotonicTime(std::chrono::microseconds(at / 1000));
-                     }});
-  watched.push_back({std::move(sync), [this] { return shard_->store().sync_since(); }});
-  watchdog_ = std::make_unique<Watchdog>(
-      std::move(watched), log_, Watchdog::Options{.now = [] {
-        return MonotonicTime(std::chrono::microseconds(uv_hrtime() / 1000));
-      }});
-}
+// --- Running
 
 ExitCode Process::Run() {
-  uv_run(&loop_, UV_RUN_DEFAULT);
-  return FinishStop();
-}
-
-void Process::FollowLayouts() {
-  if (std::exchange(layouts_seen_, cluster_->layout_changes()) == cluster_->layout_changes() &&
-      layouts_seen_ != 0) {
-    return;
-  }
-  const ring::LayoutHistory* layouts = cluster_->layouts();
-  if (layouts == nullptr) return;
-  transport_->SetCluster(layouts->origin(), layouts->newest().members());
+  loop_.Run();
+  // The threads have ended; what they brought last still counts.
+  shard_->TakeLast();
+  monitor_->events().NoteStop();
+  if (!config_.pid_file.empty()) unlink(config_.pid_file.c_str());
+  const bool clean = directory_.Release(*shard_, monitor_->disk().out_of_space());
+  return clean ? ExitCode::kOk : ExitCode::kFailed;
 }
 
 void Process::RunTurn() {
   // Its threads have ended: what comes in the turn that closed everything is not begun.
-  if (stage_ == Stage::kClosed) return;
+  if (shutdown_.stage() == Shutdown::Stage::kClosed) return;
   input_age_.Turn(clock());
-  clients_.RunWoken();
+  listeners_->RunWoken();
   shard_->BeginTurn();
   do {
-    RunEffects();
-    transport_->Flush();
+    do {
+      ExchangeViews();
+      RunClusterEffects();
+    } while (shard_->RunEffects());
+    peers_->transport().Flush();
   } while (shard_->Commit());
-  FollowLayouts();
-  if (!settings_waits_.empty()) settings_waits_.Look(*cluster_);
-  clients_.Flush();
+  peers_->FollowLayouts();
+  admin_->EndTurn();
+  listeners_->Flush();
   clock_.NextTurn();
   shard_->EndTurn();
-  ArmTick();
-  const bool goes_on = !clients_.woken.empty() || tick_due_ || shard_->HasMore();
-  if (!goes_on) {
-    uv_idle_stop(&idle_);
-  } else {
-    uv_idle_start(&idle_, [](uv_idle_t*) {});
-  }
-}
 
-node::BucketTable Process::BucketsNow(const node::BucketTable& before) {
-  settings_ = cluster_->settings().version();
-  std::string wrong;
-  if (eddy::Status users = authority_.Follow(cluster_->settings()); !users) {
-    log_->Log(LogLevel::kError,
-              fmt::format("this node treats a user as off, because it cannot read the rules: {}. "
-                          "Does it run an older version of Eddy?",
-                          users.error().text));
-  }
-  if (const auto revoked = authority_.TakeChanges()) ReviewConnections(*revoked);
-  auto buckets = BucketsInForce(config_, cluster_->settings(), before, &wrong);
-  if (!wrong.empty()) {
-    log_->Log(LogLevel::kError,
-              fmt::format("version {} of the cluster's settings cannot be applied, and this node "
-                          "keeps the previous one: {}. Does it run an older version of Eddy?",
-                          settings_, wrong));
-  }
-  return buckets;
-}
-
-void Process::FollowSettings() {
-  if (settings_ == cluster_->settings().version()) return;
-  shard_->Follow(BucketsNow(shard_->buckets()));
-  key_watch_.Follow(cluster_->settings());
-  resp_clients_.libraries().Follow(cluster_->settings());
-  resp_clients_.eventual_databases = EventualDatabases(shard_->buckets());
-  const cluster::SettingsOrder& last = cluster_->settings().made().back().order;
-  log_->Log(LogLevel::kInfo,
-            fmt::format("version {} of the cluster's settings, by {}", settings_, last.by));
+  static_assert(2 * node::Node::kIdleTickPeriod <= InputAge::kStallMin);
+  const bool idle =
+      shutdown_.serving() && shard_->IsIdle() && faults_ == nullptr && !admin_->wants_tick();
+  loop_.Schedule(idle ? shard_->node().TickPeriod() : node::Node::kTickPeriod,
+                 listeners_->has_woken() || shard_->HasMore());
 }
 
 void Process::ExchangeViews() {
-  FollowSettings();
+  if (const cluster::Settings& settings = cluster_->settings();
+      settings_version_ != settings.version()) {
+    settings_version_ = settings.version();
+    shard_->Follow(BucketsOfSettings(context_, settings, shard_->buckets()));
+    listeners_->Follow(settings);
+    log_.Log(LogLevel::kInfo, fmt::format("version {} of the cluster's settings, by {}",
+                                          settings_version_, settings.made().back().order.by));
+  }
   if (view_ != cluster_->views()) {
     view_ = cluster_->views();
     shard_->node().Follow(now(), cluster_->View());
@@ -382,18 +298,49 @@ void Process::RunClusterEffects() {
     cluster_->TakeEffects(&effects_);
     if (effects_.empty()) return;
     for (const wire::Send& send : effects_.sends) Send(send);
-    for (const gossip::SendPacket& packet : effects_.packets) SendDatagram(packet);
-    for (const gossip::Event& sighting : effects_.sightings) ShowSighting(sighting);
-    for (const cluster::ClockOff& off : effects_.clocks_off) ShowClockOff(off);
+    for (const gossip::SendPacket& packet : effects_.packets) peers_->SendDatagram(packet);
+    for (const gossip::Event& sighting : effects_.sightings) {
+      peers_->Follow(sighting);
+      const ring::LayoutHistory* layouts = cluster_->layouts();
+      const ring::Member* member =
+          layouts == nullptr ? nullptr : layouts->newest().Find(sighting.member.id);
+      if (member != nullptr) monitor_->events().NoteSighting(member->name, sighting);
+    }
+    for (const cluster::ClockOff& off : effects_.clocks_off) {
+      monitor_->events().NoteClockOff(NameOfMember(*cluster_, off.peer), off);
+    }
     shard_->Execute(&effects_.verbs);
   }
 }
 
-void Process::RunEffects() {
-  do {
-    ExchangeViews();
-    RunClusterEffects();
-  } while (shard_->RunEffects());
+void Process::Tick() {
+  const Now moment = now();
+  cluster_->Tick(moment);
+  shard_->Tick(moment);
+  peers_->Tick(moment.monotonic);
+  admin_->Tick(moment);
+  listeners_->Tick(moment);
+  if (moment.monotonic - sampled_at_ >= kSampleEvery) {
+    sampled_at_ = moment.monotonic;
+    monitor_->Sample(moment.monotonic);
+    monitor_->events().WriteOn(&*inspector_);
+    admin_->CheckBackup();
+    tls_.Refresh(moment.monotonic);
+    listeners_->ReportFileShortage();
+    listeners_->CheckTimes(moment.monotonic);
+  }
+  monitor_->Tick(moment.monotonic);
+
+  if (!shutdown_.serving()) {
+    AdvanceStop();
+  } else if (monitor_->disk().RequestSalvage(directory_.engine(), moment.monotonic)) {
+    BeginStop(Shutdown::Then::kReopen);
+  } else if (const std::optional<unsigned> bits = cluster_->other_partition_bits()) {
+    log_.Log(LogLevel::kInfo, fmt::format("the cluster has {} partitions: this node reopens its "
+                                          "data directory to use that number",
+                                          1U << *bits));
+    BeginStop(Shutdown::Then::kReopen);
+  }
 }
 
 Duration Process::InputWaited() {
@@ -414,8 +361,7 @@ void Process::OnPeerDown(NodeId peer) {
 
 void Process::OnPeerMessage(NodeId from, wire::PeerMessage&& message) {
   if (const auto* publication = std::get_if<wire::Publication>(&message)) {
-    resp_clients_.channels().Deliver(publication->channel, publication->message,
-                                     publication->sharded);
+    listeners_->Deliver(*publication);
   } else if (cluster::IsOfCluster(message)) {
     cluster_->Receive(now(), from, std::move(message));
     // At once: a command of the same turn would go by settings that the cluster has left behind.
@@ -425,132 +371,83 @@ void Process::OnPeerMessage(NodeId from, wire::PeerMessage&& message) {
   }
 }
 
-void Process::Tell(wire::Publication publication) {
-  resp_clients_.channels().Deliver(publication.channel, publication.message, publication.sharded);
-  Publish(std::move(publication));
-}
+// --- Signals and stopping
 
-void Process::Publish(wire::Publication publication) {
-  std::vector<NodeId> others;
-  for (const ring::Member& member : shard_->node().layout().members()) {
-    if (member.id != shard_->node().id()) others.push_back(member.id);
+void Process::OnSignal(int signal) {
+  if (signal == SIGHUP) return Reload();
+  if (shutdown_.CancelReopen()) {
+    return log_.Log(LogLevel::kInfo, "a signal: not opening again, but ending");
   }
-  if (others.empty()) return;
-  const NodeId first = others.back();
-  others.pop_back();
-  transport_->Send(first, std::move(publication), others);
-}
-
-void Process::WatchMemory() {
-  if (ResidentBytes().value_or(0) <= *config_.memory_limit_bytes) return;
-  ++memory_returned_count_;
-  ReturnFreedMemory();
-}
-
-void Process::ArmTick() {
-  static_assert(2 * node::Node::kIdleTickPeriod <= InputAge::kStallMin);
-  const bool idle = stage_ == Stage::kServing && shard_->IsIdle() && faults_ == nullptr &&
-                    !changes_asked_->has_news() && !followers_.busy();
-  const Duration within = idle ? shard_->node().TickPeriod() : node::Node::kTickPeriod;
-  if (tick_due_ || tick_within_ <= within) return;
-  tick_within_ = within;
-  // Time passes for the node after it has heard what had arrived, so that an answer which waits in
-  // a socket is not missed.
-  uv_timer_start(
-      &timer_,
-      [](uv_timer_t* handle) {
-        Self(handle->data)->tick_due_ = true;
-        Self(handle->data)->tick_within_ = Duration::max();
-      },
-      static_cast<uint64_t>(within / std::chrono::milliseconds(1)), 0);
-}
-
-void Process::Tick() {
-  const Now moment = now();
-  cluster_->Tick(moment);
-  shard_->Tick(moment);
-  key_watch_.Tick(moment.wall);
-  transport_->Tick(moment.monotonic);
-  gossip_->Tick(moment.monotonic);
-  rounds_.Look(moment.monotonic);
-  changes_asked_->Look(moment.monotonic);
-  followers_.Tick(moment);
-  cache_feed_.Tick(moment);
-  if (stage_ != Stage::kServing) StopStep(moment.monotonic);
-  WatchDamage();
-  if (moment.monotonic - times_checked_at_ >= kCheckTimesEvery) {
-    times_checked_at_ = moment.monotonic;
-    refusals_.Look(moment.monotonic, wire::AddUp(shard_->node().Counters(), cluster_->Counters()));
-    WatchRoom();
-    WatchMemory();
-    WatchFiles();
-    WatchBackup();
-    WriteEvents();
-    request_history_.Tick(moment.monotonic, shard_->latencies());
-    WatchCertificates(moment.monotonic);
-    for (const auto& listener : listeners_) listener->CheckTimes(moment.monotonic);
+  if (!shutdown_.serving()) {
+    log_.Log(LogLevel::kWarning, "a second signal: ending at once");
+    _exit(static_cast<int>(ExitCode::kFailed));
   }
-  WatchStore();
-
-  WatchReadiness(moment.monotonic);
-  WatchPartitions();
+  log_.Log(LogLevel::kInfo, fmt::format("{}: answering what was taken, then stopping",
+                                        signal == SIGTERM ? "SIGTERM" : "SIGINT"));
+  BeginStop(Shutdown::Then::kExit);
 }
 
-void Process::WatchPartitions() {
-  const std::optional<unsigned> bits = cluster_->other_partition_bits();
-  if (!bits || stage_ != Stage::kServing) return;
-  log_->Log(
-      LogLevel::kInfo,
-      fmt::format(
-          "the cluster has {} partitions: this node reopens its data directory to use that number",
-          1U << *bits));
-  open_again_ = true;
-  BeginStop();
+void Process::Reload() {
+  if (!options_.reread || !shutdown_.serving()) return;
+  TellServiceManager(fmt::format("RELOADING=1\nMONOTONIC_USEC={}", uv_hrtime() / 1000));
+  tls_.Reload();
+  const Result<Config> read = options_.reread();
+  if (!read) {
+    log_.Log(LogLevel::kError,
+             fmt::format("SIGHUP: the configuration has mistakes, and nothing was changed: {}",
+                         read.error().text));
+    return TellServiceManager("READY=1");
+  }
+  const LogLevel level_before = config_.log_level;
+  const ReloadReport report = ReloadConfig(*read, &config_);
+  exposure_.FollowConfig();
+  listeners_->ReviewConnections({});
+  if (LineLog* const levels = options_.levels) {
+    // A level that `eddyctl log-level` has set stays, unless the file's level has changed.
+    if (config_.log_level != level_before) levels->SetLeast(config_.log_level);
+    levels->LogAlways(report.level, report.text);
+  } else {
+    log_.Log(report.level, report.text);
+  }
+  TellServiceManager("READY=1");
 }
 
-Config Process::ConfigAgain() const {
+void Process::BeginStop(Shutdown::Then then) {
+  TellServiceManager("STOPPING=1");
+  shutdown_.Begin(clock(), then);
+  cluster_->BeginStop(now());
+  shard_->node().BeginStop();
+  admin_->change_hub().Stop(now());
+  listeners_->StopConsuming();
+}
+
+void Process::AdvanceStop() {
+  if (shutdown_.stage() == Shutdown::Stage::kLeaving) listeners_->CheckTimes(clock());
+  const Shutdown::Progress progress{.requests_answered = shard_->AllAnswered(),
+                                    .requests_ended = shard_->AllEnded(),
+                                    .clients_gone = listeners_->empty(),
+                                    .store_idle = shard_->store().turns().idle()};
+  if (!shutdown_.Advance(clock(), progress)) return;
+  if (shutdown_.stage() == Shutdown::Stage::kClosed) return Close();
+  peers_->transport().Close();
+  listeners_->CloseGently();
+}
+
+void Process::Close() {
+  if (monitor_) monitor_->Close();
+  if (listeners_) listeners_->Close();
+  if (peers_) peers_->Close();
+  if (shard_) shard_->Close();
+  if (inspector_) inspector_->Close();
+  if (admin_) admin_->Close();
+  loop_.Close();
+}
+
+std::optional<Config> Process::ReopenWith() const {
+  if (!shutdown_.reopens()) return std::nullopt;
   Config config = config_;
   config.partition_bits = cluster_->other_partition_bits().value_or(config.partition_bits);
   return config;
-}
-
-void Process::WatchReadiness(MonotonicTime now) {
-  std::string reason;
-  const bool ready = Ready(&reason);
-  const bool was_ready = std::exchange(was_ready_, ready);
-  if (ready) {
-    if (!was_ready) {
-      log_->Log(LogLevel::kInfo, "ready");
-      WarnOfOpenDoors();
-    }
-    return;
-  }
-  if (was_ready || reason != unready_for_) {
-    unready_for_ = reason;
-    unready_said_at_ = was_ready ? now : now + kUnreadyLong;
-  }
-  if (!unready_said_at_ || now < *unready_said_at_) return;
-  unready_said_at_.reset();
-  log_->Log(LogLevel::kWarning, fmt::format("not ready: {}", reason));
-}
-
-bool Process::Ready(std::string* reason) const {
-  if (stage_ != Stage::kServing) {
-    *reason = "stopping";
-    return false;
-  }
-  if (shard_->store().turns().failure()) {
-    *reason = shard_->store().turns().failure()->text;
-    return false;
-  }
-  if (const auto health = engine_->Health(); health.refuses_writes) {
-    *reason = health.refuses_writes->text;
-    return false;
-  }
-  std::string_view why;
-  if (shard_->node().Ready(&why)) return true;
-  *reason = why;
-  return false;
 }
 
 }  // namespace eddy::server

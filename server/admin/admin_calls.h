@@ -44,8 +44,8 @@ Result<std::optional<uint64_t>> NumberWithin(const nlohmann::ordered_json& argum
 // in this life of the node (node/hint_book.h).
 AdminAnswer ShowHints(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 
-// When each partition was last found equal on its replicas; and starts anti-entropy for `partition`,
-// or for all.
+// When each partition was last found equal on its replicas; and starts anti-entropy for
+// `partition`, or for all.
 AdminAnswer RepairStatus(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 AdminAnswer RepairStart(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 

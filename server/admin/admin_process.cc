@@ -93,11 +93,11 @@ AdminAnswer LevelOfLog(const ProcessSubject& process, const Json& arguments) {
     level = *named;
   }
   if (level != before) {
-    // Above any level, so that the log shows why it has changed.
     process.levels->SetLeast(level);
-    process.log.Log(LogLevel::kError, fmt::format("the log level is now {} instead of {}, until "
-                                                  "the next start (set by eddyctl log-level)",
-                                                  LogLevelName(level), LogLevelName(before)));
+    process.levels->LogAlways(LogLevel::kInfo,
+                              fmt::format("the log level is now {} instead of {}, until "
+                                          "the next start (set by eddyctl log-level)",
+                                          LogLevelName(level), LogLevelName(before)));
   }
   return Json{{"level", LogLevelName(level)}, {"before", LogLevelName(before)}};
 }

@@ -6,7 +6,6 @@
 #include <string>
 #include <string_view>
 
-#include "base/log.h"
 #include "base/random.h"
 #include "base/time.h"
 #include "node/cluster/cluster.h"
@@ -38,7 +37,6 @@ struct ProcessSubject {
   const node::BucketTable& buckets;  // in force
   Random& random;
   LineLog* levels = nullptr;  // null: the level cannot be changed
-  LogSink& log;
   Now now;
   MonotonicTime started_at;
   size_t clients_max = 0;  // at all doors, as the limit of open files allows

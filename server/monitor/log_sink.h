@@ -30,6 +30,8 @@ class LineLog final : public LogSink {
 
   // Any thread.
   void Log(LogLevel level, std::string_view text) override;
+  // Also below least(): for the answer to something that the operator has just done.
+  void LogAlways(LogLevel level, std::string_view text);
   LogLevel least() const { return least_; }
   void SetLeast(LogLevel least) { least_ = least; }
 

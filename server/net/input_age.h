@@ -18,7 +18,7 @@ namespace eddy::server {
 
 class InputAge {
  public:
-  // The loop wakes more often, whatever there is to do (Daemon::ArmTick); gaps beyond this are
+  // The loop wakes more often, whatever there is to do (Process::RunTurn); gaps beyond this are
   // standing still.
   static constexpr Duration kStallMin = std::chrono::milliseconds(100);
   // So long after it stood still there may be input in the kernel from before.

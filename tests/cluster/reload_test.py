@@ -72,6 +72,16 @@ class ReloadTest(unittest.TestCase):
         doctor = self.node.ctl("doctor")
         self.assertEqual(doctor.returncode, harness.UNHEALTHY)
         self.assertRegex(doctor.stdout, rb"problem +disk +n1 refuses writes")
+        self.write("[storage]\ndisk_reserve_percent = 0\n")
+        self.node.signal(signal.SIGHUP)
+        harness.wait_until(lambda: self.node.put("k", "v") == harness.OK, "writes without a reserve")
+
+    def test_a_reload_is_no_error_and_is_logged_at_every_level(self):
+        self.node.wait_ready()
+        self.write('[log]\nlevel = "error"\n')
+        self.reload("changed log.level")
+        (line,) = (line for line in self.node.log().splitlines() if "SIGHUP" in line)
+        self.assertIn("info", line)
 
 
 if __name__ == "__main__":

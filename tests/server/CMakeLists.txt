@@ -9,7 +9,9 @@ eddy_test(authority_test SOURCES authority_test.cc json_input_test.cc LINKS eddy
 eddy_test(backup_keeper_test SOURCES backup_keeper_test.cc LINKS eddy_server)
 eddy_test(change_tail_test SOURCES change_desk_test.cc change_tail_test.cc LINKS eddy_server)
 eddy_test(config_test SOURCES cluster_buckets_test.cc command_line_test.cc config_test.cc LINKS eddy_server)
-eddy_test(process_test SOURCES process_test.cc LINKS eddy_server)
+eddy_test(process_test
+  SOURCES disk_monitor_test.cc exposure_test.cc node_events_test.cc process_test.cc readiness_log_test.cc reload_test.cc shutdown_test.cc
+  LINKS eddy_server)
 eddy_test(fault_table_test SOURCES fault_table_test.cc LINKS eddy_server)
 eddy_test(file_plan_test SOURCES file_plan_test.cc LINKS eddy_server)
 eddy_test(gossip_door_test SOURCES gossip_door_test.cc LINKS eddy_server)

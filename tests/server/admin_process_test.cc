@@ -1,6 +1,8 @@
 // The calls about the process: what they answer, and what they refuse.
 #include "server/admin/admin_process.h"
 
+#include <unistd.h>
+
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,12 +18,6 @@ namespace eddy::server {
 namespace {
 
 using ::testing::HasSubstr;
-
-class KeptLog final : public LogSink {
- public:
-  void Log(LogLevel, std::string_view text) override { texts += text; }
-  std::string texts;
-};
 
 class AdminProcessTest : public ::testing::Test {
  protected:
@@ -44,7 +40,6 @@ class AdminProcessTest : public ::testing::Test {
                            .buckets = config_.buckets,
                            .random = random_,
                            .levels = levels_,
-                           .log = log_,
                            .now = {.monotonic = MonotonicTime(std::chrono::seconds(7)),
                                    .wall = WallTime(std::chrono::seconds(5))},
                            .started_at = MonotonicTime(std::chrono::seconds(4))},
@@ -68,7 +63,6 @@ class AdminProcessTest : public ::testing::Test {
   Random random_{1};
   LineLog lines_{{.fd = -1}};
   LineLog* levels_ = &lines_;
-  KeptLog log_;
 };
 
 TEST_F(AdminProcessTest, TellsWhatItRunsOn) {
@@ -92,13 +86,18 @@ TEST_F(AdminProcessTest, ShowsItsConfiguration) {
 }
 
 TEST_F(AdminProcessTest, ChangesTheLevelOfTheLogAndSaysSoThere) {
+  LineLog shown({.fd = STDERR_FILENO});
+  levels_ = &shown;
+  testing::internal::CaptureStderr();
   EXPECT_EQ(Ask("log.level")["level"], "info");
-  EXPECT_EQ(log_.texts, "");
-  const auto changed = Ask("log.level", R"({"level":"debug"})");
-  EXPECT_EQ(changed["level"], "debug");
+  EXPECT_EQ(testing::internal::GetCapturedStderr(), "");
+  testing::internal::CaptureStderr();
+  const auto changed = Ask("log.level", R"({"level":"error"})");
+  EXPECT_THAT(testing::internal::GetCapturedStderr(),
+              HasSubstr("info     the log level is now error"));
+  EXPECT_EQ(changed["level"], "error");
   EXPECT_EQ(changed["before"], "info");
-  EXPECT_EQ(lines_.least(), LogLevel::kDebug);
-  EXPECT_THAT(log_.texts, HasSubstr("debug"));
+  EXPECT_EQ(shown.least(), LogLevel::kError);
 }
 
 TEST_F(AdminProcessTest, RefusesWhatItDoesNotTakeAndChangesNothing) {

@@ -40,7 +40,7 @@ class ProcessTest : public testing::Test {
     return config;
   }
   std::optional<Process::Problem> Start(Config config) {
-    Process process(std::move(config), &log_);
+    Process process(std::move(config), &log_, {});
     return process.Start();
   }
   std::unique_ptr<storage::RocksEngine> Open() {

@@ -1,8 +1,12 @@
-// Whom the doors let in from other machines, and a node that is not to let in everybody.
+#include "server/net/exposure.h"
+
+#include <uv.h>
+
 #include <algorithm>
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -12,8 +16,6 @@
 #include "node/cluster/settings_book.h"
 #include "ring/layout_history.h"
 #include "server/net/socket_address.h"
-#include "server/process.h"
-#include "server/resp/resp_revocation.h"
 #include "storage/identity.h"
 
 namespace eddy::server {
@@ -52,46 +54,47 @@ std::string CommandFor(const Config& config) {
 
 }  // namespace
 
-void Process::JudgeOrigins() {
-  beyond_machine_ =
-      !std::ranges::all_of(AddressesToListenAt(config_.listen, config_.native), IsLoopback);
+Exposure::Exposure(const Config* config, Authority* authority)
+    : config_(*config),
+      authority_(*authority),
+      beyond_machine_(
+          !std::ranges::all_of(AddressesToListenAt(config->listen, config->native), IsLoopback)) {
   authority_.SetOwnAddresses(AddressesOfMachine());
+  FollowConfig();
+}
+
+void Exposure::FollowConfig() {
+  authority_.TrustLocal(config_.trust_local);
   authority_.ShutOutOthers(config_.insecure == false);
 }
 
-void Process::ReviewConnections(const RevokedUsers& revoked) {
-  native_->ReviewConnections(revoked);
-  http_->ReviewConnections(revoked);
-  RespReviewConnections(&authority_, revoked, &resp_clients_);
-}
-
-bool Process::IsOpenToClients() const {
+bool Exposure::open_to_clients() const {
   return beyond_machine_ && authority_.LetsEverybodyIn() && config_.insecure != false;
 }
 
-bool Process::IsOpenToPeers() const {
+bool Exposure::open_to_peers() const {
   return beyond_machine_ && *config_.peer != 0 && config_.tls_peers != TlsMode::kRequire;
 }
 
-void Process::WarnOfOpenDoors() {
+void Exposure::Warn(LogSink* log) const {
   if (config_.insecure == true) return;
   if (config_.insecure == false && beyond_machine_ && authority_.LetsEverybodyIn()) {
-    log_->Log(LogLevel::kWarning,
-              fmt::format("clients of this machine alone are let in without a login (insecure = "
-                          "false). Create a user for the others: '{0} {1}', and then '{0} user set "
-                          "default off'",
-                          CommandFor(config_), kFirstUser));
+    log->Log(LogLevel::kWarning,
+             fmt::format("clients of this machine alone are let in without a login (insecure = "
+                         "false). Create a user for the others: '{0} {1}', and then '{0} user set "
+                         "default off'",
+                         CommandFor(config_), kFirstUser));
   }
-  if (!IsOpenToClients() && !IsOpenToPeers()) return;
-  log_->Log(LogLevel::kWarning,
-            "this node is open to other machines without a login: 'eddyctl doctor' says how to "
-            "secure it, and insecure = true in [doors] turns this warning off");
+  if (!open_to_clients() && !open_to_peers()) return;
+  log->Log(LogLevel::kWarning,
+           "this node is open to other machines without a login: 'eddyctl doctor' says how to "
+           "secure it, and insecure = true in [doors] turns this warning off");
 }
 
 // Who joins a cluster gets its users there. Until then, as everywhere without users, other machines
 // are shut out; whoever founds one is told to make some.
-bool Process::LacksUsers() {
-  const auto identity = storage::PeekIdentity(engine_.get());
+bool Exposure::LacksUsers(storage::Engine* engine) {
+  const auto identity = storage::PeekIdentity(engine);
   const bool is_new = !identity && identity.error().code == Code::kInvalidArgument;
   // Whoever opens the directory says what is wrong with it.
   if (!identity && !is_new) return false;
@@ -107,11 +110,11 @@ bool Process::LacksUsers() {
          authority_.Find(kDefaultUser)->unlimited();
 }
 
-std::optional<Process::Problem> Process::RefuseToBeOpen() {
-  if (config_.insecure != false || !beyond_machine_) return std::nullopt;
-  const bool to_peers = IsOpenToPeers();
-  const bool to_clients = !config_.trust_local && LacksUsers();
-  if (!to_peers && !to_clients) return std::nullopt;
+Status Exposure::CheckStart(storage::Engine* engine) {
+  if (config_.insecure != false || !beyond_machine_) return {};
+  const bool to_peers = open_to_peers();
+  const bool to_clients = !config_.trust_local && LacksUsers(engine);
+  if (!to_peers && !to_clients) return {};
   std::vector<std::string> steps;
   std::vector<std::string> variables;
   if (to_peers) {
@@ -134,7 +137,7 @@ std::optional<Process::Problem> Process::RefuseToBeOpen() {
       "false in [doors] forbids that. To secure it:";
   for (size_t i = 0; i < steps.size(); ++i) text += fmt::format(" {}. {};", i + 1, steps[i]);
   text += " or, where only machines of yours reach it, insecure = true (docs/operate/security.md)";
-  return Problem{ExitCode::kConfig, std::move(text)};
+  return Fail(Code::kDenied, std::move(text));
 }
 
 }  // namespace eddy::server

@@ -1,5 +1,5 @@
-// The figures that the daemon shows to Prometheus. Every label has a bounded number of values: the
-// operations, the endings, the doors, and the nodes that this one knows.
+#include "server/monitor/node_metrics.h"
+
 #include <algorithm>
 #include <cstdint>
 #include <string>
@@ -10,9 +10,9 @@
 #include <fmt/format.h>
 
 #include "base/text.h"
+#include "server/changes/change_hub.h"
 #include "server/monitor/metrics.h"
 #include "server/monitor/process_figures.h"
-#include "server/process.h"
 
 namespace eddy::server {
 
@@ -109,116 +109,13 @@ void AddProcess(MetricsPage* page) {
   }
 }
 
-}  // namespace
-
-std::string Process::Metrics() {
-  MetricsPage page;
-  AddStatus(&page, Status());
-  AddLatencies(&page, shard_->latencies());
-  page.Family(
-      "eddy_loop_busy_seconds", "histogram",
-      "Duration of event-loop iterations. New requests wait until the current iteration ends.");
-  page.Sample({}, loop_meter_.busy_us());
-  page.Family("eddy_sync_seconds", "histogram", "Duration of syncs of the write-ahead log.");
-  page.Sample({}, shard_->store().sync_us());
-
-  AddProcess(&page);
-  AddEngine(&page, engine_.get());
-  if (config_.engine == EngineKind::kRocksDb) {
-    if (const auto disk = DiskOf(config_.data_dir)) {
-      page.Gauge("eddy_disk_bytes", "Size of the file system that holds the data directory.",
-                 disk->bytes);
-      page.Gauge("eddy_disk_free_bytes",
-                 "Space available to the node on the file system that holds the data directory.",
-                 disk->bytes_free);
-    }
-  }
-  page.Gauge("eddy_record_cache_bytes", "Memory used by the record cache in front of RocksDB.",
-             shard_->store().turns().cache().bytes());
-  page.Gauge("eddy_record_cache_records", "Number of records in the record cache.",
-             shard_->store().turns().cache().records());
-
-  page.Gauge("eddy_followed_changes_bytes",
-             "Memory used to track changed keys for change-feed subscribers.",
-             shard_->changes().bytes());
-
-  page.Family("eddy_queue_length", "gauge",
-              "Storage operations that wait for a disk read or a sync. Label: queue.");
-  page.Sample({{"queue", "reads"}}, shard_->store().turns().reads_waiting());
-  page.Sample({{"queue", "syncs"}}, shard_->store().turns().writes_waiting());
-  std::vector<TableSize> tables;
-  for (const TableSize& each : shard_->node().Tables()) tables.push_back(each);
-  for (const TableSize& each : cluster_->Tables()) tables.push_back(each);
-  tables.push_back({"followers", followers_.followers(), ChangeHub::kFollowersMax});
-  page.Family("eddy_table_entries", "gauge",
-              "Entries in each of the node's bounded internal tables. Label: table.");
-  for (const TableSize& each : tables) page.Sample({{"table", each.table}}, each.size);
-  page.Family("eddy_table_entries_limit", "gauge",
-              "Maximum number of entries in each bounded internal table. Label: table.");
-  for (const TableSize& each : tables) page.Sample({{"table", each.table}}, each.most);
-  page.Gauge("eddy_memory_limit_bytes", "Memory budget of the process (memory_limit).",
-             *config_.memory_limit_bytes);
-  page.Family("eddy_request_memory_bytes", "gauge",
-              "Memory held by client requests. Label: of (taken: received but not started; "
-              "under_way: started, until the reply is sent).");
-  page.Sample({{"of", "taken"}}, shard_->memory().taken.bytes());
-  page.Sample({{"of", "under_way"}}, shard_->memory().under_way.bytes());
-  page.Gauge("eddy_request_memory_limit_bytes",
-             "Limit for each kind of eddy_request_memory_bytes. At the limit, clients are slowed "
-             "down and then refused.",
-             shard_->memory().taken.bytes_max());
-  page.Gauge("eddy_requests_parked", "Client requests that are waiting for memory.",
-             shard_->requests_waiting());
-  uint64_t unsent = 0;
-  for (const auto& listener : listeners_) unsent += listener->unsent_bytes();
-  page.Family("eddy_unsent_bytes", "gauge",
-              "Bytes queued on sockets and not yet sent. Label: to (clients or peers).");
-  page.Sample({{"to", "clients"}}, unsent);
-  page.Sample({{"to", "peers"}}, transport_->unsent_bytes());
-  page.Family("eddy_client_connections", "gauge",
-              "Open client connections per listener. Label: door.");
-  for (const auto& listener : listeners_) {
-    page.Sample({{"door", listener->door()}}, listener->connections());
-  }
-  page.Gauge(
-      "eddy_client_connections_limit",
-      "Maximum client connections on all listeners together, derived from the limit on open files.",
-      files_.clients);
-
-  page.Gauge("eddy_background_in_flight",
-             "Background operations in progress, such as repair and hinted handoff.",
-             shard_->node().background_in_flight());
-  page.Gauge("eddy_background_percent",
-             "Percentage of its configured rate that background work may use. Falls when client "
-             "latency rises.",
-             shard_->node().background_percent());
-  page.Gauge("eddy_transfers",
-             "Partition transfers that this node needs from former replicas for the newest layout.",
-             shard_->node().fills());
-  page.Gauge("eddy_transfers_done", "Completed transfers among eddy_transfers.",
-             shard_->node().filled());
-  page.Gauge("eddy_handing_over",
-             "1 while this node still stores data that has been assigned to other nodes.",
-             shard_->node().handed_over() ? 0 : 1);
-  AddAnswerTimes(&page);
-  AddStaleness(&page, shard_->node().staleness());
-  page.Family("eddy_hint_keys", "gauge",
-              "Keys stored on this node as hints for an unreachable replica. Label: peer.");
-  AddHints(&page, [](const storage::HintUsage& usage) { return usage.rows; });
-  page.Family("eddy_hint_bytes", "gauge",
-              "Size of the hints stored on this node for an unreachable replica. Label: peer.");
-  AddHints(&page, [](const storage::HintUsage& usage) { return usage.bytes; });
-  return page.text();
-}
-
-void Process::AddAnswerTimes(MetricsPage* page) {
-  const ring::Layout& layout = shard_->node().layout();
-  const Now moment = now();
+void AddAnswerTimes(MetricsPage* page, const node::Node& node, Now moment) {
+  const ring::Layout& layout = node.layout();
   page->Family("eddy_answer_seconds", "gauge",
                "Typical recent response time of each member, as measured by this node. Labels: "
                "peer, work (read or write).");
   for (const ring::Member& member : layout.members()) {
-    const node::AnswerTimes times = shard_->node().AnswerTimesOf(moment, member.id);
+    const node::AnswerTimes times = node.AnswerTimesOf(moment, member.id);
     const auto add = [&](std::string_view work, std::optional<Duration> time) {
       if (!time) return;
       page->SampleSeconds({{"peer", member.name}, {"work", work}},
@@ -231,17 +128,133 @@ void Process::AddAnswerTimes(MetricsPage* page) {
       "eddy_peer_slow", "gauge",
       "1 while this node considers the member slow and asks other replicas first. Label: peer.");
   for (const ring::Member& member : layout.members()) {
-    page->Sample({{"peer", member.name}},
-                 shard_->node().AnswerTimesOf(moment, member.id).slow ? 1 : 0);
+    page->Sample({{"peer", member.name}}, node.AnswerTimesOf(moment, member.id).slow ? 1 : 0);
   }
 }
 
-void Process::AddHints(MetricsPage* page, uint64_t (*figure)(const storage::HintUsage&)) const {
-  const ring::LayoutHistory* layouts = cluster_->layouts();
-  for (const auto& [owner, usage] : shard_->store().turns().hints().usage()) {
+void AddHints(MetricsPage* page, const MonitoredParts& parts,
+              uint64_t storage::HintUsage::* figure) {
+  const ring::LayoutHistory* layouts = parts.cluster.layouts();
+  for (const auto& [owner, usage] : parts.shard.store().turns().hints().usage()) {
     const ring::Member* member = layouts == nullptr ? nullptr : layouts->newest().Find(owner);
-    page->Sample({{"peer", member == nullptr ? owner.ToHex() : member->name}}, figure(usage));
+    page->Sample({{"peer", member == nullptr ? owner.ToHex() : member->name}}, usage.*figure);
   }
+}
+
+void AddTableSizes(MetricsPage* page, const MonitoredParts& parts) {
+  std::vector<TableSize> tables;
+  for (const TableSize& each : parts.shard.node().Tables()) tables.push_back(each);
+  for (const TableSize& each : parts.cluster.Tables()) tables.push_back(each);
+  tables.push_back({"followers", parts.listeners.change_subscribers(), ChangeHub::kFollowersMax});
+  page->Family("eddy_table_entries", "gauge",
+               "Entries in each of the node's bounded internal tables. Label: table.");
+  for (const TableSize& each : tables) page->Sample({{"table", each.table}}, each.size);
+  page->Family("eddy_table_entries_limit", "gauge",
+               "Maximum number of entries in each bounded internal table. Label: table.");
+  for (const TableSize& each : tables) page->Sample({{"table", each.table}}, each.most);
+}
+
+void AddConnections(MetricsPage* page, const MonitoredParts& parts) {
+  uint64_t unsent = 0;
+  for (const auto& port : parts.listeners.ports()) unsent += port->unsent_bytes();
+  page->Family("eddy_unsent_bytes", "gauge",
+               "Bytes queued on sockets and not yet sent. Label: to (clients or peers).");
+  page->Sample({{"to", "clients"}}, unsent);
+  page->Sample({{"to", "peers"}}, parts.peers.transport().unsent_bytes());
+  page->Family("eddy_client_connections", "gauge",
+               "Open client connections per listener. Label: door.");
+  for (const auto& port : parts.listeners.ports()) {
+    page->Sample({{"door", port->door()}}, port->connections());
+  }
+  page->Gauge(
+      "eddy_client_connections_limit",
+      "Maximum client connections on all listeners together, derived from the limit on open files.",
+      parts.listeners.tcp().connections_max);
+}
+
+void AddBackgroundWork(MetricsPage* page, const MonitoredParts& parts) {
+  page->Gauge("eddy_background_in_flight",
+              "Background operations in progress, such as repair and hinted handoff.",
+              parts.shard.node().background_in_flight());
+  page->Gauge("eddy_background_percent",
+              "Percentage of its configured rate that background work may use. Falls when client "
+              "latency rises.",
+              parts.shard.node().background_percent());
+  page->Gauge(
+      "eddy_transfers",
+      "Partition transfers that this node needs from former replicas for the newest layout.",
+      parts.shard.node().fills());
+  page->Gauge("eddy_transfers_done", "Completed transfers among eddy_transfers.",
+              parts.shard.node().filled());
+  page->Gauge("eddy_handing_over",
+              "1 while this node still stores data that has been assigned to other nodes.",
+              parts.shard.node().handed_over() ? 0 : 1);
+}
+
+}  // namespace
+
+std::string NodeMetrics(const ProcessContext& context, const MonitoredParts& parts,
+                        const wire::NodeStatus& status) {
+  const Config& config = context.config;
+  MetricsPage page;
+  AddStatus(&page, status);
+  AddLatencies(&page, parts.shard.latencies());
+  page.Family(
+      "eddy_loop_busy_seconds", "histogram",
+      "Duration of event-loop iterations. New requests wait until the current iteration ends.");
+  page.Sample({}, parts.loop.busy_us());
+  page.Family("eddy_sync_seconds", "histogram", "Duration of syncs of the write-ahead log.");
+  page.Sample({}, parts.shard.store().sync_us());
+
+  AddProcess(&page);
+  AddEngine(&page, &parts.engine);
+  if (config.engine == EngineKind::kRocksDb) {
+    if (const auto disk = DiskOf(config.data_dir)) {
+      page.Gauge("eddy_disk_bytes", "Size of the file system that holds the data directory.",
+                 disk->bytes);
+      page.Gauge("eddy_disk_free_bytes",
+                 "Space available to the node on the file system that holds the data directory.",
+                 disk->bytes_free);
+    }
+  }
+  page.Gauge("eddy_record_cache_bytes", "Memory used by the record cache in front of RocksDB.",
+             parts.shard.store().turns().cache().bytes());
+  page.Gauge("eddy_record_cache_records", "Number of records in the record cache.",
+             parts.shard.store().turns().cache().records());
+
+  page.Gauge("eddy_followed_changes_bytes",
+             "Memory used to track changed keys for change-feed subscribers.",
+             parts.shard.changes().bytes());
+
+  page.Family("eddy_queue_length", "gauge",
+              "Storage operations that wait for a disk read or a sync. Label: queue.");
+  page.Sample({{"queue", "reads"}}, parts.shard.store().turns().reads_waiting());
+  page.Sample({{"queue", "syncs"}}, parts.shard.store().turns().writes_waiting());
+  AddTableSizes(&page, parts);
+  page.Gauge("eddy_memory_limit_bytes", "Memory budget of the process (memory_limit).",
+             *config.memory_limit_bytes);
+  page.Family("eddy_request_memory_bytes", "gauge",
+              "Memory held by client requests. Label: of (taken: received but not started; "
+              "under_way: started, until the reply is sent).");
+  page.Sample({{"of", "taken"}}, parts.shard.memory().taken.bytes());
+  page.Sample({{"of", "under_way"}}, parts.shard.memory().under_way.bytes());
+  page.Gauge("eddy_request_memory_limit_bytes",
+             "Limit for each kind of eddy_request_memory_bytes. At the limit, clients are slowed "
+             "down and then refused.",
+             parts.shard.memory().taken.bytes_max());
+  page.Gauge("eddy_requests_parked", "Client requests that are waiting for memory.",
+             parts.shard.requests_waiting());
+  AddConnections(&page, parts);
+  AddBackgroundWork(&page, parts);
+  AddAnswerTimes(&page, parts.shard.node(), context.clock.Read());
+  AddStaleness(&page, parts.shard.node().staleness());
+  page.Family("eddy_hint_keys", "gauge",
+              "Keys stored on this node as hints for an unreachable replica. Label: peer.");
+  AddHints(&page, parts, &storage::HintUsage::rows);
+  page.Family("eddy_hint_bytes", "gauge",
+              "Size of the hints stored on this node for an unreachable replica. Label: peer.");
+  AddHints(&page, parts, &storage::HintUsage::bytes);
+  return page.text();
 }
 
 }  // namespace eddy::server

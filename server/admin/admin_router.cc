@@ -1,0 +1,251 @@
+#include "server/admin/admin_router.h"
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "base/check.h"
+#include "server/admin/admin.h"
+#include "server/admin/admin_looks.h"
+#include "server/admin/admin_process.h"
+#include "server/admin/admin_table.h"
+#include "server/admin/cluster_answers.h"
+#include "server/key_lister.h"
+
+namespace eddy::server {
+
+namespace {
+
+wire::AdminReply RefusedAdminCall(RequestId id, Error error) {
+  return {.id = id, .error = std::move(error), .result = {}, .data = {}};
+}
+
+// Runs `work` on the inspector's thread, and then `done` on the loop thread. If the inspector's
+// queue is full, `done` gets kBusy at once.
+template <class Request, class Reply>
+void RunOnInspector(Inspector* inspector, Request request,
+                    std::function<Reply(storage::Engine*, const Request&)> work,
+                    std::move_only_function<void(Reply)> done) {
+  struct Job {
+    Request request;
+    Reply reply;
+    std::move_only_function<void(Reply)> done;
+  };
+  const auto job = std::make_shared<Job>(std::move(request), Reply{}, std::move(done));
+  const bool begun =
+      inspector->Begin([job, work = std::move(work)](
+                           storage::Engine* engine) { job->reply = work(engine, job->request); },
+                       [job] { job->done(std::move(job->reply)); });
+  if (begun) return;
+  job->reply.id = job->request.id;
+  job->reply.error = Error{Code::kBusy, "many others read this node's disk: try again later"};
+  job->done(std::move(job->reply));
+}
+
+}  // namespace
+
+AdminRouter::AdminRouter(const ProcessContext& context, const Parts& parts, Random random)
+    : context_(context),
+      parts_(parts),
+      random_(random),
+      change_desk_(&parts.shard.changes(), [this] { return parts_.shard.node().equal_since(); }),
+      change_hub_(this, parts.change_feed_front),
+      backups_(context.config.data_dir, parts.directory.checkpoint()),
+      backup_thread_(context.loop, parts.directory.engine()) {
+  CHECK(backup_thread_.Begin([this](storage::Engine*) { backups_.RemoveLeftovers(); }, [] {}));
+}
+
+void AdminRouter::Run(wire::AdminRequest request, Front::Answered answered) {
+  const AdminCall* const call = FindAdminCall(request.call);
+  if (call != nullptr && call->Has<ChangeFeedHandler>()) {
+    return change_hub_.AnswerNext(request, std::move(answered));
+  }
+  if (IsForMembers(request)) return RunOnMembers(std::move(request), std::move(answered));
+  RunHere(std::move(request), std::move(answered));
+}
+
+void AdminRouter::ListKeys(wire::KeyListRequest request, Front::Listed listed) {
+  RunOnInspector<wire::KeyListRequest, wire::KeyListReply>(&parts_.inspector, std::move(request),
+                                                           server::ListKeys, std::move(listed));
+}
+
+void AdminRouter::RunHere(wire::AdminRequest request, Front::Answered answered) {
+  if (const AdminCall* const call = FindAdminCall(request.call)) {
+    if (call->Has<ProcessHandler>()) return RunOnProcess(request, std::move(answered));
+    if (call->Has<RowsHandler>()) return RunOnRows(std::move(request), std::move(answered));
+    if (call->Has<BackupHandler>()) return RunOnBackup(std::move(request), std::move(answered));
+  }
+  // This also refuses unknown calls.
+  answered(RunAdmin({.cluster = parts_.cluster,
+                     .node = parts_.shard.node(),
+                     .now = context_.clock.Read(),
+                     .hints = parts_.shard.store().turns().hints(),
+                     .faults = parts_.faults},
+                    request));
+}
+
+void AdminRouter::RunOnProcess(const wire::AdminRequest& request, Front::Answered answered) {
+  Shard& shard = parts_.shard;
+  const Now now = context_.clock.Read();
+  wire::AdminReply reply =
+      RunProcessCall({.cluster = parts_.cluster,
+                      .node = shard.node(),
+                      .engine = *parts_.directory.engine(),
+                      .config = context_.config,
+                      .buckets = shard.buckets(),
+                      .random = random_,
+                      .levels = parts_.levels,
+                      .now = now,
+                      .started_at = parts_.monitor.started_at(),
+                      .clients_max = parts_.clients_max,
+                      .founded_apart = parts_.transport.FoundedApart(now.monotonic),
+                      .latencies = &shard.latencies(),
+                      .slow = &shard.slow(),
+                      .authority = &parts_.authority,
+                      .keys = &shard.keys(),
+                      .tracer = &shard.tracer(),
+                      .reads = &shard.reads(),
+                      .events = &parts_.monitor.events().log(),
+                      .history = &parts_.monitor.request_history()},
+                     request);
+  if (!reply.error && WantsToWait(request)) {
+    return settings_waits_.Add(std::move(reply), std::move(answered));
+  }
+  answered(std::move(reply));
+}
+
+void AdminRouter::RunOnRows(wire::AdminRequest request, Front::Answered answered) {
+  LookSubject subject{
+      .now = context_.clock.Read().wall, .buckets = parts_.shard.buckets(), .hint_owners = {}};
+  for (const auto& [owner, usage] : parts_.shard.store().turns().hints().usage()) {
+    subject.hint_owners.push_back(owner);
+  }
+  RunOnInspector<wire::AdminRequest, wire::AdminReply>(
+      &parts_.inspector, std::move(request),
+      [subject = std::move(subject)](storage::Engine* engine, const wire::AdminRequest& asked) {
+        return RunLook(engine, subject, asked);
+      },
+      std::move(answered));
+}
+
+void AdminRouter::RunOnBackup(wire::AdminRequest request, Front::Answered answered) {
+  std::optional<Error> no_room;
+  if (const DiskMonitor& disk = parts_.monitor.disk(); disk.out_of_space()) {
+    no_room = Error{Code::kUnavailable,
+                    fmt::format("only {} % of this node's disk are free, and a backup would keep "
+                                "deleted files there: free some disk space first",
+                                disk.free_percent())};
+  }
+  RunOnInspector<wire::AdminRequest, wire::AdminReply>(
+      &backup_thread_, std::move(request),
+      [this, now = context_.monotonic(), no_room = std::move(no_room)](
+          storage::Engine*, const wire::AdminRequest& asked) {
+        return backups_.Run(asked, now, no_room);
+      },
+      std::move(answered));
+}
+
+void AdminRouter::CheckBackup() {
+  if (!backups_.holds() || checking_backup_) return;
+  const auto dropped = std::make_shared<bool>(false);
+  checking_backup_ = backup_thread_.Begin(
+      [this, dropped, now = context_.monotonic(),
+       out_of_space = parts_.monitor.disk().out_of_space()](storage::Engine*) {
+        if (out_of_space) {
+          *dropped = backups_.Drop("its disk was nearly full");
+        } else {
+          backups_.DropUnasked(now);
+        }
+      },
+      [this, dropped] {
+        checking_backup_ = false;
+        if (!*dropped) return;
+        context_.log.Log(LogLevel::kWarning,
+                         "the disk is nearly full, so the backup under way was given up, and with "
+                         "it the deleted files that it still held");
+      });
+}
+
+void AdminRouter::RunOnMembers(wire::AdminRequest request, Front::Answered answered) {
+  if (rounds_.full()) {
+    return answered(RefusedAdminCall(
+        request.id, {Code::kBusy, "many others have this node ask all members: try again later"}));
+  }
+  const wire::NodeStatus status = parts_.monitor.Status();
+  const Shard& shard = parts_.shard;
+  auto asked = QuestionsFor(
+      {.status = status, .layout = shard.node().layout(), .buckets = shard.buckets()}, request);
+  if (!asked) return answered(RefusedAdminCall(request.id, asked.error()));
+  const auto ask = [this](NodeId member, wire::AdminRequest question) {
+    return AskMember(member, std::move(question));
+  };
+  rounds_.Begin(
+      std::move(asked->members), std::move(asked->questions), context_.clock.Read(), ask,
+      [&shard, status, request = std::move(request),
+       answered = std::move(answered)](const std::vector<MemberAnswers>& answers) mutable {
+        answered(AnswerOfMembers(
+            {.status = status, .layout = shard.node().layout(), .buckets = shard.buckets()},
+            request, answers));
+      });
+}
+
+std::vector<ChangeTail::Member> AdminRouter::Followed() {
+  std::vector<ChangeTail::Member> members;
+  const node::Node& node = parts_.shard.node();
+  for (const ring::Member& member : node.layout().members()) {
+    members.push_back(
+        {.id = member.id, .reachable = member.id == node.id() || node.Reachable(member.id)});
+  }
+  return members;
+}
+
+Status AdminRouter::AskMember(NodeId member, wire::AdminRequest question) {
+  if (member != parts_.shard.node().id()) return parts_.transport.Ask(member, question);
+  OnPeerAsks(member, std::move(question));
+  return {};
+}
+
+void AdminRouter::OnPeerAsks(NodeId from, wire::AdminRequest request) {
+  const RequestId id = request.id;
+  const bool is_self = from == parts_.shard.node().id();
+  const auto answer = [this, from, id, is_self](wire::AdminReply reply) {
+    reply.id = id;
+    if (is_self) return OnPeerAnswers(from, std::move(reply));
+    parts_.transport.Answer(from, reply);
+  };
+  const ring::LayoutHistory* layouts = parts_.cluster.layouts();
+  if (!is_self && (layouts == nullptr || layouts->newest().Find(from) == nullptr)) {
+    return answer(
+        RefusedAdminCall(id, {Code::kDenied, "a node answers only members of its cluster"}));
+  }
+  // Only nodes ask these two, so the table has no rows for them.
+  if (request.call == kStatusQuestion) {
+    wire::NodeStatus status = parts_.monitor.Status();
+    status.owners.clear();  // the node that asks has its own
+    return answer(StatusAnswer(id, status));
+  }
+  if (request.call == kChangesQuestion) {
+    return change_desk_.Ask(request, context_.monotonic(), answer);
+  }
+  if (!IsForNodes(request.call)) {
+    return answer(
+        RefusedAdminCall(id, {Code::kUnsupported, "this node does not answer that to others"}));
+  }
+  RunHere(std::move(request), answer);
+}
+
+void AdminRouter::OnPeerAnswers(NodeId from, wire::AdminReply reply) {
+  if (ChangeHub::IsMine(reply.id)) return change_hub_.Take(from, reply);
+  rounds_.Take(from, std::move(reply), context_.clock.Read().wall);
+}
+
+void AdminRouter::Tick(Now now) {
+  rounds_.Look(now.monotonic);
+  change_desk_.Look(now.monotonic);
+  change_hub_.Tick(now);
+}
+
+}  // namespace eddy::server

@@ -1,0 +1,96 @@
+// Runs each admin call where the type of its handler says (server/admin/admin_table.h), for clients
+// and for other members, and owns the calls that wait: for the members, for a vote on settings, for
+// changed keys or for the disk. It does not check a client's rights; the listeners have done that.
+// Loop thread only.
+#pragma once
+
+#include <vector>
+
+#include "base/random.h"
+#include "node/cluster/cluster.h"
+#include "server/admin/member_rounds.h"
+#include "server/admin/settings_waits.h"
+#include "server/auth/authority.h"
+#include "server/backup_keeper.h"
+#include "server/changes/change_desk.h"
+#include "server/changes/change_hub.h"
+#include "server/data_directory.h"
+#include "server/front.h"
+#include "server/inspector.h"
+#include "server/monitor/monitor.h"
+#include "server/net/fault_table.h"
+#include "server/net/peer_transport.h"
+#include "server/process_context.h"
+#include "server/shard.h"
+
+namespace eddy::server {
+
+class AdminRouter final : private ChangeHost {
+ public:
+  // All of it lives until Close, and the run of the loop after it.
+  struct Parts {
+    cluster::Cluster& cluster;
+    Shard& shard;
+    const DataDirectory& directory;
+    Inspector& inspector;
+    PeerTransport& transport;
+    const Monitor& monitor;
+    const Authority& authority;
+    Front* change_feed_front;
+    FaultTable* faults;  // null without fault injection
+    LineLog* levels;     // null: the log level cannot be changed
+    size_t clients_max;
+  };
+
+  // Starts the thread for backups, which first removes what an earlier run has left.
+  AdminRouter(const ProcessContext& context, const Parts& parts, Random random);
+
+  // As Front::Admin and Front::ListKeys.
+  void Run(wire::AdminRequest request, Front::Answered answered);
+  void ListKeys(wire::KeyListRequest request, Front::Listed listed);
+
+  // Answers only members, and only calls that change nothing and return no files.
+  void OnPeerAsks(NodeId from, wire::AdminRequest request);
+  void OnPeerAnswers(NodeId from, wire::AdminReply reply);
+
+  // Answers the changes of settings that were decided in this turn.
+  void EndTurn() {
+    if (!settings_waits_.empty()) settings_waits_.Look(parts_.cluster);
+  }
+  void Tick(Now now);
+  // A change feed waits for the next tick.
+  bool wants_tick() const { return change_desk_.has_news() || change_hub_.busy(); }
+  // Drops a backup that nobody fetches, or that pins files on a full disk.
+  void CheckBackup();
+  // Ends the thread for backups. The loop must run once more after it.
+  void Close() { backup_thread_.Close(); }
+
+  ChangeHub& change_hub() { return change_hub_; }
+
+ private:
+  // ChangeHost
+  std::vector<ChangeTail::Member> Followed() override;
+  Status AskMember(NodeId member, wire::AdminRequest question) override;
+  const node::BucketTable& Buckets() override { return parts_.shard.buckets(); }
+
+  void RunOnMembers(wire::AdminRequest request, Front::Answered answered);
+  void RunHere(wire::AdminRequest request, Front::Answered answered);
+  void RunOnProcess(const wire::AdminRequest& request, Front::Answered answered);
+  void RunOnRows(wire::AdminRequest request, Front::Answered answered);
+  void RunOnBackup(wire::AdminRequest request, Front::Answered answered);
+
+  const ProcessContext context_;
+  const Parts parts_;
+  Random random_;
+
+  SettingsWaits settings_waits_;
+  MemberRounds rounds_;
+  ChangeDesk change_desk_;  // answers the members
+  ChangeHub change_hub_;    // asks them, for this node's subscribers
+
+  BackupKeeper backups_;  // used on backup_thread_ only
+  Inspector backup_thread_;
+  bool checking_backup_ = false;
+};
+
+}  // namespace eddy::server

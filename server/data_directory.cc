@@ -1,0 +1,101 @@
+#include "server/data_directory.h"
+
+#include <filesystem>
+#include <string>
+#include <system_error>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "ring/layout_history.h"
+#include "server/locked_engine.h"
+#include "storage/kept_trees.h"
+#include "storage/memory_engine.h"
+#include "storage/rocks/rocks_engine.h"
+
+namespace eddy::server {
+
+Status DataDirectory::Open(const MemoryPlan& memory, const FilePlan& files, Random* random) {
+  const Config& config = context_.config;
+  if (config.engine == EngineKind::kMemory) {
+    engine_ = std::make_unique<LockedEngine>(std::make_unique<storage::MemoryEngine>());
+    return {};
+  }
+  std::error_code failed;  // opening the engine reports it
+  std::filesystem::create_directories(config.data_dir, failed);
+  auto engine =
+      storage::RocksEngine::Open({.path = config.data_dir,
+                                  .memory_limit_bytes = memory.engine,
+                                  .draw = random->Next(),
+                                  .sizes = {.open_tables_max = static_cast<int>(files.tables)}});
+  if (!engine) return std::unexpected(engine.error());
+  if (!(*engine)->news().empty()) {
+    context_.log.Log(LogLevel::kError, fmt::format("{}: {}", config.data_dir, (*engine)->news()));
+  }
+  checkpoint_ = [rocks = engine->get()](const std::string& directory) {
+    return rocks->Checkpoint(directory);
+  };
+  engine_ = *std::move(engine);
+  return {};
+}
+
+Result<DataDirectory::Claimed> DataDirectory::Claim(const MemoryPlan& memory, Random* random) {
+  const Config& config = context_.config;
+  const auto fail = [&](const Error& error) {
+    return Fail(error.code, fmt::format("data directory {}: {}", config.data_dir, error.text));
+  };
+  const auto before = storage::PeekIdentity(engine());
+  const bool trees_are_kept = storage::TreesAreKept(engine());
+  auto identity =
+      storage::OpenIdentity(engine(), {.cluster = config.cluster, .name = config.name}, random);
+  if (!identity) return fail(identity.error());
+  Claimed claimed{.identity = *std::move(identity),
+                  .partition_bits = config.partition_bits,
+                  .trees_are_kept = trees_are_kept,
+                  .crashed = before && !before->clean};
+  if (claimed.identity.layouts.empty()) return claimed;
+
+  const auto layouts = ring::LayoutHistory::Decode(claimed.identity.layouts);
+  if (!layouts) return fail(layouts.error());
+  claimed.partition_bits = layouts->newest().partition_bits();
+  const uint64_t tree_bytes =
+      (sizeof(storage::HashTree) << claimed.partition_bits) * config.buckets.ReplicaCounts().size();
+  if (tree_bytes > memory.trees) {
+    context_.log.Log(
+        LogLevel::kWarning,
+        fmt::format(
+            "the cluster has {} partitions, whose hash trees may take {} MiB instead of {}: "
+            "set partitions to that number, so that memory_limit is shared out by it",
+            1U << claimed.partition_bits, tree_bytes >> 20, memory.trees >> 20));
+  }
+  return claimed;
+}
+
+bool DataDirectory::Release(const Shard& shard, bool out_of_space) {
+  LogSink& log = context_.log;
+  if (!shard.store().turns().idle() || shard.store().turns().failure()) {
+    log.Log(LogLevel::kError,
+            "stopped before everything was on disk: the next start takes it as a crash, and "
+            "nothing that was acknowledged is lost");
+    return false;
+  }
+  auto closed = engine_->Flush();
+  if (closed) closed = storage::CloseIdentity(engine(), shard.node().history());
+  if (!closed) {
+    log.Log(LogLevel::kError, fmt::format("the clean stop could not be recorded ({}): the next "
+                                          "start takes it as a crash",
+                                          closed.error().text));
+    return false;
+  }
+  // On a full disk the trees would take space that is reserved for deletes.
+  const auto kept = out_of_space ? Status() : storage::KeepTrees(engine(), shard.trees());
+  if (!kept) {
+    log.Log(LogLevel::kWarning,
+            fmt::format("the hash trees could not be kept ({}): the next start rebuilds them",
+                        kept.error().text));
+  }
+  log.Log(LogLevel::kInfo, "stopped cleanly");
+  return true;
+}
+
+}  // namespace eddy::server

@@ -1,0 +1,50 @@
+// The data directory of a running node, from the opening of its storage engine to the record of a
+// clean stop. Opening and claiming are separate steps, so that a start which fails between them,
+// for example on a port that is in use, leaves the node's identity as it was. Loop thread only.
+#pragma once
+
+#include <memory>
+
+#include "base/random.h"
+#include "base/status.h"
+#include "server/backup_keeper.h"
+#include "server/config/file_plan.h"
+#include "server/config/memory_plan.h"
+#include "server/process_context.h"
+#include "server/shard.h"
+#include "storage/engine.h"
+#include "storage/identity.h"
+
+namespace eddy::server {
+
+class DataDirectory {
+ public:
+  struct Claimed {
+    storage::Identity identity;
+    unsigned partition_bits = 0;  // of the stored layout, or else of the configuration
+    bool trees_are_kept = false;  // the Merkle trees of the last stop are valid
+    bool crashed = false;         // the last stop was not clean
+  };
+
+  explicit DataDirectory(const ProcessContext& context) : context_(context) {}
+
+  // Creates the directory if it is missing. All other methods require that this has succeeded.
+  [[nodiscard]] Status Open(const MemoryPlan& memory, const FilePlan& files, Random* random);
+  // Takes a new counter lease and marks the directory as in use. Fails, and changes nothing, if it
+  // belongs to another cluster or node or has a newer format.
+  [[nodiscard]] Result<Claimed> Claim(const MemoryPlan& memory, Random* random);
+  // Makes everything durable and marks the directory as cleanly stopped; logs the outcome. After
+  // false the next start recovers as from a crash. Requires that the shard's threads have ended.
+  [[nodiscard]] bool Release(const Shard& shard, bool out_of_space);
+
+  storage::Engine* engine() const { return engine_.get(); }
+  // Null for the engine in memory.
+  const BackupKeeper::Make& checkpoint() const { return checkpoint_; }
+
+ private:
+  const ProcessContext context_;
+  std::unique_ptr<storage::Engine> engine_;
+  BackupKeeper::Make checkpoint_;
+};
+
+}  // namespace eddy::server

@@ -1,0 +1,247 @@
+#include "server/listeners.h"
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "server/admin/admin_router.h"
+#include "server/config/seed.h"
+#include "server/monitor/monitor.h"
+#include "server/net/peer_network.h"
+#include "server/net/socket_address.h"
+#include "server/resp/resp_program.h"
+#include "server/resp/resp_revocation.h"
+#include "server/resp/resp_session.h"
+
+namespace eddy::server {
+
+namespace {
+
+// Only for the native port: Redis and HTTP clients may connect long before their first request.
+constexpr Duration kNativeHelloMax = std::chrono::seconds(10);
+
+// The names under which this machine knows itself.
+HttpHosts HostsOfHttp(const Config& config) {
+  std::vector<std::string> names = SplitNames(config.http_names);
+  names.insert(names.end(), {config.host, config.listen, config.name});
+  char machine[UV_MAXHOSTNAMESIZE];
+  size_t size = sizeof(machine);
+  if (uv_os_gethostname(machine, &size) == 0) names.emplace_back(machine);
+  return HttpHosts(std::move(names));
+}
+
+}  // namespace
+
+// Labels each request with the port on which it arrived, for the slow log and for traces.
+class Listeners::PortFront final : public Front {
+ public:
+  // nullopt: the node's own requests. They count as native, and are not timed.
+  PortFront(Listeners* listeners, std::optional<Door> door)
+      : listeners_(*listeners),
+        backend_(listeners->backend_),
+        door_(door.value_or(Door::kNative)),
+        timed_(door.has_value()) {}
+
+  void Submit(wire::ClientRequest&& request, Done done) override {
+    done = listeners_.key_watch_.Watch(request, std::move(done));
+    backend_.shard->Submit(std::move(request), std::move(done), door_);
+  }
+  uint64_t Block(wire::ClientRequest request, Duration wait_max, Done done) override {
+    return backend_.shard->Block(std::move(request), wait_max, std::move(done));
+  }
+  void Unblock(uint64_t ticket) override { backend_.shard->Unblock(ticket); }
+  void ListKeys(wire::KeyListRequest request, Listed listed) override {
+    backend_.admin->ListKeys(std::move(request), std::move(listed));
+  }
+  void Admin(wire::AdminRequest request, Answered answered) override {
+    backend_.admin->Run(std::move(request), std::move(answered));
+  }
+  void Publish(wire::Publication publication) override {
+    backend_.peers->Publish(layout(), std::move(publication));
+  }
+  wire::NodeStatus Status() override { return backend_.monitor->Status(); }
+  std::string Metrics() override { return backend_.monitor->Metrics(); }
+  const ring::Layout& layout() override { return backend_.shard->node().layout(); }
+  Now now() override { return listeners_.context_.clock.Read(); }
+  MonotonicTime moment() override { return timed_ ? Moment() : now().monotonic; }
+
+ private:
+  Listeners& listeners_;
+  const Backend& backend_;
+  const Door door_;
+  const bool timed_;
+};
+
+Listeners::Listeners(const ProcessContext& context, Options options)
+    : context_(context),
+      options_(std::move(options)),
+      native_front_(std::make_unique<PortFront>(this, Door::kNative)),
+      http_front_(std::make_unique<PortFront>(this, Door::kHttp)),
+      resp_front_(std::make_unique<PortFront>(this, Door::kRedis)),
+      own_front_(std::make_unique<PortFront>(this, std::nullopt)),
+      native_(native_front_.get(), {.hello = options_.hello,
+                                    .pipeline_max = context.config.pipeline_max,
+                                    .authority = options_.authority}),
+      key_watch_(own_front_.get(), &resp_clients_.events(),
+                 [this](wire::Publication publication) { Broadcast(std::move(publication)); }) {
+  tcp_.loop = context.loop;
+  tcp_.input_age = options_.input_age;
+  tcp_.connections_max = options_.clients_max;
+}
+
+Listeners::~Listeners() = default;
+
+Status Listeners::Open() {
+  const Config& config = context_.config;
+  Status ok = OpenPort({.door = "native",
+                        .flag = "--native-port",
+                        .port = config.native,
+                        .hello_max = kNativeHelloMax,
+                        .full_reply = native_.FullReply(),
+                        .tls = options_.tls->native()},
+                       [this](TcpConnection* connection) {
+                         return native_.MakeSession(connection, connection->peer_address());
+                       });
+  if (!ok) return ok;
+  ok = OpenPort({.door = "http",
+                 .flag = "--http-port",
+                 .port = config.http,
+                 .full_reply = HttpDoor::FullReply(),
+                 .tls = options_.tls->http()},
+                [this](TcpConnection* connection) {
+                  return http_->MakeSession(connection, connection->peer_address());
+                });
+  if (!ok) return ok;
+  return OpenPort({.door = "resp",
+                   .flag = "--resp-port",
+                   .port = config.resp,
+                   .full_reply = "-ERR max number of clients reached\r\n",
+                   .tls = options_.tls->resp()},
+                  [this](TcpConnection* connection) { return MakeRedisSession(connection); });
+}
+
+Status Listeners::OpenPort(ListenerOptions options, TcpListener::MakeSession make_session) {
+  if (options.port == 0) return {};
+  options.host = context_.config.listen;
+  options.connections_max = context_.config.connections_max;
+  auto port = std::make_unique<TcpListener>(&tcp_, std::move(options), std::move(make_session),
+                                            [this] { return context_.monotonic(); });
+  if (Status ok = port->Listen(); !ok) return ok;
+  ports_.push_back(std::move(port));
+  return {};
+}
+
+std::unique_ptr<Session> Listeners::MakeRedisSession(TcpConnection* connection) {
+  RespOptions options;
+  options.peer_address = connection->peer_address();
+  options.local_address = connection->local_address();
+  options.authority = options_.authority;
+  options.replicas = backend_.shard->buckets().Find(node::BucketTable::kRedisBucket).n;
+  options.clients = &resp_clients_;
+  return MakeRespSession(resp_front_.get(), connection, std::move(options));
+}
+
+void Listeners::Serve(const Backend& backend) {
+  backend_ = backend;
+  tcp_.memory = &backend.shard->memory();
+  native_.SetSelf(backend.shard->node().id());
+  // Beyond this machine the network's operator chooses the names, and proxies pass on their own.
+  const HttpHosts hosts = HostsOfHttp(context_.config);
+  http_.emplace(http_front_.get(),
+                HttpOptions{.value_bytes_max = context_.config.value_bytes_max,
+                            .authority = options_.authority,
+                            .followers = &backend.admin->change_hub(),
+                            .hosts = options_.exposure->beyond_machine() ? std::nullopt
+                                                                         : std::optional(hosts),
+                            .hosts_of_orders = hosts});
+  cache_feed_.emplace(&backend.admin->change_hub(), &resp_clients_.tracking());
+  backend.shard->node().SetProgramRunner([this](const node::ProgramInput& input) {
+    return RunRespProgram(
+        {.front = own_front_.get(), .clients = &resp_clients_, .authority = options_.authority},
+        input);
+  });
+}
+
+void Listeners::Follow(const cluster::Settings& settings) {
+  if (Status users = options_.authority->Follow(settings); !users) {
+    context_.log.Log(
+        LogLevel::kError,
+        fmt::format("this node treats a user as off, because it cannot read the rules: {}. Does it "
+                    "run an older version of Eddy?",
+                    users.error().text));
+  }
+  if (const auto revoked = options_.authority->TakeChanges()) ReviewConnections(*revoked);
+  key_watch_.Follow(settings);
+  resp_clients_.libraries().Follow(settings);
+  resp_clients_.eventual_databases.clear();
+  for (uint32_t database = 0; database < node::BucketTable::kRedisDatabases; ++database) {
+    if (!backend_.shard->buckets().Find(node::BucketTable::RedisBucket(database)).one_order()) {
+      resp_clients_.eventual_databases.insert(database);
+    }
+  }
+}
+
+void Listeners::ReviewConnections(const RevokedUsers& revoked) {
+  native_.ReviewConnections(revoked);
+  http_->ReviewConnections(revoked);
+  RespReviewConnections(options_.authority, revoked, &resp_clients_);
+}
+
+void Listeners::Deliver(const wire::Publication& publication) {
+  resp_clients_.channels().Deliver(publication.channel, publication.message, publication.sharded);
+}
+
+void Listeners::Broadcast(wire::Publication publication) {
+  Deliver(publication);
+  own_front_->Publish(std::move(publication));
+}
+
+void Listeners::Tick(Now now) {
+  key_watch_.Tick(now.wall);
+  cache_feed_->Tick(now);
+}
+
+void Listeners::CheckTimes(MonotonicTime now) {
+  for (const auto& port : ports_) port->CheckTimes(now);
+}
+
+void Listeners::ReportFileShortage() {
+  for (const auto& port : ports_) {
+    if (!port->out_of_descriptors()) continue;
+    context_.limited_log.Log(context_.monotonic(), "out of files", LogLevel::kError,
+                             "the system has no more files to open for this process: new clients "
+                             "wait until it has; see eddyctl doctor, and sysctl fs.file-nr");
+  }
+  if (tcp_.connections < tcp_.connections_max) return;
+  context_.limited_log.Log(
+      context_.monotonic(), "clients of all ports", LogLevel::kWarning,
+      fmt::format("{} clients are connected, and more are refused, since this process may open {} "
+                  "files: raise its hard limit (LimitNOFILE in the service), or have clients keep "
+                  "fewer connections",
+                  tcp_.connections, options_.files_max));
+}
+
+void Listeners::StopConsuming() {
+  for (const auto& port : ports_) port->StopConsuming();
+}
+
+void Listeners::CloseGently() {
+  for (const auto& port : ports_) port->CloseGently();
+}
+
+void Listeners::Close() {
+  for (const auto& port : ports_) port->Close();
+}
+
+bool Listeners::empty() const {
+  return std::ranges::all_of(ports_, [](const auto& port) { return port->empty(); });
+}
+
+Front* Listeners::http_front() { return http_front_.get(); }
+
+size_t Listeners::change_subscribers() const { return backend_.admin->change_hub().followers(); }
+
+}  // namespace eddy::server

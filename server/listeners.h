@@ -1,0 +1,124 @@
+// The client side of a node: the native, HTTP and Redis ports, their connections, and the state
+// that those share, such as subscriptions and scripts. Each protocol reaches the node through a
+// Front (server/front.h) that this class implements. Loop thread only.
+//
+// Open and Serve are separate steps, because the ports are bound before the node exists.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "base/status.h"
+#include "node/cluster/settings.h"
+#include "server/auth/authority.h"
+#include "server/changes/cache_feed.h"
+#include "server/changes/change_hub.h"
+#include "server/front.h"
+#include "server/http/http_door.h"
+#include "server/key_watch.h"
+#include "server/monitor/slow_limits.h"
+#include "server/net/exposure.h"
+#include "server/net/input_age.h"
+#include "server/net/native_door.h"
+#include "server/net/tcp_listener.h"
+#include "server/net/tls_gates.h"
+#include "server/process_context.h"
+#include "server/resp/resp_clients.h"
+#include "server/shard.h"
+
+namespace eddy::server {
+
+class AdminRouter;
+class Monitor;
+class PeerNetwork;
+
+class Listeners {
+ public:
+  // The pointers outlive the listeners.
+  struct Options {
+    wire::Hello hello;
+    uint64_t files_max;  // that the process may open
+    size_t clients_max;  // on all ports together
+    InputAge* input_age;
+    Authority* authority;
+    const Exposure* exposure;
+    const TlsGates* tls;
+  };
+  // Where requests go. All of it lives until Close, and the run of the loop after it.
+  struct Backend {
+    Shard* shard = nullptr;
+    PeerNetwork* peers = nullptr;
+    AdminRouter* admin = nullptr;
+    Monitor* monitor = nullptr;
+  };
+
+  Listeners(const ProcessContext& context, Options options);
+  ~Listeners();
+  Listeners(const Listeners&) = delete;
+  Listeners& operator=(const Listeners&) = delete;
+
+  // Binds every port that is not 0; errors as TcpListener::Listen.
+  [[nodiscard]] Status Open();
+  // Before the loop runs.
+  void Serve(const Backend& backend);
+
+  // Applies users, keyspace events and functions. Requires that the shard has the new buckets.
+  void Follow(const cluster::Settings& settings);
+  // Applies changed rights to the open connections.
+  void ReviewConnections(const RevokedUsers& revoked);
+
+  // To the subscribers of this node; and to those of all nodes.
+  void Deliver(const wire::Publication& publication);
+  void Broadcast(wire::Publication publication);
+
+  // A turn lets the sessions continue that have woken, and ends with one write per connection.
+  void RunWoken() { tcp_.RunWoken(); }
+  void Flush() { tcp_.Flush(); }
+  bool has_woken() const { return !tcp_.woken.empty(); }
+  void Tick(Now now);
+  // Ends connections that have timed out, and retries a port that ran out of file descriptors.
+  void CheckTimes(MonotonicTime now);
+  // Logs when clients wait or are refused for lack of file descriptors.
+  void ReportFileShortage();
+
+  // The steps of a stop, as in TcpListener. The loop must run once more after Close.
+  void StopConsuming();
+  void CloseGently();
+  void Close();
+  bool empty() const;
+
+  // For the reads that change feeds make on behalf of their subscribers.
+  Front* http_front();
+  const SlowLimits* slow_limits() { return &resp_clients_.times().limits(); }
+  const std::vector<std::unique_ptr<TcpListener>>& ports() const { return ports_; }
+  const TcpShared& tcp() const { return tcp_; }
+  size_t change_subscribers() const;
+
+ private:
+  class PortFront;
+
+  Status OpenPort(ListenerOptions options, TcpListener::MakeSession make_session);
+  std::unique_ptr<Session> MakeRedisSession(TcpConnection* connection);
+
+  const ProcessContext context_;
+  const Options options_;
+  Backend backend_;
+
+  const std::unique_ptr<PortFront> native_front_;
+  const std::unique_ptr<PortFront> http_front_;
+  const std::unique_ptr<PortFront> resp_front_;
+  const std::unique_ptr<PortFront> own_front_;  // for scripts, transactions and expiry checks
+
+  TcpShared tcp_;
+  NativeDoor native_;
+  std::optional<HttpDoor> http_;  // from Serve on
+  RespClients resp_clients_;
+  KeyWatch key_watch_;
+  std::optional<CacheFeed> cache_feed_;  // from Serve on
+  std::vector<std::unique_ptr<TcpListener>> ports_;
+};
+
+}  // namespace eddy::server

@@ -1,0 +1,104 @@
+#include "server/monitor/disk_monitor.h"
+
+#include <sys/statvfs.h>
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "storage/damage.h"
+
+namespace eddy::server {
+
+std::optional<uint64_t> FreeDiskPercent(const std::string& directory) {
+  struct statvfs disk{};
+  if (::statvfs(directory.c_str(), &disk) != 0 || disk.f_blocks == 0) return std::nullopt;
+  const uint64_t used = disk.f_blocks - disk.f_bfree;
+  return disk.f_bavail * 100 / std::max<uint64_t>(used + disk.f_bavail, 1);
+}
+
+void DiskMonitor::NoteFreeSpace(uint64_t percent) {
+  free_percent_ = percent;
+  const uint64_t reserve = context_.config.disk_reserve_percent;
+  const bool is_short = reserve > 0 && percent < reserve + (out_of_space_ ? kResumePercent : 0);
+  if (std::exchange(out_of_space_, is_short) == is_short) return;
+  if (!is_short) {
+    context_.log.Log(LogLevel::kInfo,
+                     fmt::format("{} % of the disk of {} are free: taking writes again", percent,
+                                 context_.config.data_dir));
+    return;
+  }
+  context_.log.Log(
+      LogLevel::kError,
+      fmt::format("{}: this node refuses writes other than deletes; reads continue, and the other "
+                  "nodes keep hints for it; free some disk space, and it resumes by itself",
+                  DescribeShortage()));
+}
+
+std::string DiskMonitor::DescribeShortage() const {
+  return fmt::format(
+      "only {} % of the disk of {} are free, and {} % are kept in reserve (disk_reserve_percent)",
+      free_percent_, context_.config.data_dir, context_.config.disk_reserve_percent);
+}
+
+bool DiskMonitor::UpdateRefusal(const storage::EngineHealth& health) {
+  std::string reason;
+  if (health.refuses_writes) {
+    reason = fmt::format("the store takes no writes until it can write its files again: {}",
+                         health.refuses_writes->text);
+  } else if (out_of_space_) {
+    reason = fmt::format("{}; free some disk space, delete keys, or add nodes", DescribeShortage());
+  }
+  if (reason == refusal_reason_) return false;
+  if (refusal_reason_.empty()) events_.Note("unwritable", "refuses writes: " + reason);
+  if (reason.empty()) events_.Note("writable", "takes writes again");
+  refusal_reason_ = std::move(reason);
+  return true;
+}
+
+std::optional<Error> DiskMonitor::refusal() const {
+  if (refusal_reason_.empty()) return std::nullopt;
+  return Error{Code::kUnavailable,
+               fmt::format("node {}: {}", context_.config.name, refusal_reason_)};
+}
+
+void DiskMonitor::NoteCorruptRecords(size_t ranges, size_t partitions) {
+  const size_t before = std::exchange(corrupt_ranges_, ranges);
+  if (ranges > before) {
+    if (before == 0) events_.Note("damaged", "has found corrupt records");
+    context_.limited_log.Log(
+        context_.monotonic(), "damage", LogLevel::kError,
+        fmt::format("records on the disk are corrupt: the other replicas serve {} of {} ranges of "
+                    "tokens, in {} partitions, until this node has repaired them; check the disk",
+                    ranges, 1 << storage::kTokenRangeBits, partitions));
+  } else if (ranges == 0 && before > 0) {
+    events_.Note("mended", "has repaired all corrupt records");
+    context_.log.Log(LogLevel::kInfo,
+                     "all corrupt records have been repaired from the other replicas");
+  }
+}
+
+bool DiskMonitor::RequestSalvage(storage::Engine* engine, MonotonicTime now) {
+  const std::optional<Error> damaged = engine->Health().damaged;
+  if (!damaged || std::exchange(reported_corrupt_files_, true)) return false;
+  LogSink& log = context_.log;
+  if (reopened_at_ && now - *reopened_at_ < kSalvageAgainAfter) {
+    log.Log(LogLevel::kError,
+            fmt::format("files are corrupt again, right after they were rewritten ({}): replace "
+                        "the disk, and start this node with an empty directory and --replace {}",
+                        damaged->text, context_.config.name));
+    return false;
+  }
+  if (const Status asked = engine->AskForSalvage(); !asked) {
+    log.Log(LogLevel::kError, fmt::format("files are corrupt ({}), and cannot be rewritten: {}",
+                                          damaged->text, asked.error().text));
+    return false;
+  }
+  log.Log(LogLevel::kError, fmt::format("files are corrupt ({}): this node reopens its data "
+                                        "directory to rewrite them without the lost records",
+                                        damaged->text));
+  return true;
+}
+
+}  // namespace eddy::server

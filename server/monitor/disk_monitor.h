@@ -1,0 +1,63 @@
+// Decides what the node does about a disk that is full, fails or corrupts data, and reports each
+// change once. It is given the measurements, and the caller acts on its answers. Loop thread only.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "base/status.h"
+#include "base/time.h"
+#include "server/monitor/node_events.h"
+#include "server/process_context.h"
+#include "storage/engine.h"
+
+namespace eddy::server {
+
+// As `df` computes it: of the space that this user may use. nullopt if the system does not say.
+std::optional<uint64_t> FreeDiskPercent(const std::string& directory);
+
+class DiskMonitor {
+ public:
+  // Writes resume only this far above the reserve, so that the state does not flap.
+  static constexpr uint64_t kResumePercent = 1;
+  // Rewriting the files again and again does not help a disk that keeps corrupting them.
+  static constexpr Duration kSalvageAgainAfter = std::chrono::minutes(10);
+
+  // `events` outlives this. `reopened_at`: set if the process has reopened its data directory.
+  DiskMonitor(const ProcessContext& context, NodeEvents* events,
+              std::optional<MonotonicTime> reopened_at)
+      : context_(context), events_(*events), reopened_at_(reopened_at) {}
+
+  // Compares the free space with `disk_reserve_percent`.
+  void NoteFreeSpace(uint64_t percent);
+  // Returns whether refusal() has changed, because of the engine or the free space.
+  bool UpdateRefusal(const storage::EngineHealth& health);
+  // How many token ranges, in how many partitions, have corrupt records that await repair.
+  void NoteCorruptRecords(size_t ranges, size_t partitions);
+  // If the engine has found corrupt files, asks it to rewrite them when it is next opened. True, at
+  // most once: the process must now reopen its data directory.
+  bool RequestSalvage(storage::Engine* engine, MonotonicTime now);
+
+  uint64_t free_percent() const { return free_percent_; }
+  bool out_of_space() const { return out_of_space_; }
+  // The error for writes other than deletes; nullopt: they are accepted.
+  std::optional<Error> refusal() const;
+
+ private:
+  std::string DescribeShortage() const;
+
+  const ProcessContext context_;
+  NodeEvents& events_;
+  const std::optional<MonotonicTime> reopened_at_;
+
+  uint64_t free_percent_ = 100;
+  bool out_of_space_ = false;
+  std::string refusal_reason_;  // empty: writes are accepted
+  size_t corrupt_ranges_ = 0;
+  bool reported_corrupt_files_ = false;
+};
+
+}  // namespace eddy::server

@@ -1,0 +1,210 @@
+#include "server/monitor/monitor.h"
+
+#include <chrono>
+#include <map>
+#include <string_view>
+#include <utility>
+
+#include "server/admin/admin_calls.h"
+#include "server/monitor/node_metrics.h"
+#include "server/monitor/process_figures.h"
+#include "server/version.h"
+
+namespace eddy::server {
+
+namespace {
+
+// A healthy machine comes nowhere near these.
+constexpr Duration kLoopHangs = std::chrono::seconds(2);
+constexpr Duration kSyncHangs = std::chrono::seconds(10);
+
+uint64_t WholeSecondsOf(Duration duration) {
+  return static_cast<uint64_t>(duration / std::chrono::seconds(1));
+}
+
+// The members of the layout that reads use and of the newest one, and the replicas of each
+// partition.
+void AddMembersToStatus(const MonitoredParts& parts, wire::NodeStatus* status) {
+  const node::Node& node = parts.shard.node();
+  const ring::Layout& read = node.layout();
+  const ring::LayoutHistory* layouts = parts.cluster.layouts();
+  const ring::Layout& newest = layouts != nullptr ? layouts->newest() : read;
+  status->layout_newest = newest.version();
+  // In the order of their ids, those of either.
+  std::map<NodeId, std::pair<const ring::Member*, const ring::Member*>> members;
+  for (const ring::Member& member : read.members()) members[member.id].first = &member;
+  for (const ring::Member& member : newest.members()) members[member.id].second = &member;
+  std::map<NodeId, uint32_t> places;
+  for (const auto& [id, known] : members) {
+    const auto& [before, now] = known;
+    const ring::Member& member = now != nullptr ? *now : *before;
+    const ring::Doors* doors = parts.peers.transport().DoorsOf(id);
+    places.emplace(id, static_cast<uint32_t>(status->members.size()));
+    status->members.push_back({.id = id,
+                               .name = member.name,
+                               .zone = member.zone,
+                               .weight = before != nullptr ? before->weight : 0,
+                               .doors = doors != nullptr ? *doors : member.doors,
+                               .reachable = id == node.id() || node.Reachable(id),
+                               .standing = now == nullptr      ? wire::Standing::kRemoved
+                                           : now->leaving      ? wire::Standing::kLeaving
+                                           : before == nullptr ? wire::Standing::kJoining
+                                                               : wire::Standing::kMember});
+  }
+  for (uint32_t i = 0; i < read.partition_count(); ++i) {
+    const ring::PartitionId partition{i};
+    for (const ring::MemberIndex owner : read.PreferenceList(partition, kShownReplicas)) {
+      status->owners.push_back(places.at(read.member(owner).id));
+    }
+    if (read.member(read.OwnerOf(partition)).id == node.id()) ++status->partitions_owned;
+  }
+}
+
+}  // namespace
+
+Monitor::Monitor(const ProcessContext& context, const MonitoredParts& parts, const Start& start)
+    : context_(context),
+      parts_(parts),
+      started_at_(start.at),
+      events_(context),
+      disk_(context, &events_, start.reopened ? std::optional(start.at) : std::nullopt),
+      readiness_(&context.log),
+      refusals_(&context.limited_log) {
+  events_.NoteStart(start.after_crash);
+  MeasureDisk();
+  UpdateWriteRefusal();
+  StartWatchdog();
+}
+
+void Monitor::StartWatchdog() {
+  // A timer wakes the loop many times a second, so it iterates even when nothing happens.
+  HangJudge loop("the event loop has stood still",
+                 "requests, replies and gossip wait. It is in a call that does not return, or has "
+                 "no processor: top -H and gdb -p show which",
+                 kLoopHangs);
+  HangJudge sync(
+      "a sync of the write-ahead log has been under way",
+      "writes wait for it. Look at the disk (iostat -x 1, dmesg); replace the node if it "
+      "is failing",
+      kSyncHangs);
+  std::vector<Watchdog::Watched> watched;
+  watched.push_back({std::move(loop), [this] { return parts_.loop.last_round(); }});
+  watched.push_back({std::move(sync), [this] { return parts_.shard.store().sync_since(); }});
+  watchdog_ = std::make_unique<Watchdog>(std::move(watched), &context_.log,
+                                         Watchdog::Options{.now = Moment});
+}
+
+void Monitor::Sample(MonotonicTime now) {
+  refusals_.Look(now, wire::AddUp(parts_.shard.node().Counters(), parts_.cluster.Counters()));
+  MeasureDisk();
+  if (ResidentBytes().value_or(0) > *context_.config.memory_limit_bytes) {
+    ++memory_returns_;
+    ReturnFreedMemory();
+  }
+  request_history_.Tick(now, parts_.shard.latencies());
+}
+
+void Monitor::Tick(MonotonicTime now) {
+  const node::Node& node = parts_.shard.node();
+  const size_t ranges = node.damaged_ranges();
+  disk_.NoteCorruptRecords(ranges, ranges == 0 ? 0 : node.damaged_partitions());
+  UpdateWriteRefusal();
+  if (readiness_.Note(now, WhyNotReady())) parts_.exposure.Warn(&context_.log);
+}
+
+void Monitor::MeasureDisk() {
+  if (context_.config.engine == EngineKind::kMemory) return;
+  const auto percent = FreeDiskPercent(context_.config.data_dir);
+  if (!percent) return;
+  const bool injected = parts_.faults != nullptr && parts_.faults->machine().disk_full;
+  disk_.NoteFreeSpace(injected ? 0 : *percent);
+}
+
+void Monitor::UpdateWriteRefusal() {
+  if (disk_.UpdateRefusal(parts_.engine.Health())) parts_.shard.RefuseWrites(disk_.refusal());
+}
+
+std::optional<std::string> Monitor::WhyNotReady() const {
+  if (!parts_.shutdown.serving()) return "stopping";
+  if (const auto& failure = parts_.shard.store().turns().failure()) return failure->text;
+  if (const auto health = parts_.engine.Health(); health.refuses_writes) {
+    return health.refuses_writes->text;
+  }
+  std::string_view why;
+  if (parts_.shard.node().Ready(&why)) return std::nullopt;
+  return std::string(why);
+}
+
+wire::NodeStatus Monitor::Status() const {
+  const node::Node& node = parts_.shard.node();
+  const MonotonicTime now = context_.monotonic();
+  wire::NodeStatus status{.cluster = context_.config.cluster,
+                          .software = Software(),
+                          .node = node.id(),
+                          .name = context_.config.name};
+  const std::optional<std::string> not_ready = WhyNotReady();
+  status.ready = !not_ready;
+  status.reason = not_ready.value_or("");
+  status.uptime_seconds = WholeSecondsOf(now - started_at_);
+  status.layout_version = node.layout().version();
+  status.partitions = node.layout().partition_count();
+  AddMembersToStatus(parts_, &status);
+  const storage::EngineEstimate estimate = parts_.engine.Estimate();
+  status.keys_estimate = estimate.data_keys;
+  status.data_bytes = estimate.data_bytes;
+  status.operations_in_flight = node.operations_in_flight();
+  if (const auto since = node.equal_since(); since && *since <= now) {
+    status.equal_seconds_ago = WholeSecondsOf(now - *since);
+  }
+  status.counters = Counters();
+  return status;
+}
+
+std::vector<wire::Counter> Monitor::Counters() const {
+  const Shard& shard = parts_.shard;
+  std::vector<wire::Counter> counters =
+      wire::AddUp(shard.node().Counters(), parts_.cluster.Counters());
+  const auto add = [&](std::string name, uint64_t value) {
+    counters.push_back({.name = std::move(name), .value = value});
+  };
+  parts_.peers.AddCounters(&counters);
+  add("client_bytes_read", parts_.listeners.tcp().bytes_read);
+  add("client_bytes_written", parts_.listeners.tcp().bytes_written);
+  uint64_t accepted = 0;
+  uint64_t refused = 0;
+  for (const auto& port : parts_.listeners.ports()) {
+    accepted += port->accepted();
+    refused += port->refused();
+  }
+  add("client_requests_too_late", shard.too_late());
+  add("client_requests_crowded_out", shard.crowded_out());
+  add("freed_memory_returned", memory_returns_);
+  add("loop_hangs", watchdog_ == nullptr ? 0 : watchdog_->Hangs(0));
+  add("sync_hangs", watchdog_ == nullptr ? 0 : watchdog_->Hangs(1));
+  add("client_connections_accepted", accepted);
+  add("client_connections_refused", refused);
+  add("logins_failed", parts_.authority.logins_failed());
+  const storage::Turns::Counters& store = shard.store().turns().counters();
+  add("store_verbs", store.verbs);
+  add("store_disk_reads", store.disk_reads);
+  add("store_commits", store.commits);
+  add("store_syncs", store.syncs);
+  add("store_refused_busy", store.refused_busy);
+  add("hints_refused", shard.store().turns().hints().refused());
+  add("store_refused_no_room", store.refused_no_room);
+  add("now_disk_free_percent", disk_.free_percent());
+  add("now_out_of_room", disk_.out_of_space() ? 1 : 0);
+  add("now_founded_apart", parts_.peers.transport().FoundedApart(context_.monotonic()).size());
+  add("now_open_to_clients", parts_.exposure.open_to_clients() ? 1 : 0);
+  add("now_open_to_peers", parts_.exposure.open_to_peers() ? 1 : 0);
+  if (const tls::NodeCertificates* certificates = parts_.tls.certificates()) {
+    for (const auto& [name, value] : certificates->Gauges()) add(std::string(name), value);
+  }
+  add("now_damaged_partitions", shard.node().damaged_partitions());
+  add("now_damaged_ranges", shard.node().damaged_ranges());
+  return counters;
+}
+
+std::string Monitor::Metrics() const { return NodeMetrics(context_, parts_, Status()); }
+
+}  // namespace eddy::server

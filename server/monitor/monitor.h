@@ -1,0 +1,75 @@
+// Watches a running node (disk, memory, readiness, hangs) and describes it: its status for eddyctl
+// and its metrics for Prometheus. The only change that it makes to another part is to have the
+// shard refuse writes while the disk cannot take them. Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/time.h"
+#include "server/monitor/disk_monitor.h"
+#include "server/monitor/monitored_parts.h"
+#include "server/monitor/node_events.h"
+#include "server/monitor/readiness_log.h"
+#include "server/monitor/request_history.h"
+#include "server/net/refusals.h"
+#include "server/process_context.h"
+#include "server/watchdog.h"
+#include "wire/hello.h"
+
+namespace eddy::server {
+
+class Monitor {
+ public:
+  struct Start {
+    MonotonicTime at;
+    bool after_crash = false;
+    bool reopened = false;  // by the same system process
+  };
+
+  // Records the start, checks the disk and starts the watchdog. `parts` live until Close.
+  Monitor(const ProcessContext& context, const MonitoredParts& parts, const Start& start);
+
+  // The checks that need a system call or much time. About once a second.
+  void Sample(MonotonicTime now);
+  // All other checks.
+  void Tick(MonotonicTime now);
+  // Ends the watchdog's thread.
+  void Close() { watchdog_.reset(); }
+
+  wire::NodeStatus Status() const;
+  // In Prometheus' text format.
+  std::string Metrics() const;
+
+  MonotonicTime started_at() const { return started_at_; }
+  NodeEvents& events() { return events_; }
+  const NodeEvents& events() const { return events_; }
+  DiskMonitor& disk() { return disk_; }
+  const DiskMonitor& disk() const { return disk_; }
+  const RequestHistory& request_history() const { return request_history_; }
+
+ private:
+  void StartWatchdog();
+  void MeasureDisk();
+  void UpdateWriteRefusal();
+  // nullopt: the node is ready.
+  std::optional<std::string> WhyNotReady() const;
+  std::vector<wire::Counter> Counters() const;
+
+  const ProcessContext context_;
+  const MonitoredParts parts_;
+  const MonotonicTime started_at_;
+
+  NodeEvents events_;
+  DiskMonitor disk_;
+  ReadinessLog readiness_;
+  Refusals refusals_;
+  RequestHistory request_history_;
+  uint64_t memory_returns_ = 0;
+  std::unique_ptr<Watchdog> watchdog_;
+};
+
+}  // namespace eddy::server

@@ -1,0 +1,32 @@
+// The parts of a process that its status and metrics describe (server/monitor/monitor.h).
+#pragma once
+
+#include "node/cluster/cluster.h"
+#include "server/auth/authority.h"
+#include "server/event_loop.h"
+#include "server/listeners.h"
+#include "server/net/exposure.h"
+#include "server/net/fault_table.h"
+#include "server/net/peer_network.h"
+#include "server/net/tls_gates.h"
+#include "server/shard.h"
+#include "server/shutdown.h"
+#include "storage/engine.h"
+
+namespace eddy::server {
+
+struct MonitoredParts {
+  const cluster::Cluster& cluster;
+  Shard& shard;
+  storage::Engine& engine;
+  const EventLoop& loop;
+  const Listeners& listeners;
+  const PeerNetwork& peers;
+  const TlsGates& tls;
+  const Authority& authority;
+  const Exposure& exposure;
+  const Shutdown& shutdown;
+  const FaultTable* faults;  // null without fault injection
+};
+
+}  // namespace eddy::server

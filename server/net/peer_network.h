@@ -1,0 +1,72 @@
+// The peer port of a node: TCP connections for messages (server/net/peer_transport.h) and UDP
+// datagrams for gossip. Where peers must use TLS, each datagram is sealed with a key that its
+// sender has shared over a connection. Loop thread only.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "base/random.h"
+#include "base/status.h"
+#include "node/cluster/cluster.h"
+#include "ring/layout.h"
+#include "server/net/gossip_door.h"
+#include "server/net/peer_transport.h"
+#include "server/process_context.h"
+#include "wire/tls/datagram.h"
+
+namespace eddy::server {
+
+class PeerNetwork {
+ public:
+  // The pointers outlive the network.
+  struct Options {
+    wire::Hello hello;
+    size_t queues_bytes_max;
+    InputAge* input_age;
+    const TlsGate* tls;
+    FaultTable* faults;  // may be null
+    PeerHandler* handler;
+  };
+
+  PeerNetwork(const ProcessContext& context, const Options& options, Random random);
+
+  // Binds both sockets; errors as TcpListener::Listen.
+  [[nodiscard]] Status Open();
+  // Before the loop runs. `cluster` gets the datagrams, and must live until Close.
+  void Serve(NodeId self, cluster::Cluster* cluster);
+  void Tick(MonotonicTime now);
+  // The loop must run once more before this object is destroyed.
+  void Close();
+
+  // Dials the members of the cluster's newest layout, if that has changed.
+  void FollowLayouts();
+  // Dials a member at the address where gossip has seen it.
+  void Follow(const gossip::Event& sighting);
+
+  void SendDatagram(const gossip::SendPacket& packet);
+  // To all other members of `layout`.
+  void Publish(const ring::Layout& layout, wire::Publication publication);
+
+  PeerTransport& transport() { return transport_; }
+  const PeerTransport& transport() const { return transport_; }
+  void AddCounters(std::vector<wire::Counter>* counters) const;
+
+ private:
+  void OnDatagram(const gossip::Address& from, std::string_view bytes);
+
+  TurnClock& clock_;
+  const TlsGate& tls_;
+  tls::DatagramSeal seal_;
+  PeerTransport transport_;
+  GossipDoor gossip_;
+
+  NodeId self_;
+  cluster::Cluster* cluster_ = nullptr;
+  uint64_t layouts_seen_ = 0;       // of cluster_->layout_changes()
+  uint64_t datagrams_refused_ = 0;  // for a missing or wrong seal
+};
+
+}  // namespace eddy::server

@@ -1,0 +1,105 @@
+#include "server/monitor/disk_monitor.h"
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "tests/server/test_context.h"
+
+namespace eddy::server {
+namespace {
+
+class CorruptFilesEngine final : public storage::Engine {
+ public:
+  Result<storage::Presence> Get(storage::Space, std::string_view, storage::Tier,
+                                std::string*) override {
+    return storage::Presence::kAbsent;
+  }
+  Status Write(const storage::WriteBatch&, storage::Logging) override { return {}; }
+  Status Sync() override { return {}; }
+  Status Flush() override { return {}; }
+  Status Scan(storage::Space, std::string_view, std::string_view, const Visitor&) override {
+    return {};
+  }
+  storage::EngineEstimate Estimate() override { return {}; }
+  uint64_t Revision() override { return 0; }
+  storage::EngineHealth Health() override {
+    return {.damaged = Error{Code::kCorruption, "bad block"}};
+  }
+  Status AskForSalvage() override {
+    ++salvages;
+    return {};
+  }
+
+  int salvages = 0;
+};
+
+class DiskMonitorTest : public testing::Test {
+ protected:
+  DiskMonitorTest() { process_.config.disk_reserve_percent = 5; }
+
+  bool AcceptsWritesAt(uint64_t free_percent) {
+    disk_.NoteFreeSpace(free_percent);
+    disk_.UpdateRefusal({});
+    return !disk_.refusal();
+  }
+
+  TestContext process_;
+  DiskMonitor disk_{process_.context, &process_.events, std::nullopt};
+  CorruptFilesEngine engine_;
+};
+
+TEST_F(DiskMonitorTest, RefusesWritesBelowTheReserveAndResumesAboveIt) {
+  EXPECT_TRUE(AcceptsWritesAt(5));
+  EXPECT_FALSE(AcceptsWritesAt(4));
+  EXPECT_FALSE(AcceptsWritesAt(3));
+  EXPECT_THAT(disk_.refusal()->text, testing::StartsWith("node n1: only 3 %"));
+  EXPECT_FALSE(AcceptsWritesAt(5));
+  EXPECT_TRUE(AcceptsWritesAt(6));
+  EXPECT_THAT(process_.EventKinds(), testing::ElementsAre("n1 unwritable", "n1 writable"));
+  EXPECT_THAT(process_.log.Take(),
+              testing::ElementsAre(testing::StartsWith("error: "), testing::StartsWith("info: ")));
+}
+
+TEST_F(DiskMonitorTest, ResumesWritesWhenAReloadRemovesTheReserve) {
+  EXPECT_FALSE(AcceptsWritesAt(0));
+  process_.config.disk_reserve_percent = 0;
+  EXPECT_TRUE(AcceptsWritesAt(0));
+}
+
+TEST_F(DiskMonitorTest, AnErrorOfTheEngineComesBeforeAShortage) {
+  const storage::EngineHealth failing{.refuses_writes = Error{Code::kIo, "sync failed"}};
+  disk_.NoteFreeSpace(1);
+  EXPECT_TRUE(disk_.UpdateRefusal(failing));
+  EXPECT_FALSE(disk_.UpdateRefusal(failing));
+  EXPECT_THAT(disk_.refusal()->text, testing::EndsWith("sync failed"));
+  EXPECT_TRUE(disk_.UpdateRefusal({}));
+  EXPECT_THAT(disk_.refusal()->text, testing::HasSubstr("disk_reserve_percent"));
+}
+
+TEST_F(DiskMonitorTest, CorruptRecordsMakeOneEventAndTheirRepairAnother) {
+  for (const size_t ranges : {0U, 1U, 3U, 2U, 0U, 0U}) disk_.NoteCorruptRecords(ranges, ranges);
+  EXPECT_THAT(process_.EventKinds(), testing::ElementsAre("n1 damaged", "n1 mended"));
+}
+
+TEST_F(DiskMonitorTest, AsksOnceToHaveCorruptFilesRewritten) {
+  EXPECT_TRUE(disk_.RequestSalvage(&engine_, {}));
+  EXPECT_FALSE(disk_.RequestSalvage(&engine_, {}));
+  EXPECT_EQ(engine_.salvages, 1);
+}
+
+TEST_F(DiskMonitorTest, DoesNotRewriteFilesAgainSoonAfterReopening) {
+  const MonotonicTime reopened_at;
+  DiskMonitor soon(process_.context, &process_.events, reopened_at);
+  EXPECT_FALSE(soon.RequestSalvage(&engine_, reopened_at + std::chrono::minutes(1)));
+  EXPECT_THAT(process_.log.Take(), testing::ElementsAre(testing::HasSubstr("replace the disk")));
+  DiskMonitor later(process_.context, &process_.events, reopened_at);
+  EXPECT_TRUE(later.RequestSalvage(&engine_, reopened_at + DiskMonitor::kSalvageAgainAfter));
+}
+
+}  // namespace
+}  // namespace eddy::server
