@@ -25,6 +25,7 @@ eddy_library(eddy_resp
           resp/resp_caching.cc resp/resp_tracking.cc resp/resp_wait.cc
           resp/resp_program_run.cc resp/resp_script_batch.cc resp/resp_other_commands.cc resp/resp_revocation.cc
   LINKS eddy_authority eddy_access eddy_password eddy_process_figures eddy_base eddy_lattice eddy_ring eddy_types eddy_wire eddy_lua eddy_resp_writer
+        eddy_insight
         nlohmann_json::nlohmann_json)
 
 file(GLOB page_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/http/page/*)

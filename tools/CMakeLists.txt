@@ -14,7 +14,7 @@ eddy_library(eddy_tools
   SOURCES report_page.cc run_program.cc
           backup/backup_check.cc backup/backup_fetch.cc backup/backup_folder.cc backup/backup_manifest.cc
           backup/backup_reader.cc backup/backup_transfer.cc backup/bucket_settings.cc backup/copied_directories.cc
-          backup/export.cc backup/import.cc backup/json_lines.cc backup/json_reader.cc backup/key_merge.cc
+          backup/export.cc backup/import.cc backup/json_lines.cc backup/json_reader.cc
           backup/key_source.cc backup/line_reader.cc backup/record_parts.cc backup/restore.cc backup/returned_record.cc
           backup/shown_values.cc backup/text_decoder.cc
           chaos/chaos_cluster.cc chaos/chaos_docker.cc chaos/chaos_judge.cc chaos/chaos_machines.cc chaos/chaos_plan.cc
@@ -38,7 +38,7 @@ eddy_program(eddyctl
           ctl/cluster_commands.cc ctl/config_command.cc ctl/debug_command.cc ctl/demo_command.cc ctl/doctor_command.cc
           ctl/eddyctl.cc ctl/explain_command.cc ctl/export_command.cc ctl/fault_commands.cc ctl/hint_commands.cc ctl/history_command.cc
           ctl/import_command.cc ctl/import_delete.cc ctl/import_run.cc ctl/inspect_command.cc ctl/key_commands.cc ctl/member_commands.cc ctl/repair_commands.cc
-          ctl/keys_command.cc ctl/live_keys.cc ctl/restore_command.cc ctl/rotate_command.cc ctl/ring_command.cc ctl/settings_commands.cc ctl/shell_command.cc ctl/siblings_command.cc ctl/slow_command.cc ctl/task_commands.cc ctl/transaction_command.cc
+          ctl/keys_command.cc ctl/restore_command.cc ctl/rotate_command.cc ctl/ring_command.cc ctl/settings_commands.cc ctl/shell_command.cc ctl/siblings_command.cc ctl/slow_command.cc ctl/task_commands.cc ctl/transaction_command.cc
           ctl/top_command.cc ctl/top_keys.cc ctl/trace_command.cc ctl/transfers_command.cc ctl/user_commands.cc ctl/watch_command.cc
   LINKS eddy_tools eddy_access eddy_password eddy_rocks_engine)
 

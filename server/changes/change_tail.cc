@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "model/types/reply.h"
-
 namespace eddy::server {
 
 namespace {
@@ -164,31 +162,33 @@ void ChangeTail::BeginListing() {
 }
 
 std::optional<wire::ClientRequest> ChangeTail::List(MonotonicTime now) {
-  if (!begun_ || !cursor_ || listing_asked_ || page_listed_ || now < list_from_) {
+  if (!begun_ || !cursor_ || walk_ || page_listed_ || now < list_from_) {
     return std::nullopt;
   }
-  listing_asked_ = true;
   listing_asked_in_ = listings_;
-  // The key means nothing, and must be there.
-  return wire::ClientRequest{.bucket = wanted_.bucket,
-                             .key = "*",
-                             .action = wire::ListAction{.cursor = *cursor_, .limit = kListLimit}};
+  walk_.emplace(insight::KeyWalk::Options{.bucket = wanted_.bucket, .count = kListLimit},
+                insight::KeyWalk::Partitions{.range = {.begin = *cursor_}});
+  std::vector<wire::ClientRequest> requests = walk_->Next();
+  if (!requests.empty()) return std::move(requests.front());
+  // The position that the subscriber gave lies behind all keys of the bucket.
+  walk_.reset();
+  cursor_ = 0;
+  page_listed_ = true;
+  return std::nullopt;
 }
 
 void ChangeTail::TakeListed(const wire::ClientReply& reply, MonotonicTime now) {
-  listing_asked_ = false;
-  if (listing_asked_in_ != listings_ || !cursor_) return;
+  std::optional<insight::KeyWalk> walk = std::exchange(walk_, std::nullopt);
+  if (!walk || listing_asked_in_ != listings_ || !cursor_) return;
   if (reply.error) {
     list_from_ = now + kAskAgain;
     return;
   }
-  types::ReplyReader reader(reply.result);
-  reader.Next();
-  const auto next = reader.Next();
-  while (const auto key = reader.Next()) {
-    if (wanted_.Holds(key->text)) listed_.emplace_back(key->text);
+  walk->Take({reply});
+  for (insight::KeyWalk::Found& found : walk->TakeFound()) {
+    if (wanted_.Holds(found.key.key)) listed_.push_back(std::move(found.key.key));
   }
-  cursor_ = next ? static_cast<uint64_t>(next->number) : 0;
+  cursor_ = walk->cursor().value_or(0);
   page_listed_ = *cursor_ == 0 || listed_.size() >= kListedPage;
 }
 

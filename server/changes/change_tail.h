@@ -26,6 +26,7 @@
 #include "base/time.h"
 #include "server/changes/change_position.h"
 #include "server/changes/change_question.h"
+#include "server/insight/key_walk.h"
 #include "storage/change_log.h"
 #include "wire/client_message.h"
 
@@ -140,7 +141,7 @@ class ChangeTail {
   std::optional<uint64_t> cursor_;
   std::vector<std::string> listed_;
   bool page_listed_ = false;
-  bool listing_asked_ = false;
+  std::optional<insight::KeyWalk> walk_;  // for the page that was asked for
   uint64_t listings_ = 0;
   uint64_t listing_asked_in_ = 0;
   MonotonicTime list_from_;

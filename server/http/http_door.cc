@@ -417,8 +417,8 @@ class HttpSession final : public Session {
   const uint64_t number_;
   HttpReader reader_;
   std::optional<Asked> asked_;
-  std::optional<KeyWalk> walk_;  // of what was asked, where it is for a list of keys
-  size_t unanswered_ = 0;        // of its requests
+  std::optional<HttpKeyPage> walk_;  // of what was asked, where it is for a list of keys
+  size_t unanswered_ = 0;            // of its requests
   std::unique_ptr<KeyWait> wait_;
   std::unique_ptr<EventStream> stream_;
   std::optional<Standing> standing_;

@@ -894,12 +894,14 @@ TEST(HttpKeyList, PartsOfTheRingAreListedSideBySideAndNoneIsPassedOver) {
   ASSERT_EQ(front.waiting.size(), 2u);
   EXPECT_EQ(std::get<wire::ListAction>(front.waiting[0].first.action).cursor, part(1));
   EXPECT_EQ(std::get<wire::ListAction>(front.waiting[1].first.action).cursor, part(2));
-  // The first has more than a page, so what comes behind it is asked for again.
+  // The first has more than a page; the page of the second waits for its turn.
   front.Reply(ListedPage(part(1) + 5, {"a"}));
   front.Reply(ListedPage(part(3), {"b"}));
-  ASSERT_EQ(front.waiting.size(), 4u);
+  ASSERT_EQ(front.waiting.size(), 1u);
   EXPECT_EQ(std::get<wire::ListAction>(front.waiting[0].first.action).cursor, part(1) + 5);
-  EXPECT_EQ(std::get<wire::ListAction>(front.waiting[1].first.action).cursor, part(2));
+  front.Reply(ListedPage(part(2), {}));
+  ASSERT_EQ(front.waiting.size(), 4u);
+  EXPECT_EQ(std::get<wire::ListAction>(front.waiting[0].first.action).cursor, part(3));
 }
 
 TEST(HttpKeyList, APageEndsAfterASecondAndAlwaysComesFurther) {

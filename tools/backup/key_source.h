@@ -2,16 +2,20 @@
 // list what they hold. One thread.
 #pragma once
 
+#include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/status.h"
+#include "client/client.h"
 #include "client/connection.h"
+#include "server/insight/key_walk.h"
 #include "tools/backup/json_lines.h"
 #include "tools/backup/json_reader.h"
-#include "tools/backup/key_merge.h"
 #include "tools/ctl/command.h"
 #include "wire/hello.h"
 
@@ -42,6 +46,17 @@ class KeysOfFile final : public KeySource {
   const std::string bucket_default_;
 };
 
+struct LiveChoice {
+  std::string_view prefix = {};            // of the keys that are read
+  std::function<bool()> enough = nullptr;  // asked before each round of reads; null: never
+};
+
+struct LivePass {
+  uint64_t live = 0;
+  // The last of a key that could not be read, or that a member was left out.
+  std::optional<Error> error;
+};
+
 // All keys of a bucket, or of all buckets where it is empty. A node that cannot be asked, or not to
 // the end, is left out and named: its keys are also on their other replicas.
 class KeysOfCluster final : public KeySource {
@@ -49,9 +64,14 @@ class KeysOfCluster final : public KeySource {
   KeysOfCluster(const GlobalOptions& global, const std::vector<wire::MemberStatus>& members,
                 std::string bucket);
 
-  // Blocks while a page is fetched; never kWaiting.
+  // Deleted and expired keys too. Blocks while a page is fetched; never kWaiting.
   Result<State> Next(ListedKey* key) override;
   void Wait() override {}
+
+  // A pass of its own over the keys that exist, until an interrupt. Hands on each key and its
+  // read, which has no values. `live` may submit to the client, which is idle at the end.
+  using Live = std::function<void(const ListedKey& key, wire::ClientReply found)>;
+  LivePass ReadLive(client::Client* client, const LiveChoice& choice, const Live& live);
 
   // "n2: why", for each node that was left out.
   const std::vector<std::string>& left_out() const { return left_out_; }
@@ -61,16 +81,16 @@ class KeysOfCluster final : public KeySource {
     std::string name;
     client::Address address;
     std::unique_ptr<client::Connection> connection;  // none: to be made
-    std::string cursor;
   };
 
-  void FetchPage(size_t source);
-  [[nodiscard]] Result<wire::KeyListReply> Ask(Lister* lister);
+  void FetchPage(const insight::KeyWalk::MemberPage& page, insight::KeyWalk* walk);
+  [[nodiscard]] Result<wire::KeyListReply> Ask(Lister* lister, wire::KeyListRequest request);
 
   const GlobalOptions& global_;
   const std::string bucket_;
   std::vector<Lister> listers_;
-  KeyMerge merge_;
+  insight::KeyWalk walk_;                        // of Next
+  std::vector<insight::KeyWalk::Found> listed_;  // not handed on yet, in reverse order
   uint64_t requests_ = 0;
   std::vector<std::string> left_out_;
   std::optional<Error> refusal_;  // of a node that does not let this user list keys

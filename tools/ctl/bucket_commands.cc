@@ -26,7 +26,6 @@
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/interrupt.h"
-#include "tools/ctl/live_keys.h"
 #include "tools/ctl/member_calls.h"
 #include "tools/ctl/progress.h"
 #include "tools/ctl/replica_plan.h"
@@ -99,14 +98,14 @@ Result<std::map<std::string, Usage>> CountUsage(const GlobalOptions& global) {
   KeysOfCluster keys(global, CurrentMembers(*status), "");
   std::map<std::string, Usage> usage;
   uint64_t read = 0;
-  const LivePass pass = ReadLiveKeys(global, client->get(), &keys, {},
-                                     [&](const ListedKey& key, const wire::ClientReply& found) {
-                                       Usage& of = usage[key.bucket];
-                                       ++of.keys;
-                                       of.bytes += ValueBytesOf(found);
-                                       of.siblings += found.siblings.size() > 1 ? 1 : 0;
-                                       progress.Update(0, std::nullopt, ++read);
-                                     });
+  const LivePass pass =
+      keys.ReadLive(client->get(), {}, [&](const ListedKey& key, const wire::ClientReply& found) {
+        Usage& of = usage[key.bucket];
+        ++of.keys;
+        of.bytes += insight::ValueBytesOf(found);
+        of.siblings += found.siblings.size() > 1 ? 1 : 0;
+        progress.Update(0, std::nullopt, ++read);
+      });
   progress.Hide();
   if (pass.error) return std::unexpected(*pass.error);
   if (Interrupted()) return Fail(Code::kUnavailable, "interrupted");
@@ -336,8 +335,8 @@ Result<bool> IsUnused(const GlobalOptions& global, const std::string& bucket) {
   KeysOfCluster keys(global, CurrentMembers(*status), bucket);
   bool used = false;
   const LivePass pass =
-      ReadLiveKeys(global, client->get(), &keys, {.enough = [&] { return used; }},
-                   [&](const ListedKey&, const wire::ClientReply&) { used = true; });
+      keys.ReadLive(client->get(), {.enough = [&] { return used; }},
+                    [&](const ListedKey&, const wire::ClientReply&) { used = true; });
   if (!used && pass.error) return std::unexpected(*pass.error);
   return !used;
 }
@@ -448,20 +447,19 @@ ExitCode DropBucket(const GlobalOptions& global, const BucketOptions& options) {
     const auto status = AskStatus(global);
     if (!status) return output.Fail(status.error());
     KeysOfCluster listed(global, CurrentMembers(*status), options.bucket);
-    pass = ReadLiveKeys(
-        global, client->get(), &listed, {}, [&](const ListedKey& key, wire::ClientReply found) {
-          (*client)->Submit({.bucket = key.bucket,
-                             .key = key.key,
-                             .deadline = global.timeout,
-                             .action = wire::DeleteAction{.context = std::move(found.context)}},
-                            [&](wire::ClientReply done) {
-                              if (done.error) {
-                                failed = std::move(done.error);
-                              } else {
-                                progress.Update(0, std::nullopt, ++keys);
-                              }
-                            });
-        });
+    pass = listed.ReadLive(client->get(), {}, [&](const ListedKey& key, wire::ClientReply found) {
+      (*client)->Submit({.bucket = key.bucket,
+                         .key = key.key,
+                         .deadline = global.timeout,
+                         .action = wire::DeleteAction{.context = std::move(found.context)}},
+                        [&](wire::ClientReply done) {
+                          if (done.error) {
+                            failed = std::move(done.error);
+                          } else {
+                            progress.Update(0, std::nullopt, ++keys);
+                          }
+                        });
+    });
     if (failed) pass.error = failed;
     if (Interrupted()) {
       output.Note(

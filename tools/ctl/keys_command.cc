@@ -11,7 +11,6 @@
 #include "tools/backup/key_source.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/interrupt.h"
-#include "tools/ctl/live_keys.h"
 #include "tools/ctl/session.h"
 
 namespace eddy::tools {
@@ -32,7 +31,7 @@ void ShowKey(const Output& output, const KeysOptions& options, const ListedKey& 
     SetBytes("bucket", key.bucket, &object);
     SetBytes("key", key.key, &object);
     object["siblings"] = found.siblings.size();
-    object["bytes"] = ValueBytesOf(found);
+    object["bytes"] = insight::ValueBytesOf(found);
     return output.Json(object);
   }
   output.Line(options.all_buckets ? fmt::format("{}\t{}", key.bucket, key.key) : key.key);
@@ -49,13 +48,12 @@ ExitCode ListKeys(const GlobalOptions& global, const KeysOptions& options) {
                      options.all_buckets ? std::string() : options.bucket);
   uint64_t shown = 0;
   const auto enough = [&] { return options.count > 0 && shown >= options.count; };
-  const LivePass pass =
-      ReadLiveKeys(global, client->get(), &keys, {.prefix = options.prefix, .enough = enough},
-                   [&](const ListedKey& key, const wire::ClientReply& found) {
-                     if (enough()) return;
-                     ShowKey(output, options, key, found);
-                     ++shown;
-                   });
+  const LivePass pass = keys.ReadLive(client->get(), {.prefix = options.prefix, .enough = enough},
+                                      [&](const ListedKey& key, const wire::ClientReply& found) {
+                                        if (enough()) return;
+                                        ShowKey(output, options, key, found);
+                                        ++shown;
+                                      });
   if (Interrupted()) return ExitCode::kInterrupted;
   if (pass.error && !enough()) return output.Fail(*pass.error, ExitCode::kPartial);
   if (shown == 0 && output.err_is_terminal()) output.Note("no such key");

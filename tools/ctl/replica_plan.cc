@@ -11,7 +11,7 @@
 #include "base/figures.h"
 #include "base/table.h"
 #include "ring/token.h"
-#include "tools/ctl/live_keys.h"
+#include "tools/backup/key_source.h"
 #include "tools/ctl/member_calls.h"
 
 namespace eddy::tools {
@@ -46,14 +46,13 @@ std::optional<Sample> SampleKeys(const GlobalOptions& global, const wire::NodeSt
     sample.whole = sample.keys < kEnough;
     return !sample.whole;
   };
-  const LivePass pass = ReadLiveKeys(global, client->get(), &keys, {.enough = enough},
-                                     [&](const ListedKey& key, const wire::ClientReply& found) {
-                                       if (!is_meant(key.bucket)) return;
-                                       ++sample.keys;
-                                       sample.bytes += key.key.size() + ValueBytesOf(found);
-                                       sample.up_to = std::max(
-                                           sample.up_to, ring::TokenOf(key.bucket, key.key).value);
-                                     });
+  const LivePass pass = keys.ReadLive(
+      client->get(), {.enough = enough}, [&](const ListedKey& key, const wire::ClientReply& found) {
+        if (!is_meant(key.bucket)) return;
+        ++sample.keys;
+        sample.bytes += key.key.size() + insight::ValueBytesOf(found);
+        sample.up_to = std::max(sample.up_to, ring::TokenOf(key.bucket, key.key).value);
+      });
   if (pass.error) return std::nullopt;
   return sample;
 }
