@@ -1,6 +1,8 @@
 find_package(CLI11 CONFIG REQUIRED)
 find_package(CURL REQUIRED)
 find_package(nlohmann_json REQUIRED)
+find_package(OpenSSL REQUIRED)
+find_package(pugixml CONFIG REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(EDIT REQUIRED IMPORTED_TARGET libedit)
 
@@ -29,9 +31,13 @@ eddy_library(eddy_tools
           migrate/http_client.cc migrate/rdb_source.cc migrate/redis_client.cc migrate/redis_source.cc migrate/riak_answer.cc
           migrate/riak_source.cc migrate/socket.cc migrate/url.cc
           backup/load_commands.cc chaos/chaos_order.cc chaos/chaos_transactions.cc ctl/wrap.cc ctl/terminal_text.cc json_input.cc
+          backup/backup_location.cc backup/backup_place.cc backup/folder_place.cc backup/repository.cc
+          backup/repository_copy.cc backup/repository_place.cc
+          backup/store/directory_store.cc backup/store/encryption.cc backup/store/s3_client.cc backup/store/s3_config.cc
+          backup/store/s3_store.cc backup/store/store_lease.cc
   LINKS eddy_rdb eddy_client eddy_insight eddy_rocks_engine eddy_storage eddy_types eddy_wire eddy_ring eddy_base CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::EDIT Threads::Threads)
 target_link_libraries(eddy_tools PUBLIC eddy_version)
-target_link_libraries(eddy_tools PUBLIC CURL::libcurl)
+target_link_libraries(eddy_tools PUBLIC CURL::libcurl OpenSSL::Crypto pugixml::pugixml)
 
 eddy_program(eddyctl
   SOURCES ctl/backup_commands.cc ctl/bench_command.cc ctl/bucket_commands.cc ctl/cert_commands.cc ctl/change_commands.cc ctl/confirm.cc ctl/replica_plan.cc ctl/chaos_command.cc

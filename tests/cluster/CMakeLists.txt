@@ -1,6 +1,7 @@
 # Real processes, each suite on loopback addresses of its own (docs/internals/process-tests.md).
 
 # The full sizes of tests that are smaller in the default tier.
+eddy_python_test(backup_s3_server_test SCRIPT backup_s3_server_test.py COST 40 LONG)
 eddy_python_test(chaos_long_test SCRIPT chaos_test.py ARGS -k promises TIMEOUT 400 COST 65 PROCESSORS 2 LONG)
 eddy_python_test(kill_long_test SCRIPT kill_test.py COST 30 LONG)
 eddy_python_test(large_collections_long_test SCRIPT large_collections_test.py ARGS -k stream COST 20 LONG)
@@ -13,6 +14,7 @@ eddy_python_test(certificate_renewal_test SCRIPT certificate_renewal_test.py COS
 eddy_python_test(chaos_test SCRIPT chaos_test.py TIMEOUT 400 COST 30 PROCESSORS 2)
 set_property(TEST chaos_test chaos_long_test APPEND PROPERTY LABELS chaos)
 eddy_python_test(bench_faults_test SCRIPT bench_faults_test.py COST 25)
+eddy_python_test(backup_s3_test SCRIPT backup_s3_test.py COST 20)
 eddy_python_test(backup_test SCRIPT backup_test.py COST 15)
 eddy_python_test(collections_test SCRIPT collections_test.py COST 15)
 eddy_python_test(conditions_test SCRIPT conditions_test.py)

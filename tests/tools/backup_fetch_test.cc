@@ -14,6 +14,7 @@
 #include "base/ids.h"
 #include "tests/storage/temp_dir.h"
 #include "tools/backup/backup_folder.h"
+#include "tools/backup/folder_place.h"
 
 namespace eddy::tools {
 namespace {
@@ -95,7 +96,7 @@ void ExpectTheSame(const BackupFetch& fetch, const FakeNode& node, const std::st
 TEST(BackupFetch, BringsEveryFileAndItsChecksum) {
   TempDir directory;
   FakeNode node = SomeNode();
-  BackupFetch fetch({.id = "b", .directory = directory.path().string(), .earlier = {}});
+  BackupFetch fetch({.id = "b"}, MakeFolderSink(directory.path().string(), {}));
   EXPECT_FALSE(fetch.begun());
   const Status run = RunToEnd(&fetch, &node);
   ASSERT_TRUE(run.has_value()) << run.error().text;
@@ -115,9 +116,9 @@ TEST(BackupFetch, KeepsTablesThatAreTheSameAndNothingElse) {
   WriteTo(directory / "old/000009.sst", "too short");
   WriteTo(directory / "new/CURRENT", node.files["CURRENT"]);
   std::filesystem::create_directory(directory / "now");
-  BackupFetch fetch({.id = "b",
-                     .directory = directory / "now",
-                     .earlier = {directory / "new", directory / "old", directory / "none"}});
+  BackupFetch fetch({.id = "b"},
+                    MakeFolderSink(directory / "now",
+                                   {directory / "new", directory / "old", directory / "none"}));
   const Status run = RunToEnd(&fetch, &node);
   ASSERT_TRUE(run.has_value()) << run.error().text;
   ExpectTheSame(fetch, node, directory / "now");
@@ -133,14 +134,14 @@ TEST(BackupFetch, EndsWithWhatTheNodeSays) {
   TempDir directory;
   FakeNode node = SomeNode();
   node.error = Error{Code::kConflict, "this node does not hold the backup b any more"};
-  BackupFetch fetch({.id = "b", .directory = directory.path().string(), .earlier = {}});
+  BackupFetch fetch({.id = "b"}, MakeFolderSink(directory.path().string(), {}));
   EXPECT_EQ(ErrorOf(RunToEnd(&fetch, &node)), *node.error);
 }
 
 TEST(BackupFetch, BelievesNoNodeThatAnswersNonsense) {
   const auto after_list = [](const std::string& result) {
     TempDir directory;
-    BackupFetch fetch({.id = "b", .directory = directory.path().string(), .earlier = {}});
+    BackupFetch fetch({.id = "b"}, MakeFolderSink(directory.path().string(), {}));
     EXPECT_EQ(fetch.Next()->call, "backup.begin");
     return ErrorOf(fetch.Take({.id = {}, .error = {}, .result = result})).code;
   };
@@ -151,22 +152,35 @@ TEST(BackupFetch, BelievesNoNodeThatAnswersNonsense) {
   }
   TempDir directory;
   FakeNode node = SomeNode();
-  BackupFetch fetch({.id = "b", .directory = directory.path().string(), .earlier = {}});
+  BackupFetch fetch({.id = "b"}, MakeFolderSink(directory.path().string(), {}));
   ASSERT_TRUE(fetch.Take(node.Answer(*fetch.Next())).has_value());
   wire::AdminReply reply = node.Answer(*fetch.Next());
   reply.data.pop_back();
   EXPECT_EQ(ErrorOf(fetch.Take(reply)).code, Code::kCorruption) << "less than it has";
-  EXPECT_EQ(ErrorOf(BackupFetch({.id = "b", .directory = {}, .earlier = {}}).Take(reply)).code,
+  EXPECT_EQ(ErrorOf(BackupFetch({.id = "b"}, MakeFolderSink({}, {})).Take(reply)).code,
             Code::kCorruption)
       << "nothing was asked";
+}
+
+TEST(BackupFetch, RefusesAFileThatDiffersFromTheChecksumThatTheNodeGave) {
+  TempDir directory;
+  FakeNode node{.files = {{"000009.sst", "first"}}};
+  WriteTo(directory / "old/000009.sst", "other");
+  BackupFetch fetch({.id = "b"}, MakeFolderSink(directory.path().string(), {directory / "old"}));
+  ASSERT_TRUE(fetch.Take(node.Answer(*fetch.Next())).has_value());
+  ASSERT_TRUE(fetch.Take(node.Answer(*fetch.Next())).has_value());
+  node.files["000009.sst"] = "later";
+  EXPECT_EQ(ErrorOf(RunToEnd(&fetch, &node)).code, Code::kCorruption);
+  EXPECT_FALSE(fetch.sink_failed());
 }
 
 TEST(BackupFetch, SaysWhatCannotBeWritten) {
   TempDir directory;
   FakeNode node = SomeNode();
-  BackupFetch fetch({.id = "b", .directory = directory / "missing", .earlier = {}});
+  BackupFetch fetch({.id = "b"}, MakeFolderSink(directory / "missing", {}));
   const Error error = ErrorOf(RunToEnd(&fetch, &node));
   EXPECT_EQ(error.code, Code::kIo);
+  EXPECT_TRUE(fetch.sink_failed());
   EXPECT_NE(error.text.find("000009.sst"), std::string::npos) << error.text;
 }
 

@@ -12,6 +12,7 @@
 #include "base/random.h"
 #include "tests/storage/temp_dir.h"
 #include "tools/backup/backup_folder.h"
+#include "tools/backup/backup_location.h"
 
 namespace eddy::tools {
 namespace {
@@ -176,6 +177,14 @@ void MakeBackup(const TempDir& directory, const std::string& name, const std::st
   std::filesystem::create_directory(directory / name);
   ASSERT_TRUE(WriteWholeFile(directory / (name + "/" + kManifestName), EncodeManifest(manifest))
                   .has_value());
+}
+
+Result<FoundBackup> FindBackup(const std::string& directory, const std::string& id) {
+  const auto list = ListBackups(directory);
+  if (!list) return std::unexpected(list.error());
+  BackupLocation location;
+  location.path = directory;
+  return ChooseBackup(location, *list, id);
 }
 
 TEST(BackupFolder, FindsTheNewestOrTheOneThatIsNamedAndNothingThatIsNotWhole) {

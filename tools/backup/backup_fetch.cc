@@ -1,14 +1,7 @@
 #include "tools/backup/backup_fetch.h"
 
-#include <fcntl.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
-#include <filesystem>
 #include <set>
-#include <system_error>
 #include <utility>
 
 #include <fmt/format.h>
@@ -16,7 +9,6 @@
 
 #include "base/check.h"
 #include "base/ids.h"
-#include "tools/backup/backup_folder.h"
 #include "tools/json_input.h"
 
 namespace eddy::tools {
@@ -31,11 +23,8 @@ std::unexpected<Error> Nonsense() {
 
 }  // namespace
 
-BackupFetch::BackupFetch(BackupFetchOptions options) : options_(std::move(options)) {}
-
-BackupFetch::~BackupFetch() {
-  if (fd_ >= 0) ::close(fd_);
-}
+BackupFetch::BackupFetch(BackupFetchOptions options, std::unique_ptr<BackupSink> sink)
+    : options_(std::move(options)), sink_(std::move(sink)) {}
 
 std::optional<wire::AdminRequest> BackupFetch::Next() {
   if (under_way_.size() >= options_.window) return std::nullopt;
@@ -73,18 +62,7 @@ std::optional<wire::AdminRequest> BackupFetch::Next() {
 
 void BackupFetch::Choose() {
   next_offset_ = 0;
-  asks_digest_ = next_file_ < files_.size() && EarlierOf(files_[next_file_]).has_value();
-}
-
-std::optional<std::string> BackupFetch::EarlierOf(const BackupFile& file) const {
-  // Tables alone are written once and never changed.
-  if (!file.name.ends_with(".sst")) return std::nullopt;
-  for (const std::string& directory : options_.earlier) {
-    std::error_code error;
-    const std::string path = directory + "/" + file.name;
-    if (std::filesystem::file_size(path, error) == file.bytes && !error) return path;
-  }
-  return std::nullopt;
+  asks_digest_ = next_file_ < files_.size() && sink_->NeedsChecksum(files_[next_file_]);
 }
 
 Status BackupFetch::Take(const wire::AdminReply& reply) {
@@ -133,13 +111,10 @@ Status BackupFetch::TakeDigest(size_t index, const std::string& result) {
       !IdFromHex(object["xxh3"].get<std::string>(), &theirs.high, &theirs.low)) {
     return Nonsense();
   }
-  const auto path = EarlierOf(file);
-  if (!path) return {};
-  // One that cannot be read is fetched.
-  const auto ours = HashFile(*path, nullptr);
-  if (!ours || *ours != theirs) return {};
-  if (Status linked = LinkFile(*path, PathOf(file)); !linked) return linked;
   file.xxh3 = theirs;
+  const auto reused = sink_->Reuse(file);
+  if (!reused) return SinkFailed(reused.error());
+  if (!*reused) return {};
   bytes_kept_ += file.bytes;
   ++files_kept_;
   ++next_file_;
@@ -152,35 +127,28 @@ Status BackupFetch::TakeBytes(const UnderWay& call, const std::string& bytes) {
   const uint64_t expected = std::min<uint64_t>(file.bytes - call.offset, wire::kAdminDataBytesMax);
   if (bytes.size() != expected) return Nonsense();
   if (call.offset == 0) {
-    if (Status opened = OpenFile(file); !opened) return opened;
+    auto writer = sink_->Write(file);
+    if (!writer) return SinkFailed(writer.error());
+    writer_ = std::move(*writer);
+    hash_ = StreamHash();
   }
-  size_t done = 0;
-  while (done < bytes.size()) {
-    const ssize_t put = ::write(fd_, bytes.data() + done, bytes.size() - done);
-    if (put < 0 && errno == EINTR) continue;
-    if (put < 0) return SystemError("write", PathOf(file));
-    done += static_cast<size_t>(put);
-  }
+  if (Status appended = writer_->Append(bytes); !appended) return SinkFailed(appended.error());
   hash_.Add(bytes);
   bytes_fetched_ += bytes.size();
-  return call.offset + bytes.size() < file.bytes ? Status() : CloseFile(&file);
+  if (call.offset + bytes.size() < file.bytes) return {};
+  if (file.xxh3 != Digest() && file.xxh3 != hash_.digest()) {
+    return Fail(
+        Code::kCorruption,
+        fmt::format("its file {} has changed between two reads: check its disk", file.name));
+  }
+  file.xxh3 = hash_.digest();
+  const Status committed = std::exchange(writer_, nullptr)->Commit();
+  return committed ? committed : SinkFailed(committed.error());
 }
 
-Status BackupFetch::OpenFile(const BackupFile& file) {
-  fd_ = ::open(PathOf(file).c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
-  if (fd_ < 0) return SystemError("write", PathOf(file));
-  hash_ = StreamHash();
-  return {};
-}
-
-Status BackupFetch::CloseFile(BackupFile* file) {
-  file->xxh3 = hash_.digest();
-  const bool synced = ::fsync(fd_) == 0;
-  const int error = errno;
-  const bool closed = ::close(std::exchange(fd_, -1)) == 0;
-  if (synced && closed) return {};
-  if (!synced) errno = error;
-  return SystemError("write", PathOf(*file));
+std::unexpected<Error> BackupFetch::SinkFailed(Error error) {
+  sink_failed_ = true;
+  return std::unexpected(std::move(error));
 }
 
 }  // namespace eddy::tools

@@ -1,13 +1,12 @@
-// The files of one node's checkpoint on their way into a directory: which admin calls to make
-// (server/backup_keeper.h), and what becomes of the answers. A table that lies in an earlier backup
-// with the same name, size and checksum is linked instead of fetched; both sides' bytes are read
-// for that, so what has rotted in an earlier backup is fetched anew. Knows no socket or clock. One
-// thread.
+// The files of one node's checkpoint on their way into a sink: which admin calls to make
+// (server/backup_keeper.h), and what becomes of the answers. A file that the sink already has is
+// not fetched. Knows no socket or clock. One thread.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -15,22 +14,33 @@
 #include "base/status.h"
 #include "base/stream_hash.h"
 #include "tools/backup/backup_manifest.h"
+#include "tools/backup/store/object_store.h"
 #include "wire/admin.h"
 
 namespace eddy::tools {
 
+// Where one node's files go, one after the other.
+class BackupSink {
+ public:
+  virtual ~BackupSink() = default;
+
+  // Whether the node must be asked for the file's checksum. If so, Reuse is called next, and both
+  // Reuse and Write find the checksum in `file`.
+  virtual bool NeedsChecksum(const BackupFile& file) const = 0;
+  // True: an earlier backup has the same file, which now belongs to this one too.
+  [[nodiscard]] virtual Result<bool> Reuse(const BackupFile& file) = 0;
+  [[nodiscard]] virtual Result<std::unique_ptr<ObjectWriter>> Write(const BackupFile& file) = 0;
+};
+
 struct BackupFetchOptions {
   std::string id;  // of the backup
   bool supersede = false;
-  std::string directory;             // where the files go; exists, and is empty
-  std::vector<std::string> earlier;  // where the same files may lie already, best first
-  size_t window = 8;                 // calls under way
+  size_t window = 8;  // calls under way
 };
 
 class BackupFetch {
  public:
-  explicit BackupFetch(BackupFetchOptions options);
-  ~BackupFetch();
+  BackupFetch(BackupFetchOptions options, std::unique_ptr<BackupSink> sink);
   BackupFetch(const BackupFetch&) = delete;
   BackupFetch& operator=(const BackupFetch&) = delete;
 
@@ -39,6 +49,8 @@ class BackupFetch {
   // The answer to the oldest call under way. An error ends the fetch.
   [[nodiscard]] Status Take(const wire::AdminReply& reply);
 
+  // The error that ended the fetch came from the sink, not from the node.
+  bool sink_failed() const { return sink_failed_; }
   // The checkpoint was asked for, so the node may hold it.
   bool begun() const { return begun_; }
   // Its files are known.
@@ -67,13 +79,11 @@ class BackupFetch {
   [[nodiscard]] Status TakeBytes(const UnderWay& call, const std::string& bytes);
   // The next file to be fetched, and whether it may lie there already.
   void Choose();
-  // Where a file of this name and size lies.
-  std::optional<std::string> EarlierOf(const BackupFile& file) const;
-  [[nodiscard]] Status OpenFile(const BackupFile& file);
-  [[nodiscard]] Status CloseFile(BackupFile* file);
-  std::string PathOf(const BackupFile& file) const { return options_.directory + "/" + file.name; }
+  std::unexpected<Error> SinkFailed(Error error);
 
   const BackupFetchOptions options_;
+  const std::unique_ptr<BackupSink> sink_;
+  bool sink_failed_ = false;
   std::deque<UnderWay> under_way_;
   bool begun_ = false;
   bool listed_ = false;
@@ -85,7 +95,7 @@ class BackupFetch {
   bool asks_digest_ = false;
   bool waits_digest_ = false;
   // The file whose bytes are being taken.
-  int fd_ = -1;
+  std::unique_ptr<ObjectWriter> writer_;
   StreamHash hash_;
 
   uint64_t bytes_total_ = 0;

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -14,7 +15,6 @@
 
 #include <fmt/format.h>
 
-#include "base/figures.h"
 #include "base/stream_hash.h"
 
 namespace eddy::tools {
@@ -106,29 +106,6 @@ Result<BackupList> ListBackups(const std::string& directory) {
   return list;
 }
 
-Result<FoundBackup> FindBackup(const std::string& directory, const std::string& id) {
-  auto list = ListBackups(directory);
-  if (!list) return std::unexpected(list.error());
-  const auto none = [&](const std::string& what) {
-    return Fail(
-        Code::kInvalidArgument,
-        fmt::format("there is no {} in {}{}: eddyctl backup list {} shows what there is", what,
-                    directory, list->partials.empty() ? "" : " except an interrupted one",
-                    ShellQuoted(directory)));
-  };
-  if (list->backups.empty()) return none("backup");
-  auto found = std::prev(list->backups.end());
-  if (!id.empty()) {
-    found = std::ranges::find_if(list->backups, [&](const FoundBackup& backup) {
-      return fs::path(backup.path).filename() == id ||
-             (backup.manifest && backup.manifest->id == id);
-    });
-    if (found == list->backups.end()) return none(fmt::format("backup {}", id));
-  }
-  if (!found->manifest) return std::unexpected(found->manifest.error());
-  return std::move(*found);
-}
-
 Result<FolderLock> FolderLock::Take(const std::string& directory) {
   std::error_code error;
   if (fs::exists(fs::path(directory) / kManifestName, error)) {
@@ -137,16 +114,14 @@ Result<FolderLock> FolderLock::Take(const std::string& directory) {
         fmt::format("{} is itself a backup: pass its parent directory, which holds all backups",
                     directory));
   }
-  if (fs::create_directories(directory, error); error) {
-    return Fail(Code::kIo, fmt::format("cannot create {}: {}", directory, error.message()));
-  }
+  if (Status made = MakePrivateDirectories(directory); !made) return std::unexpected(made.error());
   const std::string path = directory + "/.lock";
-  Descriptor file(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644));
+  Descriptor file(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
   if (file.fd() < 0) return SystemError("write", path);
   if (::flock(file.fd(), LOCK_EX | LOCK_NB) != 0) {
-    return Fail(
-        Code::kConflict,
-        fmt::format("another eddyctl is writing a backup to {}: wait until it is done", directory));
+    return Fail(Code::kConflict,
+                fmt::format("another eddyctl is changing the backups in {}: wait until it is done",
+                            directory));
   }
   return FolderLock(file.Release());
 }
@@ -155,6 +130,50 @@ FolderLock::FolderLock(FolderLock&& other) noexcept : fd_(std::exchange(other.fd
 
 FolderLock::~FolderLock() {
   if (fd_ >= 0) ::close(fd_);
+}
+
+Result<PrivateFile> PrivateFile::Create(std::string path) {
+  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+  if (fd < 0) return SystemError("write", path);
+  return PrivateFile(fd, std::move(path));
+}
+
+PrivateFile::PrivateFile(PrivateFile&& other) noexcept
+    : fd_(std::exchange(other.fd_, -1)), path_(std::move(other.path_)) {}
+
+PrivateFile::~PrivateFile() {
+  if (fd_ >= 0) ::close(fd_);
+}
+
+Status PrivateFile::Append(std::string_view bytes) {
+  while (!bytes.empty()) {
+    const ssize_t put = ::write(fd_, bytes.data(), bytes.size());
+    if (put < 0 && errno == EINTR) continue;
+    if (put < 0) return SystemError("write", path_);
+    bytes.remove_prefix(static_cast<size_t>(put));
+  }
+  return {};
+}
+
+Status PrivateFile::Sync() { return ::fsync(fd_) == 0 ? Status() : SystemError("sync", path_); }
+
+Status MakePrivateDirectories(const std::string& path) {
+  fs::path directory;
+  for (const fs::path& part : fs::path(path)) {
+    const std::string parent = directory.empty() ? "." : directory.string();
+    directory /= part;
+    if (std::error_code ignored; fs::is_directory(directory, ignored)) continue;
+    if (::mkdir(directory.c_str(), 0700) != 0) {
+      std::error_code ignored;
+      // Another process may have been faster.
+      if (errno != EEXIST || !fs::is_directory(directory, ignored)) {
+        return SystemError("create", directory);
+      }
+    }
+    // A parent that cannot be opened for reading is no reason to fail.
+    (void)SyncDirectory(parent);
+  }
+  return {};
 }
 
 Result<Digest> HashFile(const std::string& path, const ReadProgress& progress) {
@@ -184,17 +203,10 @@ Result<std::string> ReadWholeFile(const std::string& path, size_t bytes_max) {
 }
 
 Status WriteWholeFile(const std::string& path, const std::string& bytes) {
-  const Descriptor file(::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644));
-  if (file.fd() < 0) return SystemError("write", path);
-  size_t done = 0;
-  while (done < bytes.size()) {
-    const ssize_t put = ::write(file.fd(), bytes.data() + done, bytes.size() - done);
-    if (put < 0 && errno == EINTR) continue;
-    if (put < 0) return SystemError("write", path);
-    done += static_cast<size_t>(put);
-  }
-  if (::fsync(file.fd()) != 0) return SystemError("sync", path);
-  return {};
+  auto file = PrivateFile::Create(path);
+  if (!file) return std::unexpected(file.error());
+  const Status appended = file->Append(bytes);
+  return appended ? file->Sync() : appended;
 }
 
 Status LinkFile(const std::string& from, const std::string& to) {

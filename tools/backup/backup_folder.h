@@ -6,12 +6,14 @@
 //   DIR/.lock            held by whoever makes one
 //
 // Each backup is whole in itself: what two have in common are hard links, so any of them may be
-// deleted. One thread.
+// deleted. Only the owner can read what is created here. One thread.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/hash.h"
@@ -37,9 +39,6 @@ struct BackupList {
 
 // kInvalidArgument when there is no such directory. `directory` may also be a backup itself.
 [[nodiscard]] Result<BackupList> ListBackups(const std::string& directory);
-// The one with this id; the newest if it is empty. kInvalidArgument when there is none, or what is
-// wrong with its manifest.
-[[nodiscard]] Result<FoundBackup> FindBackup(const std::string& directory, const std::string& id);
 
 // Held while a backup is made.
 class FolderLock {
@@ -55,6 +54,29 @@ class FolderLock {
   explicit FolderLock(int fd) : fd_(fd) {}
   int fd_;
 };
+
+// A new file that only its owner can read.
+class PrivateFile {
+ public:
+  // Replaces the contents of an existing file.
+  [[nodiscard]] static Result<PrivateFile> Create(std::string path);
+  PrivateFile(PrivateFile&& other) noexcept;
+  PrivateFile& operator=(PrivateFile&&) = delete;
+  ~PrivateFile();
+
+  const std::string& path() const { return path_; }
+  [[nodiscard]] Status Append(std::string_view bytes);
+  // Makes the contents durable, but not the name in the directory.
+  [[nodiscard]] Status Sync();
+
+ private:
+  PrivateFile(int fd, std::string path) : fd_(fd), path_(std::move(path)) {}
+  int fd_;
+  std::string path_;
+};
+
+// Durably creates the missing directories of `path`, for their owner only.
+[[nodiscard]] Status MakePrivateDirectories(const std::string& path);
 
 // Of a file that is read once, from its beginning. `progress` hears how many bytes more were read;
 // false from it ends the reading with kUnavailable.

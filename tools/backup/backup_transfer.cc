@@ -19,7 +19,6 @@ namespace eddy::tools {
 
 namespace {
 
-using client::TimePoint;
 using Clock = std::chrono::steady_clock;
 
 // A node may write all its memory to disk before it has a checkpoint; later it only reads.
@@ -57,12 +56,15 @@ class Channel {
       request->id = {.client = 1, .sequence = ++asked_};
       if (Status sent = connection_->SendAdminRequest(*request); !sent) return sent;
       under_way_.push_back(request->id);
-      heard_ = std::max(heard_, Clock::now());
+      silence_ = {};
     }
     return {};
   }
 
-  [[nodiscard]] Status Advance() {
+  // `waited` is the time spent in poll since the last call. Time spent storing files does not count
+  // as silence, or a slow destination would look like a dead node.
+  [[nodiscard]] Status Advance(Clock::duration waited) {
+    silence_ += waited;
     connection_->Advance();
     for (;;) {
       auto reply = connection_->Next();
@@ -73,11 +75,11 @@ class Channel {
         return Fail(Code::kCorruption, "sent an unexpected reply");
       }
       under_way_.pop_front();
-      heard_ = Clock::now();
+      silence_ = {};
       if (Status taken = source_.fetch->Take(*answer); !taken) return taken;
     }
     const auto limit = source_.fetch->listed() ? Clock::duration(kSilenceMax) : kBeginMax;
-    if (!under_way_.empty() && Clock::now() - heard_ > limit) {
+    if (!under_way_.empty() && silence_ > limit) {
       return Fail(Code::kUnavailable, "has stopped answering");
     }
     return {};
@@ -88,6 +90,7 @@ class Channel {
     return {.fd = connection_->fd(), .events = connection_->events(), .revents = 0};
   }
   Error Named(Error error) const {
+    if (source_.fetch->sink_failed()) return error;
     return {error.code, fmt::format("node {}: {}", source_.name, error.text)};
   }
 
@@ -96,7 +99,7 @@ class Channel {
   std::unique_ptr<client::Connection> connection_;
   std::deque<RequestId> under_way_;
   uint64_t asked_ = 0;
-  TimePoint heard_;
+  Clock::duration silence_{};
 };
 
 // How many bytes may be asked for by now.
@@ -111,7 +114,7 @@ int64_t Allowed(uint64_t rate, Clock::duration elapsed, const std::vector<Backup
 }  // namespace
 
 Status TransferBackup(const GlobalOptions& global, uint64_t rate,
-                      const std::function<bool()>& progress, std::vector<BackupSource>* sources) {
+                      const std::function<Status()>& progress, std::vector<BackupSource>* sources) {
   std::vector<Channel> channels;
   for (BackupSource& source : *sources) channels.emplace_back(&source);
   for (Channel& channel : channels) {
@@ -120,19 +123,22 @@ Status TransferBackup(const GlobalOptions& global, uint64_t rate,
     }
   }
   const Clock::time_point began = Clock::now();
+  Clock::duration waited{};
   for (;;) {
     int64_t allowed = Allowed(rate, Clock::now() - began, *sources);
     std::vector<pollfd> polled;
     for (Channel& channel : channels) {
       if (channel.done()) continue;
-      Status went = channel.Ask(&allowed);
-      if (went) went = channel.Advance();
+      Status went = channel.Advance(waited);
+      if (went) went = channel.Ask(&allowed);
       if (!went) return std::unexpected(channel.Named(went.error()));
-      polled.push_back(channel.Polled());
+      if (!channel.done()) polled.push_back(channel.Polled());
     }
-    if (!progress()) return Fail(Code::kUnavailable, "interrupted");
+    if (Status going = progress(); !going) return going;
     if (polled.empty()) return {};
+    const Clock::time_point before = Clock::now();
     poll(polled.data(), polled.size(), kPollMs);
+    waited = Clock::now() - before;
   }
 }
 

@@ -27,11 +27,11 @@ struct BackupSource {
   Digest layout = {};
 };
 
-// `rate`: bytes a second of all together; 0: as fast as can be. `progress` is called often; false
-// from it ends the transfer with kUnavailable. The first node that fails ends it for all, and the
+// `rate`: bytes a second of all together; 0: as fast as can be. `progress` is called often; an
+// error from it ends the transfer. The first node that fails ends it for all, and the
 // error names it.
 [[nodiscard]] Status TransferBackup(const GlobalOptions& global, uint64_t rate,
-                                    const std::function<bool()>& progress,
+                                    const std::function<Status()>& progress,
                                     std::vector<BackupSource>* sources);
 
 // Those nodes that hold something for it let go of the backup; one that cannot be told does so by

@@ -1,7 +1,10 @@
-// backup create, backup list, backup verify.
+// backup create, list, verify, prune and keygen.
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
-#include <ctime>
 #include <filesystem>
 #include <memory>
 #include <optional>
@@ -9,7 +12,6 @@
 #include <utility>
 #include <vector>
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
@@ -19,8 +21,11 @@
 #include "base/version.h"
 #include "tools/backup/backup_check.h"
 #include "tools/backup/backup_folder.h"
+#include "tools/backup/backup_location.h"
 #include "tools/backup/backup_manifest.h"
+#include "tools/backup/backup_place.h"
 #include "tools/backup/backup_transfer.h"
+#include "tools/backup/store/encryption.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
@@ -54,27 +59,20 @@ Json FlawsObject(const std::vector<BackupFlaw>& flaws) {
   return list;
 }
 
+ExitCode ExitCodeAfterInterrupt(const Error& error) {
+  return Interrupted() ? ExitCode::kInterrupted : ExitCodeOf(error.code);
+}
+
 // ---- create
 
 struct CreateRun {
-  std::string directory;
+  BackupLocation location;
   std::vector<std::string> without;
   uint64_t rate_mib = 0;
   bool supersede = false;
   bool unverified = false;
+  bool full = false;
 };
-
-WallTime WallNow() {
-  return WallTime(std::chrono::duration_cast<std::chrono::milliseconds>(
-      std::chrono::system_clock::now().time_since_epoch()));
-}
-
-// 20260131T120000.000Z: in the order of time, and safe in every file system.
-std::string IdOf(WallTime time) {
-  const auto ms = time.time_since_epoch().count();
-  return fmt::format("{:%Y%m%dT%H%M%S}.{:03}Z", fmt::gmtime(static_cast<std::time_t>(ms / 1000)),
-                     ms % 1000);
-}
 
 // The making of one backup: what is known of it, and where it goes.
 class Creation {
@@ -82,55 +80,67 @@ class Creation {
   Creation(const GlobalOptions& global, const CreateRun& run) : global_(global), run_(run) {}
 
   ExitCode Run() {
-    Status ready = Prepare();
-    if (!ready) return global_.output.Fail(ready.error());
+    if (Status asked = AskCluster(); !asked) return global_.output.Fail(asked.error());
     CatchInterrupt();
+    if (Status begun = Begin(); !begun) {
+      return global_.output.Fail(begun.error(), ExitCodeAfterInterrupt(begun.error()));
+    }
     Status made = Fetch();
     if (made) made = ReadRows();
     if (made) made = Finish();
     if (made) return Report();
-    const ExitCode code = Interrupted() ? ExitCode::kInterrupted : ExitCodeOf(made.error().code);
     return global_.output.Fail(
-        made.error(), code,
-        {fmt::format("The backup is incomplete. The files fetched so far are in {}; the next "
-                     "`backup create` reuses and then removes them.",
-                     partial_)});
+        made.error(), ExitCodeAfterInterrupt(made.error()),
+        {fmt::format("The backup is incomplete, and is listed as {}{}. The next `backup create` "
+                     "reuses the files stored so far.",
+                     path_, kPartialSuffix)});
   }
 
  private:
-  // Whom to ask, and where to put it.
-  Status Prepare() {
+  Status AskCluster() {
+    auto place = OpenBackupPlace(run_.location);
+    if (!place) return std::unexpected(place.error());
+    place_ = std::move(*place);
     const auto status = AskStatus(global_);
     if (!status) return std::unexpected(status.error());
     auto terms = AskTerms(global_);
     if (!terms) return std::unexpected(terms.error());
     buckets_ = std::move(terms->buckets);
-    auto lock = FolderLock::Take(run_.directory);
-    if (!lock) return std::unexpected(lock.error());
-    lock_.emplace(std::move(*lock));
-    const auto list = ListBackups(run_.directory);
-    if (!list) return std::unexpected(list.error());
-    for (const FoundBackup& backup : list->backups) {
-      if (!backup.manifest || backup.manifest->cluster == status->cluster) continue;
-      return Fail(Code::kWrongCluster,
-                  fmt::format("{} holds backups of cluster {}, but this is cluster {}: use a "
-                              "separate directory for each cluster",
-                              run_.directory, backup.manifest->cluster, status->cluster));
-    }
-    partials_ = list->partials;
-    manifest_.created_at = WallNow();
-    manifest_.id = IdOf(manifest_.created_at);
-    for (; fs::exists(PathOf(manifest_.id)) || fs::exists(PathOf(manifest_.id) + kPartialSuffix);
-         manifest_.id = IdOf(manifest_.created_at)) {
-      manifest_.created_at += std::chrono::milliseconds(1);
-    }
-    partial_ = PathOf(manifest_.id) + kPartialSuffix;
     manifest_.software = "eddyctl " + std::string(FullVersion());
     manifest_.cluster = status->cluster;
     manifest_.layout_version = status->layout_version;
     manifest_.partitions = status->partitions;
-    if (Status chosen = ChooseNodes(*status); !chosen) return chosen;
-    return MakeSources(*list);
+    return ChooseNodes(*status);
+  }
+
+  Status Begin() {
+    if (Status locked = place_->LockForCreate(); !locked) return locked;
+    const auto list = place_->List();
+    if (!list) return std::unexpected(list.error());
+    for (const FoundBackup& backup : list->backups) {
+      if (!backup.manifest || backup.manifest->cluster == manifest_.cluster) continue;
+      return Fail(Code::kWrongCluster,
+                  fmt::format("{} holds backups of cluster {}, but this is cluster {}: use a "
+                              "separate directory for each cluster",
+                              run_.location.path, backup.manifest->cluster, manifest_.cluster));
+    }
+    partials_ = list->partials;
+    ChooseId(*list);
+    auto writer = place_->Begin(manifest_.id, run_.full ? std::nullopt : std::optional(*list));
+    if (!writer) return std::unexpected(writer.error());
+    writer_ = std::move(*writer);
+    return MakeSources();
+  }
+
+  void ChooseId(const BackupList& list) {
+    for (manifest_.created_at = WallTimeNow();;
+         manifest_.created_at += std::chrono::milliseconds(1)) {
+      manifest_.id = BackupIdAt(manifest_.created_at);
+      path_ = place_->PathOf(manifest_.id);
+      const bool taken = std::ranges::count(list.backups, path_, &FoundBackup::path) > 0 ||
+                         std::ranges::count(list.partials, path_ + kPartialSuffix) > 0;
+      if (!taken) return;
+    }
   }
 
   Status ChooseNodes(const wire::NodeStatus& status) {
@@ -160,14 +170,7 @@ class Creation {
     return {};
   }
 
-  Status MakeSources(const BackupList& list) {
-    // Files of the newest whole backup, and what attempts that failed have brought.
-    std::vector<std::string> earlier;
-    const auto newest = std::ranges::find_if(
-        list.backups.rbegin(), list.backups.rend(),
-        [](const auto& backup) -> bool { return backup.manifest.has_value(); });
-    if (newest != list.backups.rend()) earlier.push_back(newest->path);
-    earlier.insert(earlier.end(), list.partials.rbegin(), list.partials.rend());
+  Status MakeSources() {
     for (const wire::MemberStatus& member : members_) {
       if (!IsBackupName(member.name)) {
         return Fail(Code::kUnsupported,
@@ -175,29 +178,24 @@ class Creation {
                                 "node with --without, or rename it",
                                 Quoted(member.name)));
       }
-      BackupFetchOptions options{.id = manifest_.id,
-                                 .supersede = run_.supersede,
-                                 .directory = partial_ + "/" + member.name,
-                                 .earlier = {}};
-      for (const std::string& path : earlier) options.earlier.push_back(path + "/" + member.name);
-      std::error_code error;
-      if (fs::create_directories(options.directory, error); error) {
-        return Fail(Code::kIo,
-                    fmt::format("cannot create {}: {}", options.directory, error.message()));
-      }
-      sources_.push_back({.name = member.name,
-                          .id = member.id,
-                          .address = AddressOf(member),
-                          .fetch = std::make_unique<BackupFetch>(std::move(options))});
+      auto sink = writer_->SinkFor(member.name);
+      if (!sink) return std::unexpected(sink.error());
+      BackupFetchOptions options{.id = manifest_.id, .supersede = run_.supersede};
+      sources_.push_back(
+          {.name = member.name,
+           .id = member.id,
+           .address = AddressOf(member),
+           .fetch = std::make_unique<BackupFetch>(std::move(options), std::move(*sink))});
     }
     return {};
   }
 
   Status Fetch() {
     Progress progress("MiB", ShowsProgress(global_.output));
+    Status alive;
     const Status fetched = TransferBackup(
         global_, run_.rate_mib * kMiB,
-        [&] {
+        [&]() -> Status {
           uint64_t done = 0;
           uint64_t total = 0;
           for (const BackupSource& source : sources_) {
@@ -205,12 +203,16 @@ class Creation {
             total += source.fetch->bytes_total();
           }
           progress.Update(done, total, done / kMiB);
-          return !Interrupted();
+          if (Interrupted()) return Fail(Code::kUnavailable, "interrupted");
+          return alive = writer_->KeepAlive();
         },
         &sources_);
     progress.Hide();
     ReleaseBackup(global_, manifest_.id, sources_);
-    if (!fetched && fetched.error().code == Code::kUnavailable && !Interrupted()) {
+    const bool place_failed = !alive || std::ranges::any_of(sources_, [](const auto& source) {
+      return source.fetch->sink_failed();
+    });
+    if (!fetched && fetched.error().code == Code::kUnavailable && !Interrupted() && !place_failed) {
       return Fail(fetched.error().code,
                   fetched.error().text +
                       "; start the node and try again, or skip it with --without (data that only "
@@ -228,10 +230,9 @@ class Creation {
                       .software = source.software,
                       .rows = std::nullopt,
                       .files = source.fetch->files()};
-      const std::string directory = partial_ + "/" + source.name;
-      if (Status synced = SyncDirectory(directory); !synced) return synced;
-      if (!run_.unverified) {
-        auto checked = CheckRows(directory, manifest_.cluster, node, [&](uint64_t bytes) {
+      const auto directory = writer_->DirectoryOf(source.name);
+      if (directory && !run_.unverified) {
+        auto checked = CheckRows(*directory, manifest_.cluster, node, [&](uint64_t bytes) {
           done += bytes;
           progress.Update(done, std::nullopt, done / kMiB);
           return !Interrupted();
@@ -254,19 +255,10 @@ class Creation {
 
   // From here on it is a backup.
   Status Finish() {
-    Status done = WriteWholeFile(partial_ + "/" + kBucketsFileName, buckets_.Encode());
-    if (done) done = WriteWholeFile(partial_ + "/" + kManifestName, EncodeManifest(manifest_));
-    if (done) done = SyncDirectory(partial_);
-    if (!done) return done;
-    std::error_code error;
-    if (fs::rename(partial_, PathOf(manifest_.id), error); error) {
-      return Fail(Code::kIo, fmt::format("cannot rename {}: {}", partial_, error.message()));
-    }
-    if (done = SyncDirectory(run_.directory); !done) return done;
-    for (const std::string& path : partials_) {
-      if (fs::remove_all(path, error); error) {
-        global_.output.Note(fmt::format("cannot remove {}: {}", path, error.message()));
-      }
+    Status committed = writer_->Commit(manifest_, {{kBucketsFileName, buckets_.Encode()}});
+    if (!committed) return committed;
+    if (Status removed = place_->RemovePartials(partials_); !removed) {
+      global_.output.Note(removed.error().text);
     }
     return {};
   }
@@ -291,7 +283,7 @@ class Creation {
                          {"rows", RowsObject(manifest_.nodes[i].rows)}});
       }
       output.Json({{"id", manifest_.id},
-                   {"path", PathOf(manifest_.id)},
+                   {"path", path_},
                    {"cluster", manifest_.cluster},
                    {"bytes", manifest_.bytes()},
                    {"fetched_bytes", fetched},
@@ -301,7 +293,7 @@ class Creation {
                    {"elapsed_ms", ms}});
     } else {
       output.Line(
-          fmt::format("{}: {} of cluster {}, {}, {} of it fetched{}", PathOf(manifest_.id),
+          fmt::format("{}: {} of cluster {}, {}, {} of it fetched{}", path_,
                       Plural(manifest_.nodes.size(), "node"), manifest_.cluster,
                       FormatBytes(manifest_.bytes()), FormatBytes(fetched),
                       rows ? fmt::format("; {} rows, every checksum {}",
@@ -309,7 +301,7 @@ class Creation {
                                          flaws_.empty() ? "right" : "right except those below")
                            : output.Typed("; the rows were not read: eddyctl backup "
                                           "verify ") +
-                                 ShellQuoted(run_.directory) + " does"));
+                                 run_.location.Words() + " does"));
       for (const BackupFlaw& flaw : flaws_) {
         output.Line(fmt::format("BAD: {}: {}", flaw.where, flaw.what));
       }
@@ -323,17 +315,16 @@ class Creation {
     return flaws_.empty() ? ExitCode::kOk : ExitCode::kUnhealthy;
   }
 
-  std::string PathOf(const std::string& id) const { return run_.directory + "/" + id; }
-
   const GlobalOptions& global_;
   const CreateRun& run_;
   const Clock::time_point began_ = Clock::now();
-  std::optional<FolderLock> lock_;
+  std::unique_ptr<BackupPlace> place_;
+  std::unique_ptr<BackupWriter> writer_;
   BackupManifest manifest_;
   BucketSettings buckets_;
   std::vector<wire::MemberStatus> members_;
   std::vector<std::string> partials_;  // that were there before
-  std::string partial_;
+  std::string path_;
   std::vector<BackupSource> sources_;
   std::vector<BackupFlaw> flaws_;
 };
@@ -368,9 +359,11 @@ Json ListObject(const BackupList& list) {
   return {{"backups", std::move(backups)}, {"partial", list.partials}};
 }
 
-ExitCode RunList(const GlobalOptions& global, const std::string& directory) {
+ExitCode RunList(const GlobalOptions& global, const BackupLocation& location) {
   const Output& output = global.output;
-  const auto list = ListBackups(directory);
+  const auto place = OpenBackupPlace(location);
+  if (!place) return output.Fail(place.error());
+  const auto list = (*place)->List();
   if (!list) return output.Fail(list.error());
   const bool bad = std::ranges::any_of(
       list->backups, [](const FoundBackup& backup) { return !backup.manifest.has_value(); });
@@ -400,7 +393,7 @@ ExitCode RunList(const GlobalOptions& global, const std::string& directory) {
       output.Line(fmt::format(
           "{} is not a complete backup: it was interrupted, or is still running", path));
     }
-    if (list->backups.empty()) output.Line(fmt::format("there is no backup in {}", directory));
+    if (list->backups.empty()) output.Line(fmt::format("there is no backup in {}", location.path));
   }
   if (bad) return ExitCode::kUnhealthy;
   return list->backups.empty() ? ExitCode::kNotFound : ExitCode::kOk;
@@ -409,7 +402,7 @@ ExitCode RunList(const GlobalOptions& global, const std::string& directory) {
 // ---- verify
 
 struct VerifyRun {
-  std::string directory;
+  BackupLocation location;
   std::string id;
   bool all = false;
 };
@@ -420,9 +413,13 @@ Status Check(const Result<Value>& result) {
   return std::unexpected(result.error());
 }
 
-// What is wrong with one backup. kUnavailable when it was interrupted.
-Result<std::vector<BackupFlaw>> Verify(const FoundBackup& backup, Progress* progress) {
+// What is wrong with one backup. An error if it could not be read to its end.
+Result<std::vector<BackupFlaw>> Verify(BackupPlace* place, const FoundBackup& backup,
+                                       Progress* progress) {
   const BackupManifest& manifest = *backup.manifest;
+  const auto opened = place->Open(backup);
+  if (!opened) return std::unexpected(opened.error());
+  LocalBackup& local = **opened;
   uint64_t done = 0;
   uint64_t total = manifest.bytes();
   const auto read = [&](uint64_t bytes) {
@@ -430,10 +427,19 @@ Result<std::vector<BackupFlaw>> Verify(const FoundBackup& backup, Progress* prog
     progress->Update(done, std::max(done, total), done / kMiB);
     return !Interrupted();
   };
-  std::vector<BackupFlaw> flaws = CheckFiles(backup.path, manifest, read);
+  std::vector<BackupFlaw> flaws;
   for (const BackupNode& node : manifest.nodes) {
+    const auto loaded = local.Load({node}, read);
     if (Interrupted()) break;
-    const auto checked = CheckRows(backup.path + "/" + node.name, manifest.cluster, node, read);
+    if (!loaded) return std::unexpected(loaded.error());
+    flaws.insert(flaws.end(), loaded->begin(), loaded->end());
+    // Errors about the rows of a damaged copy would name files that the operator does not have.
+    const bool readable = loaded->empty() || !local.is_copy();
+    const auto checked =
+        readable ? CheckRows(local.directory() + "/" + node.name, manifest.cluster, node, read)
+                 : CheckedRows();
+    local.Unload(node);
+    if (!readable) continue;
     if (!checked) {
       flaws.push_back({node.name, checked.error().text});
       continue;
@@ -446,7 +452,7 @@ Result<std::vector<BackupFlaw>> Verify(const FoundBackup& backup, Progress* prog
   }
   if (Interrupted()) return Fail(Code::kUnavailable, "interrupted: not everything was read");
   // An old one has none.
-  const std::string buckets = backup.path + "/" + kBucketsFileName;
+  const std::string buckets = local.directory() + "/" + kBucketsFileName;
   if (std::error_code ignored; fs::exists(buckets, ignored)) {
     const auto text = ReadWholeFile(buckets, kManifestBytesMax);
     const Status sound = text ? Check(BucketSettings::Decode(*text)) : Check(text);
@@ -457,16 +463,15 @@ Result<std::vector<BackupFlaw>> Verify(const FoundBackup& backup, Progress* prog
 
 ExitCode RunVerify(const GlobalOptions& global, const VerifyRun& run) {
   const Output& output = global.output;
-  std::vector<FoundBackup> backups;
-  if (run.all) {
-    auto list = ListBackups(run.directory);
-    if (!list) return output.Fail(list.error());
-    backups = std::move(list->backups);
-  }
-  if (backups.empty()) {
-    auto found = FindBackup(run.directory, run.id);
+  const auto place = OpenBackupPlace(run.location);
+  if (!place) return output.Fail(place.error());
+  auto list = (*place)->List();
+  if (!list) return output.Fail(list.error());
+  std::vector<FoundBackup>& backups = list->backups;
+  if (!run.all || backups.empty()) {
+    auto found = ChooseBackup(run.location, *list, run.id);
     if (!found) return output.Fail(found.error());
-    backups.push_back(std::move(*found));
+    backups = {std::move(*found)};
   }
   CatchInterrupt();
   bool sound = true;
@@ -475,8 +480,9 @@ ExitCode RunVerify(const GlobalOptions& global, const VerifyRun& run) {
     std::vector<BackupFlaw> flaws;
     if (backup.manifest) {
       Progress progress("MiB", ShowsProgress(output));
-      auto verified = Verify(backup, &progress);
-      if (!verified) return output.Fail(verified.error(), ExitCode::kInterrupted);
+      auto verified = Verify(place->get(), backup, &progress);
+      progress.Hide();
+      if (!verified) return output.Fail(verified.error(), ExitCodeAfterInterrupt(verified.error()));
       flaws = std::move(*verified);
     } else {
       flaws.push_back({backup.path, backup.manifest.error().text});
@@ -496,12 +502,100 @@ ExitCode RunVerify(const GlobalOptions& global, const VerifyRun& run) {
                               FormatBytes(backup.manifest->bytes())));
     } else {
       output.Aside(
-          fmt::format("{} is damaged: make another backup, on another disk if this one is failing",
-                      backup.path));
+          fmt::format("{} is damaged: make another backup, elsewhere if this storage is failing: "
+                      "eddyctl backup create {} --full",
+                      backup.path, run.location.Words()));
     }
   }
   if (output.json()) output.Json(shown);
   return sound ? ExitCode::kOk : ExitCode::kUnhealthy;
+}
+
+// ---- prune
+
+struct PruneRun {
+  BackupLocation location;
+  size_t keep = 0;
+  bool dry_run = false;
+};
+
+ExitCode RunPrune(const GlobalOptions& global, const PruneRun& run) {
+  const Output& output = global.output;
+  const auto place = OpenBackupPlace(run.location);
+  if (!place) return output.Fail(place.error());
+  CatchInterrupt();
+  Progress progress("removed", ShowsProgress(output));
+  const auto report = (*place)->Prune(
+      {.keep = run.keep, .dry_run = run.dry_run, .progress = [&](uint64_t done, uint64_t total) {
+         progress.Update(done, total, done);
+         return !Interrupted();
+       }});
+  progress.Hide();
+  if (!report) return output.Fail(report.error(), ExitCodeAfterInterrupt(report.error()));
+  for (const std::string& warning : report->warnings) output.Aside(warning);
+  if (output.json()) {
+    output.Json({{"kept", report->kept},
+                 {"removed", report->removed},
+                 {"freed_bytes", report->freed_bytes},
+                 {"dry_run", run.dry_run}});
+  } else if (report->kept.empty()) {
+    output.Line(fmt::format("there is no backup in {}", run.location.path));
+  } else {
+    for (const std::string& path : report->removed) {
+      output.Line(fmt::format("{} {}", run.dry_run ? "would remove" : "removed", path));
+    }
+    output.Line(fmt::format("{} kept, {} {}", Plural(report->kept.size(), "backup"),
+                            FormatBytes(report->freed_bytes),
+                            run.dry_run ? "would be freed" : "freed"));
+  }
+  return report->kept.empty() ? ExitCode::kNotFound : ExitCode::kOk;
+}
+
+void AddPruneCommand(Verb backup) {
+  const Verb prune =
+      backup.Add("prune", "Remove all but the newest backups, and the files that only they use");
+  const auto run = std::make_shared<PruneRun>();
+  AddLocationOptions(prune, "Backup directory or s3://BUCKET/PREFIX", &run->location);
+  prune.Take("--keep", &run->keep, "Number of backups to keep")
+      .Required()
+      .Within(1, 1'000'000)
+      .Value("COUNT");
+  prune.Flag("--dry-run", &run->dry_run, "Show what would be removed, and remove nothing");
+  prune.Does([run](const GlobalOptions& global) { return RunPrune(global, *run); });
+}
+
+// ---- keygen
+
+Status WriteNewKey(const std::string& path) {
+  // Overwriting a key would make its backups unreadable.
+  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+  if (fd < 0 && errno == EEXIST) {
+    return Fail(Code::kConflict, fmt::format("{} already exists: choose another file name", path));
+  }
+  if (fd < 0) return SystemError("write", path);
+  ::close(fd);
+  Status written = WriteWholeFile(path, BackupKey::Generate());
+  if (written) written = SyncDirectory(fs::path(path).replace_filename("."));
+  if (!written) ::unlink(path.c_str());
+  return written;
+}
+
+void AddKeygenCommand(Verb backup) {
+  const Verb keygen = backup.Add("keygen", "Create a key file for encrypted backups");
+  const auto path = std::make_shared<std::string>();
+  keygen.Take("FILE", path.get(), "The new key file").Required();
+  keygen.Does([path](const GlobalOptions& global) {
+    const Output& output = global.output;
+    if (Status written = WriteNewKey(*path); !written) return output.Fail(written.error());
+    if (output.json()) {
+      output.Json({{"path", *path}});
+    } else {
+      output.Line(fmt::format(
+          "{}: keep a copy in a safe place, because the backups cannot be restored without it",
+          *path));
+    }
+    return ExitCode::kOk;
+  });
 }
 
 }  // namespace
@@ -511,12 +605,12 @@ void AddBackupCommands(Verb app) {
   backup.RequirePart();
 
   const Verb create = backup.Add(
-      "create", "Copy every node's data into a local directory while the nodes keep running");
+      "create", "Copy every node's data to a directory or to S3 while the nodes keep running");
   const auto creation = std::make_shared<CreateRun>();
-  create
-      .Take("DIR", &creation->directory,
-            "Backup directory; if it already holds a backup, only new files are fetched")
-      .Required();
+  AddLocationOptions(create,
+                     "Backup directory or s3://BUCKET/PREFIX; if it already holds a backup, only "
+                     "new files are fetched",
+                     &creation->location);
   create.Take("--without", &creation->without, "Skip this node").List().Value("NAME");
   create
       .Take("--rate", &creation->rate_mib,
@@ -526,23 +620,28 @@ void AddBackupCommands(Verb app) {
               "Cancel any other backup of these nodes that is in progress");
   create.Flag("--unverified", &creation->unverified,
               "Do not verify the copied records; run backup verify later");
+  create.Flag("--full", &creation->full, "Fetch every file again instead of reusing stored ones");
   create.Does(
       [creation](const GlobalOptions& global) { return Creation(global, *creation).Run(); });
 
-  const Verb list = backup.Add("list", "List the backups in a directory");
-  const auto listed = std::make_shared<std::string>();
-  list.Take("DIR", listed.get(), "Backup directory").Required();
+  const Verb list = backup.Add("list", "List the backups in a directory or on S3");
+  const auto listed = std::make_shared<BackupLocation>();
+  AddLocationOptions(list, "Backup directory or s3://BUCKET/PREFIX", listed.get());
   list.Does([listed](const GlobalOptions& global) { return RunList(global, *listed); });
 
   const Verb verify =
       backup.Add("verify", "Verify the checksum of every file and record in a backup");
   const auto verified = std::make_shared<VerifyRun>();
-  verify.Take("DIR", &verified->directory, "Backup directory, or one backup in it").Required();
+  AddLocationOptions(verify, "Backup directory or s3://BUCKET/PREFIX, or one backup in it",
+                     &verified->location);
+  AddWorkDirectoryOption(verify, &verified->location);
   const Option id =
       verify.Take("--backup", &verified->id, "Backup to use [the newest]").Value("ID");
   verify.Flag("--all", &verified->all, "Verify every backup in the directory").Excludes(id);
   verify.Does([verified](const GlobalOptions& global) { return RunVerify(global, *verified); });
   AddRestoreCommand(backup);
+  AddPruneCommand(backup);
+  AddKeygenCommand(backup);
 }
 
 }  // namespace eddy::tools

@@ -22,6 +22,7 @@
 #include "storage/rocks/rocks_log_check.h"
 #include "tools/backup/backup_check.h"
 #include "tools/backup/backup_folder.h"
+#include "tools/backup/backup_location.h"
 #include "tools/backup/backup_reader.h"
 #include "tools/backup/copied_directories.h"
 #include "tools/backup/restore.h"
@@ -43,7 +44,7 @@ constexpr uint64_t kRestoreMiB = uint64_t{1} << 20;
 constexpr uint64_t kShownMax = 100;
 
 struct RestoreRun {
-  std::string directory;
+  BackupLocation location;
   std::string id;
   std::string bucket;  // empty: all
   std::optional<std::string> continue_from;
@@ -91,7 +92,7 @@ class RestoreWork {
   ExitCode Run() {
     if (Status ready = Prepare(); !ready) return output_.Fail(ready.error());
     CatchInterrupt();
-    if (!run_.unverified && manifest_) {
+    if (local_ && (!run_.unverified || local_->is_copy())) {
       if (const auto failed = CheckFirst()) return *failed;
     }
     SayDifferences();
@@ -133,27 +134,35 @@ class RestoreWork {
 
   // A backup, or copies of the nodes' data directories where there is none.
   Status FindSource() {
-    auto found = FindBackup(run_.directory, run_.id);
+    auto place = OpenBackupPlace(run_.location);
+    if (!place) return std::unexpected(place.error());
+    place_ = std::move(*place);
+    const auto list = place_->List();
+    if (!list) return std::unexpected(list.error());
+    auto found = ChooseBackup(run_.location, *list, run_.id);
     if (!found) {
       // The files of a backup that is damaged or was interrupted are no copies.
-      const auto list = ListBackups(run_.directory);
-      if (!list || !list->backups.empty() || !list->partials.empty()) {
+      if (!list->backups.empty() || !list->partials.empty()) {
         return std::unexpected(found.error());
       }
-      const auto copies = FindCopies(run_.directory);
+      const auto copies = FindCopies(run_.location.path);
       if (copies) return TakeCopies(*copies);
       // Where there is nothing of either, a backup is what was looked for.
       const bool none = copies.error().code == Code::kInvalidArgument;
       return std::unexpected(none ? found.error() : copies.error());
     }
+    auto local = place_->Open(*found);
+    if (!local) return std::unexpected(local.error());
+    local_ = std::move(*local);
     path_ = found->path;
     manifest_ = std::move(*found->manifest);
     cluster_ = manifest_->cluster;
     for (const BackupNode& node : manifest_->nodes) {
-      directories_.push_back({.path = path_ + "/" + node.name, .name = node.name, .node = node.id});
+      directories_.push_back(
+          {.path = local_->directory() + "/" + node.name, .name = node.name, .node = node.id});
     }
     std::error_code ignored;
-    const std::string buckets = path_ + "/" + kBucketsFileName;
+    const std::string buckets = local_->directory() + "/" + kBucketsFileName;
     if (!std::filesystem::exists(buckets, ignored)) return {};
     const auto text = ReadWholeFile(buckets, kManifestBytesMax);
     if (!text) return std::unexpected(text.error());
@@ -170,7 +179,7 @@ class RestoreWork {
   }
 
   Status TakeCopies(const CopiedCluster& copies) {
-    path_ = run_.directory;
+    path_ = run_.location.path;
     cluster_ = copies.cluster;
     directories_ = copies.directories;
     std::vector<std::string> names;
@@ -205,7 +214,7 @@ class RestoreWork {
   std::optional<ExitCode> CheckFirst() {
     Progress progress("MiB checked", RestoreShowsProgress(output_));
     uint64_t done = 0;
-    const auto flaws = CheckFiles(path_, *manifest_, [&](uint64_t bytes) {
+    const auto loaded = local_->Load(manifest_->nodes, [&](uint64_t bytes) {
       done += bytes;
       progress.Update(done, manifest_->bytes(), done / kRestoreMiB);
       return !Interrupted();
@@ -215,6 +224,8 @@ class RestoreWork {
       return output_.Fail({Code::kUnavailable, "interrupted: nothing was restored"},
                           ExitCode::kInterrupted);
     }
+    if (!loaded) return output_.Fail(loaded.error());
+    const std::vector<BackupFlaw>& flaws = *loaded;
     if (flaws.empty()) return std::nullopt;
     for (const BackupFlaw& flaw : flaws) {
       output_.Aside(fmt::format("BAD: {}: {}", flaw.where, flaw.what));
@@ -393,6 +404,8 @@ class RestoreWork {
   RestoreRun run_;
   std::string from_;  // the key to begin at
   std::string path_;
+  std::unique_ptr<BackupPlace> place_;
+  std::unique_ptr<LocalBackup> local_;      // none: of copied directories
   std::optional<BackupManifest> manifest_;  // none: of copied directories
   std::string cluster_;
   std::vector<CopiedDirectory> directories_;
@@ -418,10 +431,11 @@ void AddRestoreCommand(Verb backup) {
                  "overwritten. A key deleted since the backup stays deleted while its tombstone "
                  "exists (reap_minutes), unless you pass --over-deletes");
   const auto run = std::make_shared<RestoreRun>(RestoreRun{.verb = restore});
-  restore
-      .Take("DIR", &run->directory,
-            "Backup directory, one backup in it, or copies of all nodes' data directories")
-      .Required();
+  AddLocationOptions(restore,
+                     "Backup directory or s3://BUCKET/PREFIX, one backup in it, or copies of all "
+                     "nodes' data directories",
+                     &run->location);
+  AddWorkDirectoryOption(restore, &run->location);
   restore.Take("--backup", &run->id, "Backup to use [the newest]").Value("ID");
   restore.Take("--bucket", &run->bucket, "Only the keys of this bucket").Value("NAME");
   restore.Flag("--over-deletes", &run->options.over_deletes,

@@ -1,0 +1,183 @@
+"""Backups on S3 and encrypted backups, against a mock that throttles, fails, stalls and fills up."""
+
+import collections
+import os
+import shutil
+import signal
+import ssl
+import subprocess
+import threading
+import unittest
+
+import harness
+import s3_mock
+from s3_backup_case import SECRET, S3BackupCase
+from s3_mock import error
+
+FAILED, INTERRUPTED = 1, 130
+
+
+class BackupS3Test(S3BackupCase):
+    def setUp(self):
+        super().setUp()
+        self.serve()
+
+    def serve(self, tls=None):
+        self.s3 = s3_mock.S3Mock(tls)
+        self.addCleanup(self.s3.close)
+        self.endpoint = self.s3.endpoint
+
+    def names(self, folder):
+        return sorted(name for name in self.s3.objects if "/%s/" % folder in name)
+
+    def largest(self):
+        return max(self.s3.objects, key=lambda name: len(self.s3.objects[name]))
+
+    def start_and_stall_in_second_part(self, *words):
+        reached = threading.Event()
+
+        def stall(request):
+            if request.query.get("partNumber") != "2":
+                return None
+            reached.set()
+            return s3_mock.STALL
+
+        self.s3.fault = stall
+        process = self.start("create", *words)
+        self.assertTrue(reached.wait(60))
+        self.s3.fault = lambda request: None
+        return process
+
+    def test_backups_are_made_pruned_and_restored(self):
+        self.check_life_cycle()
+        self.assertEqual((len(self.names("manifests")), self.names("leases"), self.s3.uploads), (1, [], {}))
+
+    def test_encrypted_backups_on_s3_need_their_key(self):
+        key, other = self.new_key(), self.new_key("other")
+        self.check_life_cycle(*key)
+        for name, data in self.s3.objects.items():
+            self.assertTrue(data.startswith(b"EDDYENC1") and SECRET not in data, name)
+        before = dict(self.s3.objects)
+        for command in (["create"], ["list"], ["verify"], ["restore"], ["prune", "--keep", "1"]):
+            self.fails(harness.USAGE, "--key-file", *command)
+            self.fails(harness.REFUSED, "different key", *command, *other)
+        self.assertTrue(self.s3.objects == before)
+
+    def test_encrypted_backups_in_a_directory(self):
+        key, place = self.new_key(), os.path.join(self.folder, "backups")
+        self.assertEqual(os.stat(key[1]).st_mode & 0o777, 0o600)
+        self.fails(harness.REFUSED, "already exists", "keygen", place=key[1])
+        self.check_life_cycle(*key, place=place)
+        self.fails(harness.USAGE, "--key-file", "create", place=place)
+        self.fails(harness.USAGE, "backup keygen", "list", "--key-file", harness.EDDYCTL, place=place)
+
+    def test_every_kind_of_request_is_repeated_after_every_temporary_failure(self):
+        seen = collections.Counter()
+
+        def fail_at_first(request):
+            completes = request.method == "POST" and "uploadId" in request.query
+            kind = (request.method, tuple(request.query))
+            faults = [error(503, "SlowDown"), error(200 if completes else 500, "InternalError"), s3_mock.LOSE_RESPONSE, None,
+                      (429, b"too many"), None, s3_mock.CUT_RESPONSE]
+            seen[kind] += 1
+            return faults[seen[kind] - 1] if seen[kind] <= len(faults) and request.method != "DELETE" else None
+
+        self.s3.fault = fail_at_first
+        self.backup("create")
+        self.backup("verify")
+        self.assertEqual(seen["POST", ("uploadId",)], 4)
+
+    def test_a_failed_backup_is_not_listed_and_the_next_one_continues_it(self):
+        for code, text, fault in ((harness.NOT_DONE, "failed 2 times: HTTP 503", error(503, "SlowDown")),
+                                  (FAILED, "the store is full", error(507, "XMinioStorageFull"))):
+            self.s3.fault = lambda request, fault=fault: fault if request.query.get("partNumber") == "2" else None
+            self.assertNotIn("node", self.fails(code, text, "create", AWS_MAX_ATTEMPTS="2"))
+            self.assertEqual((self.s3.uploads, self.names("leases")), ({}, []))
+        self.s3.fault = lambda request: error(403, "AccessDenied") if "/manifests/" in request.key and request.key.endswith("Z") else None
+        self.fails(harness.REFUSED, "AccessDenied", "create")
+        self.s3.fault = lambda request: None
+        self.assertEqual(len(self.backup("list", code=harness.NOT_FOUND)["partial"]), 3)
+        self.fails(harness.USAGE, "interrupted one", "restore")
+        self.backup("prune", "--keep", "1", code=harness.NOT_FOUND)
+        made = self.backup("create")
+        self.assertLess(made["fetched_bytes"], made["bytes"] / 10)
+        self.assertEqual(self.backup("list")["partial"], [])
+        self.backup("verify")
+
+    def test_prune_waits_for_a_running_backup_and_cleans_up_after_a_killed_one(self):
+        self.backup("create")
+        running = self.start_and_stall_in_second_part("--full")
+        self.fails(harness.REFUSED, "writing a backup", "prune", "--keep", "1")
+        running.kill()
+        running.wait()
+        self.assertEqual(len(self.s3.uploads), 1)
+        self.backup("create", "--supersede")
+        self.backup("prune", "--keep", "1")
+        self.assertEqual((self.s3.uploads, self.names("leases")), ({}, []))
+        self.backup("verify")
+
+    def test_ctrl_c_ends_a_stalled_upload(self):
+        running = self.start_and_stall_in_second_part("--s3-timeout", "1h")
+        running.send_signal(signal.SIGINT)
+        self.assertEqual(running.wait(60), INTERRUPTED)
+        self.assertEqual((self.s3.uploads, self.names("leases")), ({}, []))
+
+    def test_a_full_store_can_be_pruned(self):
+        self.backup("create")
+        self.backup("create")
+        self.s3.fault = lambda request: error(403, "QuotaExceeded") if request.method == "PUT" else None
+        self.fails(FAILED, "the store is full", "create")
+        self.assertEqual(len(self.backup("prune", "--keep", "1")["removed"]), 1)
+        self.backup("verify")
+
+    def test_damage_is_named_nothing_is_restored_and_a_full_backup_repairs_it(self):
+        for key in ((), self.new_key()):
+            self.s3.objects.clear()
+            made = self.backup("create", *key)
+            for name in (self.largest(), self.names("manifests")[0]):
+                data = self.s3.objects[name]
+                for damaged in (data[:-1], data[:100] + bytes([data[100] ^ 1]) + data[101:]):
+                    self.s3.objects[name] = damaged
+                    if "/manifests/" in name:
+                        self.backup("list", *key, code=harness.UNHEALTHY)
+                        self.fails(FAILED, made["id"], "restore", "--backup", made["id"], *key)
+                        continue
+                    flaws = self.backup("verify", *key, code=harness.UNHEALTHY)[0]["flaws"]
+                    self.assertEqual(["/%s." % flaw["where"] in name for flaw in flaws], [True])
+                    self.fails(harness.UNHEALTHY, "nothing was restored", "restore", "--unverified", *key)
+                self.backup("create", "--full", *key)
+                self.backup("verify", *key)
+
+    def test_mistakes_get_an_error_with_the_next_step(self):
+        self.fails(harness.REFUSED, "AWS_SECRET_ACCESS_KEY", "create", AWS_SECRET_ACCESS_KEY="wrong")
+        self.fails(harness.USAGE, "set AWS_ACCESS_KEY_ID", "create", AWS_ACCESS_KEY_ID="")
+        self.fails(harness.USAGE, "set AWS_REGION=" + s3_mock.REGION, "list", AWS_REGION="elsewhere")
+        self.fails(harness.USAGE, "create the bucket", "create", place="s3://other")
+        self.fails(harness.USAGE, "s3://BUCKET/PREFIX", "create", place="gs://vault/eddy")
+        self.fails(harness.USAGE, "s3://BUCKET/PREFIX", "create", "--s3-endpoint", self.endpoint, place="vault/eddy")
+        self.fails(harness.USAGE, "--s3-endpoint " + self.endpoint, "verify", "--s3-endpoint", self.endpoint)
+        self.fails(harness.NOT_DONE, "check the S3 endpoint", "create", "--s3-endpoint", "http://%s:1" % self.node.address)
+        self.assertEqual(self.s3.objects, {})
+
+    def test_it_gives_up_on_a_server_that_stalls_or_talks_nonsense(self):
+        self.s3.fault = lambda request: s3_mock.STALL
+        self.fails(harness.NOT_DONE, "--s3-timeout", "list", "--s3-timeout", "1s", AWS_MAX_ATTEMPTS="1")
+        endless = s3_mock.document("ListBucketResult", "<IsTruncated>true</IsTruncated><NextContinuationToken>x</NextContinuationToken>")
+        for response in ((200, b"<html>Welcome</html>"), (200, b"<ListBucketResult><Contents>"), endless):
+            self.s3.fault = lambda request, response=response: response
+            self.fails(FAILED, "is an S3 server", "list")
+
+    @unittest.skipUnless(shutil.which("openssl"), "openssl is not installed")
+    def test_https_trusts_only_the_ca_bundle(self):
+        certificate, key = os.path.join(self.folder, "s3.crt"), os.path.join(self.folder, "s3.key")
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=s3", "-addext",
+                        "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate], check=True, capture_output=True)
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(certificate, key)
+        self.serve(tls)
+        self.fails(harness.REFUSED, "AWS_CA_BUNDLE", "list")
+        self.backup("create", AWS_CA_BUNDLE=certificate)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,189 @@
+"""A small S3 server on loopback that checks signatures, lists three keys a page, and injects the faults that a test asks for."""
+
+import hashlib
+import hmac
+import http.server
+import re
+import ssl
+import threading
+import time
+import urllib.parse
+import uuid
+from dataclasses import dataclass
+from typing import Callable, Optional
+from xml.etree import ElementTree
+from xml.sax.saxutils import escape
+
+ACCESS_KEY, SECRET_KEY, TOKEN, REGION, BUCKET = "AKIDTEST", "se/cr+et:key", "to/k+en==", "eu-test-1", "vault"
+PAGE_KEYS = 3
+PART_BYTES_MIN = 5 << 20
+
+# Faults. The request is not carried out, except with LOSE_RESPONSE and CUT_RESPONSE.
+STALL, LOSE_RESPONSE, CUT_RESPONSE = "stall", "lose", "cut"
+
+Response = tuple[int, bytes]
+
+
+@dataclass
+class Request:
+    method: str
+    key: str
+    query: dict[str, str]
+    body: bytes
+
+
+def error(status: int, code: str, extra: str = "") -> Response:
+    return status, f"<Error><Code>{code}</Code><Message>As the test says.</Message>{extra}</Error>".encode()
+
+
+def document(root: str, content: str) -> Response:
+    return 200, f'<?xml version="1.0"?><{root} xmlns="http://s3.amazonaws.com/doc/2006-03-01/">{content}</{root}>'.encode()
+
+
+def etag(data: bytes) -> str:
+    return '"%s"' % hashlib.sha256(data).hexdigest()[:32]
+
+
+def quote(text: str, safe: str = "") -> str:
+    return urllib.parse.quote(text, safe=safe)
+
+
+class S3Mock(http.server.ThreadingHTTPServer):
+    """`fault` sees every correctly signed request, and returns None, a fault, or the response to send instead."""
+
+    def __init__(self, tls: Optional[ssl.SSLContext] = None) -> None:
+        super().__init__(("127.0.0.1", 0), Handler)
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_side=True)
+        self.endpoint = "%s://127.0.0.1:%d" % ("https" if tls else "http", self.server_port)
+        self.objects: dict[str, bytes] = {}
+        self.modified: dict[str, float] = {}
+        self.uploads: dict[str, tuple[str, dict[int, bytes]]] = {}
+        self.fault: Callable[[Request], Optional[str | Response]] = lambda request: None
+        self.lock = threading.Lock()
+        self.closing = threading.Event()
+        threading.Thread(target=self.serve_forever, args=(0.02,)).start()
+
+    def close(self) -> None:
+        self.closing.set()
+        self.shutdown()
+        self.server_close()
+
+    def handle_error(self, request: object, client_address: object) -> None:
+        """Tests kill clients in the middle of a request."""
+
+    def store(self, key: str, data: bytes) -> None:
+        self.objects[key], self.modified[key] = data, time.time()
+
+    def run(self, request: Request, byte_range: str) -> Response:
+        if not request.key:
+            return self.list_uploads(request) if "uploads" in request.query else self.list_objects(request)
+        if "uploads" in request.query:
+            upload_id = "u/+=" + uuid.uuid4().hex
+            self.uploads[upload_id] = (request.key, {})
+            return document("InitiateMultipartUploadResult", f"<UploadId>{upload_id}</UploadId>")
+        if "uploadId" in request.query:
+            return self.continue_upload(request)
+        if request.method == "PUT":
+            self.store(request.key, request.body)
+            return 200, b""
+        if request.method == "DELETE":
+            self.objects.pop(request.key, None)
+            return 204, b""
+        if request.key not in self.objects:
+            return error(404, "NoSuchKey")
+        first, last = map(int, byte_range.removeprefix("bytes=").split("-"))
+        data = self.objects[request.key][first:last + 1]
+        return (206, data) if data else error(416, "InvalidRange")
+
+    def list_objects(self, request: Request) -> Response:
+        after = request.query.get("continuation-token", "")
+        keys = sorted(key for key in self.objects if key.startswith(request.query["prefix"]) and key > after)
+        content = "".join(
+            "<Contents><Key>%s</Key><LastModified>%s</LastModified><Size>%d</Size></Contents>"
+            % (escape(key), time.strftime("%Y-%m-%dT%H:%M:%S.000Z", time.gmtime(self.modified[key])), len(self.objects[key]))
+            for key in keys[:PAGE_KEYS])
+        if len(keys) > PAGE_KEYS:
+            content += f"<IsTruncated>true</IsTruncated><NextContinuationToken>{escape(keys[PAGE_KEYS - 1])}</NextContinuationToken>"
+        return document("ListBucketResult", content)
+
+    def list_uploads(self, request: Request) -> Response:
+        return document("ListMultipartUploadsResult", "".join(
+            f"<Upload><Key>{escape(key)}</Key><UploadId>{upload_id}</UploadId></Upload>"
+            for upload_id, (key, _) in self.uploads.items() if key.startswith(request.query["prefix"])))
+
+    def continue_upload(self, request: Request) -> Response:
+        upload_id = request.query["uploadId"]
+        if upload_id not in self.uploads:
+            return error(404, "NoSuchUpload")
+        parts = self.uploads[upload_id][1]
+        if request.method == "PUT":
+            parts[int(request.query["partNumber"])] = request.body
+            return 200, b""
+        if request.method == "DELETE":
+            del self.uploads[upload_id]
+            return 204, b""
+        named = [(part.findtext("{*}PartNumber"), part.findtext("{*}ETag")) for part in ElementTree.fromstring(request.body)]
+        data = [parts[number] for number in sorted(parts)]
+        if named != [(str(number), etag(part)) for number, part in enumerate(data, 1)]:
+            return error(400, "InvalidPart")
+        if any(len(part) < PART_BYTES_MIN for part in data[:-1]):
+            return error(400, "EntityTooSmall")
+        self.store(request.key, b"".join(data))
+        del self.uploads[upload_id]
+        return document("CompleteMultipartUploadResult", "")
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+    server: S3Mock
+
+    def log_message(self, format: str, *args: object) -> None:
+        pass
+
+    def refusal(self, request: Request, path: str) -> Optional[Response]:
+        """Signature Version 4, computed from the decoded request as Amazon does."""
+        found = re.fullmatch(r"AWS4-HMAC-SHA256 Credential=(\w+)/(\S+), ?SignedHeaders=(\S+), ?Signature=(\w+)",
+                             self.headers.get("authorization", ""))
+        if not found or found[1] != ACCESS_KEY or self.headers["x-amz-security-token"] != TOKEN:
+            return error(403, "InvalidAccessKeyId")
+        scope, signed = found[2], found[3].split(";")
+        if scope.split("/")[1:] != [REGION, "s3", "aws4_request"]:
+            return error(400, "AuthorizationHeaderMalformed", f"<Region>{REGION}</Region>")
+        payload = hashlib.sha256(request.body).hexdigest()
+        if self.headers["x-amz-content-sha256"] != payload:
+            return error(400, "XAmzContentSHA256Mismatch")
+        required = {"host"} | {name.lower() for name in self.headers if name.lower().startswith("x-amz-")}
+        canonical = "\n".join([
+            request.method, quote(path, "/"), "&".join(f"{quote(name)}={quote(value)}" for name, value in sorted(request.query.items())),
+            "".join(f"{name}:{self.headers[name]}\n" for name in sorted(signed)), ";".join(sorted(signed)), payload])
+        key = ("AWS4" + SECRET_KEY).encode()
+        for part in scope.split("/"):
+            key = hmac.digest(key, part.encode(), "sha256")
+        text = "\n".join(["AWS4-HMAC-SHA256", self.headers["x-amz-date"], scope, hashlib.sha256(canonical.encode()).hexdigest()])
+        if not required <= set(signed) or hmac.digest(key, text.encode(), "sha256").hex() != found[4]:
+            return error(403, "SignatureDoesNotMatch")
+        return None if path.split("/")[1] == BUCKET else error(404, "NoSuchBucket")
+
+    def serve(self) -> None:
+        url = urllib.parse.urlsplit(self.path)
+        path = urllib.parse.unquote(url.path)
+        request = Request(self.command, path.split("/", 2)[2], dict(urllib.parse.parse_qsl(url.query, keep_blank_values=True)),
+                          self.rfile.read(int(self.headers.get("content-length", 0))))
+        fault = self.refusal(request, path) or self.server.fault(request)
+        self.close_connection = isinstance(fault, str)
+        if fault == STALL:
+            self.server.closing.wait()
+            return
+        with self.server.lock:
+            status, body = fault if isinstance(fault, tuple) else self.server.run(request, self.headers.get("range", ""))
+        if fault == LOSE_RESPONSE:
+            return
+        self.send_response(status)
+        self.send_header("ETag", etag(request.body))
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body[:len(body) // 2] if fault == CUT_RESPONSE else body)
+
+    do_GET = do_PUT = do_POST = do_DELETE = serve

@@ -1,0 +1,184 @@
+#include "tools/backup/backup_location.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <iterator>
+#include <optional>
+#include <system_error>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/figures.h"
+#include "base/text.h"
+#include "tools/backup/folder_place.h"
+#include "tools/backup/repository.h"
+#include "tools/backup/repository_place.h"
+#include "tools/backup/store/directory_store.h"
+#include "tools/backup/store/s3_store.h"
+#include "tools/ctl/interrupt.h"
+#include "tools/migrate/url.h"
+
+namespace eddy::tools {
+
+namespace {
+
+constexpr size_t kKeyFileBytesMax = 4096;
+
+std::string VariableOrEmpty(const char* name) {
+  const char* const value = std::getenv(name);
+  return value == nullptr ? "" : value;
+}
+
+// Includes mistyped URLs such as s3:/bucket, which must not become a local directory either.
+bool LooksLikeUrl(std::string_view path) {
+  const std::string_view first = path.substr(0, path.find('/'));
+  return first.ends_with(':') || LowerCase(first).starts_with("s3:");
+}
+
+Result<BackupKey> ReadBackupKey(const std::string& path) {
+  const auto text = ReadWholeFile(path, kKeyFileBytesMax);
+  if (!text && text.error().code != Code::kCorruption) {
+    return Fail(text.error().code, "cannot read the key: " + text.error().text);
+  }
+  auto key = BackupKey::Parse(text.value_or(""));
+  if (key) return key;
+  return Fail(Code::kInvalidArgument,
+              fmt::format("{} is not a key file, because {}: create one with eddyctl backup keygen",
+                          path, key.error().text));
+}
+
+// Removes "/manifests/ID" from the end of a path, and returns ID; or nothing, if it is not there.
+std::string TakeBackupId(std::string* path) {
+  const std::string id = std::filesystem::path(*path).filename();
+  const std::string suffix = fmt::format("/{}{}", kManifestsFolder, id);
+  std::error_code ignored;
+  if (!IsBackupId(id) || !path->ends_with(suffix) ||
+      std::filesystem::is_directory(*path, ignored)) {
+    return {};
+  }
+  path->resize(path->size() - suffix.size());
+  return id;
+}
+
+Result<std::unique_ptr<BackupPlace>> OpenS3Place(const BackupLocation& location,
+                                                 const std::string& url,
+                                                 RepositoryOptions options) {
+  if (!WordIs(SchemeOf(url), "s3")) {
+    return Fail(Code::kInvalidArgument,
+                fmt::format("{} is neither a directory nor an S3 URL: write a path such as "
+                            "/backups, or s3://BUCKET/PREFIX with --s3-endpoint for a server other "
+                            "than Amazon's",
+                            Quoted(WithoutPassword(url))));
+  }
+  auto config = MakeS3Config(url, location.s3_endpoint, VariableOrEmpty);
+  if (!config) return std::unexpected(config.error());
+  config->stall_timeout = location.s3_timeout;
+  return OpenRepositoryPlace(OpenS3Store(std::move(*config), Interrupted), std::move(options));
+}
+
+Result<std::unique_ptr<BackupPlace>> OpenLocalPlace(const std::string& directory,
+                                                    RepositoryOptions options) {
+  const auto manifests = Repository(OpenDirectoryStore(directory), std::nullopt).ListManifests();
+  const bool is_repository = manifests && !manifests->empty();
+  if (!is_repository && !options.key) return OpenFolderPlace(directory);
+  const auto plain = ListBackups(directory);
+  if (!is_repository && plain && !(plain->backups.empty() && plain->partials.empty())) {
+    return Fail(Code::kInvalidArgument,
+                fmt::format("the backups in {} are not encrypted: omit --key-file, or keep "
+                            "encrypted backups in another directory",
+                            directory));
+  }
+  return OpenRepositoryPlace(OpenDirectoryStore(directory), std::move(options));
+}
+
+}  // namespace
+
+std::string BackupLocation::Words() const {
+  std::string words = ShellQuoted(path);
+  if (!s3_endpoint.empty()) words += " --s3-endpoint " + ShellQuoted(s3_endpoint);
+  if (!key_file.empty()) words += " --key-file " + ShellQuoted(key_file);
+  return words;
+}
+
+void AddLocationOptions(Verb verb, const std::string& about, BackupLocation* location) {
+  // An unset shell variable must not turn encryption off or send a backup to Amazon.
+  const auto not_empty = [](const std::string& value) {
+    return std::string(value.empty() ? "the value is empty" : "");
+  };
+  verb.Take("DIR", &location->path, about).Required().Check(not_empty);
+  verb.Take("--key-file", &location->key_file,
+            "Key that the backups are encrypted with; see backup keygen")
+      .Value("FILE")
+      .Check(not_empty);
+  verb.Take("--s3-endpoint", &location->s3_endpoint,
+            "S3 server [$AWS_ENDPOINT_URL_S3, $AWS_ENDPOINT_URL, or Amazon's]. Credentials come "
+            "from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+      .Value("URL")
+      .Check(not_empty);
+  verb.Read(
+          "--s3-timeout",
+          [location](const std::string& text) -> Status {
+            const auto duration = ParseDuration(text);
+            if (!duration) return std::unexpected(duration.error());
+            location->s3_timeout =
+                std::clamp<std::chrono::seconds>(std::chrono::ceil<std::chrono::seconds>(*duration),
+                                                 std::chrono::seconds(1), std::chrono::hours(24));
+            return {};
+          },
+          "Abandon an S3 request that stalls for this long [30s]")
+      .Value("TIME");
+}
+
+void AddWorkDirectoryOption(Verb verb, BackupLocation* location) {
+  verb.Take("--work-dir", &location->work_directory,
+            "Directory for the temporary copy of an S3 or encrypted backup [$TMPDIR or /var/tmp]")
+      .Value("DIR");
+}
+
+Result<std::unique_ptr<BackupPlace>> OpenBackupPlace(const BackupLocation& location) {
+  RepositoryOptions options{
+      .key = std::nullopt, .work_directory = location.work_directory, .now = WallTimeNow};
+  if (options.work_directory.empty()) options.work_directory = VariableOrEmpty("TMPDIR");
+  if (options.work_directory.empty()) options.work_directory = "/var/tmp";
+  if (!location.key_file.empty()) {
+    auto key = ReadBackupKey(location.key_file);
+    if (!key) return std::unexpected(key.error());
+    options.key = std::move(*key);
+  }
+  std::string path = location.path;
+  options.only_id = TakeBackupId(&path);
+  if (LooksLikeUrl(path)) return OpenS3Place(location, path, std::move(options));
+  if (!location.s3_endpoint.empty()) {
+    return Fail(Code::kInvalidArgument,
+                fmt::format("--s3-endpoint needs a URL, but {} is a local path: write "
+                            "s3://BUCKET/PREFIX",
+                            Quoted(path)));
+  }
+  return OpenLocalPlace(path, std::move(options));
+}
+
+Result<FoundBackup> ChooseBackup(const BackupLocation& location, const BackupList& list,
+                                 const std::string& id) {
+  const auto none = [&](const std::string& what) {
+    return Fail(
+        Code::kInvalidArgument,
+        fmt::format("there is no {} in {}{}: eddyctl backup list {} shows what there is", what,
+                    location.path, list.partials.empty() ? "" : " except an interrupted one",
+                    location.Words()));
+  };
+  if (list.backups.empty()) return none("backup");
+  auto found = std::prev(list.backups.end());
+  if (!id.empty()) {
+    found = std::ranges::find_if(list.backups, [&](const FoundBackup& backup) {
+      return std::filesystem::path(backup.path).filename() == id ||
+             (backup.manifest && backup.manifest->id == id);
+    });
+    if (found == list.backups.end()) return none(fmt::format("backup {}", id));
+  }
+  if (!found->manifest) return std::unexpected(found->manifest.error());
+  return *found;
+}
+
+}  // namespace eddy::tools

@@ -1,0 +1,39 @@
+// The command-line options that say where backups are kept, and the place that they open.
+#pragma once
+
+#include <chrono>
+#include <memory>
+#include <string>
+
+#include "base/status.h"
+#include "tools/backup/backup_place.h"
+#include "tools/ctl/verb.h"
+
+namespace eddy::tools {
+
+struct BackupLocation {
+  std::string path;  // a directory or an s3:// URL
+  std::string key_file;
+  std::string s3_endpoint;
+  std::chrono::seconds s3_timeout{30};
+  std::string work_directory;  // empty: $TMPDIR or /var/tmp
+
+  // The words that name the same place in another command, quoted for a shell.
+  std::string Words() const;
+};
+
+// Adds the argument DIR, described by `about`, and the options for S3 and encryption.
+void AddLocationOptions(Verb verb, const std::string& about, BackupLocation* location);
+// For commands that read the files of a backup.
+void AddWorkDirectoryOption(Verb verb, BackupLocation* location);
+
+// Reads the key file and the AWS_* variables, but creates and sends nothing. kInvalidArgument for a
+// URL that is not s3://, and for options that do not fit the place.
+[[nodiscard]] Result<std::unique_ptr<BackupPlace>> OpenBackupPlace(const BackupLocation& location);
+
+// The backup with this id, or the newest if `id` is empty. kInvalidArgument when there is none;
+// otherwise, what is wrong with its manifest.
+[[nodiscard]] Result<FoundBackup> ChooseBackup(const BackupLocation& location,
+                                               const BackupList& list, const std::string& id);
+
+}  // namespace eddy::tools

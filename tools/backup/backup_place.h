@@ -1,0 +1,126 @@
+// The place where an operator keeps backups, and what the backup commands do with it. It has one of
+// two layouts (docs/reference/disk-formats.md):
+//
+//   folder      an unencrypted local directory; each backup is a directory that RocksDB can open
+//               (tools/backup/folder_place.h)
+//   repository  an S3 prefix or an encrypted directory; backups share objects
+//               (tools/backup/repository_place.h)
+//
+// In both, a backup is listed only once all of its files are durable. Writers and copies must not
+// outlive their place. One thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "base/time.h"
+#include "tools/backup/backup_check.h"
+#include "tools/backup/backup_fetch.h"
+#include "tools/backup/backup_folder.h"
+#include "tools/backup/backup_manifest.h"
+
+namespace eddy::tools {
+
+// The small files beside the nodes' directories, such as the manifest: their text by name.
+using BackupDocuments = std::map<std::string, std::string>;
+
+// A backup that is being made. It remains an interrupted backup unless Commit succeeds.
+class BackupWriter {
+ public:
+  virtual ~BackupWriter() = default;
+
+  [[nodiscard]] virtual Result<std::unique_ptr<BackupSink>> SinkFor(const std::string& node) = 0;
+  // Where RocksDB can open the node's files once they have arrived, if anywhere.
+  virtual std::optional<std::string> DirectoryOf(const std::string& node) const = 0;
+  // To be called often while files arrive.
+  [[nodiscard]] virtual Status KeepAlive() = 0;
+  // `documents` does not include the manifest.
+  [[nodiscard]] virtual Status Commit(const BackupManifest& manifest,
+                                      BackupDocuments documents) = 0;
+};
+
+// One backup as a local directory in the folder layout: the backup itself, or a temporary copy that
+// is deleted with this object. A copy starts with the documents alone.
+class LocalBackup {
+ public:
+  virtual ~LocalBackup() = default;
+
+  virtual const std::string& directory() const = 0;
+  // Whether Load must be called before a node's files can be read.
+  virtual bool is_copy() const = 0;
+  // Makes the files of these nodes available and checks their sizes and checksums. A file that is
+  // damaged is a flaw; an error means that the check could not be finished.
+  [[nodiscard]] virtual Result<std::vector<BackupFlaw>> Load(const std::vector<BackupNode>& nodes,
+                                                             const CheckProgress& progress) = 0;
+  // Frees the space of a node's copy.
+  virtual void Unload(const BackupNode& node) = 0;
+};
+
+struct PruneOptions {
+  size_t keep = 1;  // at least 1
+  bool dry_run = false;
+  // Hears how many of how many steps are done; false ends the pruning with kUnavailable.
+  std::function<bool(uint64_t done, uint64_t total)> progress;
+};
+
+struct PruneReport {
+  std::vector<std::string> kept;     // paths, oldest first
+  std::vector<std::string> removed;  // likewise, interrupted backups included
+  uint64_t freed_bytes = 0;
+  std::vector<std::string> warnings;
+};
+
+class BackupPlace {
+ public:
+  virtual ~BackupPlace() = default;
+
+  // kInvalidArgument if the place does not exist, or is encrypted and no key was given, or the
+  // reverse. kDenied for a wrong key.
+  [[nodiscard]] virtual Result<BackupList> List() = 0;
+  // The path or URL that a backup with this id has.
+  virtual std::string PathOf(const std::string& id) const = 0;
+  [[nodiscard]] virtual Result<std::unique_ptr<LocalBackup>> Open(const FoundBackup& backup) = 0;
+
+  // Creates the place if necessary, and keeps Prune out for as long as this object lives. kConflict
+  // if another command is in the way.
+  [[nodiscard]] virtual Status LockForCreate() = 0;
+  // Requires LockForCreate. Files of `earlier` backups are reused; nullopt stores every file anew.
+  [[nodiscard]] virtual Result<std::unique_ptr<BackupWriter>> Begin(
+      const std::string& id, const std::optional<BackupList>& earlier) = 0;
+  // Forgets interrupted backups, by their paths, once a later one is complete.
+  [[nodiscard]] virtual Status RemovePartials(const std::vector<std::string>& partials) = 0;
+
+  // Removes all but the newest backups. Removes nothing while a backup is being made (kConflict),
+  // or if a backup that would stay has a damaged manifest or lacks a file (kCorruption). If it is
+  // interrupted, every backup that is still listed is whole.
+  [[nodiscard]] virtual Result<PruneReport> Prune(const PruneOptions& options) = 0;
+};
+
+WallTime WallTimeNow();
+// 20260131T120000.000Z: sorts by time, and is a valid name in every file system.
+std::string BackupIdAt(WallTime time);
+// Whether `name` has that form.
+bool IsBackupId(std::string_view name);
+
+struct PrunePlan {
+  BackupList kept;
+  BackupList removed;
+
+  PruneReport Report() const;
+};
+// Keeps the newest `keep` backups, and interrupted ones that are newer than all of them, because
+// the next `create` reuses their files. Backups that were renamed are in neither part. kCorruption
+// if one of the kept backups has an unreadable manifest.
+[[nodiscard]] Result<PrunePlan> PlanPrune(const BackupList& list, size_t keep);
+// Why nothing is pruned when a backup that would stay lacks this file.
+std::unexpected<Error> KeptBackupIsDamaged(const FoundBackup& backup, const std::string& file);
+
+}  // namespace eddy::tools

@@ -1,0 +1,256 @@
+#include "tools/backup/folder_place.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <filesystem>
+#include <map>
+#include <optional>
+#include <system_error>
+#include <utility>
+
+#include <fmt/format.h>
+
+namespace eddy::tools {
+
+namespace {
+
+bool FileHasSize(const std::string& path, uint64_t bytes) {
+  std::error_code error;
+  return std::filesystem::file_size(path, error) == bytes && !error;
+}
+
+Status RemoveBackupDirectory(const std::string& path) {
+  std::error_code error;
+  if (std::filesystem::remove_all(path, error); error) {
+    return Fail(Code::kIo, fmt::format("cannot remove {}: {}", path, error.message()));
+  }
+  return {};
+}
+
+// The size of the files that have no hard link outside these directories.
+uint64_t BytesOnlyIn(const std::vector<std::string>& directories) {
+  std::map<ino_t, nlink_t> links;
+  uint64_t bytes = 0;
+  for (const std::string& directory : directories) {
+    std::error_code error;
+    std::filesystem::recursive_directory_iterator entry(directory, error);
+    for (; !error && entry != std::filesystem::end(entry); entry.increment(error)) {
+      struct stat file = {};
+      if (::lstat(entry->path().c_str(), &file) != 0 || !S_ISREG(file.st_mode)) continue;
+      if (++links[file.st_ino] == file.st_nlink) bytes += static_cast<uint64_t>(file.st_size);
+    }
+  }
+  return bytes;
+}
+
+class FolderSink final : public BackupSink {
+ public:
+  FolderSink(std::string directory, std::vector<std::string> earlier)
+      : directory_(std::move(directory)), earlier_(std::move(earlier)) {}
+
+  bool NeedsChecksum(const BackupFile& file) const override { return EarlierOf(file).has_value(); }
+
+  Result<bool> Reuse(const BackupFile& file) override {
+    const auto path = EarlierOf(file);
+    if (!path) return false;
+    const auto digest = HashFile(*path, nullptr);
+    if (!digest || *digest != file.xxh3) return false;
+    const Status linked = LinkFile(*path, directory_ + "/" + file.name);
+    if (!linked) return std::unexpected(linked.error());
+    return true;
+  }
+
+  Result<std::unique_ptr<ObjectWriter>> Write(const BackupFile& file) override {
+    auto created = PrivateFile::Create(directory_ + "/" + file.name);
+    if (!created) return std::unexpected(created.error());
+    return std::make_unique<FileWriter>(std::move(*created));
+  }
+
+ private:
+  // An unfinished file may stay, because its directory is marked as partial.
+  class FileWriter final : public ObjectWriter {
+   public:
+    explicit FileWriter(PrivateFile file) : file_(std::move(file)) {}
+    Status Append(std::string_view bytes) override { return file_.Append(bytes); }
+    Status Commit() override { return file_.Sync(); }
+
+   private:
+    PrivateFile file_;
+  };
+
+  std::optional<std::string> EarlierOf(const BackupFile& file) const {
+    // Tables alone are written once and never changed.
+    if (!file.name.ends_with(".sst")) return std::nullopt;
+    for (const std::string& directory : earlier_) {
+      std::string path = directory + "/" + file.name;
+      if (FileHasSize(path, file.bytes)) return path;
+    }
+    return std::nullopt;
+  }
+
+  const std::string directory_;
+  const std::vector<std::string> earlier_;
+};
+
+class FolderWriter final : public BackupWriter {
+ public:
+  FolderWriter(std::string path, std::vector<std::string> earlier)
+      : path_(std::move(path)), partial_(path_ + kPartialSuffix), earlier_(std::move(earlier)) {}
+
+  Result<std::unique_ptr<BackupSink>> SinkFor(const std::string& node) override {
+    const std::string directory = partial_ + "/" + node;
+    if (Status made = MakePrivateDirectories(directory); !made)
+      return std::unexpected(made.error());
+    std::vector<std::string> earlier;
+    for (const std::string& backup : earlier_) earlier.push_back(backup + "/" + node);
+    return MakeFolderSink(directory, std::move(earlier));
+  }
+
+  std::optional<std::string> DirectoryOf(const std::string& node) const override {
+    return partial_ + "/" + node;
+  }
+
+  Status KeepAlive() override { return {}; }
+
+  Status Commit(const BackupManifest& manifest, BackupDocuments documents) override {
+    Status done;
+    for (const BackupNode& node : manifest.nodes) {
+      if (done) done = SyncDirectory(partial_ + "/" + node.name);
+    }
+    for (const auto& [name, text] : documents) {
+      if (done) done = WriteWholeFile(partial_ + "/" + name, text);
+    }
+    if (done) done = WriteWholeFile(partial_ + "/" + kManifestName, EncodeManifest(manifest));
+    if (done) done = SyncDirectory(partial_);
+    if (!done) return done;
+    if (std::rename(partial_.c_str(), path_.c_str()) != 0) return SystemError("rename", partial_);
+    return SyncDirectory(std::filesystem::path(path_).parent_path());
+  }
+
+ private:
+  const std::string path_;
+  const std::string partial_;
+  const std::vector<std::string> earlier_;
+};
+
+class BackupInFolder final : public LocalBackup {
+ public:
+  explicit BackupInFolder(std::string path) : path_(std::move(path)) {}
+
+  const std::string& directory() const override { return path_; }
+  bool is_copy() const override { return false; }
+
+  Result<std::vector<BackupFlaw>> Load(const std::vector<BackupNode>& nodes,
+                                       const CheckProgress& progress) override {
+    BackupManifest part;
+    part.nodes = nodes;
+    return CheckFiles(path_, part, progress);
+  }
+
+  void Unload(const BackupNode&) override {}
+
+ private:
+  const std::string path_;
+};
+
+class FolderPlace final : public BackupPlace {
+ public:
+  explicit FolderPlace(std::string directory) : directory_(std::move(directory)) {}
+
+  Result<BackupList> List() override { return ListBackups(directory_); }
+  std::string PathOf(const std::string& id) const override { return directory_ + "/" + id; }
+
+  Result<std::unique_ptr<LocalBackup>> Open(const FoundBackup& backup) override {
+    return std::make_unique<BackupInFolder>(backup.path);
+  }
+
+  Status LockForCreate() override {
+    auto lock = FolderLock::Take(directory_);
+    if (!lock) return std::unexpected(lock.error());
+    lock_.emplace(std::move(*lock));
+    return {};
+  }
+
+  Result<std::unique_ptr<BackupWriter>> Begin(const std::string& id,
+                                              const std::optional<BackupList>& earlier) override {
+    // The newest whole backup, then what failed attempts have fetched.
+    std::vector<std::string> paths;
+    if (earlier) {
+      for (const FoundBackup& backup : earlier->backups) {
+        if (backup.manifest) paths = {backup.path};
+      }
+      paths.insert(paths.end(), earlier->partials.rbegin(), earlier->partials.rend());
+    }
+    return std::make_unique<FolderWriter>(PathOf(id), std::move(paths));
+  }
+
+  Status RemovePartials(const std::vector<std::string>& partials) override {
+    for (const std::string& path : partials) {
+      if (Status removed = RemoveBackupDirectory(path); !removed) return removed;
+    }
+    return {};
+  }
+
+  Result<PruneReport> Prune(const PruneOptions& options) override {
+    // Locking would create a directory whose name was mistyped.
+    if (const auto list = List(); !list) return std::unexpected(list.error());
+    const auto lock = FolderLock::Take(directory_);
+    if (!lock) return std::unexpected(lock.error());
+    const auto list = List();
+    if (!list) return std::unexpected(list.error());
+    const auto plan = PlanPrune(*list, options.keep);
+    if (!plan) return std::unexpected(plan.error());
+    for (const FoundBackup& backup : plan->kept.backups) {
+      if (Status whole = HasAllFiles(backup); !whole) return std::unexpected(whole.error());
+    }
+    PruneReport report = plan->Report();
+    report.freed_bytes = BytesOnlyIn(report.removed);
+    if (options.dry_run) return report;
+    uint64_t done = 0;
+    for (const std::string& path : report.removed) {
+      if (!options.progress(done++, report.removed.size())) {
+        return Fail(Code::kUnavailable, "interrupted");
+      }
+      if (Status removed = Remove(path); !removed) return std::unexpected(removed.error());
+    }
+    return report;
+  }
+
+ private:
+  static Status HasAllFiles(const FoundBackup& backup) {
+    for (const BackupNode& node : backup.manifest->nodes) {
+      for (const BackupFile& file : node.files) {
+        const std::string path = fmt::format("{}/{}/{}", backup.path, node.name, file.name);
+        if (!FileHasSize(path, file.bytes)) return KeptBackupIsDamaged(backup, path);
+      }
+    }
+    return {};
+  }
+
+  // Renames the backup first, so that it never looks complete while files are missing.
+  Status Remove(const std::string& path) const {
+    if (path.ends_with(kPartialSuffix)) return RemoveBackupDirectory(path);
+    const std::string partial = path + kPartialSuffix;
+    if (std::rename(path.c_str(), partial.c_str()) != 0) return SystemError("rename", path);
+    if (Status synced = SyncDirectory(directory_); !synced) return synced;
+    return RemoveBackupDirectory(partial);
+  }
+
+  const std::string directory_;
+  std::optional<FolderLock> lock_;
+};
+
+}  // namespace
+
+std::unique_ptr<BackupPlace> OpenFolderPlace(std::string directory) {
+  return std::make_unique<FolderPlace>(std::move(directory));
+}
+
+std::unique_ptr<BackupSink> MakeFolderSink(std::string directory,
+                                           std::vector<std::string> earlier) {
+  return std::make_unique<FolderSink>(std::move(directory), std::move(earlier));
+}
+
+}  // namespace eddy::tools

@@ -1,0 +1,284 @@
+#include "tools/backup/repository_place.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "tools/backup/repository.h"
+#include "tools/backup/repository_copy.h"
+#include "tools/backup/store/store_lease.h"
+
+namespace eddy::tools {
+
+namespace {
+
+std::string ManifestObjectAt(const std::string& path) {
+  return kManifestsFolder + std::filesystem::path(path).filename().string();
+}
+
+bool IsKeyMismatch(const Error& error) {
+  return error.code == Code::kDenied || error.code == Code::kInvalidArgument;
+}
+
+// The name of the first object that the backup needs and `index` lacks.
+std::optional<std::string> FirstMissingObject(const Repository& repository,
+                                              const ObjectIndex& index,
+                                              const BackupManifest& manifest) {
+  for (const BackupNode& node : manifest.nodes) {
+    for (const BackupFile& file : node.files) {
+      if (!repository.Has(index, node.name, file)) return repository.NameOf(node.name, file);
+    }
+  }
+  return std::nullopt;
+}
+
+class RepositorySink final : public BackupSink {
+ public:
+  RepositorySink(Repository* repository, const ObjectIndex* reusable, std::string node)
+      : repository_(*repository), reusable_(*reusable), node_(std::move(node)) {}
+
+  // The checksum is a part of the object's name.
+  bool NeedsChecksum(const BackupFile&) const override { return true; }
+
+  Result<bool> Reuse(const BackupFile& file) override {
+    if (!repository_.Has(reusable_, node_, file)) return false;
+    if (!repository_.store().local()) return true;
+    return repository_.ReadFile(node_, file, [](std::string_view) { return Status(); }).has_value();
+  }
+
+  Result<std::unique_ptr<ObjectWriter>> Write(const BackupFile& file) override {
+    return repository_.WriteFile(node_, file);
+  }
+
+ private:
+  Repository& repository_;
+  const ObjectIndex& reusable_;
+  const std::string node_;
+};
+
+class RepositoryWriter final : public BackupWriter {
+ public:
+  RepositoryWriter(Repository* repository, StoreLease* lease, ObjectIndex reusable)
+      : repository_(*repository), lease_(*lease), reusable_(std::move(reusable)) {}
+
+  Result<std::unique_ptr<BackupSink>> SinkFor(const std::string& node) override {
+    return std::make_unique<RepositorySink>(&repository_, &reusable_, node);
+  }
+
+  std::optional<std::string> DirectoryOf(const std::string&) const override { return std::nullopt; }
+
+  // A lease that has lapsed does no harm yet, because Commit looks for every object again.
+  Status KeepAlive() override {
+    Status kept = lease_.Keep();
+    return !kept && kept.error().code == Code::kConflict ? lease_.Acquire() : kept;
+  }
+
+  Status Commit(const BackupManifest& manifest, BackupDocuments documents) override {
+    if (Status held = lease_.Acquire(); !held) return held;
+    const auto index = repository_.ListFiles();
+    if (!index) return std::unexpected(index.error());
+    if (const auto missing = FirstMissingObject(repository_, *index, manifest)) {
+      return Fail(Code::kConflict,
+                  fmt::format("{} was deleted while the backup was running: run it again",
+                              repository_.store().PathOf(*missing)));
+    }
+    documents[kManifestName] = EncodeManifest(manifest);
+    const std::string name = kManifestsFolder + manifest.id;
+    Status done = lease_.Keep();
+    if (done) done = repository_.WriteDocuments(name, documents);
+    if (done) repository_.store().TryRemove(name + kPartialSuffix);
+    return done;
+  }
+
+ private:
+  Repository& repository_;
+  StoreLease& lease_;
+  const ObjectIndex reusable_;
+};
+
+class RepositoryPlace final : public BackupPlace {
+ public:
+  RepositoryPlace(std::unique_ptr<ObjectStore> store, RepositoryOptions options)
+      : options_(std::move(options)), repository_(std::move(store), options_.key) {}
+
+  Result<BackupList> List() override {
+    const auto objects = repository_.ListManifests();
+    if (!objects) return std::unexpected(objects.error());
+    return ListOf(*objects);
+  }
+
+  std::string PathOf(const std::string& id) const override {
+    return repository_.store().PathOf(kManifestsFolder + id);
+  }
+
+  Result<std::unique_ptr<LocalBackup>> Open(const FoundBackup& backup) override {
+    const auto objects = repository_.ListManifests();
+    if (!objects) return std::unexpected(objects.error());
+    const auto object =
+        std::ranges::find(*objects, ManifestObjectAt(backup.path), &StoredObject::name);
+    if (object == objects->end()) return Fail(Code::kConflict, backup.path + " was just removed");
+    const auto documents = repository_.ReadDocuments(*object);
+    if (!documents) return std::unexpected(documents.error());
+    if (!*documents) return std::unexpected(documents->error());
+    return MakeRepositoryCopy(&repository_, **documents, options_.work_directory);
+  }
+
+  Status LockForCreate() override {
+    if (Status whole = RequireWholeRepository(); !whole) return whole;
+    return lease_.emplace(&repository_.store(), LeaseKind::kCreate, options_.now).Acquire();
+  }
+
+  Result<std::unique_ptr<BackupWriter>> Begin(const std::string& id,
+                                              const std::optional<BackupList>& earlier) override {
+    const Status marked = repository_.WriteDocuments(kManifestsFolder + id + kPartialSuffix, {});
+    if (!marked) return std::unexpected(marked.error());
+    auto reusable = earlier ? repository_.ListFiles() : ObjectIndex();
+    if (!reusable) return std::unexpected(reusable.error());
+    return std::make_unique<RepositoryWriter>(&repository_, &*lease_, std::move(*reusable));
+  }
+
+  Status RemovePartials(const std::vector<std::string>& partials) override {
+    for (const std::string& path : partials) {
+      if (Status gone = repository_.store().Remove(ManifestObjectAt(path)); !gone) return gone;
+    }
+    return {};
+  }
+
+  Result<PruneReport> Prune(const PruneOptions& options) override {
+    StoreLease lease(&repository_.store(), LeaseKind::kPrune, options_.now);
+    Status ready = RequireWholeRepository();
+    if (!ready) return std::unexpected(ready.error());
+    auto manifests = repository_.ListManifests();
+    // Without a manifest, nothing shows that the objects here belong to Eddy.
+    if (manifests && manifests->empty()) return PruneReport();
+    if (manifests && !options.dry_run) {
+      if (ready = lease.Acquire(); !ready) return std::unexpected(ready.error());
+      manifests = repository_.ListManifests();
+    }
+    if (!manifests) return std::unexpected(manifests.error());
+    const auto list = ListOf(*manifests);
+    if (!list) return std::unexpected(list.error());
+    const auto plan = PlanPrune(*list, options.keep);
+    if (!plan) return std::unexpected(plan.error());
+    PruneReport report = plan->Report();
+    const auto garbage = FindGarbage(plan->kept, *manifests);
+    if (!garbage) return std::unexpected(garbage.error());
+
+    // Manifests go first, so that no listed backup ever lacks an object.
+    std::vector<std::string> names;
+    for (const std::string& path : report.removed) names.push_back(ManifestObjectAt(path));
+    for (const auto& [name, object] : *garbage) {
+      names.push_back(name);
+      report.freed_bytes += object.bytes;
+    }
+    if (options.dry_run) return report;
+    Status done = RemoveAll(names, options, &lease);
+    if (done) done = lease.Keep();
+    if (!done) return std::unexpected(done.error());
+    if (Status swept = repository_.store().RemoveUnfinished(kObjectsFolder); !swept) {
+      report.warnings.push_back("unfinished uploads were not removed: " + swept.error().text);
+    }
+    return report;
+  }
+
+ private:
+  Status RequireWholeRepository() const {
+    if (options_.only_id.empty()) return {};
+    return Fail(Code::kInvalidArgument,
+                fmt::format("{} is itself a backup: pass {}, which holds all backups",
+                            PathOf(options_.only_id), repository_.store().PathOf("")));
+  }
+
+  Result<BackupList> ListOf(const std::vector<StoredObject>& objects) {
+    BackupList list;
+    for (const StoredObject& object : objects) {
+      std::string path = repository_.store().PathOf(object.name);
+      if (!options_.only_id.empty() && path != PathOf(options_.only_id)) continue;
+      if (path.ends_with(kPartialSuffix)) {
+        list.partials.push_back(std::move(path));
+        continue;
+      }
+      const auto documents = repository_.ReadDocuments(object);
+      if (!documents) return std::unexpected(documents.error());
+      auto manifest = ManifestIn(*documents);
+      if (!manifest) manifest.error().text = fmt::format("{}: {}", path, manifest.error().text);
+      list.backups.push_back({.path = std::move(path), .manifest = std::move(manifest)});
+    }
+    if (Status fits = CheckKey(list, objects); !fits) return std::unexpected(fits.error());
+    return list;
+  }
+
+  static Result<BackupManifest> ManifestIn(const Result<BackupDocuments>& documents) {
+    if (!documents) return std::unexpected(documents.error());
+    const auto text = documents->find(kManifestName);
+    return DecodeManifest(text == documents->end() ? std::string_view() : text->second);
+  }
+
+  // One readable manifest proves the key right; others that seem to disagree are then damaged.
+  Status CheckKey(const BackupList& list, const std::vector<StoredObject>& objects) {
+    Status verdict;
+    for (const FoundBackup& backup : list.backups) {
+      if (backup.manifest) return {};
+      if (IsKeyMismatch(backup.manifest.error()))
+        verdict = std::unexpected(backup.manifest.error());
+    }
+    if (!list.backups.empty() || list.partials.empty()) return verdict;
+    const auto mark = repository_.ReadDocuments(objects.back());
+    if (!mark) return std::unexpected(mark.error());
+    if (*mark || !IsKeyMismatch(mark->error())) return {};
+    return Fail(mark->error().code,
+                fmt::format("{}: {}", list.partials.back(), mark->error().text));
+  }
+
+  // The objects that no kept backup uses, except those that the next backup may continue with.
+  Result<ObjectIndex> FindGarbage(const BackupList& kept,
+                                  const std::vector<StoredObject>& manifests) {
+    auto garbage = repository_.ListFiles();
+    if (!garbage) return garbage;
+    for (const FoundBackup& backup : kept.backups) {
+      if (const auto missing = FirstMissingObject(repository_, *garbage, *backup.manifest)) {
+        return KeptBackupIsDamaged(backup, repository_.store().PathOf(*missing));
+      }
+    }
+    for (const FoundBackup& backup : kept.backups) {
+      for (const BackupNode& node : backup.manifest->nodes) {
+        for (const BackupFile& file : node.files)
+          garbage->erase(repository_.NameOf(node.name, file));
+      }
+    }
+    if (!kept.partials.empty()) {
+      const WallTime began =
+          std::ranges::find(manifests, ManifestObjectAt(kept.partials.front()), &StoredObject::name)
+              ->modified;
+      std::erase_if(*garbage, [&](const auto& entry) { return entry.second.modified >= began; });
+    }
+    return garbage;
+  }
+
+  Status RemoveAll(const std::vector<std::string>& names, const PruneOptions& options,
+                   StoreLease* lease) {
+    uint64_t done = 0;
+    for (const std::string& name : names) {
+      if (!options.progress(done++, names.size())) return Fail(Code::kUnavailable, "interrupted");
+      if (Status kept = lease->Keep(); !kept) return kept;
+      if (Status removed = repository_.store().Remove(name); !removed) return removed;
+    }
+    return {};
+  }
+
+  const RepositoryOptions options_;
+  Repository repository_;
+  std::optional<StoreLease> lease_;
+};
+
+}  // namespace
+
+std::unique_ptr<BackupPlace> OpenRepositoryPlace(std::unique_ptr<ObjectStore> store,
+                                                 RepositoryOptions options) {
+  return std::make_unique<RepositoryPlace>(std::move(store), std::move(options));
+}
+
+}  // namespace eddy::tools

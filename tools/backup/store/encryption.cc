@@ -1,0 +1,203 @@
+#include "tools/backup/store/encryption.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <memory>
+
+#include <fmt/format.h>
+#include <openssl/evp.h>
+#include <openssl/hmac.h>
+#include <openssl/rand.h>
+
+#include "base/check.h"
+
+namespace eddy::tools {
+
+namespace {
+
+constexpr std::string_view kEncryptedMagic = "EDDYENC1";
+constexpr size_t kBackupKeyBytes = 32;
+constexpr size_t kSha256Bytes = 32;
+constexpr size_t kKeyIdBytes = 8;
+constexpr size_t kSaltBytes = 32;
+constexpr size_t kEncryptedHeaderBytes = kEncryptedMagic.size() + kKeyIdBytes + kSaltBytes;
+constexpr size_t kGcmTagBytes = 16;
+
+using GcmContext = std::unique_ptr<EVP_CIPHER_CTX, decltype(&EVP_CIPHER_CTX_free)>;
+
+const unsigned char* CryptoInput(std::string_view bytes) {
+  return reinterpret_cast<const unsigned char*>(bytes.data());
+}
+unsigned char* CryptoOutput(char* bytes) { return reinterpret_cast<unsigned char*>(bytes); }
+
+std::string HexDigitsOf(std::string_view bytes) {
+  std::string hex;
+  for (const char byte : bytes) hex += fmt::format("{:02x}", static_cast<unsigned char>(byte));
+  return hex;
+}
+
+std::string SecureRandomBytes(size_t count) {
+  std::string bytes(count, '\0');
+  CHECK(RAND_bytes(CryptoOutput(bytes.data()), static_cast<int>(count)) == 1);
+  return bytes;
+}
+
+std::string KeyIdOf(const BackupKey& key) { return key.Derive("id", "").substr(0, kKeyIdBytes); }
+
+std::string ObjectKeyOf(const BackupKey& key, std::string_view salt, std::string_view name) {
+  return key.Derive("object", std::string(salt).append(name));
+}
+
+// Encrypts or decrypts one segment into `output`. The caller then deals with the tag.
+GcmContext RunGcm(std::string_view key, uint64_t position, bool last, bool encrypt,
+                  std::string_view input, char* output) {
+  std::array<unsigned char, 12> nonce = {};
+  for (size_t i = 0; i < 8; ++i) nonce[10 - i] = static_cast<unsigned char>(position >> (8 * i));
+  nonce[11] = last ? 1 : 0;
+  GcmContext context(EVP_CIPHER_CTX_new(), &EVP_CIPHER_CTX_free);
+  CHECK(context != nullptr);
+  CHECK(EVP_CipherInit_ex(context.get(), EVP_aes_256_gcm(), nullptr, CryptoInput(key), nonce.data(),
+                          encrypt ? 1 : 0) == 1);
+  int written = 0;
+  CHECK(input.empty() || EVP_CipherUpdate(context.get(), CryptoOutput(output), &written,
+                                          CryptoInput(input), static_cast<int>(input.size())) == 1);
+  return context;
+}
+
+std::unexpected<Error> FailsAuthentication() {
+  return Fail(Code::kCorruption, "it fails authentication, so it was altered or truncated");
+}
+
+}  // namespace
+
+std::string Sha256Hex(std::string_view bytes) {
+  std::string digest(kSha256Bytes, '\0');
+  CHECK(EVP_Digest(bytes.data(), bytes.size(), CryptoOutput(digest.data()), nullptr, EVP_sha256(),
+                   nullptr) == 1);
+  return HexDigitsOf(digest);
+}
+
+std::string RandomHex(size_t bytes) { return HexDigitsOf(SecureRandomBytes(bytes)); }
+
+std::string BackupKey::Generate() { return RandomHex(kBackupKeyBytes) + "\n"; }
+
+Result<BackupKey> BackupKey::Parse(std::string_view text) {
+  text = text.substr(0, text.find_last_not_of(" \t\r\n") + 1);
+  std::string bytes;
+  for (size_t at = 0; at + 2 <= text.size(); at += 2) {
+    unsigned byte = 0;
+    const char* const end = text.data() + at + 2;
+    if (std::from_chars(text.data() + at, end, byte, 16).ptr != end) break;
+    bytes += static_cast<char>(byte);
+  }
+  if (text.size() != 2 * kBackupKeyBytes || bytes.size() != kBackupKeyBytes) {
+    return Fail(Code::kInvalidArgument, "a backup key is 64 hexadecimal digits");
+  }
+  return BackupKey(std::move(bytes));
+}
+
+std::string BackupKey::Derive(std::string_view purpose, std::string_view input) const {
+  const std::string message = (std::string(purpose) + '\0').append(input);
+  std::string derived(kSha256Bytes, '\0');
+  CHECK(HMAC(EVP_sha256(), bytes_.data(), static_cast<int>(bytes_.size()), CryptoInput(message),
+             message.size(), CryptoOutput(derived.data()), nullptr) != nullptr);
+  return derived;
+}
+
+std::string BackupKey::NameTag(std::string_view name) const {
+  return HexDigitsOf(Derive("name", name).substr(0, 16));
+}
+
+uint64_t EncryptedBytes(uint64_t plaintext_bytes) {
+  const uint64_t segments =
+      std::max<uint64_t>(1, (plaintext_bytes + kSegmentBytes - 1) / kSegmentBytes);
+  return kEncryptedHeaderBytes + plaintext_bytes + segments * kGcmTagBytes;
+}
+
+bool LooksEncrypted(std::string_view object) { return object.starts_with(kEncryptedMagic); }
+
+Encryptor::Encryptor(const BackupKey& key, std::string_view object_name) {
+  const std::string salt = SecureRandomBytes(kSaltBytes);
+  object_key_ = ObjectKeyOf(key, salt, object_name);
+  ready_ = std::string(kEncryptedMagic) + KeyIdOf(key) + salt;
+}
+
+std::string Encryptor::Add(std::string_view plaintext) {
+  plaintext_ += plaintext;
+  std::string_view rest = plaintext_;
+  for (; rest.size() > kSegmentBytes; rest.remove_prefix(kSegmentBytes)) {
+    Seal(rest.substr(0, kSegmentBytes), false);
+  }
+  plaintext_.erase(0, plaintext_.size() - rest.size());
+  return std::exchange(ready_, {});
+}
+
+std::string Encryptor::Finish() {
+  Seal(plaintext_, true);
+  return std::exchange(ready_, {});
+}
+
+void Encryptor::Seal(std::string_view segment, bool last) {
+  const size_t begin = ready_.size();
+  ready_.resize(begin + segment.size() + kGcmTagBytes);
+  const GcmContext context = RunGcm(object_key_, position_++, last, true, segment, &ready_[begin]);
+  char* const tag = &ready_[begin + segment.size()];
+  int written = 0;
+  CHECK(EVP_CipherFinal_ex(context.get(), CryptoOutput(tag), &written) == 1);
+  CHECK(EVP_CIPHER_CTX_ctrl(context.get(), EVP_CTRL_AEAD_GET_TAG, int{kGcmTagBytes}, tag) == 1);
+}
+
+Result<std::string> Decryptor::Add(std::string_view ciphertext) {
+  constexpr size_t kSealedBytes = kSegmentBytes + kGcmTagBytes;
+  ciphertext_ += ciphertext;
+  std::string plaintext;
+  if (object_key_.empty()) {
+    if (ciphertext_.size() < kEncryptedHeaderBytes) return plaintext;
+    if (Status taken = TakeHeader(); !taken) return std::unexpected(taken.error());
+  }
+  std::string_view rest = ciphertext_;
+  for (; rest.size() > kSealedBytes; rest.remove_prefix(kSealedBytes)) {
+    const Status opened = Unseal(rest.substr(0, kSealedBytes), false, &plaintext);
+    if (!opened) return std::unexpected(opened.error());
+  }
+  ciphertext_.erase(0, ciphertext_.size() - rest.size());
+  return plaintext;
+}
+
+Result<std::string> Decryptor::Finish() {
+  if (object_key_.empty() || ciphertext_.size() < kGcmTagBytes) return FailsAuthentication();
+  std::string plaintext;
+  const Status opened = Unseal(ciphertext_, true, &plaintext);
+  if (!opened) return std::unexpected(opened.error());
+  return plaintext;
+}
+
+Status Decryptor::TakeHeader() {
+  if (!LooksEncrypted(ciphertext_)) return FailsAuthentication();
+  const std::string_view header = std::string_view(ciphertext_).substr(kEncryptedMagic.size());
+  if (!header.starts_with(KeyIdOf(key_))) {
+    return Fail(Code::kDenied, "it was encrypted with a different key");
+  }
+  object_key_ = ObjectKeyOf(key_, header.substr(kKeyIdBytes, kSaltBytes), object_name_);
+  ciphertext_.erase(0, kEncryptedHeaderBytes);
+  return {};
+}
+
+Status Decryptor::Unseal(std::string_view segment, bool last, std::string* plaintext) {
+  const std::string_view body = segment.substr(0, segment.size() - kGcmTagBytes);
+  std::string tag(segment.substr(body.size()));
+  const size_t begin = plaintext->size();
+  plaintext->resize(begin + body.size());
+  const GcmContext context =
+      RunGcm(object_key_, position_++, last, false, body, plaintext->data() + begin);
+  CHECK(EVP_CIPHER_CTX_ctrl(context.get(), EVP_CTRL_AEAD_SET_TAG, int{kGcmTagBytes}, tag.data()) ==
+        1);
+  int written = 0;
+  if (EVP_CipherFinal_ex(context.get(), CryptoOutput(tag.data()), &written) != 1) {
+    return FailsAuthentication();
+  }
+  return {};
+}
+
+}  // namespace eddy::tools

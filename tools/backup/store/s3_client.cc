@@ -1,0 +1,277 @@
+#include "tools/backup/store/s3_client.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <random>
+#include <thread>
+#include <utility>
+
+#include <curl/curl.h>
+#include <fmt/format.h>
+#include <pugixml.hpp>
+
+#include "base/check.h"
+#include "tools/backup/store/encryption.h"
+#include "tools/migrate/url.h"
+
+namespace eddy::tools {
+
+namespace {
+
+constexpr std::chrono::milliseconds kS3FirstPause{100};
+constexpr std::chrono::milliseconds kS3PauseMax{10'000};
+constexpr std::chrono::milliseconds kS3CancelCheck{20};
+constexpr long kS3CleanupSeconds = 5;
+constexpr long kS3StalledBytesPerSecond = 1024;
+// A stalled attempt is slow, and a server that has never answered is probably misnamed.
+constexpr int kS3FewAttempts = 3;
+constexpr size_t kS3ErrorTextMax = 300;
+
+// libcurl 7.88 signs the path and the query exactly as given, so both must already be in
+// the canonical form of Signature Version 4: escaped, sorted, and with "=" after every name.
+std::string CanonicalS3Url(const S3Config& config, const S3Request& request) {
+  std::string url = config.bucket_url + "/";
+  for (const char c : request.key) url += c == '/' ? "/" : Escaped({&c, 1});
+  char separator = '?';
+  for (const auto& [name, value] : request.query) {
+    url += fmt::format("{}{}={}", std::exchange(separator, '&'), name, Escaped(value));
+  }
+  return url;
+}
+
+using CurlHeaders = std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)>;
+
+CurlHeaders S3HeadersOf(const S3Config& config, const S3Request& request) {
+  std::vector<std::string> lines = request.headers;
+  // S3 checks the body against this header, which libcurl 7.88 does not add.
+  lines.push_back("x-amz-content-sha256: " + Sha256Hex(request.body));
+  if (!config.session_token.empty()) {
+    lines.push_back("x-amz-security-token: " + config.session_token);
+  }
+  if (request.method == "PUT") lines.emplace_back("content-type: application/octet-stream");
+  if (request.method == "POST") lines.emplace_back("content-type: application/xml");
+  curl_slist* list = nullptr;
+  for (const std::string& line : lines) list = curl_slist_append(list, line.c_str());
+  return {list, &curl_slist_free_all};
+}
+
+struct S3Download {
+  std::string* body;
+  size_t bytes_max;
+};
+
+size_t TakeS3Bytes(char* bytes, size_t, size_t count, void* download) {
+  const auto& [body, bytes_max] = *static_cast<S3Download*>(download);
+  if (body->size() + count > bytes_max) return 0;
+  body->append(bytes, count);
+  return count;
+}
+
+int AbortIfCancelled(void* cancelled, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
+  return (*static_cast<const std::function<bool()>*>(cancelled))() ? 1 : 0;
+}
+
+std::string ResponseHeader(CURL* curl, const char* name) {
+  curl_header* header = nullptr;
+  if (curl_easy_header(curl, name, 0, CURLH_HEADER, -1, &header) != CURLHE_OK) return {};
+  return header->value;
+}
+
+}  // namespace
+
+struct S3Client::Attempt {
+  CURLcode transport = CURLE_OK;
+  S3Response response;
+  std::string message;  // from libcurl or from the server
+  std::string bucket_region;
+  std::chrono::seconds retry_after{0};
+
+  bool succeeded() const {
+    return transport == CURLE_OK && response.status / 100 == 2 && response.error.empty();
+  }
+  bool store_is_full() const {
+    return response.status == 507 || response.error.contains("Quota") ||
+           response.error.contains("StorageFull");
+  }
+  // Completing a multipart upload can fail after the server has sent status 200.
+  void ReadErrorDocument(const S3Request& request) {
+    if (response.status / 100 == 2 && request.method != "POST") return;
+    pugi::xml_document document;
+    document.load_buffer(response.body.data(), response.body.size());
+    const pugi::xml_node error = document.child("Error");
+    response.error = std::string_view(error.child_value("Code")).substr(0, kS3ErrorTextMax);
+    message = std::string_view(error.child_value("Message")).substr(0, kS3ErrorTextMax);
+    if (bucket_region.empty()) bucket_region = error.child_value("Region");
+  }
+};
+
+S3Client::S3Client(S3Config config, std::function<bool()> cancelled)
+    : config_(std::move(config)),
+      cancelled_(std::move(cancelled)),
+      curl_(curl_easy_init(), [](void* curl) { curl_easy_cleanup(curl); }) {
+  CHECK(curl_ != nullptr);
+}
+
+S3Client::~S3Client() = default;
+
+Result<S3Response> S3Client::Send(const S3Request& request) {
+  for (int attempts = 1; request.cleanup || !cancelled_(); ++attempts) {
+    Attempt attempt = Perform(request);
+    answered_ = answered_ || attempt.response.status != 0;
+    if (attempt.succeeded() ||
+        std::ranges::count(request.expected_errors, attempt.response.error) > 0) {
+      return std::move(attempt.response);
+    }
+    if (attempt.transport == CURLE_ABORTED_BY_CALLBACK) break;
+    if (request.cleanup || attempts >= AttemptsFor(attempt)) {
+      return std::unexpected(Explain(request, attempt, attempts));
+    }
+    BackOff(attempts, attempt);
+  }
+  return Fail(Code::kUnavailable, "interrupted");
+}
+
+S3Client::Attempt S3Client::Perform(const S3Request& request) {
+  CURL* const curl = curl_.get();
+  Attempt attempt;
+  const CurlHeaders headers = S3HeadersOf(config_, request);
+  S3Download download{.body = &attempt.response.body, .bytes_max = request.response_bytes_max};
+  std::array<char, CURL_ERROR_SIZE> message = {};
+  const auto stall_seconds = static_cast<long>(config_.stall_timeout.count());
+
+  curl_easy_setopt(curl, CURLOPT_URL, CanonicalS3Url(config_, request).c_str());
+  curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request.method.c_str());
+  curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
+  curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers.get());
+  curl_easy_setopt(curl, CURLOPT_USERAGENT, "eddyctl");
+  curl_easy_setopt(curl, CURLOPT_AWS_SIGV4, fmt::format("aws:amz:{}:s3", config_.region).c_str());
+  curl_easy_setopt(curl, CURLOPT_USERNAME, config_.access_key.c_str());
+  curl_easy_setopt(curl, CURLOPT_PASSWORD, config_.secret_key.c_str());
+  if (!config_.ca_bundle.empty()) {
+    curl_easy_setopt(curl, CURLOPT_CAINFO, config_.ca_bundle.c_str());
+    curl_easy_setopt(curl, CURLOPT_CAPATH, nullptr);
+  }
+  if (request.method == "PUT" || request.method == "POST") {
+    curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE,
+                     static_cast<curl_off_t>(request.body.size()));
+    curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request.body.empty() ? "" : request.body.data());
+  }
+  curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, &TakeS3Bytes);
+  curl_easy_setopt(curl, CURLOPT_WRITEDATA, &download);
+  curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, message.data());
+  curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+  curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, stall_seconds);
+  curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, kS3StalledBytesPerSecond);
+  curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, stall_seconds);
+  if (request.cleanup) {
+    curl_easy_setopt(curl, CURLOPT_TIMEOUT, std::min(kS3CleanupSeconds, stall_seconds));
+  } else {
+    curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
+    curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, &AbortIfCancelled);
+    curl_easy_setopt(curl, CURLOPT_XFERINFODATA, &cancelled_);
+  }
+
+  attempt.transport = curl_easy_perform(curl);
+  curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &attempt.response.status);
+  if (attempt.transport == CURLE_OK) {
+    curl_off_t retry_after = 0;
+    curl_easy_getinfo(curl, CURLINFO_RETRY_AFTER, &retry_after);
+    attempt.retry_after = std::chrono::seconds(std::clamp<curl_off_t>(retry_after, 0, 3600));
+    attempt.response.etag = ResponseHeader(curl, "etag");
+    attempt.bucket_region = ResponseHeader(curl, "x-amz-bucket-region");
+    attempt.ReadErrorDocument(request);
+  } else if (attempt.transport == CURLE_WRITE_ERROR) {
+    attempt.message = "the response is larger than an S3 server would send";
+  } else {
+    attempt.message = message[0] != '\0' ? message.data() : curl_easy_strerror(attempt.transport);
+  }
+  // Forgets the pointers into this frame, and keeps the connection.
+  curl_easy_reset(curl);
+  return attempt;
+}
+
+int S3Client::AttemptsFor(const Attempt& attempt) const {
+  const int few = std::min(config_.attempts_max, kS3FewAttempts);
+  switch (attempt.transport) {
+    case CURLE_OK:
+      break;
+    case CURLE_OPERATION_TIMEDOUT:
+      return few;
+    case CURLE_PEER_FAILED_VERIFICATION:
+    case CURLE_SSL_CACERT_BADFILE:
+    case CURLE_URL_MALFORMAT:
+    case CURLE_WRITE_ERROR:
+      return 1;
+    default:
+      return answered_ ? config_.attempts_max : few;
+  }
+  const long status = attempt.response.status;
+  const std::string& error = attempt.response.error;
+  const bool temporary = (status >= 500 && status != 501) || status == 408 || status == 429 ||
+                         error == "InternalError" || error == "SlowDown" ||
+                         error == "RequestTimeout" || error == "XAmzContentSHA256Mismatch";
+  return temporary && !attempt.store_is_full() ? config_.attempts_max : 1;
+}
+
+void S3Client::BackOff(int failures, const Attempt& last) const {
+  const std::chrono::milliseconds ceiling =
+      std::min(kS3PauseMax, kS3FirstPause * (1 << std::min(failures - 1, 10)));
+  // Random, so that clients which were throttled together do not return together.
+  std::random_device random;
+  const std::chrono::milliseconds jittered(
+      std::uniform_int_distribution<int64_t>(ceiling.count() / 2, ceiling.count())(random));
+  const auto until = std::chrono::steady_clock::now() +
+                     std::clamp<std::chrono::milliseconds>(last.retry_after, jittered, kS3PauseMax);
+  while (std::chrono::steady_clock::now() < until && !cancelled_()) {
+    std::this_thread::sleep_for(kS3CancelCheck);
+  }
+}
+
+Error S3Client::Explain(const S3Request& request, const Attempt& last, int attempts) const {
+  const long status = last.response.status;
+  const std::string& error = last.response.error;
+  std::string cause = last.message;
+  if (cause.ends_with('.')) cause.pop_back();
+  if (last.transport == CURLE_OK) {
+    cause = fmt::format("HTTP {}{}{}", status, error.empty() ? "" : " " + error,
+                        cause.empty() ? "" : " (" + cause + ")");
+  }
+  const auto failed = [&](Code code, const std::string& advice) {
+    return Error{
+        code,
+        fmt::format("{} {}/{} failed{}: {}; {}", request.method, config_.bucket_url, request.key,
+                    attempts > 1 ? fmt::format(" {} times", attempts) : "", cause, advice)};
+  };
+  if (last.transport == CURLE_PEER_FAILED_VERIFICATION ||
+      last.transport == CURLE_SSL_CACERT_BADFILE) {
+    return failed(Code::kDenied,
+                  "set AWS_CA_BUNDLE to the file of the server's certificate authority");
+  }
+  if (last.transport == CURLE_OPERATION_TIMEDOUT) {
+    return failed(Code::kUnavailable, "check the S3 server and the network, or raise --s3-timeout");
+  }
+  if (last.transport != CURLE_OK) {
+    return failed(Code::kUnavailable, "check the S3 endpoint and the network");
+  }
+  if (last.store_is_full()) {
+    return failed(Code::kIo, "the store is full: free some space, such as with backup prune");
+  }
+  if (!last.bucket_region.empty() && last.bucket_region != config_.region) {
+    return failed(Code::kInvalidArgument,
+                  "set AWS_REGION=" + Escaped(last.bucket_region.substr(0, kS3ErrorTextMax)));
+  }
+  if (error == "NoSuchBucket") {
+    return failed(Code::kInvalidArgument, "create the bucket, or check its name and the endpoint");
+  }
+  if (error == "RequestTimeTooSkewed") return failed(Code::kDenied, "set this machine's clock");
+  if (status == 401 || status == 403 || error.contains("Token")) {
+    return failed(Code::kDenied,
+                  "check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN and the "
+                  "bucket's policy");
+  }
+  if (AttemptsFor(last) > 1 || status >= 500) return failed(Code::kUnavailable, "try again later");
+  return failed(Code::kIo, "check the S3 endpoint and AWS_REGION");
+}
+
+}  // namespace eddy::tools

@@ -1,0 +1,67 @@
+// Sends signed requests to one S3 bucket over a connection that it reuses, and repeats those that
+// fail for a temporary reason. Every request that we send is safe to repeat. Redirects are not
+// followed. Blocks; one thread.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "tools/backup/store/s3_config.h"
+
+namespace eddy::tools {
+
+struct S3Request {
+  std::string method;
+  std::string key = {};  // with the prefix; empty for the bucket itself
+  std::map<std::string, std::string> query = {};
+  std::vector<std::string> headers = {};
+  std::string_view body = {};
+  size_t response_bytes_max = size_t{16} << 20;
+  // Error codes that the caller handles, such as "NoSuchKey". They are returned as responses.
+  std::vector<std::string> expected_errors = {};
+  // One short attempt, even if the user has interrupted.
+  bool cleanup = false;
+};
+
+struct S3Response {
+  long status = 0;
+  std::string error;  // one of the request's expected errors, or empty
+  std::string etag;
+  std::string body;
+};
+
+class S3Client {
+ public:
+  // A request ends with kUnavailable soon after `cancelled` returns true.
+  S3Client(S3Config config, std::function<bool()> cancelled);
+  ~S3Client();
+  S3Client(const S3Client&) = delete;
+  S3Client& operator=(const S3Client&) = delete;
+
+  const S3Config& config() const { return config_; }
+
+  // Fails with the codes of tools/backup/store/object_store.h.
+  [[nodiscard]] Result<S3Response> Send(const S3Request& request);
+
+ private:
+  struct Attempt;
+
+  Attempt Perform(const S3Request& request);
+  // How many attempts a request gets if they fail like this one.
+  int AttemptsFor(const Attempt& attempt) const;
+  void BackOff(int failures, const Attempt& last) const;
+  Error Explain(const S3Request& request, const Attempt& last, int attempts) const;
+
+  const S3Config config_;
+  const std::function<bool()> cancelled_;
+  const std::unique_ptr<void, void (*)(void*)> curl_;
+  bool answered_ = false;  // the server has sent a response before
+};
+
+}  // namespace eddy::tools

@@ -1,0 +1,284 @@
+#include "tools/backup/store/s3_store.h"
+
+#include <algorithm>
+#include <chrono>
+#include <ctime>
+#include <map>
+#include <optional>
+#include <set>
+#include <sstream>
+#include <utility>
+
+#include <fmt/format.h>
+#include <pugixml.hpp>
+
+#include "tools/backup/store/s3_client.h"
+
+namespace eddy::tools {
+
+namespace {
+
+// S3 wants parts of at least 5 MiB, and at most 10,000 of them.
+constexpr uint64_t kS3PartBytes = uint64_t{8} << 20;
+constexpr uint64_t kS3PartsMax = 10'000;
+
+using S3Query = std::map<std::string, std::string>;
+
+std::unexpected<Error> NotAnS3Response(const S3Config& config, std::string_view expected) {
+  return Fail(Code::kIo,
+              fmt::format("{} sent an invalid {}: check that the endpoint is an S3 server",
+                          config.bucket_url, expected));
+}
+
+// The element `root` of a response. It lives as long as `document`.
+Result<pugi::xml_node> ParseS3Response(const S3Config& config, const Result<S3Response>& response,
+                                       const char* root, pugi::xml_document* document) {
+  if (!response) return std::unexpected(response.error());
+  if (!document->load_buffer(response->body.data(), response->body.size()) ||
+      !document->child(root)) {
+    return NotAnS3Response(config, root);
+  }
+  return document->child(root);
+}
+
+// "2026-01-31T12:00:00.000Z", to the second.
+std::optional<WallTime> ParseS3Time(const char* text) {
+  std::tm fields = {};
+  if (::strptime(text, "%Y-%m-%dT%H:%M:%S", &fields) == nullptr) return std::nullopt;
+  return WallTime(std::chrono::seconds(::timegm(&fields)));
+}
+
+S3Request AbortUploadRequest(const std::string& key, const std::string& upload_id) {
+  return {.method = "DELETE",
+          .key = key,
+          .query = {{"uploadId", upload_id}},
+          .expected_errors = {"NoSuchUpload"}};
+}
+
+Status WithoutResponse(const Result<S3Response>& response) {
+  if (!response) return std::unexpected(response.error());
+  return {};
+}
+
+class S3ObjectWriter final : public ObjectWriter {
+ public:
+  S3ObjectWriter(S3Client* client, std::string key, uint64_t bytes)
+      : client_(*client),
+        key_(std::move(key)),
+        bytes_(bytes),
+        part_bytes_(std::max(kS3PartBytes, bytes / kS3PartsMax + 1)) {
+    part_.reserve(std::min(bytes_, part_bytes_));
+  }
+
+  ~S3ObjectWriter() override {
+    if (upload_id_.empty()) return;
+    S3Request abort = AbortUploadRequest(key_, upload_id_);
+    abort.cleanup = true;
+    (void)client_.Send(abort);
+  }
+
+  Status Append(std::string_view bytes) override {
+    while (!bytes.empty()) {
+      if (part_.size() == part_bytes_) {
+        if (Status sent = SendPart(); !sent) return sent;
+      }
+      const std::string_view fitting = bytes.substr(0, part_bytes_ - part_.size());
+      part_ += fitting;
+      bytes.remove_prefix(fitting.size());
+    }
+    return {};
+  }
+
+  Status Commit() override {
+    if (upload_id_.empty()) {
+      return WithoutResponse(client_.Send({.method = "PUT", .key = key_, .body = part_}));
+    }
+    Status done = SendPart();
+    if (done) done = CompleteUpload();
+    if (done) upload_id_.clear();
+    return done;
+  }
+
+ private:
+  Status BeginUpload() {
+    pugi::xml_document document;
+    const auto result = ParseS3Response(
+        client_.config(), client_.Send({.method = "POST", .key = key_, .query = {{"uploads", ""}}}),
+        "InitiateMultipartUploadResult", &document);
+    if (!result) return std::unexpected(result.error());
+    upload_id_ = result->child_value("UploadId");
+    return upload_id_.empty() ? NotAnS3Response(client_.config(), "UploadId") : Status();
+  }
+
+  Status SendPart() {
+    if (upload_id_.empty()) {
+      if (Status begun = BeginUpload(); !begun) return begun;
+    }
+    auto response = client_.Send(
+        {.method = "PUT",
+         .key = key_,
+         .query = {{"partNumber", std::to_string(etags_.size() + 1)}, {"uploadId", upload_id_}},
+         .body = part_});
+    if (!response) return std::unexpected(response.error());
+    etags_.push_back(std::move(response->etag));
+    part_.clear();
+    return {};
+  }
+
+  std::string PartList() const {
+    pugi::xml_document document;
+    pugi::xml_node list = document.append_child("CompleteMultipartUpload");
+    list.append_attribute("xmlns") = "http://s3.amazonaws.com/doc/2006-03-01/";
+    for (size_t i = 0; i < etags_.size(); ++i) {
+      pugi::xml_node part = list.append_child("Part");
+      part.append_child("PartNumber").text() = std::to_string(i + 1).c_str();
+      part.append_child("ETag").text() = etags_[i].c_str();
+    }
+    std::ostringstream text;
+    document.save(text, "", pugi::format_raw);
+    return text.str();
+  }
+
+  Status CompleteUpload() {
+    const std::string parts = PartList();
+    const auto response = client_.Send({.method = "POST",
+                                        .key = key_,
+                                        .query = {{"uploadId", upload_id_}},
+                                        .body = parts,
+                                        .expected_errors = {"NoSuchUpload"}});
+    if (response && !response->error.empty()) {
+      // An earlier attempt has completed the upload, unless somebody has aborted it.
+      return WithoutResponse(
+          client_.Send({.method = "GET",
+                        .key = key_,
+                        .headers = {fmt::format("range: bytes={0}-{0}", bytes_ - 1)}}));
+    }
+    pugi::xml_document document;
+    const auto result =
+        ParseS3Response(client_.config(), response, "CompleteMultipartUploadResult", &document);
+    return result ? Status() : std::unexpected(result.error());
+  }
+
+  S3Client& client_;
+  const std::string key_;
+  const uint64_t bytes_;
+  const uint64_t part_bytes_;
+  std::string upload_id_;  // not empty while a multipart upload is open
+  std::vector<std::string> etags_;
+  std::string part_;
+};
+
+class S3Store final : public ObjectStore {
+ public:
+  S3Store(S3Config config, std::function<bool()> cancelled)
+      : client_(std::move(config), std::move(cancelled)) {}
+
+  std::string PathOf(const std::string& name) const override {
+    return fmt::format("s3://{}/{}", client_.config().bucket, KeyOf(name));
+  }
+  bool local() const override { return false; }
+
+  Result<std::vector<StoredObject>> List(const std::string& folder) override {
+    std::vector<StoredObject> objects;
+    const Status listed = ForEachPage(
+        {{"list-type", "2"}, {"prefix", KeyOf(folder)}}, "ListBucketResult",
+        {{"continuation-token", "NextContinuationToken"}}, [&](pugi::xml_node page) -> Status {
+          for (const pugi::xml_node entry : page.children("Contents")) {
+            const std::string_view key = entry.child_value("Key");
+            const auto modified = ParseS3Time(entry.child_value("LastModified"));
+            if (!key.starts_with(KeyOf(folder)) || !modified) {
+              return NotAnS3Response(client_.config(), "listing");
+            }
+            objects.push_back({.name = std::string(key.substr(client_.config().prefix.size())),
+                               .bytes = entry.child("Size").text().as_ullong(),
+                               .modified = *modified});
+          }
+          return {};
+        });
+    if (!listed) return std::unexpected(listed.error());
+    std::ranges::sort(objects, {}, &StoredObject::name);
+    return objects;
+  }
+
+  Result<std::string> Read(const std::string& name, uint64_t offset, size_t bytes) override {
+    S3Request request{.method = "GET",
+                      .key = KeyOf(name),
+                      .headers = {fmt::format("range: bytes={}-{}", offset, offset + bytes - 1)},
+                      .expected_errors = {"NoSuchKey", "InvalidRange"}};
+    request.response_bytes_max += bytes;
+    auto response = client_.Send(request);
+    if (!response) return std::unexpected(response.error());
+    if (response->error == "NoSuchKey")
+      return Fail(Code::kCorruption, PathOf(name) + " is missing");
+    if (!response->error.empty() || response->body.size() < bytes) {
+      return Fail(Code::kCorruption, PathOf(name) + " is truncated");
+    }
+    if (response->body.size() > bytes) return NotAnS3Response(client_.config(), "byte range");
+    return std::move(response->body);
+  }
+
+  Result<std::unique_ptr<ObjectWriter>> Write(const std::string& name, uint64_t bytes) override {
+    return std::make_unique<S3ObjectWriter>(&client_, KeyOf(name), bytes);
+  }
+
+  Status Remove(const std::string& name) override {
+    return WithoutResponse(
+        client_.Send({.method = "DELETE", .key = KeyOf(name), .expected_errors = {"NoSuchKey"}}));
+  }
+
+  void TryRemove(const std::string& name) override {
+    (void)client_.Send({.method = "DELETE", .key = KeyOf(name), .cleanup = true});
+  }
+
+  Status RemoveUnfinished(const std::string& folder) override {
+    std::vector<S3Request> aborts;
+    Status done =
+        ForEachPage({{"prefix", KeyOf(folder)}, {"uploads", ""}}, "ListMultipartUploadsResult",
+                    {{"key-marker", "NextKeyMarker"}, {"upload-id-marker", "NextUploadIdMarker"}},
+                    [&](pugi::xml_node page) {
+                      for (const pugi::xml_node upload : page.children("Upload")) {
+                        const std::string key = upload.child_value("Key");
+                        const std::string id = upload.child_value("UploadId");
+                        if (key.starts_with(KeyOf(folder)) && !id.empty()) {
+                          aborts.push_back(AbortUploadRequest(key, id));
+                        }
+                      }
+                      return Status();
+                    });
+    for (const S3Request& abort : aborts) {
+      if (done) done = WithoutResponse(client_.Send(abort));
+    }
+    return done;
+  }
+
+ private:
+  std::string KeyOf(const std::string& name) const { return client_.config().prefix + name; }
+
+  // `cursors` maps each query parameter that asks for the next page to the element with its value.
+  Status ForEachPage(S3Query query, const char* root, const S3Query& cursors,
+                     const std::function<Status(pugi::xml_node page)>& take) {
+    // A server that repeats a cursor would keep us here for ever.
+    for (std::set<S3Query> asked; asked.insert(query).second;) {
+      pugi::xml_document document;
+      const auto page = ParseS3Response(
+          client_.config(), client_.Send({.method = "GET", .query = query}), root, &document);
+      if (!page) return std::unexpected(page.error());
+      if (Status taken = take(*page); !taken) return taken;
+      if (!page->child("IsTruncated").text().as_bool()) return {};
+      for (const auto& [parameter, element] : cursors) {
+        query[parameter] = page->child_value(element.c_str());
+      }
+    }
+    return NotAnS3Response(client_.config(), "listing, whose pages never end");
+  }
+
+  S3Client client_;
+};
+
+}  // namespace
+
+std::unique_ptr<ObjectStore> OpenS3Store(S3Config config, std::function<bool()> cancelled) {
+  return std::make_unique<S3Store>(std::move(config), std::move(cancelled));
+}
+
+}  // namespace eddy::tools
