@@ -82,8 +82,10 @@ enum class PlantedBug : uint8_t {
   kMisfitAcked,       // a patch of another record than is here is acknowledged
   kChecksUnheard,     // who is asked for a digest again before it answers is taken to say the same
   kCoresAreMachines,  // each core of a machine counts as a machine, for quorums and for votes
-  kAbsentIsBlind,     // the context of an absent key is no condition in a linearizable bucket
-  kDeleteUnnoticed,   // nor does a write with the context of a value notice that the value has gone
+  kScriptUnvoted,     // a script that only reads is answered without a vote on what it has read
+  kHolderHidden,   // a read is not told who holds a key while a round is promised and not voted in
+  kAbsentIsBlind,  // the context of an absent key is no condition in a linearizable bucket
+  kDeleteUnnoticed,  // nor does a write with the context of a value notice that the value has gone
   kCount
 };
 
@@ -158,7 +160,13 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "misfit-acked",
                         "checks-unheard",
                         "cores-are-machines",
+                        "script-unvoted",
+                        "holder-hidden",
                         "absent-is-blind",
                         "delete-unnoticed"};
+
+// Too few seeds expose these, so a scenario names each after "fails with".
+inline constexpr std::array kBugsOfScenarios = {PlantedBug::kScriptUnvoted,
+                                                PlantedBug::kHolderHidden};
 
 }  // namespace eddy::sim

@@ -94,6 +94,8 @@ bool ScenarioParser::ParseSetting(Words& words, uint32_t line) {
       scenario_.spares.push_back(words.Take("a name"));
       if (!IsWord(scenario_.spares.back())) words.Wrong("a name is of letters, digits and - _ .");
     }
+  } else if (words.Accept("machine")) {
+    ParseCores(words);
   } else if (words.Accept("zones")) {
     scenario_.zones =
         static_cast<uint32_t>(words.TakeNumber("how many zones", 1, kScenarioNodesMax));
@@ -152,6 +154,8 @@ void ScenarioParser::ParseBucket(Words& words) {
       has.conflict = node::Conflict::kLastWriter;
     } else if (word == "strict") {
       has.sloppy = false;
+    } else if (word == "linearizable") {
+      has.consistency = node::Consistency::kLinearizable;
     } else if (word == "ttl") {
       has.ttl = std::chrono::duration_cast<milliseconds>(words.TakeTime());
     } else if (word == "siblings-max") {
@@ -159,7 +163,7 @@ void ScenarioParser::ParseBucket(Words& words) {
     } else {
       words.Wrong(
           fmt::format("{} is no property of a bucket: those are n, r, w, pr, pw, lww, "
-                      "strict, ttl and siblings-max",
+                      "strict, linearizable, ttl and siblings-max",
                       Quoted(word)));
     }
   }
@@ -192,6 +196,27 @@ void ScenarioParser::ParsePlacement(Words& words, uint32_t line) {
   scenario_.placements.push_back(std::move(placement));
 }
 
+void ScenarioParser::ParseCores(Words& words) {
+  std::vector<std::string> names;
+  for (uint32_t i = 0; i < scenario_.founders; ++i) names.push_back(fmt::format("n{}", i));
+  names.insert(names.end(), scenario_.spares.begin(), scenario_.spares.end());
+  std::vector<uint32_t>& machine_of = scenario_.machine_of;
+  std::optional<uint32_t> machine;
+  do {
+    const std::string name = words.Take("a node");
+    const auto found = std::ranges::find(names, name);
+    if (found == names.end()) {
+      return words.Wrong(
+          fmt::format("{} is no node so far; those are {}", Quoted(name), fmt::join(names, " ")));
+    }
+    const auto node = static_cast<uint32_t>(found - names.begin());
+    if (!machine) machine = node;
+    while (machine_of.size() <= node)
+      machine_of.push_back(static_cast<uint32_t>(machine_of.size()));
+    machine_of[node] = *machine;
+  } while (!words.AtEnd());
+}
+
 void ScenarioParser::ParseBugs(Words& words) {
   do {
     const std::string name = words.Take("a planted bug");
@@ -211,6 +236,10 @@ void ScenarioParser::FinishSettings() {
     nodes_.insert(placement.nodes.begin(), placement.nodes.end());
   }
   nodes_.insert(scenario_.spares.begin(), scenario_.spares.end());
+  std::vector<uint32_t>& machine_of = scenario_.machine_of;
+  while (!machine_of.empty() && machine_of.size() < scenario_.founders + scenario_.spares.size()) {
+    machine_of.push_back(static_cast<uint32_t>(machine_of.size()));
+  }
 }
 
 // --- Names and numbers

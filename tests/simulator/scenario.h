@@ -5,7 +5,8 @@
 //
 //   setting = "nodes" N | "spares" NAME.. | "zones" N | "joining by order"
 //           | "bucket" NAME [n N] [r N] [w N] [pr N] [pw N] [lww] [strict] [ttl TIME]
-//                      [siblings-max N]
+//                      [siblings-max N] [linearizable]
+//           | "machine" NODE NODE..         cores of one machine; each is n0, n1, .. or a spare
 //           | "place" KEY "on" NAME..       names the nodes in the order of KEY's preference list
 //           | "anti-entropy every" TIME | "reap after" TIME | "hints at most" N "bytes"
 //           | "deadline" TIME
@@ -24,14 +25,17 @@
 //           | "take-over" NODE "for" NODE "at" NODE | "replace" NODE "with" NODE "at" NODE
 //           | "wait" TIME | "wait until" state ["within" TIME] | "expect" (reply | state)
 //           | "repeat" N, steps in which $ stands for 1 to N, "end"
-//   request = ("put" KEY VALUE | "get" KEY | "delete" KEY) "at" NODE [r N] [w N] [pr N] [pw N]
-//             [strict] [seen NAME] [keep NAME] [expires TIME] [within TIME] [as NAME]
+//   request = ("put" KEY VALUE | "get" KEY | "delete" KEY | "script" access..) "at" NODE
+//             [r N] [w N] [pr N] [pw N] [strict] [seen NAME] [keep NAME] [expires TIME]
+//             [within TIME] [as NAME]
+//   access  = "read" KEY | "write" KEY VALUE      the script's reply has the values that it read
 //   reply   = "done" | "not done" [CODE] | "unknown" | "value" VALUE.. | "no value"
 //           | count "siblings" | count "primaries"
-//   state   = NODE "holds" KEY (VALUE.. | "nothing" | "tombstone" | "rotten")
+//   state   = NODE "holds" KEY (VALUE.. | "nothing" | "tombstone" | "rotten" | "locked")
 //           | NODE "keeps" count "hints" ["for" NODE]
 //           | NODE "is" ("ready" | "starting" | "waiting" | "down")
 //           | NODE "believes" NODE | NODE "knows" count "members" | NODE "knows layout" count
+//           | NODE "knows" count "reshuffled replicas"     that went from one founder to another
 //           | NODE "counts" COUNTER count
 //           | "settled" | "healthy" | "no hints" | "converged" | KEY "is gone"
 //   count   = N | "no" | "at most" N | "at least" N
@@ -53,6 +57,7 @@
 #include "storage/memory_engine.h"
 #include "tests/simulator/plan.h"
 #include "tests/simulator/planted_bug.h"
+#include "tests/simulator/scenario_script.h"
 #include "wire/client_message.h"
 
 namespace eddy::sim {
@@ -94,6 +99,7 @@ struct Condition {
     kBelieves,
     kMembers,
     kLayout,
+    kReshuffled,
     kCounter,
     kSettled,
     kHealthy,
@@ -114,10 +120,11 @@ struct Condition {
 };
 
 struct RequestStep {
-  enum class Kind : uint8_t { kGet, kPut, kDelete };
+  enum class Kind : uint8_t { kGet, kPut, kDelete, kScript };
   Kind kind = Kind::kGet;
-  KeyName key;
+  KeyName key;  // of a script: its first
   std::string value;
+  std::vector<ScriptAccess> script;  // its keys are in the bucket of `key`
   std::string node;
   wire::QuorumOptions quorum;
   std::string seen;                  // the context to pass; empty: none
@@ -232,7 +239,8 @@ struct Scenario {
 
   std::string file;
   uint32_t founders = 3;
-  std::vector<std::string> spares;  // nodes that are not started and belong to no layout yet
+  std::vector<std::string> spares;   // nodes that are not started and belong to no layout yet
+  std::vector<uint32_t> machine_of;  // as in Plan
   uint32_t zones = 1;
   bool joining_by_order = false;
   std::vector<BucketPlan> buckets;  // at least one

@@ -127,9 +127,10 @@ Condition ScenarioParser::ParseNodeState(Words& words) {
       condition.kind = Condition::Kind::kLayout;
       condition.count = TakeCount(words);
     } else {
-      condition.kind = Condition::Kind::kMembers;
       condition.count = TakeCount(words);
-      words.Need("members");
+      const bool reshuffled = words.Accept("reshuffled");
+      condition.kind = reshuffled ? Condition::Kind::kReshuffled : Condition::Kind::kMembers;
+      words.Need(reshuffled ? "replicas" : "members");
     }
   } else if (words.Accept("counts")) {
     condition.kind = Condition::Kind::kCounter;

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "ring/token.h"
+#include "storage/intent.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "tests/simulator/scenario_world.h"
@@ -48,6 +49,8 @@ Finding ScenarioRun::Find(const Condition& condition) {
     case Kind::kMembers:
     case Kind::kLayout:
       return FindLayout(condition);
+    case Kind::kReshuffled:
+      return FindReshuffled(condition);
     case Kind::kSettled:
       return FindSettled();
     case Kind::kHealthy:
@@ -110,6 +113,8 @@ Finding ScenarioRun::FindHolds(const Condition& condition) {
     const auto record = storage::DecodeRecord(stored);
     if (!record) {
       values.emplace_back("rotten");
+    } else if (!storage::HolderIn(stored).empty()) {
+      values.emplace_back("locked");
     } else {
       tombstone = record->IsTombstone();
       for (const lattice::Sibling& sibling : record->siblings()) values.push_back(sibling.value);
@@ -172,6 +177,27 @@ Finding ScenarioRun::FindLayout(const Condition& condition) {
       members ? layouts->newest().members().size() : layouts->newest().version();
   return {condition.count.Admits(number),
           fmt::format("{} knows {}", NameOf(node), Describe(*layouts))};
+}
+
+Finding ScenarioRun::FindReshuffled(const Condition& condition) {
+  const NodeIndex node = IndexOfName(condition.node);
+  const ring::LayoutHistory* layouts = At(node).layouts();
+  if (layouts == nullptr) return {false, fmt::format("{} knows of no cluster", NameOf(node))};
+  const ring::Layout& newest = layouts->newest();
+  const uint8_t n = scenario_.buckets.front().properties.n;
+  uint64_t reshuffled = 0;
+  for (uint32_t i = 0; i < newest.partition_count(); ++i) {
+    std::set<NodeId> first;
+    for (const ring::MemberIndex replica : layout_.PreferenceList(ring::PartitionId{i}, n)) {
+      first.insert(layout_.member(replica).id);
+    }
+    for (const ring::MemberIndex replica : newest.PreferenceList(ring::PartitionId{i}, n)) {
+      const NodeId id = newest.member(replica).id;
+      if (layout_.Find(id) != nullptr && !first.contains(id)) ++reshuffled;
+    }
+  }
+  return {condition.count.Admits(reshuffled),
+          fmt::format("{} replicas went from one founder to another", reshuffled)};
 }
 
 std::vector<SimNode*> ScenarioRun::RunningMembers() {

@@ -37,6 +37,7 @@ class ScenarioParser {
   bool ParseSetting(Words& words, uint32_t line);
   void ParseBucket(Words& words);
   void ParsePlacement(Words& words, uint32_t line);
+  void ParseCores(Words& words);
   void ParseBugs(Words& words);
   // Names that are there from the first step on.
   void FinishSettings();
@@ -44,6 +45,7 @@ class ScenarioParser {
   Status ParseStep(uint32_t line, Words words);
   Action ParseAction(Words& words);
   Action ParseRequest(Words& words, bool awaited);
+  void ParseScript(Words& words, RequestStep* request);
   Action ParsePartition(Words& words);
   Action ParseCut(Words& words);
   Action ParseMachine(Words& words, MachineStep::What what);

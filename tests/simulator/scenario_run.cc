@@ -9,6 +9,7 @@
 #include <fmt/ranges.h>
 
 #include "base/check.h"
+#include "base/words.h"
 #include "ring/token.h"
 #include "storage/key.h"
 #include "tests/simulator/scenario_world.h"
@@ -38,6 +39,7 @@ Plan PlanOf(const Scenario& scenario, uint64_t seed) {
   plan.founders = scenario.founders;
   plan.joining = scenario.joining_by_order ? Plan::Joining::kOrdered : Plan::Joining::kFreely;
   plan.zones = scenario.zones;
+  plan.machine_of = scenario.machine_of;
   plan.node.partition_bits = plan.partition_bits;
   plan.node.anti_entropy_period = scenario.anti_entropy_period;
   plan.node.reap_after = scenario.reap_after;
@@ -246,6 +248,12 @@ void ScenarioRun::Do(const RequestStep& step) {
     request.action = std::move(put);
   } else if (step.kind == RequestStep::Kind::kDelete) {
     request.action = wire::DeleteAction{.context = std::move(context)};
+  } else if (step.kind == RequestStep::Kind::kScript) {
+    std::vector<ScriptAccess> script = step.script;
+    for (ScriptAccess& access : script) {
+      access.key = storage::DecodeKey(EncodedKey({step.key.bucket, access.key}))->key;
+    }
+    request.action = PackScript(script);
   }
   request.id = {.client = 1, .sequence = tickets_ + 1};
   const uint64_t ticket = Send(std::move(request), step.node, step.keep);
@@ -309,6 +317,11 @@ void ScenarioRun::Answered(NodeIndex at, uint64_t ticket, wire::ClientReply repl
   Class kind = Class::kDone;
   if (reply.error) {
     kind = reply.error->code == Code::kUnknownOutcome ? Class::kUnknown : Class::kNotDone;
+  } else if (std::holds_alternative<wire::EditAction>(attempt.request.action)) {
+    // What a script has read is expected like the values of a get.
+    const auto values = UnpackWords(reply.result).value_or(std::vector<std::string_view>());
+    for (const std::string_view value : values)
+      reply.siblings.push_back({.value = std::string(value)});
   }
   if (!attempt.outcome) End(&attempt, {kind, std::move(reply)});
 }

@@ -47,7 +47,8 @@ Status ScenarioParser::ParseStep(uint32_t line, Words words) {
 Action ScenarioParser::ParseAction(Words& words) {
   if (words.Accept("begin")) return ParseRequest(words, false);
   const std::string_view next = words.Peek();
-  if (next == "put" || next == "get" || next == "delete") return ParseRequest(words, true);
+  if (next == "put" || next == "get" || next == "delete" || next == "script")
+    return ParseRequest(words, true);
   const std::string verb = words.Take("a step");
   for (const auto& [name, what] : kMachineVerbs) {
     if (verb == name) return ParseMachine(words, what);
@@ -104,9 +105,9 @@ Action ScenarioParser::ParseAction(Words& words) {
     if (words.Accept("until")) return ParseCheck(words, true);
     return WaitStep{words.TakeTime()};
   }
-  static constexpr std::array<std::string_view, 10> kSettings = {
-      "nodes", "spares",       "zones", "joining", "bucket",
-      "place", "anti-entropy", "reap",  "hints",   "deadline"};
+  static constexpr std::array<std::string_view, 11> kSettings = {
+      "nodes",        "spares", "zones", "joining",  "bucket", "place",
+      "anti-entropy", "reap",   "hints", "deadline", "machine"};
   const bool setting = verb == "fails" || std::ranges::find(kSettings, verb) != kSettings.end();
   words.Wrong(
       setting ? fmt::format("the setting '{}' comes after the first step: move it up", verb)
@@ -119,15 +120,21 @@ Action ScenarioParser::ParseAction(Words& words) {
 Action ScenarioParser::ParseRequest(Words& words, bool awaited) {
   RequestStep request;
   request.awaited = awaited;
-  const std::string verb = words.Take("put, get or delete");
+  const std::string verb = words.Take("put, get, delete or script");
   if (verb == "put") {
     request.kind = RequestStep::Kind::kPut;
   } else if (verb == "delete") {
     request.kind = RequestStep::Kind::kDelete;
+  } else if (verb == "script") {
+    request.kind = RequestStep::Kind::kScript;
   } else if (verb != "get") {
-    words.Wrong(fmt::format("put, get or delete must come here, not {}", Quoted(verb)));
+    words.Wrong(fmt::format("put, get, delete or script must come here, not {}", Quoted(verb)));
   }
-  request.key = TakeKey(words);
+  if (request.kind == RequestStep::Kind::kScript) {
+    ParseScript(words, &request);
+  } else {
+    request.key = TakeKey(words);
+  }
   if (request.kind == RequestStep::Kind::kPut) {
     request.value = words.Take("a value");
     if (request.value == "at") words.Wrong("a value is missing here");
@@ -146,7 +153,7 @@ Action ScenarioParser::ParseRequest(Words& words, bool awaited) {
       request.quorum.pw = TakeReplicas(words, "pw", 0);
     } else if (word == "strict") {
       request.quorum.sloppy = false;
-    } else if (word == "seen" && request.kind != RequestStep::Kind::kGet) {
+    } else if (word == "seen" && (verb == "put" || verb == "delete")) {
       request.seen = words.Take("a context's name");
       if (!contexts_.contains(request.seen)) {
         words.Wrong(fmt::format("no context named {} was kept before: say 'keep NAME' with a get",
@@ -174,6 +181,18 @@ Action ScenarioParser::ParseRequest(Words& words, bool awaited) {
   if (!request.keep.empty()) contexts_.insert(request.keep);
   if (!request.name.empty()) requests_.insert(request.name);
   return request;
+}
+
+void ScenarioParser::ParseScript(Words& words, RequestStep* request) {
+  do {
+    const bool writes = words.Accept("write");
+    if (!writes) words.Need("read");
+    const KeyName key = TakeKey(words);
+    if (request->script.empty()) request->key = key;
+    if (key.bucket != request->key.bucket) words.Wrong("a script stays in one bucket");
+    request->script.push_back({.key = key.key, .value = std::nullopt});
+    if (writes) request->script.back().value = words.Take("a value");
+  } while (words.Peek() == "read" || words.Peek() == "write");
 }
 
 Action ScenarioParser::ParsePartition(Words& words) {

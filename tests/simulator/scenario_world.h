@@ -105,6 +105,7 @@ class ScenarioRun final : public Machines {
   Finding FindHints(const Condition& condition);
   Finding FindProcess(const Condition& condition);
   Finding FindLayout(const Condition& condition);
+  Finding FindReshuffled(const Condition& condition);
   Finding FindSettled();
   Finding FindHealthy();
   Finding FindNoHints();

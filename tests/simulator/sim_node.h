@@ -247,7 +247,7 @@ class SimNode {
   void PlantInMessage(NodeId from, wire::PeerMessage* message);
   bool PlantInAnswer(uint64_t ticket, wire::ClientReply* reply);
   // The runner of programs: transfers, and those who wait for work.
-  node::ProgramOutput Run(const node::ProgramInput& input) const;
+  node::ProgramOutput Run(const node::ProgramInput& input);
 
   const Setting setting_;
   World* const world_;
@@ -302,6 +302,7 @@ class SimNode {
   std::optional<uint64_t> first_counter_;
   std::map<std::string, std::string> stale_records_;
   bool tree_misses_ = false;                            // what the verb under way changes
+  bool script_only_read_ = false;                       // and its vote is still to come
   std::set<std::pair<NodeId, uint64_t>> reads_served_;  // by whose, and which operation
   struct DigestsAsked {
     std::string keys;  // packed

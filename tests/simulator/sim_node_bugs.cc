@@ -15,6 +15,7 @@
 #include "storage/voted.h"
 #include "tests/simulator/edit_judge.h"
 #include "tests/simulator/queue_judge.h"
+#include "tests/simulator/scenario_script.h"
 #include "tests/simulator/sim_node.h"
 #include "tests/simulator/transaction_judge.h"
 
@@ -106,12 +107,22 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
       }
       return true;
     case PlantedBug::kHeldIsShown:
+    case PlantedBug::kHolderHidden:
       if (std::holds_alternative<storage::ReadVerb>(verb->action)) {
         const std::string stored = RecordOf(verb->key);
         auto voted = storage::DecodeVoted(stored);
         if (!voted || voted->holder.empty()) return true;
+        if (setting_.bug == PlantedBug::kHolderHidden && storage::IsSettled(*voted)) return true;
         voted->holder = voted->held = {};
         results_.push_back({verb->id, storage::Stage::kApplied, storage::EncodeVoted(*voted)});
+        return false;
+      }
+      return true;
+    case PlantedBug::kScriptUnvoted:
+      if (std::holds_alternative<storage::EditVerb>(verb->action) &&
+          std::exchange(script_only_read_, false)) {
+        // An edit that leaves no record is answered at once.
+        results_.push_back({verb->id, storage::Stage::kApplied, std::string()});
         return false;
       }
       return true;
@@ -324,7 +335,12 @@ void SimNode::PlantInMessage(NodeId from, wire::PeerMessage* message) {
   }
 }
 
-node::ProgramOutput SimNode::Run(const node::ProgramInput& input) const {
+node::ProgramOutput SimNode::Run(const node::ProgramInput& input) {
+  if (IsScript(input.program)) {
+    node::ProgramOutput output = RunScript(input);
+    script_only_read_ = input.keys->edits().empty();
+    return output;
+  }
   if (TransactionJudge::IsMine(input.program)) return TransactionJudge::Run(input);
   if (!input.program.starts_with(QueueJudge::kProgram)) return EditJudge::RunTransfer(input);
   if (setting_.bug == PlantedBug::kWokenBlind && input.has_waited) {

@@ -75,8 +75,8 @@ TEST(PlantedBugs, WhatIsNotThereIsNotFound) {
 }
 
 TEST(PlantedBugs, NoneIsLeftOut) {
-  // The list above has every bug that there is.
-  EXPECT_EQ(static_cast<size_t>(PlantedBug::kCount), 72u);
+  // The list above has every bug that no scenario has to find.
+  EXPECT_EQ(static_cast<size_t>(PlantedBug::kCount) - kBugsOfScenarios.size(), 72u);
 }
 
 }  // namespace

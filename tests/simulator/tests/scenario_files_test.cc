@@ -127,6 +127,18 @@ INSTANTIATE_TEST_SUITE_P(All, ScenarioFiles, ::testing::ValuesIn(Files()), [](co
   return name;
 });
 
+TEST(ScenarioFiles, NameEveryBugThatSeedsDoNotFind) {
+  std::set<PlantedBug> named;
+  for (const std::string& file : Files()) {
+    const auto scenario = Load(file);
+    ASSERT_TRUE(scenario.has_value()) << scenario.error().text;
+    named.insert(scenario->fails_with.begin(), scenario->fails_with.end());
+  }
+  for (const PlantedBug bug : kBugsOfScenarios) {
+    EXPECT_TRUE(named.contains(bug)) << kPlantedBugNames[static_cast<size_t>(bug)];
+  }
+}
+
 TEST(ScenarioFiles, AreThere) { EXPECT_GE(Files().size(), 20u); }
 
 }  // namespace

@@ -46,17 +46,6 @@ TEST(Seeds, KeepEveryPromiseWithSeveralCoresAndWithKeysThatComeAndGo) {
   }
 }
 
-TEST(Seeds, ThatBrokeOneOnce) {
-  // A linearizable read was answered though too few of those could be reached who own the key by
-  // the next layout, and was gone when that one came into force.
-  EXPECT_EQ(RunSeed(3'401).violation, "");
-  // A layout that was spread over machines was dealt anew when one node took over from another.
-  EXPECT_EQ(RunSeed(1'754).violation, "");
-  // The cores of a lost machine took one live layout each, and none was left for the last core.
-  EXPECT_EQ(RunSeed(2'347).violation, "");
-  EXPECT_EQ(RunSeed(2'634).violation, "");
-}
-
 TEST(Seeds, KeepEveryPromiseInClustersOfAnySize) {
   for (const uint32_t nodes : {1, 2, 3, 4, 5, 6, 7, 8, 9, 15, 50}) {
     for (uint64_t seed = 1'000; seed < 1'005; ++seed) {
@@ -65,12 +54,6 @@ TEST(Seeds, KeepEveryPromiseInClustersOfAnySize) {
     }
   }
 }
-
-// There a script that only reads was answered with a change that never got its votes.
-TEST(Seeds, WhoOnlyReadsInAProgramIsShownWhatIsVotedFor) { EXPECT_EQ(RunSeed(403).violation, ""); }
-
-// There each held a key that the other had read, and a round without a vote hid who held it.
-TEST(Seeds, TransactionsDoNotWaitForEachOther) { EXPECT_EQ(RunSeed(1'533).violation, ""); }
 
 TEST(Seeds, CommandsHaveOneOrderWhileAllIsWell) {
   uint64_t edits = 0;
