@@ -3,8 +3,6 @@
 cmake_minimum_required(VERSION 3.16)
 project(eddy_examples LANGUAGES C CXX)
 
-set(CMAKE_CXX_STANDARD 20)
-set(CMAKE_CXX_STANDARD_REQUIRED ON)
 find_package(eddy REQUIRED)
 
 add_executable(cart cart.cc)

@@ -9,6 +9,8 @@ add_library(eddy ${kind} client.cc follower.cc options.cc replica.cc replica_sto
 add_library(eddy::eddy ALIAS eddy)
 target_link_libraries(eddy PRIVATE eddy_options eddy_client_core eddy_replies SQLite::SQLite3 Threads::Threads)
 target_compile_definitions(eddy PRIVATE EDDY_PROJECT_VERSION="${PROJECT_VERSION}")
+# Only for projects that have enabled C++: a C project that adds Eddy as a subdirectory would fail with "No known features".
+target_compile_features(eddy INTERFACE $<$<BOOL:$<CXX_COMPILER_ID>>:cxx_std_20>)
 target_include_directories(eddy PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/client/include> $<INSTALL_INTERFACE:include>)
 
 # Nothing but its functions can be seen of the shared library, so it may change inside. The version behind its name grows

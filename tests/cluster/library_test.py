@@ -172,22 +172,44 @@ class LibraryTest(unittest.TestCase):
         self.assertLessEqual(let_in, 10)
         self.assertGreaterEqual(let_in + unanswered, 10)
 
+    def test_the_cmake_target_brings_cpp20_and_still_suits_a_project_without_cpp(self):
+        # The examples select no standard, and do not compile with an older one.
+        self.assertRegex(run("ninja", "-C", self.programs, "-t", "commands", "cart"), r"-std=\w+\+\+2[0a] ")
+        with tempfile.TemporaryDirectory() as folder:
+            with open(os.path.join(folder, "CMakeLists.txt"), "w", encoding="utf-8") as page:
+                page.write("""cmake_minimum_required(VERSION 3.16)
+project(shop LANGUAGES C)
+find_package(eddy REQUIRED)
+add_executable(shop %s/sessions.c)
+target_link_libraries(shop PRIVATE eddy::eddy)
+""" % EXAMPLES)
+            build = os.path.join(folder, "build")
+            run("cmake", "-S", folder, "-B", build, "-G", "Ninja", "-DCMAKE_PREFIX_PATH=" + self.prefix)
+            run("cmake", "--build", build)
+
     def test_another_project_takes_in_the_client_alone(self):
         with tempfile.TemporaryDirectory() as folder:
             with open(os.path.join(folder, "CMakeLists.txt"), "w", encoding="utf-8") as page:
                 page.write("""cmake_minimum_required(VERSION 3.25)
-project(shop LANGUAGES CXX)
+project(shop LANGUAGES C)
 include(FetchContent)
 FetchContent_Declare(eddy GIT_REPOSITORY nowhere)
 FetchContent_MakeAvailable(eddy)
+add_executable(shop_in_c %s/sessions.c)
+target_link_libraries(shop_in_c PRIVATE eddy::eddy)
+add_subdirectory(cpp)
+""" % EXAMPLES)
+            os.mkdir(os.path.join(folder, "cpp"))
+            with open(os.path.join(folder, "cpp", "CMakeLists.txt"), "w", encoding="utf-8") as page:
+                page.write("""enable_language(CXX)
 add_executable(shop %s/cart.cc)
-target_compile_features(shop PRIVATE cxx_std_20)
 target_link_libraries(shop PRIVATE eddy::eddy)
 """ % EXAMPLES)
             build = os.path.join(folder, "build")
             run("cmake", "-S", folder, "-B", build, "-G", "Ninja", "-DFETCHCONTENT_SOURCE_DIR_EDDY=" + ROOT)
             steps = run("ninja", "-C", build, "-t", "commands", "shop")
         self.assertIn("libeddy.so", steps)
+        self.assertRegex(steps, r"-std=\w+\+\+2[0a] .*cart\.cc")
         self.assertNotIn("rocksdb", steps)
         self.assertLess(steps.count(" -c "), 100)
 
