@@ -1,67 +1,198 @@
 import type { SecureContextOptions } from "node:tls";
 
+/** A string is sent as UTF-8. */
+export type Data = string | Uint8Array;
+
 export interface ClientOptions {
   user?: string;
   password?: string;
-  /** TLS with the nodes; `{}` trusts the authorities of the system, `{ca}` the one that has signed the nodes' certificates. */
+  /** Enables TLS. `{}` trusts the system's certificate authorities, `{ ca }` the cluster's; `cert` and `key` log in. */
   tls?: SecureContextOptions;
-  /** Of an operation with all its attempts; 10,000. */
+  /** Limits a request with all its retries. The default is 10,000. */
   timeoutMs?: number;
-  /** After that another node is asked; 2,000. */
+  /** A node that is silent for this long has failed, and the client tries another. The default is 2,000. */
   attemptTimeoutMs?: number;
 }
 
-/** What is stored under a key. */
+/** The state of a key. */
 export interface Entry {
-  /** The value that was written last is at the end; of equal ones there is one. None: nothing is stored. */
+  /** Distinct, oldest first; empty if the key does not exist. */
   values: Buffer[];
-  /** For the write that replaces them. */
+  /** For the write that replaces these values. */
   context?: string;
-  /** For a write that is to be done only if nobody has written since. */
+  /** For a conditional write. */
   version?: string;
-  /** Of a key of Redis clients also "hash", "set", "zset" or "list": then the value is JSON. */
+  /** "string", or the type of a Redis collection, such as "hash", whose value is JSON. */
   type: string;
 }
 
-export interface DeleteOptions {
-  /** Of the entry whose values are replaced; others stay. */
+/** Overrides the bucket's read quorum. Linearizable buckets refuse these options. */
+export interface ReadQuorum {
+  /** How many nodes must answer. */
+  r?: number;
+  /** How many of them must be primary replicas. */
+  pr?: number;
+  /** Whether fallback nodes count. */
+  sloppy?: boolean;
+}
+
+/** Overrides the bucket's write quorum. Linearizable buckets refuse these options. */
+export interface WriteQuorum {
+  /** How many nodes must store the write. */
+  w?: number;
+  /** How many of them must be primary replicas. */
+  pw?: number;
+  /** Whether fallback nodes count. */
+  sloppy?: boolean;
+}
+
+export interface DeleteOptions extends WriteQuorum {
+  /** The write replaces the values that this context has seen, and keeps the others. */
   context?: string;
-  /** Of the entry that must still be there: otherwise an EddyError with the code "conflict". */
+  /** Writes only if the key still has this version, and otherwise fails with the code "conflict". */
   ifVersion?: string;
 }
 
 export interface PutOptions extends DeleteOptions {
   ttlMs?: number;
-  /** Only if nothing is stored. */
+  /** Writes only if the key does not exist, and otherwise fails with the code "conflict". */
   ifAbsent?: boolean;
 }
 
-/** Not done; after the code "unknown-outcome" it may have been. The message says what to do. */
+export interface RetryOptions {
+  /** The code "conflict" is thrown after this many attempts (64 by default), or after the client's timeout. */
+  attempts?: number;
+}
+
+export interface UpdateOptions extends ReadQuorum, WriteQuorum, RetryOptions {
+  ttlMs?: number;
+}
+
+export interface BatchOptions {
+  /** Requests in flight. The default is 16. */
+  concurrency?: number;
+}
+
+/** An operation failed, and the message says what to do. Nothing was written, unless the code is "unknown-outcome". */
 export class EddyError extends Error {
   readonly code: string;
+  /** After a failed condition: the key's current version, if the key exists. */
+  readonly version?: string;
+  /** After a conflict in a transaction: the key that caused it. */
+  readonly bucket?: Buffer;
+  readonly key?: Buffer;
   constructor(code: string, message: string);
 }
 
-export class Client {
-  /** HOST or HOST:PORT of the nodes' HTTP doors. */
-  constructor(nodes: string | string[], options?: ClientOptions);
-  get(bucket: string, key: string | Uint8Array): Promise<Entry>;
-  /** Gives the context for the next write. */
-  put(bucket: string, key: string | Uint8Array, value: string | Uint8Array, options?: PutOptions): Promise<string | undefined>;
-  delete(bucket: string, key: string | Uint8Array, options?: DeleteOptions): Promise<string | undefined>;
+/** Part of a batch failed. The code is "unknown-outcome" if any key has that code, and otherwise that of the first failed key. */
+export class BatchError extends EddyError {
+  /** A result or an error for each key. A key that was not tried has the code "skipped". */
+  readonly results: (Entry | string | undefined | EddyError)[];
+  private constructor();
+}
+
+/** The operations that clients and sessions share. Each write resolves to the context for the next write. */
+declare class Keys {
+  get(bucket: string, key: Data, options?: ReadQuorum): Promise<Entry>;
+  /** Without a context the value becomes a sibling, or replaces the others in a last-writer-wins bucket. */
+  put(bucket: string, key: Data, value: Data, options?: PutOptions): Promise<string | undefined>;
+  /** Without a context it deletes all values. */
+  delete(bucket: string, key: Data, options?: DeleteOptions): Promise<string | undefined>;
   /**
-   * Replaces what is stored by what `merge` makes of it; undefined deletes the key. `merge` gets all values: none, one, or
-   * several that were written at the same time. A write that comes in between is not lost: the next merge has it.
-   * In a linearizable bucket it makes this fail with the code "conflict", also if it creates or deletes the key: update again.
+   * Reads a key, passes all its values to `merge`, and writes the result; undefined deletes the key. A concurrent write is not
+   * lost. In an eventually consistent bucket it becomes a sibling. In a linearizable bucket the update starts again, so `merge`
+   * can run several times.
    */
   update(
     bucket: string,
-    key: string | Uint8Array,
-    merge: (values: Buffer[]) => string | Uint8Array | undefined,
-    options?: { ttlMs?: number },
+    key: Data,
+    merge: (values: Buffer[]) => Data | undefined | Promise<Data | undefined>,
+    options?: UpdateOptions,
   ): Promise<string | undefined>;
-  /** All keys that begin so. There is no index: it looks at everything that is stored. */
-  keys(bucket: string, prefix?: string): AsyncGenerator<Buffer>;
-  /** Ends the connections that are idle. */
+
+  /** A batch runs concurrently, not atomically. It resolves to the results in order, or throws a BatchError. */
+  getMany(bucket: string, keys: Iterable<Data>, options?: ReadQuorum & BatchOptions): Promise<Entry[]>;
+  putMany(
+    bucket: string,
+    writes: Iterable<{ key: Data; value: Data } & PutOptions>,
+    options?: WriteQuorum & BatchOptions & { ttlMs?: number },
+  ): Promise<(string | undefined)[]>;
+  deleteMany(
+    bucket: string,
+    keys: Iterable<Data | ({ key: Data } & DeleteOptions)>,
+    options?: WriteQuorum & BatchOptions,
+  ): Promise<(string | undefined)[]>;
+}
+
+/** Reads its own writes and never reads an older state of a key than before, with any quorum. Requests run one at a time. */
+export interface Session extends Keys {
+  /** Pass it to `session()` to continue in another process. */
+  readonly token: string;
+}
+
+/** The reply of a Redis command. Integers beyond 2^53 are rounded. */
+export type Reply = Buffer | number | null | Reply[];
+
+/**
+ * Reads and writes any keys of linearizable buckets atomically. The reads are consistent with each other only if the commit
+ * succeeds. Nothing is locked, so a transaction can simply be abandoned.
+ */
+export interface Transaction {
+  /** The value, or undefined if the key does not exist. Sees this transaction's own puts and deletes. */
+  get(bucket: string, key: Data): Promise<Buffer | undefined>;
+  put(bucket: string, key: Data, value: Data, options?: { ttlMs?: number }): void;
+  delete(bucket: string, key: Data): void;
+  /** Runs a single-key Redis command at the commit, such as `command("bank", "bob", "INCRBY", 3)`. Arguments must be UTF-8. */
+  command(bucket: string, key: Data, command: string, ...args: (Data | number | bigint)[]): void;
+  /** Commits only if the condition holds before the writes. */
+  check(bucket: string, key: Data, condition: { version: string } | { value: Data } | { exists: boolean }): void;
+  /**
+   * Resolves to the replies of the commands, in order. Fails with the code "conflict" if a key that was read has changed or a
+   * check fails, and with "unknown-outcome" if the transaction may have committed as a whole.
+   */
+  commit(): Promise<Reply[]>;
+}
+
+export type Change =
+  /** The key's current state, without values if it was deleted. There is no entry for a collection that is too large for HTTP. */
+  | { kind: "changed"; key: Buffer; entry?: Entry }
+  /** After "listing", all keys follow. At "listed", discard every key that has not appeared since "listing". */
+  | { kind: "listing" | "listed" };
+
+export interface ChangesOptions {
+  prefix?: Data;
+  key?: Data;
+  /** Omitted for changes from now on, "0" for all existing keys first, or the position of an earlier feed. */
+  since?: string;
+}
+
+/** Delivers every change at least once, whichever nodes fail. An error skips nothing, and the next iteration continues. */
+export interface ChangeFeed extends AsyncIterableIterator<Change> {
+  /** Save it after you have processed a change, and pass it as `since` to resume in another process. */
+  readonly position: string;
+  /** Ends the feed, and a loop that waits for it. Leaving a `for await` loop does the same. */
   close(): void;
 }
+
+export class Client extends Keys {
+  /** The HTTP addresses of some nodes, as HOST or HOST:PORT. The client uses one, and the next when that one fails. */
+  constructor(nodes: string | string[], options?: ClientOptions);
+  /** The bucket's keys with this prefix, in no particular order. There is no index, so the nodes scan all their records. */
+  keys(bucket: string, prefix?: Data): AsyncGenerator<Buffer>;
+  /** Starts a session, or continues the one that has this token. */
+  session(token?: string): Session;
+  /** Starts a transaction that you commit yourself. */
+  transaction(): Transaction;
+  /**
+   * Calls `steps` with a transaction, commits it, and resolves to the result of `steps`. If a key that `steps` read has changed,
+   * it starts again. An exception in `steps` writes nothing.
+   */
+  transact<T>(steps: (transaction: Transaction) => T | Promise<T>, options?: RetryOptions): Promise<T>;
+  /** Subscribes to the changes of a bucket, of the keys with a prefix, or of one key. */
+  changes(bucket: string, options?: ChangesOptions): Promise<ChangeFeed>;
+  /** Closes the idle connections and the change feeds. A client that is used again opens new connections. */
+  close(): void;
+}
+
+// Keeps Keys from being exported: it does not exist at run time.
+export {};

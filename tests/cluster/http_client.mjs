@@ -1,37 +1,199 @@
-// What http_clients_test.py has the client for JavaScript do: node http_client.mjs NODE...
+// The cases for the JavaScript client, run by http_clients_test.py: node http_client.mjs NODES PROXY UNUSED_ADDRESS
+// http_clients_support.py describes the cluster and the faults of the proxy.
 import assert from "node:assert/strict";
-import { Client, EddyError } from "eddy-client";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { BatchError, Client, EddyError } from "eddy-client";
 
-const client = new Client(process.argv.slice(2));
-const textOf = (entry) => entry.values.map(String);
-const union = (...more) => (carts) =>
-  [...new Set(carts.flatMap((cart) => String(cart).split("\n")).concat(more))].sort().join("\n");
+const [nodes, proxy, unused] = process.argv.slice(2);
+const PATIENT = { timeoutMs: 60_000, attemptTimeoutMs: 30_000 };
+const LARGE = Buffer.alloc(1_280_000, "\0é"); // more than an event holds
+const client = new Client(nodes, PATIENT);
+const proxied = new Client(proxy, PATIENT);
 
-assert.deepEqual((await client.get("carts", "ann")).values, []);
-await client.put("carts", "ann", "apples");
-await client.put("carts", "ann", Buffer.of(0xff));
-const entry = await client.get("carts", "ann");
-assert.deepEqual(entry.values, [Buffer.from("apples"), Buffer.of(0xff)]);
-const context = await client.put("carts", "ann", "pears", { context: entry.context });
-assert.deepEqual(textOf(await client.get("carts", "ann")), ["pears"]);
-await client.delete("carts", "ann", { context });
-assert.deepEqual(textOf(await client.get("carts", "ann")), []);
+const read = async (bucket, key) => (await client.get(bucket, key)).values.map(String);
+const increment = ([value]) => String(Number(value ?? 0) + 1);
+const nextOf = async (feed) => (await feed.next()).value;
 
-await client.put("carts", "a/b é", "1", { ifAbsent: true });
-const { version } = await client.get("carts", "a/b é");
-await client.put("carts", "a/b é", "2", { ifVersion: version, ttlMs: 60_000 });
-await assert.rejects(client.put("carts", "a/b é", "3", { ifVersion: version }), { code: "conflict" });
-const keys = [];
-for await (const key of client.keys("carts", "a/")) keys.push(String(key));
-assert.deepEqual(keys, ["a/b é"]);
-await assert.rejects(client.put("b".repeat(256), "key", "value"), EddyError);
+// Resolves to the requests since the previous plan.
+async function plan(faults = "") {
+  const response = await fetch(`http://${proxy}:7480/plan`, { method: "POST", body: faults });
+  return (await response.text()).split("\n").filter(Boolean);
+}
 
-const items = Array.from({ length: 60 }, (_, k) => `item${k}`);
-const add = (some) => Promise.all(some.map((item) => client.update("carts", "bob", union(item))));
-await add(items.slice(0, 5));
-console.log("half");
-for (let k = 5; k < items.length; k += 5) await add(items.slice(k, k + 5));
-await client.update("carts", "bob", union());
-assert.deepEqual(textOf(await client.get("carts", "bob")), [union(...items)([])]);
-console.log("all");
+await test("siblings, contexts and conditions", async () => {
+  assert.deepEqual(await read("js", "cart"), []);
+  for (const value of ["apples", Buffer.of(0xff), Buffer.of(0xff)]) await client.put("js", "cart", value);
+  const entry = await client.get("js", "cart");
+  assert.deepEqual(entry.values, [Buffer.from("apples"), Buffer.of(0xff)]);
+  const context = await client.put("js", "cart", "pears", { context: entry.context });
+  assert.deepEqual(await read("js", "cart"), ["pears"]);
+  await client.delete("js", "cart", { context });
+  assert.deepEqual(await read("js", "cart"), []);
+
+  const key = "a b/\0é";
+  await client.put("js", key, "1", { ifAbsent: true });
+  const { version } = await client.get("js", key);
+  await client.put("js", key, "2", { ifVersion: version, ttlMs: 600_000 });
+  const current = await client.get("js", key);
+  await assert.rejects(client.put("js", key, "3", { ifVersion: version }), { code: "conflict", version: current.version });
+  const keys = [];
+  for await (const found of client.keys("js", "a b")) keys.push(String(found));
+  assert.deepEqual(keys, [key]);
+});
+
+await test("bad input is refused at once", async () => {
+  await assert.rejects(client.put("b".repeat(256), "key", "value"), EddyError);
+  await assert.rejects(client.put("js", "huge", Buffer.alloc(17 << 20)), { code: "http-413" });
+  await plan();
+  await assert.rejects(proxied.get("js", ""), { code: "invalid-argument" });
+  await assert.rejects(proxied.session("a\r\nRange: 1").get("js", "key"), { code: "invalid-argument" });
+  await assert.rejects(proxied.getMany("js", "key"), TypeError);
+  assert.deepEqual(await plan(), []);
+});
+
+await test("quorums reach the node", async () => {
+  await proxied.update("js", "quorum", () => "1", { r: 3, pr: 0, w: 1, pw: 1, sloppy: false });
+  assert.deepEqual(await plan(), ["GET /kv/js/quorum?r=3&pr=0&sloppy=false", "PUT /kv/js/quorum?w=1&pw=1&sloppy=false"]);
+});
+
+await test("a session passes on its token across concurrent calls, failovers and clients", async () => {
+  const tokens = async (faults) => (await plan(faults)).map((request) => request.split(" ")[2]);
+  const session = proxied.session();
+  await session.putMany("js", [0, 1, 2, 3].map((k) => ({ key: `session${k}`, value: "1" })), { w: 1 });
+  assert.equal(new Set(await tokens("GET:drop")).size, 4);
+  assert.equal(String((await proxied.session(session.token).get("js", "session0", { r: 1 })).values), "1");
+  assert.deepEqual(await tokens(), [session.token, session.token]);
+});
+
+await test("update starts again after a conflict, and spares a concurrent write", async () => {
+  const interrupted = async (values) => {
+    if (values.length === 0) await client.update("bank", "js-first", () => "100");
+    return increment(values);
+  };
+  await assert.rejects(client.update("bank", "js-first", interrupted, { attempts: 1 }), { code: "conflict" });
+  await client.delete("bank", "js-first");
+  await client.update("bank", "js-first", interrupted);
+  assert.deepEqual(await read("bank", "js-first"), ["101"]);
+  await client.update("js", "spared", async () => void (await client.put("js", "spared", "new")));
+  assert.deepEqual(await read("js", "spared"), ["new"]);
+});
+
+await test("a lost response applies nothing twice", async () => {
+  const addOne = async (transaction) => transaction.put("bank", "js-once", increment([await transaction.get("bank", "js-once")]));
+  await plan("PUT:drop");
+  await proxied.update("bank", "js-once", increment);
+  await plan("PUT:lose");
+  await assert.rejects(proxied.update("bank", "js-once", increment), { code: "unknown-outcome" });
+  await plan("POST:lose");
+  await assert.rejects(proxied.transact(addOne), { code: "unknown-outcome" });
+  await plan("GET:lose POST:full");
+  await proxied.transact(addOne);
+  await plan("POST:lose");
+  assert.equal(String(await proxied.transact((transaction) => transaction.get("bank", "js-once"))), "4");
+  await plan("PUT:lose");
+  await assert.rejects(proxied.put("js", "once", "1", { ifAbsent: true }), { code: "unknown-outcome" });
+  assert.equal((await plan()).length, 1);
+});
+
+await test("a hung node is left, and a slow conditional write is awaited", async () => {
+  const hasty = new Client(proxy, { timeoutMs: 60_000, attemptTimeoutMs: 300 });
+  await plan("PUT:slow GET:hang");
+  await hasty.put("js", "slow", "1", { ifAbsent: true });
+  assert.equal(String((await hasty.get("js", "slow")).values), "1");
+});
+
+await test("a write that reached no node is known to have failed", async () => {
+  await assert.rejects(new Client(unused, { timeoutMs: 200 }).put("js", "key", "1", { ifAbsent: true }), { code: "unavailable" });
+});
+
+await test("TLS and logins", async () => {
+  const ann = new Client(nodes, { ...PATIENT, user: "ann", password: "sécret", tls: { ca: readFileSync("ca.crt") } });
+  const feed = await ann.changes("js", { key: "ann" });
+  await ann.put("js", "ann", LARGE);
+  assert.ok((await nextOf(feed)).entry.values[0].equals(LARGE));
+  await assert.rejects(ann.get("js", "bob"), { code: "denied" });
+  await assert.rejects(ann.changes("js"), { code: "denied" });
+  const waiting = feed.next();
+  setTimeout(() => ann.close(), 50);
+  await waiting;
+  assert.ok((await feed.next()).done);
+  await assert.rejects(new Client(nodes, { ...PATIENT, user: "ann", password: "wrong" }).get("js", "ann"), { code: "denied" });
+  const distrustful = new Client(nodes, { tls: {}, timeoutMs: 3_600_000 });
+  await assert.rejects(distrustful.put("js", "ann", "1"), { code: "unavailable", message: /the cluster's CA/ });
+});
+
+await test("a batch keeps its order and reports each key", async () => {
+  const keys = Array.from({ length: 20 }, (_, k) => `batch${k}`);
+  const readAll = async (some) => (await client.getMany("js", some)).map(({ values }) => String(values));
+  const contexts = await client.putMany("js", keys.map((key) => ({ key, value: key })));
+  assert.deepEqual(await readAll(keys), keys);
+  await client.putMany("js", [{ key: "batch0", value: "replaced", context: contexts[0] }]);
+  await client.deleteMany("js", [{ key: "batch0", context: contexts[0] }, "batch1", Buffer.from("batch2")]);
+  assert.deepEqual(await readAll(keys.slice(0, 4)), ["replaced", "", "", "batch3"]);
+  const error = await client.getMany("js", ["batch0", "", "batch1"], { concurrency: 1 }).catch((thrown) => thrown);
+  assert.ok(error instanceof BatchError);
+  assert.deepEqual([error, ...error.results].map(({ code }) => code), ["invalid-argument", undefined, "invalid-argument", "skipped"]);
+});
+
+await test("a transaction sees its writes, and commits all or nothing", async () => {
+  const binary = Buffer.of(0xff, 0x6a);
+  const first = client.transaction();
+  assert.equal(await first.get("bank", binary), undefined);
+  first.put("bank", binary, binary, { ttlMs: 600_000 });
+  assert.deepEqual(await first.get("bank", binary), binary);
+  first.command("bank", binary, "GET");
+  first.command("bank", "js-set", "SET", 1);
+  first.command("bank", "js-list", "RPUSH", "a");
+  first.command("bank", "js-list", "LRANGE", 0, -1);
+  await assert.rejects(first.get("bank", "js-set"), EddyError);
+  assert.deepEqual(await first.commit(), [binary, Buffer.from("OK"), 1, [Buffer.from("a")]]);
+  await assert.rejects(first.commit(), EddyError);
+
+  const runs = [];
+  const interrupted = async (transaction) => {
+    runs.push(String(await transaction.get("bank", "js-set")));
+    if (runs.length === 1) await client.put("bank", "js-set", "2");
+    transaction.delete("bank", binary);
+    transaction.check("bank", "js-set", { value: "3" });
+  };
+  await assert.rejects(client.transact(interrupted), { code: "conflict", key: Buffer.from("js-set") });
+  assert.deepEqual(runs, ["1", "2"]);
+  assert.deepEqual((await client.get("bank", binary)).values, [binary]);
+});
+
+await test("a feed misses nothing when it is cut or resumed", async () => {
+  const keys = Array.from({ length: 8 }, (_, k) => `key${k}`);
+  await client.putMany("js-feed", [...keys, "other"].map((key) => ({ key, value: "1" })));
+  await plan("GET:cut GET:full");
+  const feed = await proxied.changes("js-feed", { prefix: "key", since: "0" });
+  assert.equal((await nextOf(feed)).kind, "listing");
+  const listed = new Set();
+  for await (const { kind, key } of feed) {
+    if (kind === "listed") break;
+    if (key) listed.add(String(key));
+  }
+  assert.deepEqual([[...listed].sort(), (await plan()).length], [keys, 3]);
+  await client.delete("js-feed", "key3");
+  for await (const { key, entry } of await client.changes("js-feed", { prefix: "key", since: feed.position })) {
+    if (String(key) === "key3" && entry.values.length === 0) break;
+  }
+  await assert.rejects(client.changes("js-feed", { since: "nonsense" }), { code: "invalid-argument" });
+});
+
+await test("a feed keeps a change whose value could not be read, and shows a collection as a read does", async () => {
+  const feed = await new Client(proxy, { timeoutMs: 1000, attemptTimeoutMs: 30_000 }).changes("js-large");
+  await plan("GET:hang");
+  await client.put("js-large", "key", LARGE);
+  await assert.rejects(feed.next(), { code: "unavailable" });
+  assert.ok((await nextOf(feed)).entry.values[0].equals(LARGE));
+  feed.close();
+
+  const hashes = await client.changes("bank", { key: "js-hash" });
+  await client.transact((transaction) => transaction.command("bank", "js-hash", "HSET", "é", "1"));
+  const [{ entry }, expected] = [await nextOf(hashes), await client.get("bank", "js-hash")];
+  assert.deepEqual([entry.type, entry.values], ["hash", expected.values]);
+  hashes.close();
+});
+
 client.close();

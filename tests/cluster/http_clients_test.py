@@ -1,24 +1,38 @@
-"""The clients for Python and JavaScript, packed and installed as their users do it, against three nodes of which one dies."""
+"""The Python and JavaScript clients against three nodes, directly and through a proxy that fails at chosen moments.
 
+Client and AsyncClient share all code except how they wait, so AsyncClient has only the cases in which that matters."""
+
+import asyncio
 import concurrent.futures
-import importlib
+import itertools
+import json
 import os
+import pickle
 import shutil
-import subprocess
+import ssl
 import sys
-import tempfile
+import threading
 import unittest
 
-import harness
+import http_clients_support as support
+from http_clients_support import ROOT, run
 
-ROOT = os.environ["EDDY_ROOT"]
+sys.path.insert(0, str(ROOT / "client/python"))
+from eddy_client import AsyncClient, BatchError, Client, Conflict, EddyError, UnknownOutcome  # noqa: E402
+
+PATIENT = {"timeout": 60, "attempt_timeout": 30}
+LARGE = bytes(range(256)) * 5000  # more than an event or a socket buffer holds
 
 
-def run(*words, **options):
-    ended = subprocess.run(words, capture_output=True, text=True, timeout=120, **options)
-    if ended.returncode != 0:
-        raise AssertionError("%s: %s%s" % (words, ended.stdout, ended.stderr))
-    return ended.stdout
+def setUpModule():
+    global cluster, nodes, proxy
+    cluster = unittest.enterModuleContext(support.cluster())
+    nodes = [node.address for node in cluster.nodes]
+    proxy = unittest.enterModuleContext(support.FaultyProxy(cluster))
+
+
+def plan(*faults):
+    proxy.plan, proxy.requests = list(faults), []
 
 
 def union(*more):
@@ -26,156 +40,306 @@ def union(*more):
     return lambda carts: b"\n".join(sorted({line for cart in (*carts, *more) for line in cart.split(b"\n")}))
 
 
-def install_for_python(folder):
-    """From a copy, since setuptools builds beside its sources. Gives the folder that it is installed in."""
-    sources = os.path.join(folder, "sources")
-    installed = os.path.join(folder, "installed")
-    shutil.copytree(os.path.join(ROOT, "client", "python"), sources)
-    pip = [sys.executable, "-m", "pip", "--disable-pip-version-check"]
-    run(*pip, "wheel", "--no-index", "--no-deps", "--no-build-isolation", "-w", folder, sources)
-    (wheel,) = [name for name in os.listdir(folder) if name.endswith(".whl")]
-    run(*pip, "install", "--no-index", "--no-deps", "--target", installed, os.path.join(folder, wheel))
-    return installed
+def increment(values):
+    return str(int(values[0] if values else 0) + 1)
 
 
-class HttpClientsTest(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.installed = install_for_python(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        sys.path.insert(0, cls.installed)
-        cls.eddy = importlib.import_module("eddy_client")
+def trusting_the_cluster():
+    return ssl.create_default_context(cafile=os.path.join(cluster.folder, "ca.crt"))
 
+
+class PythonTest(unittest.TestCase):
     def setUp(self):
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        self.folder = folder.name
-        self.cluster = harness.Cluster()
-        self.addCleanup(self.cluster.close)
-        self.nodes = [node.address for node in self.cluster.nodes]
+        plan()
+        self.client = self.enterContext(Client(nodes, **PATIENT))
+        self.proxied = self.enterContext(Client(proxy.address, **PATIENT))
 
-    def test_the_client_for_python(self):
-        self.assertTrue(os.path.exists(os.path.join(self.installed, "eddy_client", "py.typed")))
-        eddy = self.eddy
-        client = eddy.Client(self.nodes)
-        self.addCleanup(client.close)
+    def error_of(self, call, *arguments, **options):
+        with self.assertRaises(EddyError) as caught:
+            call(*arguments, **options)
+        return caught.exception
 
-        self.assertEqual(client.get("carts", "ann").values, ())
-        client.put("carts", "ann", "apples")
-        client.put("carts", "ann", b"\xff")
-        entry = client.get("carts", "ann")
+    def test_siblings_contexts_and_conditions(self):
+        client = self.client
+        self.assertEqual(client.get("py", "cart").values, ())
+        for value in ("apples", b"\xff", b"\xff"):
+            client.put("py", "cart", value)
+        entry = client.get("py", "cart")
         self.assertEqual(entry.values, (b"apples", b"\xff"))
-        with self.assertRaisesRegex(eddy.EddyError, "merge `values`"):
+        with self.assertRaisesRegex(EddyError, "merge `values`"):
             entry.value
-        context = client.put("carts", "ann", "pears", context=entry.context)
-        self.assertEqual(client.get("carts", "ann").value, b"pears")
-        client.delete("carts", "ann", context=context)
-        self.assertIsNone(client.get("carts", "ann").value)
+        context = client.put("py", "cart", "pears", context=entry.context)
+        self.assertEqual(client.get("py", "cart").value, b"pears")
+        client.delete("py", "cart", context=context)
+        self.assertIsNone(client.get("py", "cart").value)
 
-        client.put("carts", "a/b\0 é", "1", if_absent=True)
-        version = client.get("carts", "a/b\0 é").version
-        client.put("carts", "a/b\0 é", "2", if_version=version)
-        with self.assertRaises(eddy.Conflict) as conflict:
-            client.put("carts", "a/b\0 é", "3", if_version=version)
-        self.assertEqual(conflict.exception.version, client.get("carts", "a/b\0 é").version)
-        self.assertEqual(list(client.keys("carts")), ["a/b\0 é".encode()])
-        with self.assertRaisesRegex(eddy.EddyError, "255"):
-            client.put("b" * 256, "key", "value")
+        key = "a b/\0é"
+        client.put("py", key, "1", if_absent=True)
+        version = client.get("py", key).version
+        client.put("py", key, "2", if_version=version, ttl=600)
+        conflict = pickle.loads(pickle.dumps(self.error_of(client.put, "py", key, "3", if_version=version)))
+        self.assertEqual((type(conflict), conflict.code, conflict.version), (Conflict, "conflict", client.get("py", key).version))
+        self.assertEqual(list(client.keys("py", "a b")), [key.encode()])
 
-        def add(k):
-            if k == 20:
-                self.cluster.nodes[0].kill()
-            client.update("carts", "bob", union(b"item%d" % k))
+    def test_bad_input_is_refused_at_once(self):
+        self.assertIn("255", str(self.error_of(self.client.put, "b" * 256, "key", "value")))
+        self.assertEqual(self.error_of(self.client.put, "py", "huge", bytes(17 << 20)).code, "http-413")
+        self.assertEqual(self.error_of(self.proxied.get, "py", "").code, "invalid-argument")
+        self.assertEqual(self.error_of(self.proxied.session("a\r\nRange: 1").get, "py", "key").code, "invalid-argument")
+        self.assertRaises(TypeError, self.proxied.get_many, "py", "key")
+        self.assertEqual(proxy.requests, [])
 
-        with concurrent.futures.ThreadPoolExecutor(6) as pool:
-            list(pool.map(add, range(60)))
-        client.update("carts", "bob", union())
-        self.assertEqual(client.get("carts", "bob").value, union(*(b"item%d" % k for k in range(60)))(()))
+    def test_quorums_reach_the_node(self):
+        self.proxied.update("py", "quorum", lambda _: "1", r=3, pr=0, w=1, pw=1, sloppy=False)
+        self.assertEqual(proxy.requests, ["GET /kv/py/quorum?r=3&pr=0&sloppy=false", "PUT /kv/py/quorum?w=1&pw=1&sloppy=false"])
+        self.assertIn("n = 3", str(self.error_of(self.client.delete, "py", "quorum", w=4)))
 
-        nobody = eddy.Client(self.nodes[0], timeout=0.3)
-        with self.assertRaisesRegex(eddy.EddyError, "is a node running there"):
-            nobody.get("carts", "bob")
+    def test_a_session_passes_on_its_token_across_threads_failovers_and_clients(self):
+        session = self.proxied.session()
+        session.put_many("py", {f"session{k}": "1" for k in range(4)}, w=1)
+        self.assertEqual(len({request.split()[2] for request in proxy.requests}), 4)
+        plan("GET:drop")
+        self.assertEqual(self.proxied.session(session.token).get("py", "session0", r=1).value, b"1")
+        self.assertEqual([request.split()[2] for request in proxy.requests], [session.token] * 2)
 
-    def install_for_javascript(self):
-        sources = os.path.join(ROOT, "client", "javascript")
-        if shutil.which("npm") is None:  # Debian's nodejs comes without it
-            return shutil.copytree(sources, os.path.join(self.folder, "node_modules", "eddy-client"))
-        package = run("npm", "pack", sources, cwd=self.folder).split()[-1]
-        return run("npm", "install", "--offline", "--no-audit", "--no-fund", "./" + package, cwd=self.folder)
+    def test_update_starts_again_after_a_conflict(self):
+        def interrupted(values):
+            if not values:
+                self.client.update("bank", "py-first", lambda _: "100")
+            return increment(values)
 
-    def test_the_first_update_of_a_linearizable_key_is_not_lost(self):
-        self.assertEqual(self.cluster.nodes[0].ctl("bucket", "create", "bank", "consistency=linearizable").returncode, harness.OK)
-        for node in self.cluster.nodes:
-            harness.wait_until(lambda node=node: b"bank" in node.ctl("bucket", "list").stdout, "the bucket")
-        eddy = self.eddy
-        with eddy.Client(self.nodes) as client:
-            def after_another(_):
-                client.update("bank", "ann", lambda _: "100")
-                return "1"
+        self.assertRaises(Conflict, self.client.update, "bank", "py-first", interrupted, attempts=1)
+        self.client.delete("bank", "py-first")
+        self.client.update("bank", "py-first", interrupted)
+        self.assertEqual(self.client.get("bank", "py-first").value, b"101")
 
-            with self.assertRaises(eddy.EddyError) as refused:
-                client.update("bank", "ann", after_another)
-            self.assertEqual((refused.exception.code, client.get("bank", "ann").value), ("conflict", b"100"))
-        script = """
-            const client = new (require(process.argv[1]).Client)(process.argv[2]);
-            (async () => {
-              const { context } = await client.get("bank", "bob");
-              await client.update("bank", "bob", () => "100");
-              console.log(await client.put("bank", "bob", "1", { context }).catch((error) => error.code));
-              client.close();
-            })();"""
-        self.assertEqual(run("node", "-e", script, os.path.join(ROOT, "client", "javascript"), self.nodes[0]), "conflict\n")
+    def test_an_update_that_deletes_an_absent_key_spares_a_concurrent_write(self):
+        self.client.update("py", "spared", lambda _: self.client.put("py", "spared", "new") and None)
+        self.assertEqual(self.client.get("py", "spared").value, b"new")
 
-    def test_forked_workers_get_their_own_answers(self):
-        eddy = self.eddy
-        client = eddy.Client(self.nodes[0])
-        self.addCleanup(client.close)
-        for user in range(5):
-            client.put("redis", "user%d" % user, "of %d" % user)
+    def test_a_lost_response_applies_nothing_twice(self):
+        def add_one(transaction):
+            transaction.put("bank", "py-once", increment([transaction.get("bank", "py-once")]))
 
-        def reads_its_own(user):
-            return all(client.get("redis", "user%d" % user).value == b"of %d" % user for _ in range(150))
+        plan("PUT:drop")
+        self.proxied.update("bank", "py-once", increment)
+        plan("PUT:lose")
+        self.assertRaises(UnknownOutcome, self.proxied.update, "bank", "py-once", increment)
+        plan("POST:lose")
+        self.assertRaises(UnknownOutcome, self.proxied.transact, add_one)
+        plan("GET:lose", "POST:full")
+        self.proxied.transact(add_one)
+        plan("POST:lose")
+        self.assertEqual(self.proxied.transact(lambda transaction: transaction.get("bank", "py-once")), b"4")
+        plan("PUT:lose")
+        self.assertRaises(UnknownOutcome, self.proxied.put, "py", "once", "1", if_absent=True)
+        self.assertEqual(len(proxy.requests), 1)
+
+    def test_a_hung_node_is_left_and_a_slow_conditional_write_is_awaited(self):
+        with Client(proxy.address, timeout=60, attempt_timeout=proxy.SLOW_SECONDS / 2) as hasty:
+            plan("PUT:slow", "GET:hang")
+            hasty.put("py", "slow", "1", if_absent=True)
+            self.assertEqual((hasty.get("py", "slow").value, proxy.plan), (b"1", []))
+
+    def test_a_write_that_reached_no_node_is_known_to_have_failed(self):
+        error = self.error_of(Client(cluster.host(201), timeout=0.2).put, "py", "key", "1", if_absent=True)
+        self.assertEqual(error.code, "unavailable")
+
+    def test_tls_and_logins(self):
+        with Client(nodes, user="ann", password="sécret", tls=trusting_the_cluster(), **PATIENT) as ann:
+            with ann.changes("py", key="ann") as feed:
+                ann.put("py", "ann", LARGE)
+                self.assertEqual(next(feed).entry.value, LARGE)
+            self.assertEqual(self.error_of(ann.get, "py", "bob").code, "denied")
+            self.assertEqual(self.error_of(ann.changes, "py").code, "denied")
+        with Client(nodes, user="ann", password="wrong", **PATIENT) as wrong:
+            self.assertEqual(self.error_of(wrong.get, "py", "ann").code, "denied")
+        distrustful = Client(nodes, tls=ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), timeout=3600)
+        self.assertIn("trust the cluster's CA", str(self.error_of(distrustful.put, "py", "ann", "1")))
+
+    def test_a_batch_keeps_its_order_and_reports_each_key(self):
+        values = {f"batch{k}": b"%d" % k for k in range(20)}
+        contexts = dict(zip(values, self.client.put_many("py", values)))
+        self.assertEqual([entry.value for entry in self.client.get_many("py", values)], list(values.values()))
+        self.client.put_many("py", {"batch0": "replaced"}, contexts=contexts)
+        self.client.delete_many("py", values, contexts=contexts)
+        self.assertEqual([entry.value for entry in self.client.get_many("py", ["batch0", "batch1"])], [b"replaced", None])
+        self.assertEqual(self.client.get_many("py", []), [])
+        error = self.error_of(self.client.get_many, "py", ["batch0", "", "batch1"], concurrency=1)
+        self.assertEqual((type(error), error.code), (BatchError, "invalid-argument"))
+        self.assertEqual((error.results[0].value, error.results[1].code, error.results[2].code), (b"replaced", error.code, "skipped"))
+
+    def test_a_transaction_sees_its_writes_and_commits_all_or_nothing(self):
+        transaction = self.client.transaction()
+        self.assertIsNone(transaction.get("bank", b"py\xff"))
+        transaction.put("bank", b"py\xff", b"\xfe", ttl=600)
+        self.assertEqual(transaction.get("bank", b"py\xff"), b"\xfe")
+        transaction.command("bank", b"py\xff", "GET")
+        transaction.command("bank", "py-set", "SET", 1)
+        transaction.command("bank", "py-list", "RPUSH", "a", b"b")
+        transaction.command("bank", "py-list", "LRANGE", 0, -1)
+        self.assertRaises(EddyError, transaction.get, "bank", "py-set")
+        self.assertEqual(transaction.commit(), [b"\xfe", b"OK", 2, [b"a", b"b"]])
+        self.assertRaises(EddyError, transaction.commit)
+
+        runs = []
+
+        def interrupted(transaction):
+            runs.append(transaction.get("bank", "py-set"))
+            if len(runs) == 1:
+                self.client.put("bank", "py-set", "2")
+            transaction.delete("bank", b"py\xff")
+            transaction.check("bank", "py-set", value="3")
+
+        conflict = self.error_of(self.client.transact, interrupted)
+        self.assertEqual((runs, conflict.bucket, conflict.key), ([b"1", b"2"], b"bank", b"py-set"))
+        self.assertEqual(self.client.get("bank", b"py\xff").value, b"\xfe")
+
+    def test_a_feed_misses_nothing_when_it_is_cut_or_resumed(self):
+        keys = {b"key%d" % k for k in range(8)}
+        self.client.put_many("py-feed", dict.fromkeys(keys | {b"other"}, "1"))
+        plan("GET:cut", "GET:full")
+        with self.proxied.changes("py-feed", prefix="key", since="0") as feed:
+            self.assertEqual(next(feed).kind, "listing")
+            listed = {change.key for change in itertools.takewhile(lambda change: change.kind != "listed", feed)}
+            self.assertEqual((listed - {b""}, proxy.plan), (keys, []))
+        self.assertIsNone(feed.poll())
+        self.client.delete("py-feed", "key3")
+        with self.client.changes("py-feed", prefix="key", since=feed.position) as resumed:
+            self.assertEqual(next(change.key for change in resumed if change.entry and not change.entry.values), b"key3")
+        self.assertEqual(self.error_of(self.client.changes, "py-feed", since="nonsense").code, "invalid-argument")
+
+    def test_a_feed_keeps_a_change_whose_value_could_not_be_read(self):
+        with Client(proxy.address, timeout=1, attempt_timeout=30) as client, client.changes("py-large") as feed:
+            plan("GET:hang")
+            self.client.put("py-large", "key", LARGE)
+            self.assertEqual(self.error_of(next, feed).code, "unavailable")
+            self.assertEqual(next(feed).entry.value, LARGE)
+
+    def test_a_feed_shows_a_collection_as_a_read_does_and_ends_when_closed(self):
+        feed = self.client.changes("redis", key="py-hash")
+        self.assertIsNone(feed.poll(0.01))
+        with cluster.nodes[0].resp() as redis:
+            redis.ask("HSET", "py-hash", "é", "1")
+        self.assertEqual(next(feed).entry, self.client.get("redis", "py-hash"))
+        threading.Timer(0.05, feed.close).start()
+        self.assertLessEqual({change.key for change in feed}, {b"py-hash"})
+
+    def test_forked_workers_get_their_own_responses_and_changes(self):
+        client = self.enterContext(Client(nodes[0], tls=trusting_the_cluster(), **PATIENT))
+        feed = self.enterContext(client.changes("py-fork"))
+        client.put_many("py-fork", {f"user{user}": f"of {user}" for user in range(3)})
+
+        def works(user):
+            reads = [client.get("py-fork", f"user{user}").value for _ in range(30)]
+            return reads == [b"of %d" % user] * 30 and any(change.key == b"user%d" % user for change in feed)
 
         workers = []
-        for user in range(1, 5):
+        for user in (1, 2):
             workers.append(os.fork())
             if workers[-1] == 0:
                 right = False
                 try:
-                    right = reads_its_own(user)
+                    right = works(user)
+                    feed.close()
                     client.close()
                 finally:
                     os._exit(0 if right else 1)
-        in_parent = reads_its_own(0)
-        self.assertEqual((in_parent, [os.waitpid(worker, 0)[1] for worker in workers]), (True, [0] * 4))
+        self.assertEqual((works(0), [os.waitpid(worker, 0)[1] for worker in workers]), (True, [0, 0]))
 
-    def test_the_client_for_javascript(self):
-        self.install_for_javascript()
-        program = shutil.copy(os.path.join(ROOT, "tests", "cluster", "http_client.mjs"), self.folder)
-        with subprocess.Popen(["node", program, *self.nodes], stdout=subprocess.PIPE, text=True) as process:
-            self.assertEqual(process.stdout.readline(), "half\n")
-            self.cluster.nodes[0].kill()
-            self.assertEqual(process.stdout.read(), "all\n")
-        self.assertEqual(process.returncode, 0)
 
-    def test_a_list_that_people_change_without_a_network(self):
-        self.install_for_javascript()
-        program = shutil.copy(os.path.join(ROOT, "client", "examples", "list.mjs"), self.folder)
+class AsyncioTest(unittest.TestCase):
+    def test_the_two_clients_have_the_same_methods(self):
+        self.assertEqual(*([name for name in dir(kind) if name[0] != "_"] for kind in (Client, AsyncClient)))
+
+    def test_concurrent_tasks_lose_no_update_and_the_client_outlives_a_loop(self):
+        client = AsyncClient(nodes, user="ann", password="sécret", tls=trusting_the_cluster(), **PATIENT)
+
+        async def add_one(transaction):
+            transaction.put("bank", "ann-count", increment([await transaction.get("bank", "ann-count") or 0]))
+
+        async def merge(values):
+            return increment(values)
+
+        async def count():
+            await asyncio.gather(*(client.update("bank", "ann-count", merge) if k % 2 else client.transact(add_one) for k in range(8)))
+            await client.session().put_many("async", {"ann1": LARGE, "ann2": "2"})
+
+        async def check():
+            async with client:
+                self.assertEqual((await client.get("bank", "ann-count")).value, b"8")
+                self.assertEqual([entry.value for entry in await client.get_many("async", ["ann1", "ann2"])], [LARGE, b"2"])
+
+        asyncio.run(count())
+        asyncio.run(check())
+
+    def test_a_cancelled_call_leaves_the_client_and_the_feed_usable(self):
+        async def main():
+            async with AsyncClient(proxy.address, **PATIENT) as client, await client.changes("async-feed") as feed:
+                await client.put("async", "slow", "for the cancelled call")
+                plan("GET:slow")
+                for call in (client.get("async", "slow"), feed.poll()):
+                    with self.assertRaises(asyncio.TimeoutError):
+                        await asyncio.wait_for(call, 0.05)
+                self.assertIsNone((await client.get("async", "absent")).value)
+                await client.put("async-feed", "key", "1")
+                self.assertEqual((await anext(feed)).key, b"key")
+                self.assertEqual([key async for key in client.keys("async-feed")], [b"key"])
+                asyncio.get_running_loop().call_later(0.05, feed.close)
+                self.assertLessEqual({change.key async for change in feed}, {b"key"})
+
+        asyncio.run(main())
+
+
+class JavaScriptTest(unittest.TestCase):
+    def test_the_cases_of_http_client_mjs(self):
+        program = shutil.copy(ROOT / "tests/cluster/http_client.mjs", cluster.folder)
+        run("node", program, ",".join(nodes), proxy.address, cluster.host(201), cwd=cluster.folder)
+
+
+class DocumentationTest(unittest.TestCase):
+    def test_the_examples_print_what_they_promise(self):
+        for page, language, command in [("docs/develop/client-libraries.md", "python", [sys.executable]),
+                                        ("client/python/README.md", "python", [sys.executable]),
+                                        ("client/javascript/README.md", "js", ["node", "--input-type=module"])]:
+            with self.subTest(page):
+                program, promised = support.example(page, language)
+                self.assertTrue(promised)
+                program = program.replace('"127.0.0.', f'"{cluster.network}.')
+                environment = {**os.environ, "PYTHONPATH": str(ROOT / "client/python")}
+                self.assertEqual(run(*command, input=program, cwd=cluster.folder, env=environment), promised)
+
+    def test_the_packages_repeat_the_licence_and_the_root_repeats_the_package(self):
+        for folder in ("python", "javascript"):
+            self.assertEqual((ROOT / "client" / folder / "LICENSE").read_bytes(), (ROOT / "LICENSE").read_bytes())
+        root, package = (json.loads((ROOT / path).read_bytes()) for path in ("package.json", "client/javascript/package.json"))
+        for field in ("name", "version", "license", "engines"):
+            self.assertEqual(root[field], package[field])
+
+
+class WithoutANodeTest(unittest.TestCase):
+    """Runs last, because the node stays dead. http_clients_long_test.py kills and stops every node under load."""
+
+    def test_both_clients_keep_writing(self):
+        program = shutil.copy(ROOT / "client/examples/list.mjs", cluster.folder)
 
         def change(who, *words):
-            return run("node", program, os.path.join(self.folder, who), *words)
+            return run("node", program, os.path.join(cluster.folder, who), *words)
+
+        def add(k):
+            if k == 10:
+                cluster.nodes[0].kill()
+            client.update("py", "bob", union(b"item%d" % k))
 
         change("ann", "add", "milk")
-        change("ann", "add", "old bread")
-        change("ann", "sync", ",".join(self.nodes), "home")
-        self.assertEqual(change("bob", "sync", ",".join(self.nodes), "home"), "milk\nold bread\n")
-        change("ann", "add", "eggs")
-        change("bob", "remove", "old bread")
-        change("bob", "add", "milk")
-        self.cluster.nodes[1].kill()
-        for who in ("ann", "bob", "ann"):
-            change(who, "sync", ",".join(self.nodes), "home")
-        for who in ("ann", "bob"):
-            self.assertEqual(change(who, "show"), "eggs\nmilk\nmilk\n")
+        change("ann", "sync", ",".join(nodes), "home")
+        with Client(nodes, timeout=60) as client, concurrent.futures.ThreadPoolExecutor(6) as pool:
+            list(pool.map(add, range(30)))
+            self.assertEqual(union()(client.get("py", "bob").values), union(*(b"item%d" % k for k in range(30)))(()))
+        change("bob", "add", "eggs")
+        self.assertEqual(change("bob", "sync", ",".join(nodes), "home"), "eggs\nmilk\n")
+        change("bob", "remove", "milk")
+        self.assertEqual(change("bob", "sync", ",".join(nodes), "home"), "eggs\n")
 
 
 if __name__ == "__main__":

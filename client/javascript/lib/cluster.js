@@ -1,0 +1,186 @@
+// Sends a request to one node after another until it has a final response, and tracks whether a write may have been stored.
+"use strict";
+
+const http = require("node:http");
+const https = require("node:https");
+const { performance } = require("node:perf_hooks");
+const { setTimeout: sleep } = require("node:timers/promises");
+const { EddyError, errorOf } = require("./errors.js");
+
+const PORT = 7480;
+// The http- codes are responses without JSON: from a node that has too many connections, or from a proxy.
+const MAY_BE_STORED = new Set(["unknown-outcome", "http-502", "http-504"]);
+const WORTH_RETRYING = new Set(["unavailable", "busy", "timeout", "corruption", "io", "http-503", ...MAY_BE_STORED]);
+// The slowest rate at which a node is expected to receive and store a large value.
+const BYTES_PER_MS = 8 * 1024;
+const BACKOFF_MAX_MS = 500;
+const DOWN_MAX_MS = 30_000;
+const TIMER_MAX_MS = 2 ** 31 - 1;
+// Enough for any context.
+const HEADER_BYTES_MAX = 256 * 1024;
+
+class NoResponse extends EddyError {
+  // `sent`: the node may have received the request. `untrusted`: its certificate was refused.
+  constructor(address, cause, sent, untrusted) {
+    const advice = untrusted ? "does `tls.ca` have the cluster's CA?" : "is a node running there?";
+    super("unavailable", `${address}: ${cause.message || cause.code} (${advice})`);
+    this.sent = sent;
+    this.untrusted = untrusted;
+  }
+}
+
+class Node {
+  #address;
+  #options;
+  #failures = 0;
+  #downUntil = 0;
+
+  constructor(address, options) {
+    // Not "http:", because URL drops that scheme's default port.
+    const { hostname, port } = new URL(`eddy://${address}`);
+    if (!hostname) throw new TypeError(`"${address}" is not an address: give HOST or HOST:PORT`);
+    this.#address = address;
+    this.#options = { ...options, hostname: hostname.replace(/^\[|\]$/g, ""), port: port || PORT, maxHeaderSize: HEADER_BYTES_MAX };
+  }
+
+  get isDown() {
+    return this.#downUntil > performance.now();
+  }
+
+  // The node is tried last for a while, longer after each failure, so that a hung node delays few requests.
+  failed() {
+    this.#failures += 1;
+    this.#downUntil = performance.now() + Math.min(DOWN_MAX_MS, 500 * 2 ** Math.min(this.#failures, 10));
+  }
+
+  async exchange(request, silenceMs, deadline) {
+    try {
+      const response = await this.#exchange(request, silenceMs, deadline);
+      this.#failures = this.#downUntil = 0;
+      return response;
+    } catch (error) {
+      this.failed();
+      throw error;
+    }
+  }
+
+  #exchange({ method, path, headers, body, once, streams }, silenceMs, deadline) {
+    return new Promise((resolve, reject) => {
+      const secure = this.#options.agent instanceof https.Agent;
+      const length = body === undefined ? {} : { "Content-Length": body.length };
+      const request = (secure ? https : http).request({ ...this.#options, method, path, headers: { ...headers, ...length } });
+      let timer;
+      let sent = false;
+      const allow = (ms) => {
+        clearTimeout(timer);
+        const late = () => request.destroy(new Error("no response in time"));
+        timer = setTimeout(late, Math.max(0, Math.min(ms, deadline - performance.now(), TIMER_MAX_MS)));
+      };
+      const connected = () => {
+        sent = true;
+        // No other node can take over a request that is sent once, so giving up early would only hide its outcome.
+        allow(once ? Infinity : silenceMs + (body?.length ?? 0) / BYTES_PER_MS);
+      };
+      const fail = (error) => {
+        clearTimeout(timer);
+        reject(new NoResponse(this.#address, error, sent, !sent && Boolean(request.socket?.authorizationError)));
+      };
+      allow(silenceMs);
+      request.on("error", fail);
+      request.on("socket", (socket) => (request.reusedSocket ? connected() : socket.once(secure ? "secureConnect" : "connect", connected)));
+      request.on("response", (response) => {
+        const finish = (rest) => {
+          clearTimeout(timer);
+          resolve({ status: response.statusCode, headers: response.headers, ...rest });
+        };
+        response.on("error", fail);
+        if (streams && response.statusCode === 200) return finish({ stream: response, node: this });
+        const chunks = [];
+        allow(silenceMs);
+        response.on("data", (chunk) => {
+          chunks.push(chunk);
+          allow(silenceMs);
+        });
+        response.on("end", () => finish({ body: Buffer.concat(chunks) }));
+      });
+      request.end(body);
+    });
+  }
+}
+
+class Cluster {
+  #nodes;
+  #agent;
+  #timeoutMs;
+
+  constructor(nodes, { user, password, tls, timeoutMs = 10_000, attemptTimeoutMs = 2_000 } = {}) {
+    this.#agent = new (tls ? https : http).Agent({ ...tls, keepAlive: true });
+    const auth = user || password ? `${user ?? ""}:${password ?? ""}` : undefined;
+    // Each client prefers another node, which spreads the load.
+    this.#nodes = (Array.isArray(nodes) ? nodes : nodes.split(","))
+      .map((address) => ({ node: new Node(address.trim(), { agent: this.#agent, auth }), order: Math.random() }))
+      .sort((a, b) => a.order - b.order)
+      .map(({ node }) => node);
+    if (this.#nodes.length === 0) throw new TypeError("no node to talk to: give at least one");
+    this.#timeoutMs = timeoutMs;
+    this.attemptTimeoutMs = attemptTimeoutMs;
+  }
+
+  close() {
+    for (const socket of Object.values(this.#agent.freeSockets).flat()) socket.destroy();
+  }
+
+  // The first response that a retry would not change. If a write gets an error or throws one, nothing was stored, unless the
+  // code is "unknown-outcome". A request has `method`, `path` and optionally `headers`, `body` and these flags:
+  //   writes   it changes data
+  //   once     it must not be sent again if it may have been stored
+  //   streams  the response to a success has an unread `stream` and its `node` instead of a `body`
+  async send(request) {
+    for (const [name, text] of Object.entries(request.headers ?? {})) {
+      // Contexts and session tokens often come back from a browser.
+      if (/[^ -~]/.test(text)) {
+        throw new EddyError("invalid-argument", `${name} has a character that no token has: pass the token unchanged`);
+      }
+    }
+    const deadline = performance.now() + this.#timeoutMs;
+    let maybeStored = false;
+    let failure = new EddyError("unavailable", "no node could be tried in time");
+    const finalError = () => (maybeStored ? new EddyError("unknown-outcome", `the write may be stored; ${failure.message}`) : failure);
+    for (const pause = this.pauses(); await pause(); ) {
+      let untrusted = 0;
+      for (const node of [...this.#nodes].sort((a, b) => a.isDown - b.isDown)) {
+        if (performance.now() >= deadline) break;
+        try {
+          const response = await node.exchange(request, this.attemptTimeoutMs, deadline);
+          if (response.status < (maybeStored ? 400 : 500)) return response;
+          failure = errorOf(response);
+          maybeStored ||= request.writes && MAY_BE_STORED.has(failure.code);
+        } catch (error) {
+          if (!(error instanceof NoResponse)) throw error;
+          failure = new EddyError(error.code, error.message);
+          maybeStored ||= request.writes && error.sent;
+          untrusted += error.untrusted;
+        }
+        // A conflict on a retry is an unknown outcome too, because the first attempt may have caused it.
+        if (!WORTH_RETRYING.has(failure.code) || (maybeStored && request.once) || untrusted === this.#nodes.length) throw finalError();
+      }
+    }
+    throw finalError();
+  }
+
+  // A function to call before each attempt. It pauses for a random and growing time, except before the first attempt, and
+  // resolves to false when the attempts or the timeout are used up.
+  pauses(attempts = Infinity) {
+    const deadline = performance.now() + this.#timeoutMs;
+    let made = 0;
+    return async () => {
+      if (made++ === 0) return true;
+      const longestMs = Math.min(10 * 2 ** (made - 2), BACKOFF_MAX_MS);
+      if (made > attempts || performance.now() + longestMs >= deadline) return false;
+      await sleep(longestMs * (0.1 + 0.9 * Math.random()));
+      return true;
+    };
+  }
+}
+
+module.exports = { Cluster, WORTH_RETRYING };

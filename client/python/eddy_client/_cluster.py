@@ -1,0 +1,231 @@
+"""Sends a request to one node after another until it has a final response, and tracks whether a write may have been stored."""
+
+from __future__ import annotations
+
+import base64
+import collections
+import contextlib
+import dataclasses
+import itertools
+import json
+import random
+import ssl
+import time
+import urllib.parse
+from typing import Iterator, Mapping, Sequence, Union
+
+from ._connection import Connection, Limit, Response
+from ._errors import EddyError, UnknownOutcome, error_from_json
+from ._runtime import Runtime
+
+Data = Union[str, bytes]
+
+PORT = 7480
+
+# The http- codes are responses without JSON: from a node that has too many connections, or from a proxy.
+MAY_BE_STORED = {"unknown-outcome", "http-502", "http-504"}
+WORTH_RETRYING = {"unavailable", "busy", "timeout", "corruption", "io", "http-503", *MAY_BE_STORED}
+# The slowest rate at which a node is expected to store a large value.
+_BYTES_PER_SECOND = 8 * 1024 * 1024
+_BACKOFF_MAX_SECONDS = 0.5
+_DOWN_MAX_SECONDS = 30.0
+_IDLE_CONNECTIONS_MAX = 64
+
+
+def to_bytes(data: Data) -> bytes:
+    return data.encode() if isinstance(data, str) else bytes(memoryview(data))
+
+
+def quote(name: Data) -> str:
+    return urllib.parse.quote(name, safe="")
+
+
+def target(path: str, **parameters: Data | int | None) -> str:
+    """The path with the parameters that are not None."""
+    query = "&".join(f"{name}={quote(value if isinstance(value, (str, bytes)) else json.dumps(value))}"
+                     for name, value in parameters.items() if value is not None)
+    return f"{path}?{query}" if query else path
+
+
+def error_of(response: Response) -> EddyError:
+    try:
+        return error_from_json(json.loads(response.body))
+    except (ValueError, KeyError, TypeError):
+        return EddyError(f"http-{response.status}", response.body.decode("utf-8", "replace").strip())
+
+
+@dataclasses.dataclass(frozen=True)
+class Request:
+    method: str
+    target: str
+    headers: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    body: bytes = b""
+    writes: bool = False
+    once: bool = False  # a write that must not be sent again if it may have been stored
+    streams: bool = False  # the caller reads the body of a 200 from the connection
+
+
+class Stream(Response):
+    """A response whose body has not been read. The caller closes the connection."""
+
+    def __init__(self, head: Response, node: Node, connection: Connection):
+        super().__init__(head.status, head.headers)
+        self.node = node
+        self.connection = connection
+
+
+class _NoResponse(EddyError):
+    def __init__(self, node: Node, cause: OSError, sent: bool):
+        self.sent = sent  # whether the node may have received the whole request
+        self.untrusted = isinstance(cause, ssl.SSLCertVerificationError)
+        advice = "does `tls` trust the cluster's CA?" if self.untrusted else "is a node running there?"
+        super().__init__("unavailable", f"{node.address}: {str(cause) or type(cause).__name__} ({advice})")
+
+
+class Node:
+    """One address, its recent failures, and the idle connections to it."""
+
+    def __init__(self, address: str, tls: ssl.SSLContext | None, runtime: Runtime):
+        parts = urllib.parse.urlsplit("//" + address)
+        if not parts.hostname or parts.path:
+            raise ValueError(f"{address!r} is not an address: give HOST or HOST:PORT")
+        self.address = address
+        self._host, self._port = parts.hostname, parts.port or PORT
+        self._authority = f"[{self._host}]:{self._port}" if ":" in self._host else f"{self._host.encode('idna').decode()}:{self._port}"
+        self._tls = tls
+        self._runtime = runtime
+        # No lock, because a thread that held one at a fork would never release it in the child.
+        self._idle: collections.deque[Connection] = collections.deque()
+        self._failures = 0
+        self._down_until = 0.0
+
+    def is_down(self) -> bool:
+        return self._down_until > time.monotonic()
+
+    def failed(self) -> None:
+        """The node is tried last for a while, longer after each failure, so that a hung node delays few requests."""
+        self._failures += 1
+        self._down_until = time.monotonic() + min(_DOWN_MAX_SECONDS, 0.5 * 2 ** min(self._failures, 10))
+
+    def close(self) -> None:
+        for connection in self._take_idle():
+            connection.close()
+
+    async def exchange(self, request: Request, limit: Limit) -> Response:
+        message = self._encode(request)
+        sent = False
+        try:
+            with contextlib.ExitStack() as unless_kept:
+                connection = await self._connection(limit)
+                unless_kept.callback(connection.close)
+                # A node refuses an oversized request before it has read all of it, and its response says why.
+                with contextlib.suppress(ConnectionError, ssl.SSLError):
+                    await connection.send(message, limit)
+                    sent = True
+                # No other node can take over a request that is sent once, so giving up early would only hide its outcome.
+                silence = float("inf") if request.once else limit.silence + len(request.body) / _BYTES_PER_SECOND
+                response = await connection.read_head(Limit(silence, limit.deadline))
+                if request.streams and response.status == 200:
+                    unless_kept.pop_all()
+                    return Stream(response, self, connection)
+                response.body = await connection.read_body(limit)
+                if sent and len(self._idle) < _IDLE_CONNECTIONS_MAX:
+                    unless_kept.pop_all()
+                    self._idle.append(connection)
+        except OSError as error:
+            self.failed()
+            raise _NoResponse(self, error, sent) from error
+        self._failures, self._down_until = 0, 0.0
+        return response
+
+    def _encode(self, request: Request) -> bytes:
+        headers = {"Host": self._authority, **request.headers}
+        if request.method in ("PUT", "POST"):
+            headers["Content-Length"] = str(len(request.body))
+        for name, text in headers.items():
+            # Contexts and session tokens often come back from a browser.
+            if not (text.isascii() and text.isprintable()):
+                raise EddyError("invalid-argument", f"{name} has a character that no token has: pass the token unchanged")
+        lines = [f"{request.method} {request.target} HTTP/1.1", *(f"{name}: {text}" for name, text in headers.items()), "", ""]
+        return "\r\n".join(lines).encode() + request.body
+
+    def _take_idle(self) -> Iterator[Connection]:
+        with contextlib.suppress(IndexError):
+            while True:
+                yield self._idle.pop()
+
+    async def _connection(self, limit: Limit) -> Connection:
+        for connection in self._take_idle():
+            if connection.is_reusable():
+                return connection
+            connection.close()
+        return await Connection.open(self._runtime, self._host, self._port, self._tls, limit)
+
+
+class Cluster:
+    """Safe for any number of threads and tasks."""
+
+    def __init__(self, runtime: Runtime, nodes: str | Sequence[str], user: str, password: str, tls: ssl.SSLContext | None,
+                 timeout: float, attempt_timeout: float):
+        self.runtime = runtime
+        self.timeout = timeout
+        self.attempt_timeout = attempt_timeout
+        self._nodes = [Node(address.strip(), tls, runtime) for address in (nodes.split(",") if isinstance(nodes, str) else nodes)]
+        if not self._nodes:
+            raise ValueError("no node to talk to: give at least one")
+        # Each client prefers another node, which spreads the load.
+        random.shuffle(self._nodes)
+        self._login = {"Authorization": "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()} if user or password else {}
+
+    def close(self) -> None:
+        for node in self._nodes:
+            node.close()
+
+    async def send(self, request: Request) -> Response:
+        """The first response that a retry would not change. If a write gets an error or raises one, nothing was stored,
+        unless the error is UnknownOutcome."""
+        request = dataclasses.replace(request, headers={**self._login, **request.headers})
+        limit = Limit(self.attempt_timeout, time.monotonic() + self.timeout)
+        maybe_stored = False
+        failure = EddyError("unavailable", "no node could be tried in time")
+        for pause in self.pauses():
+            await self.pause(pause)
+            untrusted = 0
+            for node in sorted(self._nodes, key=Node.is_down):
+                if time.monotonic() >= limit.deadline:
+                    break
+                try:
+                    response = await node.exchange(request, limit)
+                except _NoResponse as lost:
+                    failure = EddyError(lost.code, str(lost))
+                    maybe_stored |= request.writes and lost.sent
+                    untrusted += lost.untrusted
+                else:
+                    if response.status < (400 if maybe_stored else 500):
+                        return response
+                    failure = error_of(response)
+                    maybe_stored |= request.writes and failure.code in MAY_BE_STORED
+                # A conflict on a retry is an unknown outcome too, because the first attempt may have caused it.
+                if failure.code not in WORTH_RETRYING or (maybe_stored and request.once) or untrusted == len(self._nodes):
+                    raise _final_error(failure, maybe_stored)
+        raise _final_error(failure, maybe_stored)
+
+    def pauses(self, attempts: int | None = None) -> Iterator[float]:
+        """The pause before each attempt: none before the first, and then random and growing ones until the timeout."""
+        return itertools.islice(_backoff(time.monotonic() + self.timeout), None if attempts is None else max(1, attempts))
+
+    async def pause(self, seconds: float) -> None:
+        if seconds:
+            await self.runtime.sleep(seconds)
+
+
+def _backoff(deadline: float) -> Iterator[float]:
+    yield 0.0
+    longest = 0.01
+    while time.monotonic() + longest < deadline:
+        yield longest * random.uniform(0.1, 1.0)
+        longest = min(2 * longest, _BACKOFF_MAX_SECONDS)
+
+
+def _final_error(failure: EddyError, maybe_stored: bool) -> EddyError:
+    return UnknownOutcome("unknown-outcome", f"the write may be stored; {failure}") if maybe_stored else failure

@@ -1,0 +1,221 @@
+"""The operations on keys, which clients and sessions share."""
+
+from __future__ import annotations
+
+import base64
+import dataclasses
+import inspect
+import json
+from typing import Any, Awaitable, Callable, Iterable, Mapping, Sequence, Tuple, TypeVar, Union, cast
+
+from ._cluster import Cluster, Data, Request, error_of, quote, target, to_bytes
+from ._connection import Response
+from ._errors import BatchError, Conflict, EddyError
+
+T = TypeVar("T")
+Key = TypeVar("Key", bound=Data)
+Merge = Callable[[Tuple[bytes, ...]], Union[Data, None, Awaitable[Union[Data, None]]]]
+
+ATTEMPTS = 64
+CONCURRENCY = 16
+
+
+@dataclasses.dataclass(frozen=True)
+class Entry:
+    """The state of a key."""
+
+    values: tuple[bytes, ...]  # distinct, oldest first; empty if the key does not exist
+    context: str | None  # for the write that replaces these values
+    version: str | None  # for a conditional write
+    type: str = "string"  # or that of a Redis collection, such as "hash", whose value is JSON
+
+    @property
+    def value(self) -> bytes | None:
+        """The only value, or None if the key does not exist. Raises an EddyError with the code "siblings" if there are several."""
+        if len(self.values) > 1:
+            raise EddyError("siblings", f"there are {len(self.values)} values, written at the same time: merge `values`, and write the "
+                            "result with `context`, as Client.update does")
+        return self.values[0] if self.values else None
+
+
+def bytes_in(fields: Mapping[str, Any], name: str) -> bytes | None:
+    """A field that the node sends as text, or in Base64 if it is binary."""
+    if name + "_base64" in fields:
+        return base64.b64decode(fields[name + "_base64"])
+    return str(fields[name]).encode() if name in fields else None
+
+
+def entry_from_json(shown: Mapping[str, Any]) -> Entry | None:
+    """None if the node left out the values because of their size."""
+    siblings = sorted(shown["siblings"], key=lambda sibling: (sibling["written_ms"], sibling["dot"]))
+    context, version = shown["context"] or None, shown.get("version")
+    if siblings and "type" in siblings[0]:
+        collection = json.dumps(siblings[0]["value"], ensure_ascii=False, separators=(",", ":"))
+        return Entry((collection.encode() + b"\n",), context, version, siblings[0]["type"])
+    values = [value for sibling in siblings if (value := bytes_in(sibling, "value")) is not None]
+    if len(values) < len(siblings):
+        return None
+    # A write that was retried may be stored twice.
+    return Entry(tuple(reversed(dict.fromkeys(reversed(values)))), context, version)
+
+
+def milliseconds(seconds: float) -> int:
+    return max(1, round(seconds * 1000))
+
+
+async def resolved(result: T | Awaitable[T]) -> T:
+    return cast(T, await result if inspect.isawaitable(result) else result)
+
+
+class AsyncKeys:
+    """`r`, `pr`, `w`, `pw` and `sloppy` override the bucket's quorums for one operation. Linearizable buckets refuse them."""
+
+    def __init__(self, cluster: Cluster):
+        self._cluster = cluster
+
+    async def get(self, bucket: str, key: Data, *, r: int | None = None, pr: int | None = None, sloppy: bool | None = None) -> Entry:
+        """Reads a key. The entry has no values if the key does not exist."""
+        path = _path(bucket, key)
+        for pause in self._cluster.pauses():
+            await self._cluster.pause(pause)
+            response = await self._send(Request("GET", target(path, r=r, pr=pr, sloppy=sloppy)))
+            context = response.headers.get("x-eddy-context")
+            if response.status == 200:
+                return Entry((response.body,), context, _version_of(response), response.headers.get("x-eddy-type") or "string")
+            if response.status == 404:
+                return Entry((), context, None)
+            if response.status != 409:
+                raise error_of(response)
+            shown = json.loads(response.body)
+            for sibling in shown["siblings"]:
+                if "value" not in sibling and "value_base64" not in sibling:
+                    await self._fetch_value(sibling, target(path, r=r, pr=pr, sloppy=sloppy, dot=sibling["dot"]))
+            if entry := entry_from_json(shown):
+                return entry
+        raise EddyError("busy", "the key's siblings kept changing while they were read: try again")
+
+    async def put(self, bucket: str, key: Data, value: Data, *, context: str | None = None, ttl: float | None = None,
+                  if_version: str | None = None, if_absent: bool = False,
+                  w: int | None = None, pw: int | None = None, sloppy: bool | None = None) -> str | None:
+        """Replaces the values that `context` has seen, and returns the context for the next write. `ttl` is in seconds.
+
+        Without a context the value becomes a sibling, or replaces the others in a last-writer-wins bucket. With `if_version`
+        (of an Entry) or `if_absent`, it raises Conflict if another client has written since."""
+        where = target(_path(bucket, key), w=w, pw=pw, sloppy=sloppy, ttl=None if ttl is None else f"{milliseconds(ttl)}ms")
+        return await self._write("PUT", where, to_bytes(value), context, if_version, if_absent)
+
+    async def delete(self, bucket: str, key: Data, *, context: str | None = None, if_version: str | None = None,
+                     w: int | None = None, pw: int | None = None, sloppy: bool | None = None) -> str | None:
+        """Deletes the values that `context` has seen, or without a context all values."""
+        return await self._write("DELETE", target(_path(bucket, key), w=w, pw=pw, sloppy=sloppy), b"", context, if_version, False)
+
+    async def update(self, bucket: str, key: Data, merge: Merge, *, ttl: float | None = None, attempts: int = ATTEMPTS,
+                     r: int | None = None, pr: int | None = None, w: int | None = None, pw: int | None = None,
+                     sloppy: bool | None = None) -> str | None:
+        """Reads a key, passes all its values to `merge`, and writes the result. None deletes the key.
+
+        A concurrent write is not lost. In an eventually consistent bucket it becomes a sibling. In a linearizable bucket the
+        update starts again, so `merge` can run several times; Conflict is raised after `attempts` or the client's timeout."""
+        for pause in self._cluster.pauses(attempts):
+            await self._cluster.pause(pause)
+            entry = await self.get(bucket, key, r=r, pr=pr, sloppy=sloppy)
+            merged: Data | None = await resolved(merge(entry.values))
+            try:
+                if merged is not None:
+                    return await self.put(bucket, key, merged, context=entry.context, ttl=ttl, w=w, pw=pw, sloppy=sloppy)
+                # A delete without a context would remove values that were written after the read.
+                return entry.context and await self.delete(bucket, key, context=entry.context, w=w, pw=pw, sloppy=sloppy)
+            except Conflict as error:
+                conflict = error
+        raise conflict
+
+    async def get_many(self, bucket: str, keys: Iterable[Data], *, concurrency: int = CONCURRENCY,
+                       r: int | None = None, pr: int | None = None, sloppy: bool | None = None) -> list[Entry]:
+        """Reads keys concurrently, not atomically, and returns their entries in order. Raises BatchError if any read fails."""
+        return await self._batch(_key_list(keys), concurrency, lambda key: self.get(bucket, key, r=r, pr=pr, sloppy=sloppy))
+
+    async def put_many(self, bucket: str, values: Mapping[Key, Data], *, contexts: Mapping[Key, str | None] | None = None,
+                       ttl: float | None = None, concurrency: int = CONCURRENCY,
+                       w: int | None = None, pw: int | None = None, sloppy: bool | None = None) -> list[str | None]:
+        """Writes keys concurrently, not atomically, and returns their contexts in order. Raises BatchError if any write fails."""
+        known = contexts or {}
+        return await self._batch([(key, to_bytes(value)) for key, value in values.items()], concurrency,
+                                 lambda pair: self.put(bucket, *pair, context=known.get(pair[0]), ttl=ttl, w=w, pw=pw, sloppy=sloppy))
+
+    async def delete_many(self, bucket: str, keys: Iterable[Key], *, contexts: Mapping[Key, str | None] | None = None,
+                          concurrency: int = CONCURRENCY,
+                          w: int | None = None, pw: int | None = None, sloppy: bool | None = None) -> list[str | None]:
+        """Deletes keys concurrently, not atomically, and returns their contexts in order. Raises BatchError if any delete fails."""
+        known = contexts or {}
+        return await self._batch(_key_list(keys), concurrency,
+                                 lambda key: self.delete(bucket, key, context=known.get(key), w=w, pw=pw, sloppy=sloppy))
+
+    async def _send(self, request: Request) -> Response:
+        return await self._cluster.send(request)
+
+    async def _fetch_value(self, sibling: dict[str, Any], where: str) -> None:
+        """Adds the value of a sibling that was too large to be listed, unless it has been replaced meanwhile."""
+        response = await self._send(Request("GET", where))
+        if response.status == 200:
+            sibling["value_base64"] = base64.b64encode(response.body)
+        elif response.status != 404:
+            raise error_of(response)
+
+    async def _write(self, method: str, where: str, body: bytes, context: str | None, if_version: str | None,
+                     if_absent: bool) -> str | None:
+        headers = {}
+        if context:
+            headers["X-Eddy-Context"] = context
+        if if_version is not None:
+            headers["If-Match"] = f'"{if_version}"'
+        if if_absent:
+            headers["If-None-Match"] = "*"
+        response = await self._send(Request(method, where, headers, body, writes=True, once=if_absent or if_version is not None))
+        if response.status in (200, 204):
+            return response.headers.get("x-eddy-context")
+        if response.status == 412:
+            raise Conflict("the key has changed since it was read: read it again", _version_of(response))
+        raise error_of(response)
+
+    async def _batch(self, items: Sequence[Any], concurrency: int, operation: Callable[[Any], Awaitable[T]]) -> list[T]:
+        """Starts nothing after the first failure, because during an outage every further key would wait for its own timeout."""
+        if concurrency < 1:
+            raise ValueError("concurrency must be at least 1")
+        results: list[Any] = [EddyError("skipped", "not tried, because another key of the batch had failed")] * len(items)
+        indexes = iter(range(len(items)))
+        failed = False
+
+        async def work() -> None:
+            nonlocal failed
+            while not failed and (index := next(indexes, None)) is not None:
+                try:
+                    results[index] = await operation(items[index])
+                except EddyError as error:
+                    results[index], failed = error, True
+                except BaseException:
+                    failed = True
+                    raise
+
+        if items:
+            await self._cluster.runtime.run_workers(work, min(concurrency, len(items)))
+        if failed:
+            raise BatchError(results)
+        return results
+
+
+def _key_list(keys: Iterable[T]) -> list[T]:
+    if isinstance(keys, (str, bytes)):
+        raise TypeError("give a list of keys, not one key")
+    return list(keys)
+
+
+def _path(bucket: str, key: Data) -> str:
+    # Without a key, the path would list the bucket.
+    if not key:
+        raise EddyError("invalid-argument", "a key cannot be empty")
+    return f"/kv/{quote(bucket)}/{quote(key)}"
+
+
+def _version_of(response: Response) -> str | None:
+    tag = response.headers.get("etag")
+    return tag.strip('"') if tag else None

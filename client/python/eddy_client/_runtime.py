@@ -1,0 +1,121 @@
+"""The only difference between Client and AsyncClient: how they wait.
+
+Every operation is written once, as a coroutine that waits through a Runtime. BlockingRuntime blocks the thread instead of
+suspending the coroutine, so run_blocking() completes the coroutine in one step, without an event loop.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import concurrent.futures
+import select
+import socket
+import threading
+import time
+from typing import Any, AsyncContextManager, Callable, Coroutine, Protocol, TypeVar, cast
+
+T = TypeVar("T")
+Worker = Callable[[], Coroutine[Any, Any, None]]
+
+
+class Runtime(Protocol):
+    async def wait(self, sock: socket.socket, writable: bool, seconds: float) -> bool:
+        """Returns whether the socket became readable, or writable, in time."""
+
+    async def sleep(self, seconds: float) -> None: ...
+
+    async def resolve(self, host: str, port: int, seconds: float) -> list[Any]:
+        """Like socket.getaddrinfo."""
+
+    async def run_workers(self, worker: Worker, count: int) -> None:
+        """Runs `count` calls of `worker` concurrently."""
+
+    def lock(self) -> AsyncContextManager[Any]: ...
+
+
+def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
+    try:
+        coroutine.send(None)
+    except StopIteration as done:
+        return cast(T, done.value)
+    coroutine.close()
+    raise TypeError("Client cannot run an async function: use AsyncClient")
+
+
+def is_ready(sock: socket.socket, writable: bool, seconds: float) -> bool:
+    poller = select.poll()
+    poller.register(sock, select.POLLOUT if writable else select.POLLIN)
+    return bool(poller.poll(min(max(0.0, seconds) * 1000, 2**31 - 1)))
+
+
+class _ThreadLock:
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+
+    async def __aenter__(self) -> None:
+        self._lock.acquire()
+
+    async def __aexit__(self, *_: object) -> None:
+        self._lock.release()
+
+
+class BlockingRuntime:
+    async def wait(self, sock: socket.socket, writable: bool, seconds: float) -> bool:
+        return is_ready(sock, writable, seconds)
+
+    async def sleep(self, seconds: float) -> None:
+        time.sleep(seconds)
+
+    async def resolve(self, host: str, port: int, seconds: float) -> list[Any]:
+        return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
+
+    async def run_workers(self, worker: Worker, count: int) -> None:
+        # The calling thread is one of the workers, so that it notices a KeyboardInterrupt.
+        with concurrent.futures.ThreadPoolExecutor(count) as pool:
+            others = [pool.submit(lambda: run_blocking(worker())) for _ in range(count - 1)]
+            await worker()
+        for other in others:
+            other.result()
+
+    def lock(self) -> AsyncContextManager[Any]:
+        return _ThreadLock()
+
+
+class AsyncioRuntime:
+    """Registers a socket with the event loop only while it waits. Idle connections thus belong to no loop, and survive its end."""
+
+    async def wait(self, sock: socket.socket, writable: bool, seconds: float) -> bool:
+        loop = asyncio.get_running_loop()
+        ready: asyncio.Future[bool] = loop.create_future()
+
+        def finish(result: bool) -> None:
+            if not ready.done():
+                ready.set_result(result)
+
+        descriptor = sock.fileno()
+        (loop.add_writer if writable else loop.add_reader)(descriptor, finish, True)
+        timer = loop.call_later(max(0.0, seconds), finish, False)
+        try:
+            return await ready
+        finally:
+            timer.cancel()
+            (loop.remove_writer if writable else loop.remove_reader)(descriptor)
+
+    async def sleep(self, seconds: float) -> None:
+        await asyncio.sleep(seconds)
+
+    async def resolve(self, host: str, port: int, seconds: float) -> list[Any]:
+        try:
+            return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
+        except socket.gaierror:
+            lookup = asyncio.get_running_loop().getaddrinfo(host, port, type=socket.SOCK_STREAM)
+        try:
+            return await asyncio.wait_for(lookup, seconds)
+        except asyncio.TimeoutError:
+            raise TimeoutError("the name was not resolved in time") from None
+
+    async def run_workers(self, worker: Worker, count: int) -> None:
+        await asyncio.gather(*(worker() for _ in range(count)))
+
+    def lock(self) -> AsyncContextManager[Any]:
+        return asyncio.Lock()
