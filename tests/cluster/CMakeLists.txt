@@ -2,6 +2,7 @@
 
 # The full sizes of tests that are smaller in the default tier.
 eddy_python_test(backup_s3_server_test SCRIPT backup_s3_server_test.py COST 40 LONG)
+eddy_python_test(backup_slow_store_test SCRIPT backup_slow_store_test.py COST 40 LONG)
 eddy_python_test(chaos_long_test SCRIPT chaos_test.py ARGS -k promises TIMEOUT 400 COST 65 PROCESSORS 2 LONG)
 eddy_python_test(kill_long_test SCRIPT kill_test.py COST 30 LONG)
 eddy_python_test(large_collections_long_test SCRIPT large_collections_test.py ARGS -k stream COST 20 LONG)

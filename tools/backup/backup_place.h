@@ -82,8 +82,8 @@ class BackupPlace {
  public:
   virtual ~BackupPlace() = default;
 
-  // kInvalidArgument if the place does not exist, or is encrypted and no key was given, or the
-  // reverse. kDenied for a wrong key.
+  // kInvalidArgument if a folder or bucket does not exist, or the place is encrypted and no key
+  // was given, or the reverse. kDenied for a wrong key.
   [[nodiscard]] virtual Result<BackupList> List() = 0;
   // The path or URL that a backup with this id has.
   virtual std::string PathOf(const std::string& id) const = 0;

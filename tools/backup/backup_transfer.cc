@@ -25,15 +25,17 @@ using Clock = std::chrono::steady_clock;
 constexpr auto kBeginMax = std::chrono::minutes(10);
 constexpr auto kSilenceMax = std::chrono::seconds(60);
 constexpr int kPollMs = 50;
+// Well below the time after which a node drops a client that does not read its replies.
+constexpr auto kUnreadMax = std::chrono::seconds(2);
 
 // One node's connection, and what is asked over it.
 class Channel {
  public:
-  explicit Channel(BackupSource* source) : source_(*source) {}
+  Channel(const GlobalOptions& global, BackupSource* source) : global_(global), source_(*source) {}
 
-  [[nodiscard]] Status Connect(const GlobalOptions& global) {
-    auto connection = client::Connection::Connect(source_.address, ConnectionOptionsFor(global),
-                                                  client::TimeIn(global.timeout));
+  [[nodiscard]] Status Connect() {
+    auto connection = client::Connection::Connect(source_.address, ConnectionOptionsFor(global_),
+                                                  client::TimeIn(global_.timeout));
     if (!connection) return std::unexpected(connection.error());
     connection_ = std::move(*connection);
     const wire::Hello& hello = connection_->hello();
@@ -54,9 +56,10 @@ class Channel {
       if (!request) return {};
       *allowed -= static_cast<int64_t>(source_.fetch->bytes_asked() - before);
       request->id = {.client = 1, .sequence = ++asked_};
-      if (Status sent = connection_->SendAdminRequest(*request); !sent) return sent;
-      under_way_.push_back(request->id);
+      under_way_.push_back(*request);
       silence_ = {};
+      if (Status sent = connection_->SendAdminRequest(*request); !sent)
+        return Reconnect(sent.error());
     }
     return {};
   }
@@ -65,13 +68,14 @@ class Channel {
   // as silence, or a slow destination would look like a dead node.
   [[nodiscard]] Status Advance(Clock::duration waited) {
     silence_ += waited;
+    NoteUnreadTime();
     connection_->Advance();
     for (;;) {
       auto reply = connection_->Next();
-      if (!reply) return std::unexpected(reply.error());
+      if (!reply) return Reconnect(reply.error());
       if (!*reply) break;
       const auto* answer = std::get_if<wire::AdminReply>(&**reply);
-      if (answer == nullptr || under_way_.empty() || answer->id != under_way_.front()) {
+      if (answer == nullptr || under_way_.empty() || answer->id != under_way_.front().id) {
         return Fail(Code::kCorruption, "sent an unexpected reply");
       }
       under_way_.pop_front();
@@ -95,11 +99,34 @@ class Channel {
   }
 
  private:
+  void NoteUnreadTime() {
+    const Clock::time_point now = Clock::now();
+    left_unread_ = left_unread_ || now - std::exchange(read_at_, now) > kUnreadMax;
+  }
+
+  // While a slow destination blocks this thread, the node may drop the connection. It keeps the
+  // checkpoint, and every call can be repeated. Any other loss ends the backup.
+  [[nodiscard]] Status Reconnect(Error lost) {
+    NoteUnreadTime();
+    if (!left_unread_ || lost.code != Code::kUnavailable) return std::unexpected(std::move(lost));
+    Status done = Connect();
+    for (const wire::AdminRequest& request : under_way_) {
+      if (done) done = connection_->SendAdminRequest(request);
+    }
+    left_unread_ = false;
+    read_at_ = Clock::now();
+    silence_ = {};
+    return done;
+  }
+
+  const GlobalOptions& global_;
   BackupSource& source_;
   std::unique_ptr<client::Connection> connection_;
-  std::deque<RequestId> under_way_;
+  std::deque<wire::AdminRequest> under_way_;
   uint64_t asked_ = 0;
   Clock::duration silence_{};
+  Clock::time_point read_at_ = Clock::now();
+  bool left_unread_ = false;  // this connection, for longer than kUnreadMax
 };
 
 // How many bytes may be asked for by now.
@@ -116,9 +143,9 @@ int64_t Allowed(uint64_t rate, Clock::duration elapsed, const std::vector<Backup
 Status TransferBackup(const GlobalOptions& global, uint64_t rate,
                       const std::function<Status()>& progress, std::vector<BackupSource>* sources) {
   std::vector<Channel> channels;
-  for (BackupSource& source : *sources) channels.emplace_back(&source);
+  for (BackupSource& source : *sources) channels.emplace_back(global, &source);
   for (Channel& channel : channels) {
-    if (Status connected = channel.Connect(global); !connected) {
+    if (Status connected = channel.Connect(); !connected) {
       return std::unexpected(channel.Named(connected.error()));
     }
   }
