@@ -16,6 +16,7 @@ LINES = {
     "redis-commands.md": "| `CLIENT KILL` |",
     "eddyctl.md": "### eddyctl cluster leave",
     "admin-api.md": "| `cluster.commit` | POST |",
+    "openapi.yaml": "  /admin/v1/cluster.commit:",
     "metrics.md": "| `eddy_certificate_days_left` |",
 }
 

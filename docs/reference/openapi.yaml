@@ -1,0 +1,1568 @@
+openapi: 3.0.3
+info:
+  title: Eddy HTTP API
+  version: "1"
+  license: {name: Apache-2.0}
+  description: |
+    The data and admin APIs of the Eddy key-value store. Any node accepts any key.
+
+    Encode a space in a query as `%20`, because `+` is a plus sign. In JSON, a name or value that is not text is in a field that ends
+    in `_base64`. Later versions may add fields to any response. Every `GET` of a key, a probe or an admin call also accepts `HEAD`.
+servers:
+  - url: "{scheme}://{host}:{port}"
+    variables:
+      scheme: {default: http, enum: [http, https]}
+      host: {default: localhost}
+      port: {default: "7480"}
+security: [{}, {basic: []}, {bearer: []}]
+tags:
+  - {name: data, description: "Keys, transactions and change feeds."}
+  - {name: monitoring, description: "Probes, metrics and the web console."}
+  - {name: admin, description: The calls behind eddyctl and the web console.}
+
+components:
+  securitySchemes:
+    basic: {type: http, scheme: basic}
+    bearer: {type: http, scheme: bearer, description: A password that eddyctl generated.}
+
+  parameters:
+    bucket: {name: bucket, in: path, required: true, schema: {type: string, minLength: 1}}
+    key: {name: key, in: path, required: true, schema: {type: string, minLength: 1}}
+    r: {name: r, in: query, schema: {type: integer}, description: How many nodes must answer.}
+    pr: {name: pr, in: query, schema: {type: integer}, description: How many of the nodes that answer must be primary replicas.}
+    w: {name: w, in: query, schema: {type: integer}, description: How many nodes must store the write.}
+    pw: {name: pw, in: query, schema: {type: integer}, description: How many of the nodes that store it must be primary replicas.}
+    replicas: {name: "n", in: query, schema: {type: integer}, description: Must equal the bucket's replication factor.}
+    sloppy: {name: sloppy, in: query, schema: {type: boolean}, description: Whether fallback nodes count towards the quorum.}
+    timeout: {name: timeout, in: query, schema: {type: string, example: 250ms}, description: How long to wait for replicas or a change.}
+    prefix: {name: prefix, in: query, schema: {type: string}, description: Only keys with this prefix.}
+    Context:
+      name: X-Eddy-Context
+      in: header
+      schema: {type: string}
+      description: The context of the last read. The write replaces exactly the values that were read. Excludes a condition.
+    Session:
+      name: X-Eddy-Session
+      in: header
+      schema: {type: string}
+      description: The token from the session's previous response, or `new` to start a session.
+    IfMatch: {name: If-Match, in: header, schema: {type: string}, description: Only if the key has this ETag.}
+    IfNoneMatch: {name: If-None-Match, in: header, schema: {type: string}, description: "With `*`, only if the key does not exist."}
+
+  headers:
+    Context: {schema: {type: string}, description: For the next write of this key.}
+    Session: {schema: {type: string}, description: For the session's next request.}
+    ETag: {schema: {type: string}, description: "The key's version, in quotes."}
+
+  responses:
+    Error:
+      description: >-
+        The request failed. A write that fails with the code `unknown-outcome` may have been stored. A request that is not valid
+        HTTP, or exceeds a limit before it is complete, gets plain text.
+      headers:
+        X-Eddy-Session: {$ref: "#/components/headers/Session"}
+      content:
+        application/json: {schema: {$ref: "#/components/schemas/ErrorResponse"}}
+        text/plain: {schema: {type: string}}
+    ConditionFailed:
+      description: The condition does not hold, and nothing was written. There is no ETag if the key does not exist.
+      headers:
+        ETag: {$ref: "#/components/headers/ETag"}
+        X-Eddy-Context: {$ref: "#/components/headers/Context"}
+        X-Eddy-Session: {$ref: "#/components/headers/Session"}
+      content:
+        application/json: {schema: {$ref: "#/components/schemas/ErrorResponse"}}
+    Written:
+      description: The write is stored.
+      headers:
+        ETag: {$ref: "#/components/headers/ETag"}
+        X-Eddy-Context: {$ref: "#/components/headers/Context"}
+        X-Eddy-Session: {$ref: "#/components/headers/Session"}
+
+  schemas:
+    Error:
+      type: object
+      required: [code, text]
+      properties:
+        code: {type: string, description: "Stable and for programs, such as `unavailable` or `conflict`."}
+        text: {type: string, description: For people.}
+    ErrorResponse:
+      type: object
+      required: [error]
+      properties:
+        error: {$ref: "#/components/schemas/Error"}
+        needed: {type: integer, description: Replicas that the quorum needed.}
+        answered: {type: integer}
+    Sibling:
+      type: object
+      required: [dot, written_ms, bytes]
+      properties:
+        dot: {type: string}
+        written_ms: {type: integer, format: int64}
+        expires_at_ms: {type: integer, format: int64}
+        bytes: {type: integer, format: int64}
+        type: {type: string, description: The type of a Redis collection.}
+        value: {description: "A string, or the JSON of a Redis collection. Omitted if the values are too large together."}
+        value_base64: {type: string, format: byte}
+    KeyState:
+      type: object
+      required: [context, siblings]
+      properties:
+        error: {$ref: "#/components/schemas/Error"}
+        context: {type: string}
+        version: {type: string}
+        needed: {type: integer}
+        answered: {type: integer}
+        siblings: {type: array, items: {$ref: "#/components/schemas/Sibling"}}
+    Change:
+      description: The data of an unnamed event of a change feed. A deleted key has no siblings.
+      type: object
+      required: [context, siblings]
+      properties:
+        key: {type: string}
+        key_base64: {type: string, format: byte}
+        context: {type: string}
+        version: {type: string}
+        siblings: {type: array, items: {$ref: "#/components/schemas/Sibling"}}
+    KeyPage:
+      type: object
+      required: [keys]
+      properties:
+        keys:
+          type: array
+          items:
+            type: object
+            required: [siblings, bytes]
+            properties:
+              key: {type: string}
+              key_base64: {type: string, format: byte}
+              siblings: {type: integer}
+              bytes: {type: integer, format: int64}
+        next: {type: string, description: Pass it as `after`. The last page has none.}
+    KeyName:
+      type: object
+      properties:
+        bucket: {type: string}
+        bucket_base64: {type: string, format: byte}
+        key: {type: string}
+        key_base64: {type: string, format: byte}
+    TransactionCheck:
+      description: Has one of `version`, `value` and `exists`.
+      allOf:
+        - $ref: "#/components/schemas/KeyName"
+        - type: object
+          properties:
+            version: {type: string}
+            value: {type: string}
+            value_base64: {type: string, format: byte}
+            exists: {type: boolean}
+    TransactionWrite:
+      description: Has one of `value`, `delete` and `command`.
+      allOf:
+        - $ref: "#/components/schemas/KeyName"
+        - type: object
+          properties:
+            value: {type: string}
+            value_base64: {type: string, format: byte}
+            ttl_ms: {type: integer, format: int64, minimum: 1}
+            delete: {type: boolean}
+            command: {type: array, items: {type: string}, description: A single-key Redis command without its key.}
+    Transaction:
+      type: object
+      properties:
+        bucket: {type: string, description: For the entries that name none.}
+        bucket_base64: {type: string, format: byte}
+        checks: {type: array, items: {$ref: "#/components/schemas/TransactionCheck"}}
+        reads: {type: array, items: {$ref: "#/components/schemas/KeyName"}}
+        writes: {type: array, items: {$ref: "#/components/schemas/TransactionWrite"}}
+    TransactionKey:
+      description: A key that was read, ran a command, or failed its check.
+      type: object
+      properties:
+        bucket: {type: string}
+        bucket_base64: {type: string, format: byte}
+        key: {type: string}
+        key_base64: {type: string, format: byte}
+        version: {type: string, nullable: true}
+        value: {type: string, nullable: true}
+        value_base64: {type: string, format: byte}
+        answer: {description: The reply of the command.}
+    TransactionResult:
+      type: object
+      required: [committed]
+      properties:
+        committed: {type: boolean}
+        reads: {type: array, items: {$ref: "#/components/schemas/TransactionKey"}}
+        answers: {type: array, items: {$ref: "#/components/schemas/TransactionKey"}}
+        failed: {$ref: "#/components/schemas/TransactionKey"}
+
+    # The admin API. The response of a call such as key.show is the schema KeyShowResponse, or else any object.
+    AdminCalls:
+      type: object
+      required: [calls]
+      properties:
+        calls:
+          type: array
+          items:
+            type: object
+            properties:
+              call: {type: string}
+              method: {type: string, enum: [GET, POST]}
+              arguments: {type: array, items: {type: string}}
+              text: {type: string}
+    MembershipChange:
+      type: object
+      required: [kind, node]
+      properties:
+        kind: {type: string, enum: [join, leave, remove, replace, replace_lost, weight, zone]}
+        node: {type: string}
+        by: {type: string, description: The node that replaces it.}
+        weight: {type: integer}
+        zone: {type: string}
+    SettingsChange:
+      type: object
+      required: [name]
+      properties:
+        name: {type: string, example: bucket/shop}
+        value: {description: Null deletes the setting.}
+        seen: {type: integer, format: int64, description: The version of the value that settings.show returned.}
+    FaultRule:
+      type: object
+      required: [peer]
+      properties:
+        peer: {type: string}
+        way: {type: string, enum: [in, out, both]}
+        drop: {type: boolean}
+        lose_per_mille: {type: integer}
+        delay_ms: {type: integer}
+    Event:
+      type: object
+      properties:
+        at_ms: {type: integer, format: int64}
+        kind: {type: string}
+        node: {type: string}
+        text: {type: string}
+        by: {type: array, items: {type: string}}
+    Task:
+      type: object
+      properties:
+        kind: {type: string}
+        unit: {type: string}
+        done: {type: integer, format: int64}
+        total: {type: integer, format: int64}
+        left: {type: integer, format: int64}
+        can_be_cancelled: {type: boolean}
+    Plan:
+      type: object
+      properties:
+        version: {type: integer, format: int64}
+        partitions: {type: integer, format: int64}
+        changes: {type: array, items: {type: string}}
+        moves: {type: array, items: {type: object}}
+        bytes_per_second: {type: integer, format: int64}
+        warnings: {type: array, items: {type: string}}
+        digest: {type: string}
+        members:
+          type: array
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              zone: {type: string}
+              weight: {type: integer, format: int64}
+              replicas_before: {type: integer, format: int64}
+              replicas_after: {type: integer, format: int64}
+              change: {type: string}
+    Latencies:
+      type: object
+      properties:
+        not_ok: {type: object}
+        took_below_us: {type: array, items: {type: array, items: {type: integer, format: int64}}}
+    BucketsPageResponse:
+      type: object
+      properties:
+        records: {type: integer, format: int64}
+        cursor: {type: string, format: byte}
+        buckets:
+          type: array
+          items:
+            type: object
+            properties:
+              bucket_base64: {type: string, format: byte}
+              keys: {type: integer, format: int64}
+              bytes: {type: integer, format: int64}
+              keys_with_siblings: {type: integer, format: int64}
+    ChangesNextResponse:
+      type: object
+      properties:
+        keys_base64: {type: array, items: {type: string, format: byte}}
+        since: {type: string}
+        listing_begins: {type: boolean}
+        listing_ended: {type: boolean}
+        level: {type: boolean}
+        r: {type: integer, format: int64}
+    ClusterClearResponse:
+      type: object
+      properties:
+        cleared: {type: integer, format: int64}
+    ClusterDoctorResponse:
+      type: object
+      properties:
+        problems: {type: integer, format: int64}
+        warnings: {type: integer, format: int64}
+        findings:
+          type: array
+          items:
+            type: object
+            properties:
+              weight: {type: string}
+              subject: {type: string}
+              text: {type: string}
+              advice: {type: string}
+              commands: {type: array, items: {type: string}}
+    ClusterEventsResponse:
+      type: object
+      properties:
+        events: {type: array, items: {$ref: "#/components/schemas/Event"}}
+        silent: {type: array, items: {}}
+    ClusterHistoryResponse:
+      type: object
+      properties:
+        made:
+          type: array
+          items:
+            type: object
+            properties:
+              version: {type: integer, format: int64}
+              at_ms: {type: integer, format: int64}
+              by: {type: string}
+              changes: {type: array, items: {type: string}}
+    ClusterOrderResponse:
+      type: object
+      properties:
+        ordered: {type: integer, format: int64}
+    ClusterPlanResponse: {$ref: "#/components/schemas/Plan"}
+    ClusterRepairResponse:
+      type: object
+      properties:
+        oldest_equal_ms_ago: {type: integer, format: int64, nullable: true}
+        partitions_never_equal: {type: integer, format: int64}
+        nodes: {type: array, items: {type: object}}
+        partitions:
+          type: array
+          items:
+            type: object
+            properties:
+              partition: {type: integer, format: int64}
+              equal_ms_ago: {type: integer, format: int64, nullable: true}
+    ClusterRingResponse:
+      type: object
+      properties:
+        partitions: {type: integer, format: int64}
+        first: {type: integer, format: int64}
+        reading: {type: integer, format: int64}
+        layouts:
+          type: array
+          items:
+            type: object
+            properties:
+              version: {type: integer, format: int64}
+              members:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    name: {type: string}
+                    zone: {type: string}
+              lists: {type: array, items: {type: array, items: {type: integer, format: int64}}}
+    ClusterShowResponse:
+      type: object
+      properties:
+        member: {type: boolean}
+        versions: {type: array, items: {type: integer, format: int64}}
+        reading: {type: integer, format: int64}
+        orders: {type: array, items: {}}
+        staged: {type: array, items: {type: string}}
+        askers: {type: array, items: {}}
+        handed_over: {type: boolean}
+        members:
+          type: array
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              id: {type: string}
+              zone: {type: string}
+              weight: {type: integer, format: int64}
+              leaving: {type: boolean}
+              replicas: {type: integer, format: int64}
+              reachable: {type: boolean}
+              gossip: {type: string}
+              slow: {type: boolean}
+    ClusterStageResponse: {$ref: "#/components/schemas/Plan"}
+    ClusterStatusResponse:
+      type: object
+      properties:
+        cluster: {type: string}
+        verdict: {type: string}
+        headline: {type: string}
+        advice: {type: array, items: {type: string}}
+        failures_tolerated: {type: integer, format: int64}
+        safety: {type: object}
+        partitions: {type: integer, format: int64}
+        partitions_impaired: {type: integer, format: int64}
+        layout_version: {type: integer, format: int64}
+        nodes:
+          type: array
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              id: {type: string}
+              zone: {type: string}
+              weight: {type: integer, format: int64}
+              state: {type: string}
+              ready: {type: boolean}
+              software: {type: string}
+              uptime_seconds: {type: integer, format: int64}
+              keys_estimate: {type: integer, format: int64}
+              data_bytes: {type: integer, format: int64}
+              doors: {type: object}
+              counters: {type: object}
+              requests: {type: object}
+    ClusterTasksResponse:
+      type: object
+      properties:
+        tasks: {type: array, items: {$ref: "#/components/schemas/Task"}}
+        transfers: {type: object}
+    ClusterTransfersResponse:
+      type: object
+      properties:
+        layout: {type: integer, format: int64}
+        elapsed_ms: {type: integer, format: int64, nullable: true}
+        partitions: {type: integer, format: int64}
+        copied: {type: integer, format: int64}
+        checked: {type: integer, format: int64}
+        sources: {type: array, items: {type: object}}
+        partitions_to_hand_over: {type: integer, format: int64}
+        handed_over: {type: boolean}
+        bytes_per_second: {type: integer, format: int64}
+    ConfigShowResponse:
+      type: object
+      properties:
+        seeds: {type: array, items: {type: string}}
+        fault_injection: {type: boolean}
+        not_obeyed: {type: array, items: {}}
+        settings:
+          type: array
+          items:
+            type: object
+            properties:
+              section: {type: string}
+              key: {type: string}
+              value: {}
+              default: {}
+    EventsShowResponse:
+      type: object
+      properties:
+        events: {type: array, items: {$ref: "#/components/schemas/Event"}}
+    FaultSetResponse:
+      type: object
+      properties:
+        rules: {type: integer, format: int64}
+    FaultShowResponse:
+      type: object
+      properties:
+        rules: {type: array, items: {$ref: "#/components/schemas/FaultRule"}}
+        clock_offset_ms: {type: integer, format: int64}
+        disk_full: {type: boolean}
+        dropped: {type: integer, format: int64}
+        lost: {type: integer, format: int64}
+        delayed: {type: integer, format: int64}
+    HintsShowResponse:
+      type: object
+      properties:
+        bytes_max: {type: integer, format: int64}
+        refused: {type: integer, format: int64}
+        owners: {type: array, items: {type: object}}
+    KeyExplainResponse:
+      type: object
+      properties:
+        token: {type: string}
+        partition: {type: integer, format: int64}
+        "n": {type: integer, format: int64}
+        layouts: {type: array, items: {type: object}}
+        nodes: {type: array, items: {type: object}}
+        converged: {type: boolean}
+        verdict: {type: array, items: {type: string}}
+    KeyShowResponse:
+      type: object
+      properties:
+        "n": {type: integer, format: int64}
+        record: {}
+        hints: {type: array, items: {type: object}}
+    KeyTraceResponse:
+      type: object
+      properties:
+        begun: {type: boolean}
+        requests: {type: array, items: {type: object}}
+    KeysPageResponse:
+      type: object
+      properties:
+        cursor: {type: string, format: byte}
+        keys:
+          type: array
+          items:
+            type: object
+            properties:
+              bucket_base64: {type: string, format: byte}
+              key_base64: {type: string, format: byte}
+    KeysTopResponse:
+      type: object
+      properties:
+        seconds: {type: number}
+        requests: {type: integer, format: int64}
+        keys:
+          type: array
+          items:
+            type: object
+            properties:
+              bucket_base64: {type: string, format: byte}
+              key_base64: {type: string, format: byte}
+              key_bytes: {type: integer, format: int64}
+              reads: {type: integer, format: int64}
+              writes: {type: integer, format: int64}
+              bytes: {type: integer, format: int64}
+    LogLevelResponse:
+      type: object
+      properties:
+        level: {type: string}
+        before: {type: string}
+    ProcessShowResponse:
+      type: object
+      properties:
+        name: {type: string}
+        software: {type: string}
+        protocol: {type: integer, format: int64}
+        pid: {type: integer, format: int64}
+        wall_ms: {type: integer, format: int64}
+        uptime_seconds: {type: integer, format: int64}
+        data_dir: {type: string}
+        resident_bytes: {type: integer, format: int64}
+        open_files: {type: integer, format: int64}
+        open_files_max: {type: integer, format: int64}
+        log_level: {type: string}
+        disk:
+          type: object
+          properties:
+            bytes: {type: integer, format: int64}
+            bytes_free: {type: integer, format: int64}
+    RepairStartResponse:
+      type: object
+      properties:
+        begun: {type: integer, format: int64}
+    RepairStatusResponse:
+      type: object
+      properties:
+        compares: {type: boolean}
+        trees_known: {type: integer, format: int64}
+        partitions:
+          type: array
+          items:
+            type: object
+            properties:
+              partition: {type: integer, format: int64}
+              equal_ms_ago: {type: integer, format: int64, nullable: true}
+              under_way: {type: boolean}
+    RequestsHistoryResponse:
+      type: object
+      properties:
+        intervals:
+          type: array
+          items:
+            type: object
+            properties:
+              from_ms_ago: {type: integer, format: int64}
+              to_ms_ago: {type: integer, format: int64}
+              get: {type: object}
+              put: {type: object}
+              delete: {type: object}
+    RequestsShowResponse:
+      type: object
+      properties:
+        get: {$ref: "#/components/schemas/Latencies"}
+        put: {$ref: "#/components/schemas/Latencies"}
+        delete: {$ref: "#/components/schemas/Latencies"}
+    SettingsChangeResponse:
+      type: object
+      properties:
+        order: {type: string}
+        version: {type: integer, format: int64}
+        replicas: {type: array, items: {type: object}}
+    SettingsShowResponse:
+      type: object
+      properties:
+        version: {type: integer, format: int64}
+        values: {type: object}
+        waits: {type: boolean}
+        not_obeyed: {type: array, items: {}}
+        made:
+          type: array
+          items:
+            type: object
+            properties:
+              version: {type: integer, format: int64}
+              order: {type: string}
+              at_ms: {type: integer, format: int64}
+              by: {type: string}
+              changes: {type: array, items: {type: object}}
+    SiblingsPageResponse:
+      type: object
+      properties:
+        records: {type: integer, format: int64}
+        cursor: {type: string, format: byte}
+        keys:
+          type: array
+          items:
+            type: object
+            properties:
+              bucket_base64: {type: string, format: byte}
+              key_base64: {type: string, format: byte}
+              siblings: {type: integer, format: int64}
+              bytes: {type: integer, format: int64}
+    SlowShowResponse:
+      type: object
+      properties:
+        slower_than_us: {type: integer, format: int64}
+        operations: {type: array, items: {type: object}}
+    StalenessShowResponse:
+      type: object
+      properties:
+        buckets:
+          type: array
+          items:
+            type: object
+            properties:
+              bucket_base64: {type: string, format: byte}
+              writes: {type: integer, format: int64}
+              reads: {type: integer, format: int64}
+              predicted: {type: array, items: {type: object}}
+              observed: {}
+    StatusResponse:
+      type: object
+      properties:
+        cluster: {type: string}
+        software: {type: string}
+        node: {type: string}
+        name: {type: string}
+        ready: {type: boolean}
+        reason: {type: string}
+        uptime_seconds: {type: integer, format: int64}
+        layout_version: {type: integer, format: int64}
+        partitions: {type: integer, format: int64}
+        partitions_owned: {type: integer, format: int64}
+        keys_estimate: {type: integer, format: int64}
+        data_bytes: {type: integer, format: int64}
+        operations_in_flight: {type: integer, format: int64}
+        equal_seconds_ago: {type: integer, format: int64, nullable: true}
+        counters: {type: object}
+        health:
+          type: object
+          properties:
+            verdict: {type: string}
+            headline: {type: string}
+            advice: {type: array, items: {type: string}}
+            failures_tolerated: {type: integer, format: int64}
+            partitions_impaired: {type: integer, format: int64}
+        members:
+          type: array
+          items:
+            type: object
+            properties:
+              id: {type: string}
+              name: {type: string}
+              zone: {type: string}
+              weight: {type: integer, format: int64}
+              host: {type: string}
+              native: {type: integer, format: int64}
+              peer: {type: integer, format: int64}
+              resp: {type: integer, format: int64}
+              http: {type: integer, format: int64}
+              reachable: {type: boolean}
+    TasksCancelResponse:
+      type: object
+      properties:
+        cancelled: {type: integer, format: int64}
+    TasksShowResponse:
+      type: object
+      properties:
+        tasks: {type: array, items: {$ref: "#/components/schemas/Task"}}
+
+paths:
+  /kv/{bucket}/{key}:
+    parameters:
+      - $ref: "#/components/parameters/bucket"
+      - $ref: "#/components/parameters/key"
+      - $ref: "#/components/parameters/replicas"
+      - $ref: "#/components/parameters/sloppy"
+      - $ref: "#/components/parameters/timeout"
+      - $ref: "#/components/parameters/IfMatch"
+      - $ref: "#/components/parameters/IfNoneMatch"
+      - $ref: "#/components/parameters/Session"
+    get:
+      operationId: getKey
+      tags: [data]
+      summary: Reads a key.
+      parameters:
+        - $ref: "#/components/parameters/r"
+        - $ref: "#/components/parameters/pr"
+        - {name: all, in: query, schema: {type: boolean}, description: Returns all siblings as JSON.}
+        - {name: values, in: query, schema: {type: boolean}, description: "`false` is like `all`, without the values."}
+        - {name: dot, in: query, schema: {type: string}, description: Returns only this sibling.}
+        - {name: wait, in: query, allowEmptyValue: true, schema: {type: string}, description: Waits until the key has another version.}
+      responses:
+        "200":
+          description: The value. It is JSON with `all` or `values`, and for a Redis collection.
+          headers:
+            ETag: {$ref: "#/components/headers/ETag"}
+            X-Eddy-Context: {$ref: "#/components/headers/Context"}
+            X-Eddy-Session: {$ref: "#/components/headers/Session"}
+            X-Eddy-Expires-At-Ms: {schema: {type: integer, format: int64}, description: The expiry in Unix milliseconds.}
+            X-Eddy-Type: {schema: {type: string}, description: The type of a Redis collection.}
+          content:
+            application/octet-stream: {schema: {type: string, format: binary}}
+            application/json:
+              schema:
+                anyOf: [{$ref: "#/components/schemas/KeyState"}, {type: object}, {type: array, items: {}}]
+        "304":
+          description: The key still has the version in `If-None-Match` or `wait`.
+          headers:
+            ETag: {$ref: "#/components/headers/ETag"}
+            X-Eddy-Context: {$ref: "#/components/headers/Context"}
+            X-Eddy-Session: {$ref: "#/components/headers/Session"}
+        "404":
+          description: The key does not exist. Use the context for the write that creates it.
+          headers:
+            X-Eddy-Context: {$ref: "#/components/headers/Context"}
+            X-Eddy-Session: {$ref: "#/components/headers/Session"}
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/KeyState"}}
+        "409":
+          description: The key has siblings. Merge them, and write the result with the context.
+          headers:
+            X-Eddy-Context: {$ref: "#/components/headers/Context"}
+            X-Eddy-Session: {$ref: "#/components/headers/Session"}
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/KeyState"}}
+        "412": {$ref: "#/components/responses/ConditionFailed"}
+        default: {$ref: "#/components/responses/Error"}
+    put:
+      operationId: putKey
+      tags: [data]
+      summary: Writes a key.
+      description: In a linearizable bucket, an outdated context fails with the code `conflict`.
+      parameters:
+        - $ref: "#/components/parameters/w"
+        - $ref: "#/components/parameters/pw"
+        - $ref: "#/components/parameters/Context"
+        - {name: ttl, in: query, schema: {type: string, example: 30s}, description: The value's time to live.}
+      requestBody:
+        required: true
+        content:
+          application/octet-stream: {schema: {type: string, format: binary}}
+      responses:
+        "204": {$ref: "#/components/responses/Written"}
+        "412": {$ref: "#/components/responses/ConditionFailed"}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: deleteKey
+      tags: [data]
+      summary: Deletes the values that the context has seen, or without a context all values.
+      parameters:
+        - $ref: "#/components/parameters/w"
+        - $ref: "#/components/parameters/pw"
+        - $ref: "#/components/parameters/Context"
+      responses:
+        "204": {$ref: "#/components/responses/Written"}
+        "412": {$ref: "#/components/responses/ConditionFailed"}
+        default: {$ref: "#/components/responses/Error"}
+  /kv/{bucket}/:
+    get:
+      operationId: listKeys
+      tags: [data]
+      summary: Lists one page of a bucket's keys, in no useful order. A page before the last can be short or empty.
+      parameters:
+        - $ref: "#/components/parameters/bucket"
+        - $ref: "#/components/parameters/prefix"
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+        - {name: after, in: query, schema: {type: string}, description: The `next` of the previous page.}
+      responses:
+        "200":
+          description: A page.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/KeyPage"}}
+        default: {$ref: "#/components/responses/Error"}
+  /txn:
+    post:
+      operationId: runTransaction
+      tags: [data]
+      summary: Runs checks, reads and writes on keys of linearizable buckets atomically.
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/Transaction"}}
+      responses:
+        "200":
+          description: The transaction has committed.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/TransactionResult"}}
+        "412":
+          description: A check failed, and nothing was written.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/TransactionResult"}}
+        default: {$ref: "#/components/responses/Error"}
+  /changes/{bucket}:
+    get:
+      operationId: subscribeToChanges
+      tags: [data]
+      summary: Subscribes to a change feed.
+      parameters:
+        - $ref: "#/components/parameters/bucket"
+        - $ref: "#/components/parameters/prefix"
+        - {name: key, in: query, schema: {type: string}, description: Only this key.}
+        - {name: since, in: query, schema: {type: string}, description: "A position, or `0` for all existing keys first."}
+        - {name: Last-Event-ID, in: header, schema: {type: string}, description: Overrides `since`.}
+      responses:
+        "200":
+          description: >-
+            Server-sent events, whose `id` is the position. An unnamed event has a `Change`. The events `listing` and `listed`
+            enclose a listing of all keys, and `refused` ends the stream with an `ErrorResponse`.
+          content:
+            text/event-stream: {schema: {type: string}}
+        default: {$ref: "#/components/responses/Error"}
+  /:
+    get:
+      operationId: getConsole
+      tags: [monitoring]
+      summary: Returns the web console.
+      responses:
+        "200":
+          description: The page.
+          content:
+            text/html: {schema: {type: string}}
+        default: {$ref: "#/components/responses/Error"}
+  /livez:
+    get:
+      operationId: checkLive
+      tags: [monitoring]
+      summary: Checks that the process responds.
+      responses:
+        "200":
+          description: The node is alive.
+          content:
+            text/plain: {schema: {type: string}}
+        default: {$ref: "#/components/responses/Error"}
+  /readyz:
+    get:
+      operationId: checkReady
+      tags: [monitoring]
+      summary: Checks that the node serves requests. If it does not, the status is 503.
+      responses:
+        "200":
+          description: The node is ready.
+          content:
+            text/plain: {schema: {type: string}}
+        default: {$ref: "#/components/responses/Error"}
+  /metrics:
+    get:
+      operationId: getMetrics
+      tags: [monitoring]
+      summary: Returns the node's metrics.
+      responses:
+        "200":
+          description: The metrics, in Prometheus's text format.
+          content:
+            text/plain: {schema: {type: string}}
+        default: {$ref: "#/components/responses/Error"}
+  /admin/v1/:
+    get:
+      operationId: listAdminCalls
+      tags: [admin]
+      summary: Lists the admin calls.
+      responses:
+        "200":
+          description: The calls.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/AdminCalls"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  # The rest of this file is generated by tools/reference.py. Change the source code, not this text.
+
+  /admin/v1/buckets.page:
+    post:
+      operationId: bucketsPage
+      tags: [admin]
+      summary: "Live keys and bytes per bucket on this node or on the member `node`, by pages."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                "slots": {type: array, items: {type: array, items: {type: integer, format: int64}}}
+                "cursor": {type: string, format: byte}
+                "node": {type: string}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/BucketsPageResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/changes.next:
+    get:
+      operationId: changesNext
+      tags: [admin]
+      summary: "Returns the keys of a bucket that changed after a position."
+      parameters:
+        - {name: "bucket_base64", in: query, schema: {type: string, format: byte}}
+        - {name: "key_base64", in: query, schema: {type: string, format: byte}}
+        - {name: "prefix_base64", in: query, schema: {type: string, format: byte}}
+        - {name: "since", in: query, schema: {type: string}}
+        - {name: "wait_ms", in: query, schema: {type: integer, format: int64}}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/ChangesNextResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/cluster.clear:
+    post:
+      operationId: clusterClear
+      tags: [admin]
+      summary: "Discards the staged membership changes."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/ClusterClearResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/cluster.commit:
+    post:
+      operationId: clusterCommit
+      tags: [admin]
+      summary: "Commits the staged changes if the plan still has this digest."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                "digest": {type: string}
+                "by": {type: string}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {type: object}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/cluster.doctor:
+    post:
+      operationId: clusterDoctor
+      tags: [admin]
+      summary: "Lists problems of the cluster, with advice."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                "hot_keys": {type: boolean}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/ClusterDoctorResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/cluster.events:
+    get:
+      operationId: clusterEvents
+      tags: [admin]
+      summary: "Lists restarts, outages and faults recorded by all members."
+      parameters:
+        - {name: "after_ms", in: query, schema: {type: integer, format: int64}}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/ClusterEventsResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/cluster.force:
+    post:
+      operationId: clusterForce
+      tags: [admin]
+      summary: "Removes permanently lost nodes without a majority."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                "changes": {type: array, items: {$ref: "#/components/schemas/MembershipChange"}}
+                "by": {type: string}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {type: object}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/cluster.found:
+    post:
+      operationId: clusterFound
+      tags: [admin]
+      summary: "Bootstraps a cluster although some seeds are unreachable."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {type: object}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/cluster.history:
+    get:
+      operationId: clusterHistory
+      tags: [admin]
+      summary: "Lists past membership changes and who requested them."
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/ClusterHistoryResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/cluster.order:
+    post:
+      operationId: clusterOrder
+      tags: [admin]
+      summary: "Applies membership changes without staging them."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                "changes": {type: array, items: {$ref: "#/components/schemas/MembershipChange"}}
+                "by": {type: string}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/ClusterOrderResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/cluster.plan:
+    post:
+      operationId: clusterPlan
+      tags: [admin]
+      summary: "Previews the given or the staged membership changes."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                "changes": {type: array, items: {$ref: "#/components/schemas/MembershipChange"}}
+                "staged": {type: boolean}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/ClusterPlanResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/cluster.repair:
+    get:
+      operationId: clusterRepair
+      tags: [admin]
+      summary: "Shows when the replicas of each partition were last found equal."
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/ClusterRepairResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/cluster.ring:
+    get:
+      operationId: clusterRing
+      tags: [admin]
+      summary: "Lists the replicas of each partition in each live layout."
+      parameters:
+        - {name: "partition", in: query, schema: {type: integer, format: int64}}
+        - {name: "replicas", in: query, schema: {type: integer, format: int64}}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/ClusterRingResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/cluster.show:
+    get:
+      operationId: clusterShow
+      tags: [admin]
+      summary: "Lists the members, the live layouts and each member's progress."
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/ClusterShowResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/cluster.stage:
+    post:
+      operationId: clusterStage
+      tags: [admin]
+      summary: "Stages membership changes and returns the resulting plan."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                "changes": {type: array, items: {$ref: "#/components/schemas/MembershipChange"}}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/ClusterStageResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/cluster.status:
+    get:
+      operationId: clusterStatus
+      tags: [admin]
+      summary: "Returns the health of the cluster and the status of every member."
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/ClusterStatusResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/cluster.tasks:
+    get:
+      operationId: clusterTasks
+      tags: [admin]
+      summary: "Lists long-running tasks and data transfers on all members."
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/ClusterTasksResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/cluster.transfers:
+    get:
+      operationId: clusterTransfers
+      tags: [admin]
+      summary: "Shows the data that this node is receiving and handing over."
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/ClusterTransfersResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/config.show:
+    get:
+      operationId: configShow
+      tags: [admin]
+      summary: "Returns the effective configuration."
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/ConfigShowResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/events.show:
+    get:
+      operationId: eventsShow
+      tags: [admin]
+      summary: "Lists restarts, outages and faults recorded by this node."
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/EventsShowResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/fault.set:
+    post:
+      operationId: faultSet
+      tags: [admin]
+      summary: "Injects network, clock or disk faults into a test node."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                "rules": {type: array, items: {$ref: "#/components/schemas/FaultRule"}}
+                "clock_offset_ms": {type: integer, format: int64}
+                "disk_full": {type: boolean}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/FaultSetResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/fault.show:
+    get:
+      operationId: faultShow
+      tags: [admin]
+      summary: "Lists the injected faults."
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/FaultShowResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/hints.show:
+    get:
+      operationId: hintsShow
+      tags: [admin]
+      summary: "Shows the hints stored for each unreachable replica."
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/HintsShowResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/key.explain:
+    get:
+      operationId: keyExplain
+      tags: [admin]
+      summary: "Compares every member's copy of a key."
+      parameters:
+        - {name: "bucket_base64", in: query, schema: {type: string, format: byte}}
+        - {name: "key_base64", in: query, schema: {type: string, format: byte}}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/KeyExplainResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/key.show:
+    get:
+      operationId: keyShow
+      tags: [admin]
+      summary: "Returns this node's record and hints for a key."
+      parameters:
+        - {name: "bucket_base64", in: query, schema: {type: string, format: byte}}
+        - {name: "key_base64", in: query, schema: {type: string, format: byte}}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/KeyShowResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/key.trace:
+    get:
+      operationId: keyTrace
+      tags: [admin]
+      summary: "Starts tracing requests for a key, or returns the trace."
+      parameters:
+        - {name: "id", in: query, schema: {type: string}}
+        - {name: "bucket_base64", in: query, schema: {type: string, format: byte}}
+        - {name: "key_base64", in: query, schema: {type: string, format: byte}}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/KeyTraceResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/keys.page:
+    get:
+      operationId: keysPage
+      tags: [admin]
+      summary: "Lists the keys stored on this node, one page at a time."
+      parameters:
+        - {name: "bucket_base64", in: query, schema: {type: string, format: byte}}
+        - {name: "cursor", in: query, schema: {type: string, format: byte}}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/KeysPageResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/keys.top:
+    get:
+      operationId: keysTop
+      tags: [admin]
+      summary: "Lists the most requested and the largest keys on this node, or on `node`."
+      parameters:
+        - {name: "most", in: query, schema: {type: integer, format: int64}}
+        - {name: "node", in: query, schema: {type: string}}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/KeysTopResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/log.level:
+    post:
+      operationId: logLevel
+      tags: [admin]
+      summary: "Returns the log level, and sets it until the next restart if one is given."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                "level": {type: string}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/LogLevelResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/process.show:
+    get:
+      operationId: processShow
+      tags: [admin]
+      summary: "Returns the version, the clock, and disk, memory and file usage."
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/ProcessShowResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/repair.start:
+    post:
+      operationId: repairStart
+      tags: [admin]
+      summary: "Starts anti-entropy for one partition or for all."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                "partition": {type: integer, format: int64}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/RepairStartResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/repair.status:
+    get:
+      operationId: repairStatus
+      tags: [admin]
+      summary: "Shows when this node last found each partition equal on its replicas."
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/RepairStatusResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/requests.history:
+    get:
+      operationId: requestsHistory
+      tags: [admin]
+      summary: "Request counts and latencies of the last hour on this node or on the member `node`."
+      parameters:
+        - {name: "node", in: query, schema: {type: string}}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/RequestsHistoryResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/requests.show:
+    get:
+      operationId: requestsShow
+      tags: [admin]
+      summary: "Returns latency histograms and failures of this node's client requests."
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/RequestsShowResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/settings.change:
+    post:
+      operationId: settingsChange
+      tags: [admin]
+      summary: "Changes cluster-wide settings; needs a majority of the members."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                "changes": {type: array, items: {$ref: "#/components/schemas/SettingsChange"}}
+                "by": {type: string}
+                "unused": {type: array, items: {type: string}}
+                "wait": {type: boolean}
+                "plan": {type: boolean}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/SettingsChangeResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/settings.show:
+    post:
+      operationId: settingsShow
+      tags: [admin]
+      summary: "Returns the cluster-wide settings and their history."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                "order": {type: string}
+                "passwords": {type: boolean}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/SettingsShowResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/siblings.page:
+    get:
+      operationId: siblingsPage
+      tags: [admin]
+      summary: "Lists keys with at least `least` siblings, on this node or on `node`."
+      parameters:
+        - {name: "least", in: query, schema: {type: integer, format: int64}}
+        - {name: "bucket_base64", in: query, schema: {type: string, format: byte}}
+        - {name: "cursor", in: query, schema: {type: string, format: byte}}
+        - {name: "node", in: query, schema: {type: string}}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/SiblingsPageResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/slow.show:
+    get:
+      operationId: slowShow
+      tags: [admin]
+      summary: "Returns the slow log of this node, or of the member `node`."
+      parameters:
+        - {name: "node", in: query, schema: {type: string}}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/SlowShowResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/staleness.show:
+    get:
+      operationId: stalenessShow
+      tags: [admin]
+      summary: "Returns the predicted and observed share of stale reads per bucket."
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/StalenessShowResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/status:
+    get:
+      operationId: status
+      tags: [admin]
+      summary: "Returns the status of this node and its view of the other members."
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/StatusResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/tasks.cancel:
+    post:
+      operationId: tasksCancel
+      tags: [admin]
+      summary: "Cancels a repair that repair.start began."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                "kind": {type: string}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/TasksCancelResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/tasks.show:
+    get:
+      operationId: tasksShow
+      tags: [admin]
+      summary: "Lists long-running tasks on this node."
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/TasksShowResponse"}}
+        default: {$ref: "#/components/responses/Error"}
