@@ -97,7 +97,7 @@ await test("a lost response applies nothing twice", async () => {
 });
 
 await test("a hung node is left, and a slow conditional write is awaited", async () => {
-  const hasty = new Client(proxy, { timeoutMs: 60_000, attemptTimeoutMs: 300 });
+  const hasty = new Client(proxy, { timeoutMs: 60_000, attemptTimeoutMs: 1100 });
   await plan("PUT:slow GET:hang");
   await hasty.put("js", "slow", "1", { ifAbsent: true });
   assert.equal(String((await hasty.get("js", "slow")).values), "1");
@@ -182,7 +182,7 @@ await test("a feed misses nothing when it is cut or resumed", async () => {
 });
 
 await test("a feed keeps a change whose value could not be read, and shows a collection as a read does", async () => {
-  const feed = await new Client(proxy, { timeoutMs: 1000, attemptTimeoutMs: 30_000 }).changes("js-large");
+  const feed = await new Client(proxy, { timeoutMs: 2000, attemptTimeoutMs: 30_000 }).changes("js-large");
   await plan("GET:hang");
   await client.put("js-large", "key", LARGE);
   await assert.rejects(feed.next(), { code: "unavailable" });

@@ -61,7 +61,7 @@ class FaultyProxy(http.server.ThreadingHTTPServer):
 
     POST /plan replaces the plan, and returns the requests since the previous plan."""
 
-    SLOW_SECONDS = 0.6
+    SLOW_SECONDS = 1.2
 
     def __init__(self, cluster):
         super().__init__((cluster.host(200), harness.HTTP), _Forwarder)

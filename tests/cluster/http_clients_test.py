@@ -136,7 +136,7 @@ class PythonTest(unittest.TestCase):
         self.assertEqual(len(proxy.requests), 1)
 
     def test_a_hung_node_is_left_and_a_slow_conditional_write_is_awaited(self):
-        with Client(proxy.address, timeout=60, attempt_timeout=proxy.SLOW_SECONDS / 2) as hasty:
+        with Client(proxy.address, timeout=60, attempt_timeout=proxy.SLOW_SECONDS - 0.1) as hasty:
             plan("PUT:slow", "GET:hang")
             hasty.put("py", "slow", "1", if_absent=True)
             self.assertEqual((hasty.get("py", "slow").value, proxy.plan), (b"1", []))
@@ -210,7 +210,7 @@ class PythonTest(unittest.TestCase):
         self.assertEqual(self.error_of(self.client.changes, "py-feed", since="nonsense").code, "invalid-argument")
 
     def test_a_feed_keeps_a_change_whose_value_could_not_be_read(self):
-        with Client(proxy.address, timeout=1, attempt_timeout=30) as client, client.changes("py-large") as feed:
+        with Client(proxy.address, timeout=2, attempt_timeout=30) as client, client.changes("py-large") as feed:
             plan("GET:hang")
             self.client.put("py-large", "key", LARGE)
             self.assertEqual(self.error_of(next, feed).code, "unavailable")

@@ -13,6 +13,8 @@ const MAY_BE_STORED = new Set(["unknown-outcome", "http-502", "http-504"]);
 const WORTH_RETRYING = new Set(["unavailable", "busy", "timeout", "corruption", "io", "http-503", ...MAY_BE_STORED]);
 // The slowest rate at which a node is expected to receive and store a large value.
 const BYTES_PER_MS = 8 * 1024;
+// In attempt timeouts. No other node can take over a request that is sent once, so giving up early would only hide its outcome.
+const ONCE_PATIENCE = 3;
 const BACKOFF_MAX_MS = 500;
 const DOWN_MAX_MS = 30_000;
 const TIMER_MAX_MS = 2 ** 31 - 1;
@@ -78,8 +80,7 @@ class Node {
       };
       const connected = () => {
         sent = true;
-        // No other node can take over a request that is sent once, so giving up early would only hide its outcome.
-        allow(once ? Infinity : silenceMs + (body?.length ?? 0) / BYTES_PER_MS);
+        allow(silenceMs * (once ? ONCE_PATIENCE : 1) + (body?.length ?? 0) / BYTES_PER_MS);
       };
       const fail = (error) => {
         clearTimeout(timer);

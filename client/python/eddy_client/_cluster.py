@@ -27,6 +27,8 @@ MAY_BE_STORED = {"unknown-outcome", "http-502", "http-504"}
 WORTH_RETRYING = {"unavailable", "busy", "timeout", "corruption", "io", "http-503", *MAY_BE_STORED}
 # The slowest rate at which a node is expected to store a large value.
 _BYTES_PER_SECOND = 8 * 1024 * 1024
+# In attempt timeouts. No other node can take over a request that is sent once, so giving up early would only hide its outcome.
+_ONCE_PATIENCE = 3
 _BACKOFF_MAX_SECONDS = 0.5
 _DOWN_MAX_SECONDS = 30.0
 _IDLE_CONNECTIONS_MAX = 64
@@ -122,8 +124,7 @@ class Node:
                 with contextlib.suppress(ConnectionError, ssl.SSLError):
                     await connection.send(message, limit)
                     sent = True
-                # No other node can take over a request that is sent once, so giving up early would only hide its outcome.
-                silence = float("inf") if request.once else limit.silence + len(request.body) / _BYTES_PER_SECOND
+                silence = limit.silence * (_ONCE_PATIENCE if request.once else 1) + len(request.body) / _BYTES_PER_SECOND
                 response = await connection.read_head(Limit(silence, limit.deadline))
                 if request.streams and response.status == 200:
                     unless_kept.pop_all()
