@@ -187,6 +187,12 @@ await test("a feed keeps a change whose value could not be read, and shows a col
   await client.put("js-large", "key", LARGE);
   await assert.rejects(feed.next(), { code: "unavailable" });
   assert.ok((await nextOf(feed)).entry.values[0].equals(LARGE));
+  // The event for a large value arrives, and the key changes before the client reads it.
+  const witness = await client.changes("js-large");
+  await client.update("js-large", "key", () => LARGE.subarray(1));
+  await witness.next();
+  await client.update("js-large", "key", () => "newer");
+  while (String((await nextOf(feed)).entry.values) !== "newer");
   feed.close();
 
   const hashes = await client.changes("bank", { key: "js-hash" });

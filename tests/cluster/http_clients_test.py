@@ -214,7 +214,16 @@ class PythonTest(unittest.TestCase):
             plan("GET:hang")
             self.client.put("py-large", "key", LARGE)
             self.assertEqual(self.error_of(next, feed).code, "unavailable")
-            self.assertEqual(next(feed).entry.value, LARGE)
+            self.client.update("py-large", "key", lambda _: "newer")
+            self.assertEqual(next(feed).entry.value, b"newer")
+            self.assertEqual(proxy.requests[-1], "GET /kv/py-large/key?r=2&sloppy=false")
+
+    def test_a_feed_fails_when_its_user_is_turned_off(self):
+        with cluster.nodes[0].resp() as redis:
+            redis.ask("ACL", "SETUSER", "py", "on", ">secret", "allkeys", "+@all")
+            with Client(nodes[0], user="py", password="secret", **PATIENT) as client, client.changes("py-quiet") as feed:
+                redis.ask("ACL", "SETUSER", "py", "off")
+                self.assertEqual(self.error_of(next, feed).code, "denied")
 
     def test_a_feed_shows_a_collection_as_a_read_does_and_ends_when_closed(self):
         feed = self.client.changes("redis", key="py-hash")
@@ -313,7 +322,7 @@ class DocumentationTest(unittest.TestCase):
         for folder in ("python", "javascript"):
             self.assertEqual((ROOT / "client" / folder / "LICENSE").read_bytes(), (ROOT / "LICENSE").read_bytes())
         root, package = (json.loads((ROOT / path).read_bytes()) for path in ("package.json", "client/javascript/package.json"))
-        for field in ("name", "version", "license", "engines"):
+        for field in ("name", "license", "engines"):
             self.assertEqual(root[field], package[field])
 
 

@@ -9,6 +9,7 @@ COPIES = {
     "client/python/pyproject.toml": r'(?m)^version = "(.*)"',
     "client/python/eddy_client/__init__.py": r'__version__ = "(.*)"',
     "client/javascript/package.json": r'"version": "(.*)"',
+    "package.json": r'"version": "(.*)"',
     "CHANGELOG.md": r"(?m)^## (\d\S*)",
 }
 
