@@ -20,6 +20,17 @@ std::string ErrorOf(std::string_view line) {
   return entry ? "no error" : entry.error().text;
 }
 
+TEST(JsonLines, ATimeMayHaveAFractionOrQuotes) {
+  const std::string line = R"({"key":"k","value":"v","expires_at_ms":)";
+  for (const std::string time : {"4102444800000.25", "4.1024448e12", "\"4102444800000\""}) {
+    EXPECT_EQ(ParseJsonLine(line + time + "}", "b").value().values[0].expires_at,
+              WallTime(std::chrono::milliseconds(4102444800000)));
+  }
+  for (const std::string time : {"1e300", "-1.5", "18446744073709551615", "\"N/A\""}) {
+    EXPECT_THAT(ErrorOf(line + time + "}"), HasSubstr("milliseconds since 1970")) << time;
+  }
+}
+
 TEST(JsonLines, TextIsWrittenAsText) {
   EXPECT_EQ(FormatJsonLine(EntryOf("b", "k\n\"", "grüß")),
             R"({"bucket":"b","key":"k\n\"","value":"grüß"})");

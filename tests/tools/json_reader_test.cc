@@ -109,6 +109,11 @@ TEST(JsonReader, AMistakeBetweenSpreadObjectsEndsTheReadingAndIsNamed) {
       HasSubstr("over 1024 bytes"));
 }
 
+TEST(JsonReader, AnArrayThatIsCutOffBetweenObjectsIsAnError) {
+  EXPECT_THAT(Read("[\n{\"key\":\"a\"},\n").error, HasSubstr("line 2: the array is not closed"));
+  EXPECT_EQ(Read("[\n{\"key\":\"a\"}\n]\n").error, "");
+}
+
 TEST(JsonReader, GoesOnFromALine) {
   EXPECT_THAT(Read("oops\noops\n" + kLines, 3).objects, kBoth);
   EXPECT_THAT(Read(kLines, 2).objects, ElementsAre(R"({"key":"b{"})"));

@@ -1,6 +1,7 @@
 #include "tools/backup/json_lines.h"
 
 #include <array>
+#include <cmath>
 #include <optional>
 
 #include <fmt/format.h>
@@ -56,10 +57,19 @@ Result<std::optional<std::string>> TakeBytes(const Parsed& object, const std::st
 
 Result<WallTime> ToTime(const Parsed& time, std::string_view name) {
   constexpr auto kMax = lattice::Sibling::kNever.time_since_epoch().count();
-  if (!time.is_number_unsigned() || time.get<uint64_t>() > static_cast<uint64_t>(kMax)) {
+  // Many exporters write a large integer with a fraction, or as text.
+  std::optional<int64_t> ms;
+  if (time.is_string()) {
+    ms = types::ParseInteger(time.get_ref<const std::string&>());
+  } else if (time.is_number_integer()) {
+    ms = time.get<int64_t>();
+  } else if (time.is_number_float() && std::abs(time.get<double>()) < static_cast<double>(kMax)) {
+    ms = static_cast<int64_t>(time.get<double>());
+  }
+  if (!ms || *ms < 0 || *ms > kMax) {
     return Malformed(fmt::format("\"{}\" is not a number of milliseconds since 1970", name));
   }
-  return WallTime(std::chrono::milliseconds(time.get<uint64_t>()));
+  return WallTime(std::chrono::milliseconds(*ms));
 }
 
 // Nothing where it is not there, or null.

@@ -140,6 +140,9 @@ Result<JsonReader::State> JsonReader::NextSpread(Line* line) {
     const auto state = NextSeen(&next);
     if (!state || *state == State::kWaiting) return state;
     if (*state == State::kEnd) {
+      if (depth_ == 0 && in_array_) {
+        return Wrong(current_.number, "the array is not closed: the file may be truncated");
+      }
       if (depth_ == 0) return State::kEnd;
       return Wrong(object_.number, "the object that begins here is not closed");
     }
@@ -154,6 +157,7 @@ Result<bool> JsonReader::ScanObject() {
     const char c = text[at_];
     if (depth_ == 0) {
       // Between objects, or around all of them.
+      if (c == '[' || c == ']') in_array_ = c == '[';
       if (kBlank.find(c) != std::string_view::npos || c == ',' || c == '[' || c == ']') continue;
       if (c != '{') {
         return Wrong(current_.number, fmt::format("expected an object, found {}",

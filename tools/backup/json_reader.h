@@ -68,6 +68,7 @@ class JsonReader {
   size_t at_ = 0;  // what of it is not scanned yet
   Line object_;    // as far as it has come
   size_t depth_ = 0;
+  bool in_array_ = false;  // that holds the objects
   bool in_string_ = false;
   bool escaped_ = false;
 };

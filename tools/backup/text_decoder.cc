@@ -1,11 +1,21 @@
 #include "tools/backup/text_decoder.h"
 
+#include <utility>
+
+#include <fmt/format.h>
+
 namespace eddy::tools {
 
 namespace {
 
 // Enough to tell UTF-32 from UTF-16.
 constexpr size_t kMarkBytesMax = 4;
+
+// The first bytes of each format, and the command that unpacks it to standard output.
+constexpr std::pair<std::string_view, std::string_view> kCompressedFormats[] = {
+    {"\x1f\x8b", "zcat"}, {"\x28\xb5\x2f\xfd", "zstdcat"}, {"\xfd\x37zX", "xzcat"},
+    {"BZh9", "bzcat"},    {"PK\x03\x04", "unzip -p"},
+};
 
 void AppendUtf8(uint32_t point, std::string* text) {
   const auto byte = [&](uint32_t bits) { text->push_back(static_cast<char>(bits)); };
@@ -55,6 +65,13 @@ Status TextDecoder::Detect() {
   using std::string_view_literals::operator""sv;
   if (held.starts_with("\xff\xfe\0\0"sv) || held.starts_with("\0\0\xfe\xff"sv)) {
     return Fail(Code::kInvalidArgument, "it is UTF-32: save it as UTF-8");
+  }
+  for (const auto& [magic, unpack] : kCompressedFormats) {
+    if (!held.starts_with(magic)) continue;
+    return Fail(Code::kInvalidArgument,
+                fmt::format("it is compressed: unpack it, or pipe it in with '{} FILE |' and name "
+                            "- as the file",
+                            unpack));
   }
   size_t mark = 2;
   if (held.starts_with("\xff\xfe"sv)) {
