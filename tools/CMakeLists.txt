@@ -5,12 +5,14 @@ find_package(OpenSSL REQUIRED)
 find_package(pugixml CONFIG REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(EDIT REQUIRED IMPORTED_TARGET libedit)
+pkg_check_modules(LZF REQUIRED IMPORTED_TARGET liblzf)
+find_package(ZLIB REQUIRED)
 
 # Apart, so that its tests need nothing else.
 eddy_library(eddy_rdb
-  SOURCES rdb/checksum.cc rdb/file.cc rdb/gathered.cc rdb/input.cc rdb/lzf.cc rdb/module_value.cc rdb/packed.cc rdb/sketch.cc
+  SOURCES rdb/checksum.cc rdb/file.cc rdb/gathered.cc rdb/input.cc rdb/module_value.cc rdb/packed.cc rdb/sketch.cc
           rdb/stream_value.cc rdb/value.cc
-  LINKS eddy_types eddy_lattice eddy_base fmt::fmt)
+  LINKS eddy_types eddy_lattice eddy_base fmt::fmt PkgConfig::LZF)
 
 eddy_library(eddy_tools
   SOURCES report_page.cc run_program.cc
@@ -30,12 +32,15 @@ eddy_library(eddy_tools
           load/process_cpu.cc load/rates.cc load/zipfian.cc
           migrate/http_client.cc migrate/rdb_source.cc migrate/redis_client.cc migrate/redis_source.cc migrate/riak_answer.cc
           migrate/riak_source.cc migrate/socket.cc migrate/url.cc
+          migrate/content_encoding.cc migrate/name_spool.cc migrate/redis_cluster.cc migrate/redis_scan.cc migrate/redis_servers.cc
+          migrate/source_file.cc
           backup/load_commands.cc chaos/chaos_order.cc chaos/chaos_transactions.cc ctl/wrap.cc ctl/terminal_text.cc json_input.cc
           backup/backup_location.cc backup/backup_place.cc backup/folder_place.cc backup/repository.cc
           backup/repository_copy.cc backup/repository_place.cc
           backup/store/directory_store.cc backup/store/encryption.cc backup/store/s3_client.cc backup/store/s3_config.cc
           backup/store/s3_store.cc backup/store/store_lease.cc
   LINKS eddy_rdb eddy_client eddy_insight eddy_rocks_engine eddy_storage eddy_types eddy_wire eddy_ring eddy_base CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::EDIT Threads::Threads)
+target_link_libraries(eddy_tools PRIVATE ZLIB::ZLIB)
 target_link_libraries(eddy_tools PUBLIC eddy_version)
 target_link_libraries(eddy_tools PUBLIC CURL::libcurl OpenSSL::Crypto pugixml::pugixml)
 
@@ -43,7 +48,7 @@ eddy_program(eddyctl
   SOURCES ctl/backup_commands.cc ctl/bench_command.cc ctl/bucket_commands.cc ctl/cert_commands.cc ctl/change_commands.cc ctl/confirm.cc ctl/replica_plan.cc ctl/chaos_command.cc
           ctl/cluster_commands.cc ctl/config_command.cc ctl/debug_command.cc ctl/demo_command.cc ctl/doctor_command.cc
           ctl/eddyctl.cc ctl/explain_command.cc ctl/export_command.cc ctl/fault_commands.cc ctl/hint_commands.cc ctl/history_command.cc
-          ctl/import_command.cc ctl/import_delete.cc ctl/import_run.cc ctl/inspect_command.cc ctl/key_commands.cc ctl/member_commands.cc ctl/repair_commands.cc
+          ctl/import_command.cc ctl/import_delete.cc ctl/import_functions.cc ctl/import_run.cc ctl/inspect_command.cc ctl/key_commands.cc ctl/member_commands.cc ctl/repair_commands.cc
           ctl/keys_command.cc ctl/restore_command.cc ctl/rotate_command.cc ctl/ring_command.cc ctl/settings_commands.cc ctl/shell_command.cc ctl/siblings_command.cc ctl/slow_command.cc ctl/task_commands.cc ctl/transaction_command.cc
           ctl/top_command.cc ctl/top_keys.cc ctl/trace_command.cc ctl/transfers_command.cc ctl/user_commands.cc ctl/watch_command.cc
   LINKS eddy_tools eddy_access eddy_password eddy_rocks_engine)

@@ -1,6 +1,7 @@
 """Coming from elsewhere: what a real Redis holds, in its file or while it serves, is in the cluster afterwards, and so are writes that
 went on meanwhile; a Riak is a mock of its documented HTTP API."""
 
+import gzip
 import http.server
 import json
 import os
@@ -13,15 +14,16 @@ import tempfile
 import threading
 import unittest
 import urllib.parse
+import zlib
 
 import harness
 import redis_data
 from types_test import RedisServer
 
-KEYS = 26  # that redis_data makes
+KEYS = 28  # that redis_data makes
 
 
-def shown(redis, key):
+def value_of(redis, key):
     """What a reader sees of a key, in any order that says nothing."""
     kind = redis.ask("TYPE", key)
     if kind == b"string" and (redis.ask("GET", key) or b"").startswith(b"HYLL"):
@@ -37,7 +39,7 @@ def shown(redis, key):
         b"hash": lambda: sorted(zip(*[iter(redis.ask("HGETALL", key))] * 2)),
         b"stream": lambda: stream(redis, key),
     }
-    return kind, ask[kind](), redis.ask("PEXPIRETIME", key)
+    return kind, ask[kind]()
 
 
 def stream(redis, key):
@@ -54,7 +56,7 @@ def everything(redis):
     for database in range(16):
         redis.ask("SELECT", database)
         for key in redis.ask("KEYS", "*"):
-            found[(database, key)] = shown(redis, key)
+            found[(database, key)] = (*value_of(redis, key), redis.ask("PEXPIRETIME", key))
     redis.ask("SELECT", 0)
     return found
 
@@ -278,15 +280,18 @@ class Riak(http.server.BaseHTTPRequestHandler):
     """As docs.riak.com describes its HTTP API: lists of buckets and keys, objects, siblings, deleted ones."""
 
     protocol_version = "HTTP/1.1"
-    buckets = {}  # name: {key: values}; none: it was deleted
+    buckets = {}  # name: {key: values}; none: it was deleted. A function in their place answers the request.
 
     def log_message(self, *_):
         pass
 
-    def answer(self, status, kind, body):
+    def answer(self, status, kind, body, encoding=None, vclock=True):
         self.send_response(status)
         self.send_header("Content-Type", kind)
-        self.send_header("X-Riak-Vclock", "a85hYGBgzGDKBVIcR4M2cgczH7HPYEpkzGNlsP/VfYYvCwA=")
+        if encoding:
+            self.send_header("Content-Encoding", encoding)
+        if vclock:
+            self.send_header("X-Riak-Vclock", "a85hYGBgzGDKBVIcR4M2cgczH7HPYEpkzGNlsP/VfYYvCwA=")
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)
@@ -294,21 +299,27 @@ class Riak(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         url = urllib.parse.urlsplit(self.path)
         parts = [urllib.parse.unquote(part) for part in url.path.split("/")[1:]]
-        if url.path == "/buckets" and url.query == "buckets=true":
+        query = dict(urllib.parse.parse_qsl(url.query))
+        if url.path == "/buckets" and query["buckets"] == "true":
             return self.answer(200, "application/json", json.dumps({"buckets": list(self.buckets)}).encode())
         keys = self.buckets.get(parts[1], {})
-        if parts[2:] == ["keys"] and url.query == "keys=stream":
+        if parts[2:] == ["keys"] and query["keys"] == "stream":
             self.send_response(200)
             self.send_header("Content-Type", "application/json")
             self.send_header("Transfer-Encoding", "chunked")
             self.end_headers()
             names = list(keys)
-            for first in range(0, len(names) + 1, 7):
-                chunk = json.dumps({"keys": names[first:first + 7]}).encode()
+            text = "".join(json.dumps({"keys": names[first:first + 7]}) for first in range(0, len(names) + 1, 7)).encode()
+            if parts[1] == "unlistable" or int(query.get("timeout", 60_000)) < 3_600_000:
+                text += b'{"error":"timeout"}'
+            for first in range(0, len(text), 50):
+                chunk = text[first:first + 50]
                 self.wfile.write(b"%x\r\n%s\r\n" % (len(chunk), chunk))
             self.wfile.write(b"0\r\n\r\n")
             return None
         values = keys.get(parts[3], [])
+        if callable(values):
+            return values(self, query)
         if not values:
             return self.answer(404, "text/plain", b"not found\n")
         if len(values) == 1:
@@ -323,22 +334,57 @@ class Riak(http.server.BaseHTTPRequestHandler):
 
 
 class RiakTest(Importing):
+    def serve(self):
+        """The URL of a mock that ends with the test."""
+        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Riak)
+        threading.Thread(target=server.serve_forever).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        return "riak://127.0.0.1:%d" % server.server_address[1]
+
+    def test_every_listed_object_arrives_or_is_named(self):
+        def answers(*reply, **more):
+            return lambda riak, _: riak.answer(*reply, **more)
+
+        def on_one_replica(riak, query):
+            if query.get("notfound_ok") != "false":
+                return riak.answer(404, "text/plain", b"not found\n", vclock=False)
+            if query.get("r") != "1":
+                return riak.answer(503, "text/plain", b"R-value unsatisfied: 1/2\n", vclock=False)
+            return riak.answer(200, "text/plain", b"apples")
+
+        sibling = b"\r\n--x\r\nContent-Encoding: gzip\r\n\r\n%s\r\n--x--\r\n" % gzip.compress(b"apples")
+        arrive = {"one replica": on_one_replica,
+                  "gzip": answers(200, "text/plain", gzip.compress(b"app") + gzip.compress(b"les"), "gzip"),
+                  "deflate": answers(200, "text/plain", zlib.compress(b"apples"), "deflate"),
+                  "raw deflate": answers(200, "text/plain", zlib.compress(b"apples", wbits=-15), "deflate"),
+                  "sibling": answers(300, "multipart/mixed; boundary=x", sibling)}
+        left = {"replicas down": answers(404, "text/plain", b"not found\n", vclock=False),
+                "brotli": answers(200, "text/plain", b"?", "br"),
+                "truncated": answers(200, "text/plain", gzip.compress(b"apples")[:-3], "gzip"),
+                "too large": answers(200, "text/plain", gzip.compress(bytes(17 << 20)), "gzip")}
+        Riak.buckets = {"left": left, "counters": {"c%d" % i: answers(200, "application/riak_counter", b"E\x01") for i in range(150)},
+                        "unlistable": {"listed": [b"x"]}, "arrive": arrive}
+        ended = self.node.ctl("import", self.serve(), "--json")
+        figures = json.loads(ended.stdout)
+        self.assertEqual((ended.returncode, figures["stored"], figures["failed"], figures["unsupported_types"]),
+                         (harness.PARTIAL, len(arrive) + 1, len(left) + 150, {"riak_counter": 150}))
+        self.assertIn("'unlistable'", figures["left_out"][0])
+        for key in left:
+            self.assertIn("'%s' in bucket left" % key, ended.stderr.decode())
+        for key in arrive:
+            self.assertEqual(self.node.get(key, "--bucket", "arrive"), "apples", key)
+
     def test_a_riak_with_siblings(self):
         Riak.buckets = {
             "photos/of cats": {"k%d é/" % i: [random.randbytes(3000)] for i in range(200)},
             "carts": {"ann": [b"two apples", b"a pear\r\n", None], "bob": [], "cleo": [b""]},
         }
-        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Riak)
-        threading.Thread(target=server.serve_forever).start()
-        try:
-            url = "riak://127.0.0.1:%d" % server.server_address[1]
-            figures = self.import_from(url)
-            self.assertEqual((figures["stored"], figures["failed"]), (202, 0))
-            self.assertEqual(self.import_from(url)["there"], 202)
-            self.assertEqual(self.import_from(url + "/carts", "--into", "copies")["stored"], 2)
-        finally:
-            server.shutdown()
-            server.server_close()
+        url = self.serve()
+        figures = self.import_from(url)
+        self.assertEqual((figures["stored"], figures["failed"]), (202, 0))
+        self.assertEqual(self.import_from(url)["there"], 202)
+        self.assertEqual(self.import_from(url + "/carts", "--into", "copies")["stored"], 2)
         with self.node.resp() as ours:
             for key, values in Riak.buckets["photos/of cats"].items():
                 self.assertEqual(ours.ask("EDDY.GET", "photos/of cats", key)[1], values)

@@ -1,12 +1,16 @@
 """Keys of every type and encoding that a Redis server has.
 
-    python3 redis_data.py HOST PORT      fills the server that runs there, and has it write its file
+    EDDY_BIN=build/release/bin python3 redis_data.py PROGRAM FILE
 
-So each of tests/tools/rdb/data/ was made, by an empty server of the version that it is named after."""
+starts the server PROGRAM, fills it, and copies its RDB file to FILE. So each of tests/tools/rdb/data/ was made, by a server of the
+version that it is named after."""
 
+import os
+import shutil
 import sys
 
 import harness
+import redis_servers
 
 FOREVER_MS = 4102444800000  # 2100
 
@@ -40,6 +44,8 @@ def commands():
     yield ("XREADGROUP", "GROUP", "packers", "bob", "COUNT", 2, "STREAMS", "stream", ">")
     yield ("XACK", "stream", "packers", "1000-2")
     yield from (("XADD", "stream:empty", "5-5", "a", "b"), ("XDEL", "stream:empty", "5-5"))
+    # Servers differ in how they encode a listpack entry of this size.
+    yield from (("RPUSH", "list:16378", "x" * 16378, "after"), ("XADD", "stream:16378", "1-0", "body", "x" * 16378))
     yield from (("SELECT", 3), ("SET", "text", "in database 3"), ("SELECT", 0))
 
 
@@ -63,8 +69,26 @@ def add_what_is_new(redis):
         print(error)
 
 
+def add_what_redis_8_8_has(redis):
+    """Types that Eddy lacks, and a pending entry that has no consumer."""
+    try:
+        redis.ask("ARSET", "array", 0, "short", 7, 3.5, "a text that is too long to be stored inline")
+    except harness.RespError:
+        return
+    redis.ask("ARINSERT", "array", "inserted")
+    redis.ask("ARSET", "array", 10**6, "far away")
+    redis.ask("VADD", "vectors", "VALUES", 2, 0.5, 1, "point")
+    for number in (1, 2):
+        redis.ask("XADD", "stream:released", "%d-0" % number, "n", number)
+    redis.ask("XGROUP", "CREATE", "stream:released", "packers", 0)
+    redis.ask("XREADGROUP", "GROUP", "packers", "ann", "STREAMS", "stream:released", ">")
+    redis.ask("XNACK", "stream:released", "packers", "FAIL", "IDS", 1, "1-0")
+
+
 if __name__ == "__main__":
-    with harness.RespClient(sys.argv[1], int(sys.argv[2])) as filled:
+    with redis_servers.Server(sys.argv[1]) as filled:
         fill(filled)
         add_what_is_new(filled)
+        add_what_redis_8_8_has(filled)
         filled.ask("SAVE")
+        shutil.copyfile(os.path.join(filled.folder, "dump.rdb"), sys.argv[2])

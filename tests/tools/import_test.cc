@@ -244,6 +244,13 @@ TEST(Import, AnEntryThatFailsIsToldAsALineThatCanBeImported) {
   EXPECT_EQ(f.import.counts().failed, 2U);
 }
 
+TEST(Import, KeysThatTheSourceRefusesDoNotMakeItGiveUp) {
+  Importing f({.failures_in_row_max = 3});
+  for (uint64_t i = 1; i <= 10; i++)
+    f.import.Refuse(i, {"redis", "k"}, {Code::kUnsupported, "array"});
+  EXPECT_FALSE(f.import.gave_up());
+}
+
 TEST(Import, MalformedLinesDoNotMakeItGiveUp) {
   Importing f({.failures_in_row_max = 3});
   for (int i = 0; i < 10; i++) f.Take("oops");

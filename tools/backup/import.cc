@@ -109,7 +109,10 @@ void Import::Take(uint64_t number, Entry entry) {
 
 void Import::Refuse(uint64_t number, ListedKey key, const Error& error) {
   const Entry named{.bucket = std::move(key.bucket), .key = std::move(key.key), .values = {}};
+  // The cluster was not asked, so this says nothing about whether it answers.
+  const uint64_t failures_in_row = failures_in_row_;
   Fail({.number = number, .text = FormatJsonLine(named)}, error);
+  failures_in_row_ = failures_in_row;
 }
 
 void Import::Begin(LineReader::Line line, Entry entry) {

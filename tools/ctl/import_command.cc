@@ -1,15 +1,12 @@
 // import: keys from a file of JSON Lines (tools/backup/json_lines.h), or from where other stores
 // keep theirs (tools/migrate/).
-#include <fcntl.h>
-#include <poll.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <chrono>
 #include <cstdlib>
-#include <cstring>
+#include <filesystem>
 #include <memory>
 #include <optional>
 
@@ -23,12 +20,14 @@
 #include "tools/ctl/command.h"
 #include "tools/ctl/command_again.h"
 #include "tools/ctl/import_delete.h"
+#include "tools/ctl/import_functions.h"
 #include "tools/ctl/import_run.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/session.h"
 #include "tools/migrate/rdb_source.h"
 #include "tools/migrate/redis_source.h"
 #include "tools/migrate/riak_source.h"
+#include "tools/migrate/source_file.h"
 #include "tools/migrate/url.h"
 
 namespace eddy::tools {
@@ -43,7 +42,10 @@ struct ImportRun {
   std::optional<std::string> bucket;  // of lines that name none
   ImportPace pace;
   bool deletes = false;
+  bool yes = false;
+  bool skips_functions = false;
   bool direct = false;
+  tls::Files source_tls;
   ImportOptions options;
   Verb verb;
 };
@@ -72,6 +74,8 @@ std::string ImportSummary(const ImportRun& run, const ImportEnd& end, uint64_t m
   };
   add(end.counts.stored - stored, "already present");
   add(end.deleted, dry ? "would be deleted" : "deleted");
+  add(end.libraries, fmt::format("function {} {}", end.libraries == 1 ? "library" : "libraries",
+                                 dry ? "would be loaded" : "loaded"));
   text += fmt::format(", {} failed", FormatCount(end.counts.failed));
   add(end.counts.unknown, "with an unknown outcome");
   add(end.counts.expired, "skipped because they had expired");
@@ -90,7 +94,28 @@ Json ImportFigures(const ImportRun& run, const ImportEnd& end, uint64_t ms, Exit
                  {"exit_code", static_cast<int>(exit_code)}};
   if (run.options.compares || run.options.dry_run) object["there"] = end.counts.stored - stored;
   if (run.deletes) object["deleted"] = end.deleted;
+  if (end.libraries > 0) object["libraries"] = end.libraries;
+  if (!end.unsupported.empty()) object["unsupported_types"] = end.unsupported;
+  if (!end.left_out.empty()) object["left_out"] = end.left_out;
+  if (!end.warnings.empty()) object["warnings"] = end.warnings;
   return object;
+}
+
+// To standard error, also with --json.
+void ShowImportOmissions(const Output& output, const ImportEnd& end) {
+  for (const auto& [type, count] : end.unsupported) {
+    output.Aside(fmt::format("Not imported: {} {} of type {}", FormatCount(count),
+                             count == 1 ? "key" : "keys", type));
+  }
+  for (const std::string& what : end.left_out) output.Aside("Not imported: " + what);
+  for (const std::string& warning : end.warnings) output.Aside("Warning: " + warning);
+}
+
+// Whether a repeat could store any of the keys that failed.
+bool HasRepeatableFailures(const ImportEnd& end) {
+  uint64_t unsupported = 0;
+  for (const auto& [type, count] : end.unsupported) unsupported += count;
+  return end.counts.failed + end.counts.unknown > unsupported;
 }
 
 void ShowImportEnd(const Output& output, const ImportRun& run, const ImportEnd& end,
@@ -100,6 +125,7 @@ void ShowImportEnd(const Output& output, const ImportRun& run, const ImportEnd& 
   // The keys of a server come in another order the next time.
   const bool is_server = !SchemeOf(run.file).empty();
   const std::optional<uint64_t> from = is_server ? std::nullopt : ContinueFrom(run, end);
+  ShowImportOmissions(output, end);
   if (output.json()) {
     Json object = ImportFigures(run, end, ms, exit_code);
     if (from) object["continue_from"] = *from;
@@ -109,6 +135,7 @@ void ShowImportEnd(const Output& output, const ImportRun& run, const ImportEnd& 
   }
   if (end.read_error) output.Aside("eddyctl: " + end.read_error->text);
   if (!output.quiet() || exit_code != ExitCode::kOk) output.Line(ImportSummary(run, end, ms));
+  if (end.complete && !HasRepeatableFailures(end)) return;
   if (end.failed && !run.errors_file.empty()) {
     output.Aside(fmt::format("The lines that failed are in {}. Fix them and run: {}",
                              run.errors_file,
@@ -184,53 +211,22 @@ Status CheckKeysOptions(const ImportRun& run) {
 }
 
 Result<std::unique_ptr<RedisSource>> OpenRedis(const ImportRun& run, SourceOptions options) {
-  auto url = ParseRedisUrl(run.file);
-  if (!url) return std::unexpected(url.error());
   // As redis-cli does: a password in a command line can be read by others.
-  const char* const password = std::getenv("REDISCLI_AUTH");
-  if (url->password.empty() && password != nullptr) url->password = password;
+  const char* password = std::getenv("REDISCLI_AUTH");
+  if (password == nullptr) password = std::getenv("VALKEYCLI_AUTH");
+  const auto url = ParseRedisUrl(run.file, password == nullptr ? "" : password);
+  if (!url) return std::unexpected(url.error());
   if (run.deletes && !run.options.into.empty() && !url->database) {
     return Fail(Code::kInvalidArgument,
                 "--delete with --into needs one database: add its number to the URL");
   }
-  return RedisSource::Open(*url, std::move(options));
-}
-
-// A file, or standard input, as far as it must be read to know what it is.
-struct OpenedFile {
-  Descriptor fd;
-  std::string begun;
-  bool is_rdb = false;
-};
-
-// `wait`: null: for as long as it takes.
-Result<OpenedFile> OpenFile(const std::string& path, const Wait& wait) {
-  const bool is_input = path == "-";
-  OpenedFile file{
-      .fd = Descriptor(is_input ? dup(STDIN_FILENO) : open(path.c_str(), O_RDONLY | O_CLOEXEC))};
-  if (file.fd.get() < 0) {
-    return Fail(Code::kIo,
-                fmt::format("cannot open {}: {}", WithoutPassword(path), std::strerror(errno)));
+  tls::Files files = run.source_tls;
+  if (!files.certificate.empty() && files.key.empty()) {
+    // As for --cert; otherwise one PEM file holds both.
+    const auto beside = std::filesystem::path(files.certificate).replace_extension(".key");
+    files.key = access(beside.c_str(), F_OK) == 0 ? beside.string() : files.certificate;
   }
-  while (file.begun.size() < rdb::kMagicBytes) {
-    if (wait != nullptr) {
-      if (const Status ready = wait(file.fd.get(), POLLIN, {}); !ready) {
-        return std::unexpected(ready.error());
-      }
-    }
-    char byte = 0;
-    const ssize_t count = read(file.fd.get(), &byte, 1);
-    if (count < 0 && errno == EINTR) continue;
-    if (count < 0) {
-      return Fail(Code::kIo, fmt::format("cannot read {}: {}", path, std::strerror(errno)));
-    }
-    if (count == 0) break;
-    file.begun += byte;
-    // No line of JSON is kept waiting for the rest.
-    if (!rdb::MayBeginFile(file.begun)) break;
-  }
-  file.is_rdb = rdb::BeginsFile(file.begun);
-  return file;
+  return RedisSource::Open(*url, files, std::move(options));
 }
 
 class ImportCommand {
@@ -257,13 +253,14 @@ class ImportCommand {
     report.Close();
     // A file that cannot be read from its beginning on is a matter of one message.
     if (end.read_error && end.next_line == 1) return output_.Fail(*end.read_error);
-    TellOfOthers();
+    TakeExtras(&end);
     DeleteOthers(&end);
 
     ExitCode exit_code = ExitCode::kOk;
     if (Interrupted()) {
       exit_code = ExitCode::kInterrupted;
-    } else if (!end.complete || end.read_error || end.counts.failed > 0 || end.counts.unknown > 0) {
+    } else if (!end.complete || end.read_error || end.counts.failed > 0 || end.counts.unknown > 0 ||
+               !end.left_out.empty()) {
       exit_code = ExitCode::kPartial;
     }
     ShowImportEnd(output_, run_, end, exit_code);
@@ -280,16 +277,21 @@ class ImportCommand {
   Status OpenLines() {
     run_.options.deadline = global_.timeout;
     if (run_.bucket) run_.options.bucket_default = *run_.bucket;
-    if (run_.deletes && !SchemeOf(run_.file).starts_with("redis")) {
+    if (run_.deletes && !IsRedisScheme(SchemeOf(run_.file))) {
       return Fail(Code::kInvalidArgument, "--delete works only with redis://");
+    }
+    if (run_.source_tls != tls::Files() && !IsRedisTlsScheme(SchemeOf(run_.file))) {
+      return Fail(Code::kInvalidArgument,
+                  "--source-ca and --source-cert work only with rediss://, which uses TLS");
     }
     if (is_server()) return CheckKeysOptions(run_);
     // Of standard input nothing is read yet: it may take a while until something comes.
     if (run_.file != "-") {
-      auto file = OpenFile(run_.file, nullptr);
+      auto file = OpenSourceFile(run_.file, nullptr);
       if (!file) return std::unexpected(file.error());
       if (file->is_rdb) {
         file_ = *std::move(file);
+        if (const Status apart = CheckErrorsFile(run_, file_->fd.get()); !apart) return apart;
         return CheckKeysOptions(run_);
       }
       // A file is read again from its beginning; what a pipe has given is gone there.
@@ -324,26 +326,25 @@ class ImportCommand {
   Status OpenKeys() {
     if (from_.lines) return {};
     const Wait wait = WaitBeside(client_.get());
-    Progress checking("MB checked", shows_progress());
+    Progress checking(is_server() ? "keys listed" : "MB checked", shows_progress());
     SourceOptions options{
         .wait = wait, .now = run_.options.now, .into_one = !run_.options.into.empty()};
     if (is_server()) {
       if (const Status opened = OpenServer(std::move(options)); !opened) return opened;
     } else {
       if (!file_) {
-        auto file = OpenFile(run_.file, wait);
+        auto file = OpenSourceFile(run_.file, wait);
         if (!file) return std::unexpected(file.error());
         if (!file->is_rdb) return OpenInput(std::move(file->begun));
         if (const Status right = CheckKeysOptions(run_); !right) return right;
         file_ = *std::move(file);
       }
-      const std::string name = run_.file == "-" ? "standard input" : run_.file;
-      from_.keys = std::make_unique<RdbSource>(std::move(file_->fd), name, std::move(file_->begun),
-                                               std::move(options));
+      from_.keys = std::make_unique<RdbSource>(*std::move(file_), std::move(options));
     }
     run_.options.compares = !run_.options.blind;
-    return from_.keys->Check(
-        [&](uint64_t done) { checking.Update(done, from_.keys->total(), done / 1'000'000); });
+    return from_.keys->Check([&](uint64_t done) {
+      checking.Update(done, from_.keys->total(), is_server() ? done : done / 1'000'000);
+    });
   }
 
   Status OpenInput(std::string begun) {
@@ -356,7 +357,7 @@ class ImportCommand {
 
   Status OpenServer(SourceOptions options) {
     const std::string_view scheme = SchemeOf(run_.file);
-    if (scheme == "redis" || scheme == "rediss") {
+    if (IsRedisScheme(scheme)) {
       auto source = OpenRedis(run_, std::move(options));
       if (!source) return std::unexpected(source.error());
       redis_ = source->get();
@@ -376,19 +377,28 @@ class ImportCommand {
                             WithoutPassword(scheme)));
   }
 
-  void TellOfOthers() const {
+  void TakeExtras(ImportEnd* end) const {
     if (!from_.keys) return;
-    const std::vector<std::string> others = from_.keys->left_out();
-    if (!others.empty())
-      output_.Aside(fmt::format("Skipped, because they are not keys: {}", Listed(others)));
+    SourceExtras extras = from_.keys->extras();
+    end->left_out = std::move(extras.left_out);
+    end->warnings = std::move(extras.warnings);
+    if (run_.skips_functions || !end->complete || Interrupted()) return;
+    end->libraries = ImportFunctions(global_, extras.libraries, run_.options.dry_run,
+                                     WaitBeside(client_.get()), &end->left_out);
+    for (std::string& unread : extras.unread_libraries) end->left_out.push_back(std::move(unread));
   }
 
   void DeleteOthers(ImportEnd* end) {
     // Nobody knows what the source has before all of it was seen.
     if (!run_.deletes || !end->complete || Interrupted()) return;
-    const auto deleted =
-        DeleteMissing(global_, {.into = run_.options.into, .dry_run = run_.options.dry_run},
-                      client_.get(), redis_);
+    const auto began = std::chrono::steady_clock::now();
+    const auto deleted = DeleteMissing(global_,
+                                       {.into = run_.options.into,
+                                        .dry_run = run_.options.dry_run,
+                                        .yes = run_.yes,
+                                        .shows_progress = shows_progress()},
+                                       client_.get(), redis_);
+    end->elapsed += std::chrono::steady_clock::now() - began;
     if (deleted) {
       end->deleted = *deleted;
     } else {
@@ -400,7 +410,7 @@ class ImportCommand {
   const Output& output_;
   ImportRun run_;
   std::unique_ptr<client::Client> client_;
-  std::optional<OpenedFile> file_;  // an RDB file
+  std::optional<SourceFile> file_;  // an RDB file
   ImportFrom from_;
   RedisSource* redis_ = nullptr;  // the source, if it is one
 };
@@ -413,7 +423,8 @@ void AddImportCommand(Verb app) {
   verb.Take("FILE", &run->file,
             "JSON Lines with one {\"bucket\",\"key\",\"value\"} per line, plus \"type\" for a "
             "hash, set, zset or list; a Redis RDB file; - for standard input; "
-            "redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE]; or riak://HOST[:PORT][/BUCKET]")
+            "redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE] for a server or a whole Redis Cluster, "
+            "rediss:// with TLS; or riak://HOST[:PORT][/BUCKET]")
       .Required();
   verb.Take("--bucket", &run->bucket, "Bucket for lines that name none [default]").Value("NAME");
   verb.Take("--into", &run->options.into,
@@ -428,7 +439,22 @@ void AddImportCommand(Verb app) {
   verb.Flag("--dry-run", &run->options.dry_run,
             "Store nothing; count the keys that differ from the cluster");
   verb.Flag("--delete", &run->deletes,
-            "With redis://, also delete keys that the source no longer has");
+            "With redis://, also delete keys that the source no longer has, in the databases that "
+            "it uses or that the URL names");
+  verb.Flag("--yes", &run->yes,
+            "With --delete, do not pause at a terminal, and empty a named database even if the "
+            "source has no keys in it");
+  verb.Flag("--no-functions", &run->skips_functions, "Do not load the source's function libraries");
+  verb.Take("--source-ca", &run->source_tls.authority,
+            "With rediss://, the CA that signed the source's certificate [the system's CAs]")
+      .Value("FILE");
+  const Option certificate = verb.Take("--source-cert", &run->source_tls.certificate,
+                                       "With rediss://, the client certificate for the source")
+                                 .Value("FILE");
+  verb.Take("--source-key", &run->source_tls.key,
+            "The key of --source-cert [NAME.key beside it, or the same file]")
+      .Value("FILE")
+      .Needs(certificate);
   AddDirectFlag(verb, &run->direct);
   verb.Take("--window", &run->options.window, "Keys in flight at a time [128]")
       .Within(1, size_t{10'000})

@@ -15,10 +15,14 @@ namespace eddy::tools {
 struct DeleteTerms {
   std::string into;      // the bucket of the one database that is read; empty: its own
   bool dry_run = false;  // only counts
+  bool yes = false;      // no pause at a terminal, and a named database may be emptied
+  bool shows_progress = false;
 };
 
-// How many there were. kConflict where the source has no key at all: then it is rather the wrong
-// one.
+// Requires that the source has been read to its end. Looks only at the databases in which the
+// source has keys, or at the one that its URL names, and shows the count before it deletes
+// anything. Returns how many keys were deleted. kConflict where the source has no key at all: then
+// it is rather the wrong one.
 [[nodiscard]] Result<uint64_t> DeleteMissing(const GlobalOptions& global, const DeleteTerms& terms,
                                              client::Client* client, RedisSource* source);
 

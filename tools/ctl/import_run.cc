@@ -28,13 +28,13 @@ uint64_t LinesAllowed(uint64_t rate, Clock::duration elapsed) {
 
 // The next line or key goes to the import; kWaiting: there is none yet.
 Result<JsonReader::State> TakeNext(ImportFrom* from, uint64_t continue_from, Import* import,
-                                   uint64_t* next_line) {
+                                   ImportEnd* end) {
   using enum LineReader::State;
   if (from->lines) {
     JsonReader::Line line;
     const auto state = from->lines->Next(&line);
     if (!state || *state != kMore) return state;
-    *next_line = line.number + 1;
+    end->next_line = line.number + 1;
     import->Take(std::move(line));
     return state;
   }
@@ -42,9 +42,12 @@ Result<JsonReader::State> TakeNext(ImportFrom* from, uint64_t continue_from, Imp
   while (key && *key && (*key)->number < continue_from) key = from->keys->Next();
   if (!key) return std::unexpected(key.error());
   if (!*key) return kEnd;
+  // Replies are taken while the source waits, so the import may have given up meanwhile.
+  if (import->gave_up()) return kWaiting;
   SourceKey& taken = **key;
-  *next_line = taken.number + 1;
+  end->next_line = taken.number + 1;
   if (taken.refused) {
+    if (!taken.unsupported_type.empty()) ++end->unsupported[taken.unsupported_type];
     import->Refuse(taken.number, {taken.entry.bucket, taken.entry.key}, *taken.refused);
   } else {
     import->Take(taken.number, std::move(taken.entry));
@@ -101,7 +104,11 @@ Wait WaitBeside(client::Client* client) {
       if (Interrupted()) return Fail(Code::kUnavailable, "interrupted");
       pollfd ready{.fd = fd, .events = events, .revents = 0};
       const bool idle = client->in_flight() == 0;
-      if (poll(&ready, 1, idle ? static_cast<int>(kAtOnce.count()) : 0) > 0) return {};
+      if (poll(&ready, 1, idle ? static_cast<int>(kAtOnce.count()) : 0) > 0) {
+        // A file is always ready, and requests would time out while a long part of it is skipped.
+        if (!idle) client->Poll({});
+        return {};
+      }
       if (patience > Duration{} && Clock::now() - begin > patience) {
         return Fail(Code::kTimeout, "does not answer");
       }
@@ -127,14 +134,18 @@ ImportEnd RunImport(const ImportOptions& options, const ImportPace& pace, client
   bool reading = true;
   while (reading || !import.idle()) {
     bool starved = false;  // nothing to take now, though there is room
-    while (reading && import.Ready() && !starved) {
+    // Expired and refused keys never fill the window, so time ends the turn too.
+    const Clock::time_point turn_end = Clock::now() + std::chrono::milliseconds(10);
+    bool has_more = false;
+    while (reading && import.Ready() && !starved && !has_more) {
       if (Interrupted() || taken >= LinesAllowed(pace.rate, Clock::now() - begin)) break;
-      const auto state = TakeNext(from, pace.continue_from, &import, &end.next_line);
+      const auto state = TakeNext(from, pace.continue_from, &import, &end);
       if (!state) {
         if (!Interrupted()) end.read_error = state.error();
         reading = false;
       } else if (*state == JsonReader::State::kMore) {
         taken++;
+        has_more = Clock::now() > turn_end;
       } else if (*state == JsonReader::State::kEnd) {
         end.complete = true;
         reading = false;
@@ -145,8 +156,8 @@ ImportEnd RunImport(const ImportOptions& options, const ImportPace& pace, client
     }
     if (Interrupted() || import.gave_up()) reading = false;
     if (client->in_flight() > 0) {
-      client->Poll(std::chrono::milliseconds(10));
-    } else if (reading) {
+      client->Poll(std::chrono::milliseconds(has_more ? 0 : 10));
+    } else if (reading && !has_more) {
       // Nothing is on its way: until there is a line, or until the rate allows the next one.
       pollfd readable{.fd = starved ? from->lines->fd() : -1, .events = POLLIN, .revents = 0};
       poll(&readable, 1, 10);

@@ -5,9 +5,11 @@
 #include <chrono>
 #include <cstdint>
 #include <cstdio>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/status.h"
 #include "client/client.h"
@@ -53,7 +55,11 @@ struct ImportFrom {
 
 struct ImportEnd {
   ImportCounts counts;
-  uint64_t deleted = 0;  // of what the source has not
+  uint64_t deleted = 0;                         // of what the source has not
+  std::map<std::string, uint64_t> unsupported;  // failed keys, by the type that Eddy lacks
+  uint64_t libraries = 0;                       // function libraries that were loaded
+  std::vector<std::string> left_out;            // besides keys
+  std::vector<std::string> warnings;
   std::chrono::steady_clock::duration elapsed{};
   std::optional<Error> read_error;
   uint64_t next_line = 1;          // the first that was not taken

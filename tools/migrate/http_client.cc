@@ -1,11 +1,13 @@
 #include "tools/migrate/http_client.h"
 
+#include <algorithm>
 #include <charconv>
 #include <optional>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "base/figures.h"
 #include "base/text.h"
 
 namespace eddy::tools {
@@ -32,8 +34,8 @@ bool TakeHeader(std::string_view line, std::map<std::string, std::string>* heade
 }
 
 Status HttpClient::Send(std::string_view path, std::string_view accept) {
-  if (socket_ == nullptr) {
-    auto socket = Socket::Connect(address_, nullptr, wait_);
+  if (socket_ == nullptr || !socket_->IsUsable()) {
+    auto socket = Socket::Connect(address_, wait_);
     if (!socket) return std::unexpected(socket.error());
     socket_ = *std::move(socket);
   }
@@ -46,7 +48,37 @@ std::unexpected<Error> HttpClient::Strange() const {
               fmt::format("{} did not answer with HTTP", client::ToString(address_)));
 }
 
-Result<HttpAnswer> HttpClient::Take() {
+Result<HttpAnswer> HttpClient::Take() { return TakeAnswer(nullptr); }
+
+Result<HttpAnswer> HttpClient::Stream(const BodySink& sink) {
+  socket_->SetPatience({});
+  return TakeAnswer(sink);
+}
+
+Result<HttpAnswer> HttpClient::TakeAnswer(const BodySink& sink) {
+  constexpr int kOk = 200;
+  auto answer = TakeHead();
+  const BodySink keep = [&answer](std::string_view piece) -> Status {
+    answer->body += piece;
+    if (answer->body.size() <= kBodyBytesMax) return {};
+    return Fail(Code::kTooLarge,
+                fmt::format("the answer has more than {}", FormatBytes(kBodyBytesMax)));
+  };
+  if (answer) {
+    const BodySink& into = sink != nullptr && answer->status == kOk ? sink : keep;
+    Status taken = Strange();  // a body without a length cannot be told from a truncated one
+    if (WordIs(answer->headers["transfer-encoding"], "chunked")) {
+      taken = TakeChunks(into);
+    } else if (const auto size = NumberIn(answer->headers["content-length"], 10)) {
+      taken = TakeBytes(*size, into);
+    }
+    if (!taken) answer = std::unexpected(taken.error());
+  }
+  if (!answer || WordIs(answer->headers["connection"], "close")) socket_.reset();
+  return answer;
+}
+
+Result<HttpAnswer> HttpClient::TakeHead() {
   const auto first = socket_->Line();
   if (!first) return std::unexpected(first.error());
   // "HTTP/1.1 200 OK"
@@ -63,37 +95,32 @@ Result<HttpAnswer> HttpClient::Take() {
     if (line->empty()) break;
     if (!TakeHeader(*line, &answer.headers)) return Strange();
   }
-  if (WordIs(answer.headers["transfer-encoding"], "chunked")) {
-    auto body = TakeChunks();
-    if (!body) return std::unexpected(body.error());
-    answer.body = *std::move(body);
-  } else if (const auto size = NumberIn(answer.headers["content-length"], 10)) {
-    if (*size > kBodyBytesMax) return Strange();
-    auto body = socket_->Take(*size);
-    if (!body) return std::unexpected(body.error());
-    answer.body = *std::move(body);
-  }
-  if (WordIs(answer.headers["connection"], "close")) socket_.reset();
   return answer;
 }
 
-Result<std::string> HttpClient::TakeChunks() {
-  std::string body;
+Status HttpClient::TakeChunks(const BodySink& sink) {
   for (;;) {
     const auto line = socket_->Line();
     if (!line) return std::unexpected(line.error());
     const auto size = NumberIn(std::string_view(*line).substr(0, line->find_first_of("; ")), 16);
-    if (!size || *size > kBodyBytesMax - body.size()) return Strange();
-    if (*size > 0) {
-      const auto chunk = socket_->Take(*size);
-      if (!chunk) return std::unexpected(chunk.error());
-      body += *chunk;
-    }
+    if (!size) return Strange();
+    if (Status taken = TakeBytes(*size, sink); !taken) return taken;
     // Behind a chunk, and behind the last one, which is empty.
     const auto end = socket_->Line();
     if (!end) return std::unexpected(end.error());
-    if (*size == 0) return body;
+    if (*size == 0) return {};
   }
+}
+
+Status HttpClient::TakeBytes(size_t bytes, const BodySink& sink) {
+  constexpr size_t kPieceBytes = 64 * 1024;
+  while (bytes > 0) {
+    const auto piece = socket_->Take(std::min(bytes, kPieceBytes));
+    if (!piece) return std::unexpected(piece.error());
+    if (Status taken = sink(*piece); !taken) return taken;
+    bytes -= piece->size();
+  }
+  return {};
 }
 
 }  // namespace eddy::tools

@@ -3,11 +3,13 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
 #include <string_view>
 
+#include "base/limits.h"
 #include "base/status.h"
 #include "client/address.h"
 #include "tools/migrate/socket.h"
@@ -25,18 +27,28 @@ bool TakeHeader(std::string_view line, std::map<std::string, std::string>* heade
 
 class HttpClient {
  public:
-  static constexpr size_t kBodyBytesMax = size_t{1} << 30;
+  // Of an answer that is held in memory.
+  static constexpr size_t kBodyBytesMax = kRecordBytesMax;
+  // Receives a body piece by piece; an error ends the reading.
+  using BodySink = std::function<Status(std::string_view)>;
 
   HttpClient(client::Address address, Wait wait)
       : address_(std::move(address)), wait_(std::move(wait)) {}
 
   // `path` begins with a slash, and is escaped. `accept`: what kinds of body are understood.
   [[nodiscard]] Status Send(std::string_view path, std::string_view accept);
-  // To what was sent.
+  // The answer to what was sent; kTooLarge if its body exceeds the limit. After any error the next
+  // Send opens a new connection.
   [[nodiscard]] Result<HttpAnswer> Take();
+  // For a listing: waits as long as the server takes, and passes the body of a 200 answer to
+  // `sink`.
+  [[nodiscard]] Result<HttpAnswer> Stream(const BodySink& sink);
 
  private:
-  [[nodiscard]] Result<std::string> TakeChunks();
+  [[nodiscard]] Result<HttpAnswer> TakeAnswer(const BodySink& sink);
+  [[nodiscard]] Result<HttpAnswer> TakeHead();
+  [[nodiscard]] Status TakeChunks(const BodySink& sink);
+  [[nodiscard]] Status TakeBytes(size_t bytes, const BodySink& sink);
   std::unexpected<Error> Strange() const;
 
   const client::Address address_;

@@ -20,7 +20,8 @@ std::string BucketOfDatabase(uint64_t number) {
 SourceKey FromRedis(uint64_t number, rdb::Key key, bool into_one) {
   SourceKey taken{.number = number,
                   .entry = {.bucket = BucketOfDatabase(key.database), .key = std::move(key.name)},
-                  .refused = std::move(key.value.refused)};
+                  .refused = std::move(key.value.refused),
+                  .unsupported_type = std::move(key.value.unsupported_type)};
   if (key.database >= kDatabases && !into_one && !taken.refused) {
     taken.refused = Error{Code::kUnsupported,
                           fmt::format("database {}: there are 0 to {}; --into names a bucket for "
@@ -35,10 +36,11 @@ SourceKey FromRedis(uint64_t number, rdb::Key key, bool into_one) {
   return taken;
 }
 
-RdbSource::RdbSource(Descriptor fd, std::string name, std::string begun, SourceOptions options)
-    : fd_(std::move(fd)),
-      name_(std::move(name)),
-      begun_(std::move(begun)),
+RdbSource::RdbSource(SourceFile file, SourceOptions options)
+    : fd_(std::move(file.fd)),
+      name_(std::move(file.name)),
+      begun_(std::move(file.begun)),
+      is_whole_log_(file.is_whole_log),
       options_(std::move(options)) {
   const off_t here = lseek(fd_.get(), 0, SEEK_CUR);
   struct stat status{};
@@ -96,6 +98,24 @@ Result<std::optional<SourceKey>> RdbSource::Next() {
   }
   if (!*key) return std::nullopt;
   return FromRedis(++keys_, *std::move(*key), options_.into_one);
+}
+
+SourceExtras RdbSource::extras() const {
+  SourceExtras extras{.libraries = file_->libraries(), .left_out = file_->left_out()};
+  if (file_->is_append_only_base() && !is_whole_log_) {
+    extras.warnings.push_back(
+        fmt::format("{} is only the base of an append-only directory, and lacks every write since "
+                    "the last rewrite. For all the data, run 'redis-cli --rdb dump.rdb' against "
+                    "the server and import that file",
+                    name_));
+  }
+  if (file_->is_receiving_slots()) {
+    extras.warnings.push_back(
+        fmt::format("{} was saved while its server was receiving slots, so their keys may be "
+                    "outdated. Import the files of the other masters after this one",
+                    name_));
+  }
+  return extras;
 }
 
 }  // namespace eddy::tools

@@ -10,6 +10,7 @@
 #include "base/status.h"
 #include "tools/load/load_socket.h"
 #include "tools/migrate/source.h"
+#include "tools/migrate/source_file.h"
 #include "tools/rdb/file.h"
 
 namespace eddy::tools {
@@ -24,15 +25,14 @@ SourceKey FromRedis(uint64_t number, rdb::Key key, bool into_one);
 
 class RdbSource final : public Source {
  public:
-  // `begun`: what was read of it already.
-  RdbSource(Descriptor fd, std::string name, std::string begun, SourceOptions options);
+  RdbSource(SourceFile file, SourceOptions options);
 
   // Reads the file to its end, if it can be read again.
   Status Check(const std::function<void(uint64_t done)>& checked) override;
   Result<std::optional<SourceKey>> Next() override;
   uint64_t done() const override { return input_->position(); }
   std::optional<uint64_t> total() const override { return total_; }
-  std::vector<std::string> left_out() const override { return file_->left_out(); }
+  SourceExtras extras() const override;
 
  private:
   void Begin();
@@ -41,6 +41,7 @@ class RdbSource final : public Source {
   const Descriptor fd_;
   const std::string name_;
   const std::string begun_;
+  const bool is_whole_log_;
   const SourceOptions options_;
   std::optional<off_t> again_from_;  // of a file: behind what had begun
   std::optional<uint64_t> total_;

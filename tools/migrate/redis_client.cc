@@ -9,6 +9,79 @@
 
 namespace eddy::tools {
 
+namespace {
+
+Result<std::unique_ptr<Socket>> ConnectToRedis(const client::Address& address,
+                                               const RedisAccess& access,
+                                               const std::string& tls_name) {
+  auto socket = Socket::Connect(address, access.wait);
+  if (!socket || access.tls == nullptr) return socket;
+  const Status secured = (*socket)->StartTls(*access.tls, tls_name);
+  if (!secured) return std::unexpected(secured.error());
+  return socket;
+}
+
+}  // namespace
+
+std::vector<std::string> LibrariesInFunctionList(const RedisReply& reply) {
+  std::vector<std::string> libraries;
+  for (const RedisReply& library : reply.elements) {
+    const std::vector<RedisReply>& fields = library.elements;
+    for (size_t i = 0; i + 1 < fields.size(); i += 2) {
+      if (fields[i].text == "library_code") libraries.push_back(fields[i + 1].text);
+    }
+  }
+  return libraries;
+}
+
+Result<std::shared_ptr<RedisClient>> RedisClient::Open(const client::Address& address,
+                                                       const RedisAccess& access) {
+  auto socket = ConnectToRedis(address, access, address.host);
+  if (!socket && socket.error().code == Code::kDenied && !access.tls_name.empty() &&
+      access.tls_name != address.host) {
+    socket = ConnectToRedis(address, access, access.tls_name);
+  }
+  if (!socket) return std::unexpected(socket.error());
+  auto opened = std::make_shared<RedisClient>(address, *std::move(socket));
+  if (const Status known = opened->LogIn(access.logins); !known) {
+    return std::unexpected(known.error());
+  }
+  return opened;
+}
+
+Status RedisClient::LogIn(const std::vector<RedisLogin>& logins) {
+  Status outcome;
+  for (const RedisLogin& login : logins) {
+    if (login.user.empty()) {
+      Send({"AUTH", login.password});
+    } else {
+      Send({"AUTH", login.user, login.password});
+    }
+    auto reply = TakeAny();
+    if (!reply) return std::unexpected(reply.error());
+    if (reply->kind != RedisReply::Kind::kError) return {};
+    // A server on which AUTH is renamed repeats its arguments.
+    reply->text.resize(std::min(reply->text.find(", with args"), reply->text.size()));
+    outcome = std::unexpected(ErrorOf(*reply));
+  }
+  return outcome;
+}
+
+Status RedisClient::Select(uint64_t database) {
+  if (database_ == database) return {};
+  const auto selected = Ask({"SELECT", std::to_string(database)});
+  if (!selected) return std::unexpected(selected.error());
+  database_ = database;
+  return {};
+}
+
+Error RedisClient::ErrorOf(const RedisReply& refusal) const {
+  const std::string& text = refusal.text;
+  const bool denied =
+      text.starts_with("NOAUTH") || text.starts_with("WRONGPASS") || text.starts_with("NOPERM");
+  return {denied ? Code::kDenied : Code::kInvalidArgument, fmt::format("{}: {}", name(), text)};
+}
+
 void RedisClient::Send(std::initializer_list<std::string_view> words) {
   out_ += fmt::format("*{}\r\n", words.size());
   for (const std::string_view word : words) {
@@ -23,6 +96,12 @@ Result<RedisReply> RedisClient::Ask(std::initializer_list<std::string_view> word
 }
 
 Result<RedisReply> RedisClient::Take() {
+  auto reply = TakeAny();
+  if (reply && reply->kind == RedisReply::Kind::kError) return std::unexpected(ErrorOf(*reply));
+  return reply;
+}
+
+Result<RedisReply> RedisClient::TakeAny() {
   if (!out_.empty()) {
     const Status sent = socket_->Send(std::exchange(out_, {}));
     if (!sent) return std::unexpected(sent.error());
@@ -31,7 +110,7 @@ Result<RedisReply> RedisClient::Take() {
 }
 
 Result<RedisReply> RedisClient::TakeReply(int depth) {
-  constexpr int kDepthMax = 4;
+  constexpr int kDepthMax = 8;
   const Result<std::string> line = socket_->Line();
   if (!line) return std::unexpected(line.error());
   const char kind = line->empty() ? '\0' : line->front();
@@ -43,12 +122,7 @@ Result<RedisReply> RedisClient::TakeReply(int depth) {
     return RedisReply{
         .kind = RedisReply::Kind::kText, .text = std::string(rest), .bytes = rest.size()};
   }
-  if (kind == '-') {
-    const bool denied =
-        rest.starts_with("NOAUTH") || rest.starts_with("WRONGPASS") || rest.starts_with("NOPERM");
-    return Fail(denied ? Code::kDenied : Code::kInvalidArgument,
-                fmt::format("{}: {}", name(), rest));
-  }
+  if (kind == '-') return RedisReply{.kind = RedisReply::Kind::kError, .text = std::string(rest)};
   const auto number = types::ParseInteger(rest);
   if (!number) return strange();
   if (kind == ':') return RedisReply{.kind = RedisReply::Kind::kNumber, .number = *number};

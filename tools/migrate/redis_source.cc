@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <charconv>
+#include <iterator>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "base/figures.h"
+#include "ring/token.h"
 #include "tools/migrate/rdb_source.h"
 #include "tools/migrate/url.h"
 #include "tools/rdb/value.h"
@@ -27,17 +29,72 @@ std::optional<uint64_t> NumberBehind(std::string_view text, std::string_view wor
   return error == std::errc() ? std::optional(number) : std::nullopt;
 }
 
+bool IsRedisError(const RedisReply& reply) { return reply.kind == RedisReply::Kind::kError; }
+
+bool IsRedisRedirect(const RedisReply& reply) {
+  return IsRedisError(reply) && ParseRedisRedirect(reply.text, {}).has_value();
+}
+
+// Whether the user's ACL rules exclude the key, as opposed to the command.
+bool IsRedisKeyDenied(const RedisReply& reply) {
+  return IsRedisError(reply) && reply.text.starts_with("NOPERM") &&
+         reply.text.contains("to access");
+}
+
+std::vector<RedisLogin> RedisLoginsOf(const Url& url, const std::string& password_default) {
+  const std::string& typed = url.typed_login;
+  const size_t colon = typed.find(':');
+  std::vector<RedisLogin> logins;
+  const auto add = [&](const std::string& user, const std::string& password) {
+    const RedisLogin login{.user = user, .password = password};
+    if (login != RedisLogin() && std::ranges::count(logins, login) == 0) logins.push_back(login);
+  };
+  if (!url.password.empty()) {
+    add(url.user, url.password);
+    add(url.user, typed.substr(colon + 1));
+    return logins;
+  }
+  // redis://password@host is what redis-cli takes, too.
+  add("", url.user);
+  add("", typed.substr(0, colon));
+  if (colon != std::string::npos || !password_default.empty()) add(url.user, password_default);
+  return logins;
+}
+
+// Adds the likely remedy to an error of the first exchange with the server.
+Error WithRedisRemedy(Error error, const RedisUrl& url, const tls::Files& tls_files) {
+  const std::string& text = error.text;
+  if (text.contains("NOAUTH") || text.contains("WRONGPASS")) {
+    error.text += " Write redis://USER:PASSWORD@HOST, or redis://USER@HOST with REDISCLI_AUTH set";
+  } else if (text.contains("of the other side was rejected")) {
+    error.text += ". Check the host name, and give the source's CA with --source-ca";
+  } else if (text.contains("does not answer") && url.with_tls) {
+    error.text += ". If the server does not use TLS, write redis://";
+  } else if (text.contains("reset") || text.contains("closed") || text.contains("Broken pipe") ||
+             text.contains("no TLS connection")) {
+    // Often the connection is reset before the TLS alert that gives the reason can be read.
+    error.text += !url.with_tls ? ". If the server uses TLS, write rediss://"
+                  : tls_files.certificate.empty()
+                      ? ". The server may require a client certificate: give one with --source-cert"
+                      : ". Check that the server trusts the certificate given with --source-cert";
+  }
+  return error;
+}
+
 }  // namespace
 
-Result<RedisUrl> ParseRedisUrl(std::string_view url) {
+bool IsRedisScheme(std::string_view scheme) {
+  return scheme == "redis" || scheme == "valkey" || IsRedisTlsScheme(scheme);
+}
+
+bool IsRedisTlsScheme(std::string_view scheme) { return scheme == "rediss" || scheme == "valkeys"; }
+
+Result<RedisUrl> ParseRedisUrl(std::string_view url, const std::string& password_default) {
   const auto parts = ParseUrl(url, kRedisPort);
   if (!parts) return std::unexpected(parts.error());
   RedisUrl parsed{.address = parts->address,
-                  .user = parts->user,
-                  .password = parts->password,
-                  .with_tls = parts->scheme == "rediss"};
-  // redis://password@host is what redis-cli takes, too.
-  if (parsed.password.empty()) parsed.password = std::exchange(parsed.user, {});
+                  .logins = RedisLoginsOf(*parts, password_default),
+                  .with_tls = IsRedisTlsScheme(parts->scheme)};
   if (parts->path.empty()) return parsed;
   uint64_t database = 0;
   const char* const end = parts->path.data() + parts->path.size();
@@ -51,90 +108,118 @@ Result<RedisUrl> ParseRedisUrl(std::string_view url) {
   return parsed;
 }
 
-Result<std::unique_ptr<RedisSource>> RedisSource::Open(const RedisUrl& url, SourceOptions options) {
-  std::unique_ptr<tls::Context> tls;
+Result<std::unique_ptr<RedisSource>> RedisSource::Open(const RedisUrl& url,
+                                                       const tls::Files& tls_files,
+                                                       SourceOptions options) {
+  RedisAccess access{.logins = url.logins, .tls_name = url.address.host, .wait = options.wait};
   if (url.with_tls) {
-    auto loaded = tls::Context::Load({}, tls::Trust::kServer);
+    auto loaded = tls::Context::Load(tls_files, tls::Trust::kServer);
     if (!loaded) return std::unexpected(loaded.error());
-    tls = *std::move(loaded);
+    access.tls = *std::move(loaded);
   }
-  auto socket = Socket::Connect(url.address, tls.get(), options.wait);
-  if (!socket) return std::unexpected(socket.error());
-  auto client = std::make_unique<RedisClient>(*std::move(socket));
-  if (!url.password.empty()) {
-    const auto known = url.user.empty() ? client->Ask({"AUTH", url.password})
-                                        : client->Ask({"AUTH", url.user, url.password});
-    if (!known) {
-      // A server on which AUTH is renamed repeats its arguments.
-      const std::string& text = known.error().text;
-      return Fail(known.error().code, text.substr(0, text.find(", with args")));
-    }
-  }
-  std::unique_ptr<RedisSource> source(
-      new RedisSource(std::move(client), std::move(tls), std::move(options)));
-  if (const Status found = source->FindDatabases(url.database); !found) {
+  std::unique_ptr<RedisSource> source(new RedisSource(url, std::move(access), std::move(options)));
+  const auto info = source->AskInfo(url.address);
+  if (!info) return std::unexpected(WithRedisRemedy(info.error(), url, tls_files));
+  if (const Status found = source->FindMasters(info->text); !found) {
     return std::unexpected(found.error());
+  }
+  source->unscanned_databases_ = {url.database.value_or(0)};
+  for (const RedisNode& master : source->masters_) {
+    if (const Status surveyed = source->Survey(master.address); !surveyed) {
+      return std::unexpected(surveyed.error());
+    }
   }
   return source;
 }
 
-Status RedisSource::FindDatabases(std::optional<uint64_t> database) {
-  const auto info = client_->Ask({"INFO", "keyspace"});
-  if (!info) return std::unexpected(info.error());
-  uint64_t keys = 0;
-  std::vector<uint64_t> filled;
-  if (database) {
-    databases_ = {*database};
-  } else {
-    // Also those without keys: they may have had some before.
-    for (uint64_t number = 0; number < kDatabases; ++number) databases_.push_back(number);
+Result<RedisReply> RedisSource::AskInfo(const client::Address& address) {
+  const auto server = servers_.At(address, named_database_.value_or(0));
+  if (!server) return std::unexpected(server.error());
+  return (*server)->Ask({"INFO"});
+}
+
+Status RedisSource::FindMasters(std::string_view info) {
+  const std::string seed = client::ToString(servers_.seed());
+  masters_ = {{.address = servers_.seed(), .owned = ~RedisSlots()}};
+  if (info.contains("_mode:sentinel")) {
+    return Fail(Code::kInvalidArgument,
+                fmt::format("{} is a Sentinel and has no keys: import from the master, which "
+                            "SENTINEL MASTERS names",
+                            seed));
   }
+  if (!info.contains("cluster_enabled:1")) {
+    if (info.contains("master_link_status:down")) {
+      extras_.warnings.push_back(fmt::format(
+          "{} is a replica that has lost its master, so its keys may be outdated", seed));
+    }
+    return {};
+  }
+  auto nodes = servers_.Nodes(servers_.seed());
+  if (!nodes && nodes.error().code == Code::kDenied) {
+    extras_.left_out.push_back(
+        "the keys of the cluster's other masters, because the user may not run CLUSTER NODES");
+    return {};
+  }
+  if (!nodes) return std::unexpected(nodes.error());
+  std::erase_if(*nodes, [](const RedisNode& node) { return node.owned.none(); });
+  masters_ = *std::move(nodes);
+  RedisSlots& slots = slots_.emplace();
+  for (const RedisNode& master : masters_) slots |= master.owned;
+  if (!slots.all()) {
+    extras_.warnings.push_back(fmt::format("{} knows no master for {} slots, so they were not read",
+                                           seed, FormatCount((~slots).count())));
+  }
+  return {};
+}
+
+Status RedisSource::Survey(const client::Address& address) {
+  const auto info = AskInfo(address);
+  if (!info) return std::unexpected(info.error());
   std::string_view rest = info->text;
   while (!rest.empty()) {
     const std::string_view line = rest.substr(0, rest.find('\n'));
     rest.remove_prefix(std::min(line.size() + 1, rest.size()));
     const auto number = line.starts_with("db") ? NumberBehind(line, "db") : std::nullopt;
-    if (!number || (database && *number != *database)) continue;
-    keys += NumberBehind(line, "keys=").value_or(0);
-    filled.push_back(*number);
-    if (std::ranges::find(databases_, *number) == databases_.end()) databases_.push_back(*number);
+    if (!number || (named_database_ && *number != *named_database_)) continue;
+    total_ += NumberBehind(line, "keys=").value_or(0);
+    unscanned_databases_.insert(*number);
   }
-  total_ = keys;
-  // Some servers have fewer, as those of a Redis Cluster.
-  std::erase_if(databases_, [&](uint64_t number) {
-    return !database && number > 0 && std::ranges::find(filled, number) == filled.end() &&
-           !Select(number);
-  });
-  return Select(databases_.front());
-}
 
-Status RedisSource::Select(uint64_t database) {
-  if (selected_ == database) return {};
-  const auto selected = client_->Ask({"SELECT", std::to_string(database)});
-  if (!selected) return std::unexpected(selected.error());
-  selected_ = database;
+  if (NumberBehind(info->text, "number_of_libraries:").value_or(0) == 0) return {};
+  const auto server = servers_.At(address, named_database_.value_or(0));
+  if (!server) return std::unexpected(server.error());
+  (*server)->Send({"FUNCTION", "LIST", "WITHCODE"});
+  const auto listed = (*server)->TakeAny();
+  if (!listed) return std::unexpected(listed.error());
+  if (IsRedisError(*listed)) {
+    extras_.unread_libraries.push_back("the function libraries of " +
+                                       (*server)->ErrorOf(*listed).text);
+  }
+  for (std::string& code : LibrariesInFunctionList(*listed)) {
+    // Each master of a cluster has a copy.
+    if (std::ranges::count(extras_.libraries, code) == 0) {
+      extras_.libraries.push_back(std::move(code));
+    }
+  }
   return {};
 }
 
 Result<bool> RedisSource::Scan() {
-  constexpr std::string_view kNamesAtOnce = "250";
-  if (!cursor_) {
-    if (next_database_ == databases_.size()) return false;
-    if (const Status selected = Select(databases_[next_database_]); !selected) {
-      return std::unexpected(selected.error());
+  for (;;) {
+    if (!scan_) {
+      if (unscanned_databases_.empty()) return false;
+      scan_.emplace(&servers_, *unscanned_databases_.begin(), slots_);
+      unscanned_databases_.erase(unscanned_databases_.begin());
     }
-    ++next_database_;
-    cursor_ = "0";
+    auto page = scan_->Next();
+    if (!page) return std::unexpected(page.error());
+    if (*page) {
+      server_ = std::move((*page)->server);
+      std::ranges::move((*page)->names, std::back_inserter(names_));
+      return true;
+    }
+    scan_.reset();
   }
-  auto page = client_->Ask({"SCAN", *cursor_, "COUNT", kNamesAtOnce});
-  if (!page) return std::unexpected(page.error());
-  if (page->elements.size() != 2) {
-    return Fail(Code::kUnsupported, fmt::format("{} does not support SCAN", client_->name()));
-  }
-  cursor_ = std::move(page->elements[0].text);
-  if (*cursor_ == "0") cursor_.reset();
-  for (RedisReply& name : page->elements[1].elements) names_.push_back(std::move(name.text));
-  return true;
 }
 
 void RedisSource::AskForValues() {
@@ -144,8 +229,8 @@ void RedisSource::AskForValues() {
   const uint64_t fit = ByteWindow::kBytesMax / std::max<uint64_t>(guess_.bytes(), 1);
   for (uint64_t left = std::clamp<uint64_t>(fit, 1, kNamesMax); left > 0 && !names_.empty();
        --left) {
-    client_->Send({"DUMP", names_.front()});
-    client_->Send({"PTTL", names_.front()});
+    server_->Send({"DUMP", names_.front()});
+    server_->Send({"PTTL", names_.front()});
     asked_.push_back(std::move(names_.front()));
     names_.pop_front();
   }
@@ -153,62 +238,94 @@ void RedisSource::AskForValues() {
 
 Result<std::optional<SourceKey>> RedisSource::Next() {
   for (;;) {
-    while (asked_.empty()) {
-      if (names_.empty()) {
-        const Result<bool> more = Scan();
-        if (!more) return std::unexpected(more.error());
-        if (!*more) return std::nullopt;
-      }
+    if (!asked_.empty() || !redirected_.empty()) {
+      // Redirections are followed once no reply is outstanding.
+      auto key = asked_.empty() ? FetchRedirected() : TakeAsked();
+      if (!key || *key) return key;
+    } else if (!names_.empty()) {
       AskForValues();
+    } else {
+      const Result<bool> more = Scan();
+      if (!more) return std::unexpected(more.error());
+      if (!*more) return std::nullopt;
     }
-    const std::string name = std::move(asked_.front());
-    asked_.pop_front();
-    auto key = TakeValue(name);
-    if (!key || *key) return key;
   }
 }
 
-Result<std::optional<SourceKey>> RedisSource::TakeValue(const std::string& name) {
-  constexpr int64_t kNoTtl = -1;
-  const auto payload = client_->Take();
-  if (!payload) return std::unexpected(payload.error());
-  const auto ttl = client_->Take();
+Result<std::optional<SourceKey>> RedisSource::TakeAsked() {
+  std::string name = std::move(asked_.front());
+  asked_.pop_front();
+  const auto dump = server_->TakeAny();
+  if (!dump) return std::unexpected(dump.error());
+  const auto ttl = server_->TakeAny();
   if (!ttl) return std::unexpected(ttl.error());
-  guess_.Saw(payload->bytes);
+  if (IsRedisRedirect(*dump) || IsRedisRedirect(*ttl)) {
+    redirected_.push_back(std::move(name));
+    return std::nullopt;
+  }
+  return KeyFrom(std::move(name), *dump, *ttl);
+}
+
+Result<std::optional<SourceKey>> RedisSource::FetchRedirected() {
+  std::string name = std::move(redirected_.front());
+  redirected_.pop_front();
+  const auto dump = servers_.Route(server_->address(), scan_->database(), "DUMP", name);
+  if (!dump) return std::unexpected(dump.error());
+  asked_at_ = options_.now();
+  const auto ttl = servers_.Route(server_->address(), scan_->database(), "PTTL", name);
+  if (!ttl) return std::unexpected(ttl.error());
+  return KeyFrom(std::move(name), *dump, *ttl);
+}
+
+Result<std::optional<SourceKey>> RedisSource::KeyFrom(std::string name, const RedisReply& dump,
+                                                      const RedisReply& ttl) {
+  constexpr int64_t kNoTtl = -1;
+  guess_.Saw(dump.bytes);
   // Deleted or expired since it was named.
-  if (payload->kind == RedisReply::Kind::kNothing || ttl->number < kNoTtl) return std::nullopt;
-  rdb::Key key{.database = *selected_, .name = name};
-  if (ttl->number != kNoTtl) {
-    key.expires_at = asked_at_ + std::chrono::milliseconds(ttl->number);
-  }
-  if (payload->text.size() < payload->bytes) {
-    key.value.refused = Error{
-        Code::kTooLarge, fmt::format("the value has {}: the limit is {}",
-                                     FormatBytes(payload->bytes), FormatBytes(kRecordBytesMax))};
+  if (dump.kind == RedisReply::Kind::kNothing || ttl.number < kNoTtl) return std::nullopt;
+  rdb::Key key{.database = scan_->database(), .name = std::move(name)};
+  if (ttl.number != kNoTtl) key.expires_at = asked_at_ + std::chrono::milliseconds(ttl.number);
+  if (IsRedisKeyDenied(dump)) {
+    key.value.refused = server_->ErrorOf(dump);
+  } else if (IsRedisError(dump) || IsRedisError(ttl)) {
+    return std::unexpected(server_->ErrorOf(IsRedisError(dump) ? dump : ttl));
+  } else if (dump.text.size() < dump.bytes) {
+    key.value.refused =
+        Error{Code::kTooLarge, fmt::format("the value has {}: the limit is {}",
+                                           FormatBytes(dump.bytes), FormatBytes(kRecordBytesMax))};
+  } else if (auto value = rdb::ReadDump(dump.text)) {
+    key.value = *std::move(value);
   } else {
-    auto value = rdb::ReadDump(payload->text);
-    if (value) {
-      key.value = *std::move(value);
-    } else {
-      key.value.refused = std::move(value).error();
-    }
+    key.value.refused = std::move(value).error();
   }
+  used_databases_.insert(key.database);
   return FromRedis(++keys_, std::move(key), options_.into_one);
 }
 
 Result<std::vector<bool>> RedisSource::Has(uint64_t database,
                                            const std::vector<std::string>& keys) {
-  if (const Status selected = Select(database); !selected) {
-    return std::unexpected(selected.error());
-  }
-  for (const std::string& key : keys) client_->Send({"EXISTS", key});
-  std::vector<bool> has;
-  for (size_t i = 0; i < keys.size(); ++i) {
-    const auto there = client_->Take();
-    // A member of a Redis Cluster that knows who has the key.
-    const bool is_elsewhere = !there && there.error().text.contains(": MOVED ");
-    if (!there && !is_elsewhere) return std::unexpected(there.error());
-    has.push_back(is_elsewhere || there->number != 0);
+  std::vector<bool> has(keys.size(), true);
+  for (const RedisNode& master : masters_) {
+    const auto server = servers_.At(master.address, database);
+    if (!server) return std::unexpected(server.error());
+    std::vector<std::pair<size_t, Result<RedisReply>>> replies;  // by the index of the key
+    for (size_t i = 0; i < keys.size(); ++i) {
+      if (!master.owned[ring::SlotOf(keys[i])]) continue;
+      (*server)->Send({"EXISTS", keys[i]});
+      replies.emplace_back(i, RedisReply());
+    }
+    for (auto& [i, reply] : replies) {
+      reply = (*server)->TakeAny();
+      if (!reply) return std::unexpected(reply.error());
+    }
+    for (auto& [i, reply] : replies) {
+      if (IsRedisRedirect(*reply))
+        reply = servers_.Route(master.address, database, "EXISTS", keys[i]);
+      if (!reply) return std::unexpected(reply.error());
+      if (IsRedisKeyDenied(*reply)) continue;
+      if (IsRedisError(*reply)) return std::unexpected((*server)->ErrorOf(*reply));
+      has[i] = reply->number != 0;
+    }
   }
   return has;
 }

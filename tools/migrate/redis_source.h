@@ -1,12 +1,13 @@
-// The keys of a running Redis or Valkey, by SCAN, DUMP and PTTL: DUMP answers a value as RDB files
-// have it. Nothing is written there. A key that is written meanwhile comes as it was or as it is;
-// one that was there all the time comes at least once.
+// The keys of a running Redis or Valkey, or of all masters of a cluster, by SCAN, DUMP and PTTL:
+// DUMP answers a value as RDB files have it. Nothing is written there. A key that is written
+// meanwhile comes as it was or as it is; one that was there all the time comes at least once.
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,64 +16,92 @@
 #include "client/address.h"
 #include "tools/backup/byte_window.h"
 #include "tools/migrate/redis_client.h"
+#include "tools/migrate/redis_cluster.h"
+#include "tools/migrate/redis_scan.h"
+#include "tools/migrate/redis_servers.h"
 #include "tools/migrate/source.h"
+#include "wire/tls/context.h"
 
 namespace eddy::tools {
 
-// redis://[[user:]password@]HOST[:PORT][/DATABASE], or rediss:// for TLS. What is none of the
-// letters and digits of an URL stands as %XX.
+// redis, rediss, valkey or valkeys; the second and the last use TLS.
+bool IsRedisScheme(std::string_view scheme);
+bool IsRedisTlsScheme(std::string_view scheme);
+
+// redis://[[user:]password@]HOST[:PORT][/DATABASE]
 struct RedisUrl {
   client::Address address;
-  std::string user;
-  std::string password;
-  std::optional<uint64_t> database;  // nullopt: all
+  // Each way to read the login, the likeliest first: a single word may be a password or a user, and
+  // a % may or may not begin an escape.
+  std::vector<RedisLogin> logins = {};
+  std::optional<uint64_t> database = {};  // nullopt: all
   bool with_tls = false;
 };
-[[nodiscard]] Result<RedisUrl> ParseRedisUrl(std::string_view url);
+// `password_default` applies where the URL has no password.
+[[nodiscard]] Result<RedisUrl> ParseRedisUrl(std::string_view url,
+                                             const std::string& password_default = {});
 
 class RedisSource final : public Source {
  public:
-  // Connects and logs in.
+  // Connects to every master and logs in.
   [[nodiscard]] static Result<std::unique_ptr<RedisSource>> Open(const RedisUrl& url,
+                                                                 const tls::Files& tls_files,
                                                                  SourceOptions options);
 
   Result<std::optional<SourceKey>> Next() override;
   uint64_t done() const override { return keys_; }
   std::optional<uint64_t> total() const override { return total_; }
+  SourceExtras extras() const override { return extras_; }
 
-  // Those that are read, though they may be empty.
-  const std::vector<uint64_t>& databases() const { return databases_; }
-  // Which of these keys there are now. Of a Redis Cluster also those that another member has, or
-  // may have.
+  // The database that the URL names.
+  std::optional<uint64_t> named_database() const { return named_database_; }
+  // Those in which Next has found keys.
+  const std::set<uint64_t>& used_databases() const { return used_databases_; }
+  // Which of these keys exist now. A key that the user may not read, or whose slot has no owner,
+  // counts as existing. Requires that Next has reached the end.
   [[nodiscard]] Result<std::vector<bool>> Has(uint64_t database,
                                               const std::vector<std::string>& keys);
 
  private:
-  RedisSource(std::unique_ptr<RedisClient> client, std::unique_ptr<tls::Context> tls,
-              SourceOptions options)
-      : tls_(std::move(tls)), options_(std::move(options)), client_(std::move(client)) {}
+  RedisSource(const RedisUrl& url, RedisAccess access, SourceOptions options)
+      : options_(std::move(options)),
+        named_database_(url.database),
+        servers_(url.address, std::move(access)) {}
 
-  [[nodiscard]] Status FindDatabases(std::optional<uint64_t> database);
-  [[nodiscard]] Status Select(uint64_t database);
-  // Asks for more names, or goes on to the next database; false: there are no more.
+  [[nodiscard]] Result<RedisReply> AskInfo(const client::Address& address);
+  [[nodiscard]] Status FindMasters(std::string_view info);
+  // Notes the master's databases and function libraries.
+  [[nodiscard]] Status Survey(const client::Address& address);
+  // Gets the next page of names, from this database or the next; false: there are no more.
   [[nodiscard]] Result<bool> Scan();
   // Asks for the values of as many names as may come at once.
   void AskForValues();
-  [[nodiscard]] Result<std::optional<SourceKey>> TakeValue(const std::string& name);
+  // The next three give nullopt for a key that no longer exists, or that has joined `redirected_`.
+  [[nodiscard]] Result<std::optional<SourceKey>> TakeAsked();
+  [[nodiscard]] Result<std::optional<SourceKey>> FetchRedirected();
+  [[nodiscard]] Result<std::optional<SourceKey>> KeyFrom(std::string name, const RedisReply& dump,
+                                                         const RedisReply& ttl);
 
-  const std::unique_ptr<tls::Context> tls_;
   const SourceOptions options_;
-  const std::unique_ptr<RedisClient> client_;
-  std::vector<uint64_t> databases_;
-  std::optional<uint64_t> selected_;
-  std::optional<uint64_t> total_;
+  const std::optional<uint64_t> named_database_;
+  RedisServers servers_;
+
+  // As found at the start.
+  std::vector<RedisNode> masters_;
+  std::optional<RedisSlots> slots_;  // nullopt unless this is a cluster
+  uint64_t total_ = 0;
+  SourceExtras extras_;
+
+  std::set<uint64_t> unscanned_databases_;
+  std::set<uint64_t> used_databases_;
   uint64_t keys_ = 0;
 
-  size_t next_database_ = 0;           // of them, the one to be read after this one
-  std::optional<std::string> cursor_;  // of this one; nullopt: it is at its end
-  std::deque<std::string> names_;      // whose values are to be asked for
-  std::deque<std::string> asked_;      // whose values are on their way
-  WallTime asked_at_;                  // by the cluster's clock
+  std::optional<RedisScan> scan_;
+  std::shared_ptr<RedisClient> server_;  // that has named the following
+  std::deque<std::string> names_;        // whose values are to be asked for
+  std::deque<std::string> asked_;        // whose values are on their way
+  std::deque<std::string> redirected_;   // whose values are on another node by now
+  WallTime asked_at_;                    // by the cluster's clock
   SizeGuess guess_;
 };
 

@@ -7,8 +7,11 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "base/figures.h"
+#include "base/limits.h"
 #include "base/text.h"
 #include "tools/json_input.h"
+#include "tools/migrate/content_encoding.h"
 
 namespace eddy::tools {
 
@@ -27,6 +30,26 @@ std::time_t WrittenAt(const Headers& headers) {
   const bool said = header != headers.end() &&
                     strptime(header->second.c_str(), "%a, %d %b %Y %H:%M:%S GMT", &time) != nullptr;
   return said ? timegm(&time) : 0;
+}
+
+std::string DataTypeIn(const Headers& headers) {
+  constexpr std::string_view kApplication = "application/";
+  const auto type = headers.find("content-type");
+  if (type == headers.end() || !type->second.starts_with("application/riak_")) return {};
+  return type->second.substr(0, type->second.find(';')).substr(kApplication.size());
+}
+
+// Of an object or of one sibling. Eddy keeps no headers, so a reader could not tell that a value
+// is compressed.
+Result<Entry::Value> RiakValue(const Headers& headers, std::string body) {
+  if (const std::string type = DataTypeIn(headers); !type.empty()) {
+    return Fail(Code::kUnsupported, fmt::format("it is a {}, a data type that Eddy lacks", type));
+  }
+  const auto encoding = headers.find("content-encoding");
+  if (encoding == headers.end()) return Entry::Value{.bytes = std::move(body)};
+  auto decoded = DecodeContent(encoding->second, std::move(body));
+  if (!decoded) return std::unexpected(decoded.error());
+  return Entry::Value{.bytes = *std::move(decoded)};
 }
 
 // multipart/mixed; boundary=XYZ
@@ -54,6 +77,7 @@ Result<std::vector<Entry::Value>> Siblings(const HttpAnswer& answer, const std::
   }
   rest.remove_prefix(first + begin.size());
   std::vector<std::pair<std::time_t, Entry::Value>> siblings;
+  size_t bytes = 0;
   while (!rest.starts_with("--")) {
     if (!rest.starts_with(kLineEnd)) return NotAsDocumented("siblings that are cut off");
     rest.remove_prefix(kLineEnd.size());
@@ -70,8 +94,14 @@ Result<std::vector<Entry::Value>> Siblings(const HttpAnswer& answer, const std::
     if (end == std::string_view::npos) return NotAsDocumented("siblings that are cut off");
     // A delete that was concurrent with other writes is a sibling, too.
     if (!headers.contains("x-riak-deleted")) {
-      siblings.emplace_back(WrittenAt(headers),
-                            Entry::Value{.bytes = std::string(rest.substr(0, end))});
+      auto value = RiakValue(headers, std::string(rest.substr(0, end)));
+      if (!value) return std::unexpected(value.error());
+      bytes += value->bytes.size();
+      if (bytes > kRecordBytesMax) {
+        return Fail(Code::kTooLarge,
+                    fmt::format("its siblings have more than {}", FormatBytes(kRecordBytesMax)));
+      }
+      siblings.emplace_back(WrittenAt(headers), *std::move(value));
     }
     rest.remove_prefix(end + between.size());
   }
@@ -107,16 +137,33 @@ Result<std::vector<Entry::Value>> ValuesOf(HttpAnswer answer) {
   constexpr int kFound = 200;
   constexpr int kSeveral = 300;
   constexpr int kNotFound = 404;
-  if (answer.status == kNotFound) return std::vector<Entry::Value>();
+  if (answer.status == kNotFound) {
+    // A tombstone has a vector clock.
+    if (answer.headers.contains("x-riak-vclock") || answer.headers.contains("x-riak-deleted")) {
+      return std::vector<Entry::Value>();
+    }
+    return Fail(Code::kUnavailable,
+                "Riak listed the key but cannot find it: its replicas are down, or it was just "
+                "deleted. Bring all Riak nodes up and import again");
+  }
   if (answer.status == kSeveral)
     return Siblings(answer, BoundaryIn(answer.headers["content-type"]));
   if (answer.status != kFound) {
     return Fail(Code::kUnavailable, fmt::format("Riak answers {}: {}", answer.status,
                                                 answer.body.substr(0, answer.body.find('\n'))));
   }
+  auto value = RiakValue(answer.headers, std::move(answer.body));
+  if (!value) return std::unexpected(value.error());
   std::vector<Entry::Value> values;
-  values.push_back({.bytes = std::move(answer.body)});
+  values.push_back(*std::move(value));
   return values;
+}
+
+std::string DataTypeOf(const HttpAnswer& answer) { return DataTypeIn(answer.headers); }
+
+size_t FirstObjectBytes(std::string_view body) {
+  const size_t end = EndOfObject(body);
+  return end == std::string_view::npos ? 0 : end;
 }
 
 Result<std::vector<std::string>> NamesIn(std::string_view body, const std::string& member) {

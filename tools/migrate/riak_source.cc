@@ -1,10 +1,11 @@
 #include "tools/migrate/riak_source.h"
 
-#include <iterator>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "base/figures.h"
+#include "base/text.h"
 #include "tools/migrate/riak_answer.h"
 #include "tools/migrate/url.h"
 
@@ -13,6 +14,30 @@ namespace eddy::tools {
 namespace {
 
 constexpr uint16_t kRiakPort = 8098;
+constexpr int kRiakOk = 200;
+// Without it Riak ends a listing after 60 seconds. This is a week.
+constexpr std::string_view kRiakListingTimeout = "timeout=604800000";
+// By default Riak answers 404 as soon as two nodes lack the key, even if they are empty fallback
+// nodes and the third has it.
+constexpr std::string_view kRiakReadOptions = "notfound_ok=false&basic_quorum=false";
+
+// Passes on the names in the complete objects at the front of `pending`, and removes these objects.
+Status TakeRiakNames(std::string* pending, const std::string& member,
+                     const std::function<Status(std::string)>& take) {
+  std::string_view rest = *pending;
+  while (const size_t bytes = FirstObjectBytes(rest)) {
+    auto names = NamesIn(rest.substr(0, bytes), member);
+    if (!names) return std::unexpected(names.error());
+    rest.remove_prefix(bytes);
+    for (std::string& name : *names) {
+      if (Status taken = take(std::move(name)); !taken) return taken;
+    }
+  }
+  pending->erase(0, pending->size() - rest.size());
+  if (pending->size() <= HttpClient::kBodyBytesMax) return {};
+  return Fail(Code::kTooLarge, fmt::format("Riak lists more than {} of names in one object",
+                                           FormatBytes(HttpClient::kBodyBytesMax)));
+}
 
 }  // namespace
 
@@ -25,75 +50,119 @@ Result<std::unique_ptr<RiakSource>> RiakSource::Open(std::string_view url, Sourc
     source->prefix_ = "/types/" + Escaped(bucket.substr(0, slash));
     bucket.erase(0, slash + 1);
   }
-  if (!bucket.empty()) {
-    source->buckets_.push_back(std::move(bucket));
-    return source;
-  }
-  auto buckets = source->AskForNames(source->prefix_ + "/buckets?buckets=true", "buckets");
-  if (!buckets) return std::unexpected(buckets.error());
-  std::ranges::move(*buckets, std::back_inserter(source->buckets_));
+  const auto add = [&source](std::string name) {
+    source->buckets_.push_back({.name = std::move(name)});
+    return Status();
+  };
+  const Status listed =
+      bucket.empty() ? source->List(source->prefix_ + "/buckets?buckets=true", "buckets", add)
+                     : add(std::move(bucket));
+  if (!listed) return std::unexpected(listed.error());
   return source;
 }
 
-Result<std::vector<std::string>> RiakSource::AskForNames(const std::string& path,
-                                                         const std::string& member) {
+Status RiakSource::List(const std::string& path, const std::string& member,
+                        const std::function<Status(std::string)>& take) {
   HttpClient client(address_, options_.wait);
-  if (const Status sent = client.Send(path, "application/json"); !sent) {
-    return std::unexpected(sent.error());
-  }
-  const auto answer = client.Take();
+  const std::string target = fmt::format("{}&{}", path, kRiakListingTimeout);
+  if (Status sent = client.Send(target, "application/json"); !sent) return sent;
+  std::string pending;
+  size_t incomplete_bytes = 0;
+  const auto answer = client.Stream([&](std::string_view piece) -> Status {
+    pending += piece;
+    // Searching one large object for its end after every piece would take quadratic time.
+    if (pending.size() < 2 * incomplete_bytes) return {};
+    Status taken = TakeRiakNames(&pending, member, take);
+    incomplete_bytes = pending.size();
+    return taken;
+  });
   if (!answer) return std::unexpected(answer.error());
-  constexpr int kOk = 200;
-  if (answer->status != kOk) {
+  if (answer->status != kRiakOk) {
     return Fail(Code::kUnavailable, fmt::format("{} answers {} to GET {}",
                                                 client::ToString(address_), answer->status, path));
   }
-  return NamesIn(answer->body, member);
-}
-
-Result<bool> RiakSource::ListNextBucket() {
-  if (buckets_.empty()) return false;
-  bucket_ = std::move(buckets_.front());
-  buckets_.pop_front();
-  auto names =
-      AskForNames(fmt::format("{}/buckets/{}/keys?keys=stream", prefix_, Escaped(bucket_)), "keys");
-  if (!names) return std::unexpected(names.error());
-  total_ += names->size();
-  std::ranges::move(*names, std::back_inserter(names_));
-  return true;
-}
-
-Status RiakSource::AskForNext(std::unique_ptr<HttpClient> client) {
-  const std::string path =
-      fmt::format("{}/buckets/{}/keys/{}", prefix_, Escaped(bucket_), Escaped(names_.front()));
-  if (const Status sent = client->Send(path, "multipart/mixed, */*;q=0.5"); !sent) return sent;
-  asked_.push_back({.key = std::move(names_.front()), .client = std::move(client)});
-  names_.pop_front();
+  if (Status taken = TakeRiakNames(&pending, member, take); !taken) return taken;
+  // Anything but white space is an object that was cut off.
+  const auto rest = NamesIn(pending, member);
+  if (!rest) return std::unexpected(rest.error());
   return {};
+}
+
+Status RiakSource::Check(const std::function<void(uint64_t done)>& checked) {
+  uint64_t total = 0;
+  Status failed;
+  for (Bucket& bucket : buckets_) {
+    const Status listed =
+        List(fmt::format("{}/buckets/{}/keys?keys=stream", prefix_, Escaped(bucket.name)), "keys",
+             [&](const std::string& name) {
+               ++bucket.unasked;
+               checked(++total);
+               return names_.Add(name);
+             });
+    if (listed) continue;
+    if (listed.error().code == Code::kIo) return listed;
+    failed = listed;
+    left_out_.push_back(fmt::format("the unlisted keys of bucket {}: {}", Quoted(bucket.name),
+                                    listed.error().text));
+  }
+  total_ = total;
+  return total == 0 ? failed : Status();
+}
+
+Status RiakSource::AskForMore() {
+  while (asked_.size() < kAtOnce && !buckets_.empty()) {
+    Bucket& bucket = buckets_.front();
+    if (bucket.unasked == 0) {
+      buckets_.pop_front();
+      continue;
+    }
+    --bucket.unasked;
+    auto key = names_.Take();
+    if (!key) return std::unexpected(key.error());
+    if (idle_.empty()) idle_.push_back(std::make_unique<HttpClient>(address_, options_.wait));
+    asked_.push_back(
+        {.bucket = bucket.name, .key = *std::move(key), .client = std::move(idle_.back())});
+    idle_.pop_back();
+    if (Status sent = Ask(asked_.back(), ""); !sent) return sent;
+  }
+  return {};
+}
+
+Status RiakSource::Ask(const Asked& asked, std::string_view options) const {
+  return asked.client->Send(
+      fmt::format("{}/buckets/{}/keys/{}?{}{}", prefix_, Escaped(asked.bucket), Escaped(asked.key),
+                  kRiakReadOptions, options),
+      "multipart/mixed, */*;q=0.5");
+}
+
+Result<HttpAnswer> RiakSource::TakeObject(const Asked& asked) const {
+  constexpr int kFirstFailure = 400;
+  auto answer = asked.client->Take();
+  if (answer ? answer->status < kFirstFailure : answer.error().code == Code::kTooLarge) {
+    return answer;
+  }
+  // A read quorum cannot be met if only one replica has the key, but that copy is all there is.
+  if (const Status sent = Ask(asked, answer ? "&r=1" : ""); !sent) {
+    return std::unexpected(sent.error());
+  }
+  auto again = asked.client->Take();
+  // The first read may have found a tombstone and caused Riak to remove it.
+  return answer && again && again->status == answer->status ? answer : again;
 }
 
 Result<std::optional<SourceKey>> RiakSource::Next() {
   for (;;) {
-    while (asked_.empty() && names_.empty()) {
-      const Result<bool> more = ListNextBucket();
-      if (!more) return std::unexpected(more.error());
-      if (!*more) return std::nullopt;
-    }
-    while (asked_.size() < kAtOnce && !names_.empty()) {
-      const Status sent = AskForNext(std::make_unique<HttpClient>(address_, options_.wait));
-      if (!sent) return std::unexpected(sent.error());
-    }
+    if (const Status sent = AskForMore(); !sent) return std::unexpected(sent.error());
+    if (asked_.empty()) return std::nullopt;
     Asked first = std::move(asked_.front());
     asked_.pop_front();
-    auto answer = first.client->Take();
-    if (!answer) return std::unexpected(answer.error());
-    if (!names_.empty()) {
-      if (const Status sent = AskForNext(std::move(first.client)); !sent) {
-        return std::unexpected(sent.error());
-      }
-    }
-    SourceKey key{.number = ++keys_, .entry = {.bucket = bucket_, .key = std::move(first.key)}};
-    auto values = ValuesOf(*std::move(answer));
+    auto answer = TakeObject(first);
+    if (!answer && answer.error().code != Code::kTooLarge) return std::unexpected(answer.error());
+    idle_.push_back(std::move(first.client));
+    SourceKey key{.number = ++keys_,
+                  .entry = {.bucket = std::move(first.bucket), .key = std::move(first.key)},
+                  .unsupported_type = answer ? DataTypeOf(*answer) : ""};
+    auto values = answer ? ValuesOf(*std::move(answer)) : std::unexpected(answer.error());
     if (!values) {
       key.refused = values.error();
     } else if (values->empty()) {

@@ -19,8 +19,6 @@ namespace eddy::tools {
 namespace {
 
 constexpr Duration kConnectMax = std::chrono::seconds(5);
-// A server that lists the names of very many keys may take as long for the first one.
-constexpr Duration kSilenceMax = std::chrono::minutes(2);
 
 struct FreeAddresses {
   void operator()(addrinfo* addresses) const { freeaddrinfo(addresses); }
@@ -28,8 +26,7 @@ struct FreeAddresses {
 
 }  // namespace
 
-Result<std::unique_ptr<Socket>> Socket::Connect(const client::Address& address,
-                                                const tls::Context* tls, Wait wait) {
+Result<std::unique_ptr<Socket>> Socket::Connect(const client::Address& address, Wait wait) {
   const std::string name = client::ToString(address);
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
@@ -54,13 +51,8 @@ Result<std::unique_ptr<Socket>> Socket::Connect(const client::Address& address,
     if (failed != 0) continue;
     const int on = 1;
     setsockopt(fd.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-    std::unique_ptr<Socket> made(new Socket(std::move(fd), name, std::move(wait)));
-    if (tls != nullptr) {
-      if (const Status greeted = made->GreetTls(*tls, address.host); !greeted) {
-        return std::unexpected(greeted.error());
-      }
-    }
-    return made;
+    setsockopt(fd.get(), SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
+    return std::unique_ptr<Socket>(new Socket(std::move(fd), name, std::move(wait)));
   }
   return Fail(Code::kUnavailable,
               fmt::format("cannot connect to {}: {}", name, std::strerror(failed)));
@@ -70,7 +62,14 @@ std::unexpected<Error> Socket::Lost(std::string_view why) const {
   return Fail(Code::kUnavailable, fmt::format("{}: {}", name_, why));
 }
 
-Status Socket::GreetTls(const tls::Context& tls, const std::string& host) {
+bool Socket::IsUsable() const {
+  pollfd readable{.fd = fd_.get(), .events = POLLIN, .revents = 0};
+  return poll(&readable, 1, 0) == 0;
+}
+
+Status Socket::StartTls(const tls::Context& tls, const std::string& host) {
+  // A server without TLS may wait for the end of what it takes for a command.
+  const Duration patience = std::exchange(patience_, 2 * kConnectMax);
   tls_ = std::make_unique<tls::Session>(tls, tls::Session::Side::kDials, host);
   while (!tls_->ready()) {
     std::string out;
@@ -81,6 +80,7 @@ Status Socket::GreetTls(const tls::Context& tls, const std::string& host) {
     if (!filled) return std::unexpected(filled.error());
     if (!*filled) return Lost("the connection was closed at once: does the server speak TLS?");
   }
+  patience_ = patience;
   return {};
 }
 
@@ -90,7 +90,7 @@ Status Socket::Flush(std::string_view bytes) {
     if (sent >= 0) {
       bytes.remove_prefix(static_cast<size_t>(sent));
     } else if (errno == EAGAIN) {
-      if (const Status ready = wait_(fd_.get(), POLLOUT, kSilenceMax); !ready)
+      if (const Status ready = wait_(fd_.get(), POLLOUT, patience_); !ready)
         return Lost(ready.error().text);
     } else if (errno != EINTR) {
       return Lost(std::strerror(errno));
@@ -117,7 +117,7 @@ Result<bool> Socket::Fill() {
     if (count == 0) return false;
     if (count < 0) {
       if (errno != EAGAIN && errno != EINTR) return Lost(std::strerror(errno));
-      if (const Status ready = wait_(fd_.get(), POLLIN, kSilenceMax); !ready)
+      if (const Status ready = wait_(fd_.get(), POLLIN, patience_); !ready)
         return Lost(ready.error().text);
       continue;
     }
@@ -131,7 +131,7 @@ Result<bool> Socket::Fill() {
     std::string out;
     tls_->TakeOutput(&out);
     if (const Status sent = Flush(out); !sent) return std::unexpected(sent.error());
-    if (!taken) return Lost(taken.error().text);
+    if (!taken) return Fail(taken.error().code, fmt::format("{}: {}", name_, taken.error().text));
     if (!greeted) break;  // whoever greets looks how far that is
   }
   return true;

@@ -2,6 +2,7 @@
 // (tools/migrate/source.h). With TLS or without. One thread.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -19,9 +20,17 @@ namespace eddy::tools {
 
 class Socket {
  public:
-  // `tls`: borrowed; null: without. kUnavailable: nobody answers there.
+  // kUnavailable: nobody answers there.
   [[nodiscard]] static Result<std::unique_ptr<Socket>> Connect(const client::Address& address,
-                                                               const tls::Context* tls, Wait wait);
+                                                               Wait wait);
+  // Borrows the context. kDenied if the server's certificate is not for `host`, or if the server
+  // rejects this client.
+  [[nodiscard]] Status StartTls(const tls::Context& tls, const std::string& host);
+
+  // How long the server may be silent; zero means for ever.
+  void SetPatience(Duration patience) { patience_ = patience; }
+  // Requires that no answer is outstanding. False if the server has closed the connection.
+  bool IsUsable() const;
 
   // Once there was an error, there is one for everything.
   [[nodiscard]] Status Send(std::string_view bytes);
@@ -42,12 +51,12 @@ class Socket {
   // Takes in more, at least a byte; false: the other side has closed the connection.
   [[nodiscard]] Result<bool> Fill();
   [[nodiscard]] Status Flush(std::string_view bytes);
-  [[nodiscard]] Status GreetTls(const tls::Context& tls, const std::string& host);
   std::unexpected<Error> Lost(std::string_view why) const;
 
   Descriptor fd_;
   const std::string name_;
   const Wait wait_;
+  Duration patience_ = std::chrono::minutes(2);
   std::unique_ptr<tls::Session> tls_;  // null: without
   std::string in_;
   size_t at_ = 0;  // of it, what was taken

@@ -30,6 +30,15 @@ struct SourceKey {
   uint64_t number = 0;  // from 1, in the order in which they come
   Entry entry;          // without values, if it is refused
   std::optional<Error> refused = {};
+  std::string unsupported_type = {};  // set if it is refused because Eddy lacks this type
+};
+
+// What a source holds or has to say besides its keys.
+struct SourceExtras {
+  std::vector<std::string> libraries = {};         // the code of Redis function libraries
+  std::vector<std::string> unread_libraries = {};  // which could not be read, and why
+  std::vector<std::string> left_out = {};          // data that is not imported
+  std::vector<std::string> warnings = {};
 };
 
 class Source {
@@ -37,7 +46,7 @@ class Source {
   virtual ~Source() = default;
 
   // To be called first. What can be known to be wrong before anything is stored is an error here.
-  // `checked` hears now and then how many bytes were looked at.
+  // `checked` hears now and then how many bytes of a file, or names of a server, were looked at.
   [[nodiscard]] virtual Status Check(const std::function<void(uint64_t done)>& /*checked*/) {
     return {};
   }
@@ -47,8 +56,8 @@ class Source {
   // How far it is: of a file in bytes, else in keys.
   virtual uint64_t done() const = 0;
   virtual std::optional<uint64_t> total() const = 0;
-  // What it has and no cluster takes, beside keys.
-  virtual std::vector<std::string> left_out() const { return {}; }
+  // Complete once Next has reached the end.
+  virtual SourceExtras extras() const = 0;
 };
 
 }  // namespace eddy::tools

@@ -70,17 +70,18 @@ Result<Url> ParseUrl(std::string_view url, uint16_t port_default) {
   Url parsed{.scheme = std::string(SchemeOf(url))};
   std::string_view rest = url.substr(parsed.scheme.size() + kSchemeEnd.size());
   // The path of a Redis URL is a number, so a slash before the last @ belongs to the password.
-  const size_t last_at =
-      parsed.scheme.starts_with("redis") ? rest.rfind('@') : std::string_view::npos;
+  const size_t last_at = parsed.scheme != "riak" ? rest.rfind('@') : std::string_view::npos;
   const size_t slash = rest.find('/', last_at == std::string_view::npos ? 0 : last_at);
   const auto path = Unescaped(slash == std::string_view::npos ? "" : rest.substr(slash + 1));
   rest = rest.substr(0, slash);
   const size_t at = rest.rfind('@');
   const std::string_view who = at == std::string_view::npos ? "" : rest.substr(0, at);
   const size_t colon = who.find(':');
-  const auto user = Unescaped(who.substr(0, colon));
-  const auto password = Unescaped(colon == std::string_view::npos ? "" : who.substr(colon + 1));
-  if (!path || !user || !password) {
+  // A password that was pasted without encoding may hold a stray %.
+  const auto decoded = [](std::string_view text) {
+    return Unescaped(text).value_or(std::string(text));
+  };
+  if (!path) {
     return Fail(
         Code::kInvalidArgument,
         "a % in a URL must be followed by two hexadecimal digits: write %25 for the sign itself");
@@ -95,8 +96,9 @@ Result<Url> ParseUrl(std::string_view url, uint16_t port_default) {
                     "with %2F for a slash in the password, or set REDISCLI_AUTH",
                     parsed.scheme));
   }
-  parsed.user = *user;
-  parsed.password = *password;
+  parsed.user = decoded(who.substr(0, colon));
+  parsed.password = decoded(colon == std::string_view::npos ? "" : who.substr(colon + 1));
+  parsed.typed_login = who;
   parsed.address = *std::move(address);
   parsed.path = *path;
   return parsed;

@@ -15,6 +15,7 @@ struct Url {
   std::string scheme;
   std::string user;
   std::string password;
+  std::string typed_login;  // all before the last @, without percent-decoding
   client::Address address;
   std::string path;  // without its first slash
 };

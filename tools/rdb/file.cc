@@ -45,17 +45,26 @@ std::optional<uint64_t> VersionIn(std::string_view first_bytes) {
   return error == std::errc() && stop == end ? std::optional(version) : std::nullopt;
 }
 
-// "#!lua name=mylib", as a library's code begins.
-std::string LibraryIn(std::string_view code) {
-  constexpr std::string_view kName = "name=";
-  const std::string_view line = code.substr(0, code.find('\n'));
-  const size_t at = line.find(kName);
-  if (at == std::string_view::npos) return "a function library";
-  const std::string_view name = line.substr(at + kName.size());
-  return fmt::format("the function library {}", Quoted(name.substr(0, name.find(' '))));
+// Whether all that is left is the delimiter of a replication stream, 40 hexadecimal digits, which
+// `redis-cli --rdb -` cannot cut off a pipe.
+bool EndsWithReplicationMark(Input* input) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  for (int left = 40; left > 0; --left) {
+    if (input->AtEnd() || !kDigits.contains(static_cast<char>(input->U8()))) return false;
+  }
+  return input->AtEnd();
 }
 
 }  // namespace
+
+std::string_view LibraryName(std::string_view code) {
+  constexpr std::string_view kName = "name=";
+  const std::string_view line = code.substr(0, code.find('\n'));
+  const size_t at = line.find(kName);
+  if (at == std::string_view::npos) return {};
+  const std::string_view name = line.substr(at + kName.size());
+  return name.substr(0, name.find_first_of(" \t\r"));
+}
 
 bool BeginsFile(std::string_view first_bytes) {
   return first_bytes.size() >= kMagicBytes && VersionIn(first_bytes.substr(0, kMagicBytes));
@@ -79,27 +88,54 @@ void File::LeaveOut(std::string what) {
   if (named_.insert(what).second) left_out_.push_back(std::move(what));
 }
 
+void File::ReadLibrary() {
+  constexpr uint64_t kLibrariesBytesMax = 16 * 1024 * 1024;
+  Input::String code = input_.Text();
+  library_bytes_ += std::min(code.size, kLibrariesBytesMax) + sizeof(std::string);
+  if (library_bytes_ > kLibrariesBytesMax) {
+    return LeaveOut(
+        fmt::format("function libraries beyond the first {}", FormatBytes(kLibrariesBytesMax)));
+  }
+  libraries_.push_back(std::move(code.bytes));
+}
+
+void File::ReadSlotImport() {
+  input_.SkipText();  // the name of the migration
+  for (uint64_t ranges = input_.Length(); ranges > 0 && input_.ok(); --ranges) {
+    for (int i = 0; i < 2; ++i) input_.Length();
+  }
+  is_receiving_slots_ = true;
+}
+
 void File::ReadEnd() {
   const uint64_t sum = input_.Sum();
   const uint64_t written = version_ >= kVersionWithSum ? input_.LittleEndian(8) : 0;
   if (input_.ok() && written != 0 && written != sum) {
     input_.Damaged("the checksum is wrong: bytes have changed since it was written");
   }
-  if (input_.ok() && !input_.AtEnd()) {
+  if (input_.ok() && !input_.AtEnd() && !EndsWithReplicationMark(&input_)) {
     input_.Damaged(
-        "more bytes follow its end: an append-only file must be rewritten first "
-        "(BGREWRITEAOF), or import from the running server");
+        "more bytes follow its end, as in an append-only file. Load it with its server and run "
+        "BGREWRITEAOF or 'redis-cli --rdb dump.rdb', or import from the running server");
   }
   ended_ = true;
 }
 
 bool File::ReadOther(uint8_t part, Key* key) {
   switch (part) {
+    case kKeyMetadata:
+      if (writer_ == Writer::kValkey) {  // which uses the number for something else
+        ReadSlotImport();
+      } else {
+        SkipKeyMetadata(&input_);
+        LeaveOut("the metadata that modules have attached to keys");
+      }
+      return true;
     case kSlotInfo:
       for (int i = 0; i < 3; ++i) input_.Length();
       return true;
     case kFunctions:
-      LeaveOut(LibraryIn(input_.Text().bytes));
+      ReadLibrary();
       return true;
     case kModuleData: {
       const std::string name = ModuleName(input_.Length());
@@ -115,7 +151,11 @@ bool File::ReadOther(uint8_t part, Key* key) {
       input_.U8();
       return true;
     case kAbout:
-      for (int i = 0; i < 2; ++i) input_.SkipText();
+      if (input_.Text().bytes == "aof-base") {
+        is_append_only_base_ = input_.Text().bytes == "1";
+      } else {
+        input_.SkipText();
+      }
       return true;
     case kSizes:
       for (int i = 0; i < 2; ++i) input_.Length();

@@ -27,6 +27,9 @@ bool BeginsFile(std::string_view first_bytes);
 bool MayBeginFile(std::string_view first_bytes);
 inline constexpr size_t kMagicBytes = 9;
 
+// The name in a function library's first line, "#!lua name=mylib"; empty if there is none.
+std::string_view LibraryName(std::string_view code);
+
 struct Key {
   uint64_t database = 0;
   std::string name;
@@ -43,13 +46,23 @@ class File {
   // there; then nothing more can be read.
   [[nodiscard]] Result<std::optional<Key>> Next();
 
-  // What was read over and is no key: "the function library mylib".
+  // The following describe the part of the file that has been read.
+
+  // What was skipped and is no key, such as a module's own data.
   const std::vector<std::string>& left_out() const { return left_out_; }
+  // The source code of each function library.
+  const std::vector<std::string>& libraries() const { return libraries_; }
+  // Whether this is the base of an append-only directory, whose other files hold later writes.
+  bool is_append_only_base() const { return is_append_only_base_; }
+  // Whether Valkey saved it while receiving slots, so that their keys are unfinished copies.
+  bool is_receiving_slots() const { return is_receiving_slots_; }
 
  private:
   void ReadMagic();
   // What stands before a key, or instead of one; false: `part` is the type of a value.
   bool ReadOther(uint8_t part, Key* key);
+  void ReadLibrary();
+  void ReadSlotImport();
   void ReadEnd();
   void LeaveOut(std::string what);
 
@@ -59,6 +72,10 @@ class File {
   uint64_t version_ = 0;
   Writer writer_ = Writer::kRedis;
   uint64_t database_ = 0;
+  bool is_append_only_base_ = false;
+  bool is_receiving_slots_ = false;
+  std::vector<std::string> libraries_;
+  uint64_t library_bytes_ = 0;
   std::vector<std::string> left_out_;
   std::set<std::string> named_;  // the same texts, because a file can name any number of them
 };

@@ -4,10 +4,12 @@
 #include <utility>
 
 #include <fmt/format.h>
+extern "C" {
+#include <lzf.h>
+}
 
 #include "base/figures.h"
 #include "tools/rdb/checksum.h"
-#include "tools/rdb/lzf.h"
 
 namespace eddy::rdb {
 
@@ -17,6 +19,8 @@ constexpr size_t kFillBytes = 256 * 1024;
 
 constexpr uint64_t kNumberKinds = 3;  // of 1, 2 and 4 bytes
 constexpr uint64_t kCompressed = 3;
+// LZF's longest back reference takes 3 bytes and yields 264.
+constexpr uint64_t kLzfRatioMax = 264 / 3;
 
 }  // namespace
 
@@ -139,7 +143,7 @@ Input::String Input::TakeCompressed() {
   const uint64_t compressed_size = Length();
   const uint64_t size = Length();
   // Nobody writes what does not become shorter.
-  if (compressed_size >= size || !MayBecome(compressed_size, size)) {
+  if (compressed_size == 0 || compressed_size >= size || size / kLzfRatioMax > compressed_size) {
     Damaged("a compressed string with impossible lengths");
     return {};
   }
@@ -148,12 +152,14 @@ Input::String Input::TakeCompressed() {
     return {.bytes = {}, .size = size};
   }
   const std::string compressed = Raw(compressed_size);
-  std::optional<std::string> bytes = Decompress(compressed, size);
-  if (!bytes) {
+  if (!ok()) return {};
+  std::string bytes(size, '\0');
+  if (lzf_decompress(compressed.data(), static_cast<unsigned>(compressed_size), bytes.data(),
+                     static_cast<unsigned>(size)) != size) {
     Damaged("a compressed string that is damaged");
     return {};
   }
-  return {.bytes = *std::move(bytes), .size = size};
+  return {.bytes = std::move(bytes), .size = size};
 }
 
 void Input::SkipText() {

@@ -41,4 +41,11 @@ void SkipModuleValue(Input* input) {
   }
 }
 
+void SkipKeyMetadata(Input* input) {
+  for (uint64_t classes = input->Length(); classes > 0 && input->ok(); --classes) {
+    input->LittleEndian(4);  // the name and version of the class
+    SkipModuleValue(input);
+  }
+}
+
 }  // namespace eddy::rdb

@@ -13,4 +13,9 @@ std::string ModuleName(uint64_t id);
 // To the end that it says itself.
 void SkipModuleValue(Input* input);
 
+// Redis 8.6 and later write this byte, and then what modules have attached to a key, before the
+// key's type.
+inline constexpr uint8_t kKeyMetadata = 243;
+void SkipKeyMetadata(Input* input);
+
 }  // namespace eddy::rdb

@@ -145,6 +145,9 @@ std::string_view Packed::NextOfListpack() {
   const size_t size = before - rest_.size();
   size_t bytes = 1;
   for (size_t left = size >> 7; left > 0 && bytes < 5; left >>= 7) ++bytes;
+  // Older servers write a leading zero before the largest size that fits two, three or four bytes
+  // (16,383 and so on). Otherwise the first byte is never zero.
+  if (size + 1 == size_t{1} << (7 * bytes) && rest_.starts_with('\0')) ++bytes;
   Raw(bytes);
   return element;
 }

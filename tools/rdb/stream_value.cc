@@ -24,6 +24,7 @@ using types::StreamId;
 constexpr uint8_t kWithCounts = 19;       // how many entries were ever added and read
 constexpr uint8_t kWithActiveTimes = 21;  // when a consumer was given something
 constexpr uint8_t kWithProducers = 26;    // who has added what under a name of his own
+constexpr uint8_t kWithReleased = 27;     // pending entries that XNACK took from their consumer
 constexpr size_t kIdBytes = 16;
 
 class StreamReader {
@@ -172,6 +173,8 @@ class StreamReader {
     for (uint64_t left = input_.Length(); left > 0 && input_.ok(); --left) {
       ReadConsumer(name, &pending);
     }
+    // These stay pending without a consumer until one claims them.
+    if (type_ >= kWithReleased) ReadPendingOf(name, "", &pending);
   }
 
   void ReadConsumer(const std::string& group, std::map<StreamId, Stream::Pending>* pending) {
@@ -180,6 +183,11 @@ class StreamReader {
     consumer.active_ms = type_ >= kWithActiveTimes ? Milliseconds() : consumer.seen_ms;
     gathered_.Count(group.size() + name.size() + kIdBytes);
     if (input_.ok() && !gathered_.refused()) stream_.Save(group, name, consumer);
+    ReadPendingOf(group, name, pending);
+  }
+
+  void ReadPendingOf(const std::string& group, const std::string& name,
+                     std::map<StreamId, Stream::Pending>* pending) {
     for (uint64_t left = input_.Length(); left > 0 && input_.ok(); --left) {
       const StreamId id = RawId();
       if (!input_.ok() || gathered_.refused()) continue;

@@ -10,7 +10,7 @@
 
 namespace eddy::rdb {
 
-// `type`: 15, 19, 21 or 26, of which each says more than the one before.
+// `type`: 15, 19, 21, 26 or 27, of which each says more than the one before.
 Value ReadStream(uint8_t type, Input* input);
 
 }  // namespace eddy::rdb

@@ -36,6 +36,7 @@ enum class Layout : uint8_t {
   kExpiring,  // of a hash: each field with its expiry
   kStream,
   kModule,
+  kArray,
 };
 struct Encoding {
   uint8_t type;
@@ -69,7 +70,11 @@ constexpr Encoding kEncodings[] = {
     {24, Type::kHash, Layout::kExpiring},
     {25, Type::kHash, Layout::kPacked},
     {26, Type::kStream, Layout::kStream},
+    {27, Type::kStream, Layout::kStream},
+    {28, Type::kNone, Layout::kArray},
 };
+// Valkey gives later numbers to types of its own.
+constexpr uint8_t kValkeyTypeMax = 22;
 constexpr uint8_t kScoresAsText = 3;
 constexpr uint8_t kExpiringPackedFirst = 23;  // the listpack has an expiry behind each value
 constexpr uint8_t kExpiringWithLeast = 24;    // from it on, the least expiry comes first
@@ -208,11 +213,41 @@ Value ReadExpiring(const Encoding& encoding, Writer writer, Input* input) {
   return gathered.Take();
 }
 
+Value Unsupported(std::string type, std::string why) {
+  return {.refused = Error{Code::kUnsupported, std::move(why)},
+          .unsupported_type = std::move(type)};
+}
+
 Value ReadModule(Input* input) {
   const std::string name = ModuleName(input->Length());
   SkipModuleValue(input);
-  return {.refused = Error{Code::kUnsupported,
-                           fmt::format("it belongs to the module {}, which Eddy has not", name)}};
+  return Unsupported(name, fmt::format("it belongs to the module {}, which Eddy lacks", name));
+}
+
+// The sparse array of Redis 8.8.
+Value ReadArray(Input* input) {
+  enum : uint64_t { kText, kInteger, kDouble, kShortText };
+  uint64_t left = input->Length();
+  if (input->Length() != 0) input->Length();  // the index of the next ARINSERT
+  for (; left > 0 && input->ok(); --left) {
+    input->Length();  // the index
+    const uint64_t tag = input->Length();
+    if (tag == kText || tag == kShortText) {
+      input->SkipText();
+    } else if (tag == kInteger || tag == kDouble) {
+      input->LittleEndian(8);
+    } else {
+      input->Damaged("an array element of an unknown kind");
+    }
+  }
+  return Unsupported("array", "it is an array, a type that Eddy lacks");
+}
+
+// Null if the type is unknown.
+const Encoding* FindEncoding(uint8_t type, Writer writer) {
+  if (writer == Writer::kValkey && type > kValkeyTypeMax) return nullptr;
+  const auto* const encoding = std::ranges::find(kEncodings, type, &Encoding::type);
+  return encoding == std::end(kEncodings) ? nullptr : encoding;
 }
 
 Value ReadBy(const Encoding& encoding, Writer writer, Input* input) {
@@ -230,6 +265,8 @@ Value ReadBy(const Encoding& encoding, Writer writer, Input* input) {
       return ReadStream(encoding.type, input);
     case Layout::kModule:
       return ReadModule(input);
+    case Layout::kArray:
+      return ReadArray(input);
   }
   return {};
 }
@@ -237,9 +274,13 @@ Value ReadBy(const Encoding& encoding, Writer writer, Input* input) {
 }  // namespace
 
 Value ReadValue(uint8_t type, Writer writer, Input* input) {
-  const auto* const encoding = std::ranges::find(kEncodings, type, &Encoding::type);
-  if (encoding == std::end(kEncodings)) {
-    input->Damaged(fmt::format("a value of type {}, which is not known here", type));
+  const Encoding* const encoding = FindEncoding(type, writer);
+  if (encoding == nullptr) {
+    // Values have no length prefix, so the next key cannot be found.
+    input->Damaged(fmt::format(
+        "a value of unknown type {}: the file is damaged, or newer than Redis 8.8 and Valkey 9.1 "
+        "(then import from the running server, where unknown types can be skipped)",
+        type));
     return {};
   }
   Value value = ReadBy(*encoding, writer, input);
@@ -258,7 +299,7 @@ Result<Value> ReadDump(std::string_view payload) {
     return Fail(Code::kCorruption, fmt::format("what DUMP answers {}", what));
   };
   if (payload.size() < 1 + kVersionBytes + kSumBytes) return damaged("is too short");
-  Input input(payload.substr(1, payload.size() - 1 - kVersionBytes - kSumBytes));
+  Input input(payload.substr(0, payload.size() - kVersionBytes - kSumBytes));
   Input end(payload.substr(payload.size() - kVersionBytes - kSumBytes));
   const uint64_t version = end.LittleEndian(kVersionBytes);
   const uint64_t sum = end.LittleEndian(kSumBytes);
@@ -266,7 +307,16 @@ Result<Value> ReadDump(std::string_view payload) {
     return damaged("has another checksum");
   }
   const Writer writer = version >= kValkeyFrom ? Writer::kValkey : Writer::kRedis;
-  Value value = ReadValue(static_cast<uint8_t>(payload[0]), writer, &input);
+  uint8_t type = input.U8();
+  if (type == kKeyMetadata && writer == Writer::kRedis) {
+    SkipKeyMetadata(&input);
+    type = input.U8();
+  }
+  if (FindEncoding(type, writer) == nullptr) {
+    return Unsupported(fmt::format("RDB type {}", type),
+                       fmt::format("it has RDB type {}, which this eddyctl does not know", type));
+  }
+  Value value = ReadValue(type, writer, &input);
   if (!input.ok()) return damaged(fmt::format("is wrong: {}", input.error().text));
   if (!input.AtEnd()) return damaged("goes on behind the value");
   return value;

@@ -22,6 +22,8 @@ struct Value {
   types::Collection collection = {};  // with a type: in place of bytes
   // Set: Eddy does not take it, and neither is here. kTooLarge names the limit.
   std::optional<Error> refused = {};
+  // Set if it is refused because Eddy lacks its type: "array", or a module's name for its type.
+  std::string unsupported_type = {};
 };
 
 // `type`: the byte that says how it is encoded. Damage is an error of the input's; what was read
@@ -29,7 +31,7 @@ struct Value {
 Value ReadValue(uint8_t type, Writer writer, Input* input);
 
 // What DUMP answers: the type and the value, the version of the format, and the sum of all that.
-// kCorruption: it is damaged, or of a type that is not known here.
+// kCorruption: it is damaged. A value of an unknown type is refused.
 [[nodiscard]] Result<Value> ReadDump(std::string_view payload);
 
 }  // namespace eddy::rdb

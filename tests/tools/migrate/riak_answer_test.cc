@@ -37,9 +37,24 @@ TEST(RiakAnswer, ThatIsCutOffIsAnError) {
 }
 
 TEST(RiakAnswer, OfAnAbsentObjectHasNoValue) {
-  EXPECT_THAT(*ValuesOf({.status = 404, .headers = {}, .body = "not found\n"}), IsEmpty());
+  EXPECT_THAT(*ValuesOf({.status = 404, .headers = {{"x-riak-vclock", "a85h"}}, .body = ""}),
+              IsEmpty());
+  // Without a tombstone the key may be on nodes that are down.
+  EXPECT_EQ(ValuesOf({.status = 404, .headers = {}, .body = ""}).error().code, Code::kUnavailable);
   EXPECT_EQ(ValuesOf({.status = 503, .headers = {}, .body = "timeout\n"}).error().code,
             Code::kUnavailable);
+}
+
+TEST(RiakAnswer, WithADataTypeAmongItsSiblingsIsRefused) {
+  const auto values = ValuesOf(
+      Several("\r\n--x\r\nContent-Type: text/plain\r\n\r\nplain"
+              "\r\n--x\r\nContent-Type: application/riak_counter\r\n\r\nstate\r\n--x--\r\n"));
+  EXPECT_THAT(values.error().text, ::testing::HasSubstr("riak_counter"));
+}
+
+TEST(RiakAnswer, OfAListingIsReadAsFarAsItHasArrived) {
+  EXPECT_EQ(FirstObjectBytes(R"({"keys":["}"]}{"keys":[)"), 14U);
+  EXPECT_EQ(FirstObjectBytes(R"({"keys":["}")"), 0U);
 }
 
 TEST(RiakAnswer, ListsNamesInAsManyObjectsAsItLikes) {

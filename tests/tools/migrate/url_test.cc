@@ -8,6 +8,8 @@
 namespace eddy::tools {
 namespace {
 
+using Logins = std::vector<RedisLogin>;
+
 TEST(Url, HasItsParts) {
   const auto url = ParseUrl("redis://ann:a%40b@[::1]:7000/3", 6379);
   ASSERT_TRUE(url.has_value()) << url.error().text;
@@ -26,8 +28,7 @@ TEST(Url, OfRedisMayLackAlmostAll) {
   EXPECT_FALSE(plain->database);
   EXPECT_FALSE(plain->with_tls);
   const auto secret = ParseRedisUrl("rediss://sesame@old/0");
-  EXPECT_EQ(secret->password, "sesame");
-  EXPECT_EQ(secret->user, "");
+  EXPECT_EQ(secret->logins, (Logins{{"", "sesame"}}));
   EXPECT_EQ(secret->database, 0U);
   EXPECT_TRUE(secret->with_tls);
   EXPECT_FALSE(ParseRedisUrl("redis://old/first"));
@@ -36,15 +37,25 @@ TEST(Url, OfRedisMayLackAlmostAll) {
 TEST(Url, APasswordMayHoldSlashesAndAtSigns) {
   const auto url = ParseRedisUrl("redis://:Kq7/x@4+T=@old:7000/2");
   ASSERT_TRUE(url.has_value()) << url.error().text;
-  EXPECT_EQ(url->password, "Kq7/x@4+T=");
+  EXPECT_EQ(url->logins, (Logins{{"", "Kq7/x@4+T="}}));
   EXPECT_EQ(url->address, (client::Address{"old", 7000}));
   EXPECT_EQ(url->database, 2U);
   EXPECT_EQ(ParseUrl("riak://old/a@b", 8098)->path, "a@b");
 }
 
+TEST(Url, AnAmbiguousLoginIsReadInEachWay) {
+  EXPECT_EQ(ParseRedisUrl("redis://old")->logins, Logins());
+  EXPECT_EQ(ParseRedisUrl("redis://old", "env")->logins, (Logins{{"", "env"}}));
+  EXPECT_EQ(ParseRedisUrl("redis://ann:pw@old", "env")->logins, (Logins{{"ann", "pw"}}));
+  EXPECT_EQ(ParseRedisUrl("redis://ann@old", "env")->logins, (Logins{{"", "ann"}, {"ann", "env"}}));
+  EXPECT_EQ(ParseRedisUrl("redis://ann:@old")->logins, (Logins{{"", "ann"}, {"ann", ""}}));
+  EXPECT_EQ(ParseRedisUrl("redis://:a%2Fb@old")->logins, (Logins{{"", "a/b"}, {"", "a%2Fb"}}));
+  EXPECT_EQ(ParseRedisUrl("valkey://:100%?#/@old")->logins, (Logins{{"", "100%?#/"}}));
+}
+
 TEST(Url, NoErrorShowsAPassword) {
   for (const char* url :
-       {"redis://:sesame", "redis://ann:sesame", "redis://ann:12/sesame", "redis://:sesame%@old",
+       {"redis://:sesame", "redis://ann:sesame", "redis://ann:12/sesame", "redis://:sesame@old/%",
         "redis://old?password=sesame", "redis://old/0?password=sesame", "redis://:sesame@"}) {
     EXPECT_FALSE(ParseRedisUrl(url).error().text.contains("sesame")) << url;
   }

@@ -29,6 +29,8 @@ struct Contents {
   std::map<std::string, std::string> keys;  // "database name": its value
   std::optional<Error> error;
   std::vector<std::string> left_out;
+  std::vector<std::string> libraries;  // their names
+  bool is_append_only_base = false;
 };
 
 // Of a stream, whose elements are read as those of a key.
@@ -99,6 +101,9 @@ Contents Read(std::string_view bytes) {
     contents.keys[fmt::format("{} {}", (*key)->database, (*key)->name)] = std::move(shown);
   }
   contents.left_out = file.left_out();
+  for (const std::string& code : file.libraries())
+    contents.libraries.emplace_back(LibraryName(code));
+  contents.is_append_only_base = file.is_append_only_base();
   return contents;
 }
 
@@ -162,8 +167,8 @@ std::string FileNamed(const std::string& name) {
 }
 
 TEST(File, OfEachServerHasWhatWasPutIntoIt) {
-  for (const std::string name :
-       {"redis-6.2", "redis-7.0", "redis-7.2", "redis-7.4", "redis-8.6", "valkey-9.0"}) {
+  for (const std::string name : {"redis-6.2", "redis-7.0", "redis-7.2", "redis-7.4", "redis-8.6",
+                                 "redis-8.8", "valkey-9.0", "valkey-9.1"}) {
     SCOPED_TRACE(name);
     Contents contents = Read(FileNamed(name));
     EXPECT_FALSE(contents.error) << contents.error->text;
@@ -181,8 +186,20 @@ TEST(File, OfEachServerHasWhatWasPutIntoIt) {
       });
     }
     if (name > "redis-7") {
-      EXPECT_THAT(contents.left_out, ElementsAre("the function library 'mylib'"));
+      EXPECT_THAT(contents.libraries, ElementsAre("mylib"));
     }
+    if (name == "redis-8.8") {
+      expected["0 array"] = "refused: it is an array, a type that Eddy lacks";
+      expected["0 vectors"] = "refused: it belongs to the module vectorset, which Eddy lacks";
+      expected["0 stream:released"] =
+          "last 2-0 deleted 0-0 added 2, 1-0 n 1, 2-0 n 2; packers last 2-0 read 2 ann, 1-0  1, "
+          "2-0 ann 1";
+    }
+    expected["0 list:16378"] = "list " + std::string(16378, 'x') + ",after";
+    expected["0 stream:16378"] =
+        "last 1-0 deleted 0-0 added 1, 1-0 body " + std::string(16378, 'x');
+    EXPECT_THAT(contents.left_out, ElementsAre());
+    EXPECT_FALSE(contents.is_append_only_base);
     for (const auto& [key, value] : expected) EXPECT_EQ(contents.keys[key], value) << key;
     EXPECT_EQ(contents.keys.size(), expected.size());
   }
@@ -218,6 +235,30 @@ TEST(File, ThatIsCutOffIsRefusedWithThePlace) {
 
 TEST(File, WithMoreBehindItsEndIsRefused) {
   EXPECT_THAT(Read(kSmallFile + "*1\r\n").error->text, HasSubstr("BGREWRITEAOF"));
+}
+
+TEST(File, MayEndWithTheMarkOfAReplicationStream) {
+  const std::string mark(40, 'c');
+  EXPECT_FALSE(Read(kSmallFile + mark).error);
+  EXPECT_TRUE(Read(kSmallFile + mark + "c").error);
+  EXPECT_TRUE(Read(kSmallFile + mark.substr(1)).error);
+}
+
+TEST(File, KnowsThatItIsTheBaseOfAnAppendOnlyDirectory) {
+  EXPECT_TRUE(Read(FileOf("\xfa" + Plain("aof-base") + Numbered(1))).is_append_only_base);
+}
+
+TEST(File, TellsTheTwoMeaningsOfOpcode243Apart) {
+  const std::string key = '\0' + Plain("apples") + Plain("two");
+  const Contents redis =
+      Read(FileOf("\xf3" + Length(1) + "meta" + Length(2) + Length(7) + Length(0) + key));
+  EXPECT_FALSE(redis.error);
+  EXPECT_EQ(redis.keys.at("0 apples"), "two");
+  EXPECT_THAT(redis.left_out, ElementsAre(HasSubstr("metadata")));
+  const Contents valkey =
+      Read(FileOf("\xf3" + Plain("job") + Length(1) + Length(7) + Length(9) + key, "VALKEY080"));
+  EXPECT_FALSE(valkey.error);
+  EXPECT_EQ(valkey.keys.at("0 apples"), "two");
 }
 
 TEST(File, OfOldVersionsHasNoChecksum) {

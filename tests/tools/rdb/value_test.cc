@@ -11,7 +11,6 @@
 #include "model/types/number.h"
 #include "tests/tools/rdb/writer.h"
 #include "tools/rdb/checksum.h"
-#include "tools/rdb/lzf.h"
 
 namespace eddy::rdb {
 namespace {
@@ -70,13 +69,33 @@ RC_GTEST_PROP(Lzf, GivesBackWhatWasCompressed, ()) {
            ArbitraryText(), rc::gen::element<std::string>("apples", "and ", "pears, ")))) {
     text += part;
   }
-  RC_ASSERT(Decompress(Compress(text), text.size()) == text);
+  RC_PRE(Compress(text).size() < text.size());
+  const std::string compressed = Compressed(text);
+  RC_ASSERT(Input(compressed).Text().bytes == text);
 }
 
 RC_GTEST_PROP(Lzf, NeverGivesMoreThanWasSaid, (const std::string& bytes)) {
   const size_t size = *rc::gen::inRange<size_t>(0, 300);
-  const auto text = Decompress(bytes, size);
-  RC_ASSERT((!text || text->size() == size));
+  const std::string compressed = "\xc3" + Length(bytes.size()) + Length(size) + bytes;
+  Input input(compressed);
+  const Input::String text = input.Text();
+  RC_ASSERT(text.bytes.size() == (input.ok() ? size : 0));
+}
+
+TEST(Packed, ReadsBothFormsOfTheLargestSizeOfEachWidth) {
+  for (const size_t bytes : {size_t{2}, size_t{3}}) {
+    // The entry's own header takes five bytes.
+    const Texts texts = {std::string((size_t{1} << (7 * bytes)) - 1 - 5, 'x'), "0"};
+    std::string packed = Pack(Packing::kListpack, texts);
+    bool damaged = false;
+    EXPECT_TRUE(Read(Packing::kListpack, packed, &damaged) == texts);
+    EXPECT_FALSE(damaged);
+
+    packed.replace(packed.rfind('x') + 1, 1, std::string("\0\xff", 2));
+    packed.replace(0, 4, LittleEndian(packed.size(), 4));
+    EXPECT_TRUE(Read(Packing::kListpack, packed, &damaged) == texts);
+    EXPECT_FALSE(damaged);
+  }
 }
 
 TEST(Checksum, IsThatOfRedis) {
@@ -234,15 +253,15 @@ RC_GTEST_PROP(Value, ThatIsDamagedIsRefusedOrRead, ()) {
 }
 
 RC_GTEST_PROP(Value, OfAnyBytesIsRefusedOrRead, (const std::string& bytes)) {
-  const Result<Value> value = ReadDump(DumpOf(*rc::gen::inRange<uint8_t>(0, 28), bytes));
+  const Result<Value> value = ReadDump(DumpOf(*rc::gen::inRange<uint8_t>(0, 29), bytes));
   RC_ASSERT((value || value.error().code == Code::kCorruption));
 }
 
 TEST(Value, ThatClaimsToBeEnormousTakesNoMemory) {
   const std::string claim = Length(uint64_t{1} << 62);
-  for (uint8_t type = 0; type < 28; ++type) {
+  for (uint8_t type = 0; type <= 28; ++type) {
     const auto value = ReadDump(DumpOf(type, claim + "apples"));
-    EXPECT_FALSE(value.has_value()) << int{type};
+    EXPECT_TRUE(!value || value->refused) << int{type};
   }
   const std::string compressed = "\xc3" + Length(6) + Length(uint64_t{1} << 40) + "apples";
   EXPECT_FALSE(ReadDump(DumpOf(0, compressed)).has_value());
@@ -261,6 +280,17 @@ TEST(Value, ThatEddyDoesNotTakeIsNamedWithTheLimit) {
   ASSERT_TRUE(large_set && large_set->refused);
   EXPECT_THAT(large_set->refused->text, HasSubstr("the set has more than 64.0 MiB"));
   EXPECT_TRUE(large_set->collection.elements.empty());
+}
+
+TEST(Value, OfAnUnknownTypeIsNamedAndNotCalledDamaged) {
+  EXPECT_EQ(ReadDump(DumpOf(99, "anything")).value().unsupported_type, "RDB type 99");
+  // Redis has a hash under this number.
+  EXPECT_EQ(ReadDump(DumpOf(23, "anything", 81)).value().unsupported_type, "RDB type 23");
+}
+
+TEST(Value, IsFoundBehindTheMetadataOfModules) {
+  const std::string metadata = Length(1) + "meta" + Length(5) + Plain("x") + Length(0);
+  EXPECT_EQ(ReadDump(DumpOf(243, metadata + '\0' + Plain("apples"), 13)).value().bytes, "apples");
 }
 
 TEST(Value, OfAModuleIsReadOverAndNamed) {
