@@ -256,7 +256,7 @@ TEST_F(IdentityTest, KeepsWhatTheNodeKnowsOfTheLayouts) {
 
 TEST_F(IdentityTest, CountsTheHintsThatAreThere) {
   Open();
-  constexpr NodeId kAway{.high = 7, .low = 7};
+  static constexpr NodeId kAway{.high = 7, .low = 7};
   const auto key = [](std::string_view name) {
     return EncodeHintKey(kAway, EncodeKey({.token = 1, .bucket = "b", .key = name}));
   };
