@@ -41,6 +41,22 @@ std::string Take(std::string_view record, std::string* row, Fetch* fetch) {
   return std::string(record);
 }
 
+// Whether `joined` holds a value that `stored` has not seen, also as what a transaction is to make
+// of the key.
+bool HasNewValues(std::string_view joined, std::string_view stored) {
+  const Result<Voted> after = DecodeVoted(joined);
+  const Result<Voted> before = DecodeVoted(stored);
+  if (!after || !before) return true;
+  if (!after->held.empty() && after->held != before->held) return true;
+  if (after->record == before->record || after->record == before->held) return false;
+  const Result<Record> theirs = DecodeOutline(after->record);
+  const Result<Record> ours = DecodeOutline(before->record);
+  if (!theirs || !ours) return true;
+  return !std::ranges::all_of(theirs->siblings(), [&](const lattice::Sibling& sibling) {
+    return ours->context().Covers(sibling.dot);
+  });
+}
+
 }  // namespace
 
 bool Store::Call::Answer(StoreResult&& result) const {
@@ -230,6 +246,10 @@ bool Store::ExecuteWrite(const Call& call) {
     // Whoever hears of it takes another actor, and what this one has written is theirs to know.
     if (twin_of == actor_) actor_ = {};
     return refuse(record.error(), twin_of);
+  }
+  if (refuse_new_values_ && std::holds_alternative<JoinVerb>(verb.action) &&
+      HasNewValues(*record, stored.record)) {
+    return refuse(*refuse_new_values_);
   }
   if (verb.hint_owner && record->size() > stored.record.size() && !hints_.Admit(*verb.hint_owner)) {
     return refuse({Code::kBusy,

@@ -84,6 +84,11 @@ class Store {
   // waited for it.
   void Synced(uint64_t commit, const Status& status, std::vector<StoreResult>* results);
 
+  // From now on a join that brings a value which this replica has not seen fails with `error`;
+  // nullopt: none does. Other joins remove values or only vote, and a key of a linearizable bucket
+  // cannot be read without those votes.
+  void RefuseNewValues(std::optional<Error> error) { refuse_new_values_ = std::move(error); }
+
   // Verbs executed and not yet known durable: what a bound on memory is set on.
   size_t waiting() const { return staged_.size() + unsynced_.size(); }
   // Something waits for Commit.
@@ -228,6 +233,7 @@ class Store {
   // Of Space::kHints, likewise.
   HintLedger hints_;
   Damage damage_;
+  std::optional<Error> refuse_new_values_;
 
   // The turn under way: what it writes, one write a record, and which write is whose, for verbs
   // that follow on the same key; and the verbs that wait for it.

@@ -171,7 +171,12 @@ bool Turns::ExecuteOne(StoreVerb* verb, Fetch* fetch, std::vector<StoreResult>* 
   }
   const size_t bytes = BytesWritten(*verb);
   const size_t waiting = store_->waiting();
+  const size_t answered = results->size();
   if (!Run(verb, fetch, results)) return false;
+  if (no_room_ && results->size() > answered && !results->back().record &&
+      results->back().record.error() == *no_room_) {
+    ++counters_.refused_no_room;
+  }
   awaited_ = awaited_ || (!verb->background && store_->waiting() > waiting);
   // A read waits too, where what it would show is not on disk yet; and may have found damage.
   uncommitted_ = uncommitted_ || store_->staged();

@@ -105,7 +105,10 @@ class Turns {
 
   // From now on what needs room is refused with this error; nullopt: nothing is. Reads, deletes and
   // what keeps the node going are done all the same.
-  void RefuseForRoom(std::optional<Error> error) { no_room_ = std::move(error); }
+  void RefuseForRoom(std::optional<Error> error) {
+    store_->RefuseNewValues(error);
+    no_room_ = std::move(error);
+  }
 
   // No verb waits for anything.
   bool idle() const {

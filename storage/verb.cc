@@ -4,24 +4,16 @@
 #include "base/words.h"
 #include "model/types/command.h"
 #include "storage/hint_key.h"
-#include "storage/record_codec.h"
-#include "storage/record_patch.h"
 
 namespace eddy::storage {
 
 bool NeedsRoom(const StoreVerb& verb) {
   if (std::holds_alternative<PutVerb>(verb.action)) return true;
-  if (const auto* edit = std::get_if<EditVerb>(&verb.action)) {
-    const auto words = UnpackWords(edit->words);
-    return words &&
-           (words->front() == kJoinCommand || types::MannerOf(*words) == types::Manner::kGrows);
-  }
-  const auto* join = std::get_if<JoinVerb>(&verb.action);
-  if (join == nullptr) return false;
-  // Whoever is refused sends the record, which tells.
-  if (IsPatch(join->record)) return true;
-  const Result<lattice::Record> record = DecodeOutline(join->record);
-  return record.has_value() && !record->siblings().empty();
+  const auto* edit = std::get_if<EditVerb>(&verb.action);
+  if (edit == nullptr) return false;
+  const auto words = UnpackWords(edit->words);
+  return words &&
+         (words->front() == kJoinCommand || types::MannerOf(*words) == types::Manner::kGrows);
 }
 
 std::vector<RowName> RowsOf(const StoreVerb& verb) {

@@ -244,7 +244,8 @@ struct StoreResult {
 };
 
 // Whether the verb needs room on the disk that it does not soon give back: what is refused first
-// where there is little. Deletes, removals and the store's own rows do not.
+// where there is little. Deletes, removals and the store's own rows do not. For a join that depends
+// on the stored record: see Store::RefuseNewValues.
 bool NeedsRoom(const StoreVerb& verb);
 
 // The rows that Execute reads for this verb.

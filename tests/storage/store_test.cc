@@ -571,10 +571,6 @@ TEST_F(StoreTest, OnlyWhatLeavesAValueNeedsRoom) {
     return NeedsRoom(StoreVerb{1, kKey, Durability::kSync, std::move(action)});
   };
   EXPECT_TRUE(needs(MakePut("a")));
-  EXPECT_TRUE(needs(JoinVerb{EncodeRecord(PeersRecord(1, "a"))}));
-  Record tombstone = PeersRecord(1, "a");
-  tombstone.Delete(tombstone.context());
-  EXPECT_FALSE(needs(JoinVerb{EncodeRecord(tombstone)}));
   EXPECT_FALSE(needs(DeleteVerb{}));
   EXPECT_FALSE(needs(RemoveVerb{}));
   EXPECT_FALSE(needs(ReadVerb{}));

@@ -18,6 +18,7 @@
 #include "storage/memory_engine.h"
 #include "storage/record_codec.h"
 #include "storage/record_patch.h"
+#include "storage/voted.h"
 
 namespace eddy::storage {
 namespace {
@@ -276,6 +277,53 @@ TEST_F(TurnsTest, WithoutRoomRefusePutsAndGoOnWithTheRest) {
   turns_->RefuseForRoom(std::nullopt);
   Execute({Put(5, "k", "x")});
   EXPECT_EQ(ValueOf(Next()), "x");
+}
+
+TEST_F(TurnsTest, WithoutRoomRefuseOnlyJoinsThatBringNewValues) {
+  lattice::Record two;
+  two.Put({}, {.dot = {{2, 2}, 1}, .value = "a"}, {});
+  const lattice::CausalContext first = two.context();
+  two.Put({}, {.dot = {{2, 2}, 2}, .value = "b"}, {});
+  lattice::Record one = two;
+  one.Delete(first);
+  lattice::Record none = two;
+  none.Delete(two.context());
+  lattice::Record more = one;
+  more.Put({}, {.dot = {{2, 2}, 3}, .value = "c"}, {});
+  const auto voted = [](uint64_t number, const lattice::Record& record, std::string_view held) {
+    const lattice::Round round{.number = number, .proposer = {{2, 2}, 1}};
+    return EncodeVoted({.accepted = {round, 1},
+                        .promised = round,
+                        .record = EncodeRecord(record),
+                        .holder = held.empty() ? "" : "transaction",
+                        .held = held});
+  };
+  const auto takes = [&](std::string_view key, std::string record) {
+    results_.clear();
+    Execute({{.id = 1, .key = Key(key), .action = JoinVerb{std::move(record)}}});
+    ReadAll();
+    if (const auto sync = Commit()) turns_->Synced(sync->commit, engine_.Sync(), &results_);
+    return Next().record.has_value();
+  };
+  Open();
+  ASSERT_TRUE(takes("plain", EncodeRecord(two)));
+  ASSERT_TRUE(takes("voted", voted(10, two, "")));
+  ASSERT_TRUE(takes("locked", voted(10, two, EncodeRecord(more))));
+
+  turns_->RefuseForRoom(Error{Code::kUnavailable, "no room"});
+  EXPECT_FALSE(takes("absent", EncodeRecord(one)));
+  EXPECT_FALSE(takes("plain", EncodeRecord(more)));
+  EXPECT_FALSE(takes("voted", voted(20, more, "")));
+  EXPECT_FALSE(takes("voted", voted(20, two, EncodeRecord(more))));
+  EXPECT_EQ(turns_->counters().refused_no_room, 4u);
+  EXPECT_TRUE(takes("absent", EncodeRecord(none))) << "a delete";
+  EXPECT_TRUE(takes("plain", EncodeRecord(one))) << "a removal";
+  EXPECT_TRUE(takes("voted", voted(20, two, ""))) << "a new round";
+  EXPECT_TRUE(takes("voted", voted(30, one, ""))) << "a removal";
+  EXPECT_TRUE(takes("locked", voted(20, more, ""))) << "the end of a transaction";
+
+  turns_->RefuseForRoom(std::nullopt);
+  EXPECT_TRUE(takes("plain", EncodeRecord(more)));
 }
 
 // Also what was committed while the failing sync ran: the kernel may have dropped its pages, too.
