@@ -31,6 +31,13 @@ bool LetsGo(const std::vector<EditQueue::Edit>& edits) {
   return words && storage::SettleIn(*words);
 }
 
+Error UnsettledTooLong(const Unsettled& read) {
+  return {Code::kTimeout, read.holder.empty()
+                              ? "the deadline passed before a majority of the replicas agreed on "
+                                "the key's value; try again, or run 'eddyctl status'"
+                              : "the deadline passed while a transaction held the key; try again"};
+}
+
 }  // namespace
 
 std::optional<PeerIndex> Node::Core::FirstOwner(const Placement& placement) const {
@@ -181,9 +188,12 @@ void Node::Core::LevelDue(OpContext& context) {
     Level(context, key, difference.promised);
   }
   for (Unsettled& read : reads) {
-    if (context.now.monotonic < read.again_at) {
+    if (context.now.monotonic >= read.deadline) {
+      AnswerError(context, read.origin, UnsettledTooLong(read), 0, 0);
+    } else if (context.now.monotonic < read.again_at) {
       unsettled_.push_back(std::move(read));
     } else {
+      read.request.deadline = context.Left(read.deadline);
       Coordinate(context.now, read.origin, std::move(read.request));
     }
   }

@@ -85,6 +85,7 @@ struct Unsettled {
   uint64_t promised = 0;    // the number of the round that somebody was promised since
   std::string holder = {};  // or the transaction that holds the key
   MonotonicTime again_at;   // not before
+  MonotonicTime deadline;   // of the request, however often it is asked again
   wire::ClientRequest request;
 };
 struct LargeRequest;

@@ -33,8 +33,6 @@ bool GetOp::LooksAtOnce() const {
 }
 
 bool GetOp::AskAgain(OpContext& context) {
-  // None would be the node's default.
-  const Duration left = std::max(context.Left(coordination_.deadline), Duration(1));
   const std::string_view holder = storage::HolderIn(encoded_);
   const bool settled = storage::IsSettled(*storage::DecodeVoted(encoded_));
   constexpr Duration kPauseMax = std::chrono::milliseconds(50);
@@ -46,10 +44,10 @@ bool GetOp::AskAgain(OpContext& context) {
                                .promised = storage::DecodeVoted(encoded_)->promised.number,
                                .holder = std::string(settled ? holder : std::string_view()),
                                .again_at = context.now.monotonic + (settled ? pause : Duration{}),
+                               .deadline = coordination_.deadline,
                                .request = {.id = coordination_.origin.request,
                                            .bucket = std::move(coordination_.bucket),
                                            .key = std::move(coordination_.client_key),
-                                           .deadline = left,
                                            .action = std::move(action_)}});
   return true;
 }

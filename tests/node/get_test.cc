@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "base/words.h"
+#include "storage/voted.h"
 #include "tests/node/bench.h"
 
 namespace eddy::node {
@@ -35,6 +36,34 @@ TEST(Get, TimeIsLookedAtOftenWhileItIsUnderWayAndElseSeldom) {
   }
   ASSERT_NE(bench.Reply(ticket), nullptr);
   EXPECT_EQ(bench.node().TickPeriod(), Node::kIdleTickPeriod);
+}
+
+TEST(Get, OfALinearizableKeyThatNeverSettlesEndsAtItsDeadline) {
+  BucketTable buckets;
+  ASSERT_TRUE(buckets.Set("b", {.consistency = Consistency::kLinearizable}).has_value());
+  Bench bench(3, {}, buckets);
+  bench.GrantLeases();
+  // The other replicas have promised a round in which no change ever follows.
+  const std::string unsettled =
+      storage::EncodeVoted({.accepted = {{.number = 10, .proposer = {ActorId{9, 1}, 1}}, 1},
+                            .promised = {.number = 20, .proposer = {ActorId{9, 1}, 2}},
+                            .record = storage::EncodeRecord(RecordOf(1, 1, "v"))});
+  wire::ClientRequest get = GetOf("k");
+  get.deadline = milliseconds(100);
+  const uint64_t ticket = bench.Submit(get);
+  for (int tick = 0; tick < 10; ++tick) {
+    bench.Sync();
+    for (const uint64_t peer : {2, 3}) {
+      for (const auto& request : bench.Sent<wire::ReadRequest>(Bench::Peer(peer))) {
+        if (request.promise) continue;
+        bench.Receive(Bench::Peer(peer), wire::ReadReply{.op = request.op, .record = unsettled});
+      }
+    }
+    ASSERT_EQ(bench.Reply(ticket), nullptr);
+    bench.Advance(milliseconds(10));
+  }
+  ASSERT_NE(bench.Reply(ticket), nullptr);
+  EXPECT_EQ(bench.Reply(ticket)->error->code, Code::kTimeout);
 }
 
 TEST(Get, AsksOnlyAsManyAsItNeedsAndSaysWhatItHolds) {
