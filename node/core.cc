@@ -143,6 +143,10 @@ void Node::Core::Coordinate(Now now, const Origin& origin, wire::ClientRequest&&
                           [&](PeerIndex peer) { return peer != kSelf && peers.Reachable(peer); })) {
     return forward();
   }
+  if ((known == nullptr || handed_on) && pause.Stops(now.monotonic, origin, request)) {
+    if (pause.size() >= options_.operations_max) return refuse(TooManyOperations());
+    return pause.Add(now.monotonic, origin, std::move(request), deadline);
+  }
   Coordination coordination{
       .op = op,
       .origin = origin,

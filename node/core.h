@@ -40,6 +40,7 @@
 #include "node/requests/waiting_room.h"
 #include "node/staleness.h"
 #include "node/topology.h"
+#include "node/transaction_pause.h"
 #include "node/upkeep/background.h"
 #include "node/upkeep/background_budget.h"
 #include "node/upkeep/fences.h"
@@ -89,10 +90,12 @@ class Node::Core {
   Background background;
   bool no_room = false;  // the store refuses puts
   bool reads_singly = false;
+  TransactionPause pause;
   ProgramRunner run_program;  // null: there is none
 
   void Expect(uint64_t op) const { operations_.Fetch(op); }
-  size_t operations() const { return operations_.size() + unsettled_.size(); }
+  size_t operations() const { return operations_.size() + unsettled_.size() + pause.size(); }
+  PauseState PauseStateAt(MonotonicTime now);
   std::array<TableSize, kTables> Tables() const;
   NodeId id() const { return peers.IdOf(kSelf); }
   const NodeOptions& options() const { return options_; }
@@ -265,6 +268,7 @@ class Node::Core {
   void RunTransaction(OpContext& context, uint64_t id);
   void EndTransaction(OpContext& context, uint64_t id);
   void TickTransactions(OpContext& context);
+  void ResumeTransactions(OpContext& context);
   void SendAsks(OpContext& context, uint64_t id, std::vector<Ask>&& asks, Duration left);
   // Whether it was one of these.
   bool AnsweredAsk(OpContext& context, EndedPart* part);
@@ -395,6 +399,7 @@ class Node::Core {
   std::map<std::string, Difference> differing_;  // by key
   std::vector<Unsettled> unsettled_;             // reads that are asked again at the next tick
   std::set<uint64_t> transactions_;
+  uint64_t transactions_begun_ = 0;                         // or scripts; or begun to be finished
   std::map<std::string, uint64_t, std::less<>> finishing_;  // by record
   uint64_t asked_ = 0;                                      // names what operations ask
   // By that: what it is about, and of which try.

@@ -60,6 +60,7 @@ void Node::Core::CoordinateEdit(OpContext& context, Coordination&& coordination,
                         "another node may have run the command; read the key before you repeat it"},
                        0, 0);
   }
+  if (of_several && !coordination.origin.waits_since) ++transactions_begun_;
   if (words && words->front() == types::kStepsCommand) {
     return CoordinateSteps(context, std::move(coordination), std::move(action.words));
   }

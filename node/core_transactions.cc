@@ -247,6 +247,7 @@ void Node::Core::Finish(OpContext& context, FinishOp&& finish) {
   // Whoever meets one of its keys sees to it.
   if (operations_.full()) return;
   const uint64_t id = operations_.NextId();
+  ++transactions_begun_;
   finishing_.emplace(finish.record(), id);
   Make<FinishOp>(std::move(finish));
   GoOnToFinish(context, id);
@@ -331,7 +332,36 @@ void Node::Core::NoteHeld(MonotonicTime now, const wire::WriteRequest& request) 
   }
 }
 
+PauseState Node::Core::PauseStateAt(MonotonicTime now) {
+  PauseState state{.paused = pause.Lasts(now),
+                   .running = transactions_.size() + finishing_.size(),
+                   .activity = lease.lease().boot + transactions_begun_};
+  for (const uint64_t id : operations_.Ids()) {
+    const auto* const program = std::get_if<ProgramOp>(operations_.Find(id));
+    const bool waits = program != nullptr && program->coordination().origin.waits_since;
+    if (program != nullptr && !program->program().empty() && !waits) ++state.running;
+  }
+  return state;
+}
+
+void Node::Core::ResumeTransactions(OpContext& context) {
+  const MonotonicTime now = context.now.monotonic;
+  if (stops_) pause.Begin(now, {});
+  for (TransactionPause::Waiting& waiting : pause.TakeDue(now)) {
+    if (now >= waiting.refuse_at) {
+      AnswerError(context, waiting.origin,
+                  {Code::kBusy, "nothing done: transactions are paused for a backup; try again"}, 0,
+                  0);
+      continue;
+    }
+    if (waiting.request.sent_ago > Duration{}) waiting.request.sent_ago += now - waiting.since;
+    waiting.request.deadline = context.Left(waiting.deadline);
+    Coordinate(context.now, waiting.origin, std::move(waiting.request));
+  }
+}
+
 void Node::Core::TickTransactions(OpContext& context) {
+  ResumeTransactions(context);
   const MonotonicTime now = context.now.monotonic;
   for (const uint64_t id : std::vector<uint64_t>(transactions_.begin(), transactions_.end())) {
     const TransactionOp& transaction = std::get<TransactionOp>(*operations_.Find(id));

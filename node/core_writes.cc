@@ -17,6 +17,10 @@ namespace {
 
 // Whether nothing can come of it that is not there yet.
 bool Deletes(const wire::ClientRequest& request) {
+  if (const auto* restore = std::get_if<wire::RestoreAction>(&request.action)) {
+    const auto record = storage::DecodeOutline(restore->record);
+    return record && record->IsTombstone();
+  }
   const auto* const edit = std::get_if<wire::EditAction>(&request.action);
   const auto words = edit == nullptr ? std::nullopt : UnpackWords(edit->words);
   return words ? words->front() == "DEL" || words->front() == types::kTend ||

@@ -50,6 +50,10 @@ void Node::PeerDown(Now now, NodeId peer) {
   if (const auto index = core_->peers.Find(peer)) core_->PeerDown(now, *index);
 }
 
+void Node::PauseTransactions(Now now, Duration length) {
+  core_->pause.Begin(now.monotonic, length);
+}
+PauseState Node::pause_state(Now now) const { return core_->PauseStateAt(now.monotonic); }
 void Node::NoRoom(bool refused) { core_->no_room = refused; }
 
 void Node::ReadSingly(bool singly) { core_->reads_singly = singly; }

@@ -118,6 +118,15 @@ struct AnswerTimes {
   bool slow = false;
 };
 
+// Of a pause of transactions (node/transaction_pause.h).
+struct PauseState {
+  bool paused = false;
+  uint64_t running = 0;  // transactions and scripts that this node runs or finishes
+  // Changes whenever it begins one of them, and with a restart. A reader that meets a lock makes it
+  // finish a transaction even during a pause.
+  uint64_t activity = 0;
+};
+
 class Node {
  public:
   // While something is under way, so that deadlines and hedges are met; and else, when there is
@@ -166,6 +175,9 @@ class Node {
   void NoRoom(bool refused);
   // Who runs what comes to this node as the first owner of several keys (node/program.h).
   void SetProgramRunner(ProgramRunner runner);
+  // New transactions and scripts wait so long; zero: they wait no longer.
+  void PauseTransactions(Now now, Duration length);
+  PauseState pause_state(Now now) const;
   // Deadlines, hedges, lease renewal.
   void Tick(Now now);
   // The most that may pass from now to the next Tick.

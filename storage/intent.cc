@@ -8,6 +8,9 @@
 #include "base/hash.h"
 #include "base/words.h"
 #include "model/types/command.h"
+#include "model/types/elements.h"
+#include "model/types/verdict.h"
+#include "storage/record_codec.h"
 #include "storage/voted.h"
 
 namespace eddy::storage {
@@ -64,6 +67,11 @@ std::string_view HolderIn(std::string_view encoded) {
   if (!IsVoted(encoded) || static_cast<uint8_t>(encoded.front()) == kVotedFormat) return {};
   const auto voted = DecodeVoted(encoded);
   return voted ? voted->holder : std::string_view();
+}
+
+bool SaysCommitted(std::string_view encoded) {
+  const auto record = DecodeRecord(encoded);
+  return record && types::VerdictIn(types::Elements(*record, WallTime::min()).text()).committed();
 }
 
 }  // namespace eddy::storage

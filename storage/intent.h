@@ -46,4 +46,7 @@ std::string VersionAt(std::string_view record);
 // Who holds the key of a record (storage/voted.h); empty: nobody. Borrowed.
 std::string_view HolderIn(std::string_view encoded);
 
+// Whether the encoded record of a transaction says "committed", even if that has expired.
+bool SaysCommitted(std::string_view encoded);
+
 }  // namespace eddy::storage

@@ -99,9 +99,14 @@ Result<std::string> JoinOfOneChange(const Voted& one, const Voted& other, bool p
                       later.held, later.outcomes});
 }
 
-bool HoldsValues(std::string_view record) {
-  const Result<lattice::Record> decoded = DecodeOutline(record);
-  return decoded && !decoded->siblings().empty();
+// Whether the plain record has a value that the voted one has not seen.
+bool HoldsUnseenValues(std::string_view plain, std::string_view voted) {
+  const Result<lattice::Record> values = DecodeOutline(plain);
+  const Result<lattice::Record> seen = DecodeOutline(voted);
+  return values && seen &&
+         std::ranges::any_of(values->siblings(), [&](const lattice::Sibling& sibling) {
+           return !seen->context().Covers(sibling.dot);
+         });
 }
 
 // Enough of a record to say what it shows.
@@ -121,7 +126,8 @@ Result<std::string> JoinVoted(std::string_view a, std::string_view b) {
   const Result<Voted> other = DecodeVoted(b);
   if (!other) return std::unexpected(other.error());
   if (IsVoted(a) != IsVoted(b) && !a.empty() && !b.empty()) {
-    return JoinOfOneChange(*one, *other, HoldsValues(IsVoted(a) ? b : a));
+    return JoinOfOneChange(*one, *other,
+                           IsVoted(a) ? HoldsUnseenValues(b, a) : HoldsUnseenValues(a, b));
   }
   if (one->accepted == other->accepted && one->record != other->record) {
     return JoinOfOneChange(*one, *other, false);

@@ -62,7 +62,8 @@ bool Leads(const Voted& ours, const lattice::Author& author);
 // learn so of a change in a lesser round than it has promised, but that is no vote for it.
 //
 // A plain record that meets a voted one is left of another bucket of that name, which was dropped.
-// It merges with it: where it holds values, the bucket is an eventual one now, and nobody votes.
+// It merges with it: where it holds values that the voted one has not seen, the bucket is an
+// eventual one now, and nobody votes.
 [[nodiscard]] Result<std::string> JoinVoted(std::string_view a, std::string_view b);
 
 // Whether nobody was promised a round since the record was changed last. Where a majority holds

@@ -1,4 +1,5 @@
 #include "base/check.h"
+#include "wire/admin_arguments.h"
 #include "wire/codec.h"
 #include "wire/flat.h"
 
@@ -6,7 +7,7 @@ namespace eddy::wire {
 
 void Encoder::AppendAdminRequest(const AdminRequest& request, std::string* out) {
   CHECK(request.call.size() <= kAdminCallBytesMax &&
-        request.arguments.size() <= kAdminArgumentsBytesMax);
+        request.arguments.size() <= AdminArgumentsBytesMaxOf(request.call));
   const auto call = ToBytes(builder_.get(), request.call);
   const auto arguments = ToBytes(builder_.get(), request.arguments);
   const flat::RequestId id = ToRequestId(request.id);
@@ -22,7 +23,7 @@ Result<AdminRequest> DecodeAdminRequest(std::string_view payload) {
   request.call = FromBytes((*root)->call());
   request.arguments = FromBytes((*root)->arguments());
   if (request.call.size() > kAdminCallBytesMax ||
-      request.arguments.size() > kAdminArgumentsBytesMax) {
+      request.arguments.size() > AdminArgumentsBytesMaxOf(request.call)) {
     return Malformed("admin request");
   }
   return request;

@@ -73,7 +73,9 @@ void GetOp::AnswerJoin(OpContext& context) {
                                 "nothing done: the command changes the key, or is of a newer "
                                 "version: send it as an edit, or upgrade this node"});
   }
-  if (storage::HasChunks(encoded_) && !ShowsText(*join_, action_, context.now.wall)) {
+  // A linearizable bucket has no chunks, but may have the tombstones of a dropped one that had.
+  if (!coordination_.one_order && storage::HasChunks(encoded_) &&
+      !ShowsText(*join_, action_, context.now.wall)) {
     context.large.push_back({.coordination = coordination_, .look = action_, .record = encoded_});
     return;
   }

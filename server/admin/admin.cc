@@ -11,6 +11,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include "node/transaction_pause.h"
 #include "server/admin/admin_calls.h"
 #include "server/admin/admin_table.h"
 #include "server/json_input.h"
@@ -70,6 +71,17 @@ AdminAnswer RepairStatus(const AdminSubject& subject, const Json& /*none*/) {
               {"trees_known", subject.node.trees_known()},
               {"background_percent", subject.node.background_percent()},
               {"partitions", std::move(partitions)}};
+}
+
+AdminAnswer PauseForBackup(const AdminSubject& subject, const Json& arguments) {
+  constexpr uint64_t kMsMax = node::TransactionPause::kLengthMax / std::chrono::milliseconds(1);
+  const auto ms = NumberWithin(arguments, "ms", 0, kMsMax);
+  if (!ms) return std::unexpected(ms.error());
+  if (*ms) subject.node.PauseTransactions(subject.now, std::chrono::milliseconds(**ms));
+  const node::PauseState state = subject.node.pause_state(subject.now);
+  return Json{{"paused", state.paused},
+              {"running", state.running},
+              {"activity", std::to_string(state.activity)}};
 }
 
 AdminAnswer RepairStart(const AdminSubject& subject, const Json& arguments) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -17,8 +18,12 @@
 #include "node/bucket.h"
 #include "ring/partition.h"
 #include "server/admin/admin_looks.h"
+#include "storage/hint_key.h"
+#include "storage/intent.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
+#include "storage/voted.h"
+#include "wire/context_token.h"
 
 namespace eddy::server {
 
@@ -159,7 +164,78 @@ class BucketCounter {
   std::map<std::string, Usage> usage_;
 };
 
+Result<std::set<std::string, std::less<>>> ReadBucketNames(
+    const nlohmann::ordered_json& arguments) {
+  std::set<std::string, std::less<>> buckets;
+  for (const auto& name : arguments.value("buckets_base64", nlohmann::ordered_json::array())) {
+    auto bucket =
+        name.is_string() ? DecodeBase64(name.get<std::string>(), Base64::kStandard) : std::nullopt;
+    if (!bucket) return Fail(Code::kInvalidArgument, "buckets_base64 must be a list of names");
+    buckets.insert(*std::move(bucket));
+  }
+  return buckets;
+}
+
+// As buckets.stored lists the key; nullopt: the row is a tombstone.
+std::optional<nlohmann::ordered_json> StoredKeyOf(const storage::RecordKey& key,
+                                                  std::string_view place, std::string row) {
+  const bool is_sound = storage::UnsealRecord(place, &row).has_value();
+  const auto record = storage::DecodeOutline(is_sound ? row : "");
+  if (is_sound && record && record->siblings().empty() && storage::HolderIn(row).empty()) {
+    return std::nullopt;
+  }
+  nlohmann::ordered_json stored = {{"bucket_base64", EncodeBase64(key.bucket, Base64::kStandard)},
+                                   {"key_base64", EncodeBase64(key.key, Base64::kStandard)}};
+  if (record && !key.IsChunk() && !storage::IsVoted(row)) {
+    stored["context_base64"] = EncodeBase64(
+        wire::EncodeContextToken(record->context(), key.bucket, key.key), Base64::kStandard);
+  }
+  return stored;
+}
+
 }  // namespace
+
+AdminAnswer ListStoredKeysPage(storage::Engine* engine, const nlohmann::ordered_json& arguments) {
+  constexpr size_t kKeysMax = 256;
+  const auto buckets = ReadBucketNames(arguments);
+  if (!buckets) return std::unexpected(buckets.error());
+  // 'h' or 'd' for the space, and the next row. Hints come first, because they become records.
+  const nlohmann::ordered_json given = arguments.value("cursor", nlohmann::ordered_json());
+  std::optional<std::string> cursor = "h";
+  if (!given.is_null()) {
+    cursor = DecodeBase64(given.is_string() ? given.get<std::string>() : "", Base64::kStandard);
+  }
+  if (!cursor || cursor->find_first_of("hd") != 0) {
+    return Fail(Code::kInvalidArgument, "cursor must be the cursor of the previous page");
+  }
+  const bool of_hints = cursor->front() == 'h';
+  std::string next = of_hints ? "d" : "";
+  auto keys = nlohmann::ordered_json::array();
+  size_t records = 0;
+  size_t bytes = 0;
+  const auto add = [&](std::string_view place, std::string_view row) {
+    if (records++ == kLookRecordsMax || bytes >= kLookBytesMax || keys.size() == kKeysMax) {
+      next = cursor->front() + std::string(place);
+      return false;
+    }
+    bytes += place.size() + row.size();
+    const size_t owner_bytes = of_hints ? std::min(storage::kHintOwnerBytes, place.size()) : 0;
+    const auto key = storage::DecodeKey(place.substr(owner_bytes));
+    if (!key || key->bucket == node::BucketTable::kTransactionsBucket) return true;
+    if (!buckets->empty() && !buckets->contains(key->bucket)) return true;
+    if (auto stored = StoredKeyOf(*key, place, std::string(row))) {
+      keys.push_back(*std::move(stored));
+    }
+    return true;
+  };
+  const storage::Space space = of_hints ? storage::Space::kHints : storage::Space::kData;
+  if (Status scanned = engine->Scan(space, cursor->substr(1), {}, add); !scanned) {
+    return std::unexpected(scanned.error());
+  }
+  nlohmann::ordered_json page = {{"keys", std::move(keys)}};
+  if (!next.empty()) page["cursor"] = EncodeBase64(next, Base64::kStandard);
+  return page;
+}
 
 AdminAnswer CountBucketsPage(storage::Engine* engine, WallTime now,
                              const nlohmann::ordered_json& arguments) {

@@ -1,5 +1,5 @@
-// The admin call buckets.page: how many live keys and bytes this node stores for each bucket. It
-// scans the engine, so it runs beside the loop (server/inspector.h).
+// The admin calls buckets.page and buckets.stored: what this node stores for each bucket. They
+// scan the engine, so they run beside the loop (server/inspector.h).
 #pragma once
 
 #include <nlohmann/json.hpp>
@@ -19,5 +19,13 @@ namespace eddy::server {
 // complete. Deleted, expired and corrupt records are not counted.
 AdminAnswer CountBucketsPage(storage::Engine* engine, WallTime now,
                              const nlohmann::ordered_json& arguments);
+
+// Arguments: `buckets_base64`, a list of names (default: all); and the previous page's `cursor`.
+//
+// The answer has `keys` for which a record, a chunk or a hint here holds a value, even an expired
+// one, is locked by a transaction, or is corrupt. Each has `bucket_base64` and `key_base64`, and
+// `context_base64` if a delete with that context removes the values. `cursor` is there unless the
+// scan is complete.
+AdminAnswer ListStoredKeysPage(storage::Engine* engine, const nlohmann::ordered_json& arguments);
 
 }  // namespace eddy::server

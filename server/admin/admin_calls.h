@@ -47,6 +47,7 @@ AdminAnswer ShowHints(const AdminSubject& subject, const nlohmann::ordered_json&
 // When each partition was last found equal on its replicas; and starts anti-entropy for
 // `partition`, or for all.
 AdminAnswer RepairStatus(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
+AdminAnswer PauseForBackup(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 AdminAnswer RepairStart(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 
 // What this node does now that takes long: `tasks`, objects with kind (repair: comparisons that

@@ -150,12 +150,13 @@ Status CheckCommands(const std::map<std::string, access::User, std::less<>>& bef
 }
 
 // The consistency of a bucket says how keys are kept, and nothing rewrites them: it may only change
-// where there are none.
+// where there are none. The empty name in `unused` stands for all buckets.
 Status CheckConsistency(const node::BucketTable& before, const node::BucketTable& after,
                         const std::set<std::string>& unused) {
   const auto consistency_of = [](const node::BucketProperties& bucket) {
     return bucket.one_order() ? "linearizable" : "eventual";
   };
+  if (unused.contains("")) return {};
   if (before.defaults().one_order() != after.defaults().one_order()) {
     return Fail(Code::kInvalidArgument,
                 "the consistency of bucket_defaults cannot be changed: keys stay as they were "
@@ -172,9 +173,10 @@ Status CheckConsistency(const node::BucketTable& before, const node::BucketTable
     if (is.one_order() == wanted.one_order() || unused.contains(std::string(name))) continue;
     return Fail(Code::kInvalidArgument,
                 fmt::format("the consistency of bucket '{0}' cannot be changed from {1} to {2} "
-                            "while it has keys (deleted ones count until they are reaped): create "
-                            "another bucket with consistency={2}, and copy them: 'eddyctl export "
-                            "--bucket {0} | eddyctl import --into OTHER -'",
+                            "while it has keys (deleted ones count only while a member is down "
+                            "or not upgraded): drop the bucket first, or create another one with "
+                            "consistency={2} and copy the keys: 'eddyctl export --bucket {0} | "
+                            "eddyctl import --into OTHER -'",
                             name, consistency_of(is), consistency_of(wanted)));
   }
   return {};

@@ -28,6 +28,11 @@ constexpr AdminArgument kChanges{"changes", ArgumentKind::kOther};
 constexpr bool kLooks = false;
 constexpr bool kChangesIt = true;
 
+AdminAnswer ListStoredKeys(storage::Engine* engine, const LookSubject&,
+                           const nlohmann::ordered_json& arguments) {
+  return ListStoredKeysPage(engine, arguments);
+}
+
 AdminAnswer CountBuckets(storage::Engine* engine, const LookSubject& subject,
                          const nlohmann::ordered_json& arguments) {
   return CountBucketsPage(engine, subject.now, arguments);
@@ -46,6 +51,11 @@ constexpr std::array kTable = {
               "returns the hash of a file of the checkpoint",
               {{{"id"}, {"file"}}},
               Reveals::kAllKeys},
+    AdminCall{"backup.pause",
+              PauseForBackup,
+              kChangesIt,
+              "makes new transactions and scripts wait for up to `ms`, and counts those that run",
+              {{{"ms", ArgumentKind::kNumber}}}},
     AdminCall{"backup.read",
               &BackupKeeper::Read,
               kLooks,
@@ -60,6 +70,12 @@ constexpr std::array kTable = {
               kLooks,
               "live keys and bytes per bucket on this node or on the member `node`, by pages",
               {{{"slots", ArgumentKind::kOther}, kCursorArgument, {"node"}}},
+              Reveals::kAllKeys},
+    AdminCall{"buckets.stored",
+              ListStoredKeys,
+              kLooks,
+              "keys for which this node stores values, also expired ones and in hints, by pages",
+              {{{"buckets_base64", ArgumentKind::kOther}, kCursorArgument}},
               Reveals::kAllKeys},
     AdminCall{"changes.next",
               ChangeFeedHandler{},
