@@ -20,6 +20,7 @@ eddy_library(eddy_tools
           backup/backup_reader.cc backup/backup_transfer.cc backup/bucket_settings.cc backup/copied_directories.cc
           backup/export.cc backup/import.cc backup/json_lines.cc backup/json_reader.cc
           backup/key_source.cc backup/line_reader.cc backup/record_parts.cc backup/restore.cc backup/returned_record.cc
+          backup/backup_cut.cc backup/restore_settings.cc
           backup/shown_values.cc backup/text_decoder.cc
           chaos/chaos_cluster.cc chaos/chaos_docker.cc chaos/chaos_judge.cc chaos/chaos_machines.cc chaos/chaos_plan.cc
           chaos/chaos_processes.cc chaos/chaos_report.cc chaos/chaos_run.cc chaos/chaos_workload.cc
@@ -42,6 +43,7 @@ eddy_library(eddy_tools
   LINKS eddy_rdb eddy_client eddy_insight eddy_rocks_engine eddy_storage eddy_types eddy_wire eddy_ring eddy_base CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::EDIT Threads::Threads)
 target_link_libraries(eddy_tools PRIVATE ZLIB::ZLIB)
 target_link_libraries(eddy_tools PUBLIC eddy_version)
+target_link_libraries(eddy_tools PUBLIC eddy_access eddy_cluster)
 target_link_libraries(eddy_tools PUBLIC CURL::libcurl OpenSSL::Crypto pugixml::pugixml)
 
 eddy_program(eddyctl
@@ -50,6 +52,7 @@ eddy_program(eddyctl
           ctl/eddyctl.cc ctl/explain_command.cc ctl/export_command.cc ctl/fault_commands.cc ctl/hint_commands.cc ctl/history_command.cc
           ctl/import_command.cc ctl/import_delete.cc ctl/import_functions.cc ctl/import_run.cc ctl/inspect_command.cc ctl/key_commands.cc ctl/member_commands.cc ctl/repair_commands.cc
           ctl/keys_command.cc ctl/restore_command.cc ctl/rotate_command.cc ctl/ring_command.cc ctl/settings_commands.cc ctl/shell_command.cc ctl/siblings_command.cc ctl/slow_command.cc ctl/task_commands.cc ctl/transaction_command.cc
+          ctl/occupied_buckets.cc ctl/restore_cluster.cc
           ctl/top_command.cc ctl/top_keys.cc ctl/trace_command.cc ctl/transfers_command.cc ctl/user_commands.cc ctl/watch_command.cc
   LINKS eddy_tools eddy_access eddy_password eddy_rocks_engine)
 

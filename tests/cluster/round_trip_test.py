@@ -139,7 +139,7 @@ class RoundTripTest(unittest.TestCase):
             self.assertEqual(source.nodes[0].ctl("backup", "create", self.folder).returncode, harness.OK)
             before = {name: value[0][0] for name, value in read(source, names).items()}
         with Told(1, {}) as target:
-            restored = target.nodes[0].ctl("backup", "restore", self.folder)
+            restored = target.nodes[0].ctl("backup", "restore", self.folder, "--keep-settings")
             self.assertEqual(restored.returncode, harness.OK, restored)
             self.assertIn(b'[bucket.sessions] conflict = "lww"', restored.stderr)
             now = read(target, names)

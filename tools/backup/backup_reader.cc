@@ -1,32 +1,54 @@
 #include "tools/backup/backup_reader.h"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "base/figures.h"
+#include "ring/token.h"
 #include "storage/hint_key.h"
+#include "storage/intent.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/scan.h"
+#include "storage/voted.h"
 
 namespace eddy::tools {
+
+namespace {
+
+// As node/bucket.h names it.
+constexpr std::string_view kTransactionRecords = "~transactions";
+
+}  // namespace
 
 Result<BackupReader> BackupReader::Open(std::vector<Directory> directories,
                                         const std::string& from) {
   BackupReader reader(std::move(directories));
   for (size_t i = 0; i < reader.directories_.size(); ++i) {
-    reader.sources_.push_back({.directory = i, .hint_owner = {}, .rows = {}, .next = from});
-    if (Status found = reader.FindHintOwners(i, from); !found) {
-      return std::unexpected(found.error());
-    }
+    reader.sources_.push_back({.directory = i, .hint_owner = {}, .rows = {}, .next = {}});
+    if (Status found = reader.FindHintOwners(i); !found) return std::unexpected(found.error());
   }
-  for (Source& source : reader.sources_) reader.Fill(&source);
+  reader.Seek(from);
   return reader;
 }
 
-Status BackupReader::FindHintOwners(size_t directory, const std::string& from) {
+void BackupReader::Seek(const std::string& from) {
+  rows_ = 0;
+  flaw_count_ = damaged_hint_keys_;
+  flaws_.resize(std::min<size_t>(damaged_hint_keys_, kFlawsMax));
+  verdicts_.clear();
+  for (Source& source : sources_) {
+    source.rows.clear();
+    source.next = from;
+    Fill(&source);
+  }
+  next_ = Read();
+}
+
+Status BackupReader::FindHintOwners(size_t directory) {
   std::string at;
   for (;;) {
     std::optional<NodeId> owner;
@@ -36,6 +58,7 @@ Status BackupReader::FindHintOwners(size_t directory, const std::string& from) {
             owner = hint->owner;
           } else {
             Flaw(directories_[directory].name, "a hint's key is damaged");
+            ++damaged_hint_keys_;
           }
           return !owner.has_value();
         });
@@ -44,7 +67,7 @@ Status BackupReader::FindHintOwners(size_t directory, const std::string& from) {
                   fmt::format("node {}: {}", directories_[directory].name, scanned.error().text));
     }
     if (!owner) return {};
-    sources_.push_back({.directory = directory, .hint_owner = owner, .rows = {}, .next = from});
+    sources_.push_back({.directory = directory, .hint_owner = owner, .rows = {}, .next = {}});
     at = storage::EndOfHints(*owner);
     if (at.empty()) return {};
   }
@@ -81,6 +104,14 @@ void BackupReader::Fill(Source* source) {
 }
 
 std::optional<BackupRecord> BackupReader::Next() {
+  if (!next_) return std::nullopt;
+  std::optional<BackupRecord> record = std::exchange(next_, Read());
+  record->chunks_follow =
+      next_ && storage::IsChunkOf(next_->key, storage::KeyWithoutChunk(record->key));
+  return record;
+}
+
+std::optional<BackupRecord> BackupReader::Read() {
   for (;;) {
     const std::string* least = nullptr;
     for (const Source& source : sources_) {
@@ -88,20 +119,66 @@ std::optional<BackupRecord> BackupReader::Next() {
       if (least == nullptr || source.rows.front().key < *least) least = &source.rows.front().key;
     }
     if (least == nullptr) return std::nullopt;
-    BackupRecord joined{.key = *least, .record = {}};
+    std::string key = *least;
+    const auto named = storage::DecodeKey(key);
+    const bool wanted = named && named->bucket != kTransactionRecords;
+    std::string joined;
     for (Source& source : sources_) {
-      if (source.rows.empty() || source.rows.front().key != joined.key) continue;
-      const storage::ScannedRow row = std::move(source.rows.front());
+      if (source.rows.empty() || source.rows.front().key != key) continue;
+      if (!named) Flaw(directories_[source.directory].name, named.error().text);
+      if (wanted) JoinRow(source.directory, *std::move(source.rows.front().record), &joined);
       source.rows.pop_front();
       Fill(&source);
-      if (const auto record = storage::DecodeRecord(*row.record)) {
-        joined.record.Join(*record);
-      } else {
-        Flaw(directories_[source.directory].name, record.error().text);
-      }
     }
-    if (!joined.record.empty()) return joined;
+    const storage::Voted row = *storage::DecodeVoted(joined);
+    const bool committed = !row.holder.empty() && IsCommitted(row.holder);
+    auto record = storage::DecodeRecord(committed ? row.held : row.record);
+    if (!record) {
+      Flaw(fmt::format("key {} of bucket {}", Quoted(named->key), Quoted(named->bucket)),
+           record.error().text);
+    } else if (!record->empty()) {
+      return BackupRecord{
+          .key = std::move(key), .record = *std::move(record), .voted = storage::IsVoted(joined)};
+    }
   }
+}
+
+void BackupReader::JoinRow(size_t directory, std::string row, std::string* joined) {
+  if (row == *joined) return;
+  auto record = storage::DecodeRecord(row);
+  if (!record) return Flaw(directories_[directory].name, record.error().text);
+  if (joined->empty()) {
+    *joined = std::move(row);
+  } else if (storage::IsVoted(row) || storage::IsVoted(*joined)) {
+    *joined = *storage::JoinVoted(row, *joined);
+  } else {
+    record->Join(*storage::DecodeRecord(*joined));
+    *joined = storage::EncodeRecord(*record);
+  }
+}
+
+bool BackupReader::IsCommitted(std::string_view transaction) {
+  if (const auto known = verdicts_.find(transaction); known != verdicts_.end()) {
+    return known->second;
+  }
+  const std::string key = storage::EncodeKey(
+      {ring::TokenOf(kTransactionRecords, transaction).value, kTransactionRecords, transaction});
+  std::string joined;
+  for (size_t i = 0; i < directories_.size(); ++i) {
+    std::string row;
+    const auto found =
+        directories_[i].engine->Get(storage::Space::kData, key, storage::Tier::kDisk, &row);
+    if (found && *found == storage::Presence::kAbsent) continue;
+    if (found && storage::UnsealRecord(key, &row)) {
+      JoinRow(i, std::move(row), &joined);
+    } else {
+      Flaw(directories_[i].name, "the record of a transaction cannot be read");
+    }
+  }
+  const bool committed = storage::SaysCommitted(joined);
+  if (verdicts_.size() == kVerdictsMax) verdicts_.clear();
+  verdicts_.emplace(transaction, committed);
+  return committed;
 }
 
 void BackupReader::Flaw(std::string where, std::string what) {

@@ -1,14 +1,22 @@
 // The records of a backup in the order of the ring, each once: what the directories of its nodes
 // hold under one key, and the hints that they keep of it for others, joined as replicas would. So
-// no more is left out than what no node held, and each key is restored by one write. Reads page by
-// page, and changes nothing. One thread.
+// no more is left out than what no node held, and each key is restored by one write.
+//
+// Of a key in a linearizable bucket, the copy with the greatest ballot counts. A key that a
+// transaction has locked gets its new value if the backup records the transaction as committed, and
+// its old value otherwise. The transactions' own records are left out.
+//
+// Reads page by page, and changes nothing. One thread.
 #pragma once
 
 #include <cstdint>
 #include <deque>
+#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/ids.h"
@@ -23,6 +31,8 @@ namespace eddy::tools {
 struct BackupRecord {
   std::string key;  // encoded (storage/key.h)
   lattice::Record record;
+  bool chunks_follow = false;  // the next record is a chunk of the same key
+  bool voted = false;          // it was stored in a linearizable bucket
 };
 
 class BackupReader {
@@ -39,6 +49,8 @@ class BackupReader {
 
   // nullopt: that was all. What cannot be read is left out, and is one of the flaws.
   std::optional<BackupRecord> Next();
+  // Starts again at this key, and forgets the counts and flaws so far.
+  void Seek(const std::string& from);
 
   // Rows that were read by now, the copies of a key each for itself.
   uint64_t rows() const { return rows_; }
@@ -48,6 +60,7 @@ class BackupReader {
 
  private:
   static constexpr size_t kFlawsMax = 10;
+  static constexpr size_t kVerdictsMax = 4096;
 
   // The records of one directory, or its hints for one owner: in order, too.
   struct Source {
@@ -59,13 +72,20 @@ class BackupReader {
 
   explicit BackupReader(std::vector<Directory> directories)
       : directories_(std::move(directories)) {}
-  [[nodiscard]] Status FindHintOwners(size_t directory, const std::string& from);
+  [[nodiscard]] Status FindHintOwners(size_t directory);
   void Fill(Source* source);
+  std::optional<BackupRecord> Read();
+  // Joins one directory's row into `*joined`; both are encoded.
+  void JoinRow(size_t directory, std::string row, std::string* joined);
+  bool IsCommitted(std::string_view transaction);
   void Flaw(std::string where, std::string what);
 
   std::vector<Directory> directories_;
   std::vector<Source> sources_;
+  std::optional<BackupRecord> next_;
+  std::map<std::string, bool, std::less<>> verdicts_;  // a cache, by transaction
   uint64_t rows_ = 0;
+  uint64_t damaged_hint_keys_ = 0;  // the first flaws, which Open found
   uint64_t flaw_count_ = 0;
   std::vector<BackupFlaw> flaws_;
 };

@@ -172,9 +172,8 @@ Status TransferBackup(const GlobalOptions& global, uint64_t rate,
 void ReleaseBackup(const GlobalOptions& global, const std::string& id,
                    const std::vector<BackupSource>& sources) {
   std::vector<client::Address> holders;
-  for (const BackupSource& source : sources) {
-    if (source.fetch->begun()) holders.push_back(source.address);
-  }
+  // Also those that were asked for no file: their checkpoints are taken first (backup_cut.h).
+  for (const BackupSource& source : sources) holders.push_back(source.address);
   const nlohmann::ordered_json arguments = {{"id", id}};
   (void)AskAdminOfAll(global, holders, "backup.release", arguments.dump());
 }

@@ -1,6 +1,6 @@
 #include "tools/backup/bucket_settings.h"
 
-#include <array>
+#include <algorithm>
 #include <charconv>
 #include <set>
 
@@ -23,9 +23,40 @@ constexpr std::string_view kDefaults = "bucket_defaults";
 constexpr std::string_view kNamed = "bucket.";
 constexpr std::string_view kRedisBucket = "redis";
 
-// Whether several values of a key show, how long values live, and where they lie. The others are
-// about how safe and how fast a request is.
-constexpr std::array<std::string_view, 3> kSeen = {"n", "conflict", "ttl_ms"};
+// The properties of a bucket for which nothing is set. They cannot change, because stored settings
+// leave them out.
+BucketSettings::Values BuiltInProperties() {
+  return {{"consistency", R"("eventual")"},
+          {"n", "3"},
+          {"pr", "0"},
+          {"pw", "0"},
+          {"sloppy", "true"},
+          {"conflict", R"("siblings")"},
+          {"ttl_ms", "0"},
+          {"reap_minutes", "0"},
+          {"siblings_max", "100"},
+          {"closed", "false"},
+          {"staleness", R"("off")"}};
+}
+
+// Redis database 0 does not inherit the defaults.
+BucketSettings::Values BuiltInRedisProperties() {
+  BucketSettings::Values values = BuiltInProperties();
+  values["conflict"] = R"("lww")";
+  return values;
+}
+
+// Whether the bucket inherits from Redis database 0, by the rule of node/bucket.cc.
+bool IsRedisDatabase(std::string_view bucket) {
+  const size_t size = kRedisBucket.size();
+  return bucket.size() > size + 1 && bucket.size() <= size + 3 &&
+         bucket.starts_with(kRedisBucket) && bucket[size] == ':';
+}
+
+BucketSettings::Values Overlaid(BucketSettings::Values values, const BucketSettings::Values& own) {
+  for (const auto& [property, value] : own) values[property] = value;
+  return values;
+}
 
 std::string ChecksumOf(const Json& object) {
   const Digest digest = Hash128(object.dump(-1, ' ', false, Json::error_handler_t::replace));
@@ -76,14 +107,67 @@ BucketSettings::BucketSettings(const Json& shown) {
   }
 }
 
+BucketSettings::BucketSettings(const Own& own) : defaults_(BuiltInProperties()) {
+  named_.emplace(kRedisBucket, BuiltInRedisProperties());
+  // In the order of names, each bucket follows the one that it inherits from.
+  for (const auto& [bucket, properties] : own) {
+    Values values = Overlaid(Of(bucket), properties);
+    (bucket.empty() ? defaults_ : named_[bucket]) = std::move(values);
+  }
+}
+
+BucketSettings::Own BucketSettings::OwnProperties() const {
+  Own own;
+  const auto add = [&](const std::string& bucket, const Values& inherited, bool always) {
+    Values values = Of(bucket);
+    std::erase_if(values,
+                  [&](const auto& each) { return Find(inherited, each.first) == each.second; });
+    if (always || !values.empty()) own.emplace(bucket, std::move(values));
+  };
+  add("", BuiltInProperties(), false);
+  for (const auto& [bucket, values] : named_) {
+    if (bucket == kRedisBucket) {
+      add(bucket, BuiltInRedisProperties(), false);
+    } else {
+      add(bucket, Of(IsRedisDatabase(bucket) ? kRedisBucket : ""), true);
+    }
+  }
+  return own;
+}
+
+size_t BucketSettings::WriteQuorumMin(size_t machines) const {
+  const auto quorum_of = [&](std::string_view bucket) {
+    const auto number = [&](std::string_view property, size_t otherwise) {
+      const std::string text = Find(Of(bucket), property);
+      std::from_chars(text.data(), text.data() + text.size(), otherwise);
+      return otherwise;
+    };
+    const size_t majority = std::min(number("n", 3), machines) / 2 + 1;
+    return Linearizable(bucket) ? majority : std::max(number("w", majority), number("pw", 0));
+  };
+  size_t least = quorum_of("");
+  for (const auto& [bucket, values] : named_) least = std::min(least, quorum_of(bucket));
+  return least;
+}
+
+bool BucketSettings::Closed(std::string_view bucket) const {
+  return Find(Of(bucket), "closed") == "true";
+}
+
+bool BucketSettings::Linearizable(std::string_view bucket) const {
+  return Find(Of(bucket), "consistency") == R"("linearizable")";
+}
+
 const BucketSettings::Values& BucketSettings::Of(std::string_view bucket) const {
-  const auto found = named_.find(bucket);
+  auto found = named_.find(bucket);
+  if (found == named_.end() && IsRedisDatabase(bucket)) found = named_.find(kRedisBucket);
   return found == named_.end() ? defaults_ : found->second;
 }
 
 bool BucketSettings::LastWriterWins(std::string_view bucket) const {
   const std::string conflict = Find(Of(bucket), "conflict");
-  return conflict.empty() ? bucket == kRedisBucket : conflict == R"("lww")";
+  return conflict.empty() ? bucket == kRedisBucket || IsRedisDatabase(bucket)
+                          : conflict == R"("lww")";
 }
 
 std::chrono::milliseconds BucketSettings::TtlOf(std::string_view bucket) const {
@@ -138,27 +222,32 @@ Result<BucketSettings> BucketSettings::Decode(std::string_view text) {
   }
 }
 
-std::vector<std::string> BucketSettings::DifferencesFrom(const BucketSettings& now) const {
+std::vector<std::string> BucketSettings::DifferencesFrom(const BucketSettings& now,
+                                                         const std::string& bucket) const {
   std::vector<std::string> differences;
   if (!known() || !now.known()) return differences;
-  const auto compare = [&](const std::string& name, const Values& then, const Values& today) {
+  std::set<std::string> names = {bucket};
+  if (bucket.empty()) {
+    for (const auto& [name, values] : named_) names.insert(name);
+    for (const auto& [name, values] : now.named_) names.insert(name);
+  }
+  for (const std::string& name : names) {
+    const Values then = Overlaid(BuiltInProperties(), Of(name));
+    const Values today = Overlaid(BuiltInProperties(), now.Of(name));
     std::vector<std::string> wanted;
     std::vector<std::string> found;
-    for (const std::string_view setting : kSeen) {
-      const std::string value = Find(then, setting);
-      if (value == Find(today, setting)) continue;
-      wanted.push_back(fmt::format("{} = {}", setting, value));
-      found.push_back(fmt::format("{} = {}", setting, Find(today, setting)));
+    for (const auto& [property, either] : Overlaid(then, today)) {
+      const auto text = [&key = property](const Values& values) {
+        return values.contains(key) ? fmt::format("{} = {}", key, values.at(key)) : key + " unset";
+      };
+      if (text(then) == text(today)) continue;
+      wanted.push_back(text(then));
+      found.push_back(text(today));
     }
-    if (wanted.empty()) return;
+    if (wanted.empty()) continue;
     differences.push_back(fmt::format("[{}] {}, and is {} here", SectionOf(name),
                                       fmt::join(wanted, ", "), fmt::join(found, ", ")));
-  };
-  compare("", defaults_, now.defaults_);
-  std::set<std::string> names;
-  for (const auto& [name, values] : named_) names.insert(name);
-  for (const auto& [name, values] : now.named_) names.insert(name);
-  for (const std::string& name : names) compare(name, Of(name), now.Of(name));
+  }
   return differences;
 }
 

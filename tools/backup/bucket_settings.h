@@ -4,6 +4,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <map>
 #include <string>
 #include <string_view>
@@ -23,7 +24,11 @@ class BucketSettings {
   // By setting, its value as the configuration has it: 3, true, "lww". What is not set is absent.
   using Values = std::map<std::string, std::string>;
 
+  // By bucket, the properties that it does not inherit; the empty name has the defaults.
+  using Own = std::map<std::string, Values>;
+
   BucketSettings() = default;
+  explicit BucketSettings(const Own& own);
   // Of a node's answer to config.show. Throws what the JSON library throws where it is not one.
   explicit BucketSettings(const nlohmann::ordered_json& shown);
 
@@ -32,17 +37,24 @@ class BucketSettings {
   const Values& Of(std::string_view bucket) const;
   // Where nothing is known: as buckets are that nobody has told anything.
   bool LastWriterWins(std::string_view bucket) const;
+  bool Closed(std::string_view bucket) const;
+  bool Linearizable(std::string_view bucket) const;
   // How long a value lives that says nothing of it; zero: for ever.
   std::chrono::milliseconds TtlOf(std::string_view bucket) const;
   bool ValuesExpire(std::string_view bucket) const { return TtlOf(bucket).count() > 0; }
+
+  // The fewest properties that give these settings.
+  Own OwnProperties() const;
+  // The fewest replicas that acknowledge a write to any bucket, in a cluster of so many machines.
+  size_t WriteQuorumMin(size_t machines) const;
 
   // The text of the file. kWrongCluster for a newer format; kCorruption for anything else.
   std::string Encode() const;
   [[nodiscard]] static Result<BucketSettings> Decode(std::string_view text);
 
-  // Where `now` differs from these in what a reader or writer of a bucket sees. One text for each
-  // bucket, which says what to write into the configuration.
-  std::vector<std::string> DifferencesFrom(const BucketSettings& now) const;
+  // One text for each bucket whose properties differ in `now`; only for `bucket`, if it is given.
+  std::vector<std::string> DifferencesFrom(const BucketSettings& now,
+                                           const std::string& bucket = {}) const;
 
   friend bool operator==(const BucketSettings&, const BucketSettings&) = default;
 

@@ -2,11 +2,15 @@
 
 #include <algorithm>
 #include <iterator>
+#include <string_view>
 #include <utility>
 
 #include "base/check.h"
+#include "base/words.h"
+#include "model/types/chunks/chunked_key.h"
 #include "model/types/chunks/chunks.h"
 #include "model/types/collection.h"
+#include "model/types/reply.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "tools/backup/record_parts.h"
@@ -20,6 +24,47 @@ namespace {
 
 using lattice::Record;
 using lattice::Sibling;
+using types::Type;
+
+uint64_t BytesInWindow(const Record& record) {
+  uint64_t bytes = 0;
+  for (const Sibling& sibling : record.siblings()) {
+    bytes += sizeof(Sibling) + sibling.field.size() + sibling.value.size();
+  }
+  return bytes;
+}
+
+bool HasSeenAllOf(const lattice::CausalContext& context, const Record& record) {
+  return std::ranges::all_of(record.siblings(),
+                             [&](const Sibling& sibling) { return context.Covers(sibling.dot); });
+}
+
+Type TypeShown(const Record& record, WallTime now) {
+  if (types::HasParts(record)) return types::Elements(record, now).type();
+  return record.siblings().empty() ? Type::kNone : Type::kString;
+}
+
+// What the cluster holds of a key that is not large, as far as the reply shows it.
+Result<Record> RecordInReply(const wire::ClientReply& reply, lattice::CausalContext context) {
+  if (!reply.result.empty()) return storage::DecodeRecord(reply.result);
+  std::vector<Sibling> shown;
+  for (const wire::ShownSibling& sibling : reply.siblings) {
+    shown.push_back({.dot = sibling.dot,
+                     .timestamp = sibling.timestamp,
+                     .expires_at = sibling.expires_at,
+                     .value = sibling.value});
+  }
+  auto there = Record::FromParts(std::move(context), std::move(shown));
+  if (!there) return Fail(Code::kCorruption, "the node returned an invalid record");
+  return *std::move(there);
+}
+
+// In the order in which Restore::SendParts takes them.
+std::vector<std::string> PartsToSend(const Record& record, size_t bytes_max) {
+  std::vector<std::string> parts = PartsOf(record, bytes_max);
+  std::ranges::reverse(parts);
+  return parts;
+}
 
 }  // namespace
 
@@ -30,10 +75,11 @@ Restore::Restore(RestoreOptions options, Submit submit, Failed failed)
       window_(options_.window, ByteWindow::kWrittenBytesMax) {}
 
 std::optional<Record> Restore::LivePartOf(const Work& work) const {
-  const WallTime now = options_.now ? options_.now() : WallTime{};
+  const WallTime now = Now();
   const Record& record = work.record;
   if (types::HasParts(record)) {
-    const bool lives = types::Elements(record, now).type() != types::Type::kNone;
+    const bool lives = TypeShown(record, now) != Type::kNone ||
+                       (work.chunks_follow && types::ChunkedKey::ShowsChunks(record, now));
     return lives ? std::optional(record) : std::nullopt;
   }
   std::vector<Sibling> live;
@@ -51,108 +97,267 @@ std::optional<Record> Restore::LivePartOf(const Work& work) const {
   return Record::FromParts(record.context(), std::move(live), record.marks());
 }
 
-void Restore::Take(BackupRecord taken) {
+void Restore::Take(BackupRecord record) {
   CHECK(Ready());
-  const auto named = storage::DecodeKey(taken.key);
+  const auto named = storage::DecodeKey(record.key);
   CHECK(named.has_value());
-  auto work = std::make_unique<Work>(Work{.key = taken.key,
-                                          .bucket = std::string(named->bucket),
-                                          .client_key = std::string(named->key),
-                                          .chunk = std::string(named->chunk),
-                                          .record = std::move(taken.record)});
-  const bool deleted = work->record.IsTombstone();
-  // What lies in several records comes back as it was, each for itself: what was removed since then
-  // stays so.
-  const bool is_part = named->IsChunk() || types::ChunkLevels(work->record.context()) > 0;
-  if (!deleted && !is_part) {
-    auto live = LivePartOf(*work);
-    if (!live) {
-      ++counts_.expired;
-      return;
+  const bool is_chunk = named->IsChunk();
+  WorkPointer work = std::move(current_);
+  if (!work || !is_chunk) {
+    work = std::make_shared<Work>(Work{.key = storage::KeyWithoutChunk(record.key),
+                                       .bucket = std::string(named->bucket),
+                                       .client_key = std::string(named->key)});
+    // A chunk whose key's own record is in no copy is kept, in case the cluster has that record.
+    if (is_chunk) work->chunks = Chunks::kSent;
+  }
+  work->chunks_follow = record.chunks_follow;
+  current_ = record.chunks_follow ? work : nullptr;
+  if (is_chunk) return TakeChunk(work, std::move(record));
+  TakeOwnRecord(work, std::move(record.record));
+}
+
+uint64_t Restore::Open(Work* work, const Record& record) {
+  const uint64_t bytes = BytesInWindow(record);
+  ++work->open;
+  ++records_under_way_;
+  window_.Add(bytes);
+  return bytes;
+}
+
+void Restore::TakeOwnRecord(const WorkPointer& work, Record record) {
+  work->bytes = Open(work.get(), record);
+  work->record = std::move(record);
+  if (work->record.IsTombstone()) return Write(work, &RestoreCounts::tombstones);
+  auto live = LivePartOf(*work);
+  if (!live) return Skip(work, &RestoreCounts::expired);
+  work->record = *std::move(live);
+  const Type type = TypeShown(work->record, Now());
+  work->has_elements = type != Type::kNone;
+  work->large = work->chunks_follow && type != Type::kString;
+  if (work->large && options_.buckets_now.Linearizable(work->bucket)) {
+    return Refuse(work, {Code::kTooLarge,
+                         "a large collection does not fit in a linearizable bucket: restore it "
+                         "into a cluster where its bucket is eventually consistent"});
+  }
+  Look(work, work->large);
+}
+
+void Restore::TakeChunk(const WorkPointer& work, BackupRecord chunk) {
+  Open(work.get(), chunk.record);
+  const types::Contents contents = types::ContentsOf(chunk.record.siblings(), Now());
+  work->has_elements = work->has_elements || contents.counts.any();
+  work->chunks_written_at = std::max(work->chunks_written_at, contents.written_at);
+  if (work->chunks == Chunks::kUndecided) return work->waiting.push_back(std::move(chunk));
+  SendChunk(work, std::move(chunk));
+}
+
+void Restore::Look(const WorkPointer& work, bool outline) {
+  const wire::GetAction get{.values = !outline, .record = !outline};
+  Ask(*work, get, [this, work, outline](const wire::ClientReply& reply) {
+    if (reply.error && reply.error->code == Code::kTooLarge && !outline) return Look(work, true);
+    if (reply.error) return Refuse(work, *reply.error);
+    auto context = wire::DecodeContextToken(reply.context, work->bucket, work->client_key);
+    if (!context) return Refuse(work, context.error());
+    const bool shows_text = !reply.siblings.empty() && !reply.siblings.front().left_out_bytes;
+    const bool is_large = types::ChunkLevels(*context) > 0 && !shows_text &&
+                          !options_.buckets_now.Linearizable(work->bucket);
+    if (!outline && !is_large) {
+      const auto there = RecordInReply(reply, *std::move(context));
+      return there ? Compare(work, *there) : Refuse(work, there.error());
     }
-    work->record = *std::move(live);
-  }
-  for (const Sibling& sibling : work->record.siblings()) {
-    work->bytes += sizeof(Sibling) + sibling.field.size() + sibling.value.size();
-  }
-  CHECK(under_way_.insert(work->key).second);
-  window_.Add(work->bytes);
-  if (deleted || is_part) {
-    work->outcome = deleted ? &RestoreCounts::tombstones : &RestoreCounts::back;
-    work->parts = PartsOf(work->record, options_.part_bytes_max);
-    return SendPart(std::move(work));
-  }
-  const Work& asked = *work;
-  Ask(asked, wire::GetAction{.record = true},
-      [this, work = std::move(work)](const wire::ClientReply& reply) mutable {
-        if (reply.error) return Finish(*work, reply.error);
-        Compare(std::move(work), reply);
-      });
+    if (reply.siblings.empty()) return CompareAbsent(work, *context);
+    if (!work->record.context().Covers(*context)) {
+      work->written_there = reply.siblings.front().timestamp;
+    }
+    ComparePresent(work, *context);
+  });
 }
 
-Result<Record> Restore::RecordThere(const Work& work, const wire::ClientReply& reply) {
-  if (!reply.result.empty()) return storage::DecodeRecord(reply.result);
-  auto context = wire::DecodeContextToken(reply.context, work.bucket, work.client_key);
-  if (!context) return std::unexpected(context.error());
-  std::vector<Sibling> shown;
-  for (const wire::ShownSibling& sibling : reply.siblings) {
-    shown.push_back({.dot = sibling.dot,
-                     .timestamp = sibling.timestamp,
-                     .expires_at = sibling.expires_at,
-                     .value = sibling.value});
-  }
-  auto there = Record::FromParts(*std::move(context), std::move(shown));
-  if (!there) return Fail(Code::kCorruption, "the node returned an invalid record");
-  return *std::move(there);
-}
-
-void Restore::Compare(WorkPointer work, const wire::ClientReply& reply) {
-  const auto there = RecordThere(*work, reply);
-  if (!there) return Finish(*work, there.error());
-  Record joined = *there;
-  joined.Join(work->record);
-  const auto holds = [](const Record& record, lattice::Dot dot) {
-    return std::ranges::binary_search(record.siblings(), dot, {}, &Sibling::dot);
+void Restore::Compare(const WorkPointer& work, const Record& there) {
+  const WallTime now = Now();
+  const Type type_there = TypeShown(there, now);
+  const bool merges = type_there == TypeShown(work->record, now) &&
+                      !options_.buckets_now.Linearizable(work->bucket);
+  const auto holds = [&](const Sibling& sibling) {
+    return std::ranges::binary_search(there.siblings(), sibling.dot, {}, &Sibling::dot);
   };
+  const bool same =
+      type_there != Type::kNone && std::ranges::any_of(work->record.siblings(), holds);
+  if (type_there != Type::kNone && !merges && !HasSeenAllOf(work->record.context(), there)) {
+    return Skip(work, same ? &RestoreCounts::there : &RestoreCounts::newer);
+  }
+  Record joined = there;
+  joined.Join(work->record);
   // Each part counts for itself.
   const bool one_wins =
       options_.buckets_now.LastWriterWins(work->bucket) && !types::HasParts(joined);
   const Sibling* const winner = one_wins ? joined.LastWriter(WallTime{}) : nullptr;
   const bool more = std::ranges::any_of(joined.siblings(), [&](const Sibling& sibling) {
-    return !holds(*there, sibling.dot) && (!one_wins || &sibling == winner);
+    return !holds(sibling) && (!one_wins || &sibling == winner);
   });
-  const bool same = std::ranges::any_of(
-      work->record.siblings(), [&](const Sibling& sibling) { return holds(*there, sibling.dot); });
-  if (more) {
-    work->outcome = &RestoreCounts::back;
-  } else if (same) {
-    work->outcome = &RestoreCounts::there;
-  } else if (!joined.siblings().empty()) {
-    work->outcome = &RestoreCounts::newer;
-  } else if (options_.over_deletes) {
-    // As writes that have seen the delete.
-    work->outcome = &RestoreCounts::back;
-    const WallTime now = options_.now ? options_.now() : WallTime{};
-    work->record = ReturnedRecord(there->context(),
-                                  types::HasParts(work->record) ? SettledSiblings(work->record, now)
-                                                                : work->record.siblings(),
-                                  now);
-  } else {
-    work->outcome = &RestoreCounts::deleted;
+  Outcome outcome = more   ? &RestoreCounts::back
+                    : same ? &RestoreCounts::there
+                           : &RestoreCounts::newer;
+  if (TypeShown(joined, now) == Type::kNone) {
+    outcome = options_.over_deletes ? &RestoreCounts::back : &RestoreCounts::deleted;
+    if (options_.over_deletes) {
+      // As writes that have seen the delete.
+      const bool has_parts = types::HasParts(work->record);
+      work->record = ReturnedRecord(
+          joined.context(),
+          has_parts ? SettledSiblings(work->record, now) : work->record.siblings(), now);
+    }
   }
-  if (there->Includes(work->record)) return Finish(*work, std::nullopt);
-  work->parts = PartsOf(work->record, options_.part_bytes_max);
-  SendPart(std::move(work));
+  there.Includes(work->record) ? Skip(work, outcome) : Write(work, outcome);
 }
 
-void Restore::SendPart(WorkPointer work) {
-  const Work& sent = *work;
-  wire::RestoreAction action{.record = std::move(work->parts[work->next++]), .chunk = work->chunk};
-  Ask(sent, std::move(action),
-      [this, work = std::move(work)](const wire::ClientReply& reply) mutable {
-        if (reply.error || work->next == work->parts.size()) return Finish(*work, reply.error);
-        SendPart(std::move(work));
+void Restore::CompareAbsent(const WorkPointer& work, const lattice::CausalContext& there) {
+  if (there.empty()) return Write(work, &RestoreCounts::back);
+  if (options_.over_deletes) return Undelete(work, there);
+  if (HasSeenAllOf(there, work->record) && TypeShown(work->record, Now()) != Type::kNone) {
+    return Skip(work, &RestoreCounts::deleted);
+  }
+  // Some of it may have been deleted; or an interrupted restore stored none of its chunks yet.
+  work->read_back = true;
+  Write(work, &RestoreCounts::back);
+}
+
+void Restore::ComparePresent(const WorkPointer& work, const lattice::CausalContext& there) {
+  const uint64_t undelete = UndeletesIn(there);
+  const bool was_undeleted = undelete > UndeletesIn(work->record.context()) &&
+                             HasSeenAllOf(there, UndeletedRecord(work->record, undelete));
+  const Outcome outcome =
+      HasSeenAllOf(there, work->record) ? &RestoreCounts::there : &RestoreCounts::back;
+  // Its chunks are sent in case some were lost, which a closed bucket would refuse.
+  if (outcome == &RestoreCounts::there && options_.buckets_now.Closed(work->bucket)) {
+    work->written_there.reset();
+    return Skip(work, outcome);
+  }
+  if (!work->written_there) return Write(work, outcome);
+  const wire::GetAction type{.words = PackWords(std::vector<std::string_view>{"TYPE"})};
+  Ask(*work, type, [=, this](const wire::ClientReply& reply) {
+    if (reply.error) return Refuse(work, *reply.error);
+    const auto name = types::ReplyReader(reply.result).Next();
+    const Type ours = TypeShown(work->record, Now());
+    const Type theirs = name ? types::TypeNamed(name->text) : Type::kNone;
+    if (ours == Type::kNone ? theirs == Type::kString : theirs != ours) {
+      return Skip(work, &RestoreCounts::newer);
+    }
+    if (!was_undeleted || !options_.over_deletes) return Write(work, outcome);
+    // That may have been interrupted.
+    work->outcome = outcome;
+    work->undelete = undelete;
+    Decide(work, Chunks::kSent);
+  });
+}
+
+void Restore::Undelete(const WorkPointer& work, const lattice::CausalContext& there) {
+  work->undelete = std::max(UndeletesIn(there), UndeletesIn(work->record.context())) + 1;
+  work->record = UndeletedRecord(work->record, work->undelete);
+  work->record.Delete(there);
+  Ask(*work, wire::GetAction{.record = true}, [this, work](const wire::ClientReply& reply) {
+    if (reply.error && reply.error->code != Code::kTooLarge) return Refuse(work, *reply.error);
+    if (!reply.siblings.empty()) return Skip(work, &RestoreCounts::newer);
+    if (!reply.error && storage::SiblingsIn(reply.result) == 0) {
+      return Write(work, &RestoreCounts::back);
+    }
+    // The key has expired. Its chunks keep their elements, which must not show again.
+    Ask(*work, wire::DeleteAction{.context = reply.context},
+        [this, work](const wire::ClientReply& deleted) {
+          deleted.error ? Refuse(work, *deleted.error) : Write(work, &RestoreCounts::back);
+        });
+  });
+}
+
+void Restore::Write(const WorkPointer& work, Outcome outcome) {
+  work->outcome = outcome;
+  SendParts(work, {}, PartsToSend(work->record, options_.part_bytes_max),
+            [this, work] { Decide(work, Chunks::kSent); });
+}
+
+void Restore::Skip(const WorkPointer& work, Outcome outcome) {
+  work->outcome = outcome;
+  Decide(work, Chunks::kSkipped);
+}
+
+void Restore::Refuse(const WorkPointer& work, Error error) {
+  work->error = std::move(error);
+  Decide(work, Chunks::kSkipped);
+}
+
+void Restore::Decide(const WorkPointer& work, Chunks chunks) {
+  work->chunks = chunks;
+  work->record = {};
+  for (BackupRecord& chunk : std::exchange(work->waiting, {})) SendChunk(work, std::move(chunk));
+  Close(work, work->bytes);
+}
+
+void Restore::SendChunk(const WorkPointer& work, BackupRecord chunk) {
+  const uint64_t bytes = BytesInWindow(chunk.record);
+  // A linearizable bucket has no chunks, and would merge this one into the key's own record.
+  if (work->chunks == Chunks::kSkipped || options_.buckets_now.Linearizable(work->bucket)) {
+    return Close(work, bytes);
+  }
+  if (work->undelete > 0) chunk.record = UndeletedRecord(chunk.record, work->undelete);
+  SendParts(work, std::string(storage::ChunkIn(chunk.key)),
+            PartsToSend(chunk.record, options_.part_bytes_max),
+            [this, work, bytes] { Close(work, bytes); });
+}
+
+void Restore::SendParts(const WorkPointer& work, std::string chunk, std::vector<std::string> parts,
+                        Then then) {
+  if (parts.empty() || work->error) return then();
+  wire::RestoreAction action{.record = std::move(parts.back()), .chunk = chunk};
+  parts.pop_back();
+  Ask(*work, std::move(action),
+      [this, work, name = std::move(chunk), rest = std::move(parts),
+       next = std::move(then)](const wire::ClientReply& reply) mutable {
+        if (reply.error) work->error = reply.error;
+        SendParts(work, std::move(name), std::move(rest), std::move(next));
       });
+}
+
+void Restore::Close(const WorkPointer& work, uint64_t bytes) {
+  const bool is_last = work->open == 1 && !work->chunks_follow;
+  if (is_last && !work->error && std::exchange(work->read_back, false)) {
+    return Ask(*work, wire::GetAction{.values = false},
+               [this, work, bytes](const wire::ClientReply& reply) {
+                 work->error = reply.error;
+                 if (reply.siblings.empty()) work->outcome = &RestoreCounts::deleted;
+                 Close(work, bytes);
+               });
+  }
+  --work->open;
+  --records_under_way_;
+  window_.Remove(bytes);
+  // Also before the key is counted, since the restore may be interrupted before that.
+  if (work->error && (!first_failed_ || work->key < *first_failed_)) first_failed_ = work->key;
+  if (is_last) Count(*work);
+}
+
+void Restore::Count(const Work& work) {
+  if (work.error) {
+    ++counts_.failed;
+    // A record that is wrong in itself says nothing about the cluster.
+    const Code code = work.error->code;
+    const bool refused = code == Code::kInvalidArgument || code == Code::kTooLarge;
+    counts_.refused += refused ? 1 : 0;
+    failures_in_row_ = refused ? 0 : failures_in_row_ + 1;
+    return failed_(work.key, *work.error);
+  }
+  if (work.outcome == &RestoreCounts::expired || (work.large && !work.has_elements)) {
+    ++counts_.expired;
+    return;
+  }
+  failures_in_row_ = 0;
+  if (work.outcome == nullptr) return;
+  // A collection that replaced the backup's has newer chunks, or none.
+  const bool replaced =
+      work.outcome == &RestoreCounts::there && work.written_there &&
+      (*work.written_there > work.chunks_written_at ||
+       (*work.written_there == Timestamp() && work.chunks_written_at != Timestamp()));
+  ++counts_.restored;
+  ++(counts_.*(replaced ? &RestoreCounts::newer : work.outcome));
 }
 
 void Restore::Ask(const Work& work, decltype(wire::ClientRequest::action) action, Done done) {
@@ -163,25 +368,6 @@ void Restore::Ask(const Work& work, decltype(wire::ClientRequest::action) action
   request.deadline = options_.deadline;
   request.action = std::move(action);
   submit_(std::move(request), std::move(done));
-}
-
-void Restore::Finish(const Work& work, const std::optional<Error>& error) {
-  if (!error && !work.chunk.empty()) {
-    failures_in_row_ = 0;  // its key counts
-  } else if (!error) {
-    ++counts_.restored;
-    ++(counts_.*work.outcome);
-    failures_in_row_ = 0;
-  } else {
-    ++counts_.failed;
-    // A record that is wrong in itself says nothing about the cluster.
-    const bool refused = error->code == Code::kInvalidArgument || error->code == Code::kTooLarge;
-    failures_in_row_ = refused ? 0 : failures_in_row_ + 1;
-    if (!first_failed_ || work.key < *first_failed_) first_failed_ = work.key;
-    failed_(work.key, *error);
-  }
-  window_.Remove(work.bytes);
-  under_way_.erase(work.key);
 }
 
 }  // namespace eddy::tools

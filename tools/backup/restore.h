@@ -7,8 +7,14 @@
 //   a value            the same                     it is there
 //   a value            one written over it          the newer one stays
 //   a value            the delete of it             it stays deleted; over_deletes: is written anew
+//   a value            another type; or, in a       the cluster's value stays, because the two
+//                      linearizable bucket, any     cannot be merged
+//                      value it has not seen
 //   an expired value   anything                     it is left out
 //   a delete           anything                     joined: what it deleted goes
+//
+// A large collection is one key: its own record decides, and its chunks follow that decision. It
+// counts when the last of them is stored.
 //
 // Knows no socket, file or clock: requests go out through a function, and what failed is told to
 // another. One thread.
@@ -18,7 +24,6 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -55,6 +60,7 @@ struct RestoreCounts {
   uint64_t deleted = 0;     // ... nothing, since they were deleted after the backup
   uint64_t expired = 0;     // left out
   uint64_t failed = 0;      // not stored for sure, or not all of it; again is no harm
+  uint64_t refused = 0;     // of those, keys for which another attempt would fail as well
 };
 
 class Restore {
@@ -72,7 +78,7 @@ class Restore {
   // Requires Ready(), and a key greater than those before.
   void Take(BackupRecord record);
 
-  bool idle() const { return under_way_.empty(); }
+  bool idle() const { return records_under_way_ == 0; }
   // The cluster does not answer, and no more records are taken.
   bool gave_up() const { return failures_in_row_ >= options_.failures_in_row_max; }
   const RestoreCounts& counts() const { return counts_; }
@@ -80,35 +86,70 @@ class Restore {
   const std::optional<std::string>& first_failed() const { return first_failed_; }
 
  private:
+  using Outcome = uint64_t RestoreCounts::*;
+  using Then = std::move_only_function<void()>;
+  enum class Chunks : uint8_t { kUndecided, kSkipped, kSent };
+
   // A key on its way.
   struct Work {
     std::string key;  // encoded
     std::string bucket;
     std::string client_key;
-    std::string chunk;  // of a large collection; empty: the key's own record
-    lattice::Record record;
-    uint64_t bytes = 0;
-    uint64_t RestoreCounts::* outcome = nullptr;  // what it counts as when it is done
-    std::vector<std::string> parts = {};
-    size_t next = 0;  // of the parts
-  };
-  using WorkPointer = std::unique_ptr<Work>;
+    lattice::Record record = {};  // the key's own
+    uint64_t bytes = 0;           // of that record, in the window
+    Outcome outcome = nullptr;    // what it counts as when it is done; null: nothing
+    std::optional<Error> error = {};
+    size_t open = 0;  // records that are taken and not done
 
-  // What is worth restoring of a record with siblings, so that readers see what they would have
+    bool large = false;  // a collection with chunks
+    bool chunks_follow = false;
+    Chunks chunks = Chunks::kUndecided;
+    std::vector<BackupRecord> waiting = {};  // chunks, while undecided
+    uint64_t undelete = 0;                   // not 0: chunks are sent as UndeletedRecord
+    bool has_elements = false;               // that have not expired, in any record so far
+    Timestamp chunks_written_at = {};        // the newest in the backup
+    // The same in the cluster, if it shows the collection and has written to the key since.
+    std::optional<Timestamp> written_there = {};
+    bool read_back = false;  // only a read can tell whether the key came back
+  };
+  using WorkPointer = std::shared_ptr<Work>;
+
+  WallTime Now() const { return options_.now ? options_.now() : WallTime{}; }
+  // What is worth restoring of the key's own record, so that readers see what they would have
   // seen by now; nullopt: nothing any more.
   std::optional<lattice::Record> LivePartOf(const Work& work) const;
-  // What the cluster holds of the key, as far as the reply shows it.
-  static Result<lattice::Record> RecordThere(const Work& work, const wire::ClientReply& reply);
-  void Compare(WorkPointer work, const wire::ClientReply& reply);
-  void SendPart(WorkPointer work);
-  void Finish(const Work& work, const std::optional<Error>& error);
+  void TakeOwnRecord(const WorkPointer& work, lattice::Record record);
+  void TakeChunk(const WorkPointer& work, BackupRecord chunk);
+  uint64_t Open(Work* work, const lattice::Record& record);
+
+  // Reads the key, without its values if `outline`, and decides.
+  void Look(const WorkPointer& work, bool outline);
+  void Compare(const WorkPointer& work, const lattice::Record& there);
+  // The same where either side is large, and only the context of the cluster's record is known.
+  void CompareAbsent(const WorkPointer& work, const lattice::CausalContext& there);
+  void ComparePresent(const WorkPointer& work, const lattice::CausalContext& there);
+  void Undelete(const WorkPointer& work, const lattice::CausalContext& there);
+
+  // The decisions: the key's own record and its chunks are sent, or nothing is.
+  void Write(const WorkPointer& work, Outcome outcome);
+  void Skip(const WorkPointer& work, Outcome outcome);
+  void Refuse(const WorkPointer& work, Error error);
+  // The key's own record is done.
+  void Decide(const WorkPointer& work, Chunks chunks);
+  void SendChunk(const WorkPointer& work, BackupRecord chunk);
+  // One after the other, from the back; calls `then` also after an error.
+  void SendParts(const WorkPointer& work, std::string chunk, std::vector<std::string> parts,
+                 Then then);
+  void Close(const WorkPointer& work, uint64_t bytes);
+  void Count(const Work& work);
   void Ask(const Work& work, decltype(wire::ClientRequest::action) action, Done done);
 
   const RestoreOptions options_;
   const Submit submit_;
   const Failed failed_;
 
-  std::set<std::string> under_way_;  // keys
+  WorkPointer current_;  // the key whose chunks come next
+  size_t records_under_way_ = 0;
   ByteWindow window_;
   RestoreCounts counts_;
   uint64_t failures_in_row_ = 0;

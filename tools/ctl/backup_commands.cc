@@ -20,6 +20,7 @@
 #include "base/table.h"
 #include "base/version.h"
 #include "tools/backup/backup_check.h"
+#include "tools/backup/backup_cut.h"
 #include "tools/backup/backup_folder.h"
 #include "tools/backup/backup_location.h"
 #include "tools/backup/backup_manifest.h"
@@ -85,7 +86,15 @@ class Creation {
     if (Status begun = Begin(); !begun) {
       return global_.output.Fail(begun.error(), ExitCodeAfterInterrupt(begun.error()));
     }
+    BackupCut cut{.id = manifest_.id, .supersede = run_.supersede, .nodes = {}};
+    for (const BackupSource& source : sources_) cut.nodes.push_back(source.address);
+    const Status whole = TakeCheckpoints(global_, cut);
     Status made = Fetch();
+    if (made && !whole) {
+      global_.output.Aside(
+          "WARNING: transactions that ran during the backup may be in it only in part: " +
+          whole.error().text);
+    }
     if (made) made = ReadRows();
     if (made) made = Finish();
     if (made) return Report();

@@ -27,6 +27,7 @@
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/member_calls.h"
+#include "tools/ctl/occupied_buckets.h"
 #include "tools/ctl/progress.h"
 #include "tools/ctl/replica_plan.h"
 #include "tools/ctl/session.h"
@@ -341,15 +342,21 @@ Result<bool> IsUnused(const GlobalOptions& global, const std::string& bucket) {
   return !used;
 }
 
-// Nor has anything deleted that is remembered yet.
-Result<bool> IsNew(const GlobalOptions& global, const std::string& bucket) {
-  const auto status = AskStatus(global);
-  if (!status) return std::unexpected(status.error());
-  KeysOfCluster keys(global, CurrentMembers(*status), bucket);
-  ListedKey key;
-  const auto found = keys.Next(&key);
-  if (!found) return std::unexpected(found.error());
-  return *found == KeySource::State::kEnd;
+// The bucket and the Redis databases that inherit its consistency, if none of them has keys.
+Result<std::vector<std::string>> VacantBuckets(const GlobalOptions& global, const Json& settings,
+                                               const std::string& bucket) {
+  constexpr int kDatabases = 16;
+  std::set<std::string> buckets = {bucket};
+  for (int i = 1; bucket == "redis" && i < kDatabases; ++i) {
+    const std::string database = fmt::format("redis:{}", i);
+    if (!FindSetting(settings, SettingOf(database)).value.contains("consistency")) {
+      buckets.insert(database);
+    }
+  }
+  const auto occupied = OccupiedBuckets(global, buckets);
+  if (!occupied) return std::unexpected(occupied.error());
+  if (!occupied->empty()) buckets.clear();
+  return std::vector(buckets.begin(), buckets.end());
 }
 
 ExitCode CreateBucket(const GlobalOptions& global, const BucketOptions& options) {
@@ -366,10 +373,12 @@ ExitCode CreateBucket(const GlobalOptions& global, const BucketOptions& options)
   const auto properties = WithProperties(Json::object(), options.properties);
   if (!properties) return output.Fail(properties.error());
   std::vector<std::string> unused;
-  const bool other_order = properties->contains("consistency");
-  if (properties->contains("n") || other_order) {
-    const auto empty =
-        other_order ? IsNew(global, options.bucket) : IsUnused(global, options.bucket);
+  if (properties->contains("consistency")) {
+    auto vacant = VacantBuckets(global, *settings, options.bucket);
+    if (!vacant) return output.Fail(vacant.error());
+    unused = *std::move(vacant);
+  } else if (properties->contains("n")) {
+    const auto empty = IsUnused(global, options.bucket);
     if (!empty) return output.Fail(empty.error());
     if (*empty) unused.push_back(options.bucket);
   }
@@ -396,9 +405,9 @@ ExitCode SetBucket(const GlobalOptions& global, const BucketOptions& options) {
   if (std::ranges::any_of(options.properties, [](std::string_view property) {
         return property.starts_with("consistency");
       })) {
-    const auto empty = IsNew(global, options.bucket);
-    if (!empty) return output.Fail(empty.error());
-    if (*empty) unused.push_back(options.bucket);
+    auto vacant = VacantBuckets(global, *settings, options.bucket);
+    if (!vacant) return output.Fail(vacant.error());
+    unused = *std::move(vacant);
   }
   return ChangeBuckets(
       global, options, SettingOf(options.bucket), seen, *properties,
@@ -471,10 +480,23 @@ ExitCode DropBucket(const GlobalOptions& global, const BucketOptions& options) {
     if (pass.error) return output.Fail(*pass.error, ExitCode::kPartial);
   }
   progress.Hide();
+  if (Status rest = DeleteStoredValues(global, options.bucket); !rest) {
+    return output.Fail(rest.error(), ExitCode::kPartial);
+  }
+  // Without properties of its own, an eventual bucket may be a linearizable one.
+  std::vector<std::string> unused = {options.bucket};
+  if (seen.value.value("consistency", "") == "eventual") {
+    const std::string parent =
+        options.bucket.starts_with("redis:") ? SettingOf("redis") : kBucketDefaults;
+    if (FindSetting(*settings, parent).value.value("consistency", "") == "linearizable") {
+      auto vacant = VacantBuckets(global, *settings, options.bucket);
+      if (!vacant) return output.Fail(vacant.error(), ExitCode::kPartial);
+      unused = *std::move(vacant);
+    }
+  }
   // Keys have as many replicas as before, also when they are written again.
   seen = {.value = closed, .version = *version, .there = true};
-  const auto dropped =
-      ChangeSetting(global, SettingOf(options.bucket), seen, Json(), {options.bucket});
+  const auto dropped = ChangeSetting(global, SettingOf(options.bucket), seen, Json(), unused);
   if (!dropped) return output.Fail(dropped.error());
   if (output.json()) {
     output.Json({{"bucket", options.bucket}, {"version", *dropped}, {"keys_deleted", keys}});

@@ -8,6 +8,8 @@
 #include <limits>
 #include <memory>
 #include <optional>
+#include <ranges>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -17,6 +19,9 @@
 #include <nlohmann/json.hpp>
 
 #include "base/figures.h"
+#include "base/text.h"
+#include "ring/machine.h"
+#include "storage/identity.h"
 #include "storage/key.h"
 #include "storage/rocks/rocks_engine.h"
 #include "storage/rocks/rocks_log_check.h"
@@ -26,11 +31,13 @@
 #include "tools/backup/backup_reader.h"
 #include "tools/backup/copied_directories.h"
 #include "tools/backup/restore.h"
+#include "tools/backup/restore_settings.h"
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/command_again.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"
+#include "tools/ctl/restore_cluster.h"
 #include "tools/ctl/session.h"
 
 namespace eddy::tools {
@@ -52,6 +59,9 @@ struct RestoreRun {
   bool another_cluster = false;
   bool despite_damage = false;
   bool unverified = false;
+  bool keep_settings = false;
+  bool add_settings = false;
+  bool plan = false;
   RestoreOptions options;
   Verb verb;
 };
@@ -95,9 +105,16 @@ class RestoreWork {
     if (local_ && (!run_.unverified || local_->is_copy())) {
       if (const auto failed = CheckFirst()) return *failed;
     }
-    SayDifferences();
     if (Status opened = OpenReader(); !opened) return output_.Fail(opened.error());
+    if (Status planned = PlanCluster(); !planned) return output_.Fail(planned.error());
+    if (const auto ended = PrepareCluster()) return *ended;
     Send();
+    // Until then the restore can be repeated by the same user.
+    if (complete_ && counts_.failed == counts_.refused) {
+      settings_left_ = cluster_restore_->ApplyAfterKeys();
+    } else if (!cluster_restore_->plan().after_keys.empty()) {
+      settings_left_ = Fail(Code::kUnavailable, "they follow when all keys are restored");
+    }
     return Report();
   }
 
@@ -123,12 +140,10 @@ class RestoreWork {
                               "intended, pass --another-cluster",
                               cluster_, status->cluster));
     }
-    const auto terms = AskTerms(global_);
-    if (!terms) return std::unexpected(terms.error());
-    run_.options.now = [clock = terms->clock] { return clock.Now(); };
-    differences_ = buckets_.DifferencesFrom(terms->buckets);
-    run_.options.buckets_then = buckets_.known() ? buckets_ : terms->buckets;
-    run_.options.buckets_now = terms->buckets;
+    is_origin_ = std::ranges::any_of(status->members, [&](const wire::MemberStatus& member) {
+      return std::ranges::find(directories_, member.id, &CopiedDirectory::node) !=
+             directories_.end();
+    });
     return {};
   }
 
@@ -157,6 +172,7 @@ class RestoreWork {
     path_ = found->path;
     manifest_ = std::move(*found->manifest);
     cluster_ = manifest_->cluster;
+    missing_ = manifest_->without;
     for (const BackupNode& node : manifest_->nodes) {
       directories_.push_back(
           {.path = local_->directory() + "/" + node.name, .name = node.name, .node = node.id});
@@ -182,6 +198,7 @@ class RestoreWork {
     path_ = run_.location.path;
     cluster_ = copies.cluster;
     directories_ = copies.directories;
+    missing_ = copies.missing;
     std::vector<std::string> names;
     for (const CopiedDirectory& copy : directories_) names.push_back(copy.name);
     output_.Note(fmt::format(
@@ -195,19 +212,145 @@ class RestoreWork {
     for (const CopiedDirectory& copy : directories_) {
       const auto rotted = storage::LogsHaveRotted(copy.path);
       if (rotted && !*rotted) continue;
-      ++damaged_logs_;
+      ++damaged_parts_;
       output_.Aside(fmt::format(
           "BAD: {}: its write-ahead log is damaged: its last writes may be missing", copy.name));
     }
     return {};
   }
 
-  void SayDifferences() {
-    if (differences_.empty()) return;
-    output_.Aside(
-        "Bucket settings here differ from those in the backup. Keys are restored as they were read "
-        "there; for new writes to behave the same, change these settings:");
-    for (const std::string& difference : differences_) output_.Aside("  " + difference);
+  // Where the settings were never changed at run time, they were in the nodes' configuration.
+  SettingValues SettingsOfBackup() {
+    if (stored_.version > 0) return stored_.values;
+    SettingValues settings;
+    if (buckets_.known()) {
+      SetBucketProperties(buckets_.OwnProperties(), &settings);
+      return settings;
+    }
+    // Copies and the first backups lack the configuration; the records show only the consistency.
+    output_.Note(
+        fmt::format("Bucket properties that were set in configuration files are not in {}, so this "
+                    "cluster's are used.",
+                    path_));
+    BucketSettings::Own buckets = BucketPropertiesIn(cluster_restore_->current());
+    Progress progress("records read", RestoreShowsProgress(output_));
+    while (const std::optional<BackupRecord> next = NextWanted()) {
+      progress.Update(0, std::nullopt, reader_->rows());
+      if (!next->voted || next->record.IsTombstone()) continue;
+      const std::string bucket(storage::DecodeKey(next->key)->bucket);
+      if (IsUtf8(bucket)) buckets[bucket]["consistency"] = R"("linearizable")";
+    }
+    reader_->Seek(from_);
+    SetBucketProperties(buckets, &settings);
+    return settings;
+  }
+
+  Status PlanCluster() {
+    cluster_restore_.emplace(global_,
+                             manifest_ ? manifest_->id : directories_.front().node.ToHex());
+    SettingsScope scope{.bucket = run_.bucket,
+                        .keep = run_.keep_settings,
+                        .add = run_.add_settings,
+                        .needs_default = global_.user.empty() || global_.user == "default"};
+    if (Status read = cluster_restore_->Read(); !read) {
+      const auto terms = AskTerms(global_);
+      if (read.error().code != Code::kDenied || !terms) return read;
+      output_.Aside("This user may not see the cluster's settings, so only keys are restored.");
+      cluster_restore_->Assume(terms->buckets);
+      scope.keep = true;
+    }
+    const SettingValues settings = SettingsOfBackup();
+    run_.options.buckets_then = BucketSettings(BucketPropertiesIn(settings));
+    // Settings are named in JSON, so a bucket with any other name has the defaults.
+    scope.keep = scope.keep || !IsUtf8(scope.bucket);
+    return cluster_restore_->Plan(settings, scope, is_origin_);
+  }
+
+  void SayList(std::string_view heading, const std::vector<std::string>& lines) const {
+    if (lines.empty()) return;
+    output_.Aside(heading);
+    const size_t shown = run_.plan ? lines.size() : std::min<size_t>(lines.size(), kShownMax);
+    for (size_t i = 0; i < shown; ++i) output_.Aside("  " + lines[i]);
+    if (shown < lines.size()) {
+      output_.Aside(fmt::format("  ... and {} more; --plan lists all", lines.size() - shown));
+    }
+  }
+
+  // Says what changes and what does not, and sets what the keys need. Why no keys are restored;
+  // nullopt: go on.
+  std::optional<ExitCode> PrepareCluster() {
+    const SettingsPlan& plan = cluster_restore_->plan();
+    const bool refuses = !plan.weakened.empty() && !run_.keep_settings;
+    if (!refuses) SayList("These settings are restored from the backup:", plan.added);
+    SayList("These settings differ from the backup, and stay as they are:", plan.differences);
+    if (plan.stays_open) {
+      output_.Aside(
+          "WARNING: the backup restricts clients that do not log in as a user, and this cluster "
+          "does not: anybody who can reach it can read the restored keys.");
+    }
+    if (plan.can_add && !run_.keep_settings) {
+      output_.Aside(fmt::format("To add what is only in the backup: {}",
+                                Again().Without("--plan").With("--add-settings").Text()));
+    }
+    if (refuses) return RefuseWeakening(plan.weakened.front());
+    if (Interrupted()) {
+      return output_.Fail({Code::kUnavailable, "interrupted: nothing was restored"},
+                          ExitCode::kInterrupted);
+    }
+    if (run_.plan) return ShowPlan();
+    if (Status applied = cluster_restore_->ApplyBeforeKeys(); !applied) {
+      return output_.Fail(
+          {applied.error().code,
+           "no keys were restored, because the settings were not: " + applied.error().text},
+          ExitCodeOf(applied.error().code), {"To restore only the keys: " + KeysOnly()});
+    }
+    const auto terms = AskTerms(global_);
+    if (!terms) return output_.Fail(terms.error());
+    run_.options.now = [clock = terms->clock] { return clock.Now(); };
+    run_.options.buckets_now = terms->buckets;
+    return std::nullopt;
+  }
+
+  std::string KeysOnly() const {
+    return Again().Without("--add-settings").With("--keep-settings").Text();
+  }
+
+  ExitCode RefuseWeakening(const std::string& bucket) const {
+    const std::string remedy =
+        bucket.empty() ? "restore into a new cluster, or one bucket at a time with --bucket"
+                       : fmt::format(
+                             "drop it ('eddyctl bucket drop --yes -- {}' deletes its keys) "
+                             "and restore again",
+                             ShellQuoted(bucket));
+    return output_.Fail(
+        {Code::kConflict,
+         fmt::format("nothing was restored: {} linearizable in the backup and eventually "
+                     "consistent here; {}",
+                     bucket.empty() ? "buckets without properties of their own are"
+                                    : fmt::format("bucket {} is", Quoted(bucket)),
+                     remedy)},
+        ExitCode::kRefused, {"To accept eventual consistency: " + KeysOnly()});
+  }
+
+  ExitCode ShowPlan() const {
+    const SettingsPlan& plan = cluster_restore_->plan();
+    if (output_.json()) {
+      output_.Json({{"path", path_},
+                    {"settings_restored", plan.added},
+                    {"settings_differ", plan.differences}});
+    } else {
+      output_.Line(fmt::format("{} would be restored; nothing was changed", path_));
+    }
+    return ExitCode::kOk;
+  }
+
+  // Whether so many machines are missing that all copies of an acknowledged write may be.
+  bool LacksMachines() const {
+    std::set<std::string_view> machines;
+    for (const std::string& name : missing_) machines.insert(ring::MachineOf(name));
+    const size_t missing = machines.size();
+    for (const CopiedDirectory& node : directories_) machines.insert(ring::MachineOf(node.name));
+    return missing >= run_.options.buckets_then.WriteQuorumMin(machines.size());
   }
 
   // Why nothing is restored; nullopt: go on.
@@ -239,14 +382,36 @@ class RestoreWork {
         ExitCode::kUnhealthy);
   }
 
+  // Keeps the newest.
+  Status ReadSettings(const std::string& name, storage::Engine* engine) {
+    const auto identity = storage::PeekIdentity(engine);
+    auto stored = identity ? DecodeSettingsRow(identity->settings)
+                           : Result<StoredSettings>(std::unexpected(identity.error()));
+    if (stored) {
+      if (stored->version > stored_.version) stored_ = *std::move(stored);
+      return {};
+    }
+    if (!run_.despite_damage) {
+      return Fail(stored.error().code,
+                  fmt::format("nothing was restored: the settings of {} cannot be read ({}); with "
+                              "--despite-damage, those of the other nodes are used",
+                              name, stored.error().text));
+    }
+    output_.Aside(fmt::format("BAD: {}: {}", name, stored.error().text));
+    ++damaged_parts_;
+    return {};
+  }
+
   Status OpenReader() {
     std::vector<BackupReader::Directory> directories;
     for (const CopiedDirectory& node : directories_) {
       auto engine = storage::RocksEngine::OpenToRead(node.path);
       if (engine) {
+        if (Status read = ReadSettings(node.name, engine->get()); !read) return read;
         directories.push_back({.name = node.name, .engine = std::move(*engine)});
       } else if (run_.despite_damage) {
         output_.Aside(fmt::format("BAD: {}: {}", node.name, engine.error().text));
+        ++damaged_parts_;
       } else {
         return Fail(engine.error().code,
                     fmt::format("nothing was restored: {}", engine.error().text));
@@ -321,9 +486,9 @@ class RestoreWork {
     ExitCode code = ExitCode::kOk;
     if (Interrupted()) {
       code = ExitCode::kInterrupted;
-    } else if (!complete_ || counts_.failed > 0) {
+    } else if (!complete_ || counts_.failed > 0 || !settings_left_ || LacksMachines()) {
       code = ExitCode::kPartial;
-    } else if (reader_->flaw_count() > 0 || damaged_logs_ > 0) {
+    } else if (reader_->flaw_count() > 0 || damaged_parts_ > 0) {
       code = ExitCode::kUnhealthy;
     }
     // All before this is there.
@@ -344,12 +509,15 @@ class RestoreWork {
                      {"deleted_since", counts_.deleted},
                      {"expired", counts_.expired},
                      {"failed", counts_.failed},
-                     {"settings_differ", differences_},
+                     {"settings_restored", cluster_restore_->plan().added},
+                     {"settings_differ", cluster_restore_->plan().differences},
+                     {"missing_nodes", missing_},
                      {"bad_rows", reader_->flaw_count()},
                      {"complete", complete_},
                      {"elapsed_ms", ms},
                      {"exit_code", static_cast<int>(code)}};
       if (from) object["continue_from"] = *from;
+      if (!settings_left_) object["settings_error"] = settings_left_.error().text;
       output_.Json(object);
       return code;
     }
@@ -366,6 +534,16 @@ class RestoreWork {
       output_.Aside(fmt::format("... and {} more", FormatCount(shown_ - kShownMax)));
     }
     output_.Line(fmt::format("{}, in {}.{:03} s", SayCounts(), ms / 1000, ms % 1000));
+    if (LacksMachines()) {
+      output_.Aside(fmt::format("Incomplete: writes that only {} held are not in {}.",
+                                fmt::join(missing_, ", "), path_));
+    }
+    if (!settings_left_) {
+      output_.Aside(
+          fmt::format("Not restored yet: {}: {}",
+                      fmt::join(std::views::keys(cluster_restore_->plan().after_keys), ", "),
+                      settings_left_.error().text));
+    }
     if (counts_.deleted > 0) {
       output_.Aside(fmt::format("To also restore keys deleted since the backup: {}",
                                 Again().With("--over-deletes").Text()));
@@ -409,9 +587,13 @@ class RestoreWork {
   std::optional<BackupManifest> manifest_;  // none: of copied directories
   std::string cluster_;
   std::vector<CopiedDirectory> directories_;
-  BucketSettings buckets_;  // as they were; of an old backup not known
-  std::vector<std::string> differences_;
-  uint64_t damaged_logs_ = 0;
+  BucketSettings buckets_;            // as they were; of an old backup not known
+  std::vector<std::string> missing_;  // members of which there is no directory
+  StoredSettings stored_;
+  bool is_origin_ = false;  // the cluster is the one that was backed up
+  std::optional<ClusterRestore> cluster_restore_;
+  Status settings_left_;        // why those that follow the keys are not restored
+  uint64_t damaged_parts_ = 0;  // logs and directories
   std::unique_ptr<client::Client> client_;
   std::optional<BackupReader> reader_;
   std::optional<std::string> last_taken_;  // its key
@@ -425,11 +607,12 @@ class RestoreWork {
 }  // namespace
 
 void AddRestoreCommand(Verb backup) {
-  const Verb restore =
-      backup.Add("restore",
-                 "Merge a backup into a running cluster of any size. Newer data is never "
-                 "overwritten. A key deleted since the backup stays deleted while its tombstone "
-                 "exists (reap_minutes), unless you pass --over-deletes");
+  const Verb restore = backup.Add(
+      "restore",
+      "Merge a backup into a running cluster of any size. An empty cluster also gets the "
+      "bucket properties, users and functions; newer data and existing settings are "
+      "never overwritten. A key deleted since the backup stays deleted while its "
+      "tombstone exists (reap_minutes), unless you pass --over-deletes");
   const auto run = std::make_shared<RestoreRun>(RestoreRun{.verb = restore});
   AddLocationOptions(restore,
                      "Backup directory or s3://BUCKET/PREFIX, one backup in it, or copies of all "
@@ -440,6 +623,13 @@ void AddRestoreCommand(Verb backup) {
   restore.Take("--bucket", &run->bucket, "Only the keys of this bucket").Value("NAME");
   restore.Flag("--over-deletes", &run->options.over_deletes,
                "Also restore keys that were deleted after the backup");
+  restore.Flag("--plan", &run->plan, "List the settings that differ, and change nothing");
+  const Option keep = restore.Flag("--keep-settings", &run->keep_settings,
+                                   "Restore only keys: no bucket properties, users or functions");
+  restore
+      .Flag("--add-settings", &run->add_settings,
+            "Add the backup's missing users and functions to a cluster that is in use")
+      .Excludes(keep);
   restore.Flag("--another-cluster", &run->another_cluster,
                "Allow restoring into a cluster with a different name");
   restore.Flag("--despite-damage", &run->despite_damage,

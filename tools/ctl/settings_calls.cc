@@ -51,13 +51,17 @@ SettingSeen FindSetting(const Json& settings, const std::string& name) {
 Result<uint64_t> ChangeSetting(const GlobalOptions& global, const std::string& name,
                                const SettingSeen& seen, Json value,
                                const std::vector<std::string>& unused) {
+  const Json change = {{"name", name}, {"value", std::move(value)}, {"seen", seen.version}};
+  return ChangeSettings(global, Json::array({change}), unused, Somebody());
+}
+
+Result<uint64_t> ChangeSettings(const GlobalOptions& global, Json changes,
+                                const std::vector<std::string>& unused, const std::string& by) {
   const auto status = AskStatus(global);
   if (!status) return std::unexpected(status.error());
   const client::Address node = AddressOfSelf(*status);
-  const Json change = {{"name", name}, {"value", std::move(value)}, {"seen", seen.version}};
-  const auto ordered =
-      AskJson(global, node, "settings.change",
-              {{"changes", Json::array({change})}, {"by", Somebody()}, {"unused", unused}});
+  const auto ordered = AskJson(global, node, "settings.change",
+                               {{"changes", std::move(changes)}, {"by", by}, {"unused", unused}});
   if (!ordered) return std::unexpected(ordered.error());
   const std::string order = ordered->value("order", "");
   for (const auto end = Clock::now() + global.timeout; Clock::now() < end;
@@ -80,7 +84,7 @@ Result<uint64_t> ChangeSetting(const GlobalOptions& global, const std::string& n
               "show' whether it took effect");
 }
 
-Status WaitForSettings(const GlobalOptions& global, uint64_t version) {
+Status WaitForSettings(const GlobalOptions& global, uint64_t version, bool locks_out) {
   const auto status = AskStatus(global);
   if (!status) return std::unexpected(status.error());
   std::vector<client::Address> addresses;
@@ -91,9 +95,11 @@ Status WaitForSettings(const GlobalOptions& global, uint64_t version) {
        std::this_thread::sleep_for(kAskAgainEvery)) {
     // Of an order that nobody gave there is little to say but the version.
     const auto said = AskEachJson(global, addresses, "settings.show", {{"order", "none"}});
-    if (const auto refusal = RefusalAmong(said)) return std::unexpected(*refusal);
+    if (const auto refusal = RefusalAmong(said); refusal && !locks_out) {
+      return std::unexpected(*refusal);
+    }
     const bool all = std::ranges::all_of(said, [&](const auto& settings) {
-      return settings && settings->value("version", uint64_t{0}) >= version;
+      return settings ? settings->value("version", uint64_t{0}) >= version : IsRefusal(settings);
     });
     if (all) return {};
   }

@@ -34,8 +34,12 @@ SettingSeen FindSetting(const nlohmann::ordered_json& settings, const std::strin
 Result<uint64_t> ChangeSetting(const GlobalOptions& global, const std::string& name,
                                const SettingSeen& seen, nlohmann::ordered_json value,
                                const std::vector<std::string>& unused = {});
+// The same for several values at once. `changes`: as settings.change takes them.
+Result<uint64_t> ChangeSettings(const GlobalOptions& global, nlohmann::ordered_json changes,
+                                const std::vector<std::string>& unused, const std::string& by);
 
-// Waits until every member that answers goes by that version or a later one.
-Status WaitForSettings(const GlobalOptions& global, uint64_t version);
+// Waits until every member that answers goes by that version or a later one. `locks_out`: the
+// version may take this user's rights away, so a member that refuses to answer has it.
+Status WaitForSettings(const GlobalOptions& global, uint64_t version, bool locks_out = false);
 
 }  // namespace eddy::tools

@@ -1,0 +1,201 @@
+#include "tools/backup/restore_settings.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "base/bytes.h"
+#include "base/figures.h"
+#include "node/cluster/settings.h"
+#include "server/auth/acl/user.h"
+#include "tools/json_input.h"
+
+namespace eddy::tools {
+
+namespace {
+
+constexpr std::string_view kBucketSettings = "bucket/";
+constexpr std::string_view kUserSettings = "user/";
+constexpr std::string_view kLibrarySettings = "redis/library/";
+
+bool IsBucketSetting(std::string_view name) {
+  return name == kDefaultsSetting || name.starts_with(kBucketSettings);
+}
+
+// A change of the bucket reaches these: the Redis databases inherit from database 0.
+std::vector<std::string> WithHeirs(const std::string& bucket) {
+  constexpr int kDatabases = 16;
+  std::vector<std::string> buckets = {bucket};
+  for (int i = 1; bucket == "redis" && i < kDatabases; ++i) {
+    buckets.push_back(fmt::format("redis:{}", i));
+  }
+  return buckets;
+}
+
+Result<access::User> UserOfSetting(const std::string& text) {
+  const auto rules = ParseNodeAnswer(text);
+  return access::User::Parse(rules.is_string() ? rules.get<std::string>() : "off");
+}
+
+bool NeedsLogin(const SettingValues& settings) {
+  const auto found = settings.find(kDefaultUserSetting);
+  if (found == settings.end()) return false;
+  const auto user = UserOfSetting(found->second);
+  return !user || *user != *access::User::Parse(access::kOpenDefault);
+}
+
+bool SameSetting(const std::string& name, const std::string& a, const std::string& b) {
+  if (!name.starts_with(kUserSettings)) return ParseNodeAnswer(a) == ParseNodeAnswer(b);
+  const auto one = UserOfSetting(a);
+  const auto other = UserOfSetting(b);
+  return one && other && *one == *other;
+}
+
+std::string SettingInWords(std::string_view name) {
+  if (name.starts_with(kUserSettings)) return "user " + Quoted(name.substr(kUserSettings.size()));
+  if (name.starts_with(kLibrarySettings)) {
+    return "function library " + Quoted(name.substr(kLibrarySettings.size()));
+  }
+  return "setting " + Quoted(name);
+}
+
+// The properties that the bucket has in `wanted` and lacks in `own`. `named`: those that the backup
+// sets for the bucket itself; null: it sets none.
+BucketSettings::Values PropertiesToAdd(const std::string& bucket, const BucketSettings& wanted,
+                                       const BucketSettings::Values* named,
+                                       const BucketSettings::Own& own) {
+  BucketSettings::Own ancestry;
+  for (const std::string& name : {std::string(), std::string("redis"), bucket}) {
+    if (own.contains(name)) ancestry.emplace(name, own.at(name));
+  }
+  const BucketSettings::Values now = BucketSettings(ancestry).Of(bucket);
+  const auto set = own.find(bucket);
+  BucketSettings::Values added;
+  for (const auto& [property, value] : wanted.Of(bucket)) {
+    const bool differs = !now.contains(property) || now.at(property) != value;
+    const bool is_named = named != nullptr && named->contains(property);
+    if (set == own.end() ? differs || is_named : differs && !set->second.contains(property)) {
+      added.emplace(property, value);
+    }
+  }
+  return added;
+}
+
+void PlanBuckets(const SettingValues& backup, const RestoreTarget& target,
+                 const SettingsScope& scope, SettingsPlan* plan) {
+  const BucketSettings::Own named = BucketPropertiesIn(backup);
+  const BucketSettings wanted(named);
+  BucketSettings::Own own = BucketPropertiesIn(target.settings);
+  const BucketSettings before(own);
+  std::set<std::string> buckets = {scope.bucket};
+  if (scope.bucket.empty()) {
+    for (const auto& [bucket, properties] : named) buckets.insert(bucket);
+    for (const auto& [bucket, properties] : own) buckets.insert(bucket);
+  }
+  const auto is_occupied = [&](const std::string& bucket) {
+    return bucket.empty() ? !target.is_new : target.occupied.contains(bucket);
+  };
+  // In this order a bucket follows the one that it inherits from.
+  for (const std::string& bucket : buckets) {
+    const std::vector<std::string> reached = WithHeirs(bucket);
+    const auto in_backup = named.find(bucket);
+    const bool is_named = in_backup != named.end();
+    const bool is_meant = is_named || !scope.bucket.empty();
+    if (scope.keep || !is_meant || std::ranges::any_of(reached, is_occupied)) continue;
+    const BucketSettings::Values added =
+        PropertiesToAdd(bucket, wanted, is_named ? &in_backup->second : nullptr, own);
+    const bool creates = is_named && !bucket.empty() && !own.contains(bucket);
+    if (added.empty() && !creates) continue;
+    plan->unused.insert(reached.begin(), reached.end());
+    BucketSettings::Values& properties = own[bucket];
+    properties.insert(added.begin(), added.end());
+    BucketSettings::Values open = properties;
+    if (added.contains("closed") && added.at("closed") == "true") {
+      open.erase("closed");
+      SetBucketProperties({{bucket, properties}}, &plan->after_keys);
+    }
+    SetBucketProperties({{bucket, open}}, &plan->before_keys);
+  }
+  const BucketSettings after(own);
+  plan->added = after.DifferencesFrom(before, scope.bucket);
+  plan->differences = wanted.DifferencesFrom(after, scope.bucket);
+  for (const std::string& bucket : buckets) {
+    // A bucket that only the cluster names is taken as its operator made it.
+    const bool is_meant = bucket == scope.bucket || named.contains(bucket);
+    if (is_meant && wanted.Linearizable(bucket) && !after.Linearizable(bucket)) {
+      plan->weakened.push_back(bucket);
+    }
+  }
+}
+
+void PlanOthers(const SettingValues& backup, const RestoreTarget& target,
+                const SettingsScope& scope, SettingsPlan* plan) {
+  const bool adds = !scope.keep && (target.is_new || scope.add);
+  for (const auto& [name, value] : backup) {
+    if (IsBucketSetting(name) || name == cluster::Settings::kReplicasBeforeName) continue;
+    const auto there = target.settings.find(name);
+    if (there != target.settings.end()) {
+      if (SameSetting(name, value, there->second)) continue;
+      plan->differences.push_back(SettingInWords(name) + " differs from the backup's");
+    } else if (adds) {
+      const bool last = name == kDefaultUserSetting && scope.needs_default;
+      (last ? plan->after_keys : plan->before_keys).emplace(name, value);
+      plan->added.push_back(SettingInWords(name));
+    } else {
+      plan->differences.push_back(SettingInWords(name) + " is only in the backup");
+      plan->can_add = true;
+    }
+  }
+}
+
+}  // namespace
+
+Result<StoredSettings> DecodeSettingsRow(std::string_view row) {
+  if (row.empty()) return StoredSettings{};
+  ByteReader reader(row);
+  reader.Bytes();  // the layouts
+  const auto settings = cluster::Settings::Decode(reader.Bytes());
+  if (!settings) return std::unexpected(settings.error());
+  StoredSettings stored{.version = settings->version()};
+  for (const auto& [name, value] : settings->values()) stored.values.emplace(name, value.text);
+  return stored;
+}
+
+BucketSettings::Own BucketPropertiesIn(const SettingValues& settings) {
+  BucketSettings::Own own;
+  for (const auto& [name, text] : settings) {
+    if (!IsBucketSetting(name)) continue;
+    auto& properties = own[name == kDefaultsSetting ? "" : name.substr(kBucketSettings.size())];
+    const auto object = ParseNodeAnswer(text);
+    for (const auto& [property, value] : object.items()) properties[property] = value.dump();
+  }
+  return own;
+}
+
+void SetBucketProperties(const BucketSettings::Own& buckets, SettingValues* settings) {
+  for (const auto& [bucket, properties] : buckets) {
+    auto object = nlohmann::ordered_json::object();
+    for (const auto& [property, value] : properties) object[property] = ParseNodeAnswer(value);
+    (*settings)[bucket.empty() ? kDefaultsSetting : std::string(kBucketSettings) + bucket] =
+        object.dump();
+  }
+}
+
+bool HasUsers(const SettingValues& settings) {
+  return std::ranges::any_of(
+      settings, [](const auto& setting) { return setting.first.starts_with(kUserSettings); });
+}
+
+SettingsPlan PlanSettings(const SettingValues& backup, const RestoreTarget& target,
+                          const SettingsScope& scope) {
+  SettingsPlan plan;
+  PlanBuckets(backup, target, scope, &plan);
+  if (scope.bucket.empty()) PlanOthers(backup, target, scope, &plan);
+  plan.stays_open = NeedsLogin(backup) && !NeedsLogin(target.settings) &&
+                    !NeedsLogin(plan.before_keys) && !NeedsLogin(plan.after_keys);
+  return plan;
+}
+
+}  // namespace eddy::tools

@@ -1,0 +1,71 @@
+// Which of a backup's cluster-wide settings (bucket properties, users, functions) a restore
+// gives to a cluster. It only ever adds: a value that is set in the cluster stays. Pure.
+//
+//   a bucket property      is added if the bucket has no keys
+//   a default property     is added if the cluster is new
+//   any other setting      is added if the cluster is new, or on request
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "tools/backup/bucket_settings.h"
+
+namespace eddy::tools {
+
+// By name, as JSON text (node/cluster/settings.h).
+using SettingValues = std::map<std::string, std::string>;
+
+inline constexpr const char* kDefaultsSetting = "bucket_defaults";
+inline constexpr const char* kDefaultUserSetting = "user/default";
+
+struct StoredSettings {
+  uint64_t version = 0;  // 0: none were ever decided, and each node used its configuration
+  SettingValues values = {};
+};
+// Of a data directory's row `settings` (storage/identity.h); empty: there is none.
+[[nodiscard]] Result<StoredSettings> DecodeSettingsRow(std::string_view row);
+
+BucketSettings::Own BucketPropertiesIn(const SettingValues& settings);
+// Replaces the settings of these buckets.
+void SetBucketProperties(const BucketSettings::Own& buckets, SettingValues* settings);
+bool HasUsers(const SettingValues& settings);
+
+struct RestoreTarget {
+  SettingValues settings = {};
+  bool is_new = false;                  // it has no keys, and is not the cluster that was backed up
+  std::set<std::string> occupied = {};  // buckets that have keys
+};
+
+struct SettingsScope {
+  std::string bucket = {};    // not empty: only the properties of this one
+  bool keep = false;          // nothing is added
+  bool add = false;           // users and functions are added to a cluster in use, too
+  bool needs_default = true;  // the restore runs as the user `default`
+};
+
+struct SettingsPlan {
+  SettingValues before_keys = {};
+  // What would stop the restore: closing a bucket, and restricting the user that it runs as.
+  SettingValues after_keys = {};
+  // Buckets that must have no keys for it; the empty name stands for all.
+  std::set<std::string> unused = {};
+
+  // For people, one line each; never with passwords.
+  std::vector<std::string> added = {};
+  std::vector<std::string> differences = {};  // that remain
+  // Buckets that were linearizable and will not be; the empty name stands for the defaults.
+  std::vector<std::string> weakened = {};
+  bool can_add = false;     // SettingsScope::add would add more
+  bool stays_open = false;  // the backup needed a login, and the cluster will not
+};
+
+SettingsPlan PlanSettings(const SettingValues& backup, const RestoreTarget& target,
+                          const SettingsScope& scope);
+
+}  // namespace eddy::tools

@@ -1,0 +1,123 @@
+#include "tools/ctl/restore_cluster.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "base/hash.h"
+#include "tools/ctl/admin_json.h"
+#include "tools/ctl/occupied_buckets.h"
+#include "tools/ctl/settings_calls.h"
+#include "tools/json_input.h"
+#include "wire/admin.h"
+
+namespace eddy::tools {
+
+ClusterRestore::ClusterRestore(const GlobalOptions& global, const std::string& source)
+    : global_(global), unfinished_(fmt::format("restore {:08x}", Hash64(source) >> 32)) {}
+
+Status ClusterRestore::Read() {
+  const auto shown = AskSettings(global_);
+  if (!shown) return std::unexpected(shown.error());
+  try {
+    for (const auto& [name, setting] : shown->at("values").items()) {
+      target_.settings[name] = setting.at("value").dump();
+      versions_[name] = setting.at("version").get<uint64_t>();
+    }
+    const auto& made = shown->at("made");
+    resumes_ = !made.empty() && made.back().at("by").get<std::string>().contains(unfinished_);
+  } catch (const nlohmann::json::exception&) {
+    return std::unexpected(kUnreadable);
+  }
+  return {};
+}
+
+void ClusterRestore::Assume(const BucketSettings& buckets) {
+  SetBucketProperties(buckets.OwnProperties(), &target_.settings);
+}
+
+Result<bool> ClusterRestore::IsNew() const {
+  // A cluster with users may have dropped the backup's on purpose, so deleted keys count there.
+  if (HasUsers(target_.settings)) return WasNeverWritten(global_, "");
+  const auto occupied = OccupiedBuckets(global_, {""});
+  if (!occupied) return std::unexpected(occupied.error());
+  return occupied->empty();
+}
+
+Status ClusterRestore::Plan(const SettingValues& backup, const SettingsScope& scope,
+                            bool is_origin) {
+  // Looking for keys takes time, so first see whether anything depends on them.
+  target_.is_new = !is_origin;
+  plan_ = PlanSettings(backup, target_, scope);
+  if (plan_.before_keys.empty() && (plan_.after_keys.empty() || resumes_)) return {};
+  if (target_.is_new) {
+    const auto is_new = IsNew();
+    if (!is_new) return std::unexpected(is_new.error());
+    if (*is_new) return {};
+  }
+  target_.is_new = false;
+  SettingsScope in_use = scope;
+  in_use.add = scope.add || resumes_;
+  plan_ = PlanSettings(backup, target_, in_use);
+  auto occupied = OccupiedBuckets(global_, plan_.unused);
+  if (!occupied) return std::unexpected(occupied.error());
+  target_.occupied = *std::move(occupied);
+  // A bucket that an interrupted restore created has its keys, and only remains to be closed.
+  SettingValues closes = resumes_ ? plan_.after_keys : SettingValues();
+  plan_ = PlanSettings(backup, target_, in_use);
+  plan_.after_keys.merge(closes);
+  return {};
+}
+
+Status ClusterRestore::ApplyBeforeKeys() {
+  SettingValues values = plan_.before_keys;
+  if (values.empty() && !plan_.after_keys.empty() && !resumes_) {
+    // Changes nothing, and leaves the mark in the history.
+    const auto defaults = target_.settings.find(kDefaultsSetting);
+    values[kDefaultsSetting] = defaults == target_.settings.end() ? "{}" : defaults->second;
+  }
+  return Apply(values, plan_.after_keys.empty() ? "restore" : unfinished_);
+}
+
+Status ClusterRestore::ApplyAfterKeys() { return Apply(plan_.after_keys, "restore"); }
+
+Status ClusterRestore::Apply(const SettingValues& values, const std::string& by) {
+  // The rest of a call is for the names of the unused buckets.
+  constexpr size_t kBatchBytesMax = wire::kAdminArgumentsBytesMax / 2;
+  constexpr size_t kChangeOverheadBytes = 64;
+  if (values.empty()) return {};
+  // Buckets follow the defaults, and `default` follows the users who can then still log in.
+  std::vector<std::pair<std::string, std::string>> ordered(values.begin(), values.end());
+  std::ranges::stable_sort(ordered, {}, [](const auto& setting) {
+    return (setting.first == kDefaultUserSetting) - (setting.first == kDefaultsSetting);
+  });
+  const std::vector<std::string> unused(plan_.unused.begin(), plan_.unused.end());
+  uint64_t version = 0;
+  for (auto next = ordered.begin(); next != ordered.end();) {
+    const auto first = next;
+    auto changes = nlohmann::ordered_json::array();
+    for (size_t bytes = 0; next != ordered.end(); ++next) {
+      bytes += next->first.size() + next->second.size() + kChangeOverheadBytes;
+      if (next != first && bytes > kBatchBytesMax) break;
+      changes.push_back({{"name", next->first},
+                         {"value", ParseNodeAnswer(next->second)},
+                         {"seen", versions_[next->first]}});
+    }
+    const auto made =
+        ChangeSettings(global_, std::move(changes), unused, fmt::format("{}, {}", by, Somebody()));
+    if (!made) return std::unexpected(made.error());
+    version = *made;
+    // The first version takes over the buckets of the configuration, too.
+    for (const auto& [name, value] : target_.settings) {
+      if (versions_[name] == 0) versions_[name] = version;
+    }
+    for (auto each = first; each != next; ++each) versions_[each->first] = version;
+  }
+  return WaitForSettings(global_, version, values.contains(kDefaultUserSetting));
+}
+
+}  // namespace eddy::tools

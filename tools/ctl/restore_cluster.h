@@ -1,0 +1,48 @@
+// The cluster-wide settings during a restore: asks the cluster what it has, plans what to add
+// (tools/backup/restore_settings.h), and has the members decide that. One thread.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "base/status.h"
+#include "tools/backup/restore_settings.h"
+#include "tools/ctl/command.h"
+
+namespace eddy::tools {
+
+class ClusterRestore {
+ public:
+  // `source` names the backup in the history of the settings. That is how a restore recognises a
+  // cluster that was new when an interrupted restore of the same backup began.
+  ClusterRestore(const GlobalOptions& global, const std::string& source);
+
+  // What the cluster has now. kDenied if the user may not see that.
+  [[nodiscard]] Status Read();
+  const SettingValues& current() const { return target_.settings; }
+  // Instead of Read, for a user who may only see the buckets.
+  void Assume(const BucketSettings& buckets);
+
+  // `is_origin`: the backup was made of this very cluster.
+  [[nodiscard]] Status Plan(const SettingValues& backup, const SettingsScope& scope,
+                            bool is_origin);
+  const SettingsPlan& plan() const { return plan_; }
+
+  // Each returns when every member that answers uses the new settings.
+  [[nodiscard]] Status ApplyBeforeKeys();
+  [[nodiscard]] Status ApplyAfterKeys();
+
+ private:
+  [[nodiscard]] Result<bool> IsNew() const;
+  [[nodiscard]] Status Apply(const SettingValues& values, const std::string& by);
+
+  const GlobalOptions& global_;
+  const std::string unfinished_;  // the author of the changes before the keys
+  RestoreTarget target_;
+  std::map<std::string, uint64_t> versions_;  // of the cluster's settings, by name
+  bool resumes_ = false;
+  SettingsPlan plan_;
+};
+
+}  // namespace eddy::tools
