@@ -66,6 +66,7 @@ Cluster::Cluster(const RunOptions& options)
       claims_(plan_),
       sessions_(plan_),
       transactions_(plan_),
+      backups_(plan_.seed, &transactions_),
       queue_(plan_, edits_.bucket(), edits_.calm()),
       locks_(edits_.bucket()) {
   checker_.SetRottenNow([this](KeyIndex key) {

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "ring/layout.h"
+#include "tests/simulator/backup_judge.h"
 #include "tests/simulator/checker.h"
 #include "tests/simulator/claim_judge.h"
 #include "tests/simulator/cluster.h"
@@ -117,6 +118,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   void CheckRegisters();
   void AskSessions();
   void AskTransactions();
+  void TakeBackup();
   void AskTransaction(TransactionJudge::Ask&& ask);
   void ReadAfterTransactions();
   void CheckTransactions();
@@ -172,6 +174,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   ClaimJudge claims_;
   SessionJudge sessions_;
   TransactionJudge transactions_;
+  BackupJudge backups_;
   QueueJudge queue_;
   LockJudge locks_;
   bool edits_begun_ = false;

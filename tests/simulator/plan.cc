@@ -345,6 +345,7 @@ Plan DrawPlan(const PlanOptions& options) {
   plan.registers = Random(options.seed ^ 0x72656773).Chance(1, 3);
   plan.claims = plan.registers && options.seed > kPinnedSeedsMax && options.seed % 2 == 0;
   plan.transactions = Random(options.seed ^ 0x74786e73).Chance(1, 3);
+  plan.backups = plan.transactions && options.seed > kPinnedSeedsMax && options.seed % 2 == 1;
   plan.queue = Random(options.seed ^ 0x776f726b).Chance(1, 4);
   for (size_t kind = 0; kind < kFaults; ++kind) {
     if (options.without[kind]) plan.faults.every[kind].reset();
@@ -403,6 +404,7 @@ std::string DescribePlan(const Plan& plan) {
   if (plan.claims) text += "clients race for keys that come and go\n";
   if (plan.sessions) text += "clients have sessions\n";
   if (plan.transactions) text += "clients use transactions\n";
+  if (plan.backups) text += "backups are taken\n";
   if (plan.queue) text += "clients wait for work\n";
   if (plan.mixed) text += "nodes of two versions\n";
   for (const BucketPlan& bucket : plan.buckets) {

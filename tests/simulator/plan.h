@@ -161,6 +161,7 @@ struct Plan {
   bool registers = false;  // and use a linearizable bucket (tests/simulator/register_judge.h)
   bool claims = false;  // and race for its keys, which come and go (tests/simulator/claim_judge.h)
   bool sessions = false;  // and sessions (tests/simulator/session_judge.h)
+  bool backups = false;   // are taken while transactions run (tests/simulator/backup_judge.h)
   bool transactions =
       false;           // and several of its keys at once (tests/simulator/transaction_judge.h)
   bool queue = false;  // and wait for work (tests/simulator/queue_judge.h)

@@ -86,6 +86,7 @@ enum class PlantedBug : uint8_t {
   kHolderHidden,   // a read is not told who holds a key while a round is promised and not voted in
   kAbsentIsBlind,  // the context of an absent key is no condition in a linearizable bucket
   kDeleteUnnoticed,  // nor does a write with the context of a value notice that the value has gone
+  kPauseIgnored,     // a node says that it pauses transactions for a backup, and runs them
   kCount
 };
 
@@ -163,7 +164,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "script-unvoted",
                         "holder-hidden",
                         "absent-is-blind",
-                        "delete-unnoticed"};
+                        "delete-unnoticed",
+                        "pause-ignored"};
 
 // Too few seeds expose these, so a scenario names each after "fails with".
 inline constexpr std::array kBugsOfScenarios = {PlantedBug::kScriptUnvoted,

@@ -281,6 +281,15 @@ std::optional<VirtualTime> SimNode::EqualSince() const {
 
 // --- The process
 
+void SimNode::PauseTransactions(Duration length) {
+  if (setting_.bug != PlantedBug::kPauseIgnored) node_->PauseTransactions(ProcessNow(), length);
+}
+
+node::PauseState SimNode::pause_state() const {
+  if (setting_.bug == PlantedBug::kPauseIgnored) return {.paused = true};
+  return node_->pause_state(ProcessNow());
+}
+
 void SimNode::Submit(uint64_t ticket, wire::ClientRequest request) {
   CHECK(running() && !stopping_);
   // The reply still names the request, but no two attempts are alike.

@@ -148,6 +148,8 @@ class SimNode {
 
   // The process. All require running(); Submit and Block also that the process is not stopping.
   void Submit(uint64_t ticket, wire::ClientRequest request);
+  void PauseTransactions(Duration length);
+  node::PauseState pause_state() const;
   void Block(uint64_t ticket, wire::ClientRequest request, Duration wait_max);
   void Receive(NodeId from, wire::PeerMessage message);
   void ReceiveDatagram(const gossip::Address& from, std::string_view bytes);

@@ -65,6 +65,11 @@ TransactionJudge::Order TransactionJudge::OrderIn(std::string_view text) {
   return order;
 }
 
+TransactionJudge::Order TransactionJudge::OrderOfRecord(std::string_view encoded) {
+  const std::vector<std::string_view> get = {"GET"};
+  return OrderIn(TextOf(types::Look(get, *storage::DecodeRecord(encoded), WallTime(), 0)));
+}
+
 // Answers what it has seen, each as its key's digit and the text. Nobody asks twice for the same,
 // but a network may repeat it: then it changes nothing more, and has seen itself.
 node::ProgramOutput TransactionJudge::Run(const node::ProgramInput& input) {
@@ -258,22 +263,28 @@ std::string TransactionJudge::Check(const std::vector<std::string>& records, boo
         !of_minority_.contains({keys_[key], std::string(voted->holder)})) {
       return ListName(key) + " is held after it was read";
     }
-    const std::string look =
-        types::Look(std::vector<std::string_view>{"GET"}, *record, WallTime(), 0);
-    orders.push_back(OrderIn(TextOf(look)));
+    orders.push_back(OrderOfRecord(records[key]));
     std::string wrong = CheckKey(key, orders.back(), kept);
     if (!wrong.empty()) return wrong;
   }
+  if (!kept) return {};
+  const std::string wrong = CheckWhole(records);
+  return wrong.empty() ? CheckOneOrder(orders) : wrong;
+}
+
+std::string TransactionJudge::CheckWhole(const std::vector<std::string>& records) const {
+  std::vector<Order> orders;
+  for (const std::string& record : records) orders.push_back(OrderOfRecord(record));
   for (const auto& [ticket, transaction] : asked_) {
     const auto changed = std::ranges::count_if(transaction.writes, [&](char digit) {
       const Order& order = orders[static_cast<size_t>(digit - '0')];
       return std::ranges::find(order, ticket - kTickets + 1) != order.end();
     });
-    if (changed != 0 && static_cast<size_t>(changed) != transaction.writes.size() && kept) {
+    if (changed != 0 && static_cast<size_t>(changed) != transaction.writes.size()) {
       return fmt::format("a part of #{} is there, and not the rest", ticket - kTickets + 1);
     }
   }
-  return kept ? CheckOneOrder(orders) : std::string();
+  return {};
 }
 
 }  // namespace eddy::sim

@@ -53,6 +53,8 @@ class TransactionJudge {
   // Of the last vote for each key that any node has, after all has healed. `kept`: no disk was
   // lost.
   std::string Check(const std::vector<std::string>& records, bool kept) const;
+  // Whether each transaction is in all of these records that it writes, or in none.
+  std::string CheckWhole(const std::vector<std::string>& records) const;
 
  private:
   static constexpr uint64_t kTickets = uint64_t{3} << 62;
@@ -72,6 +74,7 @@ class TransactionJudge {
   };
 
   static Order OrderIn(std::string_view text);
+  static Order OrderOfRecord(std::string_view encoded);
   // Of one key, by what is in it.
   std::string CheckKey(size_t key, const Order& order, bool kept) const;
   std::string CheckOneOrder(const std::vector<Order>& orders) const;

@@ -61,7 +61,7 @@ INSTANTIATE_TEST_SUITE_P(
         Planted{PlantedBug::kReservedForEver, 700}, Planted{PlantedBug::kDigestsUnheard, 650},
         Planted{PlantedBug::kMisfitAcked, 1200}, Planted{PlantedBug::kChecksUnheard, 850},
         Planted{PlantedBug::kCoresAreMachines, 1700}, Planted{PlantedBug::kAbsentIsBlind, 1700},
-        Planted{PlantedBug::kDeleteUnnoticed, 1700}),
+        Planted{PlantedBug::kPauseIgnored, 2000}, Planted{PlantedBug::kDeleteUnnoticed, 1700}),
     [](const auto& planted) {
       std::string name(kPlantedBugNames[static_cast<size_t>(planted.param.bug)]);
       std::erase(name, '-');
@@ -76,7 +76,7 @@ TEST(PlantedBugs, WhatIsNotThereIsNotFound) {
 
 TEST(PlantedBugs, NoneIsLeftOut) {
   // The list above has every bug that no scenario has to find.
-  EXPECT_EQ(static_cast<size_t>(PlantedBug::kCount) - kBugsOfScenarios.size(), 72u);
+  EXPECT_EQ(static_cast<size_t>(PlantedBug::kCount) - kBugsOfScenarios.size(), 73u);
 }
 
 }  // namespace
