@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -14,6 +15,7 @@
 #include "node/bucket.h"
 #include "ring/token.h"
 #include "server/admin/admin_looks.h"
+#include "storage/hint_key.h"
 #include "storage/key.h"
 #include "storage/memory_engine.h"
 #include "storage/record_codec.h"
@@ -90,6 +92,42 @@ TEST_F(AdminBucketsTest, CountsACollectionOnceAcrossPages) {
   EXPECT_EQ(CountAll(R"({"slots": [[0, 4000], [5000, 16383]]})"),
             (KeysAndBytes{{"redis", {2, 3 * (large.size() + 1) + 1}}}));
   EXPECT_EQ(pages_, 4);
+}
+
+TEST_F(AdminBucketsTest, ListsStoredValuesAlsoExpiredAndHintedOnesAndNoTombstones) {
+  std::set<std::string> expected = {"expired", "hinted"};
+  for (int i = 0; i < 600; ++i) {
+    Store({0, "b", *expected.insert(std::to_string(i)).first}, Value("x"));
+  }
+  Store({0, "other", "k"}, Value("x"));
+  lattice::Sibling expired = Value("x");
+  expired.expires_at = kNow;
+  Store({0, "b", "expired"}, expired);
+  lattice::Record record;
+  const auto write = [&](storage::Space space, const std::string& place) {
+    std::string row = storage::EncodeRecord(record);
+    storage::SealRecord(place, 0, &row);
+    ASSERT_TRUE(engine_.Write({{space, place, row}}, storage::Logging::kLogged));
+  };
+  record.Put({}, {.dot = {{1, 2}, 1}, .timestamp = {}, .value = "x"}, {});
+  write(storage::Space::kHints,
+        storage::EncodeHintKey({1, 1}, storage::EncodeKey({1, "b", "hinted"})));
+  record.Delete(record.context());
+  write(storage::Space::kData, storage::EncodeKey({1, "b", "deleted"}));
+
+  std::set<std::string> listed;
+  Arguments arguments = Arguments::parse(R"({"buckets_base64": ["Yg=="]})");
+  do {
+    const Arguments page = ListStoredKeysPage(&engine_, arguments).value();
+    for (const Arguments& key : page.at("keys")) {
+      listed.insert(*DecodeBase64(key.at("key_base64").get<std::string>(), Base64::kStandard));
+    }
+    arguments["cursor"] = page.value("cursor", Arguments());
+  } while (!arguments["cursor"].is_null());
+  EXPECT_EQ(listed, expected);
+  for (const char* text : {R"({"cursor": ""})", R"({"cursor": 1})", R"({"buckets_base64": [1]})"}) {
+    EXPECT_FALSE(ListStoredKeysPage(&engine_, Arguments::parse(text)).has_value()) << text;
+  }
 }
 
 TEST_F(AdminBucketsTest, RefusesInvalidArguments) {

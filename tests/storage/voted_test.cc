@@ -96,6 +96,14 @@ TEST(VotedTest, WhatADroppedBucketHasLeftIsNoVote) {
   EXPECT_EQ(*JoinVoted(ended, written), *JoinVoted(written, ended));
 }
 
+TEST(VotedTest, ALateCopyOfADroppedValueDoesNotEndTheVote) {
+  const std::string old = EncodeRecord(PeersRecord(1, "old"));
+  const std::string deleted = EncodeRecord(*Record::FromParts(PeersRecord(1, "old").context(), {}));
+  const std::string voted = EncodeVoted({{kOurs, 1}, kOurs, deleted});
+  EXPECT_EQ(*JoinVoted(old, voted), voted);
+  EXPECT_EQ(*JoinVoted(voted, old), voted);
+}
+
 class VotedStoreTest : public StoreTest {
  protected:
   EditVerb Command(std::vector<std::string_view> words, const Round& round) {

@@ -4,6 +4,7 @@ eddy_test(tools_test
           migrate/riak_answer_test.cc migrate/url_test.cc
           migrate/redis_cluster_test.cc
           permutation_test.cc progress_test.cc rates_test.cc restore_test.cc round_trip_test.cc run_program_test.cc shell_test.cc zipfian_test.cc
+          restore_settings_test.cc
           chaos_order_test.cc wrap_test.cc json_input_test.cc terminal_text_test.cc
           backup_encryption_test.cc backup_place_test.cc s3_config_test.cc
   LINKS eddy_tools TIMEOUT 900)

@@ -8,11 +8,13 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
+#include "model/types/verdict.h"
 #include "ring/token.h"
 #include "storage/hint_key.h"
 #include "storage/key.h"
 #include "storage/memory_engine.h"
 #include "storage/record_codec.h"
+#include "storage/voted.h"
 #include "tests/model/record/generators.h"
 
 namespace eddy::tools {
@@ -70,6 +72,70 @@ Record Value(uint64_t counter) {
   Record record;
   record.Put({}, {.dot = {{1, 1}, counter}, .timestamp = {}, .value = "v"}, {});
   return record;
+}
+
+// Two nodes with rows of linearizable buckets.
+class VotedBackupTest : public ::testing::Test {
+ protected:
+  static std::string Text(uint64_t counter, std::string value,
+                          WallTime expires_at = lattice::Sibling::kNever) {
+    Record record;
+    record.Put({},
+               {.dot = {{1, 1}, counter},
+                .timestamp = {},
+                .expires_at = expires_at,
+                .value = std::move(value)},
+               {});
+    return storage::EncodeRecord(record);
+  }
+  void Vote(size_t node, std::string_view bucket, std::string_view key, uint64_t round,
+            storage::Voted voted) {
+    voted.promised = voted.accepted.round = {.number = round, .proposer = {{1, 1}, 1}};
+    const std::string place = storage::EncodeKey({ring::TokenOf(bucket, key).value, bucket, key});
+    std::string row = storage::EncodeVoted(voted);
+    storage::SealRecord(place, 0, &row);
+    while (directories_.size() <= node) {
+      directories_.push_back({.name = "n", .engine = std::make_unique<storage::MemoryEngine>()});
+    }
+    ASSERT_TRUE(
+        directories_[node].engine->Write({{Space::kData, place, row}}, storage::Logging::kLogged));
+  }
+  std::map<std::string, std::string> Restored() {
+    auto reader = BackupReader::Open(std::move(directories_), storage::FirstKeyOf(0));
+    std::map<std::string, std::string> values;
+    while (const auto next = reader->Next()) {
+      std::string& all = values[std::string(storage::DecodeKey(next->key)->key)];
+      for (const lattice::Sibling& sibling : next->record.siblings()) all += sibling.value;
+    }
+    EXPECT_EQ(reader->flaw_count(), 0u);
+    return values;
+  }
+
+  std::vector<BackupReader::Directory> directories_;
+};
+
+TEST_F(VotedBackupTest, TheGreatestBallotCountsAndNothingIsMerged) {
+  Vote(0, "b", "k", 1, {.record = Text(1, "never chosen")});
+  Vote(1, "b", "k", 2, {.record = Text(2, "chosen")});
+  EXPECT_EQ(Restored(), (std::map<std::string, std::string>{{"k", "chosen"}}));
+}
+
+TEST_F(VotedBackupTest, ALockedKeyHasItsNewValueOnlyIfItsTransactionIsCommitted) {
+  for (const std::string name : {"committed", "expired", "pending", "unknown"}) {
+    Vote(0, "b", name, 1, {.record = Text(1, "old"), .holder = name, .held = Text(2, "new")});
+    if (name == "unknown") continue;
+    Vote(0, "~transactions", name, 1, {.record = Text(3, types::PendingText(0))});
+  }
+  Vote(0, "b", "created", 1, {.record = {}, .holder = "committed", .held = Text(2, "new")});
+  Vote(0, "b", "not created", 1, {.record = {}, .holder = "pending", .held = Text(2, "new")});
+  Vote(1, "~transactions", "committed", 2, {.record = Text(4, types::CommittedText(""))});
+  Vote(1, "~transactions", "expired", 2,
+       {.record = Text(4, types::CommittedText(""), WallTime(std::chrono::seconds(1)))});
+  EXPECT_EQ(Restored(), (std::map<std::string, std::string>{{"committed", "new"},
+                                                            {"created", "new"},
+                                                            {"expired", "new"},
+                                                            {"pending", "old"},
+                                                            {"unknown", "old"}}));
 }
 
 TEST(BackupReader, LeavesOutWhatHasRottedAndTakesTheOthersCopy) {

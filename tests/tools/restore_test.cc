@@ -8,11 +8,13 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
+#include "model/types/chunks/chunks.h"
 #include "ring/token.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "tests/model/record/generators.h"
 #include "tools/backup/record_parts.h"
+#include "tools/backup/returned_record.h"
 
 namespace eddy::tools {
 namespace {
@@ -136,6 +138,51 @@ TEST_F(RestoreTest, ALargeRecordIsDoneWhenItsLastPartIsAndFailsWithAnyOfThem) {
   EXPECT_TRUE(sent_.empty());
   EXPECT_EQ(restore.counts().failed, 1u);
   EXPECT_EQ(restore.first_failed(), Numbered(2).key);
+}
+
+// The key's own record, or a chunk, of a set.
+BackupRecord PartOfLargeSet(uint64_t token, const std::string& chunk, bool chunks_follow) {
+  Record record;
+  record.Put(chunk.empty() ? types::ContextOfLevels(1) : lattice::CausalContext(),
+             {.dot = {{1, 1}, 1}, .timestamp = {}, .value = "", .field = "s" + chunk}, {});
+  return {.key = storage::EncodeKey({.token = token, .bucket = "b", .key = "k", .chunk = chunk}),
+          .record = std::move(record),
+          .chunks_follow = chunks_follow};
+}
+
+TEST_F(RestoreTest, ALargeCollectionCountsOnceAndOnlyWithAllItsChunks) {
+  Restore restore = Make({});
+  for (uint64_t token : {1u, 2u}) {
+    restore.Take(PartOfLargeSet(token, "", true));
+    restore.Take(PartOfLargeSet(token, "a", true));
+    restore.Take(PartOfLargeSet(token, "b", false));
+    Answer();
+    Answer(token == 1 ? std::nullopt : std::optional(Error{Code::kUnavailable, ""}));
+    EXPECT_EQ(restore.counts().back + restore.counts().failed, token - 1);
+    Answer();
+  }
+  // Interrupted before its chunks.
+  restore.Take(PartOfLargeSet(3, "", true));
+  Answer();
+  EXPECT_TRUE(restore.idle());
+  EXPECT_EQ(restore.counts().back, 1u);
+  EXPECT_EQ(restore.counts().failed, 1u);
+  EXPECT_EQ(restore.first_failed(), PartOfLargeSet(2, "", true).key);
+}
+
+RC_GTEST_PROP(Restore, AnUndeletedRecordSurvivesTheOldDeleteAndNotALaterOne, ()) {
+  const Record record = *lattice::ArbitraryRecord();
+  Record there = record;
+  there.Delete(there.context());
+  there.Join(UndeletedRecord(record, 1));
+  there.Join(UndeletedRecord(record, 1));
+  there.Join(record);
+  RC_ASSERT(there.siblings().size() == record.siblings().size());
+  there.Delete(there.context());
+  there.Join(UndeletedRecord(record, 1));
+  RC_ASSERT(there.siblings().empty());
+  there.Join(UndeletedRecord(record, UndeletesIn(there.context()) + 1));
+  RC_ASSERT(there.siblings().size() == record.siblings().size());
 }
 
 TEST_F(RestoreTest, GivesUpWhereTheClusterDoesNotAnswerAndNotForARecordThatIsWrong) {
