@@ -1,3 +1,7 @@
 # The feature matrix: one data set and one verifier across every operation (docs/internals/feature-matrix.md).
 eddy_python_test(matrix_data_set_test SCRIPT data_set_test.py)
-eddy_python_test(matrix_test SCRIPT matrix_test.py TIMEOUT 600)
+eddy_python_test(matrix_test SCRIPT matrix_test.py TIMEOUT 900 COST 70)
+eddy_python_test(matrix_each_operation_test SCRIPT long_test.py ARGS EachOperationTest TIMEOUT 1800 COST 250 LONG)
+eddy_python_test(matrix_tls_and_cores_test SCRIPT long_test.py ARGS TlsAndCoresTest TIMEOUT 1800 COST 200 LONG)
+eddy_python_test(matrix_very_large_test SCRIPT long_test.py ARGS VeryLargeCollectionsTest TIMEOUT 1800 COST 120 LONG)
+eddy_python_test(matrix_upgrade_test SCRIPT long_test.py ARGS UpgradeTest TIMEOUT 1800 COST 60 LONG)

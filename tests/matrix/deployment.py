@@ -4,7 +4,6 @@ import base64
 import http.client
 import json
 import os
-import select
 import socket
 import ssl
 import subprocess
@@ -48,9 +47,6 @@ class Http:
 
     def send(self, method, path, body=None, headers=None):
         self.connection.request(method, path, body, {**self.headers, **(headers or {})})
-
-    def has_reply(self):
-        return bool(select.select([self.connection.sock], [], [], 0)[0])
 
     def receive(self):
         """The status and the body."""

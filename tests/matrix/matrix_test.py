@@ -7,7 +7,9 @@ import transactions
 from data_set import DataSet
 from deployment import Deployment
 
-CHAIN = (transactions.interrupt, operations.change_n, operations.export_and_import, operations.join, operations.leave, operations.tls,
+# `leave` adds a node first.
+CHAIN = (transactions.interrupt, operations.export_and_import,
+         operations.all_disks_full, operations.change_n, operations.leave, operations.replace_dead_nodes, operations.tls,
          operations.two_cores)
 
 
@@ -16,9 +18,7 @@ class MatrixTest(unittest.TestCase):
         with Deployment() as deployment:
             data = DataSet()
             data.write(deployment)
-            for operation in CHAIN:
-                print(operation.__name__, flush=True)
-                operation(deployment, data)
+            operations.run_chain(deployment, data, CHAIN)
 
 
 if __name__ == "__main__":

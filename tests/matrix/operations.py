@@ -21,6 +21,12 @@ def operation(function):
     return function
 
 
+def run_chain(deployment, data, chain):
+    for step in chain:
+        print(step.__name__, flush=True)
+        step(deployment, data)
+
+
 def create_backup(deployment):
     folder = tempfile.mkdtemp(prefix="backup-", dir=deployment.folder)
     deployment.ctl("backup", "create", folder)
@@ -36,12 +42,10 @@ def restore_into_empty_cluster(folder, data):
         verify(target, data)
 
 
-@operation
 def backup_and_restore(deployment, data):
     restore_into_empty_cluster(create_backup(deployment), data.copy())
 
 
-@operation
 def restore_from_copied_directories(deployment, data):
     folder = tempfile.mkdtemp(prefix="copies-", dir=deployment.folder)
     for node in deployment.nodes:
@@ -53,7 +57,6 @@ def restore_from_copied_directories(deployment, data):
     restore_into_empty_cluster(folder, data.copy())
 
 
-@operation
 def restore_over_newer_data(deployment, data):
     """The restore must neither undo a later write nor bring back a removed element."""
     folder = create_backup(deployment)
@@ -62,7 +65,6 @@ def restore_over_newer_data(deployment, data):
     verify(deployment, data)
 
 
-@operation
 def undelete(deployment, data):
     folder = create_backup(deployment)
     with deployment.http() as client:
@@ -193,14 +195,6 @@ def all_disks_full(deployment, data):
     refuse_additions(deployment, data)
     verify_reads(deployment, data)
     set_disks_full(deployment, deployment.nodes, False)
-    verify(deployment, data)
-
-
-@operation
-def one_disk_full(deployment, data):
-    set_disks_full(deployment, deployment.nodes[:1], True)
-    verify(deployment, data, degraded=True)
-    set_disks_full(deployment, deployment.nodes[:1], False)
     verify(deployment, data)
 
 

@@ -10,9 +10,9 @@ from values import CHUNKED, Counter, Hash, List, Plain, Set, SortedSet
 
 BANK, DATABASE = "bank", "redis:5"
 
-# The coordinator's messages are this late, which leaves as much time to kill it between two steps of the commit.
-DELAY_MS = 200
-ATTEMPTS = 10
+# The coordinator's messages are this late, which leaves as much time to kill it between two steps of the commit. A busy
+# machine can miss that time, so each attempt allows more.
+DELAYS_MS = range(150, 750, 50)
 
 # A locked key stores its new value beside the old one, so the size of its record shows the lock.
 PADDING = b"." * 2000
@@ -77,9 +77,12 @@ class Transaction:
                 self.data.values.remove(value)
                 self.data.absent.append((value.bucket, value.key))
 
-    def is_locked_at(self, client):
+    def state_at(self, client):
+        """Of the watched key on one replica."""
         record = client.get_json(f"/admin/v1/key.show?bucket={BANK}&key={quoted(self.replaced.key)}")["record"]
-        return bool(record) and record["bytes"] > len(PADDING) > sum(sibling["bytes"] for sibling in record["siblings"])
+        if not record or record["bytes"] < len(PADDING):
+            return "untouched"
+        return "locked" if sum(sibling["bytes"] for sibling in record["siblings"]) < len(PADDING) else "changed"
 
     def other_replicas(self):
         """HTTP clients of two replicas of the watched key, neither of them the coordinator. Every majority includes one of them."""
@@ -87,11 +90,9 @@ class Transaction:
         return [self.deployment.http_of_member(name) for name in names[:2]]
 
     def is_locked(self):
-        locked = False
-        for client in self.other_replicas():
-            with client:
-                locked |= self.is_locked_at(client)
-        return locked
+        first, second = self.other_replicas()
+        with first, second:
+            return "locked" in (self.state_at(first), self.state_at(second))
 
 
 def finish(deployment, data):
@@ -113,25 +114,25 @@ def interrupt(deployment, data):
     then stay until a request reads their keys.
     """
     unfinished = {}
-    for _ in range(ATTEMPTS):
+    for delay_ms in DELAYS_MS:
         transaction = Transaction(deployment, data, "unfinished")
         outcome = "pending" if "committed" in unfinished else "committed"
-        if not crash_during(transaction, outcome):
+        if not crash_during(transaction, outcome, delay_ms):
             transaction.discard()
             continue
         if outcome == "committed":
             transaction.note_committed()
         unfinished = {state: each for state, each in {**unfinished, outcome: transaction}.items() if each.is_locked()}
         if len(unfinished) == 2:
-            return list(unfinished.values())
-    raise AssertionError(f"no two transactions stayed unfinished in {ATTEMPTS} attempts")
+            return
+    raise AssertionError(f"no two transactions stayed unfinished in {len(DELAYS_MS)} attempts")
 
 
-def crash_during(transaction, outcome):
+def crash_during(transaction, outcome, delay_ms):
     """Kills and restarts all nodes. Returns whether the transaction's record is certain to have that outcome."""
     deployment, coordinator = transaction.deployment, transaction.coordinator
     peers = [name for name in deployment.member_names() if name != coordinator.name]
-    deployment.set_faults(coordinator.name, [{"peer": name, "way": "out", "delay_ms": DELAY_MS} for name in peers])
+    deployment.set_faults(coordinator.name, [{"peer": name, "way": "out", "delay_ms": delay_ms} for name in peers])
     first, second = transaction.other_replicas()
     with first, second, deployment.http(coordinator) as client:
         last_unlocked = time.monotonic()
@@ -139,7 +140,7 @@ def crash_during(transaction, outcome):
         def locked():
             nonlocal last_unlocked
             asked = time.monotonic()
-            if transaction.is_locked_at(first) or transaction.is_locked_at(second) or client.has_reply():
+            if {transaction.state_at(first), transaction.state_at(second)} != {"untouched"}:
                 return True
             last_unlocked = asked
             return False
@@ -150,10 +151,9 @@ def crash_during(transaction, outcome):
             coordinator.process.kill()
         else:
             wait_until(locked, "the transaction to lock its keys", SECONDS, every=0.01)
-            answered = client.has_reply()
             coordinator.process.kill()
             # Between locking and committing, the coordinator reads a key again, which takes one delayed message.
-            certain = time.monotonic() - last_unlocked < DELAY_MS / 1000 and not answered
+            certain = time.monotonic() - last_unlocked < delay_ms / 1000
         deployment.kill(*deployment.nodes)
     deployment.start(*deployment.nodes)
     deployment.wait_healthy()

@@ -8,6 +8,8 @@ from collections import namedtuple
 
 # Enough elements for a collection to be stored in chunks, and for a list or a stream to have several.
 SMALL, CHUNKED = 5, 300
+# More than the 512 chunks of the first level hold, at 128 elements each.
+TWO_CHUNK_LEVELS = 70_000
 YEAR_2100_MS = 4102444800000
 BINARY = b"\x00\xff\r\n\x80"
 

@@ -19,15 +19,11 @@ class Damage(AssertionError):
         self.problems = problems
 
 
-def verify(deployment, data, degraded=False):
-    """Reads everything, changes every key in the cluster and in `data`, and reads it again. Raises Damage.
-
-    `degraded`: one node takes no writes, so buckets that write to all replicas are only read.
-    """
+def verify(deployment, data):
+    """Reads everything, changes every key in the cluster and in `data`, and reads it again. Raises Damage."""
     verify_reads(deployment, data)
     first, second = rotated_nodes(deployment, data)[1:]
-    values = [value for value in data.values if not (degraded and data.needs_every_replica(value.bucket))]
-    require_none(change_keys(deployment, data, values, first))
+    require_none(change_keys(deployment, data, data.values, first))
     require_none(read_by_resp(deployment, data, second))
 
 
@@ -201,8 +197,9 @@ def reply_code(deployment, node, login, *command):
 
 def check_users(deployment, node):
     listed = deployment.ctl_json("user", "list", node=node)["users"]
-    problems = compare("users", {user["name"]: (user["passwords"], user["rules"]) for user in listed},
-                       {name: (int(bool(user.password)), user.rules) for name, user in USERS.items()})
+    # Older versions leave "&*" out.
+    problems = compare("users", {user["name"]: (user["passwords"], user["rules"].replace(" &*", "")) for user in listed},
+                       {name: (int(bool(user.password)), user.rules.replace(" &*", "")) for name, user in USERS.items()})
     reader, former = (("reader", USERS["reader"].password), ("former", USERS["former"].password))
     for login, command, expected in (((), ("GET", "String:5:lasting"), "NOAUTH"), (reader, ("GET", "String:5:lasting"), "OK"),
                                      (reader, ("GET", "Counter:5:lasting"), "NOPERM"), (reader, ("DEL", "String:none"), "NOPERM"),

@@ -1,0 +1,58 @@
+"""The long tier of the feature matrix. EDDY_OLD_BIN is the folder with the eddyd and eddyctl of the previous release."""
+
+import os
+import unittest
+
+import operations
+import transactions
+from data_set import DataSet
+from deployment import Deployment, harness
+from operations import OPERATIONS
+from values import TWO_CHUNK_LEVELS, Hash, SortedSet
+
+OLD_PROGRAMS = os.environ.get("EDDY_OLD_BIN")
+
+
+class MatrixCase(unittest.TestCase):
+    def deploy(self, programs=harness.BIN):
+        deployment = self.enterContext(Deployment(programs))
+        data = DataSet()
+        data.write(deployment)
+        return deployment, data
+
+
+class EachOperationTest(MatrixCase):
+    def test_on_a_new_cluster_with_unfinished_transactions(self):
+        for operation in OPERATIONS:
+            with self.subTest(operation.__name__):
+                try:
+                    deployment, data = self.deploy()
+                    transactions.interrupt(deployment, data)
+                    operation(deployment, data)
+                finally:
+                    self.doCleanups()
+
+
+class TlsAndCoresTest(MatrixCase):
+    def test_all_other_operations_with_tls_and_two_cores(self):
+        deployment, data = self.deploy()
+        first = [operations.tls, operations.two_cores]
+        operations.run_chain(deployment, data, first + [transactions.interrupt] + [each for each in OPERATIONS if each not in first])
+
+
+class VeryLargeCollectionsTest(MatrixCase):
+    def test_operations_that_move_two_levels_of_chunks(self):
+        deployment, data = self.deploy()
+        data.add(deployment, [model("redis", b"very large " + model.type.encode(), TWO_CHUNK_LEVELS) for model in (Hash, SortedSet)])
+        operations.run_chain(deployment, data, [operations.export_and_import,
+                                                operations.replace_dead_nodes, operations.change_n])
+
+
+@unittest.skipUnless(OLD_PROGRAMS, "EDDY_OLD_BIN does not name the programs of the previous release")
+class UpgradeTest(MatrixCase):
+    def test_a_rolling_upgrade_and_changes_of_membership_after_it(self):
+        operations.run_chain(*self.deploy(OLD_PROGRAMS), [transactions.interrupt, operations.rolling_upgrade, operations.leave])
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
