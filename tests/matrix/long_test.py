@@ -44,7 +44,7 @@ class VeryLargeCollectionsTest(MatrixCase):
     def test_operations_that_move_two_levels_of_chunks(self):
         deployment, data = self.deploy()
         data.add(deployment, [model("redis", b"very large " + model.type.encode(), TWO_CHUNK_LEVELS) for model in (Hash, SortedSet)])
-        operations.run_chain(deployment, data, [operations.export_and_import,
+        operations.run_chain(deployment, data, [operations.backup_and_restore, operations.undelete, operations.export_and_import,
                                                 operations.replace_dead_nodes, operations.change_n])
 
 
@@ -52,6 +52,9 @@ class VeryLargeCollectionsTest(MatrixCase):
 class UpgradeTest(MatrixCase):
     def test_a_rolling_upgrade_and_changes_of_membership_after_it(self):
         operations.run_chain(*self.deploy(OLD_PROGRAMS), [transactions.interrupt, operations.rolling_upgrade, operations.leave])
+
+    def test_a_backup_of_the_previous_release_restores(self):
+        operations.run_chain(*self.deploy(OLD_PROGRAMS), [transactions.interrupt, operations.backup_and_restore])
 
 
 if __name__ == "__main__":

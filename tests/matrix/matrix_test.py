@@ -8,7 +8,7 @@ from data_set import DataSet
 from deployment import Deployment
 
 # `leave` adds a node first.
-CHAIN = (transactions.interrupt, operations.export_and_import,
+CHAIN = (transactions.interrupt, operations.backup_and_restore, operations.undelete, operations.export_and_import,
          operations.all_disks_full, operations.change_n, operations.leave, operations.replace_dead_nodes, operations.tls,
          operations.two_cores)
 

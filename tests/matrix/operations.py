@@ -42,10 +42,12 @@ def restore_into_empty_cluster(folder, data):
         verify(target, data)
 
 
+@operation
 def backup_and_restore(deployment, data):
     restore_into_empty_cluster(create_backup(deployment), data.copy())
 
 
+@operation
 def restore_from_copied_directories(deployment, data):
     folder = tempfile.mkdtemp(prefix="copies-", dir=deployment.folder)
     for node in deployment.nodes:
@@ -57,6 +59,7 @@ def restore_from_copied_directories(deployment, data):
     restore_into_empty_cluster(folder, data.copy())
 
 
+@operation
 def restore_over_newer_data(deployment, data):
     """The restore must neither undo a later write nor bring back a removed element."""
     folder = create_backup(deployment)
@@ -65,6 +68,7 @@ def restore_over_newer_data(deployment, data):
     verify(deployment, data)
 
 
+@operation
 def undelete(deployment, data):
     folder = create_backup(deployment)
     with deployment.http() as client:
