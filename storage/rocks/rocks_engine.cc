@@ -12,6 +12,7 @@
 #include <rocksdb/perf_level.h>
 #include <rocksdb/utilities/checkpoint.h>
 
+#include "storage/rocks/rocks_compactor.h"
 #include "storage/rocks/rocks_directory.h"
 #include "storage/rocks/rocks_open.h"
 #include "storage/rocks/rocks_options.h"
@@ -91,9 +92,13 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::Open(const RocksEngineOptions&
   }
   std::shared_ptr<Watch> watch;
   std::shared_ptr<RocksRecovery> recovery;
+  const auto rewriter = std::make_shared<TableRewriter>();
   const auto make_options = [&] {
     RocksOptions rocks = MakeRocksOptions(options.memory_limit_bytes, options.draw, options.sizes);
     rocks.database.create_if_missing = options.create_if_missing;
+    for (rocksdb::ColumnFamilyOptions& space : rocks.spaces) {
+      space.compaction_filter_factory = rewriter;
+    }
     // What they heard when it was opened before has been dealt with.
     watch = std::make_shared<Watch>();
     recovery = std::make_shared<RocksRecovery>();
@@ -109,9 +114,14 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::Open(const RocksEngineOptions&
   auto synced = SyncedMark::Open(options.path, recovered);
   if (!synced.has_value()) return std::unexpected(synced.error());
   recovery->Begin(mended->families->db());
-  return std::unique_ptr<RocksEngine>(new RocksEngine(std::move(mended->families),
+  std::unique_ptr<RocksEngine> engine(new RocksEngine(std::move(mended->families),
                                                       mended->memtables, watch, recovery,
                                                       *std::move(synced), mended->news));
+  if (options.with_compactor) {
+    engine->compactor_ =
+        std::make_unique<RocksCompactor>(engine->families_.get(), rewriter.get(), recovery.get());
+  }
+  return engine;
 }
 
 Result<std::unique_ptr<RocksEngine>> RocksEngine::OpenToRead(const std::string& path) {

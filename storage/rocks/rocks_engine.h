@@ -15,6 +15,7 @@
 #include <rocksdb/write_batch.h>
 
 #include "base/status.h"
+#include "storage/compactor.h"
 #include "storage/engine.h"
 #include "storage/rocks/rocks_families.h"
 #include "storage/rocks/rocks_memtable.h"
@@ -31,6 +32,7 @@ struct RocksEngineOptions {
   bool create_if_missing = true;
   uint64_t draw = 0;     // as for MakeRocksOptions
   FileSizes sizes = {};  // likewise
+  bool with_compactor = false;
 };
 
 class RocksEngine final : public Engine {
@@ -71,6 +73,9 @@ class RocksEngine final : public Engine {
   // call at a time.
   [[nodiscard]] Status Checkpoint(const std::string& directory);
 
+  // Null unless it was opened with one.
+  Compactor* compactor() const { return compactor_.get(); }
+
   // What its opening has found or done, for people; empty: nothing.
   const std::string& news() const { return news_; }
 
@@ -90,6 +95,8 @@ class RocksEngine final : public Engine {
   const std::shared_ptr<Watch> watch_;               // RocksDB keeps listeners as shared pointers
   const std::shared_ptr<RocksRecovery> recovery_;    // as well
   const std::unique_ptr<SyncedMark> synced_;
+  // Destroyed after the pacer, which cancels what the compactor may be waiting for.
+  std::unique_ptr<Compactor> compactor_;
   const std::unique_ptr<RocksPacer> pacer_;  // null where nothing is written
   const std::string news_;
   std::atomic<uint64_t> logged_{0};  // the last row that went to the log

@@ -71,16 +71,20 @@ void RocksRecovery::OnCompactionBegin(rocksdb::DB* /*db*/,
   const Pause pause = compaction_pause_;
   compaction_pause_ = std::min(2 * compaction_pause_, kCompactionPauseMax);
   // `Resume` waits for this thread.
-  wake_.wait_for(lock, pause, [&] { return db_ == nullptr || !stopped_.ok(); });
+  wake_.wait_for(lock, pause, [&] { return db_ == nullptr || !stopped_.ok() || compaction_.ok(); });
 }
 
 void RocksRecovery::OnCompactionCompleted(rocksdb::DB* /*db*/,
                                           const rocksdb::CompactionJobInfo& info) {
-  if (!info.status.ok()) return;
+  if (info.status.ok()) ForgetCompactionFailure();
+}
+
+void RocksRecovery::ForgetCompactionFailure() {
   const std::lock_guard lock(mutex_);
   compaction_ = rocksdb::Status::OK();
   compaction_pause_ = kCompactionPauseMin;
   Note();
+  wake_.notify_all();
 }
 
 void RocksRecovery::Run() {

@@ -42,6 +42,9 @@ class RocksRecovery final : public rocksdb::EventListener {
   rocksdb::Status Refusal(bool stalled) const;
   // Why what was written to the log may not be there; OK: it is, or is in tables by now.
   rocksdb::Status LogFailure() const;
+  // Ends the pause of a compaction that is about to be tried again, and the refusal of writes that
+  // wait for it.
+  void ForgetCompactionFailure();
   // Whether anything has failed that is not yet made up for. Costs nothing.
   bool failing() const { return failing_; }
 

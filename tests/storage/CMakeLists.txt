@@ -5,7 +5,8 @@ eddy_test(storage_test
 
 # Debian's RocksDB is not instrumented, so a thread sanitizer reports races in it that are none.
 if(NOT EDDY_SANITIZE MATCHES thread)
-  eddy_test(rocks_engine_test SOURCES rocks_engine_test.cc rocks_memtable_test.cc rocks_pacer_test.cc rocks_recovery_test.cc rocks_rot_test.cc rocks_crc_test.cc LINKS eddy_rocks_engine)
+  eddy_test(rocks_engine_test SOURCES rocks_engine_test.cc rocks_memtable_test.cc rocks_pacer_test.cc rocks_recovery_test.cc rocks_rot_test.cc rocks_crc_test.cc
+    rocks_compactor_test.cc LINKS eddy_rocks_engine)
   eddy_test(golden_test SOURCES golden_test.cc LINKS eddy_rocks_engine eddy_ring)
   target_compile_definitions(golden_test PRIVATE EDDY_GOLDEN_DIR="${CMAKE_CURRENT_SOURCE_DIR}/golden")
 endif()
