@@ -56,6 +56,10 @@ void Node::PauseTransactions(Now now, Duration length) {
 PauseState Node::pause_state(Now now) const { return core_->PauseStateAt(now.monotonic); }
 void Node::NoRoom(bool refused) { core_->no_room = refused; }
 
+void Node::ReleaseExpired() { core_->background.reaper().ReleaseExpired(); }
+
+bool Node::releases_expired() const { return core_->background.reaper().releases_expired(); }
+
 void Node::ReadSingly(bool singly) { core_->reads_singly = singly; }
 
 void Node::SetProgramRunner(ProgramRunner runner) { core_->run_program = std::move(runner); }

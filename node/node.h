@@ -173,6 +173,10 @@ class Node {
   // Whether the store refuses what needs room (storage/store.h): clients' puts then go to another
   // owner, which finds a stand-in for this one.
   void NoRoom(bool refused);
+  // Replaces the expired values that this node holds by tombstones now, so that their disk space
+  // can be freed (Reaper::ReleaseExpired); and whether that is still going on.
+  void ReleaseExpired();
+  bool releases_expired() const;
   // Who runs what comes to this node as the first owner of several keys (node/program.h).
   void SetProgramRunner(ProgramRunner runner);
   // New transactions and scripts wait so long; zero: they wait no longer.

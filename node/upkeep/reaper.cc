@@ -90,10 +90,7 @@ class Reaper::Row final : public Errand {
     context.budget.Return(found_.charged());
     --reaper_.levelling_;
     if (!level) return;
-    if (!GoesAsItIs(tombstone_)) {
-      if (!storage::IsVoted(tombstone_)) return Empty(context);
-      return reaper_.expired_.push_back(std::move(found_.key));
-    }
+    if (!GoesAsItIs(tombstone_)) return reaper_.Empty(context, std::move(found_), tombstone_);
     reaper_.level_.push_back(
         {std::move(found_.key), std::move(tombstone_), std::move(found_.owners)});
   }
@@ -130,28 +127,6 @@ class Reaper::Row final : public Errand {
       }
     }
   }
-  // All owners hold this, and nobody is shown any of it any more.
-  void Empty(OpContext& context) {
-    lattice::Record record = *storage::DecodeRecord(tombstone_);
-    record.Delete(record.context());
-    const std::string empty = storage::EncodeRecord(record);
-    for (const PeerIndex owner : found_.owners) {
-      if (owner == kSelf) {
-        context.effects.verbs.push_back(storage::StoreVerb{.id = kNobodyWaits,
-                                                           .key = found_.key,
-                                                           .action = storage::JoinVerb{empty},
-                                                           .background = true});
-      } else {
-        context.Send(owner, wire::WriteRequest{
-                                .op = 0,
-                                .key = found_.key,
-                                .record = empty,
-                                .durability = static_cast<uint8_t>(storage::Durability::kSync),
-                                .budget = kRowMax,
-                                .background = true});
-      }
-    }
-  }
   Progress Holds(size_t owner) {
     steps_[owner] = Step::kLevel;
     const bool all = std::ranges::all_of(steps_, [](Step step) { return step == Step::kLevel; });
@@ -164,6 +139,105 @@ class Reaper::Row final : public Errand {
   std::vector<Step> steps_;  // by owner
   MonotonicTime give_up_at_;
 };
+
+// Reads the key from the members that do not own it, and then from the owners. In that order,
+// because a hint is removed only after its owner has stored it, and so is seen in one of the two.
+class Reaper::ExpiredRow final : public Errand {
+ public:
+  ExpiredRow(Reaper& reaper, Found found) : reaper_(reaper), found_(std::move(found)) {}
+
+  void Begin(OpContext& context) {
+    give_up_at_ = context.now.monotonic + kRoundMax;
+    for (const PeerIndex member : reaper_.setting_.topology.others()) {
+      if (std::ranges::find(found_.owners, member) == found_.owners.end()) Ask(context, member);
+    }
+    if (awaited_.empty()) AskOwners(context);
+  }
+
+  Progress OnReadReply(OpContext& context, PeerIndex from, wire::ReadReply reply) override {
+    if (std::erase(awaited_, from) == 0) return Progress::kUnderWay;
+    if (reply.error) return Progress::kFailed;
+    if (asks_owners_) return reply.same ? Answered() : Progress::kFailed;
+    const auto held = storage::DecodeRecord(reply.record);
+    if (!held) return Progress::kFailed;
+    elsewhere_.Join(*held);
+    if (awaited_.empty()) AskOwners(context);
+    return Progress::kUnderWay;
+  }
+  Progress OnStore(OpContext& /*context*/, storage::StoreResult result) override {
+    std::erase(awaited_, kSelf);
+    if (!result.record || storage::RecordDigest(*result.record) != found_.digest) {
+      return Progress::kFailed;
+    }
+    record_ = *std::move(result.record);
+    const auto record = storage::DecodeRecord(record_);
+    return record && record->Includes(elsewhere_) ? Answered() : Progress::kFailed;
+  }
+  Progress OnPeerDown(OpContext& /*context*/, PeerIndex down) override {
+    return std::ranges::count(awaited_, down) > 0 ? Progress::kFailed : Progress::kUnderWay;
+  }
+  Progress OnTick(OpContext& context) override {
+    return context.now.monotonic >= give_up_at_ ? Progress::kFailed : Progress::kUnderWay;
+  }
+
+  void Ended(OpContext& context, bool all_agree) override {
+    context.budget.Return(found_.charged());
+    --reaper_.being_released_;
+    if (all_agree) reaper_.Empty(context, std::move(found_), record_);
+  }
+  void GivenUp(OpContext& context) override { context.budget.Return(found_.charged()); }
+  bool CarriesRecords() const override { return true; }
+
+ private:
+  void Ask(OpContext& context, PeerIndex member) {
+    awaited_.push_back(member);
+    if (member == kSelf) {
+      return context.effects.verbs.push_back(
+          storage::StoreVerb{.id = id(), .key = found_.key, .action = storage::ReadVerb{}});
+    }
+    context.Send(member, wire::ReadRequest{.op = id(),
+                                           .key = found_.key,
+                                           .have = found_.digest,
+                                           .budget = kRoundMax,
+                                           .as_owner = asks_owners_});
+  }
+  void AskOwners(OpContext& context) {
+    asks_owners_ = true;
+    for (const PeerIndex owner : found_.owners) Ask(context, owner);
+  }
+  Progress Answered() const { return awaited_.empty() ? Progress::kDone : Progress::kUnderWay; }
+
+  Reaper& reaper_;
+  Found found_;
+  MonotonicTime give_up_at_;
+  bool asks_owners_ = false;
+  std::vector<PeerIndex> awaited_;
+  lattice::Record elsewhere_;  // what the members that are not owners hold
+  std::string record_;         // encoded; empty until it was read
+};
+
+void Reaper::Empty(OpContext& context, Found found, std::string_view encoded) {
+  if (storage::IsVoted(encoded)) return expired_.push_back(std::move(found.key));
+  lattice::Record record = *storage::DecodeRecord(encoded);
+  record.Delete(record.context());
+  const std::string empty = storage::EncodeRecord(record);
+  for (const PeerIndex owner : found.owners) {
+    if (owner == kSelf) {
+      context.effects.verbs.push_back(storage::StoreVerb{.id = kNobodyWaits,
+                                                         .key = found.key,
+                                                         .action = storage::JoinVerb{empty},
+                                                         .background = true});
+    } else {
+      context.Send(
+          owner, wire::WriteRequest{.op = 0,
+                                    .key = found.key,
+                                    .record = empty,
+                                    .durability = static_cast<uint8_t>(storage::Durability::kSync),
+                                    .budget = kRoundMax,
+                                    .background = true});
+    }
+  }
+}
 
 // --- What is dead
 
@@ -194,6 +268,8 @@ void Reaper::Start(OpContext& context) {
   Errands& errands = setting_.errands;
   while (!errands.full() && StartRow(context)) {
   }
+  while (!errands.full() && StartExpiredRow(context)) {
+  }
   if (errands.full()) return;
   if (auto verb = NextScan(context)) {
     errands.Ask(
@@ -207,6 +283,9 @@ void Reaper::Follow() {
   GiveUp();
   found_.clear();
   levelling_ = 0;
+  to_release_.clear();
+  being_released_ = 0;
+  release_wanted_ = release_wanted_ || (passing_ && releasing_);
   passing_ = false;
   outdated_ = scanning_;
 }
@@ -219,11 +298,12 @@ bool Reaper::AllAreHere(const OpContext& context) const {
 std::optional<storage::StoreVerb> Reaper::NextScan(OpContext& context) {
   const MonotonicTime now = context.now.monotonic;
   if (step_ != Step::kReading || scanning_ || !setting_.topology.settled() ||
-      (!passing_ && !PassIsDue(now))) {
+      to_release_.size() >= kBatchMax || (!passing_ && !PassIsDue(now))) {
     return std::nullopt;
   }
   if (!std::exchange(passing_, true)) {
     noting_dead_ = after_ > Duration{} && now >= reap_at_;
+    releasing_ = !noting_dead_ && std::exchange(release_wanted_, false);
     noting_.clear();
     partition_ = 0;
     from_.clear();
@@ -268,6 +348,7 @@ void Reaper::OnScanned(OpContext& context, storage::StoreResult result) {
       context.Check(std::move(row.key));
       continue;
     }
+    if (releasing_ && all_are_here) NoteIfExpired(context, &row, next);
     if (!noting_dead_) continue;
     const BucketProperties& bucket = setting_.buckets.Find(key->bucket);
     const Duration age = std::max<Duration>(after_, bucket.reap_age);
@@ -298,8 +379,33 @@ void Reaper::OnScanned(OpContext& context, storage::StoreResult result) {
   if (found_.size() >= kBatchMax || (!passing_ && !found_.empty())) step_ = Step::kLevelling;
 }
 
+void Reaper::NoteIfExpired(OpContext& context, storage::ScannedRow* row, const std::string& next) {
+  if (!MayGo(context, row->key, *row->record, next, context.now.wall - kReleaseAfter)) return;
+  if (storage::DecodeOutline(*row->record)->siblings().empty()) return;
+  const BucketProperties& bucket = setting_.buckets.Find(storage::DecodeKey(row->key)->bucket);
+  std::vector<PeerIndex> owners =
+      setting_.topology.Owners(ring::PartitionId{partition_}, bucket.replicas());
+  if (std::ranges::find(owners, kSelf) == owners.end()) return;
+  to_release_.push_back({std::move(row->key), row->digest, row->bytes, std::move(owners)});
+}
+
+bool Reaper::StartExpiredRow(OpContext& context) {
+  if (to_release_.empty() || being_released_ == kRowsMax) return false;
+  if (!context.budget.Take(context.now.monotonic, to_release_.front().charged())) return false;
+  Found next = std::move(to_release_.front());
+  to_release_.pop_front();
+  ++being_released_;
+  setting_.errands.Begin<ExpiredRow>(*this, std::move(next)).Begin(context);
+  return true;
+}
+
+bool Reaper::releases_expired() const {
+  return setting_.topology.settled() && (release_wanted_ || (passing_ && releasing_) ||
+                                         !to_release_.empty() || being_released_ > 0);
+}
+
 bool Reaper::PassIsDue(MonotonicTime now) const {
-  return (after_ > Duration{} && now >= reap_at_) ||
+  return release_wanted_ || (after_ > Duration{} && now >= reap_at_) ||
          (scrub_period_ > Duration{} && now >= scrub_at_);
 }
 

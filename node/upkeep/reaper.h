@@ -22,6 +22,8 @@
 // is emptied when all owners hold the same of it, and goes as a tombstone then: an owner that
 // missed its removal would else bring the elements into the key's next life.
 //
+// Expired values can give up their bytes sooner, when disk space is short: see ReleaseExpired.
+//
 // Every owner reads all that it holds, a page at a time, over and over; what it has found dead in
 // one pass and finds unchanged in the next, `after` later, is to be reaped, or after so many passes
 // as its bucket's age takes. The owner with the least id begins; each other one waits a pass longer
@@ -35,6 +37,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -62,6 +65,14 @@ class Reaper final : public Activity {
     return passing_ ? std::optional(partition_) : std::nullopt;
   }
 
+  // Begins a pass, after the one under way, that replaces each record whose values have all expired
+  // by its tombstone. That writes no value and needs no fence, so it works while disks are full and
+  // hints wait for them. A record stays if its owners differ, or if another member holds a write
+  // that they lack: the expired value may be what hides that write.
+  void ReleaseExpired() { release_wanted_ = true; }
+  // False while data moves, because no pass runs then.
+  bool releases_expired() const;
+
   // What a member said to the question or fence `id`; nullopt: it keeps something for others, or
   // goes by another layout.
   void OnQuietReply(PeerIndex from, uint64_t id, std::optional<uint64_t> epoch);
@@ -75,7 +86,8 @@ class Reaper final : public Activity {
   std::optional<Begun> Tick(OpContext& context, std::optional<uint64_t> epoch);
 
  private:
-  class Row;  // a key being levelled
+  class Row;         // a key being levelled
+  class ExpiredRow;  // a key whose expired values are being released
 
   static constexpr uint32_t kPageRows = 256;
   static constexpr size_t kPageBytes = size_t{1} << 20;
@@ -83,6 +95,8 @@ class Reaper final : public Activity {
   static constexpr size_t kRowsMax = 64;        // under way
   static constexpr size_t kNotedMax = 1 << 19;  // tombstones remembered from one pass to the next
   static constexpr Duration kRoundMax = std::chrono::seconds(10);
+  // A value is released this long after its expiry, because clocks differ.
+  static constexpr std::chrono::seconds kReleaseAfter{10};
 
   enum class Step : uint8_t { kReading, kLevelling, kAsking, kFencing };
 
@@ -114,6 +128,10 @@ class Reaper final : public Activity {
   std::optional<storage::StoreVerb> NextScan(OpContext& context);
   void OnScanned(OpContext& context, storage::StoreResult result);
   bool StartRow(OpContext& context);
+  void NoteIfExpired(OpContext& context, storage::ScannedRow* row, const std::string& next);
+  bool StartExpiredRow(OpContext& context);
+  // Has the owners drop the values of a dead record that they all hold.
+  void Empty(OpContext& context, Found found, std::string_view encoded);
   // Whether the record may go, as far as it is about a collection that lies in several. Has those
   // tended that are in the way of that. `next`: the key of the record that follows.
   bool MayGo(OpContext& context, const std::string& key, const std::string& record,
@@ -150,6 +168,11 @@ class Reaper final : public Activity {
   size_t levelling_ = 0;
   std::vector<Level> level_;
   std::vector<std::string> expired_;
+
+  bool release_wanted_ = false;
+  bool releasing_ = false;  // in this pass
+  std::deque<Found> to_release_;
+  size_t being_released_ = 0;
 
   uint64_t round_ = 0;  // greater than every one before, in earlier lives as well if clocks allow
   MonotonicTime give_up_at_;

@@ -436,6 +436,7 @@ void ScenarioRun::Do(const MachineStep& step) {
       case What::kFullDisk:
       case What::kFreeDisk:
         node.FillDisk(step.what == What::kFullDisk);
+        if (node.disk_full()) node.ReleaseExpired();
         break;
     }
   }

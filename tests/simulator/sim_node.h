@@ -113,6 +113,8 @@ class SimNode {
   uint64_t births() const { return births_; }
   void SlowDisk(bool slow) { disk_slow_ = slow; }
   void FillDisk(bool full);
+  // As eddyd does while its disk is full.
+  void ReleaseExpired();
   bool disk_full() const { return disk_full_; }
   void SetSkew(std::chrono::milliseconds skew) { skew_ = skew; }
   void Leap(Duration by) { clock_.Leap(by); }

@@ -31,6 +31,10 @@ void SimNode::FillDisk(bool full) {
   node_->NoRoom(full);
 }
 
+void SimNode::ReleaseExpired() {
+  if (running()) node_->ReleaseExpired();
+}
+
 std::optional<Error> SimNode::NoRoom() const {
   if (!disk_full_) return std::nullopt;
   return Error{Code::kUnavailable, "the simulated disk is full"};
