@@ -27,7 +27,8 @@ Status DataDirectory::Open(const MemoryPlan& memory, const FilePlan& files, Rand
       storage::RocksEngine::Open({.path = config.data_dir,
                                   .memory_limit_bytes = memory.engine,
                                   .draw = random->Next(),
-                                  .sizes = {.open_tables_max = static_cast<int>(files.tables)}});
+                                  .sizes = {.open_tables_max = static_cast<int>(files.tables)},
+                                  .with_compactor = true});
   if (!engine) return std::unexpected(engine.error());
   if (!(*engine)->news().empty()) {
     context_.log.Log(LogLevel::kError, fmt::format("{}: {}", config.data_dir, (*engine)->news()));
@@ -35,6 +36,7 @@ Status DataDirectory::Open(const MemoryPlan& memory, const FilePlan& files, Rand
   checkpoint_ = [rocks = engine->get()](const std::string& directory) {
     return rocks->Checkpoint(directory);
   };
+  compactor_ = (*engine)->compactor();
   engine_ = *std::move(engine);
   return {};
 }

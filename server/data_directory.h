@@ -12,6 +12,7 @@
 #include "server/config/memory_plan.h"
 #include "server/process_context.h"
 #include "server/shard.h"
+#include "storage/compactor.h"
 #include "storage/engine.h"
 #include "storage/identity.h"
 
@@ -40,11 +41,13 @@ class DataDirectory {
   storage::Engine* engine() const { return engine_.get(); }
   // Null for the engine in memory.
   const BackupKeeper::Make& checkpoint() const { return checkpoint_; }
+  storage::Compactor* compactor() const { return compactor_; }
 
  private:
   const ProcessContext context_;
   std::unique_ptr<storage::Engine> engine_;
   BackupKeeper::Make checkpoint_;
+  storage::Compactor* compactor_ = nullptr;
 };
 
 }  // namespace eddy::server

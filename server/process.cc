@@ -217,7 +217,8 @@ void Process::MakeNode(DataDirectory::Claimed claimed, MonotonicTime started_at)
                      .authority = authority_,
                      .exposure = exposure_,
                      .shutdown = shutdown_,
-                     .faults = faults_.get()},
+                     .faults = faults_.get(),
+                     .compactor = directory_.compactor()},
       Monitor::Start{
           .at = started_at, .after_crash = claimed.crashed, .reopened = options_.reopened});
   admin_.emplace(context_,

@@ -51,6 +51,7 @@ eddy_program(eddyctl
           ctl/cluster_commands.cc ctl/config_command.cc ctl/debug_command.cc ctl/demo_command.cc ctl/doctor_command.cc
           ctl/eddyctl.cc ctl/explain_command.cc ctl/export_command.cc ctl/fault_commands.cc ctl/hint_commands.cc ctl/history_command.cc
           ctl/import_command.cc ctl/import_delete.cc ctl/import_functions.cc ctl/import_run.cc ctl/inspect_command.cc ctl/key_commands.cc ctl/member_commands.cc ctl/repair_commands.cc
+          ctl/compact_command.cc
           ctl/keys_command.cc ctl/restore_command.cc ctl/rotate_command.cc ctl/ring_command.cc ctl/settings_commands.cc ctl/shell_command.cc ctl/siblings_command.cc ctl/slow_command.cc ctl/task_commands.cc ctl/transaction_command.cc
           ctl/occupied_buckets.cc ctl/restore_cluster.cc
           ctl/top_command.cc ctl/top_keys.cc ctl/trace_command.cc ctl/transfers_command.cc ctl/user_commands.cc ctl/watch_command.cc

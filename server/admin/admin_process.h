@@ -27,6 +27,7 @@ namespace eddy::server {
 
 class Authority;
 class RequestHistory;
+class SpaceReclaimer;
 
 // What the calls look at.
 struct ProcessSubject {
@@ -49,6 +50,7 @@ struct ProcessSubject {
   const node::ReadChoice* reads = nullptr;
   const EventLog* events = nullptr;
   const RequestHistory* history = nullptr;
+  SpaceReclaimer* reclaimer = nullptr;  // null: the node has no files
 };
 
 // As people call it; its id where no layout knows it any more.

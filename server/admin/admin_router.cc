@@ -109,7 +109,8 @@ void AdminRouter::RunOnProcess(const wire::AdminRequest& request, Front::Answere
                       .tracer = &shard.tracer(),
                       .reads = &shard.reads(),
                       .events = &parts_.monitor.events().log(),
-                      .history = &parts_.monitor.request_history()},
+                      .history = &parts_.monitor.request_history(),
+                      .reclaimer = parts_.monitor.reclaimer()},
                      request);
   if (!reply.error && WantsToWait(request)) {
     return settings_waits_.Add(std::move(reply), std::move(answered));

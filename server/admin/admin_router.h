@@ -34,7 +34,7 @@ class AdminRouter final : private ChangeHost {
     const DataDirectory& directory;
     Inspector& inspector;
     PeerTransport& transport;
-    const Monitor& monitor;
+    Monitor& monitor;
     const Authority& authority;
     Front* change_feed_front;
     FaultTable* faults;  // null without fault injection

@@ -4,6 +4,7 @@
 
 #include "server/admin/admin_buckets.h"
 #include "server/admin/admin_calls.h"
+#include "server/admin/admin_compact.h"
 #include "server/admin/admin_history.h"
 #include "server/admin/admin_keys.h"
 #include "server/admin/admin_looks.h"
@@ -141,6 +142,10 @@ constexpr std::array kTable = {
               "lists long-running tasks and data transfers on all members"},
     AdminCall{"cluster.transfers", ShowTransfers, kLooks,
               "shows the data that this node is receiving and handing over"},
+    AdminCall{"compact.start", StartCompaction, kChangesIt,
+              "starts to free the disk space of deleted and expired keys on this node"},
+    AdminCall{"compact.status", ShowCompaction, kLooks,
+              "shows the progress or result of the last compact.start"},
     AdminCall{"config.show", ShowSettings, kLooks, "returns the effective configuration"},
     AdminCall{"events.show", ShowEvents, kLooks,
               "lists restarts, outages and faults recorded by this node"},

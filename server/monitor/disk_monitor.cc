@@ -18,12 +18,14 @@ std::optional<uint64_t> FreeDiskPercent(const std::string& directory) {
   return disk.f_bavail * 100 / std::max<uint64_t>(used + disk.f_bavail, 1);
 }
 
-void DiskMonitor::NoteFreeSpace(uint64_t percent) {
+void DiskMonitor::NoteFreeSpace(uint64_t percent, bool exhausted) {
   free_percent_ = percent;
   const uint64_t reserve = context_.config.disk_reserve_percent;
-  const bool is_short = reserve > 0 && percent < reserve + (out_of_space_ ? kResumePercent : 0);
-  if (std::exchange(out_of_space_, is_short) == is_short) return;
-  if (!is_short) {
+  const bool was_short = out_of_space();
+  below_reserve_ = reserve > 0 && percent < reserve + (below_reserve_ ? kResumePercent : 0);
+  exhausted_ = exhausted;
+  if (out_of_space() == was_short) return;
+  if (was_short) {
     context_.log.Log(LogLevel::kInfo,
                      fmt::format("{} % of the disk of {} are free: taking writes again", percent,
                                  context_.config.data_dir));
@@ -32,11 +34,16 @@ void DiskMonitor::NoteFreeSpace(uint64_t percent) {
   context_.log.Log(
       LogLevel::kError,
       fmt::format("{}: this node refuses writes other than deletes; reads continue, and the other "
-                  "nodes keep hints for it; free some disk space, and it resumes by itself",
+                  "nodes keep hints for it; delete keys or free some disk space, and it resumes "
+                  "by itself",
                   DescribeShortage()));
 }
 
 std::string DiskMonitor::DescribeShortage() const {
+  if (!below_reserve_) {
+    return fmt::format("the disk of {} is full, apart from the space that deletes need",
+                       context_.config.data_dir);
+  }
   return fmt::format(
       "only {} % of the disk of {} are free, and {} % are kept in reserve (disk_reserve_percent)",
       free_percent_, context_.config.data_dir, context_.config.disk_reserve_percent);
@@ -47,7 +54,7 @@ bool DiskMonitor::UpdateRefusal(const storage::EngineHealth& health) {
   if (health.refuses_writes) {
     reason = fmt::format("the store takes no writes until it can write its files again: {}",
                          health.refuses_writes->text);
-  } else if (out_of_space_) {
+  } else if (out_of_space()) {
     reason = fmt::format("{}; free some disk space, delete keys, or add nodes", DescribeShortage());
   }
   if (reason == refusal_reason_) return false;

@@ -31,8 +31,9 @@ class DiskMonitor {
               std::optional<MonotonicTime> reopened_at)
       : context_(context), events_(*events), reopened_at_(reopened_at) {}
 
-  // Compares the free space with `disk_reserve_percent`.
-  void NoteFreeSpace(uint64_t percent);
+  // Compares the free space with `disk_reserve_percent`. `exhausted`: the engine needs all of it
+  // (Compactor::NeedsRemainingSpace), whatever the reserve is.
+  void NoteFreeSpace(uint64_t percent, bool exhausted = false);
   // Returns whether refusal() has changed, because of the engine or the free space.
   bool UpdateRefusal(const storage::EngineHealth& health);
   // How many token ranges, in how many partitions, have corrupt records that await repair.
@@ -42,7 +43,8 @@ class DiskMonitor {
   bool RequestSalvage(storage::Engine* engine, MonotonicTime now);
 
   uint64_t free_percent() const { return free_percent_; }
-  bool out_of_space() const { return out_of_space_; }
+  bool exhausted() const { return exhausted_; }
+  bool out_of_space() const { return below_reserve_ || exhausted_; }
   // The error for writes other than deletes; nullopt: they are accepted.
   std::optional<Error> refusal() const;
 
@@ -54,7 +56,8 @@ class DiskMonitor {
   const std::optional<MonotonicTime> reopened_at_;
 
   uint64_t free_percent_ = 100;
-  bool out_of_space_ = false;
+  bool below_reserve_ = false;
+  bool exhausted_ = false;
   std::string refusal_reason_;  // empty: writes are accepted
   size_t corrupt_ranges_ = 0;
   bool reported_corrupt_files_ = false;

@@ -159,10 +159,10 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"store_syncs", "Syncs of the write-ahead log. One sync covers many writes."},
     {"store_refused_busy", "Storage operations refused because the storage queues were full."},
     {"store_refused_no_room",
-     "Writes refused because free disk space was below disk_reserve_percent."},
+     "Writes refused because the disk was full or below disk_reserve_percent."},
     {"now_disk_free_percent", "Free space on the file system of the data directory, in percent."},
     {"now_out_of_room",
-     "1 while the node accepts only deletes because free disk space is below "
+     "1 while the node accepts only deletes because its disk is full or below "
      "disk_reserve_percent."},
     {"now_founded_apart",
      "Nodes in contact that belong to a separately bootstrapped cluster of the same name."},

@@ -71,6 +71,13 @@ Monitor::Monitor(const ProcessContext& context, const MonitoredParts& parts, con
       readiness_(&context.log),
       refusals_(&context.limited_log) {
   events_.NoteStart(start.after_crash);
+  if (parts.compactor != nullptr) {
+    reclaimer_.emplace(SpaceReclaimer::Parts{
+        .compactor = *parts.compactor,
+        .release_expired = [this] { parts_.shard.node().ReleaseExpired(); },
+        .releases_expired = [this] { return parts_.shard.node().releases_expired(); },
+        .revision = [this] { return parts_.engine.Revision(); }});
+  }
   MeasureDisk();
   UpdateWriteRefusal();
   StartWatchdog();
@@ -97,6 +104,7 @@ void Monitor::StartWatchdog() {
 void Monitor::Sample(MonotonicTime now) {
   refusals_.Look(now, wire::AddUp(parts_.shard.node().Counters(), parts_.cluster.Counters()));
   MeasureDisk();
+  if (reclaimer_ && parts_.shutdown.serving()) reclaimer_->Tick(now, disk_.refusal().has_value());
   if (ResidentBytes().value_or(0) > *context_.config.memory_limit_bytes) {
     ++memory_returns_;
     ReturnFreedMemory();
@@ -108,6 +116,10 @@ void Monitor::Tick(MonotonicTime now) {
   const node::Node& node = parts_.shard.node();
   const size_t ranges = node.damaged_ranges();
   disk_.NoteCorruptRecords(ranges, ranges == 0 ? 0 : node.damaged_partitions());
+  // Not left to Sample, because writes use up the released ballast in less than a second.
+  if (parts_.compactor != nullptr && parts_.compactor->NeedsRemainingSpace() != disk_.exhausted()) {
+    MeasureDisk();
+  }
   UpdateWriteRefusal();
   if (readiness_.Note(now, WhyNotReady())) parts_.exposure.Warn(&context_.log);
 }
@@ -117,7 +129,8 @@ void Monitor::MeasureDisk() {
   const auto percent = FreeDiskPercent(context_.config.data_dir);
   if (!percent) return;
   const bool injected = parts_.faults != nullptr && parts_.faults->machine().disk_full;
-  disk_.NoteFreeSpace(injected ? 0 : *percent);
+  disk_.NoteFreeSpace(injected ? 0 : *percent,
+                      parts_.compactor != nullptr && parts_.compactor->NeedsRemainingSpace());
 }
 
 void Monitor::UpdateWriteRefusal() {

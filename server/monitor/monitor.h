@@ -1,6 +1,6 @@
 // Watches a running node (disk, memory, readiness, hangs) and describes it: its status for eddyctl
-// and its metrics for Prometheus. The only change that it makes to another part is to have the
-// shard refuse writes while the disk cannot take them. Loop thread only.
+// and its metrics for Prometheus. While the disk cannot take writes, it has the shard refuse them
+// and has disk space reclaimed; it changes nothing else. Loop thread only.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +15,7 @@
 #include "server/monitor/node_events.h"
 #include "server/monitor/readiness_log.h"
 #include "server/monitor/request_history.h"
+#include "server/monitor/space_reclaimer.h"
 #include "server/net/refusals.h"
 #include "server/process_context.h"
 #include "server/watchdog.h"
@@ -49,6 +50,8 @@ class Monitor {
   const NodeEvents& events() const { return events_; }
   DiskMonitor& disk() { return disk_; }
   const DiskMonitor& disk() const { return disk_; }
+  // Null for the engine in memory.
+  SpaceReclaimer* reclaimer() { return reclaimer_ ? &*reclaimer_ : nullptr; }
   const RequestHistory& request_history() const { return request_history_; }
 
  private:
@@ -65,6 +68,7 @@ class Monitor {
 
   NodeEvents events_;
   DiskMonitor disk_;
+  std::optional<SpaceReclaimer> reclaimer_;
   ReadinessLog readiness_;
   Refusals refusals_;
   RequestHistory request_history_;

@@ -11,6 +11,7 @@
 #include "server/net/tls_gates.h"
 #include "server/shard.h"
 #include "server/shutdown.h"
+#include "storage/compactor.h"
 #include "storage/engine.h"
 
 namespace eddy::server {
@@ -26,7 +27,8 @@ struct MonitoredParts {
   const Authority& authority;
   const Exposure& exposure;
   const Shutdown& shutdown;
-  const FaultTable* faults;  // null without fault injection
+  const FaultTable* faults;       // null without fault injection
+  storage::Compactor* compactor;  // null for the engine in memory
 };
 
 }  // namespace eddy::server

@@ -12,6 +12,15 @@ DISK_MIB = 96
 SECONDS = 90
 
 
+def succeeds(node, *command):
+    with node.resp() as client:
+        try:
+            client.ask(*command)
+            return True
+        except harness.RespError:
+            return False
+
+
 @unittest.skipUnless(harness.may_mount(), "no mount namespaces here")
 class DiskFullTest(unittest.TestCase):
     def use_small_disk(self, node):
@@ -141,6 +150,108 @@ class DiskFullTest(unittest.TestCase):
                 for i in range(stored):
                     self.assertEqual(len(client.ask("GET", "k%d" % i)), 1 << 20)
             self.assertEqual(alone.stop(), harness.STOPPED)
+
+    def start_on_small_disks(self, cluster, reserve_percent):
+        for node in cluster.nodes:
+            node.environment = {"EDDY_STORAGE_DISK_RESERVE_PERCENT": str(reserve_percent)}
+            node.flags = ("--memory-limit", "128MiB")
+            self.use_small_disk(node)
+        cluster.start()
+
+    def table_mib(self, node):
+        return json.loads(node.ctl("compact", "status", "--member", node.name, "--json").stdout)["nodes"][0]["file_bytes"] >> 20
+
+    def fill_and_await_refusal(self, cluster, free_percent):
+        # So that only what the test deletes can free space.
+        self.assertEqual(cluster.nodes[0].ctl("compact").returncode, harness.OK)
+        for node in cluster.nodes:
+            self.fill_to(node, free_percent)
+        for node in cluster.nodes:
+            harness.wait_until(lambda: self.now(node, node, "now_out_of_room") == 1, "a full disk", SECONDS)
+        self.assertFalse(succeeds(cluster.nodes[0], "SET", "more", "x"))
+
+    def await_writes(self, cluster, table_mib):
+        for node in cluster.nodes:
+            harness.wait_until(lambda: self.table_mib(node) <= table_mib, "free space on " + node.name, SECONDS)
+        harness.wait_until(lambda: succeeds(cluster.nodes[0], "SET", "more", "x"), "writes to be accepted", SECONDS)
+
+    def test_deleting_half_of_the_keys_frees_a_disk_without_one_free_byte(self):
+        with harness.Cluster(1, start=False) as cluster:
+            self.start_on_small_disks(cluster, reserve_percent=0)
+            alone = cluster.nodes[0]
+            values = {"k%d" % i: os.urandom(1 << 18) for i in range(64)}
+            with alone.resp() as client:
+                for key, value in values.items():
+                    client.ask("SET", key, value)
+                self.fill_and_await_refusal(cluster, 0)
+                for key in list(values)[::2]:
+                    harness.wait_until(lambda: succeeds(alone, "DEL", key), "a delete to be accepted", SECONDS)
+                    values[key] = None
+                self.await_writes(cluster, table_mib=8)
+                for key, value in values.items():
+                    self.assertTrue(client.ask("GET", key) == value, key)
+            self.assertEqual(alone.stop(), harness.STOPPED)
+
+    def test_flushdb_and_bucket_drop_free_disks_that_are_below_the_reserve(self):
+        with harness.Cluster(3, start=False) as cluster:
+            self.start_on_small_disks(cluster, reserve_percent=20)
+            first = cluster.nodes[0]
+            self.assertEqual(first.ctl("bucket", "create", "strong", "consistency=linearizable").returncode, harness.OK)
+            with first.resp() as client:
+                for i in range(32):
+                    client.ask("SET", "k%d" % i, os.urandom(1 << 17))
+                    client.ask("HSET", "large", i, os.urandom(1 << 17))
+                    client.ask("EDDY.PUT", "strong", i, os.urandom(1 << 17))
+                self.fill_and_await_refusal(cluster, 15)
+                client.ask("FLUSHDB")
+            dropped = first.ctl("bucket", "drop", "strong", "--yes")
+            self.assertEqual(dropped.returncode, harness.OK, dropped)
+            self.await_writes(cluster, table_mib=0)
+
+    @unittest.skipUnless(harness.LONG, "values are released ten seconds after they expire: set EDDY_LONG")
+    def test_expiry_frees_full_disks(self):
+        with harness.Cluster(3, start=False) as cluster:
+            self.start_on_small_disks(cluster, reserve_percent=20)
+            first = cluster.nodes[0]
+            self.assertEqual(first.ctl("bucket", "create", "redis:1", "consistency=linearizable").returncode, harness.OK)
+            with first.resp() as client, first.resp() as strong:
+                strong.ask("SELECT", 1)
+                client.ask("SET", "lasting", "v", "EX", 3600)
+                for i in range(32):
+                    client.ask("SET", "k%d" % i, os.urandom(1 << 17), "EX", 15)
+                    client.ask("HSET", "large", i, os.urandom(1 << 17))
+                    strong.ask("SET", "k%d" % i, os.urandom(1 << 17), "EX", 15)
+                client.ask("EXPIRE", "large", 15)
+                self.fill_and_await_refusal(cluster, 15)
+                self.await_writes(cluster, table_mib=0)
+                self.assertEqual(sorted(client.ask("KEYS", "*")), [b"lasting", b"more"])
+
+
+class CompactTest(unittest.TestCase):
+    def test_compact_frees_the_space_of_deleted_keys_on_the_members_that_it_is_given(self):
+        with harness.Cluster(3) as cluster:
+            first = cluster.nodes[0]
+
+            def compact(*words, code=harness.OK):
+                ended = first.ctl("compact", *words, "--json")
+                self.assertEqual(ended.returncode, code, ended)
+                return {node["name"]: node for node in json.loads(ended.stdout)["nodes"]}
+
+            with first.resp() as client:
+                for i in range(16):
+                    client.ask("SET", "k%d" % i, os.urandom(1 << 17))
+                self.assertEqual(list(compact("--member", "n2")), ["n2"])
+                self.assertEqual([node["requested"] for node in compact("status").values()], [False, True, False])
+                client.ask("DEL", *("k%d" % i for i in range(1, 16)))
+                cluster.nodes[2].kill()
+                nodes = compact(code=harness.UNHEALTHY)
+                self.assertGreater(nodes["n2"]["bytes_freed"], 14 << 17)
+                self.assertLess(nodes["n1"]["file_bytes"], 2 << 17)
+                self.assertIsNotNone(nodes["n3"]["error"])
+                self.assertEqual(len(client.ask("GET", "k0")), 1 << 17)
+            self.assertRegex(first.ctl("compact", "status", "--member", "n2").stdout, rb"^n2  freed 1.\d MiB; ")
+            self.assertTrue(compact("--member", "n1", "--no-wait")["n1"]["running"])
+            self.assertEqual(first.ctl("compact", "--member", "n9").returncode, harness.USAGE)
 
 
 if __name__ == "__main__":

@@ -11,6 +11,7 @@ eddy_test(change_tail_test SOURCES change_desk_test.cc change_tail_test.cc LINKS
 eddy_test(config_test SOURCES cluster_buckets_test.cc command_line_test.cc config_test.cc LINKS eddy_server)
 eddy_test(process_test
   SOURCES disk_monitor_test.cc exposure_test.cc node_events_test.cc process_test.cc readiness_log_test.cc reload_test.cc shutdown_test.cc
+          space_reclaimer_test.cc
   LINKS eddy_server)
 eddy_test(fault_table_test SOURCES fault_table_test.cc LINKS eddy_server)
 eddy_test(file_plan_test SOURCES file_plan_test.cc LINKS eddy_server)

@@ -71,6 +71,14 @@ TEST_F(DiskMonitorTest, ResumesWritesWhenAReloadRemovesTheReserve) {
   EXPECT_TRUE(AcceptsWritesAt(0));
 }
 
+TEST_F(DiskMonitorTest, RefusesWritesWithoutAReserveWhileTheEngineNeedsTheRemainingSpace) {
+  process_.config.disk_reserve_percent = 0;
+  disk_.NoteFreeSpace(9, /*exhausted=*/true);
+  disk_.UpdateRefusal({});
+  EXPECT_THAT(disk_.refusal()->text, testing::HasSubstr("the space that deletes need"));
+  EXPECT_TRUE(AcceptsWritesAt(9));
+}
+
 TEST_F(DiskMonitorTest, AnErrorOfTheEngineComesBeforeAShortage) {
   const storage::EngineHealth failing{.refuses_writes = Error{Code::kIo, "sync failed"}};
   disk_.NoteFreeSpace(1);

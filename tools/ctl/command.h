@@ -53,6 +53,7 @@ void AddMemberCommands(Verb app);      // members
 void AddTransfersCommand(Verb app);    // transfers
 void AddChangeCommands(Verb app);      // cluster ..
 void AddRepairCommands(Verb app);      // repair, repair status
+void AddCompactCommands(Verb app);     // compact, compact status
 void AddHintCommands(Verb app);        // hints, hints wait
 void AddExplainCommand(Verb app);      // explain
 void AddKeysCommand(Verb app);         // keys

@@ -289,6 +289,7 @@ void AddVerbs(CommandLine* line) {
   AddCertCommands(program);
   AddConfigCommands(program);
   AddRepairCommands(program);
+  AddCompactCommands(program);
   AddHintCommands(program);
   AddTaskCommands(program);
   AddExplainCommand(program);

@@ -1,0 +1,63 @@
+#include "server/monitor/space_reclaimer.h"
+
+#include <algorithm>
+
+namespace eddy::server {
+
+void SpaceReclaimer::Request() {
+  parts_.release_expired();
+  requested_ = true;
+  phase_ = Phase::kExpiring;
+  progress_ = {};
+}
+
+void SpaceReclaimer::Tick(MonotonicTime now, bool refuses_writes) {
+  ContinueRequest();
+  if (refuses_writes) automatic_until_ = now + kContinueFor;
+  // Automatic passes would keep a requested one from ending, and replace its result.
+  if (now >= automatic_until_ || phase_ == Phase::kCompacting) return;
+  CompactIfDue(now);
+  if (parts_.releases_expired()) {
+    expire_at_ = now + kExpirePause;
+  } else if (now >= expire_at_) {
+    parts_.release_expired();
+    expire_at_ = now + kExpirePause;
+  }
+}
+
+void SpaceReclaimer::ContinueRequest() {
+  switch (phase_) {
+    case Phase::kIdle:
+      return;
+    case Phase::kExpiring:
+      // Nobody waits for the last tombstones to be written, so they get until the next tick.
+      if (!parts_.releases_expired()) phase_ = Phase::kSettling;
+      return;
+    case Phase::kSettling:
+      parts_.compactor.Start();
+      phase_ = Phase::kCompacting;
+      return;
+    case Phase::kCompacting:
+      progress_ = parts_.compactor.Progress();
+      if (!progress_.running) phase_ = Phase::kIdle;
+      return;
+  }
+}
+
+void SpaceReclaimer::CompactIfDue(MonotonicTime now) {
+  const storage::CompactionProgress last = parts_.compactor.Progress();
+  if (last.running) return;
+  if (std::exchange(compacting_, false)) {
+    compact_pause_ =
+        last.bytes_freed > 0 ? kCompactPauseMin : std::min(2 * compact_pause_, kCompactPauseMax);
+    compact_at_ = now + compact_pause_;
+    if (last.error) compacted_revision_.reset();
+  }
+  const uint64_t revision = parts_.revision();
+  if (now < compact_at_ || compacted_revision_ == revision) return;
+  compacted_revision_ = revision;
+  compacting_ = true;
+  parts_.compactor.Start();
+}
+
+}  // namespace eddy::server

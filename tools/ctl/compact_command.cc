@@ -1,0 +1,180 @@
+// compact, compact status: returning the disk space of deleted and expired keys now.
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/core.h>
+#include <nlohmann/json.hpp>
+
+#include "base/figures.h"
+#include "base/text.h"
+#include "tools/ctl/command.h"
+#include "tools/ctl/each_member.h"
+#include "tools/ctl/session.h"
+#include "tools/ctl/wait.h"
+
+namespace eddy::tools {
+
+namespace {
+
+struct CompactOptions {
+  std::string member;  // empty: all
+  bool no_wait = false;
+};
+
+// What a member says about its latest requested compaction.
+struct MemberCompaction {
+  bool running = false;
+  bool requested = false;
+  uint64_t bytes_total = 0;
+  uint64_t bytes_checked = 0;
+  uint64_t bytes_freed = 0;
+  uint64_t files_rewritten = 0;
+  uint64_t file_bytes = 0;
+  std::string error;
+};
+using MemberCompactions = std::vector<Result<MemberCompaction>>;
+
+MemberCompactions AskCompactions(const GlobalOptions& global,
+                                 const std::vector<AskedMember>& members, const std::string& call) {
+  const auto read = [](const nlohmann::ordered_json& json, size_t /*member*/) {
+    const auto& error = json.at("error");
+    return MemberCompaction{.running = json.at("running").get<bool>(),
+                            .requested = json.at("requested").get<bool>(),
+                            .bytes_total = json.at("bytes_total").get<uint64_t>(),
+                            .bytes_checked = json.at("bytes_checked").get<uint64_t>(),
+                            .bytes_freed = json.at("bytes_freed").get<uint64_t>(),
+                            .files_rewritten = json.at("files_rewritten").get<uint64_t>(),
+                            .file_bytes = json.at("file_bytes").get<uint64_t>(),
+                            .error = error.is_null() ? "" : error.get<std::string>()};
+  };
+  return AskEach<MemberCompaction>(global, members, call, nlohmann::ordered_json::object(), read);
+}
+
+Result<std::vector<AskedMember>> MembersToCompact(const GlobalOptions& global,
+                                                  const std::string& name) {
+  const auto status = AskStatus(global);
+  if (!status) return std::unexpected(status.error());
+  std::vector<AskedMember> members = MembersOf(*status);
+  if (name.empty()) return members;
+  std::erase_if(members, [&](const AskedMember& member) { return member.name != name; });
+  if (!members.empty()) return members;
+  return Fail(Code::kInvalidArgument,
+              fmt::format("there is no member {}: 'eddyctl members' lists them", Quoted(name)));
+}
+
+// Empty if nothing has gone wrong.
+std::string CompactionFailure(const Result<MemberCompaction>& state) {
+  return state ? state->error : state.error().text;
+}
+
+std::string DescribeCompaction(const Result<MemberCompaction>& state) {
+  if (!state) return state.error().text;
+  if (!state->requested) return "no compaction has been requested since the node started";
+  if (state->running && state->bytes_total == 0) return "started";
+  if (state->running) {
+    return fmt::format("checked {} of {}, freed {} so far", FormatBytes(state->bytes_checked),
+                       FormatBytes(state->bytes_total), FormatBytes(state->bytes_freed));
+  }
+  return fmt::format("freed {}; the data files now take {}{}{}", FormatBytes(state->bytes_freed),
+                     FormatBytes(state->file_bytes),
+                     state->error.empty() ? "" : "; incomplete: ", state->error);
+}
+
+ExitCode ReportCompactions(const Output& output, const std::vector<AskedMember>& members,
+                           const MemberCompactions& states) {
+  using Json = nlohmann::ordered_json;
+  if (const auto refusal = RefusalAmong(states)) return output.Fail(*refusal);
+  Json nodes = Json::array();
+  bool failed = false;
+  for (size_t i = 0; i < members.size(); ++i) {
+    const std::string failure = CompactionFailure(states[i]);
+    failed = failed || !failure.empty();
+    if (!output.json()) {
+      output.Line(fmt::format("{}  {}", members[i].name, DescribeCompaction(states[i])));
+    }
+    Json node = {{"name", members[i].name}, {"error", failure.empty() ? Json() : Json(failure)}};
+    if (const Result<MemberCompaction>& state = states[i]) {
+      node.update(Json{{"running", state->running},
+                       {"requested", state->requested},
+                       {"bytes_total", state->bytes_total},
+                       {"bytes_checked", state->bytes_checked},
+                       {"bytes_freed", state->bytes_freed},
+                       {"files_rewritten", state->files_rewritten},
+                       {"file_bytes", state->file_bytes}});
+    }
+    nodes.push_back(std::move(node));
+  }
+  if (output.json()) output.Json({{"nodes", std::move(nodes)}});
+  return failed ? ExitCode::kUnhealthy : ExitCode::kOk;
+}
+
+// Asks the members that are still compacting. One that fails does not end the wait for the others.
+HowFar UpdateCompactions(const GlobalOptions& global, const std::vector<AskedMember>& members,
+                         MemberCompactions* states) {
+  const auto is_running = [](const Result<MemberCompaction>& state) {
+    return state && state->running;
+  };
+  std::vector<AskedMember> running;
+  for (size_t i = 0; i < members.size(); ++i) {
+    if (is_running((*states)[i])) running.push_back(members[i]);
+  }
+  MemberCompactions answers = AskCompactions(global, running, "compact.status");
+  auto answer = answers.begin();
+  HowFar far;
+  for (Result<MemberCompaction>& state : *states) {
+    if (is_running(state)) state = std::move(*answer++);
+    if (state && !state->requested) {
+      state = Fail(Code::kUnavailable, "restarted before it had finished: compact it again");
+    }
+    if (!state) continue;
+    far.done += state->bytes_checked >> 20;
+    far.total += state->bytes_total >> 20;
+  }
+  far.ended = std::ranges::none_of(*states, is_running);
+  return far;
+}
+
+ExitCode Compact(const GlobalOptions& global, const CompactOptions& options) {
+  const Output& output = global.output;
+  const auto members = MembersToCompact(global, options.member);
+  if (!members) return output.Fail(members.error());
+  MemberCompactions states = AskCompactions(global, *members, "compact.start");
+  if (!options.no_wait && !RefusalAmong(states)) {
+    const auto waited = WaitFor(output, "MiB", [&]() -> Result<HowFar> {
+      return UpdateCompactions(global, *members, &states);
+    });
+    if (waited && waited->interrupted) {
+      output.Note("the compaction continues: 'eddyctl compact status' shows its progress");
+      return ExitCode::kInterrupted;
+    }
+  }
+  return ReportCompactions(output, *members, states);
+}
+
+ExitCode ShowCompactions(const GlobalOptions& global, const CompactOptions& options) {
+  const auto members = MembersToCompact(global, options.member);
+  if (!members) return global.output.Fail(members.error());
+  return ReportCompactions(global.output, *members,
+                           AskCompactions(global, *members, "compact.status"));
+}
+
+}  // namespace
+
+void AddCompactCommands(Verb app) {
+  const auto options = std::make_shared<CompactOptions>();
+  const Verb compact = app.Add("compact", "Free the disk space of deleted and expired keys now");
+  compact.Take("--member", &options->member, "Only this member [all]").Value("NAME");
+  compact.Flag("--no-wait", &options->no_wait, "Start the compaction and return at once");
+  compact.Does([options](const GlobalOptions& global) { return Compact(global, *options); });
+
+  const Verb status = compact.Add("status", "Show the progress or result of the last compaction");
+  status.Take("--member", &options->member, "Only this member [all]").Value("NAME");
+  status.Does([options](const GlobalOptions& global) { return ShowCompactions(global, *options); });
+}
+
+}  // namespace eddy::tools
