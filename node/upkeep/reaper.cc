@@ -305,6 +305,8 @@ std::optional<storage::StoreVerb> Reaper::NextScan(OpContext& context) {
     noting_dead_ = after_ > Duration{} && now >= reap_at_;
     releasing_ = !noting_dead_ && std::exchange(release_wanted_, false);
     noting_.clear();
+    shown_.clear();
+    tended_.clear();
     partition_ = 0;
     from_.clear();
   }
