@@ -33,13 +33,6 @@ size_t WaitingBytesOf(const wire::ClientRequest& request) {
 Admission::Admission(size_t bytes_max)
     : memory_(bytes_max), waiting_share_(&memory_.taken), under_way_share_(&memory_.under_way) {}
 
-bool Admission::MayBegin() const {
-  const MemoryAccount& account = memory_.under_way;
-  if (!account.full()) return true;
-  // One, where it is not clients who hold it all by not taking their replies.
-  return under_way_ == 0 && account.bytes() - under_way_share_.bytes() < account.bytes_max();
-}
-
 bool Admission::Admit(Request* request) {
   if (waiting_.empty() && MayBegin()) return true;
   waiting_share_.Add(WaitingBytesOf(request->request));
@@ -77,15 +70,11 @@ size_t Admission::Began(const wire::ClientRequest& request) {
   const size_t held_bytes =
       kHeldByAny + request.bucket.size() + request.key.size() +
       (request.IsWrite() ? kCopiesOfWritten * ValueBytesOf(request) : kCopiesOfRead * found_usual_);
-  ++under_way_;
   under_way_share_.Add(held_bytes);
   return held_bytes;
 }
 
-void Admission::Ended(size_t held_bytes) {
-  --under_way_;
-  under_way_share_.Take(held_bytes);
-}
+void Admission::Ended(size_t held_bytes) { under_way_share_.Take(held_bytes); }
 
 void Admission::Found(const wire::ClientReply& reply) {
   uint64_t bytes = 0;

@@ -58,14 +58,13 @@ class Admission {
   const RequestMemory& memory() const { return memory_; }
 
  private:
-  bool MayBegin() const;
+  bool MayBegin() const { return !memory_.under_way.full(); }
   void NoteWaiting() { memory_.parked = waiting_.size(); }
 
   RequestMemory memory_;
   MemoryShare waiting_share_;
   MemoryShare under_way_share_;
   std::deque<Request> waiting_;
-  size_t under_way_ = 0;
   // Bytes of the values that a get finds. At first nobody knows, and a start is when all clients
   // come at once.
   uint64_t found_usual_ = 1024 * 1024;

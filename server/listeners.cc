@@ -82,6 +82,7 @@ Listeners::Listeners(const ProcessContext& context, Options options)
       http_front_(std::make_unique<PortFront>(this, Door::kHttp)),
       resp_front_(std::make_unique<PortFront>(this, Door::kRedis)),
       own_front_(std::make_unique<PortFront>(this, std::nullopt)),
+      client_memory_(ClientMemory::LimitFor(*context.config.memory_limit_bytes)),
       native_(native_front_.get(), {.hello = options_.hello,
                                     .pipeline_max = context.config.pipeline_max,
                                     .authority = options_.authority}),
@@ -90,6 +91,11 @@ Listeners::Listeners(const ProcessContext& context, Options options)
   tcp_.loop = context.loop;
   tcp_.input_age = options_.input_age;
   tcp_.connections_max = options_.clients_max;
+  tcp_.client_memory = &client_memory_;
+  tcp_.limits.unsent_bytes_max = std::max(tcp_.limits.unsent_bytes_max, client_memory_.bytes_max());
+  tcp_.on_evicted = [this](const TcpConnection& connection, size_t bytes, std::string_view reason) {
+    LogEviction(connection, bytes, reason);
+  };
 }
 
 Listeners::~Listeners() = default;
@@ -142,6 +148,16 @@ std::unique_ptr<Session> Listeners::MakeRedisSession(TcpConnection* connection) 
   options.replicas = backend_.shard->buckets().Find(node::BucketTable::kRedisBucket).n;
   options.clients = &resp_clients_;
   return MakeRespSession(resp_front_.get(), connection, std::move(options));
+}
+
+void Listeners::LogEviction(const TcpConnection& connection, size_t bytes,
+                            std::string_view reason) {
+  context_.limited_log.Log(
+      context_.monotonic(), "client evicted", LogLevel::kWarning,
+      fmt::format("closed the client {} of {}, which {}. It held {} KiB, and all clients may hold "
+                  "{} MiB: let it read sooner or ask for less at once, or raise memory_limit",
+                  connection.peer_address(), connection.local_address(), reason, bytes >> 10,
+                  client_memory_.bytes_max() >> 20));
 }
 
 void Listeners::Serve(const Backend& backend) {

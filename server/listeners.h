@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "base/status.h"
@@ -20,6 +21,7 @@
 #include "server/http/http_door.h"
 #include "server/key_watch.h"
 #include "server/monitor/slow_limits.h"
+#include "server/net/client_memory.h"
 #include "server/net/exposure.h"
 #include "server/net/input_age.h"
 #include "server/net/native_door.h"
@@ -102,6 +104,7 @@ class Listeners {
 
   Status OpenPort(ListenerOptions options, TcpListener::MakeSession make_session);
   std::unique_ptr<Session> MakeRedisSession(TcpConnection* connection);
+  void LogEviction(const TcpConnection& connection, size_t bytes, std::string_view reason);
 
   const ProcessContext context_;
   const Options options_;
@@ -112,6 +115,7 @@ class Listeners {
   const std::unique_ptr<PortFront> resp_front_;
   const std::unique_ptr<PortFront> own_front_;  // for scripts, transactions and expiry checks
 
+  ClientMemory client_memory_;
   TcpShared tcp_;
   NativeDoor native_;
   std::optional<HttpDoor> http_;  // from Serve on

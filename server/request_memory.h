@@ -4,14 +4,15 @@
 //
 //   taken      what sockets have brought and the node has not begun: messages in part, requests
 //              that wait for memory, commands in a pipeline
-//   under way  what the node works on, and the replies that clients have not taken yet
+//   under way  what the node works on
+//
+// What is held for a client that is behind is in neither: see server/net/client_memory.h.
 //
 // Where either is full, or something is parked,
 //   - a session takes no more while it has something in flight (server/net/session.h, crowded);
 //   - what comes all the same waits, parked, until enough of what is under way has ended, and is
 //     refused, not done, once it has waited as long as it could (server/admission.h);
-//   - of messages too large for one read, one after the other is read to its end;
-//   - who neither takes replies nor ends a message loses the connection sooner.
+//   - of messages too large for one read, one after the other is read to its end.
 // So clients are slowed down by their own sockets first. What comes last may pass a bound: a value
 // of any size goes through. Loop thread only.
 #pragma once

@@ -137,7 +137,7 @@ class HttpSession final : public Session {
     // Who follows has nothing more to say.
     if (stream_ != nullptr) return input.size();
     size_t used = 0;
-    while (!asked_ && !ended_) {
+    while (!asked_ && !ended_ && !outlet_->behind()) {
       HttpReader::Step step = reader_.Read(input.substr(used));
       if (step.state == HttpReader::State::kMore) break;
       if (step.state == HttpReader::State::kBroken) {

@@ -147,6 +147,9 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
      "Client connections accepted on the native, Redis and HTTP ports."},
     {"client_connections_refused",
      "Client connections refused at the limit of connections or open files."},
+    {"client_connections_evicted",
+     "Client connections closed because they did not read, or held the most of full client "
+     "buffers."},
     {"logins_failed", "Failed login attempts on this node, over all protocols."},
     {"freed_memory_returned",
      "Times the process was over memory_limit and returned free memory to the operating system."},

@@ -196,6 +196,7 @@ std::vector<wire::Counter> Monitor::Counters() const {
   add("sync_hangs", watchdog_ == nullptr ? 0 : watchdog_->Hangs(1));
   add("client_connections_accepted", accepted);
   add("client_connections_refused", refused);
+  add("client_connections_evicted", parts_.listeners.tcp().evicted);
   add("logins_failed", parts_.authority.logins_failed());
   const storage::Turns::Counters& store = shard.store().turns().counters();
   add("store_verbs", store.verbs);

@@ -235,13 +235,20 @@ std::string NodeMetrics(const ProcessContext& context, const MonitoredParts& par
              *config.memory_limit_bytes);
   page.Family("eddy_request_memory_bytes", "gauge",
               "Memory held by client requests. Label: of (taken: received but not started; "
-              "under_way: started, until the reply is sent).");
+              "under_way: started, until the reply is ready).");
   page.Sample({{"of", "taken"}}, parts.shard.memory().taken.bytes());
   page.Sample({{"of", "under_way"}}, parts.shard.memory().under_way.bytes());
   page.Gauge("eddy_request_memory_limit_bytes",
              "Limit for each kind of eddy_request_memory_bytes. At the limit, clients are slowed "
              "down and then refused.",
              parts.shard.memory().taken.bytes_max());
+  const ClientMemory& client_memory = *parts.listeners.tcp().client_memory;
+  page.Gauge("eddy_client_buffer_bytes",
+             "Memory held for clients that are behind: unread output, and input that waits.",
+             client_memory.bytes());
+  page.Gauge("eddy_client_buffer_limit_bytes",
+             "Limit for eddy_client_buffer_bytes. Above it, the largest consumers are closed.",
+             client_memory.bytes_max());
   page.Gauge("eddy_requests_parked", "Client requests that are waiting for memory.",
              parts.shard.requests_waiting());
   AddConnections(&page, parts);

@@ -51,7 +51,7 @@ void NativeSession::Review(const RevokedUsers& revoked) {
 bool NativeSession::paused() const {
   return revoked_ || in_flight_ >= door_->options_.pipeline_max ||
          pipeline_bytes_ >= door_->options_.pipeline_bytes_max ||
-         (in_flight_ > 0 && outlet_->crowded());
+         (in_flight_ > 0 && outlet_->crowded()) || !outlet_->MayStart(reads_in_flight_);
 }
 
 size_t NativeSession::Consume(std::string_view input) {
@@ -131,11 +131,14 @@ Status NativeSession::OnRequest(std::string_view payload) {
     return {};
   }
   ++in_flight_;
+  const bool reads = !request->IsWrite();
+  if (reads) ++reads_in_flight_;
   // Small enough to need no allocation.
   door_->front_->Submit(*std::move(request),
-                        [door = door_, number = number_](const wire::ClientReply& reply) {
+                        [door = door_, number = number_, reads](const wire::ClientReply& reply) {
                           const auto session = door->sessions_.find(number);
-                          if (session != door->sessions_.end()) session->second->OnReply(reply);
+                          if (session == door->sessions_.end()) return;
+                          session->second->OnReply(reply, reads);
                         });
   return {};
 }
@@ -209,9 +212,12 @@ bool NativeSession::Land() {
   return !ended_;
 }
 
-void NativeSession::OnReply(const wire::ClientReply& reply) {
+void NativeSession::OnReply(const wire::ClientReply& reply, bool reads) {
+  if (reads) --reads_in_flight_;
   if (!Land()) return;
+  const size_t before = outlet_->out()->size();
   door_->encoder_.AppendClientReply(reply, outlet_->out());
+  if (reads) outlet_->NoteReply(outlet_->out()->size() - before);
   Send();
 }
 

@@ -76,7 +76,7 @@ class NativeSession final : public Session {
   Status OnAdminRequest(std::string_view payload);
   Status MayDo(const wire::ClientRequest& request);
   Status MayList(const wire::KeyListRequest& request);
-  void OnReply(const wire::ClientReply& reply);
+  void OnReply(const wire::ClientReply& reply, bool reads);
   void OnKeyList(const wire::KeyListReply& reply);
   // `poll`: the request, if it was a long poll, during which the rights may have changed.
   void OnAdmin(wire::AdminReply reply, const std::optional<wire::AdminRequest>& poll);
@@ -94,6 +94,7 @@ class NativeSession final : public Session {
   bool ended_ = false;
   bool revoked_ = false;  // it takes no more requests
   size_t in_flight_ = 0;
+  size_t reads_in_flight_ = 0;
   size_t pipeline_bytes_ = 0;  // taken since nothing was in flight
 };
 

@@ -5,10 +5,19 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
+#include "server/request_memory.h"
+
 namespace eddy::server {
+
+// A message that many connections send. It is in memory once, and is charged once.
+struct SharedOutput {
+  std::string bytes;                  // constant once a connection has it
+  std::optional<MemoryShare> charge;  // set by the first connection
+};
 
 // Where a session's output goes. Outlives the session.
 class Outlet {
@@ -16,13 +25,26 @@ class Outlet {
   virtual ~Outlet() = default;
   // Appended bytes leave with the others of this turn, in one write.
   virtual std::string* out() = 0;
+  // Appends the message, without copying it where the outlet can.
+  virtual void AppendShared(const std::shared_ptr<SharedOutput>& message) {
+    out()->append(message->bytes);
+  }
   // Sends what was appended, then closes. The session gets no further calls but its destructor.
   virtual void CloseAfterFlush() = 0;
+  // Closes a client that is too far behind, and drops its output. `reason` is for the log.
+  virtual void Evict(std::string_view /*reason*/) { CloseAfterFlush(); }
   // Call when a reply was appended outside Consume, or when Consume could go on now with bytes it
   // left behind.
   virtual void Wake() = 0;
   // That were appended and have not left this process.
   virtual size_t unsent_bytes() const { return 0; }
+  // The client has much to read: the session takes no more input. Consume is called again later.
+  virtual bool behind() const { return false; }
+  // Whether a request can start beside `running` reads; pass 0 for a write. If not, ask again after
+  // the next reply, and in Session::Resume.
+  virtual bool MayStart(size_t /*running*/) { return true; }
+  // The size of the reply to a read.
+  virtual void NoteReply(size_t /*bytes*/) {}
   // Memory is short: a session that has something in flight takes no more until that is done.
   virtual bool crowded() const { return false; }
   // Whom the client's certificate names; empty: it has shown none. Known once input comes.
@@ -50,6 +72,8 @@ class Session {
   // Whether it waits for something that may never come, and takes nothing until then. The end of
   // the connection ends it.
   virtual bool waits() const { return false; }
+  // The client has caught up since Outlet::MayStart said no.
+  virtual void Resume() {}
   // Nothing has come for a while, and nothing is awaited: memory kept for the next request can go.
   virtual void Rest() {}
   // The connection is over, and this session about to be destroyed. `reason` is why our side ended

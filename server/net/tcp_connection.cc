@@ -2,11 +2,11 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include <fmt/core.h>
@@ -19,10 +19,20 @@ namespace {
 
 TcpConnection* ConnectionOf(void* data) { return static_cast<TcpConnection*>(data); }
 
-void DetectVanishedPeer(uv_tcp_t* socket, std::chrono::seconds after) {
+// -1, on which every call fails, if there is none.
+int DescriptorOfSocket(uv_tcp_t* socket) {
   uv_os_fd_t fd = -1;
-  if (uv_fileno(reinterpret_cast<uv_handle_t*>(socket), &fd) != 0) return;
-  const auto set = [fd](int level, int option, int value) {
+  return uv_fileno(reinterpret_cast<uv_handle_t*>(socket), &fd) == 0 ? fd : -1;
+}
+
+// How long the kernel keeps a connection whose output is not acknowledged; zero: its default.
+void SetUserTimeout(uv_tcp_t* socket, std::chrono::seconds after) {
+  const int ms = static_cast<int>(after.count()) * 1000;
+  setsockopt(DescriptorOfSocket(socket), IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof(ms));
+}
+
+void DetectVanishedPeer(uv_tcp_t* socket, std::chrono::seconds after) {
+  const auto set = [fd = DescriptorOfSocket(socket)](int level, int option, int value) {
     setsockopt(fd, level, option, &value, sizeof(value));
   };
   set(SOL_SOCKET, SO_KEEPALIVE, 1);
@@ -30,7 +40,12 @@ void DetectVanishedPeer(uv_tcp_t* socket, std::chrono::seconds after) {
   set(IPPROTO_TCP, TCP_KEEPIDLE, std::max(seconds / 2, 1));
   set(IPPROTO_TCP, TCP_KEEPINTVL, std::max(seconds / 8, 1));
   set(IPPROTO_TCP, TCP_KEEPCNT, 4);
-  set(IPPROTO_TCP, TCP_USER_TIMEOUT, seconds * 1000);
+  SetUserTimeout(socket, after);
+}
+
+size_t KernelUnsentBytes(uv_tcp_t* socket) {
+  int bytes = 0;
+  return ioctl(DescriptorOfSocket(socket), TIOCOUTQ, &bytes) == 0 ? static_cast<size_t>(bytes) : 0;
 }
 
 }  // namespace
@@ -60,6 +75,21 @@ void TcpShared::Flush() {
     connection->in_unsent_ = false;
     connection->Flush();
   });
+  if (client_memory == nullptr) return;
+  if (client_memory->over_limit() && evicting == 0) EvictLargest();
+  client_memory->EndTurn();
+}
+
+void TcpShared::EvictLargest() {
+  const std::vector<TcpConnection*> candidates(consumers.begin(), consumers.end());
+  std::vector<ClientMemory::Consumer> usage;
+  usage.reserve(candidates.size());
+  for (const TcpConnection* candidate : candidates) {
+    usage.push_back({.bytes = candidate->client_bytes(), .pace = candidate->pace()});
+  }
+  for (const size_t index : client_memory->ChooseToClose(usage)) {
+    candidates[index]->Evict("is the largest consumer of client buffers, which are full");
+  }
 }
 
 TcpConnection::TcpConnection(TcpShared* shared, Duration hello_max, OnClosed on_closed)
@@ -67,8 +97,8 @@ TcpConnection::TcpConnection(TcpShared* shared, Duration hello_max, OnClosed on_
       hello_max_(hello_max),
       on_closed_(std::move(on_closed)),
       input_share_(shared->memory == nullptr ? nullptr : &shared->memory->taken),
-      output_share_(shared->memory == nullptr ? nullptr : &shared->memory->under_way),
-      session_share_(shared->memory == nullptr ? nullptr : &shared->memory->taken) {
+      session_share_(shared->memory == nullptr ? nullptr : &shared->memory->taken),
+      client_share_(shared->client_memory == nullptr ? nullptr : shared->client_memory->account()) {
   CHECK(uv_tcp_init(shared->loop, &socket_) == 0);
   socket_.data = this;
   connect_.data = this;
@@ -80,6 +110,7 @@ TcpConnection::~TcpConnection() {
   if (in_woken_) shared_->woken.Remove(this);
   if (in_unsent_) shared_->unsent.Remove(this);
   if (in_held_back_) std::erase(shared_->held_back, this);
+  if (evicted_) --shared_->evicting;
   LeaveLarge();
 }
 
@@ -136,9 +167,7 @@ void TcpConnection::SetReading() {
     in_held_back_ = true;
     shared_->held_back.push_back(this);
   }
-  const bool read = !input_ended_ &&
-                    (stage_ == Stage::kLingering ||
-                     (stage_ == Stage::kOpen && MayConsume() && !session_->paused() && !held_back));
+  const bool read = !input_ended_ && (stage_ == Stage::kLingering || (WantsInput() && !held_back));
   if (read == reading_) return;
   reading_ = read;
   if (!read) {
@@ -156,13 +185,30 @@ void TcpConnection::SetReading() {
   if (failed != 0) Close(uv_strerror(failed));
 }
 
-bool TcpConnection::MayConsume() const {
-  const size_t pause = shared_->crowded() ? 0 : shared_->limits.unsent_bytes_pause;
-  return stage_ == Stage::kOpen && !stopped_ && unsent_bytes() <= pause;
+// Once more input waits than output, running the requests is likely to free memory.
+bool TcpConnection::behind() const {
+  const size_t unsent = unsent_bytes();
+  return unsent > shared_->limits.unsent_bytes_pause && unsent > input_.size() + session_bytes_;
+}
+
+bool TcpConnection::MayConsume() const { return stage_ == Stage::kOpen && !stopped_ && !behind(); }
+
+bool TcpConnection::WantsInput() const {
+  if (stage_ != Stage::kOpen || stopped_) return false;
+  const bool reads_ahead = behind() || (lagging_ && backlog_);
+  if (!reads_ahead) return !session_->paused();
+  // A stalled client may be blocked in its write, and would then never begin to read.
+  return shared_->client_memory != nullptr && (stalled_ || shared_->client_memory->plentiful());
+}
+
+bool TcpConnection::MayStart(size_t running) {
+  if (!behind()) return window_.MayStart(running);
+  deferred_ = true;
+  return false;
 }
 
 bool TcpConnection::HeldBack() const {
-  if (!shared_->crowded()) return false;
+  if (!shared_->crowded() || lagging_) return false;
   const bool others_wait = shared_->memory->parked > 0;
   if (in_large_) return others_wait || shared_->large.front() != this;
   return others_wait && shared_->memory->overrun();
@@ -172,10 +218,41 @@ void TcpConnection::LeaveLarge() {
   if (std::exchange(in_large_, false)) std::erase(shared_->large, this);
 }
 
+void TcpConnection::Hold(size_t bytes) {
+  session_bytes_ = bytes;
+  if (lagging_) return Account();
+  session_share_.Set(bytes);
+}
+
+void TcpConnection::AccountClientMemory() {
+  if (writing_ && behind()) lagging_ = true;
+  if (!writing_ && input_.empty()) lagging_ = false;
+  // Output counts once the socket has refused some of it.
+  const bool consumes = !closed() && (writing_ || lagging_);
+  if (!consumes && !in_consumers_) return;
+  const size_t output =
+      unsent_bytes() - shared_bytes_ + (pieces_.size() + sending_.size()) * sizeof(Piece);
+  const size_t input = lagging_ ? input_.memory_bytes() + session_bytes_ : 0;
+  client_share_.Set(consumes ? output + input : 0);
+  if (consumes == std::exchange(in_consumers_, consumes)) return;
+  if (consumes) {
+    shared_->consumers.insert(this);
+  } else {
+    shared_->consumers.erase(this);
+  }
+}
+
+ClientMemory::Pace TcpConnection::pace() const {
+  if (stalled_) return ClientMemory::Pace::kStalled;
+  return slow_ ? ClientMemory::Pace::kSlow : ClientMemory::Pace::kPrompt;
+}
+
 void TcpConnection::Account() {
-  input_share_.Set(closed() ? 0 : input_.memory_bytes());
-  output_share_.Set(closed() ? 0 : unsent_bytes());
-  const bool large = !closed() && input_.memory_bytes() > TcpShared::kLargeInputBytes;
+  if (shared_->client_memory != nullptr) AccountClientMemory();
+  const bool charged = !closed() && !lagging_;
+  input_share_.Set(charged ? input_.memory_bytes() : 0);
+  session_share_.Set(charged ? session_bytes_ : 0);
+  const bool large = charged && input_.memory_bytes() > TcpShared::kLargeInputBytes;
   if (large && !in_large_) shared_->large.push_back(this);
   if (!large) LeaveLarge();
   in_large_ = large;
@@ -207,6 +284,7 @@ void TcpConnection::OnRead(ssize_t size, const uv_buf_t* buffer) {
   if (size < 0) return Close(size == UV_ECONNRESET ? "" : uv_strerror(static_cast<int>(size)));
   shared_->bytes_read += static_cast<uint64_t>(size);
   if (stage_ != Stage::kOpen) return;
+  read_since_check_ = true;
   const std::string_view bytes(buffer->base, static_cast<size_t>(size));
   if (const TlsGate* const gate = std::exchange(gate_, nullptr)) {
     if (tls::BeginsWithTls(bytes)) {
@@ -227,7 +305,8 @@ void TcpConnection::OnRead(ssize_t size, const uv_buf_t* buffer) {
 void TcpConnection::OnEnd() {
   input_ended_ = true;
   SetReading();
-  if (stage_ != Stage::kOpen || (!session_->awaiting() && unsent_bytes() == 0)) Close("");
+  if (stage_ != Stage::kOpen) return Close("");
+  if (unsent_bytes() == 0) OnFlushed();
 }
 
 void TcpConnection::OnSealed(std::string_view bytes) {
@@ -256,16 +335,16 @@ void TcpConnection::SealOutput() {
   if (tls_->ready()) {
     for (const std::string& piece : std::exchange(unsealed_, {})) tls_->Seal(piece);
     unsealed_bytes_ = 0;
-    for (const std::string& piece : pieces_) tls_->Seal(piece);
+    for (Piece& piece : pieces_) tls_->Seal(piece.bytes());
     tls_->Seal(out_);
     if (stage_ == Stage::kFlushing) tls_->SayGoodbye();
   } else {
     unsealed_bytes_ += pieces_bytes_ + out_.size();
-    std::ranges::move(pieces_, std::back_inserter(unsealed_));
+    for (Piece& piece : pieces_) unsealed_.push_back(piece.bytes());
     if (!out_.empty()) unsealed_.push_back(out_);
   }
   pieces_.clear();
-  pieces_bytes_ = 0;
+  pieces_bytes_ = shared_bytes_ = 0;
   out_.clear();
   if (tls_->has_output()) tls_->TakeOutput(out());
 }
@@ -283,15 +362,20 @@ void TcpConnection::OnInput(const char* bytes, size_t size) {
 }
 
 void TcpConnection::ReviewInput() {
-  if (stage_ == Stage::kOpen && input_.size() > shared_->limits.input_bytes_max) {
+  if (stage_ == Stage::kOpen && !backlog_ && input_.size() > shared_->limits.input_bytes_max) {
     Close("sent a message over the size limit of this port");
   }
+  if (deferred_ && !behind()) QueueWoken();
   Account();
   SetReading();
 }
 
 void TcpConnection::ConsumeHeld() {
-  if (!input_.empty() && MayConsume()) input_.Take(Consume(input_.view()));
+  if (deferred_ && stage_ == Stage::kOpen && !behind()) {
+    deferred_ = false;
+    session_->Resume();
+  }
+  if (!input_.empty()) input_.Take(Consume(input_.view()));
   Account();
   if (stage_ == Stage::kOpen) SetReading();
   if (has_output()) return QueueFlush();
@@ -299,10 +383,14 @@ void TcpConnection::ConsumeHeld() {
 }
 
 size_t TcpConnection::Consume(std::string_view input) {
-  if (!MayConsume()) return 0;
+  if (!MayConsume()) {
+    backlog_ = behind();
+    return 0;
+  }
   if (shared_->input_age != nullptr) shared_->input_age->Use(drained_at_);
   const size_t used = session_->Consume(input);
   if (used > 0) consumed_any_ = consumed_since_check_ = true;
+  backlog_ = used < input.size() && (used > 0 || unsent_bytes() > 0 || session_->awaiting());
   if (has_output()) QueueFlush();
   return used;
 }
@@ -311,7 +399,11 @@ void TcpConnection::Wake() {
   // What was appended leaves at the end of this turn, and where nothing is held back that is all: a
   // turn more, only to find that out, would cost as much as a small request does.
   if (has_output()) QueueFlush();
-  if (closed() || in_woken_ || (reading_ && input_.empty())) return;
+  if (!reading_ || !input_.empty()) QueueWoken();
+}
+
+void TcpConnection::QueueWoken() {
+  if (closed() || in_woken_) return;
   in_woken_ = true;
   shared_->woken.Add(this);
 }
@@ -319,7 +411,22 @@ void TcpConnection::Wake() {
 void TcpConnection::EndMessage() {
   if (out_.size() < TcpShared::kPieceBytes) return;
   pieces_bytes_ += out_.size();
-  pieces_.push_back(std::exchange(out_, {}));
+  pieces_.push_back({.own = std::exchange(out_, {})});
+}
+
+void TcpConnection::AppendShared(const std::shared_ptr<SharedOutput>& message) {
+  if (closed()) return;
+  if (!message->charge && shared_->client_memory != nullptr) {
+    message->charge.emplace(shared_->client_memory->account());
+    message->charge->Set(sizeof(SharedOutput) + message->bytes.capacity());
+  }
+  EndMessage();
+  pieces_bytes_ += out_.size() + message->bytes.size();
+  // A copy, because the buffer may be far larger than what it holds.
+  if (!out_.empty()) pieces_.push_back({.own = out_});
+  out_.clear();
+  pieces_.push_back({.shared = message});
+  shared_bytes_ += message->bytes.size();
 }
 
 void TcpConnection::QueueFlush() {
@@ -330,8 +437,11 @@ void TcpConnection::QueueFlush() {
 
 void TcpConnection::Flush() {
   if (closed() || stage_ == Stage::kConnecting) return;
-  if (unsent_bytes() > shared_->limits.unsent_bytes_max) return Close("does not read its replies");
-  if (writing_) return Account();
+  if (unsent_bytes() > shared_->limits.unsent_bytes_max) return Evict("does not read its replies");
+  if (writing_) {
+    EndMessage();
+    return Account();
+  }
   if (sealed()) SealOutput();
   if (!pieces_.empty()) return WriteRest(0);
   if (out_.empty()) {
@@ -354,18 +464,19 @@ void TcpConnection::Flush() {
 void TcpConnection::WriteRest(size_t sent) {
   sending_ = std::exchange(pieces_, {});
   pieces_bytes_ = 0;
-  if (!out_.empty()) sending_.push_back(std::exchange(out_, {}));
+  if (!out_.empty()) sending_.push_back({.own = std::exchange(out_, {})});
   sending_bytes_ = 0;
   std::vector<uv_buf_t> buffers;
-  for (std::string& piece : sending_) {
-    sending_bytes_ += piece.size();
-    buffers.push_back(uv_buf_init(piece.data(), static_cast<unsigned>(piece.size())));
+  for (Piece& piece : sending_) {
+    std::string& bytes = piece.bytes();
+    sending_bytes_ += bytes.size();
+    buffers.push_back(uv_buf_init(bytes.data(), static_cast<unsigned>(bytes.size())));
   }
   buffers.front().base += sent;
   buffers.front().len -= sent;
-  Account();
   shared_->bytes_written += sending_bytes_ - sent;
   writing_ = true;
+  Account();
   write_queue_at_check_ = 0;
   const int failed =
       uv_write(&write_, stream(), buffers.data(), static_cast<unsigned>(buffers.size()),
@@ -376,19 +487,25 @@ void TcpConnection::WriteRest(size_t sent) {
 
 void TcpConnection::OnWritten(int status) {
   writing_ = false;
-  for (std::string& piece : std::exchange(sending_, {})) shared_->buffers.TakeBack(&piece);
+  slow_ = false;
+  SetStalled(false);
+  for (Piece& piece : std::exchange(sending_, {})) {
+    if (piece.shared != nullptr) shared_bytes_ -= piece.shared->bytes.size();
+    shared_->buffers.TakeBack(&piece.own);
+  }
   sending_bytes_ = 0;
   Account();
   if (closed()) return;
   if (status != 0) return Close(status == UV_EPIPE ? "" : uv_strerror(status));
+  if (deferred_) QueueWoken();
   Flush();
 }
 
 void TcpConnection::OnFlushed() {
   if (stage_ == Stage::kOpen) {
-    if (input_ended_ && !session_->awaiting()) return Close("");
+    if (input_ended_ && !backlog_ && !session_->awaiting()) return Close("");
     // The session may have waited for room.
-    if (!input_.empty()) Wake();
+    if (!input_.empty() || deferred_) QueueWoken();
     return SetReading();
   }
   if (stage_ != Stage::kFlushing || !unsealed_.empty()) return;
@@ -436,6 +553,34 @@ void TcpConnection::Abandon(std::string_view reason) {
   Close(reason);
 }
 
+void TcpConnection::Evict(std::string_view reason) {
+  if (closed() || shared_->client_memory == nullptr) return Close(reason);
+  evicted_ = true;
+  ++shared_->evicting;
+  ++shared_->evicted;
+  if (shared_->on_evicted) {
+    shared_->on_evicted(*this, std::max(client_bytes(), unsent_bytes()), reason);
+  }
+  Abandon(reason);
+}
+
+void TcpConnection::SetStalled(bool stalled) {
+  if (std::exchange(stalled_, stalled) == stalled || shared_->client_memory == nullptr) return;
+  // The kernel would also end a client that reads nothing because it is still writing.
+  SetUserTimeout(&socket_, stalled ? std::chrono::seconds(0) : shared_->limits.vanished_max);
+}
+
+void TcpConnection::CheckOutput(MonotonicTime now) {
+  // With the kernel's part, because it takes more only after a third of its buffer has left.
+  const size_t write_queue =
+      writing_ ? uv_stream_get_write_queue_size(stream()) + KernelUnsentBytes(&socket_) : 0;
+  if (write_queue == 0 || write_queue_at_check_ == 0) write_began_at_ = now;
+  if (write_queue == 0 || write_queue != write_queue_at_check_) output_moved_at_ = now;
+  write_queue_at_check_ = write_queue;
+  slow_ = now - write_began_at_ >= shared_->limits.prompt_max;
+  SetStalled(now - output_moved_at_ >= shared_->limits.prompt_max);
+}
+
 void TcpConnection::CheckTimes(MonotonicTime now) {
   const TcpLimits& limits = shared_->limits;
   if (closed()) return;
@@ -445,26 +590,29 @@ void TcpConnection::CheckTimes(MonotonicTime now) {
     return;
   }
 
-  const size_t write_queue = writing_ ? uv_stream_get_write_queue_size(stream()) : 0;
-  if (write_queue == 0 || write_queue != write_queue_at_check_) output_moved_at_ = now;
-  write_queue_at_check_ = write_queue;
-  const bool crowded = shared_->crowded();
-  const Duration stall_max =
-      crowded ? std::min(limits.crowded_max, limits.stall_max) : limits.stall_max;
-  if (now - output_moved_at_ > stall_max) return Close("does not read its replies");
+  CheckOutput(now);
+  const bool is_client = shared_->client_memory != nullptr;
+  if (std::exchange(read_since_check_, false) && is_client) read_at_ = now;
+  if (now - std::max(output_moved_at_, read_at_) > limits.stall_max) {
+    return Evict("does not read its replies");
+  }
   if (stage_ == Stage::kFlushing) return;
 
   if (!consumed_any_ && hello_max_ != Duration::zero() && now - opened_at_ > hello_max_) {
     return Close("has not said hello");
   }
   // A session that takes nothing for a while because it has enough to do is not the client's fault.
-  const bool busy = stage_ == Stage::kOpen && session_->waits();
+  const bool busy = stage_ == Stage::kOpen && (session_->waits() || behind());
   if (input_.empty() || !reading_ || consumed_since_check_ || busy) input_moved_at_ = now;
   if (!consumed_since_check_ && stage_ == Stage::kOpen && !session_->awaiting()) session_->Rest();
   consumed_since_check_ = false;
-  const Duration message_max =
-      crowded && in_large_ ? std::min(limits.crowded_max, limits.message_max) : limits.message_max;
-  if (now - input_moved_at_ > message_max) Close("has begun a message and not ended it");
+  if (now - input_moved_at_ > limits.message_max) {
+    return Close("has begun a message and not ended it");
+  }
+  if (!is_client) return;
+  if (now - input_moved_at_ >= limits.prompt_max) slow_ = lagging_ = true;
+  Account();
+  SetReading();
 }
 
 }  // namespace eddy::server

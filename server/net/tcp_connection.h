@@ -1,7 +1,10 @@
 // One TCP connection: its socket, its buffers and the limits on them. A Session speaks its
 // protocol. Output is collected over a turn of the loop and leaves in one write; what the socket
-// does not take waits, and a peer that does not read what it asked for is first no longer listened
-// to and then disconnected. Loop thread only.
+// does not take waits. Loop thread only.
+//
+// A client with much output waiting is behind: its requests do not run until it catches up, and its
+// buffers are charged to ClientMemory. Its socket is still read while memory allows, because many
+// clients write a whole pipeline before they read the first reply.
 //
 //   open ──CloseAfterFlush──▶ flushing ──all written──▶ lingering ──peer closed, or too long──▶
 //   closed
@@ -19,12 +22,15 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <unordered_set>
 #include <vector>
 
 #include "base/time.h"
 #include "server/net/buffer_pool.h"
+#include "server/net/client_memory.h"
 #include "server/net/input_age.h"
 #include "server/net/input_buffer.h"
+#include "server/net/reply_window.h"
 #include "server/net/session.h"
 #include "server/net/tls_gate.h"
 #include "server/request_memory.h"
@@ -33,18 +39,18 @@
 namespace eddy::server {
 
 struct TcpLimits {
-  // Input that the session could not use yet. More is a protocol error of ours or theirs.
+  // Of a message that has arrived in part. More is a protocol error of ours or theirs.
   size_t input_bytes_max = 96 * 1024 * 1024;
-  // Output waiting beyond the first stops the reading, beyond the second ends the connection.
+  // Output waiting beyond the first stops the requests, beyond the second ends the connection.
   size_t unsent_bytes_pause = 1024 * 1024;
   size_t unsent_bytes_max = 256 * 1024 * 1024;
   // Until a message that has begun to arrive is whole.
   Duration message_max = std::chrono::seconds(60);
-  // Without the other side taking anything of what waits for it.
+  // Without the other side taking anything of what waits for it, or a client sending any.
   Duration stall_max = std::chrono::seconds(30);
   Duration linger_max = std::chrono::seconds(1);
-  // The last two while memory is short (server/request_memory.h).
-  Duration crowded_max = std::chrono::seconds(5);
+  // Until a client counts as slow, if a write or an incoming message has not ended.
+  Duration prompt_max = std::chrono::seconds(1);
   // Without the other side's kernel saying anything, when asked: the machine is gone.
   std::chrono::seconds vanished_max{30};
 };
@@ -76,8 +82,11 @@ struct TcpShared {
 
   uv_loop_t* loop = nullptr;
   TcpLimits limits;
-  RequestMemory* memory = nullptr;  // null: nobody counts, and it is never short
-  InputAge* input_age = nullptr;    // null: nobody asks how old input is
+  RequestMemory* memory = nullptr;        // null: nobody counts, and it is never short
+  InputAge* input_age = nullptr;          // null: nobody asks how old input is
+  ClientMemory* client_memory = nullptr;  // null: these connections are not clients
+  // Called when a client is closed for being behind, with the bytes that it holds.
+  std::function<void(const TcpConnection&, size_t bytes, std::string_view reason)> on_evicted;
   ConnectionQueue woken;
   ConnectionQueue unsent;
   // Sockets are read into this one buffer; a connection needs memory of its own only while a
@@ -89,21 +98,28 @@ struct TcpShared {
   // memory is short only the first is read, so that one after the other comes to its end.
   std::deque<TcpConnection*> large;
   std::vector<TcpConnection*> held_back;
+  // The connections that are charged to client_memory.
+  std::unordered_set<TcpConnection*> consumers;
+  // Evicted connections that libuv has not released yet, and whose memory is about to be freed.
+  size_t evicting = 0;
   // Of all who listen for this kind, and how many there may be.
   size_t connections = 0;
   size_t connections_max = std::numeric_limits<size_t>::max() / 2;
   // Totals.
   uint64_t bytes_read = 0;
   uint64_t bytes_written = 0;
+  uint64_t evicted = 0;
 
   bool crowded() const { return memory != nullptr && memory->crowded(); }
   // Lets sessions that woke go on, and those be read that were held back.
   void RunWoken();
-  // Writes what this turn has appended: one write a connection.
+  // Writes what this turn has appended: one write a connection. Then evicts clients if what is
+  // left is over the limit.
   void Flush();
 
  private:
   void ReviewHeldBack();
+  void EvictLargest();
 };
 
 class TcpConnection final : public Outlet {
@@ -155,10 +171,15 @@ class TcpConnection final : public Outlet {
   // What was appended has come to the end of a message. Where it is much, what comes next begins a
   // piece of its own: appended to the same one, it would have all of it move again and again.
   void EndMessage();
+  void AppendShared(const std::shared_ptr<SharedOutput>& message) override;
   void CloseAfterFlush() override;
+  void Evict(std::string_view reason) override;
   void Wake() override;
   bool crowded() const override { return shared_->crowded(); }
-  void Hold(size_t bytes) override { session_share_.Set(bytes); }
+  bool behind() const override;
+  bool MayStart(size_t running) override;
+  void NoteReply(size_t bytes) override { window_.NoteReply(bytes); }
+  void Hold(size_t bytes) override;
 
   // Of the two ends, as "host:port"; empty before the connection is made.
   std::string local_address() const { return AddressOf(&uv_tcp_getsockname); }
@@ -172,6 +193,14 @@ class TcpConnection final : public Outlet {
   friend struct TcpShared;
   friend class ConnectionQueue;
   enum class Stage : uint8_t { kConnecting, kOpen, kFlushing, kLingering, kClosed };
+
+  // Output that is complete: the connection's own, or a shared message.
+  struct Piece {
+    std::string own = {};
+    std::shared_ptr<SharedOutput> shared = nullptr;
+
+    std::string& bytes() { return shared == nullptr ? own : shared->bytes; }
+  };
 
   using NameOf = int (*)(const uv_tcp_t*, sockaddr*, int*);
   std::string AddressOf(NameOf name_of) const;
@@ -188,6 +217,7 @@ class TcpConnection final : public Outlet {
   void SealOutput();
   // After input was used or kept.
   void ReviewInput();
+  void QueueWoken();
   void ConsumeHeld();
   size_t Consume(std::string_view input);
   bool has_output() const {
@@ -202,10 +232,18 @@ class TcpConnection final : public Outlet {
   // Reads from the socket or does not, as the session and the output that waits allow.
   void SetReading();
   bool MayConsume() const;
+  bool WantsInput() const;
   // Whether this one is not read until memory is less short, or its turn has come.
   bool HeldBack() const;
   // Tells the others what this one holds now.
   void Account();
+  void AccountClientMemory();
+  // What closing it frees, if no other connection shares its messages.
+  size_t client_bytes() const { return client_share_.bytes() + shared_bytes_; }
+  ClientMemory::Pace pace() const;
+  // Notes how the output has moved since the last check.
+  void CheckOutput(MonotonicTime now);
+  void SetStalled(bool stalled);
   void LeaveLarge();
 
   TcpShared* const shared_;
@@ -226,35 +264,50 @@ class TcpConnection final : public Outlet {
   bool reading_ = false;
   bool stopped_ = false;  // StopConsuming
   bool input_ended_ = false;
+  bool backlog_ = false;   // input_ may hold whole requests
+  bool deferred_ = false;  // MayStart has said no because the client is behind
+  ReplyWindow window_;
 
   const TlsGate* gate_ = nullptr;  // until the first bytes have come
   std::unique_ptr<tls::Session> tls_;
   std::vector<std::string> unsealed_;  // until both sides know each other
   size_t unsealed_bytes_ = 0;
 
-  std::vector<std::string> pieces_;  // before out_
+  std::vector<Piece> pieces_;  // before out_
   size_t pieces_bytes_ = 0;
   std::string out_;
-  std::vector<std::string> sending_;  // in the hands of uv_write until it calls back
+  std::vector<Piece> sending_;  // in the hands of uv_write until it calls back
   size_t sending_bytes_ = 0;
+  size_t shared_bytes_ = 0;  // the part of pieces_ and sending_ that is shared
   bool writing_ = false;
 
   // For CheckTimes, which notes the moments: socket callbacks read no clock.
   bool consumed_any_ = false;
   bool consumed_since_check_ = false;
-  size_t write_queue_at_check_ = 0;
+  bool read_since_check_ = false;
+  size_t write_queue_at_check_ = 0;  // zero: this write has not been checked yet
   MonotonicTime opened_at_;
   MonotonicTime input_moved_at_;
   MonotonicTime output_moved_at_;
+  MonotonicTime write_began_at_;
+  MonotonicTime read_at_;
   MonotonicTime lingering_since_;
+  bool slow_ = false;
+  bool stalled_ = false;
 
   bool in_woken_ = false;
   bool in_unsent_ = false;
   bool in_large_ = false;
   bool in_held_back_ = false;
+  bool in_consumers_ = false;
+  bool evicted_ = false;
+  // The input and the session's bytes are charged to client_share_ while the client is lagging, and
+  // otherwise to the two shares of the request memory.
+  bool lagging_ = false;
+  size_t session_bytes_ = 0;
   MemoryShare input_share_;
-  MemoryShare output_share_;
   MemoryShare session_share_;
+  MemoryShare client_share_;
 };
 
 template <class Visit>

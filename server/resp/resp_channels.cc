@@ -1,10 +1,40 @@
 #include "server/resp/resp_channels.h"
 
+#include <array>
+#include <memory>
+
 #include "base/glob.h"
 #include "server/resp/resp_clients.h"
 #include "server/resp/resp_pipeline.h"
 
 namespace eddy::server {
+
+namespace {
+
+// Below this size a copy costs less than a reference.
+constexpr size_t kSharedMessageBytesMin = 512;
+
+// Sends what `write` writes to all of them; a larger message is encoded once per RESP version.
+void PushToSubscribers(const std::set<RespClient*>& clients, size_t message_bytes,
+                       const RespPipeline::Write& write) {
+  if (clients.size() == 1 || message_bytes < kSharedMessageBytesMin) {
+    for (const RespClient* client : clients) client->pipeline->Push(write);
+    return;
+  }
+  std::array<std::shared_ptr<SharedOutput>, 2> by_version;
+  for (const RespClient* client : clients) {
+    const RespVersion version = client->pipeline->version();
+    std::shared_ptr<SharedOutput>& message = by_version[version == RespVersion::k2 ? 0 : 1];
+    if (message == nullptr) {
+      message = std::make_shared<SharedOutput>();
+      RespWriter writer(&message->bytes, version);
+      write(&writer);
+    }
+    client->pipeline->Push(message);
+  }
+}
+
+}  // namespace
 
 bool RespChannels::Subscribe(RespClient* client, Kind kind, std::string_view name) {
   const auto at = static_cast<size_t>(kind);
@@ -55,29 +85,25 @@ int64_t RespChannels::Deliver(std::string_view channel, std::string_view message
   int64_t receivers = 0;
   const Names& names = names_[static_cast<size_t>(sharded ? Kind::kSharded : Kind::kChannel)];
   if (const auto found = names.find(channel); found != names.end()) {
-    for (const RespClient* client : found->second) {
-      client->pipeline->Push([&](RespWriter* writer) {
-        writer->Push(3);
-        writer->Bulk(sharded ? "smessage" : "message");
-        writer->Bulk(channel);
-        writer->Bulk(message);
-      });
-      ++receivers;
-    }
+    PushToSubscribers(found->second, message.size(), [&](RespWriter* writer) {
+      writer->Push(3);
+      writer->Bulk(sharded ? "smessage" : "message");
+      writer->Bulk(channel);
+      writer->Bulk(message);
+    });
+    receivers += static_cast<int64_t>(found->second.size());
   }
   if (sharded) return receivers;
   for (const auto& [pattern, clients] : names_[static_cast<size_t>(Kind::kPattern)]) {
     if (!GlobMatches(pattern, channel)) continue;
-    for (const RespClient* client : clients) {
-      client->pipeline->Push([&, &pattern = pattern](RespWriter* writer) {
-        writer->Push(4);
-        writer->Bulk("pmessage");
-        writer->Bulk(pattern);
-        writer->Bulk(channel);
-        writer->Bulk(message);
-      });
-      ++receivers;
-    }
+    PushToSubscribers(clients, message.size(), [&, &pattern = pattern](RespWriter* writer) {
+      writer->Push(4);
+      writer->Bulk("pmessage");
+      writer->Bulk(pattern);
+      writer->Bulk(channel);
+      writer->Bulk(message);
+    });
+    receivers += static_cast<int64_t>(clients.size());
   }
   return receivers;
 }

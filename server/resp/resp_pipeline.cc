@@ -153,9 +153,22 @@ void RespPipeline::RunInSlot(uint16_t slot, Steps run) {
   });
 }
 
+bool RespPipeline::MayPush(size_t unread_bytes) {
+  if (!closed_ && unread_bytes > kUnsentMax) {
+    closed_ = true;
+    outlet_->Evict("does not read the messages that it has subscribed to");
+  }
+  return !closed_;
+}
+
+void RespPipeline::Push(const std::shared_ptr<SharedOutput>& message) {
+  if (!MayPush(outlet_->unsent_bytes())) return;
+  outlet_->AppendShared(message);
+  outlet_->Wake();
+}
+
 void RespPipeline::Push(const Write& write) {
-  if (closed_) return;
-  if (outlet_->unsent_bytes() > kUnsentMax) return Close();
+  if (!MayPush(outlet_->unsent_bytes())) return;
   RespWriter writer(outlet_->out(), version_);
   write(&writer);
   outlet_->Wake();
@@ -164,7 +177,7 @@ void RespPipeline::Push(const Write& write) {
 void RespPipeline::PushBehind(uint64_t places, const Write& write) {
   if (places <= first_place_ || closed_) return Push(write);
   std::string& bytes = pushed_[places];
-  if (bytes.size() > kUnsentMax) return Close();
+  if (!MayPush(bytes.size())) return;
   RespWriter writer(&bytes, version_);
   write(&writer);
 }
@@ -271,8 +284,17 @@ void RespPipeline::LeaveLane(uint16_t number) {
   }
 }
 
+bool RespPipeline::MaySubmit(uint32_t index) {
+  if (operations_submitted_ >= limits_.operations_max) return false;
+  return outlet_->MayStart(operations_[index].access == Access::kRead ? reads_submitted_ : 0);
+}
+
+void RespPipeline::SubmitReady() {
+  while (!closed_ && ready_.first != kNone && MaySubmit(ready_.first)) Submit(PopFirst(&ready_));
+}
+
 void RespPipeline::Start(uint32_t index) {
-  if (operations_submitted_ < limits_.operations_max) {
+  if (ready_.first == kNone && MaySubmit(index)) {
     Submit(index);
   } else {
     Append(&ready_, index);
@@ -281,6 +303,7 @@ void RespPipeline::Start(uint32_t index) {
 
 void RespPipeline::Submit(uint32_t index) {
   ++operations_submitted_;
+  if (operations_[index].access == Access::kRead) ++reads_submitted_;
   front_->Submit(std::move(operations_[index].request),
                  [anchor = anchor_, index](wire::ClientReply&& reply) {
                    if (RespPipeline* pipeline = *anchor) pipeline->OnReply(index, std::move(reply));
@@ -289,12 +312,14 @@ void RespPipeline::Submit(uint32_t index) {
 
 void RespPipeline::OnReply(uint32_t index, wire::ClientReply&& reply) {
   --operations_submitted_;
+  if (operations_[index].access == Access::kRead) {
+    --reads_submitted_;
+    outlet_->NoteReply(BytesOf(reply));
+  }
   if (closed_) return;
   End(index, std::move(reply));
-  while (ready_.first != kNone && operations_submitted_ < limits_.operations_max) {
-    Submit(PopFirst(&ready_));
-  }
   const bool open = Flush();
+  SubmitReady();
   outlet_->Hold(memory_bytes());
   if (open) outlet_->Wake();
 }

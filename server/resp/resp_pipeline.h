@@ -72,6 +72,8 @@ class RespPipeline {
   }
   // Keeps nothing for commands to come. Requires that none is awaited.
   void Rest();
+  // Submits the operations that were waiting, as far as the limits and the outlet allow.
+  void SubmitReady();
 
   // For the commands that follow; those before keep theirs.
   RespVersion version() const { return version_; }
@@ -103,6 +105,7 @@ class RespPipeline {
   void AwaitSlots() { awaits_slots_ = has_slots(); }
   // Outside of all places, at once. A client that does not take them is disconnected in the end.
   void Push(const Write& write);
+  void Push(const std::shared_ptr<SharedOutput>& message);
   // The same, but not before the replies to what had come when there were so many places().
   void PushBehind(uint64_t places, const Write& write);
   // A command of one operation. Where nothing renders the reply, it is what the key's command
@@ -190,6 +193,7 @@ class RespPipeline {
   bool MayEnter(const Lane& lane, Access access) const;
   void EnterLane(uint32_t index);
   void LeaveLane(uint16_t number);
+  bool MaySubmit(uint32_t index);
   void Start(uint32_t index);
   void Submit(uint32_t index);
   void OnReply(uint32_t index, wire::ClientReply&& reply);
@@ -202,6 +206,8 @@ class RespPipeline {
   // False once the connection closes: touch nothing after that.
   bool Flush();
   void BeginAlone();
+  // False if the connection is closed, or closes now because `unread_bytes` are too many.
+  bool MayPush(size_t unread_bytes);
   // The reply of an open place has come.
   void Fill(uint64_t number, const Write& write);
 
@@ -236,7 +242,8 @@ class RespPipeline {
   uint32_t free_ = kNone;
   size_t operations_open_ = 0;
   size_t operations_submitted_ = 0;
-  Queue ready_;                   // may be submitted, but operations_max are
+  size_t reads_submitted_ = 0;
+  Queue ready_;                   // have entered their lanes, and wait for MaySubmit
   std::unique_ptr<Lanes> lanes_;  // null until there is an operation
 };
 

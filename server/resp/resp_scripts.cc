@@ -13,9 +13,9 @@ const std::string& RespScripts::Add(std::string_view source) {
   const Script& added = scripts_.emplace_front(Script{LuaSha1(source), std::string(source)});
   by_sha1_.emplace(added.sha1, scripts_.begin());
   by_source_.emplace(added.source, scripts_.begin());
-  bytes_ += source.size();
+  bytes_ += kEntryBytes + source.size();
   while (bytes_ > kBytesMax && scripts_.size() > 1) {
-    bytes_ -= scripts_.back().source.size();
+    bytes_ -= kEntryBytes + scripts_.back().source.size();
     by_sha1_.erase(scripts_.back().sha1);
     by_source_.erase(scripts_.back().source);
     scripts_.pop_back();

@@ -14,6 +14,8 @@ namespace eddy::server {
 class RespScripts {
  public:
   static constexpr size_t kBytesMax = size_t{16} << 20;
+  // What a script takes besides its source: two copies of its SHA-1, and three container nodes.
+  static constexpr size_t kEntryBytes = 384;
 
   // Its SHA-1 in digits, by which it is known from now on.
   const std::string& Add(std::string_view source);

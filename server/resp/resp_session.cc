@@ -91,6 +91,7 @@ class RespSession final : public Session {
   }
   bool awaiting() const override { return pipeline_.Awaits() && !waits(); }
   bool waits() const override { return client_.waits != nullptr; }
+  void Resume() override { pipeline_.SubmitReady(); }
   void Rest() override {
     pipeline_.Rest();
     outlet_->Hold(pipeline_.memory_bytes());

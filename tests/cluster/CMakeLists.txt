@@ -41,6 +41,7 @@ eddy_python_test(large_members_test SCRIPT large_members_test.py COST 10 PROCESS
 eddy_python_test(large_siblings_test SCRIPT large_siblings_test.py COST 10 PROCESSORS 2)
 eddy_python_test(library_test SCRIPT library_test.py ARGS ${CMAKE_BINARY_DIR} COST 30 PROCESSORS 2)
 eddy_python_test(memory_test SCRIPT memory_test.py)
+eddy_python_test(slow_clients_test SCRIPT slow_clients_test.py)
 eddy_python_test(lost_nodes_test SCRIPT lost_nodes_test.py)
 eddy_python_test(membership_test SCRIPT membership_test.py COST 45)
 eddy_python_test(migrate_test SCRIPT migrate_test.py COST 20)

@@ -36,7 +36,7 @@ eddy_test(resp_pipeline_test SOURCES redis_model.cc resp_pipeline_test.cc LINKS 
 eddy_test(resp_session_test SOURCES resp_blocking_test.cc resp_events_test.cc resp_session_test.cc LINKS eddy_resp_fakes)
 eddy_test(store_runner_test SOURCES store_runner_test.cc LINKS eddy_server)
 eddy_test(sync_thread_test SOURCES sync_thread_test.cc LINKS eddy_server)
-eddy_test(tcp_test SOURCES tcp_test.cc LINKS eddy_server)
+eddy_test(tcp_test SOURCES client_memory_test.cc tcp_test.cc LINKS eddy_server)
 add_subdirectory(auth)
 add_subdirectory(insight)
 add_subdirectory(script)

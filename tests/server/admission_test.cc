@@ -96,15 +96,6 @@ TEST_F(AdmissionTest, GivesBackWhoHasWaitedTooLong) {
   EXPECT_EQ(admission_.memory().taken.bytes(), 0u);
 }
 
-TEST_F(AdmissionTest, BeginsNothingWhileClientsHoldItAllByNotReading) {
-  MemoryShare replies(&admission_.memory().under_way);
-  replies.Set(kMax / 2);
-  EXPECT_FALSE(Admit(Get()).has_value());
-  EXPECT_FALSE(admission_.HasNext());
-  replies.Set(0);
-  EXPECT_TRUE(admission_.Next().has_value());
-}
-
 TEST_F(AdmissionTest, ReckonsAGetAtWhatOthersFound) {
   const auto now_usual = [this] {
     const size_t held = admission_.Began(Get().request);

@@ -23,6 +23,8 @@ class Client final : public Outlet {
   void CloseAfterFlush() override { closed = true; }
   void Wake() override { woken = true; }
   bool crowded() const override { return memory_is_short; }
+  bool MayStart(size_t running) override { return running < window; }
+  void NoteReply(size_t bytes) override { noted_bytes = bytes; }
 
   void Feed(std::string_view bytes) {
     input_.append(bytes);
@@ -39,6 +41,8 @@ class Client final : public Outlet {
   bool closed = false;
   bool woken = false;
   bool memory_is_short = false;
+  size_t window = 1000;
+  size_t noted_bytes = 0;
 
  private:
   std::string input_;
@@ -206,6 +210,17 @@ TEST_F(NativeDoorTest, TakesOneAfterTheOtherWhileMemoryIsShort) {
   }
   EXPECT_FALSE(client_.session().paused()) << "nothing is in flight";
   EXPECT_EQ(Frames(client_.sent).size(), 4u);
+}
+
+TEST_F(NativeDoorTest, RunsNoMoreReadsThanItsConnectionAllows) {
+  client_.window = 2;
+  client_.Feed(HelloFrame("test") + GetFrame(1, "k") + GetFrame(2, "k") + GetFrame(3, "k"));
+  EXPECT_EQ(front_.waiting.size(), 2u);
+  front_.Answer(std::string(5000, 'v'));
+  EXPECT_GT(client_.noted_bytes, 5000u);
+  client_.Consume();
+  EXPECT_EQ(front_.waiting.size(), 2u);
+  EXPECT_EQ(client_.held(), 0u);
 }
 
 TEST_F(NativeDoorTest, DropsRepliesOfAClientThatLeft) {

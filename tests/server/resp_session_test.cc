@@ -6,6 +6,7 @@
 
 #include "model/types/command.h"
 #include "server/resp/resp_command.h"
+#include "server/resp/resp_scripts.h"
 #include "tests/server/resp_fakes.h"
 #include "wire/context_token.h"
 
@@ -306,6 +307,15 @@ TEST_F(RespSessionTest, SaysWhatItHoldsAndKeepsNothingOnceItRests) {
   front_.Drain();
   connection.TakeSent();
   connection.Turn();
+}
+
+TEST(RespScripts, ForgetsTheOldestOfManyShortScripts) {
+  RespScripts scripts;
+  const size_t most = RespScripts::kBytesMax / RespScripts::kEntryBytes;
+  const std::string first = scripts.Add("return 0");
+  for (size_t i = 1; i <= most; ++i) scripts.Add("return " + std::to_string(i));
+  EXPECT_LT(scripts.size(), most);
+  EXPECT_EQ(scripts.Find(first), nullptr);
 }
 
 TEST_F(RespSessionTest, TakesNoMoreInputWhileItHoldsManyBytes) {

@@ -79,6 +79,7 @@ class TcpTest : public testing::Test {
   void Open(TcpLimits limits = {}, size_t connections_max = 100, Duration hello_max = {}) {
     shared_.loop = loop_.get();
     shared_.memory = &memory_;
+    shared_.client_memory = &client_memory_;
     shared_.limits = limits;
     listener_ = std::make_unique<TcpListener>(
         &shared_,
@@ -103,6 +104,7 @@ class TcpTest : public testing::Test {
     listener_->Close();
     ASSERT_TRUE(loop_.Until([this] { return listener_->empty(); }));
     EXPECT_EQ(memory_.taken.bytes() + memory_.under_way.bytes(), 0u) << "given back";
+    EXPECT_EQ(client_memory_.bytes(), 0u);
   }
   bool Receives(TestSocket* socket, std::string_view bytes) {
     return loop_.Until([&] {
@@ -127,6 +129,7 @@ class TcpTest : public testing::Test {
   MonotonicTime time_{std::chrono::hours(1)};
   TestLoop loop_;
   RequestMemory memory_{200'000'000};
+  ClientMemory client_memory_{64'000'000};
   TcpShared shared_;
   LineSession::Control control_;
   TcpConnection* connection_ = nullptr;  // the last one
@@ -331,7 +334,8 @@ TEST_F(TcpTest, CountsWhatItHolds) {
 
   TestSocket deaf(listener_->port(), 4096);
   ASSERT_TRUE(SendAll(&loop_, &deaf, "large 20000000\n"));
-  EXPECT_TRUE(loop_.Until([this] { return memory_.under_way.bytes() > 10'000'000; }));
+  EXPECT_TRUE(loop_.Until([this] { return client_memory_.bytes() > 10'000'000; }));
+  EXPECT_EQ(memory_.under_way.bytes(), 0u) << "the requests of others are not affected";
 }
 
 TEST_F(TcpTest, WhoeverClaimsToSendMuchHoldsWhatWasSent) {
@@ -389,22 +393,74 @@ TEST_F(TcpTest, WhileRequestsWaitForMemoryReadsNoLargeMessage) {
   EXPECT_TRUE(Receives(&client, line));
 }
 
-TEST_F(TcpTest, WhileMemoryIsShortIsLessPatient) {
-  Open({.message_max = std::chrono::seconds(60),
-        .stall_max = std::chrono::seconds(30),
-        .crowded_max = std::chrono::seconds(5)});
-  TestSocket deaf(listener_->port(), 4096);
-  ASSERT_TRUE(loop_.Until([&] { return control_.last != nullptr; }));
-  deaf.SendSome("large 20000000\n");
-  for (int i = 0; i < 100; ++i) loop_.Step();
-  Pass(std::chrono::seconds(6));
-  for (int i = 0; i < 5; ++i) loop_.Step();
-  ASSERT_EQ(control_.closed, 0);
-  MemoryShare others(&memory_.under_way);
-  others.Set(memory_.under_way.bytes_max());
-  Pass(std::chrono::seconds(6));
-  EXPECT_TRUE(loop_.Until([&] { return control_.closed == 1; }));
-  EXPECT_EQ(control_.closed_because, "does not read its replies");
+TEST_F(TcpTest, EvictsTheLargestOfTheClientsThatDoNotRead) {
+  Open();
+  TestSocket larger(listener_->port(), 4096);
+  TestSocket smaller(listener_->port(), 65536);
+  larger.SendSome("large 50000000\n");
+  smaller.SendSome("large 20000000\n");
+  ASSERT_TRUE(loop_.Until([this] { return client_memory_.over_limit(); }));
+  EXPECT_EQ(shared_.evicted, 0u) << "they have had no time to read yet";
+  ASSERT_TRUE(loop_.Until([this] {
+    Pass(std::chrono::seconds(1));
+    return shared_.evicted > 0;
+  }));
+  EXPECT_TRUE(Receives(&smaller, std::string(20'000'000, 'x')));
+  EXPECT_EQ(control_.closed, 1);
+}
+
+TEST_F(TcpTest, AnswersAPipelineThatIsWrittenAndEndedBeforeAnythingIsRead) {
+  Open({.stall_max = std::chrono::hours(1000)});
+  TestSocket client(listener_->port(), 65536);
+  std::string lines;
+  for (int i = 0; i < 3000; ++i) lines += std::string(10'000, 'a') + "\n";
+  std::string_view rest = lines;
+  ASSERT_TRUE(loop_.Until([&] {
+    rest.remove_prefix(client.SendSome(rest));
+    Pass(std::chrono::seconds(1));
+    return rest.empty();
+  }));
+  client.EndInput();
+  EXPECT_LT(memory_.taken.bytes(), 1'000'000u);
+  EXPECT_TRUE(Receives(&client, lines));
+  EXPECT_TRUE(Ends(&client));
+}
+
+TEST_F(TcpTest, ChargesASlowSenderToTheClientMemory) {
+  Open();
+  TestSocket client(listener_->port());
+  const std::string line(300'000, 'a');
+  ASSERT_TRUE(SendAll(&loop_, &client, line));
+  ASSERT_TRUE(loop_.Until([&] { return memory_.taken.bytes() >= line.size(); }));
+  Pass(std::chrono::seconds(2));
+  EXPECT_EQ(memory_.taken.bytes(), 0u);
+  EXPECT_GE(client_memory_.bytes(), line.size());
+  ASSERT_TRUE(SendAll(&loop_, &client, "\n"));
+  EXPECT_TRUE(Receives(&client, line + "\n"));
+}
+
+TEST_F(TcpTest, ChargesASharedMessageOnceAndSendsItInOrder) {
+  Open();
+  const std::string text(20'000'000, 'm');
+  auto message = std::make_shared<SharedOutput>();
+  message->bytes = text;
+  const auto push = [&](size_t connections) {
+    ASSERT_TRUE(loop_.Until([&] { return listener_->connections() == connections; }));
+    connection_->out()->append("<");
+    connection_->AppendShared(message);
+    connection_->out()->append(">");
+    connection_->Wake();
+  };
+  TestSocket first(listener_->port(), 65536);
+  push(1);
+  TestSocket second(listener_->port(), 65536);
+  push(2);
+  message.reset();
+  shared_.Flush();
+  EXPECT_EQ(client_memory_.bytes() / 1'000'000, 20u);
+  EXPECT_TRUE(Receives(&first, "<" + text + ">"));
+  EXPECT_TRUE(Receives(&second, "<" + text + ">"));
+  EXPECT_TRUE(loop_.Until([this] { return client_memory_.bytes() == 0; }));
 }
 
 TEST_F(TcpTest, LetsAClientBeIdleBetweenMessages) {
