@@ -1,6 +1,6 @@
 // How many reads of one connection may run at once, so that their replies take about kBytes. The
 // size of a reply is unknown until it arrives, so this works like TCP's slow start: the window
-// doubles with each round of small replies while it is in use, and a large reply shrinks it at once.
+// doubles with each round of small replies while it is in use, and a large reply shrinks it.
 #pragma once
 
 #include <algorithm>

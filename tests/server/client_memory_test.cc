@@ -13,7 +13,8 @@ namespace {
 using ClientPace = ClientMemory::Pace;
 using ConsumerIndexes = std::vector<size_t>;
 
-// With a limit of 100, and a total that has just grown. `shared_bytes` of each consumer are the same messages.
+// With a limit of 100, and a total that has just grown. `shared_bytes` of each consumer are the
+// same messages.
 ConsumerIndexes ClosedAmong(const std::vector<ClientMemory::Consumer>& consumers,
                             size_t shared_bytes = 0) {
   ClientMemory memory(100);
