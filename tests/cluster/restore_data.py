@@ -40,9 +40,11 @@ def fill_collections(redis, size, suffix):
     redis.ask("HSET", "hash" + suffix, *(word for i in numbers for word in ("f%d" % i, i)))
     redis.ask("HINCRBY", "hash" + suffix, "f%d" % (size - 1), 1000)
     redis.ask("PEXPIREAT", "hash" + suffix, FOREVER_MS)
-    redis.ask("SADD", "set" + suffix, *numbers)
     redis.ask("ZADD", "zset" + suffix, *(word for i in numbers for word in (-i, "m%d" % i)))
-    redis.ask("RPUSH", "list" + suffix, *numbers)
+    # One command with so few bytes would put them all into the key's own record.
+    for half in (numbers[:size // 2], numbers[size // 2:]):
+        redis.ask("SADD", "set" + suffix, *half)
+        redis.ask("RPUSH", "list" + suffix, *half)
     for i in numbers:
         redis.send("XADD", "stream" + suffix, "%d-1" % (i + 1), "number", i)
     for _ in numbers:

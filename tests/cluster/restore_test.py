@@ -1,6 +1,7 @@
 """What a restore gives back besides plain keys: collections, bucket properties, users, functions and transactions; into an empty
 cluster and into one in use; from backups of this and of released versions, and from copied directories."""
 
+import base64
 import concurrent.futures
 import json
 import os
@@ -9,6 +10,7 @@ import tarfile
 import tempfile
 import threading
 import unittest
+import urllib.request
 
 import harness
 import restore_data as data
@@ -16,6 +18,7 @@ from harness import OK, PARTIAL, REFUSED, Cluster, RespError
 from restore_data import LARGE, as_admin, done
 
 GOLDEN = os.path.join(os.path.dirname(os.path.abspath(__file__)), "golden")
+MEMBERS = ["member %d" % i for i in range(LARGE)]
 
 
 def wait_for_settings(cluster):
@@ -239,7 +242,7 @@ class UndeleteTest(RestoreCase):
                 wait_for_settings(cluster)
                 self.assertEqual(counts(), {"there": 6})
             for _ in range(2):
-                redis.ask("SADD", "grows", *range(LARGE))
+                redis.ask("SADD", "grows", *MEMBERS)
                 redis.ask("SADD", "set:large", *("later %d" % i for i in range(50)))
                 redis.ask("PEXPIRE", "set:large", 1)
                 harness.wait_until(lambda: not redis.ask("EXISTS", "set:large"), "the set to expire")
@@ -262,6 +265,20 @@ class UndeleteTest(RestoreCase):
 
 
 class DroppedBucketTest(RestoreCase):
+    def test_deleting_an_expired_collection_empties_its_chunks(self):
+        with Cluster(1) as cluster, cluster.nodes[0].resp() as redis:
+            redis.ask("SADD", "set", *MEMBERS)
+            redis.ask("PEXPIRE", "set", 1)
+            harness.wait_until(lambda: not redis.ask("EXISTS", "set"), "the set to expire")
+            self.assertEqual(redis.ask("DEL", "set"), 0)
+            page = {"keys": [], "cursor": base64.b64encode(b"h").decode()}
+            while "cursor" in page:
+                request = urllib.request.Request("http://%s:%d/admin/v1/buckets.stored" % (cluster.nodes[0].address, harness.HTTP),
+                                                 json.dumps({"cursor": page["cursor"]}).encode(), {"Content-Type": "application/json"})
+                with urllib.request.urlopen(request, timeout=30) as answer:
+                    page = json.load(answer)
+                self.assertEqual(len(page["keys"]), 0)
+
     def test_its_name_is_free_at_once_for_another_consistency(self):
         with Cluster(3) as cluster:
             n1, _, n3 = cluster.nodes
@@ -278,7 +295,7 @@ class DroppedBucketTest(RestoreCase):
                     self.assertEqual(redis.ask("SET", "text", value, "NX"), b"OK")
                     data.fill_collections(redis, LARGE, ":large")
                     self.assertEqual(data.read_collections(redis, ":large"), data.expected_collections(LARGE))
-                    redis.ask("SADD", "expired", *range(LARGE))
+                    redis.ask("SADD", "expired", *MEMBERS)
                     redis.ask("PEXPIRE", "expired", 1)
                     harness.wait_until(lambda: not redis.ask("EXISTS", "expired"), "the set to expire")
 

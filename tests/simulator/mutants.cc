@@ -20,6 +20,7 @@ constexpr auto kCatchingSeeds = std::to_array<std::pair<PlantedBug, uint64_t>>({
     {PlantedBug::kCoresAreMachines, 1603},
     {PlantedBug::kAbsentIsBlind, 1604},
     {PlantedBug::kDeleteUnnoticed, 1604},
+    {PlantedBug::kPauseIgnored, 1657},
 });
 
 Mutant RunMutant(PlantedBug bug, uint64_t seed) {

@@ -250,6 +250,8 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
   const std::vector<std::string_view> instead(for_view.begin(), for_view.end());
   std::string reply = RunOn(instead.empty() ? words : instead, &key, random);
   if (MannerOf(words) == Manner::kLooks) return reply;
+  // Also if it has expired, or its chunks would show again once its own record is deleted.
+  if (levels_ > 0 && WordIs(words.front(), "DEL")) key.Clear();
   if (key.type() != Type::kNone && key.size() > total.counts[key.type()]) {
     if (const auto why = WhyNoMore(key)) return RefusalOf(*why);
   }
