@@ -78,7 +78,8 @@ class InputTest(CliTest):
 
 
 class RefusalTest(CliTest):
-    COMMANDS = ("doctor", "hints", "hints wait", "repair status", "repair --all", "tasks", "tasks wait", "tasks cancel repair", "slow",
+    COMMANDS = ("compact", "compact status",
+                "doctor", "hints", "hints wait", "repair status", "repair --all", "tasks", "tasks wait", "tasks cancel repair", "slow",
                 "transfers", "cluster wait", "config effective", "log-level", "settings diff", "siblings top", "bucket list --staleness",
                 "top --keys --count 1", "trace k", "explain k", "history", "members", "members --watch", "debug bundle")
 
