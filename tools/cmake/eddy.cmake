@@ -4,6 +4,8 @@
 set(EDDY_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize takes them (address,undefined or thread); empty for none")
 option(EDDY_JEMALLOC "Link the daemon with jemalloc (never under a sanitizer, which has an allocator of its own)" ON)
 
+include(${CMAKE_CURRENT_LIST_DIR}/units.cmake)
+
 add_library(eddy_options INTERFACE)
 target_include_directories(eddy_options INTERFACE ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
 target_compile_options(eddy_options INTERFACE
@@ -16,7 +18,7 @@ target_compile_options(eddy_options INTERFACE
   # g++ 12 reports std::variant and the concatenation of strings falsely
   $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized -Wno-restrict>
   # sources that are compiled together include each other, and are no headers for that
-  $<$<AND:$<BOOL:${CMAKE_UNITY_BUILD}>,$<CXX_COMPILER_ID:GNU>>:-Wno-subobject-linkage>
+  $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>
   # libstdc++ 12 deprecates what its own stable_sort calls
   $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>)
 # An index out of range or an empty optional ends the process instead of reading what is not ours; the price is a
@@ -36,11 +38,12 @@ endif()
 # eddy_library(NAME SOURCES a.cc ... LINKS x y): a static library.
 function(eddy_library name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LINKS" ${ARGN})
-  add_library(${name} STATIC ${ARG_SOURCES})
+  eddy_units(sources ${name} ${ARG_SOURCES})
+  add_library(${name} STATIC ${sources})
   target_link_libraries(${name} PUBLIC eddy_options ${ARG_LINKS})
 
-  # g++ lets a unit grow by 40 % for inlining. Eight sources in one have used that up before a string's move is inlined.
-  if(CMAKE_UNITY_BUILD AND name MATCHES "^eddy_(lattice|node|resp|server|storage|types|wire)$")
+  # g++ lets a unit grow by 40 % for inlining. A large unit has used that up before a string's move is inlined.
+  if(EDDY_UNITS AND name MATCHES "^eddy_(lattice|node|resp|server|storage|types|wire)$")
     target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=150>)
   endif()
 endfunction()
@@ -48,7 +51,8 @@ endfunction()
 # eddy_program(NAME SOURCES ... LINKS ...): an executable in bin/.
 function(eddy_program name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LINKS" ${ARGN})
-  add_executable(${name} ${ARG_SOURCES})
+  eddy_units(sources ${name} ${ARG_SOURCES})
+  add_executable(${name} ${sources})
   target_link_libraries(${name} PRIVATE eddy_options ${ARG_LINKS})
 endfunction()
 

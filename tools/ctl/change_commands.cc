@@ -39,7 +39,7 @@ struct ChangeOptions {
   bool wait = false;
 };
 
-ExitCode Wait(const GlobalOptions& global) {
+ExitCode WaitForLayout(const GlobalOptions& global) {
   const auto status = AskStatus(global);
   if (!status) return global.output.Fail(status.error());
   return WaitUntilSettled(global, AddressesOfMembers(*status));
@@ -268,7 +268,7 @@ ExitCode Plan(const GlobalOptions& global) {
   return ShowPlan(output, *plan, true);
 }
 
-ExitCode Commit(const GlobalOptions& global, const ChangeOptions& options) {
+ExitCode CommitChanges(const GlobalOptions& global, const ChangeOptions& options) {
   const Output& output = global.output;
   const auto status = AskStatus(global);
   if (!status) return output.Fail(status.error());
@@ -392,12 +392,13 @@ void AddChangeCommands(Verb app) {
   const auto committing = std::make_shared<ChangeOptions>();
   commit.Flag("--yes", &committing->yes, "Do not ask for confirmation");
   commit.Flag("--wait", &committing->wait, "Wait until the data has moved");
-  commit.Does([committing](const GlobalOptions& global) { return Commit(global, *committing); });
+  commit.Does(
+      [committing](const GlobalOptions& global) { return CommitChanges(global, *committing); });
   const Verb clear = cluster.Add("clear", "Discard all staged changes");
   clear.Does([](const GlobalOptions& global) { return Clear(global); });
 
   const Verb wait = cluster.Add("wait", "Wait until rebalancing is complete");
-  wait.Does([](const GlobalOptions& global) { return Wait(global); });
+  wait.Does([](const GlobalOptions& global) { return WaitForLayout(global); });
 }
 
 }  // namespace eddy::tools

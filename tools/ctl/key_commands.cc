@@ -139,9 +139,9 @@ void SetCollection(const types::Collection& collection, Json* object) {
 }
 
 // Null: the reply shows strings.
-using Shown = std::optional<types::Collection>;
+using ShownCollection = std::optional<types::Collection>;
 
-Json SiblingObject(const wire::ShownSibling& sibling, const Shown& collection) {
+Json SiblingObject(const wire::ShownSibling& sibling, const ShownCollection& collection) {
   Json object;
   object["dot"] = lattice::DotToText(sibling.dot);
   object["time"] = FormatWallTime(sibling.timestamp.wall());
@@ -343,7 +343,7 @@ std::string VersionIn(const wire::ClientReply& reply) {
 }
 
 ExitCode ShowJson(const Output& output, const GetOptions& options, const wire::ClientReply& reply,
-                  const Shown& collection) {
+                  const ShownCollection& collection) {
   Json object;
   SetKey(options, &object);
   if (const std::string version = VersionIn(reply); !version.empty()) object["version"] = version;
@@ -362,7 +362,8 @@ ExitCode ShowJson(const Output& output, const GetOptions& options, const wire::C
   return ExitCode::kOk;
 }
 
-void ShowSiblings(const Output& output, const wire::ClientReply& reply, const Shown& collection) {
+void ShowSiblings(const Output& output, const wire::ClientReply& reply,
+                  const ShownCollection& collection) {
   output.Line(fmt::format("{} sibling{}, {} of {} replicas answered", reply.siblings.size(),
                           reply.siblings.size() == 1 ? "" : "s", reply.answered, reply.needed));
   for (const wire::ShownSibling& sibling : reply.siblings) {
@@ -392,7 +393,7 @@ ExitCode Get(const GlobalOptions& global, const GetOptions& options) {
                                    .record = true};
   wire::ClientReply reply = (*client)->Execute(std::move(request));
   if (reply.error) return output.Fail(*reply.error);
-  Shown collection;
+  ShownCollection collection;
   if (ShowsCollection(reply)) {
     // When the node answered, the key lived. Only fields that expire go by this machine's clock.
     const WallTime lived = reply.siblings.front().expires_at - std::chrono::milliseconds(1);

@@ -27,7 +27,7 @@ std::string Standing(const Json& member, uint64_t newest) {
 }
 
 // How the node that was asked sees another one.
-std::string State(const Json& member) {
+std::string MemberStateText(const Json& member) {
   const std::string gossip = member.value("gossip", "unknown");
   if (gossip == "dead") return "DEAD";
   if (gossip == "stopped") return "STOPPED";
@@ -61,7 +61,7 @@ ExitCode ShowMembers(const GlobalOptions& global) {
       const std::string zone = member.at("zone").get<std::string>();
       rows.push_back(
           {member.at("name").get<std::string>(), member.at("id").get<std::string>().substr(0, 8),
-           State(member), Standing(member, newest), zone.empty() ? "-" : zone,
+           MemberStateText(member), Standing(member, newest), zone.empty() ? "-" : zone,
            fmt::format("{}", member.at("weight").get<uint64_t>()),
            fmt::format("{:.1f}%", replicas == 0 ? 0.0 : 100 * held / static_cast<double>(replicas)),
            fmt::format("{}", member.at("reading").get<uint64_t>())});

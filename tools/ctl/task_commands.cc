@@ -129,7 +129,7 @@ Left LeftOf(const TasksSeen& seen, const std::vector<insight::TaskName>& names) 
   return left;
 }
 
-ExitCode Wait(const GlobalOptions& global, const std::vector<std::string>& words) {
+ExitCode WaitForTasks(const GlobalOptions& global, const std::vector<std::string>& words) {
   const Output& output = global.output;
   const auto status = AskStatus(global);
   if (!status) return output.Fail(status.error());
@@ -212,7 +212,7 @@ void AddTaskCommands(Verb app) {
       tasks.Add("wait", "Wait until all background tasks have finished, except periodic ones");
   const auto names = std::make_shared<std::vector<std::string>>();
   wait.Take("TASK", names.get(), "Only these tasks: KIND or NODE/KIND, as listed by tasks");
-  wait.Does([names](const GlobalOptions& global) { return Wait(global, *names); });
+  wait.Does([names](const GlobalOptions& global) { return WaitForTasks(global, *names); });
 
   const Verb cancel = tasks.Add("cancel", "Cancel a manually started repair");
   const auto name = std::make_shared<std::string>();

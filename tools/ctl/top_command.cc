@@ -138,7 +138,7 @@ std::string SaySlowest(const Glance& before, const Glance& after, const TimeColu
       name, column.operation, Milliseconds(longest), Milliseconds(usual));
 }
 
-std::string Shown(const Column& column, std::optional<double> rate) {
+std::string RateText(const Column& column, std::optional<double> rate) {
   if (!column.bytes || !rate) return FormatRate(rate);
   return FormatBytes(static_cast<uint64_t>(*rate));
 }
@@ -171,7 +171,7 @@ void Show(const Output& output, const Glance& before, const Glance& after) {
                             ? std::nullopt
                             : RateOf(then->second, status, column.counter, seconds);
       rates[column.counter] = rate ? Json(*rate) : Json();
-      row.push_back(Shown(column, rate));
+      row.push_back(RateText(column, rate));
     }
     object["per_second"] = std::move(rates);
     for (const TimeColumn& column : kTimeColumns) {
@@ -201,7 +201,7 @@ void Show(const Output& output, const Glance& before, const Glance& after) {
 }
 
 // False: interrupted.
-bool Wait(Clock::time_point until) {
+bool WaitForRefresh(Clock::time_point until) {
   while (!Interrupted()) {
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - Clock::now());
     if (left.count() <= 0) return true;
@@ -216,7 +216,7 @@ ExitCode Top(const GlobalOptions& global, const TopOptions& options) {
   auto before = LookNow(global);
   if (!before) return output.Fail(before.error());
   for (uint32_t shown = 0; options.count == 0 || shown < options.count; ++shown) {
-    if (!Wait(before->at + options.interval)) return ExitCode::kInterrupted;
+    if (!WaitForRefresh(before->at + options.interval)) return ExitCode::kInterrupted;
     auto after = LookNow(global);
     if (!after) return output.Fail(after.error());
     Show(output, *before, *after);
@@ -235,7 +235,7 @@ ExitCode TopKeys(const GlobalOptions& global, const TopOptions& options) {
     std::fflush(stdout);
     if (ended != ExitCode::kOk || std::ferror(stdout) != 0) return ended;
     if (shown == options.count) return ExitCode::kOk;
-    if (!Wait(at + options.interval)) return ExitCode::kInterrupted;
+    if (!WaitForRefresh(at + options.interval)) return ExitCode::kInterrupted;
   }
 }
 

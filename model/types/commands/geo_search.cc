@@ -176,7 +176,7 @@ bool IsWholeQuery(const Call& call, const GeoQuery& query) {
 }
 
 // How far away it is, if it is within the circle or the box.
-std::optional<double> Reach(const GeoQuery& query, const Place& place) {
+std::optional<double> DistanceWithin(const GeoQuery& query, const Place& place) {
   if (query.box) {
     const auto [width, height] = *query.box;
     const Place north{query.centre.longitude, place.latitude};
@@ -193,7 +193,8 @@ std::vector<FoundPlace> FindPlaces(const Elements& key, const GeoQuery& query) {
   for (const Elements::Element* element : key.All()) {
     const auto place = DecodePlace(element->score);
     if (!place) continue;
-    if (const auto metres = Reach(query, *place)) found.push_back({element, *place, *metres});
+    if (const auto metres = DistanceWithin(query, *place))
+      found.push_back({element, *place, *metres});
   }
   // As Redis finds those of one cell.
   std::ranges::sort(found, {}, [](const FoundPlace& each) {
