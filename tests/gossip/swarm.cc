@@ -13,7 +13,7 @@ namespace eddy::gossip {
 
 namespace {
 
-constexpr std::string_view kCluster = "swarm";
+constexpr std::string_view kSwarmCluster = "swarm";
 
 }  // namespace
 
@@ -28,7 +28,7 @@ Swarm::Swarm(const Options& options)
     Begin(node);
     all.members.push_back(At(node).self());
   }
-  const std::string bytes = EncodeStateSync(ClusterDigest::Of(kCluster), all);
+  const std::string bytes = EncodeStateSync(ClusterDigest::Of(kSwarmCluster), all);
   for (size_t node = 0; node < size(); ++node) {
     Call(node, [&](Swim& swim) { CHECK(swim.FinishSync(now_, bytes).has_value()); });
   }
@@ -40,7 +40,7 @@ void Swarm::Begin(size_t node) {
                          .incarnation = Incarnation{begun.incarnation},
                          .liveness = Liveness::kAlive,
                          .address = begun.address};
-  begun.swim = std::make_unique<Swim>(options_.swim, kCluster, self, random_.Fork(), now_);
+  begun.swim = std::make_unique<Swim>(options_.swim, kSwarmCluster, self, random_.Fork(), now_);
   by_port_[begun.address.port] = node;
   ++begun.life;
   begun.wake_at = MonotonicTime::max();

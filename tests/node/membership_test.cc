@@ -17,7 +17,7 @@ using ring::LayoutChange;
 using ring::LayoutHistory;
 using ::testing::HasSubstr;
 
-ring::Member MemberOf(uint64_t k) {
+ring::Member NumberedMember(uint64_t k) {
   ring::Member member;
   member.id = Bench::Peer(k);
   member.name = "n" + std::to_string(k);
@@ -70,7 +70,7 @@ TEST_F(MemberTest, WhoIsNoMemberMayAskToJoinAndNothingElse) {
       wire::LayoutBallot{.version = 2, .ballot = {.round = 9, .proposer = stranger}, .value = {}});
   EXPECT_EQ(CountOf(bench_, "refused_strangers"), 2u);
   EXPECT_EQ(bench_.Stored(RecordKeyOf("k")), lattice::Record());
-  bench_.Receive(stranger, wire::JoinRequest{.op = 3, .member = MemberOf(4), .replaces = {}});
+  bench_.Receive(stranger, wire::JoinRequest{.op = 3, .member = NumberedMember(4), .replaces = {}});
   const auto replies = bench_.Sent<wire::JoinReply>(stranger);
   ASSERT_EQ(replies.size(), 1u);
   EXPECT_FALSE(replies[0].error.has_value());
@@ -80,12 +80,12 @@ TEST_F(MemberTest, WhoIsNoMemberMayAskToJoinAndNothingElse) {
 TEST_F(MemberTest, RefusesToLetInWhoCannotBe) {
   const NodeId stranger = Bench::Peer(4);
   bench_.PeerUp(stranger);
-  bench_.Receive(stranger, wire::JoinRequest{.member = MemberOf(5), .replaces = {}});
+  bench_.Receive(stranger, wire::JoinRequest{.member = NumberedMember(5), .replaces = {}});
   EXPECT_EQ(CountOf(bench_, "refused_malformed"), 1u) << "it speaks for another one";
-  ring::Member namesake = MemberOf(4);
+  ring::Member namesake = NumberedMember(4);
   namesake.name = "n2";
   bench_.Receive(stranger, wire::JoinRequest{.member = namesake, .replaces = {}});
-  ring::Member unnamed = MemberOf(4);
+  ring::Member unnamed = NumberedMember(4);
   bench_.Receive(stranger, wire::JoinRequest{.member = unnamed, .replaces = "n9"});
   const auto replies = bench_.Sent<wire::JoinReply>(stranger);
   ASSERT_EQ(replies.size(), 2u);
@@ -97,17 +97,18 @@ TEST_F(MemberTest, RefusesToLetInWhoCannotBe) {
 TEST_F(MemberTest, WhoWantsToWaitIsKnownAndNotLetIn) {
   const NodeId stranger = Bench::Peer(4);
   bench_.PeerUp(stranger);
-  bench_.Receive(stranger, wire::JoinRequest{.member = MemberOf(4), .replaces = {}, .waits = true});
+  bench_.Receive(stranger,
+                 wire::JoinRequest{.member = NumberedMember(4), .replaces = {}, .waits = true});
   const auto replies = bench_.Sent<wire::JoinReply>(stranger);
   ASSERT_EQ(replies.size(), 1u);
   EXPECT_THAT(replies[0].error->text, HasSubstr("eddyctl cluster replace NODE n4"));
   EXPECT_TRUE(bench_.cluster().orders().empty());
   ASSERT_EQ(bench_.cluster().Askers().size(), 1u);
-  EXPECT_EQ(bench_.cluster().Askers()[0], MemberOf(4));
+  EXPECT_EQ(bench_.cluster().Askers()[0], NumberedMember(4));
   // Its next life takes the place of this one.
   const NodeId again = Bench::Peer(9);
   bench_.PeerUp(again);
-  ring::Member member = MemberOf(4);
+  ring::Member member = NumberedMember(4);
   member.id = again;
   bench_.Receive(again, wire::JoinRequest{.member = member, .replaces = {}, .waits = true});
   ASSERT_EQ(bench_.cluster().Askers().size(), 1u);
@@ -115,7 +116,7 @@ TEST_F(MemberTest, WhoWantsToWaitIsKnownAndNotLetIn) {
 }
 
 TEST_F(MemberTest, WhileDataMovesReadsAskWhoOwnsTheKeyBeforeAndAfter) {
-  HearOf({.kind = LayoutChange::Kind::kJoin, .id = {}, .member = MemberOf(4)});
+  HearOf({.kind = LayoutChange::Kind::kJoin, .id = {}, .member = NumberedMember(4)});
   const ring::Layout& newest = layouts().newest();
   ASSERT_EQ(newest.members().size(), 4u);
   size_t asked = 0;
@@ -187,13 +188,14 @@ TEST_F(MemberTest, StagesNothingThatCannotBeAndHearsOfItFromMembersAlone) {
 TEST_F(MemberTest, WhoAsksIsStagedUnlessItCanNeverComeIn) {
   const NodeId stranger = Bench::Peer(4);
   bench_.PeerUp(stranger);
-  ring::Member namesake = MemberOf(4);
+  ring::Member namesake = NumberedMember(4);
   namesake.name = "n2";
   bench_.Receive(stranger, wire::JoinRequest{.member = namesake, .replaces = {}, .waits = true});
   EXPECT_TRUE(bench_.cluster().StagedWith({}).empty());
-  bench_.Receive(stranger, wire::JoinRequest{.member = MemberOf(4), .replaces = {}, .waits = true});
+  bench_.Receive(stranger,
+                 wire::JoinRequest{.member = NumberedMember(4), .replaces = {}, .waits = true});
   ASSERT_EQ(bench_.cluster().StagedWith({}).size(), 1u);
-  EXPECT_EQ(bench_.cluster().StagedWith({})[0].member, MemberOf(4));
+  EXPECT_EQ(bench_.cluster().StagedWith({})[0].member, NumberedMember(4));
 }
 
 TEST_F(MemberTest, RemembersNoEndOfNodesThatHaveAsked) {
@@ -201,7 +203,7 @@ TEST_F(MemberTest, RemembersNoEndOfNodesThatHaveAsked) {
   for (uint64_t k = 0; k < 1100; ++k) {
     const NodeId stranger{9, k + 1};
     bench_.PeerUp(stranger);
-    ring::Member member = MemberOf(4);
+    ring::Member member = NumberedMember(4);
     member.id = stranger;
     bench_.Receive(stranger, wire::JoinRequest{.member = member, .replaces = {}, .waits = true});
     bench_.PeerDown(stranger);
@@ -222,7 +224,7 @@ TEST_F(MemberTest, RemembersNoEndOfNodesThatHaveAsked) {
 TEST_F(MemberTest, WhoCannotBeLetInForItsNameIsKnownToo) {
   const NodeId stranger = Bench::Peer(4);
   bench_.PeerUp(stranger);
-  ring::Member namesake = MemberOf(4);
+  ring::Member namesake = NumberedMember(4);
   namesake.name = "n2";
   bench_.Receive(stranger, wire::JoinRequest{.member = namesake, .replaces = {}});
   ASSERT_EQ(bench_.cluster().Askers().size(), 1u);
@@ -244,7 +246,7 @@ TEST_F(MemberTest, VotesOnlyWhenItsPromiseIsDurable) {
 
 TEST_F(MemberTest, SaysThatItWritesByANewLayoutOnlyWhenOlderWritesHaveEnded) {
   bench_.Submit(PutOf("k", "v"));
-  HearOf({.kind = LayoutChange::Kind::kJoin, .member = MemberOf(4)});
+  HearOf({.kind = LayoutChange::Kind::kJoin, .member = NumberedMember(4)});
   EXPECT_EQ(layouts().newest().version(), 2u);
   bench_.Sync();
   bench_.Advance(std::chrono::milliseconds(5));
@@ -258,7 +260,7 @@ TEST_F(MemberTest, SaysThatItWritesByANewLayoutOnlyWhenOlderWritesHaveEnded) {
 }
 
 TEST_F(MemberTest, WhoLeavesWaitsForAChangeToEndAndWhatIsLostDoesNot) {
-  HearOf({.kind = LayoutChange::Kind::kJoin, .member = MemberOf(4)});
+  HearOf({.kind = LayoutChange::Kind::kJoin, .member = NumberedMember(4)});
   ASSERT_EQ(layouts().live().size(), 2u);
   const auto ballots = [&] {
     for (int turn = 0; turn < 3; ++turn) {
@@ -332,7 +334,7 @@ class StrangerTest : public ::testing::Test {
     cluster_.emplace(
         cluster::Options{
             .founder = founder, .seeds = std::move(seeds), .found_after = std::chrono::seconds(1)},
-        MemberOf(1), storage::Identity(), Random(1));
+        NumberedMember(1), storage::Identity(), Random(1));
     Tick({});
   }
   void Tick(Duration by) {
@@ -365,11 +367,11 @@ class StrangerTest : public ::testing::Test {
 
 TEST_F(StrangerTest, FoundsWithAllWhenEverySeedHasAsked) {
   Make(true);
-  Receive(2, wire::JoinRequest{.member = MemberOf(2), .replaces = {}});
-  Receive(4, wire::JoinRequest{.member = MemberOf(4), .replaces = {}});
+  Receive(2, wire::JoinRequest{.member = NumberedMember(2), .replaces = {}});
+  Receive(4, wire::JoinRequest{.member = NumberedMember(4), .replaces = {}});
   Tick(std::chrono::milliseconds(5));
   EXPECT_EQ(cluster_->layouts(), nullptr) << "n3 is a seed and has not asked";
-  Receive(3, wire::JoinRequest{.member = MemberOf(3), .replaces = {}});
+  Receive(3, wire::JoinRequest{.member = NumberedMember(3), .replaces = {}});
   Tick(std::chrono::milliseconds(5));
   ASSERT_NE(cluster_->layouts(), nullptr);
   EXPECT_EQ(cluster_->layouts()->newest().members().size(), 4u);
@@ -381,7 +383,7 @@ TEST_F(StrangerTest, FoundsWithAllWhenEverySeedHasAsked) {
 TEST_F(StrangerTest, FoundsWithSeedsThatWaitAndWithoutOthersThatDo) {
   Make(true);
   for (const uint64_t k : {2, 3, 4}) {
-    Receive(k, wire::JoinRequest{.member = MemberOf(k), .replaces = {}, .waits = true});
+    Receive(k, wire::JoinRequest{.member = NumberedMember(k), .replaces = {}, .waits = true});
   }
   Tick(std::chrono::milliseconds(5));
   ASSERT_NE(cluster_->layouts(), nullptr);
@@ -392,13 +394,13 @@ TEST_F(StrangerTest, FoundsWithSeedsThatWaitAndWithoutOthersThatDo) {
 // One that is silent may know the cluster to which this node belonged before it lost its disk.
 TEST_F(StrangerTest, FoundsNothingWhileASeedIsSilentAndSaysWhatToDo) {
   Make(true);
-  Receive(2, wire::JoinRequest{.member = MemberOf(2), .replaces = {}});
+  Receive(2, wire::JoinRequest{.member = NumberedMember(2), .replaces = {}});
   Tick(std::chrono::milliseconds(5));
   EXPECT_THAT(cluster_->View().awaits, HasSubstr("waiting for n3, "));
   EXPECT_THAT(cluster_->View().awaits, HasSubstr("eddyctl cluster found"));
   // Also when the one that is there has found a cluster meanwhile, and asks here no more.
   Tick(std::chrono::hours(1));
-  Receive(3, wire::JoinRequest{.member = MemberOf(3), .replaces = {}});
+  Receive(3, wire::JoinRequest{.member = NumberedMember(3), .replaces = {}});
   Tick(std::chrono::milliseconds(500));
   EXPECT_EQ(cluster_->layouts(), nullptr);
   EXPECT_THAT(cluster_->View().awaits, HasSubstr("waiting for n2, "));
@@ -406,7 +408,7 @@ TEST_F(StrangerTest, FoundsNothingWhileASeedIsSilentAndSaysWhatToDo) {
 
 TEST_F(StrangerTest, FoundsWithoutASeedWhenItIsTold) {
   Make(true);
-  Receive(2, wire::JoinRequest{.member = MemberOf(2), .replaces = {}});
+  Receive(2, wire::JoinRequest{.member = NumberedMember(2), .replaces = {}});
   ASSERT_TRUE(cluster_->Found(Now{now_, {}}).has_value());
   EXPECT_EQ(cluster_->layouts()->newest().members().size(), 2u);
   EXPECT_EQ(cluster_->Found(Now{now_, {}}).error().code, Code::kConflict) << "there is one now";
@@ -414,14 +416,14 @@ TEST_F(StrangerTest, FoundsWithoutASeedWhenItIsTold) {
 
 TEST_F(StrangerTest, IsNotToldToFoundWhereAnotherOneIsToDoIt) {
   Make(false, {"n2", "n3"});
-  Receive(2, wire::JoinRequest{.member = MemberOf(2), .replaces = {}});
+  Receive(2, wire::JoinRequest{.member = NumberedMember(2), .replaces = {}});
   const Status first_is_up = cluster_->Found(Now{now_, {}});
   ASSERT_FALSE(first_is_up.has_value());
   EXPECT_THAT(first_is_up.error().text, HasSubstr("n2 comes first"));
   EXPECT_THAT(first_is_up.error().text, HasSubstr("--node 127.0.0.2:"));
   // When that one is gone, it may.
   Tick(std::chrono::minutes(1));
-  Receive(3, wire::JoinRequest{.member = MemberOf(3), .replaces = {}});
+  Receive(3, wire::JoinRequest{.member = NumberedMember(3), .replaces = {}});
   ASSERT_TRUE(cluster_->Found(Now{now_, {}}).has_value());
   EXPECT_EQ(cluster_->layouts()->newest().members().size(), 2u);
 }
@@ -440,7 +442,7 @@ TEST_F(StrangerTest, FoundsNothingWhereThereIsACluster) {
   Make(true);
   // It lost its disk: the cluster goes on with the node that it was.
   ring::PlanRequest request;
-  for (const uint64_t k : {2, 3, 9}) request.members.push_back(MemberOf(k));
+  for (const uint64_t k : {2, 3, 9}) request.members.push_back(NumberedMember(k));
   const LayoutHistory theirs(ring::PlanLayout(request)->layout);
   Receive(2, wire::LayoutNews{.history = NewsOf(theirs)});
   Receive(3, wire::JoinReply{.error = Error{Code::kInvalidArgument, "say --replace n1"}});
@@ -456,7 +458,7 @@ TEST_F(StrangerTest, FoundsNothingWhereThereIsACluster) {
 TEST_F(StrangerTest, BelongsToNoClusterWithAnotherNumberOfPartitions) {
   Make(false);
   ring::PlanRequest request{.partition_bits = 2};
-  for (const uint64_t k : {1, 2, 3}) request.members.push_back(MemberOf(k));
+  for (const uint64_t k : {1, 2, 3}) request.members.push_back(NumberedMember(k));
   Receive(2, wire::LayoutNews{.history = NewsOf(LayoutHistory(ring::PlanLayout(request)->layout))});
   EXPECT_EQ(cluster_->layouts(), nullptr);
   EXPECT_EQ(cluster_->other_partition_bits(), 2u);
@@ -467,7 +469,7 @@ TEST_F(StrangerTest, AsksOnlyThoseWhoKnowTheClusterOnceItHasHeardOfIt) {
   Make(false);
   cluster_->PeerUp(Now{now_, {}}, Bench::Peer(2));
   ring::PlanRequest request;
-  for (const uint64_t k : {3, 9}) request.members.push_back(MemberOf(k));
+  for (const uint64_t k : {3, 9}) request.members.push_back(NumberedMember(k));
   Receive(3, wire::LayoutNews{.history = NewsOf(LayoutHistory(ring::PlanLayout(request)->layout))});
   sent_.clear();
   for (int i = 0; i < 5; ++i) Tick(std::chrono::milliseconds(500));
@@ -488,7 +490,7 @@ TEST_F(StrangerTest, AsksWhomItReachesUntilALayoutHasIt) {
   Tick(std::chrono::milliseconds(5));
   EXPECT_TRUE(std::ranges::any_of(sent_, [](const wire::Send& send) {
     const auto* asks = std::get_if<wire::JoinRequest>(&send.message);
-    return send.to == Bench::Peer(2) && asks != nullptr && asks->member == MemberOf(1);
+    return send.to == Bench::Peer(2) && asks != nullptr && asks->member == NumberedMember(1);
   }));
   Receive(2, wire::LayoutNews{.history = NewsOf(LayoutHistory(LayoutOf(3)))});
   ASSERT_NE(cluster_->layouts(), nullptr);

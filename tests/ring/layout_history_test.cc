@@ -18,7 +18,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-Member MemberOf(uint64_t k) {
+Member HistoryMember(uint64_t k) {
   Member member;
   member.id = NodeId{1, k};
   member.name = "n" + std::to_string(k);
@@ -28,7 +28,7 @@ Member MemberOf(uint64_t k) {
 
 Layout First(uint64_t members, uint64_t salt = 0) {
   PlanRequest request{.partition_bits = 3};
-  for (uint64_t k = 1; k <= members; ++k) request.members.push_back(MemberOf(k));
+  for (uint64_t k = 1; k <= members; ++k) request.members.push_back(HistoryMember(k));
   request.members.front().id.high += salt;
   return PlanLayout(std::move(request))->layout;
 }
@@ -40,7 +40,9 @@ Layout After(const Layout& layout, const LayoutChange& change) {
                      .successions = SuccessionsOf({&change, 1})})
       ->layout;
 }
-LayoutChange Join(uint64_t k) { return {.kind = LayoutChange::Kind::kJoin, .member = MemberOf(k)}; }
+LayoutChange Join(uint64_t k) {
+  return {.kind = LayoutChange::Kind::kJoin, .member = HistoryMember(k)};
+}
 LayoutChange Remove(uint64_t k) {
   return {.kind = LayoutChange::Kind::kRemove, .id = NodeId{1, k}, .member = {}};
 }
@@ -206,7 +208,7 @@ TEST(LayoutChange, AReplacedMemberLeavesItsWeightAndZone) {
   zone.member.zone = "z2";
   layout = After(After(layout, heavy), zone);
   LayoutChange replace{
-      .kind = LayoutChange::Kind::kReplace, .id = NodeId{1, 2}, .member = MemberOf(9)};
+      .kind = LayoutChange::Kind::kReplace, .id = NodeId{1, 2}, .member = HistoryMember(9)};
   replace.member.name = "n2";
   EXPECT_FALSE(IsDone(layout, replace));
   const Layout after = After(layout, replace);
@@ -222,7 +224,7 @@ TEST(LayoutChange, WhoIsTakenOverFromHandsOverFirst) {
   heavy.member.weight = 250;
   layout = After(layout, heavy);
   const LayoutChange take{
-      .kind = LayoutChange::Kind::kTakeOver, .id = NodeId{1, 2}, .member = MemberOf(9)};
+      .kind = LayoutChange::Kind::kTakeOver, .id = NodeId{1, 2}, .member = HistoryMember(9)};
   EXPECT_FALSE(IsDone(layout, take));
   EXPECT_EQ(Describe(layout, take), "n9 takes over from n2");
   const Layout after = After(layout, take);
@@ -242,18 +244,18 @@ TEST(LayoutChange, RefusesWhoCannotTakeOver) {
   };
   using enum LayoutChange::Kind;
   for (const auto kind : {kTakeOver, kReplace}) {
-    EXPECT_THAT(refusal(layout, kind, 2, MemberOf(3)), HasSubstr("n3 is a member already"));
-    EXPECT_THAT(refusal(layout, kind, 2, MemberOf(2)), HasSubstr("n2 is a member already"));
-    EXPECT_THAT(refusal(layout, kind, 7, MemberOf(9)), HasSubstr("is not a member"));
+    EXPECT_THAT(refusal(layout, kind, 2, HistoryMember(3)), HasSubstr("n3 is a member already"));
+    EXPECT_THAT(refusal(layout, kind, 2, HistoryMember(2)), HasSubstr("n2 is a member already"));
+    EXPECT_THAT(refusal(layout, kind, 7, HistoryMember(9)), HasSubstr("is not a member"));
   }
-  Member namesake = MemberOf(9);
+  Member namesake = HistoryMember(9);
   namesake.name = "n2";
   EXPECT_THAT(refusal(layout, kTakeOver, 2, namesake), HasSubstr("--force"));
   EXPECT_EQ(refusal(layout, kReplace, 2, namesake), "");
   const LayoutChange leave{.kind = kLeave, .id = NodeId{1, 2}, .member = {}};
   const Layout leaving = After(layout, leave);
-  EXPECT_THAT(refusal(leaving, kTakeOver, 2, MemberOf(9)), HasSubstr("leaving already"));
-  EXPECT_EQ(refusal(leaving, kReplace, 2, MemberOf(9)), "");
+  EXPECT_THAT(refusal(leaving, kTakeOver, 2, HistoryMember(9)), HasSubstr("leaving already"));
+  EXPECT_EQ(refusal(leaving, kReplace, 2, HistoryMember(9)), "");
 }
 
 TEST(LayoutChange, WhoLeavesHoldsNothingAndIsAMemberStill) {

@@ -12,10 +12,10 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-wire::ClientRequest Get(std::string key) {
+wire::ClientRequest SampledGet(std::string key) {
   return {.bucket = "b", .key = std::move(key), .action = wire::GetAction{}};
 }
-wire::ClientRequest Put(std::string key) {
+wire::ClientRequest SampledPut(std::string key) {
   return {.bucket = "b", .key = std::move(key), .action = wire::PutAction{}};
 }
 
@@ -25,7 +25,8 @@ class KeySamplesTest : public testing::Test {
   void Second(int requests) {
     for (int i = 0; i < requests; ++i) {
       if (i % (requests / 20) == 0) samples_.Tick(now_ += milliseconds(50));
-      taken_ += samples_.Begin(Get(i % 5 == 0 ? "hot" : std::to_string(i)), now_) != 0 ? 1 : 0;
+      taken_ +=
+          samples_.Begin(SampledGet(i % 5 == 0 ? "hot" : std::to_string(i)), now_) != 0 ? 1 : 0;
     }
   }
 
@@ -40,11 +41,11 @@ TEST_F(KeySamplesTest, AListingIsNoHotKey) {
 }
 
 TEST_F(KeySamplesTest, SeesEveryRequestOfAQuietNode) {
-  const uint64_t sample = samples_.Begin(Put("k"), now_);
+  const uint64_t sample = samples_.Begin(SampledPut("k"), now_);
   ASSERT_NE(sample, KeySamples::kNone);
   samples_.Ended(sample, 700);
-  samples_.Begin(Get("k"), now_);
-  samples_.Begin(Get("other"), now_);
+  samples_.Begin(SampledGet("k"), now_);
+  samples_.Begin(SampledGet("other"), now_);
   const KeyLoads loads = samples_.Loads(now_ + seconds(1), 10);
   EXPECT_EQ(loads.requests, 3u);
   EXPECT_EQ(loads.over, seconds(1));
@@ -74,13 +75,13 @@ TEST_F(KeySamplesTest, TakesFewOfManyAndStillKnowsTheirShares) {
 TEST_F(KeySamplesTest, NoticesSoonThatABusyNodeHasBecomeQuiet) {
   for (int i = 0; i < 3; ++i) Second(50'000);
   for (int i = 0; i < 30; ++i) samples_.Tick(now_ += seconds(1));
-  EXPECT_NE(samples_.Begin(Get("k"), now_), KeySamples::kNone);
+  EXPECT_NE(samples_.Begin(SampledGet("k"), now_), KeySamples::kNone);
 }
 
 TEST_F(KeySamplesTest, ForgetsWhatIsOlderThanAMinute) {
-  samples_.Begin(Get("old"), now_);
+  samples_.Begin(SampledGet("old"), now_);
   now_ += KeySamples::kWindow + seconds(1);
-  samples_.Begin(Get("new"), now_);
+  samples_.Begin(SampledGet("new"), now_);
   const KeyLoads loads = samples_.Loads(now_, 10);
   ASSERT_EQ(loads.keys.size(), 1u);
   EXPECT_EQ(loads.keys[0].key, "new");
@@ -88,10 +89,10 @@ TEST_F(KeySamplesTest, ForgetsWhatIsOlderThanAMinute) {
 
 TEST_F(KeySamplesTest, NamesLargeValuesBesideBusyKeys) {
   for (int i = 0; i < 3; ++i) {
-    for (const char* key : {"a", "b", "c"}) samples_.Begin(Get(key), now_);
+    for (const char* key : {"a", "b", "c"}) samples_.Begin(SampledGet(key), now_);
   }
-  samples_.Begin(Get("small"), now_);
-  samples_.Ended(samples_.Begin(Get("large"), now_), 1'000'000);
+  samples_.Begin(SampledGet("small"), now_);
+  samples_.Ended(samples_.Begin(SampledGet("large"), now_), 1'000'000);
   const KeyLoads loads = samples_.Loads(now_, 3);
   ASSERT_GT(loads.keys.size(), 3u);
   EXPECT_EQ(loads.keys[3].key, "large");
@@ -99,14 +100,14 @@ TEST_F(KeySamplesTest, NamesLargeValuesBesideBusyKeys) {
 
 TEST_F(KeySamplesTest, WhoAsksForTheSizeOfAKeyIsNoLoad) {
   const std::string_view words = "MEMORY|USAGE";
-  wire::ClientRequest request = Get("k");
+  wire::ClientRequest request = SampledGet("k");
   request.action = wire::GetAction{.words = PackWords({&words, 1})};
   EXPECT_EQ(samples_.Begin(request, now_), KeySamples::kNone);
   EXPECT_EQ(samples_.Loads(now_, 10).requests, 0u);
 }
 
 TEST_F(KeySamplesTest, KeepsNoMoreOfLongKeysThanItShows) {
-  samples_.Begin(Get(std::string(100'000, 'x')), now_);
+  samples_.Begin(SampledGet(std::string(100'000, 'x')), now_);
   const KeyLoads loads = samples_.Loads(now_, 10);
   EXPECT_EQ(loads.keys[0].key.size(), KeySamples::kKeyShown);
   EXPECT_EQ(loads.keys[0].key_bytes, 100'000u);

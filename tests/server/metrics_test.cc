@@ -22,7 +22,7 @@ using std::chrono::microseconds;
 using testing::HasSubstr;
 using testing::StartsWith;
 
-wire::NodeStatus ExampleStatus() {
+wire::NodeStatus StatusForMetrics() {
   wire::NodeStatus status{.cluster = "te\"st", .software = "eddyd 1", .name = "n1", .ready = true};
   status.members.push_back({.id = {1, 2}, .name = "n2", .zone = "z2", .reachable = true});
   status.counters.push_back({.name = "gets", .value = 7});
@@ -32,7 +32,7 @@ wire::NodeStatus ExampleStatus() {
 
 TEST(Metrics, AreEachDescribedOnceBeforeTheyAreGiven) {
   MetricsPage page;
-  AddStatus(&page, ExampleStatus());
+  AddStatus(&page, StatusForMetrics());
   std::istringstream lines(page.text());
   std::set<std::string> described;
   std::set<std::string> typed;
@@ -72,13 +72,13 @@ TEST(Metrics, EveryCounterHasItsOwnHelpText) {
 
 TEST(Metrics, CountersAndGaugesCarryTheirHelpText) {
   MetricsPage page;
-  AddStatus(&page, ExampleStatus());
+  AddStatus(&page, StatusForMetrics());
   EXPECT_THAT(page.text(), HasSubstr("# HELP eddy_gets_total Client reads that this node"));
   EXPECT_THAT(page.text(), HasSubstr("# HELP eddy_out_of_room 1 while the node accepts only"));
 }
 
 TEST(Metrics, EscapeLabelsAndCarryValues) {
-  wire::NodeStatus status = ExampleStatus();
+  wire::NodeStatus status = StatusForMetrics();
   status.layout_version = 3;
   status.layout_newest = 4;
   MetricsPage page;

@@ -15,9 +15,9 @@ namespace {
 using wire::FrameKind;
 
 // An outlet that keeps everything, and a session behind it, fed as a TCP connection would.
-class Client final : public Outlet {
+class NativeClient final : public Outlet {
  public:
-  explicit Client(NativeDoor* door) : session_(door->MakeSession(this)) {}
+  explicit NativeClient(NativeDoor* door) : session_(door->MakeSession(this)) {}
 
   std::string* out() override { return &sent; }
   void CloseAfterFlush() override { closed = true; }
@@ -57,7 +57,7 @@ class NativeDoorTest : public testing::Test {
     return options;
   }
   // What the door says when it has closed.
-  static Error RefusalIn(const Client& client) {
+  static Error RefusalIn(const NativeClient& client) {
     EXPECT_TRUE(client.closed);
     const auto frames = Frames(client.sent);
     CHECK(!frames.empty());
@@ -67,7 +67,7 @@ class NativeDoorTest : public testing::Test {
 
   FakeFront front_;
   NativeDoor door_{&front_, Options()};
-  Client client_{&door_};
+  NativeClient client_{&door_};
 };
 
 TEST_F(NativeDoorTest, AnswersAHelloWithItsOwnAndThenRequests) {
@@ -92,7 +92,7 @@ TEST_F(NativeDoorTest, SaysTheSameWhereverTheBytesAreSplit) {
       HelloFrame("test") + GetFrame(1, "k") + StatusFrame(2) + PutFrame(3, "k", "value");
   std::string expected;
   for (size_t split = 0; split <= bytes.size(); ++split) {
-    Client client(&door_);
+    NativeClient client(&door_);
     client.Feed(std::string_view(bytes).substr(0, split));
     client.Feed(std::string_view(bytes).substr(split));
     while (!front_.waiting.empty()) front_.Answer("v");
@@ -151,7 +151,7 @@ TEST_F(NativeDoorTest, RefusesEveryFrameWithAFlippedBitAndActsOnNone) {
   for (size_t bit = 0; bit < frame.size() * 8; ++bit) {
     std::string damaged = frame;
     damaged[bit / 8] = static_cast<char>(damaged[bit / 8] ^ (1 << (bit % 8)));
-    Client client(&door_);
+    NativeClient client(&door_);
     client.Feed(HelloFrame("test") + damaged);
     // A length that has grown may wait for bytes that never come: that is for the clock to end.
     ASSERT_TRUE(client.closed || client.held() > 0) << bit;
@@ -255,7 +255,7 @@ TEST_F(NativeDoorTest, AnswersAKeyListRequest) {
 
 TEST_F(NativeDoorTest, ListsKeysForNobodyOnceTheClientHasLeft) {
   {
-    Client client(&door_);
+    NativeClient client(&door_);
     std::string bytes = HelloFrame("test");
     wire::Encoder().AppendKeyListRequest({.id = {7, 5}, .bucket = {}, .cursor = {}}, &bytes);
     client.Feed(bytes);

@@ -19,7 +19,7 @@ namespace {
 
 using testing::HasSubstr;
 
-class KeptLog final : public LogSink {
+class TransportLog final : public LogSink {
  public:
   void Log(LogLevel, std::string_view text) override { all += std::string(text) + '\n'; }
   std::string all;
@@ -58,7 +58,7 @@ class Peer final : public PeerHandler {
   ring::Doors DoorsOf(const Peer& other) { return *transport->DoorsOf(other.id); }
 
   NodeId id;
-  KeptLog log;
+  TransportLog log;
   std::map<NodeId, int> up;
   std::map<NodeId, int> down;
   std::vector<std::pair<NodeId, wire::PeerMessage>> received;

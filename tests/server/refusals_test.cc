@@ -19,14 +19,14 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
-class KeptLog final : public LogSink {
+class RefusalsLog final : public LogSink {
  public:
   void Log(LogLevel, std::string_view text) override { lines.emplace_back(text); }
   std::vector<std::string> lines;
 };
 
 TEST(Refusals, AreToldOncePerCauseAtABoundedRate) {
-  KeptLog kept;
+  RefusalsLog kept;
   LimitedLog log(&kept);
   Refusals refusals(&log);
   MonotonicTime now{};
@@ -51,7 +51,7 @@ TEST(Refusals, AreCountedByTheNodeAndItsGossip) {
   for (const std::string_view name : node::kCountNames) count(std::string(name));
   for (const std::string_view name : cluster::kCountNames) count(std::string(name));
   for (const std::string_view name : gossip::kCountNames) count("gossip_" + std::string(name));
-  KeptLog kept;
+  RefusalsLog kept;
   LimitedLog log(&kept);
   Refusals(&log).Look({}, counters);
   EXPECT_EQ(kept.lines.size(), 6u);

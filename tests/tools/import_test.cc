@@ -16,7 +16,7 @@ using ::testing::HasSubstr;
 
 // A cluster that answers when the test says so, and keeps siblings as a bucket of that kind does:
 // the context of a reply is the number of values that it showed.
-class FakeCluster {
+class ImportTarget {
  public:
   Import::Submit submit() {
     return [this](wire::ClientRequest request, Import::Done done) {
@@ -75,7 +75,7 @@ struct Importing {
     return cluster.stored[{"default", key}];
   }
 
-  FakeCluster cluster;
+  ImportTarget cluster;
   std::vector<std::string> failed;
   std::vector<std::string> failed_lines;
   Import import;

@@ -24,15 +24,15 @@ namespace {
 namespace fs = std::filesystem;
 using Words = std::vector<std::string>;
 using std::chrono::milliseconds;
-using std::chrono::seconds;
 
 constexpr const char* kImage = "eddy";
 constexpr const char* kProjectLabel = "com.docker.compose.project";
-constexpr auto kAskMax = seconds(10);     // whether something is there
-constexpr auto kDoMax = seconds(30);      // one thing, to one container
-constexpr auto kStopMax = seconds(20);    // before Docker kills what it was asked to stop
-constexpr auto kCreateMax = seconds(90);  // several containers
-constexpr auto kTakeMax = seconds(60);    // everything away; what a node has kept
+constexpr auto kAskMax = std::chrono::seconds(10);  // whether something is there
+constexpr auto kDoMax = std::chrono::seconds(30);   // one thing, to one container
+constexpr auto kStopMax =
+    std::chrono::seconds(20);  // before Docker kills what it was asked to stop
+constexpr auto kCreateMax = std::chrono::seconds(90);  // several containers
+constexpr auto kTakeMax = std::chrono::seconds(60);    // everything away; what a node has kept
 constexpr auto kMachinesLookedAtEvery = milliseconds(500);
 // Addresses of nodes begin here, so that those which Docker gives away by itself are others.
 constexpr size_t kAddressFirst = 11;
@@ -300,8 +300,9 @@ Status ChaosDocker::Terminate(size_t node) {
   Container& container = containers_[node];
   if (container.id.empty()) return {};
   container.running = false;
-  return Done(Must({"docker", "stop", "-t", fmt::format("{}", kStopMax / seconds(1)), container.id},
-                   kDoMax));
+  return Done(Must(
+      {"docker", "stop", "-t", fmt::format("{}", kStopMax / std::chrono::seconds(1)), container.id},
+      kDoMax));
 }
 
 bool ChaosDocker::Ended(size_t node) {

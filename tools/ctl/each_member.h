@@ -34,7 +34,6 @@ std::vector<Result<Answer>> AskEach(const GlobalOptions& global,
                                     const std::vector<AskedMember>& members,
                                     const std::string& call,
                                     const nlohmann::ordered_json& arguments, Read read) {
-  using Json = nlohmann::ordered_json;
   std::vector<client::Address> addresses;
   for (const AskedMember& member : members) addresses.push_back(member.address);
   std::vector<Result<Answer>> said;
@@ -46,9 +45,9 @@ std::vector<Result<Answer>> AskEach(const GlobalOptions& global,
       answer = std::unexpected(answers[i].error());
     } else {
       try {
-        if (Json json = ParseNodeAnswer(*answers[i]); !json.is_null())
+        if (nlohmann::ordered_json json = ParseNodeAnswer(*answers[i]); !json.is_null())
           answer = read(std::move(json), i);
-      } catch (const Json::exception&) {
+      } catch (const nlohmann::ordered_json::exception&) {
         // As it was.
       }
     }

@@ -7,10 +7,14 @@
 #include "tools/ctl/each_member.h"
 
 namespace eddy::tools {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+}  // namespace
 
 Result<std::map<std::string, insight::BucketStaleness>> AskStaleness(
     const GlobalOptions& global, const wire::NodeStatus& status) {
-  using Json = nlohmann::ordered_json;
   std::vector<Json> answers;
   for (auto& said : AskEach<Json>(global, MembersOf(status), "staleness.show", Json::object(),
                                   [](Json json, size_t) { return json; })) {

@@ -23,7 +23,7 @@ using testing::ElementsAre;
 using testing::IsEmpty;
 using testing::UnorderedElementsAre;
 
-std::vector<std::string> Values(const Record& record) {
+std::vector<std::string> SiblingValues(const Record& record) {
   std::vector<std::string> values;
   for (const Sibling& sibling : record.siblings()) values.push_back(sibling.value);
   return values;
@@ -61,15 +61,15 @@ TEST_F(VnodeAmnesia, AWriteAtACoordinatorWhoseRowWasRemovedIsKept) {
   a_.Restart();
   a_.LoseTheRow();
   const Record written = a_.Put("four", read_before);
-  EXPECT_THAT(Values(written), ElementsAre("four"));
-  EXPECT_THAT(Values(Converge({&a_, &b_, &c_})), ElementsAre("four"));
+  EXPECT_THAT(SiblingValues(written), ElementsAre("four"));
+  EXPECT_THAT(SiblingValues(Converge({&a_, &b_, &c_})), ElementsAre("four"));
 }
 
 TEST_F(VnodeAmnesia, ABlindWriteThereIsASiblingOfWhatTheOthersHold) {
   WriteThriceEverywhere();
   a_.LoseTheRow();
   a_.Put("four", CausalContext());
-  EXPECT_THAT(Values(Converge({&a_, &b_, &c_})), UnorderedElementsAre("three", "four"));
+  EXPECT_THAT(SiblingValues(Converge({&a_, &b_, &c_})), UnorderedElementsAre("three", "four"));
 }
 
 TEST_F(VnodeAmnesia, AWriteAfterALostTailIsKept) {
@@ -79,9 +79,9 @@ TEST_F(VnodeAmnesia, AWriteAfterALostTailIsKept) {
   b_.Join(unsynced);
   c_.Join(unsynced);
   a_.Crash();
-  EXPECT_THAT(Values(a_.Read()), ElementsAre("three"));
+  EXPECT_THAT(SiblingValues(a_.Read()), ElementsAre("three"));
   a_.Put("five", a_.Read().context());
-  EXPECT_THAT(Values(Converge({&a_, &b_, &c_})), UnorderedElementsAre("four", "five"));
+  EXPECT_THAT(SiblingValues(Converge({&a_, &b_, &c_})), UnorderedElementsAre("four", "five"));
 }
 
 // kv679_dataloss_fb: the lost record comes back from replicas that are behind, with an old dot of
@@ -116,7 +116,8 @@ TEST_F(AmnesiaThroughFallback, BothWritesSurviveARowThatWasRemoved) {
   WriteAcrossTwoSetsOfReplicas();
   a_.LoseTheRow();
   RepairFromFallbacksAndWrite();
-  EXPECT_THAT(Values(Converge({&a_, &b_, &c_, &d_, &e_})), UnorderedElementsAre("joe", "anne"));
+  EXPECT_THAT(SiblingValues(Converge({&a_, &b_, &c_, &d_, &e_})),
+              UnorderedElementsAre("joe", "anne"));
 }
 
 TEST_F(AmnesiaThroughFallback, BothWritesSurviveARowThatWasRemovedWhileStopped) {
@@ -124,7 +125,8 @@ TEST_F(AmnesiaThroughFallback, BothWritesSurviveARowThatWasRemovedWhileStopped) 
   a_.LoseTheRow();
   a_.Restart();
   RepairFromFallbacksAndWrite();
-  EXPECT_THAT(Values(Converge({&a_, &b_, &c_, &d_, &e_})), UnorderedElementsAre("joe", "anne"));
+  EXPECT_THAT(SiblingValues(Converge({&a_, &b_, &c_, &d_, &e_})),
+              UnorderedElementsAre("joe", "anne"));
 }
 
 TEST_F(AmnesiaThroughFallback, BothWritesSurviveALostTail) {
@@ -137,7 +139,8 @@ TEST_F(AmnesiaThroughFallback, BothWritesSurviveALostTail) {
   a_.Crash();
   EXPECT_TRUE(a_.Read().empty());
   RepairFromFallbacksAndWrite();
-  EXPECT_THAT(Values(Converge({&a_, &b_, &c_, &d_, &e_})), UnorderedElementsAre("joe", "anne"));
+  EXPECT_THAT(SiblingValues(Converge({&a_, &b_, &c_, &d_, &e_})),
+              UnorderedElementsAre("joe", "anne"));
 }
 
 // kv679_dataloss_fb2, found by QuickCheck after Riak had given every vnode epoch its own actor: the
@@ -154,7 +157,8 @@ TEST(AmnesiaThroughHandoff, BothWritesSurviveAnAbsenceMetByAJoin) {
   p1.Join(p2.Read());
   p2.Join(p1.Put("emma", p1.Read().context()));
   p2.Join(f2.Read());
-  EXPECT_THAT(Values(Converge({&p1, &p2, &f1, &f2, &f3})), UnorderedElementsAre("charlie", "emma"));
+  EXPECT_THAT(SiblingValues(Converge({&p1, &p2, &f1, &f2, &f3})),
+              UnorderedElementsAre("charlie", "emma"));
 }
 
 // The counterexample that QuickCheck gave for it, step by step.
@@ -170,7 +174,8 @@ TEST(AmnesiaThroughHandoff, BothWritesSurviveTheCounterexample) {
   p1.Join(p3.Read());
   p1.Join(f3.Read());
   p2.Join(p1.Put("fifth", p1.Read().context()));
-  EXPECT_THAT(Values(Converge({&p1, &p2, &p3, &f1, &f3})), UnorderedElementsAre("fourth", "fifth"));
+  EXPECT_THAT(SiblingValues(Converge({&p1, &p2, &p3, &f1, &f3})),
+              UnorderedElementsAre("fourth", "fifth"));
 }
 
 // A local read that failed is no absence: the record is not joined to, and not written over.
@@ -231,7 +236,7 @@ TEST_F(Doomstone, AKeyWrittenAnewWinsOverATombstoneOnAFallback) {
   const Record anew = a_.Put("jon", CausalContext());
   b_.Join(anew);
   c_.Join(anew);
-  EXPECT_THAT(Values(Converge({&a_, &b_, &c_, &fallback_})), ElementsAre("jon"));
+  EXPECT_THAT(SiblingValues(Converge({&a_, &b_, &c_, &fallback_})), ElementsAre("jon"));
 }
 
 TEST_F(Doomstone, AKeyWrittenAnewWinsOverATombstoneOnACrashedPrimary) {
@@ -239,7 +244,7 @@ TEST_F(Doomstone, AKeyWrittenAnewWinsOverATombstoneOnACrashedPrimary) {
   c_.Crash();
   for (Replica* up : {&a_, &b_}) up->LoseTheRow();
   b_.Join(a_.Put("jon", CausalContext()));
-  EXPECT_THAT(Values(Converge({&a_, &b_, &c_})), ElementsAre("jon"));
+  EXPECT_THAT(SiblingValues(Converge({&a_, &b_, &c_})), ElementsAre("jon"));
 }
 
 TEST_F(Doomstone, AKeyWrittenAnewAfterACleanRestartWinsToo) {
@@ -247,14 +252,14 @@ TEST_F(Doomstone, AKeyWrittenAnewAfterACleanRestartWinsToo) {
   for (Replica* up : {&a_, &b_}) up->LoseTheRow();
   a_.Restart();
   b_.Join(a_.Put("jon"));
-  EXPECT_THAT(Values(Converge({&a_, &b_, &c_})), ElementsAre("jon"));
+  EXPECT_THAT(SiblingValues(Converge({&a_, &b_, &c_})), ElementsAre("jon"));
 }
 
 TEST_F(Doomstone, WhatIsDeletedStaysDeleted) {
   WriteThriceAndDelete({&b_, &c_});
   a_.Crash();
   b_.Restart();
-  EXPECT_THAT(Values(Converge({&a_, &b_, &c_})), IsEmpty());
+  EXPECT_THAT(SiblingValues(Converge({&a_, &b_, &c_})), IsEmpty());
 }
 
 // Sibling explosion (riak_kv issue 746): two clients who each read, change and write, and whose
@@ -275,7 +280,7 @@ TEST(SiblingExplosion, TwoInterleavedWritersLeaveTwoSiblingsAtMost) {
     second = record.context();
   }
   EXPECT_LE(b.Read().siblings().size(), 2u);
-  EXPECT_THAT(Values(b.Read()), Contains("second 999"));
+  EXPECT_THAT(SiblingValues(b.Read()), Contains("second 999"));
   EXPECT_LE(b.Read().context().intervals().size(), 1u);
 }
 

@@ -27,9 +27,9 @@ enum class Rule {
   kAbsentIsWhatItWas,  // a record that comes back is taken for one that was always there
 };
 
-class Replica {
+class ModelReplica {
  public:
-  Replica(uint64_t number, Rule rule) : actor_{.high = 0, .low = number}, rule_(rule) {}
+  ModelReplica(uint64_t number, Rule rule) : actor_{.high = 0, .low = number}, rule_(rule) {}
 
   const Record& record() const { return now_.record; }
 
@@ -89,12 +89,13 @@ class Replica {
 class Run {
  public:
   Run(uint64_t seed, Rule rule)
-      : random_(seed), replicas_{Replica(1, rule), Replica(2, rule), Replica(3, rule)} {}
+      : random_(seed),
+        replicas_{ModelReplica(1, rule), ModelReplica(2, rule), ModelReplica(3, rule)} {}
 
   bool LosesAnAcknowledgedWrite() {
     for (int step = 0; step < 60; ++step) Step(random_.Below(100));
     Record healed;
-    for (const Replica& replica : replicas_) healed.Join(replica.record());
+    for (const ModelReplica& replica : replicas_) healed.Join(replica.record());
     for (const auto& [to, record] : late_) healed.Join(record);
     for (const Sibling& sibling : healed.siblings()) acknowledged_.erase(sibling.dot);
     return !acknowledged_.empty();
@@ -163,7 +164,7 @@ class Run {
 
   // The partition is handed over and dropped, and later comes back, perhaps from one who is behind.
   void DropAndAcquire(size_t i) {
-    for (Replica& replica : replicas_) {
+    for (ModelReplica& replica : replicas_) {
       if (&replica == &replicas_[i]) continue;
       replica.Join(replicas_[i].record());
       replica.Sync();
@@ -176,7 +177,7 @@ class Run {
   }
 
   Random random_;
-  std::array<Replica, kReplicas> replicas_;
+  std::array<ModelReplica, kReplicas> replicas_;
   std::array<CausalContext, 3> clients_;
   std::vector<std::pair<size_t, Record>> late_;
   std::set<Dot> acknowledged_;  // and not replaced by a client who had seen them

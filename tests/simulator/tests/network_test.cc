@@ -14,8 +14,8 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-constexpr NodeIndex kA{0};
-constexpr NodeIndex kB{1};
+constexpr NodeIndex kNodeA{0};
+constexpr NodeIndex kNodeB{1};
 
 class NetworkTest : public ::testing::Test, public NetworkListener {
  protected:
@@ -25,8 +25,8 @@ class NetworkTest : public ::testing::Test, public NetworkListener {
     plan.stall_before_reset = {seconds(1), seconds(1)};
     plan.reconnect = {milliseconds(50), milliseconds(50)};
     network_.emplace(&world_, plan, 2, false, Random(1), this);
-    network_->ProcessUp(kA);
-    network_->ProcessUp(kB);
+    network_->ProcessUp(kNodeA);
+    network_->ProcessUp(kNodeB);
   }
 
   void Deliver(NodeIndex, NodeIndex, wire::PeerMessage message) override {
@@ -41,7 +41,8 @@ class NetworkTest : public ::testing::Test, public NetworkListener {
   }
 
   void Send(uint64_t first, uint64_t last) {
-    for (uint64_t op = first; op <= last; ++op) network_->Send(kA, kB, wire::WriteReply{.op = op});
+    for (uint64_t op = first; op <= last; ++op)
+      network_->Send(kNodeA, kNodeB, wire::WriteReply{.op = op});
   }
   void Pass(Duration time) {
     const VirtualTime until = world_.now + time;
@@ -75,11 +76,11 @@ TEST_F(NetworkTest, AConnectionKeepsTheOrder) {
 TEST_F(NetworkTest, ACutHoldsWhatWasSentUntilItIsMended) {
   Make(true);
   Pass(seconds(1));
-  network_->Cut(kA, kB);
+  network_->Cut(kNodeA, kNodeB);
   Send(1, 10);
   Pass(milliseconds(500));
   EXPECT_TRUE(arrived_.empty());
-  network_->Mend(kA, kB);
+  network_->Mend(kNodeA, kNodeB);
   Send(11, 20);
   Pass(seconds(1));
   EXPECT_EQ(arrived_, UpTo(20));
@@ -89,11 +90,11 @@ TEST_F(NetworkTest, ALongCutBreaksTheConnectionAndBothEndsHear) {
   Make(true);
   Pass(seconds(1));
   heard_.clear();
-  network_->Cut(kA, kB);
+  network_->Cut(kNodeA, kNodeB);
   Send(1, 10);
   Pass(seconds(10));
   EXPECT_TRUE(heard_ == "down0 down1 " || heard_ == "down1 down0 ") << heard_;
-  network_->Mend(kA, kB);
+  network_->Mend(kNodeA, kNodeB);
   Pass(seconds(1));
   EXPECT_TRUE(arrived_.empty()) << "what was sent over the old connection is lost";
   Send(11, 11);
@@ -105,8 +106,8 @@ TEST_F(NetworkTest, NothingOutlivesAProcessOnAConnection) {
   Make(true);
   Pass(seconds(1));
   Send(1, 10);
-  network_->ProcessDown(kB, false);
-  network_->ProcessUp(kB);
+  network_->ProcessDown(kNodeB, false);
+  network_->ProcessUp(kNodeB);
   Pass(seconds(10));
   EXPECT_TRUE(arrived_.empty());
 }
@@ -123,23 +124,23 @@ TEST_F(NetworkTest, PacketsAreOvertakenRepeatedAndLost) {
 TEST_F(NetworkTest, PacketsReachALaterLife) {
   Make(false);
   Send(1, 10);
-  network_->ProcessDown(kB, false);
-  network_->ProcessUp(kB);
+  network_->ProcessDown(kNodeB, false);
+  network_->ProcessUp(kNodeB);
   Pass(seconds(1));
   EXPECT_EQ(arrived_.size(), 10u);
 }
 
 TEST_F(NetworkTest, DatagramsGoByThemselvesOnAnyNetwork) {
   Make(true, {.datagrams_lost_per_10000 = 5'000});
-  for (int i = 0; i < 1'000; ++i) network_->SendDatagram(kA, kB, "news");
+  for (int i = 0; i < 1'000; ++i) network_->SendDatagram(kNodeA, kNodeB, "news");
   Pass(seconds(1));
   EXPECT_GT(datagrams_.size(), 400u);
   EXPECT_LT(datagrams_.size(), 600u);
 
   datagrams_.clear();
-  network_->Cut(kA, kB);
-  network_->SendDatagram(kA, kB, "lost");
-  network_->Mend(kA, kB);
+  network_->Cut(kNodeA, kNodeB);
+  network_->SendDatagram(kNodeA, kNodeB, "lost");
+  network_->Mend(kNodeA, kNodeB);
   Pass(seconds(1));
   EXPECT_TRUE(datagrams_.empty()) << "nobody sends it again";
 }
