@@ -96,6 +96,13 @@ class CertTest(unittest.TestCase):
         self.cert("ca")
         self.assertIn("eddyctl cert node NAME", self.cert("rotate", code=USAGE))
 
+    def test_the_command_that_the_error_proposes_creates_the_folder(self):
+        self.folder = self.path("new/certificates")
+        self.assertIn("eddyctl cert ca --dir " + self.folder, self.cert("node", "n1", code=USAGE))
+        self.cert("ca")
+        self.cert("node", "n1")
+        self.assertTrue(self.talks("n1", "ca.crt"))
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

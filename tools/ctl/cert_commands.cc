@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <filesystem>
 #include <fstream>
 #include <memory>
 #include <sstream>
@@ -68,6 +69,8 @@ ExitCode Save(const Output& output, const std::string& base, const tls::Issued& 
 ExitCode MakeAuthority(const GlobalOptions& global, const CertOptions& options) {
   const auto made = tls::NewAuthority(options.cluster, kAuthorityDays);
   if (!made) return global.output.Fail(made.error());
+  std::error_code ignored;  // Save reports a directory that is still missing
+  std::filesystem::create_directories(options.folder, ignored);
   return Save(global.output, options.folder + "/ca", *made,
               "Keep ca.key secret and off the nodes: anyone who has it can create a node "
               "certificate. Copy ca.crt to every node and client.");
