@@ -62,7 +62,7 @@ void RecordCache::Fetch(std::span<const std::string_view> keys) const {
   for (const std::string_view key : keys) {
     const uint32_t hash = HashOf(key);
     const Part& part = PartOf(hash);
-    __builtin_prefetch(part.slots.data() + part.HomeOf(hash));
+    if (!part.slots.empty()) __builtin_prefetch(part.slots.data() + part.HomeOf(hash));
   }
   for (const std::string_view key : keys) {
     const uint32_t hash = HashOf(key);
