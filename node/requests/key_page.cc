@@ -132,14 +132,6 @@ Progress KeyPage::Fail(OpContext& context, Error error) {
 }
 
 Progress KeyPage::Finish(OpContext& context) {
-  // Chunks of one collection may fill the page: it goes on behind them.
-  if (const auto chunk = storage::DecodeKey(horizon_); chunk && chunk->IsChunk()) {
-    segment_.from = storage::KeyBehindChunks(storage::KeyWithoutChunk(horizon_));
-    std::erase_if(keys_, [&](const std::string& key) { return key >= horizon_; });
-    horizon_.clear();
-    for (Owner& owner : owners_) owner.asked = owner.answered = false;
-    return AskEnough(context);
-  }
   std::erase_if(keys_, [](const std::string& key) { return storage::DecodeKey(key)->IsChunk(); });
   std::ranges::sort(keys_);
   keys_.erase(std::ranges::unique(keys_).begin(), keys_.end());
@@ -149,6 +141,12 @@ Progress KeyPage::Finish(OpContext& context) {
   if (keys_.size() > action_.limit) {
     horizon_ = keys_[action_.limit];
     keys_.resize(action_.limit);
+  } else if (const auto chunk = storage::DecodeKey(horizon_); chunk && chunk->IsChunk()) {
+    // The chunks of one collection have filled a replica's page: continue after them.
+    segment_.from = storage::KeyBehindChunks(storage::KeyWithoutChunk(horizon_));
+    horizon_.clear();
+    for (Owner& owner : owners_) owner.asked = owner.answered = false;
+    return AskEnough(context);
   }
   uint64_t next = 0;
   if (!horizon_.empty()) {

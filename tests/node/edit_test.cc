@@ -441,6 +441,37 @@ TEST_F(FirstOwnerWithLittleRoom, BeginsNoCommandThatHasWaitedForRoomPastItsDeadl
   EXPECT_EQ(Agreed(Look("SCARD")), kMembers - 60);
 }
 
+TEST_F(FirstOwner, StopsListingLargeCollectionsOnceThePageIsFull) {
+  Start();
+  const auto partition_of = [&](const std::string& key) {
+    return bench_.layout().PartitionOf(ring::TokenOf("b", key));
+  };
+  std::set<std::string> collections;  // record keys, all of one partition
+  for (int i = 0; collections.size() < 20; ++i) {
+    const std::string key = "large" + std::to_string(i);
+    if (partition_of(key) == partition_of(keys_[0])) collections.insert(RecordKeyOf(key));
+  }
+  const uint64_t cursor = (storage::TokenOfKey(*collections.begin()) >> 12) + 1;
+  bench_.node().Submit(bench_.now(), ++ticket_,
+                       {.bucket = "b", .action = wire::ListAction{.cursor = cursor, .limit = 2}});
+  // Each of the other replica's pages ends among the chunks of the next collection.
+  size_t pages = 0;
+  for (const std::string& key : collections) {
+    bench_.Pump();
+    if (bench_.Reply(ticket_) != nullptr) break;
+    auto chunk = *storage::DecodeKey(key);
+    chunk.chunk = "c";
+    bench_.Receive(second_,
+                   wire::SegmentReply{.op = bench_.Sent<wire::SegmentRequest>(second_).at(0).op,
+                                      .rows = {{.key = key}},
+                                      .next = storage::EncodeKey(chunk)});
+    ++pages;
+  }
+  EXPECT_EQ(pages, 3U);
+  ASSERT_NE(bench_.Reply(ticket_), nullptr);
+  EXPECT_FALSE(bench_.Reply(ticket_)->error);
+}
+
 TEST_F(FirstOwner, TellsNoDigestOfWhatACrashCouldTakeBack) {
   Start();
   const std::string key = RecordKeyOf("theirs");
