@@ -16,6 +16,7 @@
 #include <fmt/format.h>
 
 #include "base/stream_hash.h"
+#include "tools/descriptor.h"
 
 namespace eddy::tools {
 
@@ -29,31 +30,16 @@ namespace fs = std::filesystem;
 
 constexpr size_t kReadBytes = size_t{1} << 20;
 
-class Descriptor {
- public:
-  explicit Descriptor(int fd) : fd_(fd) {}
-  ~Descriptor() {
-    if (fd_ >= 0) ::close(fd_);
-  }
-  Descriptor(const Descriptor&) = delete;
-  Descriptor& operator=(const Descriptor&) = delete;
-  int fd() const { return fd_; }
-  int Release() { return std::exchange(fd_, -1); }
-
- private:
-  int fd_;
-};
-
 // Reads until `take` says false.
 Status ReadFile(const std::string& path, const std::function<bool(std::string_view)>& take) {
   const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  if (file.fd() < 0 && (errno == ENOENT || errno == ENOTDIR)) {
+  if (file.get() < 0 && (errno == ENOENT || errno == ENOTDIR)) {
     return Fail(Code::kInvalidArgument, fmt::format("there is no file {}", path));
   }
-  if (file.fd() < 0) return SystemError("open", path);
+  if (file.get() < 0) return SystemError("open", path);
   const auto buffer = std::make_unique<char[]>(kReadBytes);
   for (;;) {
-    const ssize_t got = ::read(file.fd(), buffer.get(), kReadBytes);
+    const ssize_t got = ::read(file.get(), buffer.get(), kReadBytes);
     if (got < 0 && errno == EINTR) continue;
     if (got < 0) return SystemError("read", path);
     if (got == 0 || !take({buffer.get(), static_cast<size_t>(got)})) return {};
@@ -117,8 +103,8 @@ Result<FolderLock> FolderLock::Take(const std::string& directory) {
   if (Status made = MakePrivateDirectories(directory); !made) return std::unexpected(made.error());
   const std::string path = directory + "/.lock";
   Descriptor file(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
-  if (file.fd() < 0) return SystemError("write", path);
-  if (::flock(file.fd(), LOCK_EX | LOCK_NB) != 0) {
+  if (file.get() < 0) return SystemError("write", path);
+  if (::flock(file.get(), LOCK_EX | LOCK_NB) != 0) {
     return Fail(Code::kConflict,
                 fmt::format("another eddyctl is changing the backups in {}: wait until it is done",
                             directory));
@@ -218,13 +204,13 @@ Status LinkFile(const std::string& from, const std::string& to) {
   fs::copy_file(from, to, error);
   if (error) return Fail(Code::kIo, fmt::format("cannot copy {}: {}", to, error.message()));
   const Descriptor file(::open(to.c_str(), O_RDONLY | O_CLOEXEC));
-  if (file.fd() < 0 || ::fsync(file.fd()) != 0) return SystemError("sync", to);
+  if (file.get() < 0 || ::fsync(file.get()) != 0) return SystemError("sync", to);
   return {};
 }
 
 Status SyncDirectory(const std::string& path) {
   const Descriptor directory(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (directory.fd() < 0 || ::fsync(directory.fd()) != 0) return SystemError("sync", path);
+  if (directory.get() < 0 || ::fsync(directory.get()) != 0) return SystemError("sync", path);
   return {};
 }
 

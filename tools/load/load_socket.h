@@ -2,14 +2,13 @@
 // blocking: the loop asks it to go on when the socket is ready. One thread.
 #pragma once
 
-#include <unistd.h>
-
 #include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "base/status.h"
+#include "tools/descriptor.h"
 #include "tools/load/load_protocol.h"
 
 namespace eddy::tools {
@@ -17,24 +16,6 @@ namespace eddy::tools {
 struct LoadTarget {
   std::string host;
   uint16_t port = 0;
-};
-
-// A file descriptor with one owner.
-class Descriptor {
- public:
-  explicit Descriptor(int fd = -1) : fd_(fd) {}
-  Descriptor(Descriptor&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
-  Descriptor& operator=(Descriptor&& other) noexcept {
-    std::swap(fd_, other.fd_);
-    return *this;
-  }
-  ~Descriptor() {
-    if (fd_ >= 0) close(fd_);
-  }
-  int get() const { return fd_; }
-
- private:
-  int fd_;
 };
 
 class LoadSocket {

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "base/status.h"
-#include "tools/load/load_socket.h"
+#include "tools/descriptor.h"
 #include "tools/migrate/source.h"
 #include "tools/migrate/source_file.h"
 #include "tools/rdb/file.h"

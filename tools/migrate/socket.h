@@ -11,7 +11,7 @@
 
 #include "base/status.h"
 #include "client/address.h"
-#include "tools/load/load_socket.h"
+#include "tools/descriptor.h"
 #include "tools/migrate/source.h"
 #include "wire/tls/context.h"
 #include "wire/tls/session.h"

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "base/status.h"
-#include "tools/load/load_socket.h"
+#include "tools/descriptor.h"
 #include "tools/migrate/source.h"
 
 namespace eddy::tools {
