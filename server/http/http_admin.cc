@@ -169,8 +169,7 @@ HttpAdminCall ReadKeysPage(Json arguments) {
 }
 
 HttpReply ErrorInJson(const Error& error) {
-  // Of an order, the state that it contradicts is the cluster's.
-  const int status = error.code == Code::kConflict ? 409 : HttpStatusOf(error.code);
+  const int status = HttpStatusOf(error.code);
   HttpReply reply = RefuseInJson(status, error.text, error.code);
   if (status == 503) reply.headers.emplace_back("Retry-After", "1");
   return reply;

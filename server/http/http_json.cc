@@ -15,6 +15,8 @@ int HttpStatusOf(Code code) {
       return 400;
     case Code::kDenied:
       return 403;
+    case Code::kConflict:
+      return 409;
     case Code::kTooLarge:
       return 413;
     case Code::kUnsupported:
@@ -24,7 +26,6 @@ int HttpStatusOf(Code code) {
       return 504;
     case Code::kCorruption:
     case Code::kIo:
-    case Code::kConflict:
       return 500;
     case Code::kUnavailable:
     case Code::kBusy:

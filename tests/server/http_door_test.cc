@@ -821,7 +821,7 @@ TEST(HttpKeys, ErrorsHaveAStatusForProgramsAndAWordForPeople) {
     int status;
   } errors[] = {{Code::kInvalidArgument, 400}, {Code::kTooLarge, 413}, {Code::kUnsupported, 501},
                 {Code::kUnavailable, 503},     {Code::kBusy, 503},     {Code::kTimeout, 504},
-                {Code::kUnknownOutcome, 504},  {Code::kIo, 500}};
+                {Code::kUnknownOutcome, 504},  {Code::kIo, 500},       {Code::kConflict, 409}};
   for (const auto& [code, status] : errors) {
     client.Feed(Put("/kv/b/k", "v"));
     front.Reply({.error = Error{code, "such and such"}, .needed = 2, .answered = 1});
