@@ -51,7 +51,7 @@ Result<BackupKey> ReadBackupKey(const std::string& path) {
 
 // Removes "/manifests/ID" from the end of a path, and returns ID; or nothing, if it is not there.
 std::string TakeBackupId(std::string* path) {
-  const std::string id = std::filesystem::path(*path).filename();
+  std::string id = std::filesystem::path(*path).filename();
   const std::string suffix = fmt::format("/{}{}", kManifestsFolder, id);
   std::error_code ignored;
   if (!IsBackupId(id) || !path->ends_with(suffix) ||

@@ -104,7 +104,8 @@ class FolderWriter final : public BackupWriter {
     if (Status made = MakePrivateDirectories(directory); !made)
       return std::unexpected(made.error());
     std::vector<std::string> earlier;
-    for (const std::string& backup : earlier_) earlier.push_back(backup + "/" + node);
+    for (const std::string& backup : earlier_)
+      earlier.push_back(std::filesystem::path(backup) / node);
     return MakeFolderSink(directory, std::move(earlier));
   }
 
