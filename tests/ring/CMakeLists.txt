@@ -1,7 +1,4 @@
-eddy_test(token_test SOURCES token_test.cc LINKS eddy_ring)
-eddy_test(layout_test SOURCES layout_test.cc LINKS eddy_ring)
-eddy_test(deal_test SOURCES deal_test.cc LINKS eddy_ring)
-eddy_test(planner_test SOURCES planner_test.cc LINKS eddy_ring)
-eddy_test(machine_test SOURCES machine_test.cc LINKS eddy_ring)
-eddy_test(layout_history_test SOURCES layout_history_test.cc LINKS eddy_ring)
-eddy_test(layout_change_test SOURCES layout_change_test.cc LINKS eddy_ring)
+eddy_test(ring_test
+  SOURCES deal_test.cc layout_change_test.cc layout_history_test.cc layout_test.cc machine_test.cc planner_test.cc token_test.cc
+  LINKS eddy_ring
+  OPTIMISED)

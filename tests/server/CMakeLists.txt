@@ -1,42 +1,14 @@
-add_library(eddy_resp_fakes STATIC resp_fakes.cc)
-target_link_libraries(eddy_resp_fakes PUBLIC eddy_resp)
-
-eddy_test(admin_buckets_test SOURCES admin_buckets_test.cc LINKS eddy_server)
-eddy_test(admin_process_test SOURCES admin_process_test.cc LINKS eddy_server)
-eddy_test(admin_test SOURCES admin_looks_test.cc admin_test.cc LINKS eddy_server)
-eddy_test(admission_test SOURCES admission_test.cc LINKS eddy_server)
-eddy_test(authority_test SOURCES authority_test.cc json_input_test.cc LINKS eddy_server)
-eddy_test(backup_keeper_test SOURCES backup_keeper_test.cc LINKS eddy_server)
-eddy_test(change_tail_test SOURCES change_desk_test.cc change_tail_test.cc LINKS eddy_server)
-eddy_test(config_test SOURCES cluster_buckets_test.cc command_line_test.cc config_test.cc LINKS eddy_server)
-eddy_test(process_test
-  SOURCES disk_monitor_test.cc exposure_test.cc node_events_test.cc process_test.cc readiness_log_test.cc reload_test.cc shutdown_test.cc
-          space_reclaimer_test.cc
+eddy_test(server_test
+  SOURCES admin_buckets_test.cc admin_looks_test.cc admin_process_test.cc admin_test.cc admission_test.cc authority_test.cc
+          backup_keeper_test.cc change_desk_test.cc change_tail_test.cc client_memory_test.cc cluster_answers_test.cc
+          cluster_buckets_test.cc command_line_test.cc config_test.cc disk_monitor_test.cc exposure_test.cc fault_table_test.cc
+          file_plan_test.cc gossip_door_test.cc http_changes_test.cc http_door_test.cc input_age_test.cc inspector_test.cc
+          json_input_test.cc key_lister_test.cc key_samples_test.cc key_tracer_test.cc log_sink_test.cc member_rounds_test.cc
+          memory_plan_test.cc metrics_test.cc native_door_test.cc node_events_test.cc peer_transport_test.cc process_test.cc
+          readiness_log_test.cc refusals_test.cc reload_test.cc request_history_test.cc shutdown_test.cc space_reclaimer_test.cc
+          store_runner_test.cc sync_thread_test.cc tcp_test.cc watchdog_test.cc
   LINKS eddy_server)
-eddy_test(fault_table_test SOURCES fault_table_test.cc LINKS eddy_server)
-eddy_test(file_plan_test SOURCES file_plan_test.cc LINKS eddy_server)
-eddy_test(gossip_door_test SOURCES gossip_door_test.cc LINKS eddy_server)
-eddy_test(http_door_test SOURCES http_changes_test.cc http_door_test.cc LINKS eddy_server)
-eddy_test(input_age_test SOURCES input_age_test.cc LINKS eddy_server)
-eddy_test(inspector_test SOURCES inspector_test.cc LINKS eddy_server)
-eddy_test(key_lister_test SOURCES key_lister_test.cc LINKS eddy_server)
-eddy_test(key_samples_test SOURCES key_samples_test.cc key_tracer_test.cc LINKS eddy_server)
-eddy_test(log_sink_test SOURCES log_sink_test.cc LINKS eddy_server)
-eddy_test(memory_plan_test SOURCES memory_plan_test.cc LINKS eddy_server)
-eddy_test(watchdog_test SOURCES watchdog_test.cc LINKS eddy_server)
-eddy_test(member_rounds_test SOURCES cluster_answers_test.cc member_rounds_test.cc LINKS eddy_server)
-eddy_test(metrics_test SOURCES metrics_test.cc LINKS eddy_server)
-eddy_test(native_door_test SOURCES native_door_test.cc LINKS eddy_server)
-eddy_test(peer_transport_test SOURCES peer_transport_test.cc LINKS eddy_server)
-eddy_test(refusals_test SOURCES refusals_test.cc LINKS eddy_server)
-eddy_test(request_history_test SOURCES request_history_test.cc LINKS eddy_server)
-eddy_test(resp_cluster_test SOURCES resp_cluster_test.cc LINKS eddy_resp_fakes)
-eddy_test(resp_parser_test SOURCES resp_parser_test.cc LINKS eddy_resp)
-eddy_test(resp_pipeline_test SOURCES redis_model.cc resp_pipeline_test.cc LINKS eddy_resp_fakes)
-eddy_test(resp_session_test SOURCES resp_blocking_test.cc resp_events_test.cc resp_session_test.cc LINKS eddy_resp_fakes)
-eddy_test(store_runner_test SOURCES store_runner_test.cc LINKS eddy_server)
-eddy_test(sync_thread_test SOURCES sync_thread_test.cc LINKS eddy_server)
-eddy_test(tcp_test SOURCES client_memory_test.cc tcp_test.cc LINKS eddy_server)
 add_subdirectory(auth)
 add_subdirectory(insight)
 add_subdirectory(script)
+add_subdirectory(resp)

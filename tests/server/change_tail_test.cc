@@ -28,8 +28,8 @@ constexpr size_t kMajority = 2;
 constexpr size_t kKeys = 40;
 const storage::ChangesWanted kBucket{.bucket = "b"};
 
-NodeId IdOf(size_t member) { return {.high = 7, .low = member}; }
-std::string KeyOf(size_t key) { return "key" + std::to_string(key); }
+NodeId MemberId(size_t member) { return {.high = 7, .low = member}; }
+std::string NumberedKey(size_t key) { return "key" + std::to_string(key); }
 
 class FollowedCluster {
  public:
@@ -68,7 +68,8 @@ class FollowedCluster {
     // In the end members are asked again whose answers were lost.
     now_ += std::chrono::milliseconds(is_calm_ ? 50 : 7);
     ChangeTail::Terms terms{.members = {}, .majority = kMajority};
-    for (size_t i = 0; i < kMembers; ++i) terms.members.push_back({IdOf(i), members_[i].reachable});
+    for (size_t i = 0; i < kMembers; ++i)
+      terms.members.push_back({MemberId(i), members_[i].reachable});
     for (const ChangeTail::Question& each : tail_->Ask(terms, now_)) {
       const auto page = members_[each.to.low].log->After(kBucket, each.question.after, now_);
       // An answer may be lost with its connection.
@@ -120,7 +121,7 @@ class FollowedCluster {
     uint64_t& held = member.versions[key];
     if (held >= version) return;
     held = version;
-    member.log->Note(storage::EncodeKey({.token = 1, .bucket = "b", .key = KeyOf(key)}));
+    member.log->Note(storage::EncodeKey({.token = 1, .bucket = "b", .key = NumberedKey(key)}));
   }
   // What a majority of the owners have, whichever it is; nullopt: too few can be reached.
   std::optional<uint64_t> VersionOf(size_t key) {
@@ -149,7 +150,7 @@ class FollowedCluster {
     for (size_t key = from; key < end; ++key) {
       const auto version = VersionOf(key);
       if (!version) reply.error = Error{Code::kUnavailable, "too few owners"};
-      if (version.value_or(0) > 0) keys.push_back(KeyOf(key));
+      if (version.value_or(0) > 0) keys.push_back(NumberedKey(key));
     }
     types::ReplyWriter writer(&reply.result);
     writer.Array(keys.size() + 1);
@@ -227,7 +228,7 @@ class OneMember : public testing::Test {
  protected:
   ChangeTail::Question Ask(ChangeTail* tail) {
     now_ += std::chrono::seconds(1);
-    const auto asked = tail->Ask({.members = {{IdOf(1), true}}, .majority = 1}, now_);
+    const auto asked = tail->Ask({.members = {{MemberId(1), true}}, .majority = 1}, now_);
     EXPECT_EQ(asked.size(), 1u);
     return asked.empty() ? ChangeTail::Question{} : asked.front();
   }
@@ -265,12 +266,12 @@ TEST_F(OneMember, AnAnswerThatComesTooLateCountsNoMore) {
   tail.Take(first.to, first.number, Says({"late"}, {1, 9}), now_);
   EXPECT_TRUE(tail.position().members.empty());
   tail.Take(again.to, again.number, Says({}, {1, 5}), now_);
-  EXPECT_EQ(tail.position().members.at(IdOf(1)).place.number, 5u);
+  EXPECT_EQ(tail.position().members.at(MemberId(1)).place.number, 5u);
 }
 
 TEST(ChangePositionText, ComesBackAndIsOfItsBucketAlone) {
-  const ChangePosition position{.members = {{IdOf(1), {.place = {~uint64_t{0}, 77}}},
-                                            {IdOf(2), {.place = {5, 0}, .forgot = true}}},
+  const ChangePosition position{.members = {{MemberId(1), {.place = {~uint64_t{0}, 77}}},
+                                            {MemberId(2), {.place = {5, 0}, .forgot = true}}},
                                 .listed = 12};
   const std::string text = ChangePositionToText(position, "b");
   EXPECT_EQ(ChangePositionFromText(text, "b"), position);

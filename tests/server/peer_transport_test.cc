@@ -69,7 +69,7 @@ class Peer final : public PeerHandler {
 };
 
 // A port that nobody listens on: one that the system gave and took back.
-uint16_t FreePort() {
+uint16_t FreePeerPort() {
   const int fd = ::socket(AF_INET, SOCK_STREAM, 0);
   sockaddr_in address{};
   address.sin_family = AF_INET;
@@ -84,7 +84,7 @@ uint16_t FreePort() {
 class PeerTransportTest : public testing::Test {
  protected:
   void SetUp() override {
-    seeds_ = {{"a", "127.0.0.1", FreePort(), ""}, {"b", "127.0.0.1", FreePort(), ""}};
+    seeds_ = {{"a", "127.0.0.1", FreePeerPort(), ""}, {"b", "127.0.0.1", FreePeerPort(), ""}};
     loop_.turn = [this] {
       for (const auto& peer : peers_) {
         peer->transport->Tick(time_);
@@ -151,7 +151,7 @@ TEST_F(PeerTransportTest, DeliversMessagesInOrderBothWays) {
 }
 
 TEST_F(PeerTransportTest, OneMessageGoesToSeveralWhoeverOfThemCanBeReached) {
-  seeds_.push_back({"c", "127.0.0.1", FreePort(), ""});
+  seeds_.push_back({"c", "127.0.0.1", FreePeerPort(), ""});
   Peer* a = Start(0);
   Peer* b = Start(1);
   Peer* c = Start(2);
@@ -332,7 +332,7 @@ TEST_F(PeerTransportTest, FindsAMemberAgainThatHasMoved) {
   ASSERT_TRUE(loop_.Until([&] { return a->down[id] == 1; }));
   // Whoever has the smaller id would dial the old address for ever.
   auto moved = seeds_;
-  moved[1].peer_port = FreePort();
+  moved[1].peer_port = FreePeerPort();
   b = Start(1, "test", moved);
   b->transport->SetCluster(Digest{1, 1}, members);
   EXPECT_TRUE(Connect(a, b));
@@ -340,7 +340,7 @@ TEST_F(PeerTransportTest, FindsAMemberAgainThatHasMoved) {
 
 TEST_F(PeerTransportTest, DialsAMemberWhereItIsSaidToBeNow) {
   auto before = seeds_;
-  before[1].peer_port = FreePort();
+  before[1].peer_port = FreePeerPort();
   Peer* a = Start(0, "test", {seeds_[0]});
   Peer* b = Start(0, "test", {seeds_[1]});
   a->transport->SetCluster(Digest{1, 1}, {MemberOf(before[0]), MemberOf(before[1])});

@@ -1,13 +1,13 @@
 eddy_test(tools_test
-  SOURCES backup_fetch_test.cc backup_manifest_test.cc backup_reader_test.cc bench_report_test.cc bucket_settings_test.cc bundle_test.cc chaos_judge_test.cc chaos_plan_test.cc chaos_report_test.cc export_test.cc 
-          import_test.cc json_lines_test.cc json_reader_test.cc key_chooser_test.cc line_reader_test.cc load_commands_test.cc load_mix_test.cc load_protocol_test.cc load_schedule_test.cc load_tally_test.cc
-          migrate/riak_answer_test.cc migrate/url_test.cc
-          migrate/redis_cluster_test.cc
-          permutation_test.cc progress_test.cc rates_test.cc restore_test.cc round_trip_test.cc run_program_test.cc shell_test.cc zipfian_test.cc
-          restore_settings_test.cc
-          chaos_order_test.cc wrap_test.cc json_input_test.cc terminal_text_test.cc
-          backup_encryption_test.cc backup_place_test.cc s3_config_test.cc
-  LINKS eddy_tools TIMEOUT 900)
+  SOURCES backup_encryption_test.cc backup_fetch_test.cc backup_manifest_test.cc backup_place_test.cc backup_reader_test.cc
+          bench_report_test.cc bucket_settings_test.cc bundle_test.cc chaos_judge_test.cc chaos_order_test.cc chaos_plan_test.cc
+          chaos_report_test.cc export_test.cc import_test.cc json_input_test.cc json_lines_test.cc json_reader_test.cc
+          key_chooser_test.cc line_reader_test.cc load_commands_test.cc load_mix_test.cc load_protocol_test.cc
+          load_schedule_test.cc load_tally_test.cc migrate/redis_cluster_test.cc migrate/riak_answer_test.cc migrate/url_test.cc
+          permutation_test.cc progress_test.cc rates_test.cc rdb/file_test.cc rdb/value_test.cc rdb/writer.cc
+          restore_settings_test.cc restore_test.cc round_trip_test.cc run_program_test.cc s3_config_test.cc shell_test.cc
+          terminal_text_test.cc wrap_test.cc zipfian_test.cc
+  LINKS eddy_tools eddy_rdb)
 eddy_python_test(cli_bench_test SCRIPT cli_bench_test.py COST 10)
 eddy_python_test(cert_test SCRIPT cert_test.py)
 eddy_python_test(cli_safety_test SCRIPT cli_safety_test.py)
@@ -15,8 +15,7 @@ eddy_python_test(cli_test SCRIPT cli_test.py)
 eddy_python_test(shell_test SCRIPT shell_test.py)
 eddy_python_test(doc_commands_test SCRIPT doc_commands_test.py COST 15)
 eddy_python_test(package_test SCRIPT package_test.py ARGS ${CMAKE_BINARY_DIR} LONG)
-eddy_test(rdb_test SOURCES rdb/file_test.cc rdb/value_test.cc rdb/writer.cc LINKS eddy_rdb)
-target_compile_definitions(rdb_test PRIVATE EDDY_RDB_DATA="${CMAKE_CURRENT_SOURCE_DIR}/rdb/data")
+target_compile_definitions(tools_test PRIVATE EDDY_RDB_DATA="${CMAKE_CURRENT_SOURCE_DIR}/rdb/data")
 eddy_python_test(reference_test SCRIPT reference_test.py)
 eddy_python_test(local_cluster_test SCRIPT local_cluster_test.py)
 eddy_python_test(python_runner_test SCRIPT python_runner_test.py)

@@ -55,7 +55,7 @@ struct FakeNode {
 };
 
 // Runs to the end, with as many calls under way as may be.
-Status RunToEnd(BackupFetch* fetch, FakeNode* node) {
+Status FetchToEnd(BackupFetch* fetch, FakeNode* node) {
   std::deque<wire::AdminReply> replies;
   while (!fetch->done()) {
     while (auto request = fetch->Next()) {
@@ -98,7 +98,7 @@ TEST(BackupFetch, BringsEveryFileAndItsChecksum) {
   FakeNode node = SomeNode();
   BackupFetch fetch({.id = "b"}, MakeFolderSink(directory.path().string(), {}));
   EXPECT_FALSE(fetch.begun());
-  const Status run = RunToEnd(&fetch, &node);
+  const Status run = FetchToEnd(&fetch, &node);
   ASSERT_TRUE(run.has_value()) << run.error().text;
   ExpectTheSame(fetch, node, directory.path().string());
   EXPECT_EQ(fetch.bytes_fetched(), fetch.bytes_total());
@@ -119,7 +119,7 @@ TEST(BackupFetch, KeepsTablesThatAreTheSameAndNothingElse) {
   BackupFetch fetch({.id = "b"},
                     MakeFolderSink(directory / "now",
                                    {directory / "new", directory / "old", directory / "none"}));
-  const Status run = RunToEnd(&fetch, &node);
+  const Status run = FetchToEnd(&fetch, &node);
   ASSERT_TRUE(run.has_value()) << run.error().text;
   ExpectTheSame(fetch, node, directory / "now");
   EXPECT_EQ(fetch.files_kept(), 1u);
@@ -135,7 +135,7 @@ TEST(BackupFetch, EndsWithWhatTheNodeSays) {
   FakeNode node = SomeNode();
   node.error = Error{Code::kConflict, "this node does not hold the backup b any more"};
   BackupFetch fetch({.id = "b"}, MakeFolderSink(directory.path().string(), {}));
-  EXPECT_EQ(ErrorOf(RunToEnd(&fetch, &node)), *node.error);
+  EXPECT_EQ(ErrorOf(FetchToEnd(&fetch, &node)), *node.error);
 }
 
 TEST(BackupFetch, BelievesNoNodeThatAnswersNonsense) {
@@ -170,7 +170,7 @@ TEST(BackupFetch, RefusesAFileThatDiffersFromTheChecksumThatTheNodeGave) {
   ASSERT_TRUE(fetch.Take(node.Answer(*fetch.Next())).has_value());
   ASSERT_TRUE(fetch.Take(node.Answer(*fetch.Next())).has_value());
   node.files["000009.sst"] = "later";
-  EXPECT_EQ(ErrorOf(RunToEnd(&fetch, &node)).code, Code::kCorruption);
+  EXPECT_EQ(ErrorOf(FetchToEnd(&fetch, &node)).code, Code::kCorruption);
   EXPECT_FALSE(fetch.sink_failed());
 }
 
@@ -178,7 +178,7 @@ TEST(BackupFetch, SaysWhatCannotBeWritten) {
   TempDir directory;
   FakeNode node = SomeNode();
   BackupFetch fetch({.id = "b"}, MakeFolderSink(directory / "missing", {}));
-  const Error error = ErrorOf(RunToEnd(&fetch, &node));
+  const Error error = ErrorOf(FetchToEnd(&fetch, &node));
   EXPECT_EQ(error.code, Code::kIo);
   EXPECT_TRUE(fetch.sink_failed());
   EXPECT_NE(error.text.find("000009.sst"), std::string::npos) << error.text;

@@ -65,22 +65,29 @@ function(eddy_allocator program)
   endif()
 endfunction()
 
-# eddy_test(NAME SOURCES ... LINKS ... [TIMEOUT seconds]): one gtest binary, one ctest entry.
-# rapidcheck properties may be used in any of them.
+# eddy_test(NAME SOURCES ... LINKS ... [OPTIMISED] [APART suite ...]): the GoogleTest program of a folder, with rapidcheck.
+# Most tests take longer to optimise than to run, so only an OPTIMISED program is. Each suite after APART is a ctest entry
+# of its own, NAME.SUITE, so that long suites run side by side.
 function(eddy_test name)
-  cmake_parse_arguments(ARG "" "TIMEOUT" "SOURCES;LINKS" ${ARGN})
-  if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 300)
+  cmake_parse_arguments(ARG "OPTIMISED" "" "SOURCES;LINKS;APART" ${ARGN})
+  eddy_program(${name} SOURCES ${ARG_SOURCES} LINKS ${ARG_LINKS} rapidcheck rapidcheck_gtest GTest::gmock GTest::gtest_main)
+  if(EDDY_UNITS)
+    target_compile_options(${name} PRIVATE -Wno-shadow)  # it would report the private names of other files in the unit
   endif()
-  add_executable(${name} ${ARG_SOURCES})
-  target_link_libraries(${name} PRIVATE eddy_options ${ARG_LINKS} rapidcheck rapidcheck_gtest
-                        GTest::gmock GTest::gtest_main)
-  # These take longer to optimise than to run.
-  if(CMAKE_CURRENT_SOURCE_DIR MATCHES "/tests/(access|base|client|eddy|insight|node|server|tls|tools|wire)$")
+  if(ARG_OPTIMISED)
+    target_compile_options(${name} PRIVATE -O1)
+  else()
     target_compile_options(${name} PRIVATE -O0 -U_FORTIFY_SOURCE)
   endif()
-  add_test(NAME ${name} COMMAND ${name})
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT})
+
+  list(TRANSFORM ARG_APART APPEND ".*" OUTPUT_VARIABLE apart)
+  list(JOIN apart ":" apart)
+  add_test(NAME ${name} COMMAND ${name} --gtest_filter=*-${apart})
+  set_tests_properties(${name} PROPERTIES TIMEOUT 900 COST 30)
+  foreach(suite ${ARG_APART})
+    add_test(NAME ${name}.${suite} COMMAND ${name} --gtest_filter=${suite}.*)
+    set_tests_properties(${name}.${suite} PROPERTIES TIMEOUT 900 COST 300 FAIL_REGULAR_EXPRESSION "Running 0 tests")
+  endforeach()
 endfunction()
 
 # eddy_python_test(NAME SCRIPT file.py [ARGS ...] [TIMEOUT seconds] [COST seconds] [PROCESSORS n] [LONG]): a test in Python 3

@@ -1,18 +1,11 @@
-eddy_test(sim_clock_test SOURCES clock_test.cc LINKS eddy_sim)
-eddy_test(sim_next_version_test SOURCES next_version_test.cc ../../wire/messages.cc LINKS eddy_sim eddy_wire)
-eddy_test(sim_checker_test SOURCES checker_test.cc LINKS eddy_sim)
-eddy_test(sim_large_siblings_test SOURCES large_siblings_test.cc LINKS eddy_sim)
-eddy_test(sim_minimize_test SOURCES minimize_test.cc LINKS eddy_sim)
-eddy_test(sim_network_test SOURCES network_test.cc LINKS eddy_sim)
-eddy_test(sim_determinism_test SOURCES determinism_test.cc LINKS eddy_sim)
-eddy_test(sim_seeds_test SOURCES seeds_test.cc LINKS eddy_sim TIMEOUT 900)
-eddy_test(sim_planted_bugs_test SOURCES planted_bugs_test.cc LINKS eddy_sim TIMEOUT 900)
-eddy_test(sim_scenario_test SOURCES scenario_test.cc LINKS eddy_sim)
-eddy_test(sim_scenario_files_test SOURCES scenario_files_test.cc LINKS eddy_sim TIMEOUT 900)
-target_compile_definitions(sim_scenario_files_test PRIVATE EDDY_SCENARIOS="${CMAKE_SOURCE_DIR}/tests/simulator/scenarios")
-foreach(long sim_seeds_test sim_planted_bugs_test sim_scenario_files_test)
-  eddy_allocator(${long})
-endforeach()
+eddy_test(simulator_test
+  SOURCES ../../wire/messages.cc checker_test.cc clock_test.cc determinism_test.cc large_siblings_test.cc minimize_test.cc
+          network_test.cc next_version_test.cc planted_bugs_test.cc scenario_files_test.cc scenario_test.cc seeds_test.cc
+  LINKS eddy_sim eddy_wire
+  OPTIMISED
+  APART Seeds All/PlantedBugs)
+target_compile_definitions(simulator_test PRIVATE EDDY_SCENARIOS="${CMAKE_SOURCE_DIR}/tests/simulator/scenarios")
+eddy_allocator(simulator_test)
 # Both builds must be of the same sources: `./dev test` sees to it.
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   eddy_python_test(sim_compilers_test SCRIPT compilers_test.py)

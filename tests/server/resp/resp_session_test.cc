@@ -7,7 +7,7 @@
 #include "model/types/command.h"
 #include "server/resp/resp_command.h"
 #include "server/resp/resp_scripts.h"
-#include "tests/server/resp_fakes.h"
+#include "tests/server/resp/resp_fakes.h"
 #include "wire/context_token.h"
 
 namespace eddy::server {

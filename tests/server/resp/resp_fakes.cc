@@ -1,4 +1,4 @@
-#include "tests/server/resp_fakes.h"
+#include "tests/server/resp/resp_fakes.h"
 
 #include <algorithm>
 

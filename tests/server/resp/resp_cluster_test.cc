@@ -7,7 +7,7 @@
 
 #include "ring/partition.h"
 #include "ring/token.h"
-#include "tests/server/resp_fakes.h"
+#include "tests/server/resp/resp_fakes.h"
 
 namespace eddy::server {
 namespace {

@@ -1,4 +1,4 @@
-#include "tests/server/redis_model.h"
+#include "tests/server/resp/redis_model.h"
 
 #include <algorithm>
 #include <cctype>

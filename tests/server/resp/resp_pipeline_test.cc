@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
-#include "tests/server/redis_model.h"
-#include "tests/server/resp_fakes.h"
+#include "tests/server/resp/redis_model.h"
+#include "tests/server/resp/resp_fakes.h"
 
 namespace eddy::server {
 namespace {

@@ -8,7 +8,7 @@
 #include "model/types/overlay.h"
 #include "node/program.h"
 #include "server/resp/resp_program.h"
-#include "tests/server/resp_fakes.h"
+#include "tests/server/resp/resp_fakes.h"
 
 namespace eddy::server {
 namespace {
