@@ -24,7 +24,7 @@ find_package(FlatBuffers CONFIG REQUIRED)
 # One library a folder, each linking only its row of the include table (docs/internals/architecture.md).
 set(client_folders base model/record model/types ring wire client)
 if(EDDY_CLIENT_ONLY)
-  set(CMAKE_UNITY_BUILD ON)
+  set(EDDY_UNITS ON)
   foreach(folder ${client_folders})
     add_subdirectory(${folder} EXCLUDE_FROM_ALL)
   endforeach()

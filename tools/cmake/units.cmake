@@ -3,8 +3,15 @@
 # within a target.
 option(EDDY_UNITS "Compile each target as one or two large units instead of file by file" OFF)
 
-# Code that no GET or SET runs. It is compiled with -O1, in a unit of its own.
-set(eddy_cold_code "^(server/(admin|config|http|insight)|tools/(backup|chaos|ctl|migrate|rdb))/|^tools/[^/]+$")
+# Code that no GET or SET runs. It is compiled with -O1 and without line numbers, in a unit of its own.
+set(eddy_cold_code
+  "^(gossip|node/cluster)/"
+  "^server/(admin|config|http|insight)/"
+  "^server/(backup_keeper|core_processes|data_directory|inspector|json_input|main|reload|shutdown)\\.cc"
+  "^server/changes/change_(hub|question)\\.cc"
+  "^server/monitor/(event_log|log_sink|metrics|node_events|node_metrics)\\.cc"
+  "^tools/((backup|chaos|ctl|migrate|rdb)/|[^/]+$)")
+list(JOIN eddy_cold_code "|" eddy_cold_code)
 
 # eddy_units(OUT TARGET SOURCE...): sets OUT to the files to compile in place of the sources.
 function(eddy_units out target)
@@ -33,7 +40,7 @@ function(eddy_units out target)
     endif()
   endforeach()
   if(CMAKE_CXX_FLAGS MATCHES "-O2")
-    set_source_files_properties(${PROJECT_BINARY_DIR}/units/${target}_cold.cc PROPERTIES COMPILE_OPTIONS -O1)
+    set_source_files_properties(${PROJECT_BINARY_DIR}/units/${target}_cold.cc PROPERTIES COMPILE_OPTIONS "-O1;-g0")
   endif()
   set(${out} ${files} PARENT_SCOPE)
 endfunction()
