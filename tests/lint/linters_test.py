@@ -32,11 +32,15 @@ def complaints(root, command, paths, **environment):
     return [] if done.returncode == 0 else [done.stdout.strip() or f"{command[0]} exited with {done.returncode}"]
 
 
+def compile_commands(build):
+    return json.loads((build / "compile_commands.json").read_text(encoding="utf-8"))
+
+
 def preprocessor_flags(build):
     """The include paths and macros of all targets together. A unity build has no command for a single source, and no
     build has one for a header."""
     folders, macros = {}, {}
-    for entry in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
+    for entry in compile_commands(build):
         words = shlex.split(entry["command"].replace(" -isystem ", " -isystem"))
         folders.update((word, None) for word in words if word.startswith(("-I", "-isystem")))
         macros.update((word.partition("=")[0], word) for word in words if word.startswith("-D"))
@@ -44,18 +48,34 @@ def preprocessor_flags(build):
     return [*folders, *macros.values()]
 
 
+def compiled_together(build, sources):
+    """The sources in groups, as the build compiles them (tools/cmake/units.cmake); alone, where it has no units."""
+    left = set(sources)
+    files = {Path(entry["file"]) for entry in compile_commands(build)}
+    for unit in sorted(file for file in files if file.parent.name == "units"):
+        group = [path for path in re.findall(r'#include "(.*)"', unit.read_text(encoding="utf-8")) if path in left]
+        left -= set(group)
+        if group:
+            yield group
+    yield from ([path] for path in sorted(left))
+
+
 def clang_tidy(root, build):
+    """Most of clang-tidy's time goes into library headers, so it reads the new sources of one unit together."""
     paths = new_files(root, "c++")
     sources = [path for path in paths if path.endswith(".cc")]
-    headers = [path for path in paths if path.endswith(".h")]
     # A header is checked with a new source that includes it, and otherwise by itself.
     included = {name for path in sources for _, _, name in tree.Source(root, path).includes()}
-    units = sources + [path for path in headers if path not in included]
-    header_filter = "(^|/)(" + "|".join(map(re.escape, headers)) + ")$" if headers else "^$"
-    command = ["clang-tidy-19", "--quiet", f"--header-filter={header_filter}"]
+    groups = [*compiled_together(build, sources), *([path] for path in paths if path.endswith(".h") and path not in included)]
+    command = ["clang-tidy-19", "--quiet", "--checks=-bugprone-suspicious-include",  # the sources of a group are included
+               "--header-filter=(^|/)(" + "|".join(map(re.escape, paths)) + ")$"]
     flags = ["-std=c++23", "-xc++", "-w", *preprocessor_flags(build)]
+
+    def check(group):
+        return complaints(root, command, [group[-1], "--", *flags, *(f"-include{path}" for path in group[:-1])])
+
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        return sum(pool.map(lambda unit: complaints(root, command, [unit, "--", *flags]), units), [])
+        return sum(pool.map(check, sorted(groups, key=len, reverse=True)), [])
 
 
 def flake8(root, _build):
