@@ -1,24 +1,24 @@
-"""The same seeds give the same runs, whichever compiler built the simulator."""
+"""The same seeds give the same runs, whichever compiler built the simulator, and the second build's sanitizers find nothing."""
 
 import json
 import os
 import subprocess
 import sys
 
-SEEDS = "1..60"
+SEEDS = ["1..60", "1601..1660"]  # several cores to a machine are simulated from seed 1601 on
 OURS = os.path.join(os.environ["EDDY_BIN"], "eddy-sim")
 THEIRS = os.path.join(os.environ["EDDY_ROOT"], "build", "clang", "bin", "eddy-sim")
 
 
-def run(program):
-    done = subprocess.run([program, "--seeds", SEEDS, "--json"], check=True, capture_output=True, text=True)
+def run(program, seeds):
+    done = subprocess.run([program, "--seeds", seeds, "--json"], check=True, stdout=subprocess.PIPE, text=True)
     return json.loads(done.stdout)
 
 
-def main():
+def compare(seeds):
     if not os.path.exists(THEIRS):
         sys.exit(f"{THEIRS} is missing: ./dev build --preset clang eddy-sim makes it, as ./dev test does")
-    ours, theirs = run(OURS), run(THEIRS)
+    ours, theirs = run(OURS, seeds), run(THEIRS, seeds)
     assert ours["runs"] == 60 and ours["operations"] > 10_000, ours
     different = [name for name in ours if ours[name] != theirs.get(name)]
     assert not different, (
@@ -28,4 +28,5 @@ def main():
     print(f"{ours['runs']} seeds, {ours['events']} events, trace hash {ours['trace_hash']} with both")
 
 
-main()
+for each in SEEDS:
+    compare(each)
