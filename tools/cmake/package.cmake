@@ -64,6 +64,8 @@ Every key lives on several nodes, any node takes any request, and concurrent wri
 kept as siblings. It speaks the Redis protocol, HTTP and one of its own.")
 # For useradd, in postinst.
 set(CPACK_DEBIAN_NODE_PACKAGE_DEPENDS passwd)
+# For backups on S3.
+set(CPACK_DEBIAN_NODE_PACKAGE_RECOMMENDS ca-certificates)
 foreach(script conffiles preinst postinst prerm postrm)
   list(APPEND CPACK_DEBIAN_NODE_PACKAGE_CONTROL_EXTRA ${CMAKE_SOURCE_DIR}/packaging/${script})
 endforeach()
