@@ -195,8 +195,11 @@ bool TcpConnection::MayConsume() const { return stage_ == Stage::kOpen && !stopp
 
 bool TcpConnection::WantsInput() const {
   if (stage_ != Stage::kOpen || stopped_) return false;
-  const bool reads_ahead = behind() || (lagging_ && backlog_);
-  if (!reads_ahead) return !session_->paused();
+  if (!behind()) {
+    // Its requests are running, so the session makes room without the client's help.
+    if (session_->paused()) return false;
+    if (!lagging_ || !backlog_) return true;
+  }
   // A stalled client may be blocked in its write, and would then never begin to read.
   return shared_->client_memory != nullptr && (stalled_ || shared_->client_memory->plentiful());
 }

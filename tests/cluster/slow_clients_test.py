@@ -65,10 +65,10 @@ class SlowClientsTest(unittest.TestCase):
     def test_a_pipeline_that_is_written_whole_before_any_reply_is_read_ends(self):
         self.other.ask("SET", "large", VALUE)
         client = self.connect()
-        # More in both directions than the kernel buffers.
-        client.socket.sendall(command(b"GET", b"large") * 8 + command(b"SET", b"key", b"w" * 100_000) * 150)
+        # More in both directions than the kernel buffers, and more input than the node's client buffers.
+        client.socket.sendall(command(b"GET", b"large") * 8 + command(b"SET", b"key", b"w" * 2000) * 40_000)
         self.assertTrue(all(client.receive() == VALUE for _ in range(8)))
-        self.assertEqual([client.receive() for _ in range(150)], [b"OK"] * 150)
+        self.assertEqual([client.receive() for _ in range(40_000)], [b"OK"] * 40_000)
         self.assertEqual(self.evicted(), 0)
 
     def test_the_largest_consumers_are_closed_when_the_buffers_are_full(self):
