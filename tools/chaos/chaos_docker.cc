@@ -123,7 +123,7 @@ Result<std::unique_ptr<ChaosDocker>> ChaosDocker::Open(ChaosDockerOptions option
   std::unique_ptr<ChaosDocker> docker(new ChaosDocker(std::move(options)));
   for (const char* name : {"compose.yml", "chaos.yml"}) {
     const fs::path file = fs::path(docker->options_.compose_directory) / name;
-    if (access(file.c_str(), R_OK) != 0) {
+    if (::access(file.c_str(), R_OK) != 0) {
       return std::unexpected(
           Wrong(fmt::format("there is no {}: name the source tree's directory docker with "
                             "--compose",

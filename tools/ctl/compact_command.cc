@@ -21,6 +21,8 @@ namespace eddy::tools {
 
 namespace {
 
+using Json = nlohmann::ordered_json;
+
 struct CompactOptions {
   std::string member;  // empty: all
   bool no_wait = false;
@@ -87,7 +89,6 @@ std::string DescribeCompaction(const Result<MemberCompaction>& state) {
 
 ExitCode ReportCompactions(const Output& output, const std::vector<AskedMember>& members,
                            const MemberCompactions& states) {
-  using Json = nlohmann::ordered_json;
   if (const auto refusal = RefusalAmong(states)) return output.Fail(*refusal);
   Json nodes = Json::array();
   bool failed = false;

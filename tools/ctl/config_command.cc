@@ -26,8 +26,6 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-const Error kUnreadable{Code::kCorruption, "this version of eddyctl cannot read the reply"};
-
 std::string KeyOf(const Json& setting) {
   const std::string section = setting.at("section").get<std::string>();
   const std::string key = setting.at("key").get<std::string>();
