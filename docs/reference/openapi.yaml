@@ -1240,6 +1240,36 @@ paths:
             application/json: {schema: {$ref: "#/components/schemas/ClusterTransfersResponse"}}
         default: {$ref: "#/components/responses/Error"}
 
+  /admin/v1/compact.start:
+    post:
+      operationId: compactStart
+      tags: [admin]
+      summary: "Starts to free the disk space of deleted and expired keys on this node."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {type: object}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/compact.status:
+    get:
+      operationId: compactStatus
+      tags: [admin]
+      summary: "Shows the progress or result of the last compact.start."
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {type: object}}
+        default: {$ref: "#/components/responses/Error"}
+
   /admin/v1/config.show:
     get:
       operationId: configShow
