@@ -71,9 +71,8 @@ endfunction()
 function(eddy_test name)
   cmake_parse_arguments(ARG "OPTIMISED" "" "SOURCES;LINKS;APART" ${ARGN})
   eddy_program(${name} SOURCES ${ARG_SOURCES} LINKS ${ARG_LINKS} rapidcheck rapidcheck_gtest GTest::gmock GTest::gtest_main)
-  if(EDDY_UNITS)
-    target_compile_options(${name} PRIVATE -Wno-shadow)  # it would report the private names of other files in the unit
-  endif()
+  # It would report the private names of other files in the unit.
+  set_property(SOURCE ${PROJECT_BINARY_DIR}/units/${name}_hot.cc APPEND PROPERTY COMPILE_OPTIONS -Wno-shadow)
   if(ARG_OPTIMISED)
     target_compile_options(${name} PRIVATE -O1)
   else()
