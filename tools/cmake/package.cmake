@@ -67,7 +67,7 @@ set(CPACK_DEBIAN_NODE_PACKAGE_DEPENDS passwd)
 # For backups on S3.
 set(CPACK_DEBIAN_NODE_PACKAGE_RECOMMENDS ca-certificates)
 foreach(script conffiles preinst postinst prerm postrm)
-  list(APPEND CPACK_DEBIAN_NODE_PACKAGE_CONTROL_EXTRA ${CMAKE_SOURCE_DIR}/packaging/${script})
+  list(APPEND CPACK_DEBIAN_NODE_PACKAGE_CONTROL_EXTRA ${CMAKE_SOURCE_DIR}/tools/packaging/${script})
 endforeach()
 
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_NAME libeddy0)
