@@ -28,5 +28,4 @@ class Descriptor {
   int fd_;
 };
 
-
 }  // namespace eddy::tools

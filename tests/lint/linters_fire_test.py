@@ -40,8 +40,10 @@ class Linters(unittest.TestCase):
             root = Path(folder)
             for name in CONFIGURATIONS:
                 shutil.copy(ROOT / name, root)
-            database = [{"command": f"g++ -I{root} -DANSWER=42 -Wno-restrict -c Unity/unity_0_cxx.cxx"}]
-            others = {new_files.EXEMPT_LIST: "\n".join(exempt), "build/compile_commands.json": json.dumps(database)}
+            unit = "build/units/all_hot.cc"
+            database = [{"command": f"g++ -I{root} -DANSWER=42 -Wno-restrict -c {unit}", "file": str(root / unit)}]
+            others = {new_files.EXEMPT_LIST: "\n".join(exempt), "build/compile_commands.json": json.dumps(database),
+                      unit: "".join(f'#include "{path}"\n' for path in files if path.endswith(".cc"))}
             for path, text in {**files, **others}.items():
                 (root / path).parent.mkdir(parents=True, exist_ok=True)
                 (root / path).write_text(text, encoding="utf-8")
@@ -65,6 +67,11 @@ class Linters(unittest.TestCase):
         found = self.findings("clang_tidy", files, exempt=["a/old.h"])
         self.assertIn("a/b/new.h:1", found)
         self.assertNotIn("old.h", found)
+
+    def test_clang_tidy_checks_every_source_of_a_unit(self):
+        found = self.findings("clang_tidy", {"a/a.cc": "typedef int First;\n", "a/b.cc": "typedef int Second;\n"})
+        self.assertIn("a/a.cc:1", found)
+        self.assertIn("a/b.cc:1", found)
 
     def test_clang_tidy_reports_a_file_that_does_not_compile(self):
         self.assertIn("missing.h", self.findings("clang_tidy", {"a.cc": '#include "missing.h"\n'}))
