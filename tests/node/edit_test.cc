@@ -452,8 +452,9 @@ TEST_F(FirstOwner, StopsListingLargeCollectionsOnceThePageIsFull) {
     if (partition_of(key) == partition_of(keys_[0])) collections.insert(RecordKeyOf(key));
   }
   const uint64_t cursor = (storage::TokenOfKey(*collections.begin()) >> 12) + 1;
-  bench_.node().Submit(bench_.now(), ++ticket_,
-                       {.bucket = "b", .action = wire::ListAction{.cursor = cursor, .limit = 2}});
+  bench_.node().Submit(
+      bench_.now(), ++ticket_,
+      {.bucket = "b", .key = "*", .action = wire::ListAction{.cursor = cursor, .limit = 2}});
   // Each of the other replica's pages ends among the chunks of the next collection.
   size_t pages = 0;
   for (const std::string& key : collections) {
