@@ -19,6 +19,8 @@ target_compile_options(eddy_options INTERFACE
   $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized -Wno-restrict>
   # sources that are compiled together include each other, and are no headers for that
   $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>
+  # g++ would collect its garbage several times in each large unit
+  $<$<AND:$<BOOL:${EDDY_UNITS}>,$<CXX_COMPILER_ID:GNU>>:--param=ggc-min-heapsize=750000>
   # libstdc++ 12 deprecates what its own stable_sort calls
   $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>)
 # An index out of range or an empty optional ends the process instead of reading what is not ours; the price is a

@@ -3,7 +3,7 @@
 # within a target.
 option(EDDY_UNITS "Compile each target as one or two large units instead of file by file" OFF)
 
-# Code that no GET or SET runs. It is compiled with -O1 and without line numbers, in a unit of its own.
+# Code that no GET or SET runs. It is compiled with -O1, in a unit of its own.
 set(eddy_cold_code
   "^server/(admin|config|http|insight)/"
   "^server/(backup_keeper|core_processes|data_directory|inspector|json_input|reload|shutdown)\\.cc"
@@ -39,7 +39,9 @@ function(eddy_units out target)
     endif()
   endforeach()
   if(CMAKE_CXX_FLAGS MATCHES "-O2")
-    set_source_files_properties(${PROJECT_BINARY_DIR}/units/${target}_cold.cc PROPERTIES COMPILE_OPTIONS "-O1;-g0")
+    # The sources of eddyctl itself mostly parse options and print; its loops are in libraries.
+    set_source_files_properties(${PROJECT_BINARY_DIR}/units/${target}_cold.cc
+      PROPERTIES COMPILE_OPTIONS $<IF:$<STREQUAL:${target},eddyctl>,-Og,-O1>)
   endif()
   set(${out} ${files} PARENT_SCOPE)
 endfunction()
