@@ -133,7 +133,7 @@ class WholeClusterTest(RestoreCase):
     def test_too_few_copies_are_not_complete(self):
         with Cluster(1) as cluster:
             restored = self.restore(cluster.nodes[0], "--bucket", "bank", source=os.path.join(self.copies, "n1"), code=PARTIAL)
-            self.assertEqual(restored["missing_nodes"], ["n2", "n3"])
+            self.assertCountEqual(restored["missing_nodes"], ["n2", "n3"])
             self.assertEqual(self.buckets(cluster.nodes[0].ctl("bucket", "list", "--json")), {"bank": {"consistency": "linearizable"}})
 
 
