@@ -1,7 +1,7 @@
 // Keeps new transactions and scripts waiting for a moment, while the nodes take their checkpoints
 // for a backup. The checkpoints are not simultaneous, so a transaction that ran between two of them
 // would be in the backup only in part (docs/internals/decisions/backup-checkpoints.md). A pause
-// ends by itself, in case whoever asked for it has died. Part of the node, on its thread.
+// ends by itself, in case the backup tool has died. Part of the node, on its thread.
 #pragma once
 
 #include <algorithm>

@@ -3,7 +3,7 @@
 # within a target.
 option(EDDY_UNITS "Compile each target as one or two large units instead of file by file" OFF)
 
-# Code that no GET or SET runs. It is compiled with -O1, in a unit of its own.
+# Code that no Redis GET or SET runs. It is compiled with -O1, in a unit of its own.
 set(eddy_cold_code
   "^server/(admin|config|http|insight)/"
   "^server/(backup_keeper|core_processes|data_directory|inspector|json_input|reload|shutdown)\\.cc"
