@@ -193,6 +193,7 @@ View Cluster::View() const {
   cluster::View view{.layouts = {}, .member = membership_.IsMember(), .awaits = awaits_published_};
   if (layouts() != nullptr) view.layouts = *layouts();
   view.all_read_outcomes = membership_.AllReadOutcomes();
+  view.all_upgraded = membership_.AllUpgraded();
   if (swim() == nullptr) return view;
   for (const gossip::MemberState& known : swim()->Members()) {
     if (known.liveness != gossip::Liveness::kAlive && known.id != id()) {

@@ -460,11 +460,13 @@ void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& 
   }
   // Only together with all that the sender knows to be decided: it may have decided some of that
   // by a majority of the members, before its upgrade.
+  const bool were_upgraded = AllUpgraded();
   if (!news.counts_machines) {
     machine_counters_.erase(from);
   } else if (news.settings_next <= settings_.now().version() + 1 || !news.settings.empty()) {
     machine_counters_.insert(from);
   }
+  if (AllUpgraded() != were_upgraded) Changed();
   // Most news is none, and looking into it costs more than all else that a quiet node does.
   if (history_ && news.history == history_->Encode() && news.stage == stage_.Encode() &&
       news.settings_next == settings_.now().version() + 1 &&

@@ -56,6 +56,8 @@ class Membership {
   // Whether every member is known to be of a version that reads outcomes of requests in a record
   // (storage/outcomes.h).
   bool AllReadOutcomes() const;
+  // Every member runs 0.2 or later, the first version that counts votes by machine.
+  bool AllUpgraded() const { return AllAreAmong(machine_counters_); }
   // A member of the newest layout.
   bool IsMember() const { return history_ && history_->newest().Find(self_.id) != nullptr; }
   // Was one, and is none any more.

@@ -94,7 +94,7 @@ Decided Membership::decided() const {
   return {.newest = history_->newest(),
           .settings = settings_.now().version(),
           .full = history_->live().size() == LayoutHistory::kLiveMax,
-          .all_count_machines = AllAreAmong(machine_counters_)};
+          .all_count_machines = AllUpgraded()};
 }
 
 void Membership::Receive(Context& context, NodeId from, const wire::LayoutBallot& ballot) {

@@ -29,6 +29,8 @@ struct View {
   bool member = false;
   // Every member is of a version that reads outcomes of requests in a record (storage/outcomes.h).
   bool all_read_outcomes = false;
+  // Every member runs 0.2 or later. Messages and records that 0.1 cannot read wait for this.
+  bool all_upgraded = false;
   // What this node waits for while it is none, for people.
   std::string awaits;
   // The others of whom gossip says anything but that they are alive.
