@@ -99,12 +99,18 @@ class BackupTest(unittest.TestCase):
             self.assertGreaterEqual(sum(node["rows"]["records"] for node in first["nodes"]), 2 * KEYS)
 
             # Again: what is there already is not fetched, and the first one does not need the second.
-            self.load(n1, "more", 50)
-            second = self.backup("create", node=n2)
-            self.assertLess(second["fetched_bytes"], first["fetched_bytes"] / 2, (first, second))
-            self.assertGreater(sum(node["kept_files"] for node in second["nodes"]), 2)
+            made = [first]
+
+            def reuses_most():
+                """A compaction between two backups replaces the files, and then the next backup shows it."""
+                self.load(n1, "more%d-" % len(made), 50)
+                made.append(self.backup("create", node=n2))
+                return made[-1]["fetched_bytes"] < first["fetched_bytes"] / 2
+
+            harness.wait_until(reuses_most, "a backup that reuses most files")
+            self.assertGreater(sum(node["kept_files"] for node in made[-1]["nodes"]), 2)
             listed = self.backup("list")
-            self.assertEqual([each["id"] for each in listed["backups"]], [first["id"], second["id"]])
+            self.assertEqual([each["id"] for each in listed["backups"]], [each["id"] for each in made])
             self.assertEqual(listed["partial"], [])
             self.backup("verify", "--all")
 

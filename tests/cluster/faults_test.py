@@ -63,7 +63,7 @@ class FaultsTest(unittest.TestCase):
         cluster.start()
         n1, n2, _ = cluster.nodes
         with n1.resp() as client, n2.resp() as other:
-            self.assertEqual(client.ask("SET", "k", "early"), b"OK")
+            harness.wait_until(lambda: write_all(client, {"k": "early"}), "a write within the short deadline")
             n1.signal(signal.SIGSTOP)
             try:
                 client.send("SET", "k", "stale")

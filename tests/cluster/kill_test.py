@@ -72,7 +72,7 @@ class KillTest(unittest.TestCase):
         with harness.Cluster(1) as cluster:
             node = cluster.nodes[0]
             ends = time.monotonic() + SECONDS
-            while kills < KILLS_MIN or time.monotonic() < ends:
+            while kills < KILLS_MIN or len(everything) <= 100 or time.monotonic() < ends:
                 writers = [Writer(node, i, first[i]) for i in range(WRITERS)]
                 for writer in writers:
                     writer.start()

@@ -43,8 +43,10 @@ class LocksTest(unittest.TestCase):
     def test_a_lock_gives_greater_tokens_and_a_resource_refuses_an_old_holder(self):
         ann, bob = self.client(self.n1), self.client(self.n2)
         report = FencedFile()
-        first = ann.execute_command("EDDY.LOCK", "report", 300)
+        held = ann.execute_command("EDDY.LOCK", "report", 600000)
         self.assertIsNone(bob.execute_command("EDDY.LOCK", "report", 30000))
+        self.assertEqual(ann.execute_command("DELIFEQ", "report", held), 1)
+        first = ann.execute_command("EDDY.LOCK", "report", 300)
         report.write(first, "ann's")
         second = harness.wait_until(lambda: bob.execute_command("EDDY.LOCK", "report", 30000), "ann's lock to expire")
         self.assertGreater(second, first)

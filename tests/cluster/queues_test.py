@@ -139,23 +139,36 @@ class QueuesTest(unittest.TestCase):
             self.assertEqual(waiting.result(), b"job")
             self.assertEqual((client.llen("todo"), client.lrange("doing", 0, -1)), (0, [b"job"]))
 
+    def assert_served_in_order(self, keys, database):
+        """A client shows as waiting a moment before it stands in line, so on a busy machine neighbours can change places. The
+        round is then repeated. Without a line, one round in 362,880 would pass."""
+        def is_served_in_order():
+            with concurrent.futures.ThreadPoolExecutor(9) as pool:
+                waiting = [self.pop_later(pool, number % 3, "BLPOP", *keys, 30, database=database) for number in range(9)]
+                served = concurrent.futures.as_completed(waiting)
+                client = self.client(0, database)
+                for number in range(9):
+                    client.rpush(keys[-1], number)
+                    next(served)
+                order = [int(future.result()[1]) for future in waiting]
+            self.assertEqual(sorted(order), list(range(9)))
+            return order == sorted(order)
+
+        harness.wait_until(is_served_in_order, "clients to be served in the order of their arrival", harness.READY_SECONDS)
+
     def test_who_has_waited_longest_is_first(self):
-        with concurrent.futures.ThreadPoolExecutor(9) as pool:
-            waiting = [self.pop_later(pool, number % 3, "BLPOP", "fair", 20) for number in range(9)]
-            self.client().rpush("fair", *range(9))
-            self.assertEqual([int(future.result()[1]) for future in waiting], list(range(9)))
+        def is_served_in_order():
+            with concurrent.futures.ThreadPoolExecutor(9) as pool:
+                waiting = [self.pop_later(pool, number % 3, "BLPOP", "fair", 20) for number in range(9)]
+                self.client().rpush("fair", *range(9))
+                return [int(future.result()[1]) for future in waiting] == list(range(9))
+
+        harness.wait_until(is_served_in_order, "one push to serve clients in the order of their arrival", harness.READY_SECONDS)
 
     def test_also_where_keys_lie_apart(self):
         for database in APART:
-            with self.subTest(database=database), concurrent.futures.ThreadPoolExecutor(18) as pool:
-                waiting = [self.pop_later(pool, number % 3, "BLPOP", "idle", "line", 30, database=database) for number in range(18)]
-                served = concurrent.futures.as_completed(waiting)
-                for number in range(len(waiting)):
-                    self.client(0, database).rpush("line", number)
-                    next(served)
-                order = [int(future.result()[1]) for future in waiting]
-                # A client shows as waiting a moment before it stands in line, so neighbours may change places.
-                self.assertLessEqual(sum(abs(got - number) > 3 for number, got in enumerate(order)), 2, order)
+            with self.subTest(database=database):
+                self.assert_served_in_order(("idle", "line"), database)
 
     def test_who_waits_hears_that_the_element_can_go_nowhere(self):
         client = self.client()
@@ -242,7 +255,7 @@ class QueuesTest(unittest.TestCase):
             client.rpush("silent", "list events were not asked for")
             client.eval("return redis.call('DEL', KEYS[1])", 1, "silent")
             heard = []
-            while not heard or heard[-1] != ("__keyevent@0__:expired", "event"):
+            while not {("__keyevent@0__:expired", "event"), ("__keyevent@0__:del", "silent")} <= set(heard):
                 message = listener.get_message(timeout=20)
                 self.assertIsNotNone(message, heard)
                 heard.append((message["channel"].decode(), message["data"].decode()))

@@ -80,7 +80,7 @@ class RepairTest(unittest.TestCase):
             n1, n2, n3 = cluster.nodes
             n3.stop()
             self.write(cluster, n1)
-            self.assertGreaterEqual(self.counters([n1, n2], "hints_kept"), KEYS)
+            harness.wait_until(lambda: self.counters([n1, n2], "hints_kept") >= KEYS, "a hint for every key")
             n3.start()
             n3.wait_ready()
             begun = time.monotonic()

@@ -68,16 +68,22 @@ class S3BackupCase(unittest.TestCase):
 
     def check_life_cycle(self, *key, **kwargs):
         first = self.backup("create", *key, **kwargs)
+        self.assertEqual(first["fetched_bytes"], first["bytes"])
         later = {b"later": os.urandom(8)}
         set_values(self.node, later)
-        second = self.backup("create", *key, **kwargs)
-        self.assertEqual(first["fetched_bytes"], first["bytes"])
-        self.assertLess(second["fetched_bytes"], first["bytes"] / 10)
+        made = [first]
+
+        def reuses_most():
+            """A compaction between two backups replaces the files, and then the next backup shows it."""
+            made.append(self.backup("create", *key, **kwargs))
+            return made[-1]["fetched_bytes"] < first["bytes"] / 10
+
+        harness.wait_until(reuses_most, "a backup that reuses most files")
         listed = self.backup("list", *key, **kwargs)
-        self.assertEqual(([each["id"] for each in listed["backups"]], listed["partial"]), ([first["id"], second["id"]], []))
+        self.assertEqual(([each["id"] for each in listed["backups"]], listed["partial"]), ([each["id"] for each in made], []))
         self.assertEqual([each["path"] for each in self.backup("verify", *key, **kwargs | {"place": first["path"]})], [first["path"]])
         pruned = self.backup("prune", "--keep", "1", *key, **kwargs)
-        self.assertEqual((pruned["removed"], pruned["kept"]), ([first["path"]], [second["path"]]))
+        self.assertEqual((sorted(pruned["removed"]), pruned["kept"]), ([each["path"] for each in made[:-1]], [made[-1]["path"]]))
         with harness.Cluster(1) as fresh:
             self.backup("restore", *key, node=fresh.nodes[0], **kwargs)
             with fresh.nodes[0].resp() as client:

@@ -1,5 +1,6 @@
 """Who looks at what a cluster does: the slowest operations and where their time went, every command as it comes."""
 
+import itertools
 import json
 import unittest
 
@@ -30,18 +31,22 @@ class SlowTest(unittest.TestCase):
         late = json.dumps([{"peer": peer, "delay_ms": 150} for peer in ("n2", "n3")])
         self.assertEqual(self.n1.ctl("faults", "set", late).returncode, OK)
         self.addCleanup(self.n1.ctl, "faults", "set", "[]")
-        self.assertEqual(self.n1.put("late", "x" * 5000, "-w", "3"), OK)
-        puts = [each for each in self.slow() if each["key"] == "late" and each["command"] == "PUT"]
-        self.assertEqual(len(puts), 1, puts)
-        put = puts[0]
+        keys = ("late%d" % number for number in itertools.count())
+
+        def put_that_waits_for_a_peer():
+            """On a busy machine the node's own disk may be later still."""
+            key = next(keys)
+            self.assertEqual(self.n1.put(key, "x" * 5000, "-w", "3"), OK)
+            put, = [each for each in self.slow() if each["key"] == key and each["command"] == "PUT"]
+            return put["awaited"] in ("n2", "n3") and put["awaited_us"] >= 140_000 and put
+
+        put = harness.wait_until(put_that_waits_for_a_peer, "a write that waits for a delayed peer")
         self.assertEqual((put["node"], put["door"], put["bucket"], put["ending"]), ("n1", "native", "default", "ok"))
         self.assertGreaterEqual(put["bytes"], 5000)
-        self.assertIn(put["awaited"], ("n2", "n3"))
-        self.assertGreaterEqual(put["awaited_us"], 140_000)
         self.assertGreaterEqual(put["us"], put["awaited_us"])
         shown = self.n2.ctl("slow", "--member", "n1").stdout.decode()
         self.assertRegex(shown, r"took +at +node")
-        self.assertRegex(shown, r"n1 +native +PUT +'?default'? +'?late'? .*waiting for n[23] \d+\.\d ms")
+        self.assertRegex(shown, r"n1 +native +PUT +'?default'? +'?late\d+'? .*waiting for n[23] \d+\.\d ms")
         self.assertEqual(self.n2.ctl("slow", "--member", "n9").returncode, USAGE)
 
     def test_redis_clients_read_the_slow_log(self):

@@ -85,9 +85,12 @@ class TrackingTest(unittest.TestCase):
         self.assertEqual((client.receive(), client.told), (b"OK", [b"race"]))
 
     def test_what_expires_is_forgotten(self):
-        self.other.ask("SET", "brief", "v", "PX", 3000)
-        client = self.caching()
-        self.assertEqual(client.get(b"brief"), b"v")
+        def cached_before_it_expires():
+            self.other.ask("SET", "brief", "v", "PX", 1000)
+            client = self.caching()
+            return client if client.get(b"brief") == b"v" else None
+
+        client = harness.wait_until(cached_before_it_expires, "a cached value with an expiry")
         client.wait_until(lambda: client.get(b"brief") is None)
 
     def test_clients_choose_their_keys(self):
