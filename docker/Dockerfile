@@ -20,8 +20,8 @@ ENV EDDY_NODE_DATA_DIR=/var/lib/eddy/data \
 USER eddy
 WORKDIR /var/lib/eddy
 VOLUME /var/lib/eddy
-# Native, peer (gossip takes UDP), Redis, HTTP.
-EXPOSE 7400 7401 7401/udp 7379 7480
+# Native, peer (gossip takes UDP), Redis, HTTP, and Redis's standalone and shard ports.
+EXPOSE 7400 7401 7401/udp 7379 7480 6379 17379
 # SIGTERM: eddyd answers what it has taken, makes everything durable, and ends.
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=5s --timeout=4s --start-period=30s --retries=3 CMD ["eddyctl", "health", "--timeout", "3s"]

@@ -18,6 +18,8 @@ x-environment: &environment
   EDDY_STORAGE_MEMORY_LIMIT: 256MiB
   # Only this machine reaches the doors. Before another PUBLISH make a first user, as above.
   EDDY_DOORS_INSECURE: "true"
+  # The cluster as one Redis server, published at 1637k.
+  EDDY_DOORS_STANDALONE: "6379"
 
 x-image: &image
   image: eddy
@@ -43,6 +45,7 @@ services:
     ports:
       - ${PUBLISH:-127.0.0.1}:17401:7400
       - ${PUBLISH:-127.0.0.1}:17371:7379
+      - ${PUBLISH:-127.0.0.1}:16371:6379
       - ${PUBLISH:-127.0.0.1}:17481:7480
     volumes:
       - n1:/var/lib/eddy
@@ -55,6 +58,7 @@ services:
     ports:
       - ${PUBLISH:-127.0.0.1}:17402:7400
       - ${PUBLISH:-127.0.0.1}:17372:7379
+      - ${PUBLISH:-127.0.0.1}:16372:6379
       - ${PUBLISH:-127.0.0.1}:17482:7480
     volumes:
       - n2:/var/lib/eddy
@@ -67,6 +71,7 @@ services:
     ports:
       - ${PUBLISH:-127.0.0.1}:17403:7400
       - ${PUBLISH:-127.0.0.1}:17373:7379
+      - ${PUBLISH:-127.0.0.1}:16373:6379
       - ${PUBLISH:-127.0.0.1}:17483:7480
     volumes:
       - n3:/var/lib/eddy
@@ -79,6 +84,7 @@ services:
     ports:
       - ${PUBLISH:-127.0.0.1}:17404:7400
       - ${PUBLISH:-127.0.0.1}:17374:7379
+      - ${PUBLISH:-127.0.0.1}:16374:6379
       - ${PUBLISH:-127.0.0.1}:17484:7480
     volumes:
       - n4:/var/lib/eddy
@@ -91,6 +97,7 @@ services:
     ports:
       - ${PUBLISH:-127.0.0.1}:17405:7400
       - ${PUBLISH:-127.0.0.1}:17375:7379
+      - ${PUBLISH:-127.0.0.1}:16375:6379
       - ${PUBLISH:-127.0.0.1}:17485:7480
     volumes:
       - n5:/var/lib/eddy

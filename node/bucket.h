@@ -96,7 +96,10 @@ class BucketTable {
   // Their databases 1 to 15 are buckets of their own, "redis:1" and so on, with the properties of
   // that one where they have none.
   static constexpr uint32_t kRedisDatabases = 16;
+  // Database 0 of the standalone port is the bucket "redis:0", and has this number inside Eddy.
+  static constexpr uint32_t kStandaloneDatabase = kRedisDatabases;
   static std::string RedisBucket(uint32_t database) {
+    if (database == kStandaloneDatabase) return std::string(kRedisBucket) + ":0";
     return std::string(kRedisBucket) + (database == 0 ? "" : ":" + std::to_string(database));
   }
 

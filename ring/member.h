@@ -21,6 +21,10 @@ struct Doors {
   uint16_t peer = 7401;
   uint16_t resp = 7379;
   uint16_t http = 7480;
+  // Further Redis ports; 0: closed. A node states them in its wire::Hello. Layouts do not record
+  // them, so they are 0 in every Member.
+  uint16_t standalone = 0;
+  uint16_t shard = 0;
 
   friend bool operator==(const Doors&, const Doors&) = default;
 };

@@ -84,9 +84,10 @@ void AnnounceStart(const Config& config, LogSink* log) {
   }
   log->Log(LogLevel::kInfo,
            fmt::format("{} started: node {} of cluster '{}', data in {}, listening on {}: native "
-                       "{}, peer {}, resp {}, http {}",
+                       "{}, peer {}, resp {}, http {}, standalone {}, shard {}",
                        Software(), config.name, config.cluster, config.data_dir, config.listen,
-                       config.native, *config.peer, config.resp, config.http));
+                       config.native, *config.peer, config.resp, config.http, config.standalone,
+                       config.shard.value_or(0)));
 }
 
 }  // namespace
@@ -161,10 +162,12 @@ Status Process::OpenPorts(uint64_t files_max, size_t clients_max) {
              "fault injection is on: any client with admin rights can cut this node off; start it "
              "without --enable-fault-injection unless it is for tests");
   }
-  const wire::Hello hello{.cluster = config_.cluster,
-                          .software = Software(),
-                          .node_name = config_.name,
-                          .doors = PortsOfConfig(config_)};
+  wire::Hello hello{.cluster = config_.cluster,
+                    .software = Software(),
+                    .node_name = config_.name,
+                    .doors = PortsOfConfig(config_)};
+  hello.doors.standalone = config_.standalone;
+  hello.doors.shard = config_.shard.value_or(0);
   peers_.emplace(context_,
                  PeerNetwork::Options{.hello = hello,
                                       .queues_bytes_max = memory_.peers / 2,

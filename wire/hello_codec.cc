@@ -5,7 +5,8 @@ namespace eddy::wire {
 
 Offset<flat::Doors> ToDoors(FlatBufferBuilder* builder, const ring::Doors& doors) {
   const auto host = ToText(builder, doors.host);
-  return flat::CreateDoors(*builder, host, doors.native, doors.peer, doors.resp, doors.http);
+  return flat::CreateDoors(*builder, host, doors.native, doors.peer, doors.resp, doors.http,
+                           doors.standalone, doors.shard);
 }
 
 ring::Doors FromDoors(const flat::Doors* doors) {
@@ -13,7 +14,9 @@ ring::Doors FromDoors(const flat::Doors* doors) {
                      .native = doors->native(),
                      .peer = doors->peer(),
                      .resp = doors->resp(),
-                     .http = doors->http()};
+                     .http = doors->http(),
+                     .standalone = doors->standalone(),
+                     .shard = doors->shard()};
 }
 
 void Encoder::AppendHello(const Hello& hello, std::string* out) {

@@ -36,7 +36,7 @@ Exit codes:
 struct Flags {
   std::optional<std::string> config_file, name, host, listen, zone, data_dir, cluster, seeds,
       durability, memory_limit, engine, pid_file, log_format, replaces;
-  std::optional<uint16_t> native, peer, resp, http;
+  std::optional<uint16_t> native, peer, resp, http, standalone, shard;
   std::optional<unsigned> cores;
   bool check = false;
   bool describe = false;
@@ -66,6 +66,12 @@ void Define(CLI::App* app, Flags* flags) {
                   "Port for other nodes (default: from its seed entry, or 7401)");
   app->add_option("--resp-port", flags->resp,
                   "Port of the Redis API (default: 7379; 0 disables it)");
+  app->add_option("--standalone-port", flags->standalone,
+                  "Port on which the cluster acts as one Redis server, usually 6379 (default: 0, "
+                  "disabled)");
+  app->add_option("--shard-port", flags->shard,
+                  "Port to which Redis Cluster clients are directed (default: the Redis port plus "
+                  "10000 if the standalone port is open; 0 disables it)");
   app->add_option("--http-port", flags->http,
                   "Port of the HTTP API (default: 7480; 0 disables it)");
   app->add_option("--engine", flags->engine,
@@ -109,6 +115,8 @@ void Apply(const Flags& flags, Config* config, std::vector<ConfigError>* errors)
   Override(flags.peer, &config->peer);
   Override(flags.resp, &config->resp);
   Override(flags.http, &config->http);
+  Override(flags.standalone, &config->standalone);
+  Override(flags.shard, &config->shard);
   if (flags.seeds) {
     if (auto seeds = ParseSeeds(*flags.seeds)) {
       config->seeds = *std::move(seeds);

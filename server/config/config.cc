@@ -223,6 +223,7 @@ std::vector<Section> SectionsOf(Config* config) {
       {"doors",
        {TextField("listen", &config->listen), PortField("native", &config->native),
         PortField("peer", &config->peer), PortField("resp", &config->resp),
+        PortField("standalone", &config->standalone), PortField("shard", &config->shard),
         PortField("http", &config->http), TextField("http_names", &config->http_names),
         SwitchField("trust_local", &config->trust_local),
         SwitchField("insecure", &config->insecure)}},
@@ -328,10 +329,17 @@ std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_
     errors.push_back({"", fmt::format("this node cannot be a member: {}", ok.error().text)});
   }
 
+  if (!config->shard) {
+    const unsigned port = unsigned{config->resp} + Config::kShardPortOffset;
+    const bool opens = config->standalone != 0 && config->resp != 0 && port <= UINT16_MAX;
+    config->shard = static_cast<uint16_t>(opens ? port : 0);
+  }
   const std::pair<std::string_view, uint16_t> doors[] = {{"native", config->native},
                                                          {"peer", *config->peer},
                                                          {"resp", config->resp},
-                                                         {"http", config->http}};
+                                                         {"http", config->http},
+                                                         {"standalone", config->standalone},
+                                                         {"shard", *config->shard}};
   for (size_t i = 0; i < std::size(doors); ++i) {
     for (size_t j = 0; j < i; ++j) {
       if (doors[i].second == 0 || doors[i].second != doors[j].second) continue;

@@ -54,6 +54,11 @@ struct Config {
   uint16_t native = 7400;
   uint16_t resp = 7379;
   uint16_t http = 7480;
+  uint16_t standalone = 0;
+  // Where not given: resp + kShardPortOffset if `standalone` is open, otherwise closed, so that a
+  // configuration written for 0.1 opens no new port.
+  static constexpr uint16_t kShardPortOffset = 10'000;
+  std::optional<uint16_t> shard;
   // Who connects from this machine may do everything, whatever the users are: for a while.
   bool trust_local = false;
   // Where other machines could do everything without logging in: true, it is meant so; false, the

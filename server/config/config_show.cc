@@ -44,6 +44,11 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
     {"doors", "peer",
      "TCP and UDP port for other nodes. Defaults to the port in the seed entry, or 7401."},
     {"doors", "resp", "Port of the Redis API. 0 disables it."},
+    {"doors", "standalone",
+     "Port on which the cluster acts as one Redis server, usually 6379. 0 disables it."},
+    {"doors", "shard",
+     "Port to which Redis Cluster clients are directed. Defaults to resp plus 10000 if standalone "
+     "is set. 0 disables it."},
     {"doors", "http",
      "Port of the HTTP API, web console, health checks and metrics. 0 disables it."},
     {"doors", "http_names",

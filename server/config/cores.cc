@@ -1,13 +1,29 @@
 #include "server/config/cores.h"
 
 #include <algorithm>
+#include <array>
 #include <set>
+#include <utility>
 
 #include <fmt/core.h>
 
 #include "ring/machine.h"
 
 namespace eddy::server {
+
+namespace {
+
+// Each port of a complete configuration, and what every further core adds to it.
+std::array<std::pair<uint16_t*, unsigned>, 6> PortsAndSteps(Config* node) {
+  return {{{&node->native, kPortsPerCore},
+           {&*node->peer, kPortsPerCore},
+           {&node->resp, kPortsPerCore},
+           {&node->http, kPortsPerCore},
+           {&*node->shard, kPortsPerCore},
+           {&node->standalone, 1}}};
+}
+
+}  // namespace
 
 Config ConfigOfCore(Config node, unsigned core) {
   *node.memory_limit_bytes /= node.cores;
@@ -18,8 +34,8 @@ Config ConfigOfCore(Config node, unsigned core) {
   node.name += fmt::format(".core{}", core);
   if (!node.replaces.empty()) node.replaces += fmt::format(".core{}", core);
   node.data_dir += fmt::format("/core{}", core);
-  for (uint16_t* port : {&node.native, &*node.peer, &node.resp, &node.http}) {
-    if (*port != 0) *port = static_cast<uint16_t>(*port + (core - 1) * kPortsPerCore);
+  for (const auto& [port, step] : PortsAndSteps(&node)) {
+    if (*port != 0) *port = static_cast<uint16_t>(*port + (core - 1) * step);
   }
   return node;
 }
@@ -42,9 +58,10 @@ std::vector<ConfigError> CheckCores(const Config& node) {
   }
   std::set<unsigned> ports;
   bool ports_fit = true;
-  for (const unsigned first : {node.native, *node.peer, node.resp, node.http}) {
-    for (unsigned core = 0; first != 0 && core < node.cores; ++core) {
-      const unsigned port = first + core * kPortsPerCore;
+  Config first_core = node;
+  for (const auto& [first, step] : PortsAndSteps(&first_core)) {
+    for (unsigned core = 0; *first != 0 && core < node.cores; ++core) {
+      const unsigned port = *first + core * step;
       ports_fit = ports_fit && port <= UINT16_MAX && ports.insert(port).second;
     }
   }

@@ -18,6 +18,7 @@
 namespace eddy::server {
 
 inline constexpr unsigned kCoresMax = 64;
+// The standalone port grows by 1 instead, because 6379 would reach 7379 with the eleventh core.
 inline constexpr unsigned kPortsPerCore = 100;
 
 // `core`: from 1 on. `node` is complete. Limits of the whole node are shared out.

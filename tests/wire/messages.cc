@@ -41,7 +41,7 @@ Digest MakeDigest(Random* random) { return Digest{random->Next(), random->Next()
 
 ring::Doors MakeDoors(Random* random) {
   const auto port = [&] { return static_cast<uint16_t>(random->Below(65536)); };
-  return ring::Doors{MakeText(random), port(), port(), port(), port()};
+  return ring::Doors{MakeText(random), port(), port(), port(), port(), port(), port()};
 }
 
 template <class Message>
