@@ -37,31 +37,10 @@ class CommandName {
   size_t size_;
 };
 
-// All of them, by name.
-auto AllCommands() {
-  std::unordered_map<std::string_view, const Command*> all;  // lookup only
-  for (const auto commands :
-       {StringCommands(),      HashCommands(),        KeyCommands(),         ListCommands(),
-        SetCommands(),         SortedSetCommands(),   BitCommands(),         BitFieldCommands(),
-        GeoCommands(),         GeoSearchCommands(),   HyperLogLogCommands(), StreamCommands(),
-        StreamGroupCommands(), StreamInfoCommands(),  TraitCommands(),       TransferCommands(),
-        WholeCommands(),       ConditionalCommands(), LockCommands(),        VerdictCommands()}) {
-    for (const Command& command : commands) all.emplace(command.name, &command);
-  }
-  return all;
-}
-
-const Command* FindCommand(std::string_view name) {
-  // A command is looked for at each node that it passes, and there are twenty tables.
-  static const auto kAll = AllCommands();
-  const auto found = kAll.find(CommandName(name).view());
-  return found == kAll.end() ? nullptr : found->second;
-}
-
 void RunCommand(const Call& call) {
   const Command* const command = FindCommand(call.name());
   CHECK(command != nullptr);
-  if (call.words.size() < command->words) return call.WrongWords();
+  if (call.words.size() < command->words_min()) return call.WrongWords();
   command->run(call);
 }
 
@@ -78,9 +57,34 @@ void ForEach(std::span<const std::string_view> words,
 
 }  // namespace
 
+std::vector<const Command*> Commands() {
+  std::vector<const Command*> all;
+  for (const auto commands :
+       {StringCommands(),      HashCommands(),        KeyCommands(),         ListCommands(),
+        SetCommands(),         SortedSetCommands(),   BitCommands(),         BitFieldCommands(),
+        GeoCommands(),         GeoSearchCommands(),   HyperLogLogCommands(), StreamCommands(),
+        StreamGroupCommands(), StreamInfoCommands(),  TraitCommands(),       TransferCommands(),
+        WholeCommands(),       ConditionalCommands(), LockCommands(),        VerdictCommands()}) {
+    for (const Command& command : commands) all.push_back(&command);
+  }
+  return all;
+}
+
+const Command* FindCommand(std::string_view name) {
+  static const auto kByName = [] {
+    std::unordered_map<std::string_view, const Command*> all;  // lookup only
+    for (const Command* command : Commands()) CHECK(all.emplace(command->name, command).second);
+    return all;
+  }();
+  const auto found = kByName.find(CommandName(name).view());
+  return found == kByName.end() ? nullptr : found->second;
+}
+
 Manner MannerOf(std::string_view name) {
   const Command* const command = FindCommand(name);
-  return command == nullptr ? Manner::kUnknown : command->manner;
+  if (command == nullptr) return Manner::kUnknown;
+  if ((command->flags & Command::kWrite) == 0) return Manner::kLooks;
+  return (command->flags & Command::kDenyOom) != 0 ? Manner::kGrows : Manner::kShrinks;
 }
 
 Manner MannerOf(std::span<const std::string_view> words) {
@@ -101,9 +105,10 @@ uint64_t DotsFor(std::span<const std::string_view> words) {
     ForEach(words, [&](uint64_t /*random*/, auto one) { dots += DotsFor(one); });
     return dots;
   }
-  // An element a word, and the expiry of a new key. Payloads hold more, and streams give more.
-  const bool restores = words.size() > 2 && WordIs(words[0], "RESTORE");
-  return words.size() + (restores ? RestoredElements(words[2]) : StreamDotsFor(words)) + 2;
+  const Command* const command = FindCommand(words.front());
+  const auto extra_dots = command == nullptr ? nullptr : command->growth.extra_dots;
+  // An element a word, and the expiry of a new key.
+  return words.size() + (extra_dots == nullptr ? 0 : extra_dots(words)) + 2;
 }
 
 std::string Look(std::span<const std::string_view> words, const lattice::Record& record,

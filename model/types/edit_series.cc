@@ -1,32 +1,11 @@
 #include "model/types/edit_series.h"
 
-#include <algorithm>
-#include <array>
-
-#include "base/text.h"
-#include "model/types/command.h"
+#include "model/types/run.h"
 
 namespace eddy::types {
 
-namespace {
-
-// Those that see and change elements alone, and so cannot tell what the record holds from what is
-// about to be written.
-bool SharesView(std::string_view name) {
-  static constexpr auto kCommands = std::to_array<std::string_view>(
-      {"HDEL",       "HEXISTS", "HGET",   "HGETALL", "HINCRBY", "HINCRBYFLOAT", "HKEYS",
-       "HLEN",       "HMGET",   "HMSET",  "HSET",    "HSETNX",  "HSTRLEN",      "HVALS",
-       "LINDEX",     "LLEN",    "LPOP",   "LPUSH",   "LPUSHX",  "LRANGE",       "LSET",
-       "RPOP",       "RPUSH",   "RPUSHX", "SADD",    "SCARD",   "SISMEMBER",    "SMEMBERS",
-       "SMISMEMBER", "SREM",    "XADD",   "XLEN",    "ZADD",    "ZCARD",        "ZINCRBY",
-       "ZMSCORE",    "ZREM",    "ZSCORE"});
-  return std::ranges::any_of(kCommands, [&](std::string_view each) { return WordIs(name, each); });
-}
-
-}  // namespace
-
 std::string EditSeries::Run(std::span<const std::string_view> words, uint64_t random) {
-  const bool shares = SharesView(words.front());
+  const bool shares = (FindCommand(words.front())->flags & Command::kSharesView) != 0;
   if (changed_ && !shares) Finish();
   if (!view_) view_.emplace(*record_, terms_);
   if (MannerOf(words) == Manner::kLooks) return RunOn(words, &*view_, random);

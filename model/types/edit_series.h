@@ -24,7 +24,7 @@ class EditSeries {
   EditSeries(const EditSeries&) = delete;
   EditSeries& operator=(const EditSeries&) = delete;
 
-  // The reply of a command, which looks or edits.
+  // The reply of a command, which looks or edits. Requires a known command.
   std::string Run(std::span<const std::string_view> words, uint64_t random);
   void Finish();
 

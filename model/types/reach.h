@@ -11,6 +11,35 @@
 
 namespace eddy::types {
 
+// Which elements a command needs, as its table row declares it. ReachOf applies it to arguments.
+enum class Scope : uint8_t {
+  kWhole,      // all elements
+  kSize,       // no elements: only the type, the expiry and the number of elements
+  kArguments,  // those that any of the arguments name
+  kFirst,      // the one that the first argument names
+  kSecond,     // the one that the second argument names
+  kFields,     // those that every other argument names, from the first on
+  kMembers,    // those that every other argument names, from the last back
+  kDraw,       // a random sample
+  kScan,       // a page, from a cursor on
+  kTraits,     // all elements of a small collection, and the size of a large one
+  // Lists.
+  kPushLeft,
+  kPushRight,
+  kPopLeft,
+  kPopRight,
+  kBothEnds,
+  kIndex,
+  kReplace,  // an index and its neighbours
+  kRange,
+  kTrim,
+  // Sorted sets.
+  kRanks,        // the order of the members
+  kRankOfFirst,  // that order, and the member that the first argument names
+  // Streams.
+  kEntries,  // those that the handler asks for
+};
+
 struct Reach {
   enum class Kind : uint8_t {
     kAll,

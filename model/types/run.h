@@ -6,11 +6,14 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/random.h"
 #include "base/text.h"
 #include "model/types/command.h"
+#include "model/types/command_info.h"
 #include "model/types/elements.h"
+#include "model/types/reach.h"
 #include "model/types/reply.h"
 
 namespace eddy::types {
@@ -45,14 +48,66 @@ struct Call {
 
 using Run = void (*)(const Call& call);
 
-struct Command {
-  std::string_view name;  // in capitals
-  size_t words;           // at least so many, its name included
-  Manner manner;
+// How a command can make a collection larger.
+struct Growth {
+  using Dots = uint64_t (*)(std::span<const std::string_view> words);
+  constexpr Growth(bool adds, Dots extra) : adds_elements(adds), extra_dots(extra) {}
+
+  bool adds_elements;  // so the key may have to be split into chunks
+  Dots extra_dots;     // how many elements it may write beyond one for each word; null: none
+};
+inline constexpr Growth kNoGrowth{false, nullptr};
+inline constexpr Growth kAddsElements{true, nullptr};
+
+// The keyspace event that a command publishes, unless it replies with an error.
+struct Event {
+  enum class When : uint8_t { kAlways, kUnlessZero, kUnlessEmpty };  // by the reply
+  constexpr Event(char kind, std::string_view text, When only)
+      : letter(kind), name(text), when(only) {}
+
+  char letter;            // its class in notify-keyspace-events
+  std::string_view name;  // empty: there is no event
+  When when;
+};
+inline constexpr Event kNoEvent{'\0', {}, Event::When::kAlways};
+
+// The table row of a command on one key (docs/internals/adding-a-command.md).
+struct Command : CommandInfo {
+  constexpr Command(std::string_view command, int words, uint32_t flag_bits, KeyPlaces keys,
+                    Scope needs, Growth grows, Event publishes, Run handler,
+                    std::string_view in_group, std::string_view version, std::string_view text)
+      : CommandInfo(command, words, flag_bits, keys, in_group, version, text),
+        scope(needs),
+        growth(grows),
+        event(publishes),
+        run(handler) {}
+
+  // The fewest words that `run` may be called with.
+  size_t words_min() const {
+    const int words = (arity < 0 ? -arity : arity) - first_key;
+    return static_cast<size_t>((flags & kSeesKey) != 0 ? words + 1 : words);
+  }
+
+  Scope scope;
+  Growth growth;
+  Event event;
   Run run;
 };
 
-// By the file that defines them, each sorted by name.
+// A row that COMMAND does not list: an internal command, or the part on one key of a command
+// whose handler is in server/resp/. `words_min` counts the name, but not the key.
+constexpr Command Step(std::string_view name, int words_min, uint32_t flags, Scope scope,
+                       Growth growth, Event event, Run run) {
+  return {name, -words_min - 1, flags | Command::kStep, kOneKey, scope, growth, event, run, {}, {},
+          {}};
+}
+
+// The rows of all tables below.
+std::vector<const Command*> Commands();
+// Ignores case. Null if there is no such command.
+const Command* FindCommand(std::string_view name);
+
+// The table at the end of each file of commands.
 std::span<const Command> BitCommands();
 std::span<const Command> BitFieldCommands();
 std::span<const Command> ConditionalCommands();
@@ -74,8 +129,6 @@ std::span<const Command> TransferCommands();
 std::span<const Command> VerdictCommands();
 std::span<const Command> WholeCommands();
 
-// How many elements RESTORE makes of a payload at most.
-uint64_t RestoredElements(std::string_view payload);
 // How many elements a command writes beside those that its words name.
 uint64_t StreamDotsFor(std::span<const std::string_view> words);
 

@@ -105,15 +105,21 @@ void RunMemoryUsage(const Call& call) {
 }  // namespace
 
 std::span<const Command> TraitCommands() {
-  using enum Manner;
+  using enum Command::Flag;
   static constexpr auto kCommands = std::to_array<Command>({
-      {"MEMORY|USAGE", 1, kLooks, RunMemoryUsage},
-      {"OBJECT|ENCODING", 1, kLooks, RunObjectEncoding},
-      {"OBJECT|FREQ", 1, kLooks, RunObjectFreq},
-      {"OBJECT|IDLETIME", 1, kLooks, RunObjectIdleTime},
-      {"OBJECT|REFCOUNT", 1, kLooks, RunObjectRefCount},
+      {"MEMORY|USAGE", -3, kReadOnly, kKeySecond, Scope::kSize, kNoGrowth, kNoEvent, RunMemoryUsage,
+       "server", "4.0.0", "Estimates the bytes that a key takes on each replica."},
+      {"OBJECT|ENCODING", 3, kReadOnly, kKeySecond, Scope::kTraits, kNoGrowth, kNoEvent,
+       RunObjectEncoding, "generic", "2.2.3",
+       "Returns the encoding that Redis would use for the value."},
+      {"OBJECT|FREQ", 3, kReadOnly, kKeySecond, Scope::kSize, kNoGrowth, kNoEvent, RunObjectFreq,
+       "generic", "4.0.0", "Returns an error, because Eddy does not track access frequency."},
+      {"OBJECT|IDLETIME", 3, kReadOnly, kKeySecond, Scope::kSize, kNoGrowth, kNoEvent,
+       RunObjectIdleTime, "generic", "2.2.3",
+       "Returns the seconds since the key was last written."},
+      {"OBJECT|REFCOUNT", 3, kReadOnly, kKeySecond, Scope::kSize, kNoGrowth, kNoEvent,
+       RunObjectRefCount, "generic", "2.2.3", "Returns 1 for an existing key."},
   });
-  static_assert(std::ranges::is_sorted(kCommands, {}, &Command::name));
   return kCommands;
 }
 

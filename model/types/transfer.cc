@@ -163,9 +163,9 @@ void RunRestore(const Call& call) {
   if (!expires_at || *expires_at > call.key.now()) Restore(call, *payload, expires_at);
 }
 
-}  // namespace
-
-uint64_t RestoredElements(std::string_view payload) {
+// How many elements RESTORE makes of its payload at most.
+uint64_t RestoredElements(std::span<const std::string_view> words) {
+  const std::string_view payload = words.size() > 2 ? words[2] : std::string_view();
   const auto body = PayloadBody(payload);
   if (!body) return 0;
   ByteReader reader(*body);
@@ -174,13 +174,18 @@ uint64_t RestoredElements(std::string_view payload) {
   return std::min<uint64_t>(reader.Varint(), payload.size());
 }
 
+}  // namespace
+
 std::span<const Command> TransferCommands() {
-  using enum Manner;
+  using enum Command::Flag;
+  using enum Event::When;
   static constexpr auto kCommands = std::to_array<Command>({
-      {"DUMP", 1, kLooks, RunKeyDump},
-      {"RESTORE", 3, kGrows, RunRestore},
+      {"DUMP", 2, kReadOnly, kOneKey, Scope::kWhole, kNoGrowth, kNoEvent, RunKeyDump, "generic",
+       "2.6.0", "Serialises a key for RESTORE on an Eddy cluster."},
+      {"RESTORE", -4, kStore | kDangerous, kOneKey, Scope::kSize, Growth(true, RestoredElements),
+       Event('g', "restore", kAlways), RunRestore, "generic", "2.6.0",
+       "Creates a key from the output of Eddy's DUMP."},
   });
-  static_assert(std::ranges::is_sorted(kCommands, {}, &Command::name));
   return kCommands;
 }
 

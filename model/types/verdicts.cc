@@ -70,12 +70,12 @@ void RunForget(const Call& call) {
 }  // namespace
 
 std::span<const Command> VerdictCommands() {
-  using enum Manner;
+  using enum Command::Flag;
   static constexpr auto kCommands = std::to_array<Command>({
-      {"EDDY.ABORT", 1, kShrinks, RunAbort},
-      {"EDDY.BEGIN", 2, kGrows, RunBegin},
-      {"EDDY.COMMIT", 2, kGrows, RunCommit},
-      {"EDDY.FORGET", 1, kShrinks, RunForget},
+      Step("EDDY.ABORT", 1, kWrite, Scope::kWhole, kNoGrowth, kNoEvent, RunAbort),
+      Step("EDDY.BEGIN", 2, kStore, Scope::kWhole, kNoGrowth, kNoEvent, RunBegin),
+      Step("EDDY.COMMIT", 2, kStore, Scope::kWhole, kNoGrowth, kNoEvent, RunCommit),
+      Step("EDDY.FORGET", 1, kWrite, Scope::kWhole, kNoGrowth, kNoEvent, RunForget),
   });
   return kCommands;
 }

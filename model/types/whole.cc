@@ -93,11 +93,13 @@ void RunState(const Call& call) { call.reply.Bulk(std::to_string(call.key.state(
 }  // namespace
 
 std::span<const Command> WholeCommands() {
-  using enum Manner;
+  using enum Command::Flag;
+  using enum Event::When;
   static constexpr auto kCommands = std::to_array<Command>({
-      {"EDDY.DUMP", 1, kLooks, RunDump},
-      {"EDDY.LOAD", 3, kGrows, RunLoad},
-      {"EDDY.STATE", 1, kLooks, RunState},
+      Step("EDDY.DUMP", 1, kReadOnly, Scope::kWhole, kNoGrowth, kNoEvent, RunDump),
+      Step("EDDY.LOAD", 3, kStore, Scope::kSize, kAddsElements, Event('g', "restore", kAlways),
+           RunLoad),
+      Step("EDDY.STATE", 1, kReadOnly, Scope::kSize, kNoGrowth, kNoEvent, RunState),
   });
   return kCommands;
 }

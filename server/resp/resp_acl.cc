@@ -1,5 +1,6 @@
 // AUTH and ACL ..: who a connection is, and what users may do. resp_users.cc changes them.
 #include <algorithm>
+#include <array>
 #include <span>
 #include <string>
 #include <utility>
@@ -68,18 +69,18 @@ bool RespLogIn(const RespCall& call, std::string_view user, std::string_view pas
   return false;
 }
 
-void RespRunAuth(const RespCall& call) {
+static void RespRunAuth(const RespCall& call) {
   const auto words = call.arguments;
   if (words.size() > 3) return call.SyntaxError();
   const std::string_view user = words.size() == 3 ? words[1] : kDefaultUser;
   if (RespLogIn(call, user, words.back())) call.Ok();
 }
 
-void RespRunAclWhoAmI(const RespCall& call) {
+static void RespRunAclWhoAmI(const RespCall& call) {
   call.pipeline.Answer().Bulk(call.client.user.empty() ? kDefaultUser : call.client.user);
 }
 
-void RespRunAclGenPass(const RespCall& call) {
+static void RespRunAclGenPass(const RespCall& call) {
   std::string password = access::NewPassword();
   if (call.arguments.size() > 3) return call.WrongArity();
   if (call.arguments.size() == 3) {
@@ -94,7 +95,7 @@ void RespRunAclGenPass(const RespCall& call) {
   call.pipeline.Answer().Bulk(password);
 }
 
-void RespRunAclCat(const RespCall& call) {
+static void RespRunAclCat(const RespCall& call) {
   if (call.arguments.size() > 3) return call.WrongArity();
   if (call.arguments.size() == 2) {
     RespWriter writer = call.pipeline.Answer();
@@ -115,7 +116,7 @@ void RespRunAclCat(const RespCall& call) {
   for (const std::string& name : names) writer.Bulk(name);
 }
 
-void RespRunAclList(const RespCall& call) {
+static void RespRunAclList(const RespCall& call) {
   if (call.options.authority == nullptr) return call.Error(kRespNoAuthority);
   const auto& users = call.options.authority->users();
   const bool has_default = users.contains(kDefaultUser);
@@ -127,7 +128,7 @@ void RespRunAclList(const RespCall& call) {
   }
 }
 
-void RespRunAclUsers(const RespCall& call) {
+static void RespRunAclUsers(const RespCall& call) {
   if (call.options.authority == nullptr) return call.Error(kRespNoAuthority);
   const auto& users = call.options.authority->users();
   const bool has_default = users.contains(kDefaultUser);
@@ -137,7 +138,7 @@ void RespRunAclUsers(const RespCall& call) {
   for (const auto& [name, user] : users) writer.Bulk(name);
 }
 
-void RespRunAclGetUser(const RespCall& call) {
+static void RespRunAclGetUser(const RespCall& call) {
   if (call.options.authority == nullptr) return call.Error(kRespNoAuthority);
   const access::User* const found = call.options.authority->Find(call.arguments[2]);
   RespWriter writer = call.pipeline.Answer();
@@ -161,7 +162,7 @@ void RespRunAclGetUser(const RespCall& call) {
   }
 }
 
-void RespRunAclDryRun(const RespCall& call) {
+static void RespRunAclDryRun(const RespCall& call) {
   if (call.options.authority == nullptr) return call.Error(kRespNoAuthority);
   const std::string_view name = call.arguments[2];
   const access::User* const user = call.options.authority->Find(name);
@@ -178,7 +179,7 @@ void RespRunAclDryRun(const RespCall& call) {
   call.pipeline.Answer().Bulk(denied);
 }
 
-void RespRunAclLog(const RespCall& call) {
+static void RespRunAclLog(const RespCall& call) {
   if (call.options.authority == nullptr) return call.Error(kRespNoAuthority);
   Authority& authority = *call.options.authority;
   size_t count = 10;
@@ -213,6 +214,32 @@ void RespRunAclLog(const RespCall& call) {
     writer.Bulk("client-info");
     writer.Bulk(fmt::format("addr={}", denial.from));
   }
+}
+
+std::span<const RespCommand> RespAclCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"ACL", -2, kNoFlags, kNoKeys, nullptr, "server", "6.0.0", "Manages users and permissions."},
+      {"ACL|CAT", -2, kDoor, kNoKeys, RespRunAclCat, "server", "6.0.0",
+       "Lists the ACL categories, or the commands in one."},
+      {"ACL|DRYRUN", -4, kDoor | kAdmin, kNoKeys, RespRunAclDryRun, "server", "7.0.0",
+       "Tests whether a user may run a command."},
+      {"ACL|GENPASS", -2, kDoor, kNoKeys, RespRunAclGenPass, "server", "6.0.0",
+       "Generates a random password."},
+      {"ACL|GETUSER", 3, kDoor | kAdmin, kNoKeys, RespRunAclGetUser, "server", "6.0.0",
+       "Returns the rules of a user."},
+      {"ACL|LIST", 2, kDoor | kAdmin, kNoKeys, RespRunAclList, "server", "6.0.0",
+       "Lists all users with their rules."},
+      {"ACL|LOG", -2, kDoor | kAdmin, kNoKeys, RespRunAclLog, "server", "6.0.0",
+       "Lists recent access denials on this node."},
+      {"ACL|USERS", 2, kDoor | kAdmin, kNoKeys, RespRunAclUsers, "server", "6.0.0",
+       "Lists the names of all users."},
+      {"ACL|WHOAMI", 2, kDoor, kNoKeys, RespRunAclWhoAmI, "server", "6.0.0",
+       "Returns the user of this connection."},
+      {"AUTH", -2, kDoor | kFast | kNoAuth, kNoKeys, RespRunAuth, "connection", "1.0.0",
+       "Authenticates the connection."},
+  });
+  return kCommands;
 }
 
 }  // namespace eddy::server

@@ -1,6 +1,7 @@
 #include "server/resp/resp_blocking.h"
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <memory>
 #include <optional>
@@ -135,7 +136,7 @@ void RespGiveUpWait(RespClient* client) {
   if (client->waits != nullptr) client->waits->GiveUp();
 }
 
-void RespRunBlocking(const RespCall& call) {
+static void RespRunBlocking(const RespCall& call) {
   const auto wait_max = TimeoutOf(call);
   if (!wait_max) return;
   std::vector<std::string> keys;
@@ -168,7 +169,7 @@ void RespWaitFor(const RespCall& call, const std::vector<std::string>& keys, Dur
   });
 }
 
-void RespRunClientUnblock(const RespCall& call) {
+static void RespRunClientUnblock(const RespCall& call) {
   const auto id = types::ParseInteger(call.arguments[2]);
   if (!id) return call.Error(types::kNotAnInteger);
   const bool by_error = call.arguments.size() == 4 && WordIs(call.arguments[3], "ERROR");
@@ -182,6 +183,33 @@ void RespRunClientUnblock(const RespCall& call) {
   if (waits)
     found->second->waits->Unblock(by_error ? "UNBLOCKED client unblocked via CLIENT UNBLOCK" : "");
   call.pipeline.Answer().Integer(waits ? 1 : 0);
+}
+
+std::span<const RespCommand> RespBlockingCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"BLMOVE", 6, kStore | kHandsOn | kShows | kBlocks, kTwoKeys, RespRunBlocking, "list",
+       "6.2.0", "Like LMOVE, but blocks until an element is available."},
+      {"BLMPOP", -5, kWrite | kShows | kBlocks, KeyPlaces(0, 0, 0, 2), RespRunBlocking, "list",
+       "7.0.0", "Like LMPOP, but blocks until an element is available."},
+      {"BLPOP", -3, kWrite | kShows | kBlocks, KeyPlaces(1, -2, 1, 0), RespRunBlocking, "list",
+       "2.0.0", "Pops the head of the first non-empty list, blocking until there is one."},
+      {"BRPOP", -3, kWrite | kShows | kBlocks, KeyPlaces(1, -2, 1, 0), RespRunBlocking, "list",
+       "2.0.0", "Pops the tail of the first non-empty list, blocking until there is one."},
+      {"BRPOPLPUSH", 4, kStore | kHandsOn | kShows | kBlocks, kTwoKeys, RespRunBlocking, "list",
+       "2.2.0", "Like RPOPLPUSH, but blocks until an element is available."},
+      {"BZMPOP", -5, kWrite | kShows | kBlocks, KeyPlaces(0, 0, 0, 2), RespRunBlocking,
+       "sorted-set", "7.0.0", "Like ZMPOP, but blocks until a member is available."},
+      {"BZPOPMAX", -3, kWrite | kFast | kShows | kBlocks, KeyPlaces(1, -2, 1, 0), RespRunBlocking,
+       "sorted-set", "5.0.0",
+       "Pops the member with the highest score, blocking until there is one."},
+      {"BZPOPMIN", -3, kWrite | kFast | kShows | kBlocks, KeyPlaces(1, -2, 1, 0), RespRunBlocking,
+       "sorted-set", "5.0.0",
+       "Pops the member with the lowest score, blocking until there is one."},
+      {"CLIENT|UNBLOCK", -3, kDoor | kAdmin, kNoKeys, RespRunClientUnblock, "connection", "5.0.0",
+       "Unblocks a client that waits in a blocking command."},
+  });
+  return kCommands;
 }
 
 }  // namespace eddy::server

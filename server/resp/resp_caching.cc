@@ -1,5 +1,6 @@
 // CLIENT TRACKING, CACHING, GETREDIR and TRACKINGINFO.
 #include <algorithm>
+#include <array>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -58,8 +59,6 @@ Status ReadTrackingOptions(const RespCall& call, RespTrackingMode* mode) {
 int64_t RedirectOf(const RespTrackingMode* mode) {
   return mode == nullptr ? -1 : static_cast<int64_t>(mode->redirect);
 }
-
-}  // namespace
 
 void RespRunClientTracking(const RespCall& call) {
   RespTracking& tracking = call.clients.tracking();
@@ -122,6 +121,23 @@ void RespRunClientTrackingInfo(const RespCall& call) {
   writer.Bulk("prefixes");
   writer.Array(mode.prefixes.size());
   for (const std::string& prefix : mode.prefixes) writer.Bulk(prefix);
+}
+
+}  // namespace
+
+std::span<const RespCommand> RespCachingCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"CLIENT|CACHING", 3, kDoor, kNoKeys, RespRunClientCaching, "connection", "6.0.0",
+       "Turns key tracking on or off for the next command."},
+      {"CLIENT|GETREDIR", 2, kDoor, kNoKeys, RespRunClientGetRedir, "connection", "6.0.0",
+       "Returns the id of the client that receives invalidations."},
+      {"CLIENT|TRACKING", -3, kDoor, kNoKeys, RespRunClientTracking, "connection", "6.0.0",
+       "Turns invalidations for client-side caching on or off."},
+      {"CLIENT|TRACKINGINFO", 2, kDoor, kNoKeys, RespRunClientTrackingInfo, "connection", "6.2.0",
+       "Describes the tracking settings of this connection."},
+  });
+  return kCommands;
 }
 
 }  // namespace eddy::server

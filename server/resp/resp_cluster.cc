@@ -1,6 +1,7 @@
 #include "server/resp/resp_cluster.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <span>
 
@@ -139,7 +140,7 @@ std::string RespClusterInfoText(const ring::Layout& layout, const wire::NodeStat
       std::ranges::count(reachable, true));
 }
 
-void RespRunClusterSlots(const RespCall& call) {
+static void RespRunClusterSlots(const RespCall& call) {
   const RespRing ring = LookAtRing(call);
   RespWriter writer = call.pipeline.Answer();
   writer.Array(ring.ranges.size());
@@ -158,7 +159,7 @@ void RespRunClusterSlots(const RespCall& call) {
   }
 }
 
-void RespRunClusterShards(const RespCall& call) {
+static void RespRunClusterShards(const RespCall& call) {
   const RespRing ring = LookAtRing(call);
   const auto shards = Shards(ring.ranges);
   RespWriter writer = call.pipeline.Answer();
@@ -194,22 +195,43 @@ void RespRunClusterShards(const RespCall& call) {
   }
 }
 
-void RespRunClusterNodes(const RespCall& call) {
+static void RespRunClusterNodes(const RespCall& call) {
   call.pipeline.Answer().Verbatim(
       RespClusterNodesText(call.front.layout(), call.front.Status(), call.options.replicas));
 }
 
-void RespRunClusterInfo(const RespCall& call) {
+static void RespRunClusterInfo(const RespCall& call) {
   call.pipeline.Answer().Verbatim(
       RespClusterInfoText(call.front.layout(), call.front.Status(), call.options.replicas));
 }
 
-void RespRunClusterMyId(const RespCall& call) {
+static void RespRunClusterMyId(const RespCall& call) {
   call.pipeline.Answer().Bulk(RespNodeId(call.front.Status().node));
 }
 
-void RespRunClusterKeySlot(const RespCall& call) {
+static void RespRunClusterKeySlot(const RespCall& call) {
   call.pipeline.Answer().Integer(ring::SlotOf(call.arguments[2]));
+}
+
+std::span<const RespCommand> RespClusterCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"CLUSTER", -2, kNoFlags, kNoKeys, nullptr, "cluster", "3.0.0",
+       "Describes the ring in Redis Cluster's formats."},
+      {"CLUSTER|INFO", 2, kDoor, kNoKeys, RespRunClusterInfo, "cluster", "3.0.0",
+       "Returns the state of the cluster."},
+      {"CLUSTER|KEYSLOT", 3, kDoor, kNoKeys, RespRunClusterKeySlot, "cluster", "3.0.0",
+       "Returns the hash slot of a key."},
+      {"CLUSTER|MYID", 2, kDoor, kNoKeys, RespRunClusterMyId, "cluster", "3.0.0",
+       "Returns the id of this node."},
+      {"CLUSTER|NODES", 2, kDoor, kNoKeys, RespRunClusterNodes, "cluster", "3.0.0",
+       "Lists the nodes and the hash slots that each leads."},
+      {"CLUSTER|SHARDS", 2, kDoor, kNoKeys, RespRunClusterShards, "cluster", "7.0.0",
+       "Lists the hash slots, grouped by their replicas."},
+      {"CLUSTER|SLOTS", 2, kDoor, kNoKeys, RespRunClusterSlots, "cluster", "3.0.0",
+       "Lists the replicas of each range of hash slots."},
+  });
+  return kCommands;
 }
 
 }  // namespace eddy::server

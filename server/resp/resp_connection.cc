@@ -1,6 +1,7 @@
 // The commands about the connection itself. They act when they are read, while their replies wait
 // for their turn.
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -116,8 +117,6 @@ std::optional<HelloOptions> ParseHello(const RespCall& call) {
   }
   return options;
 }
-
-}  // namespace
 
 void RespRunPing(const RespCall& call) {
   if (call.arguments.size() > 2) return call.WrongArity();
@@ -286,5 +285,52 @@ void RespRunClientKill(const RespCall& call) {
 
 void RespRunClientNoEvict(const RespCall& call) { RunSwitch(call, &RespClient::no_evict); }
 void RespRunClientNoTouch(const RespCall& call) { RunSwitch(call, &RespClient::no_touch); }
+
+}  // namespace
+
+std::span<const RespCommand> RespConnectionCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"ASKING", 1, kDoor | kFast, kNoKeys, RespRunOk, "cluster", "3.0.0",
+       "Has no effect, because every node accepts every command."},
+      {"CLIENT", -2, kNoFlags, kNoKeys, nullptr, "connection", "2.4.0",
+       "Manages client connections."},
+      {"CLIENT|GETNAME", 2, kDoor, kNoKeys, RespRunClientGetName, "connection", "2.6.9",
+       "Returns the name of this connection."},
+      {"CLIENT|ID", 2, kDoor, kNoKeys, RespRunClientId, "connection", "5.0.0",
+       "Returns the id of this connection."},
+      {"CLIENT|INFO", 2, kDoor, kNoKeys, RespRunClientInfo, "connection", "6.2.0",
+       "Describes this connection."},
+      {"CLIENT|KILL", -3, kDoor | kAdmin, kNoKeys, RespRunClientKill, "connection", "2.4.0",
+       "Closes connections to this node."},
+      {"CLIENT|LIST", -2, kDoor | kAdmin, kNoKeys, RespRunClientList, "connection", "2.4.0",
+       "Lists the connections to this node."},
+      {"CLIENT|NO-EVICT", 3, kDoor | kAdmin, kNoKeys, RespRunClientNoEvict, "connection", "7.0.0",
+       "Accepted for compatibility; has no effect."},
+      {"CLIENT|NO-TOUCH", 3, kDoor, kNoKeys, RespRunClientNoTouch, "connection", "7.2.0",
+       "Accepted for compatibility; has no effect."},
+      {"CLIENT|SETINFO", 4, kDoor, kNoKeys, RespRunClientSetInfo, "connection", "7.2.0",
+       "Sets the name or version of the client library."},
+      {"CLIENT|SETNAME", 3, kDoor, kNoKeys, RespRunClientSetName, "connection", "2.6.9",
+       "Names this connection."},
+      {"ECHO", 2, kDoor | kFast, kNoKeys, RespRunEcho, "connection", "1.0.0",
+       "Returns its argument."},
+      {"HELLO", -1, kDoor | kFast | kNoAuth, kNoKeys, RespRunHello, "connection", "6.0.0",
+       "Selects the protocol version, and optionally authenticates."},
+      {"PING", -1, kDoor | kFast, kNoKeys, RespRunPing, "connection", "1.0.0",
+       "Tests the connection."},
+      {"QUIT", -1, kDoor | kFast | kNoAuth, kNoKeys, RespRunQuit, "connection", "1.0.0",
+       "Closes this connection."},
+      {"READONLY", 1, kDoor | kFast, kNoKeys, RespRunOk, "cluster", "3.0.0",
+       "Has no effect, because every node accepts every command."},
+      {"READWRITE", 1, kDoor | kFast, kNoKeys, RespRunOk, "cluster", "3.0.0",
+       "Has no effect, because every node accepts every command."},
+      {"RESET", 1, kDoor | kFast | kNoAuth, kNoKeys, RespRunReset, "connection", "6.2.0",
+       "Resets this connection to its initial state."},
+      {"SELECT", 2, kDoor | kFast, kNoKeys, RespRunSelect, "connection", "1.0.0",
+       "Selects a database from 0 to 15."},
+  });
+  return kCommands;
+}
 
 }  // namespace eddy::server

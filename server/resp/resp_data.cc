@@ -1,6 +1,7 @@
 // The commands on keys. What depends on what a key holds runs at its first owner
 // (model/types/command.h); what only reads, or only writes, goes to any.
 #include <algorithm>
+#include <array>
 #include <string>
 #include <utility>
 #include <vector>
@@ -50,18 +51,17 @@ void RunOnEach(const RespCall& call, RespGather gather, std::string_view name) {
 }  // namespace
 
 void RespRunOnKey(const RespCall& call) {
-  call.pipeline.Run(Command(call, call.arguments[1], call.command.name, call.arguments.subspan(2)));
+  const auto key_at = static_cast<size_t>(call.command.first_key);
+  const bool sees_key = (call.command.flags & RespCommand::kSeesKey) != 0;
+  call.pipeline.Run(Command(call, call.arguments[key_at], call.command.name,
+                            call.arguments.subspan(sees_key ? key_at : key_at + 1)));
 }
 
-void RespRunAboutKey(const RespCall& call) {
-  call.pipeline.Run(Command(call, call.arguments[2], call.command.name, call.arguments.subspan(3)));
-}
-
-void RespRunGet(const RespCall& call) {
+static void RespRunGet(const RespCall& call) {
   call.pipeline.Run(call.Request(call.arguments[1]), RenderValue);
 }
 
-void RespRunSet(const RespCall& call) {
+static void RespRunSet(const RespCall& call) {
   const auto options = call.arguments.subspan(3);
   if (options.empty()) {
     return call.pipeline.Run(Put(call, call.arguments[1], call.arguments[2]), RespRenderOk);
@@ -74,7 +74,7 @@ void RespRunSet(const RespCall& call) {
   call.pipeline.Run(Put(call, call.arguments[1], call.arguments[2], *when), RespRenderOk);
 }
 
-void RespRunSetEx(const RespCall& call) {
+static void RespRunSetEx(const RespCall& call) {
   const types::ExpiryUnit unit{.seconds = call.command.name == "SETEX"};
   const auto when = types::ReadExpiry(call.command.name, call.arguments[2], unit,
                                       types::ExpirySign::kPositive, call.front.now().wall);
@@ -82,7 +82,7 @@ void RespRunSetEx(const RespCall& call) {
   call.pipeline.Run(Put(call, call.arguments[1], call.arguments[3], *when), RespRenderOk);
 }
 
-void RespRunMSet(const RespCall& call) {
+static void RespRunMSet(const RespCall& call) {
   const auto pairs = call.arguments.subspan(1);
   if (pairs.size() % 2 != 0) return call.WrongArity();
   call.pipeline.Open(RespGather::kAll, pairs.size() / 2);
@@ -91,8 +91,31 @@ void RespRunMSet(const RespCall& call) {
   }
 }
 
-void RespRunMGet(const RespCall& call) { RunOnEach(call, RespGather::kValues, "MGET"); }
-void RespRunDel(const RespCall& call) { RunOnEach(call, RespGather::kCount, "DEL"); }
-void RespRunExists(const RespCall& call) { RunOnEach(call, RespGather::kCount, "EXISTS"); }
+static void RespRunMGet(const RespCall& call) { RunOnEach(call, RespGather::kValues, "MGET"); }
+static void RespRunDel(const RespCall& call) { RunOnEach(call, RespGather::kCount, "DEL"); }
+static void RespRunExists(const RespCall& call) { RunOnEach(call, RespGather::kCount, "EXISTS"); }
+
+std::span<const RespCommand> RespDataCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"DEL", -2, kWrite, kAllKeys, RespRunDel, "generic", "1.0.0", "Deletes keys."},
+      {"EXISTS", -2, kRead, kAllKeys, RespRunExists, "generic", "1.0.0",
+       "Counts how many of the given keys exist."},
+      {"GET", 2, kRead, kOneKey, RespRunGet, "string", "1.0.0", "Returns the value of a key."},
+      {"MGET", -2, kRead, kAllKeys, RespRunMGet, "string", "1.0.0",
+       "Returns the values of several keys."},
+      {"MSET", -3, kStore, KeyPlaces(1, -1, 2, 0), RespRunMSet, "string", "1.0.1",
+       "Sets several keys. Not atomic."},
+      {"PSETEX", 4, kStore, kOneKey, RespRunSetEx, "string", "2.6.0",
+       "Sets a key with a time to live in milliseconds."},
+      {"SET", -3, kStore, kOneKey, RespRunSet, "string", "1.0.0", "Sets a key."},
+      {"SETEX", 4, kStore, kOneKey, RespRunSetEx, "string", "2.0.0",
+       "Sets a key with a time to live in seconds."},
+      {"TOUCH", -2, kRead, kAllKeys, RespRunExists, "generic", "3.2.1",
+       "Counts how many of the given keys exist."},
+      {"UNLINK", -2, kWrite | kFast, kAllKeys, RespRunDel, "generic", "4.0.0", "Deletes keys."},
+  });
+  return kCommands;
+}
 
 }  // namespace eddy::server

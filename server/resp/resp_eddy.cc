@@ -1,5 +1,6 @@
 // EDDY.GET, EDDY.PUT and EDDY.DEL: any bucket, every sibling, and the contexts with which a client
 // says what it has seen (Dynamo, section 4.4). Contexts travel as text, so they can be typed.
+#include <array>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -166,8 +167,6 @@ void RenderSiblingsWithMetadata(const wire::ClientReply& reply, WallTime, RespWr
   }
 }
 
-}  // namespace
-
 void RespRunEddyGet(const RespCall& call) {
   EddyOptions options;
   auto request = ParseRequest(call, 3, {.siblings = true}, &options);
@@ -194,6 +193,21 @@ void RespRunEddyDel(const RespCall& call) {
   if (!request) return;
   request->action = wire::DeleteAction{.context = std::move(options.context)};
   call.pipeline.Run(std::move(*request), RespRenderOk);
+}
+
+}  // namespace
+
+std::span<const RespCommand> RespEddyCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"EDDY.DEL", -3, kWrite, kKeySecond, RespRunEddyDel, "eddy", "0.1.0",
+       "Deletes the siblings that a causal context covers, in any bucket."},
+      {"EDDY.GET", -3, kReadOnly, kKeySecond, RespRunEddyGet, "eddy", "0.1.0",
+       "Returns the causal context and the siblings of a key, in any bucket."},
+      {"EDDY.PUT", -4, kStore, kKeySecond, RespRunEddyPut, "eddy", "0.1.0",
+       "Writes a value that replaces the siblings of a causal context, in any bucket."},
+  });
+  return kCommands;
 }
 
 }  // namespace eddy::server

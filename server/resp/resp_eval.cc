@@ -1,6 +1,7 @@
 #include "server/resp/resp_eval.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 #include <vector>
 
@@ -75,7 +76,7 @@ LuaScript RespScriptIn(const RespCommand& command, std::span<const std::string_v
   return script;
 }
 
-void RespRunEval(const RespCall& call) {
+static void RespRunEval(const RespCall& call) {
   auto packed = RespPackScript(call);
   if (!packed) return call.Error(packed.error().text);
   std::vector<std::string> keys;
@@ -83,14 +84,14 @@ void RespRunEval(const RespCall& call) {
   RespRunScript(call, *std::move(packed), std::move(keys));
 }
 
-void RespRunScriptLoad(const RespCall& call) {
+static void RespRunScriptLoad(const RespCall& call) {
   const std::string_view source = call.arguments[2];
   if (Status ok = call.clients.lua().Compile(source); !ok)
     return call.Error("ERR " + ok.error().text);
   call.pipeline.Answer().Bulk(call.clients.scripts().Add(source));
 }
 
-void RespRunScriptExists(const RespCall& call) {
+static void RespRunScriptExists(const RespCall& call) {
   const auto names = call.arguments.subspan(2);
   RespWriter writer = call.pipeline.Answer();
   writer.Array(names.size());
@@ -99,13 +100,44 @@ void RespRunScriptExists(const RespCall& call) {
   }
 }
 
-void RespRunScriptFlush(const RespCall& call) {
+static void RespRunScriptFlush(const RespCall& call) {
   call.clients.scripts().Clear();
   call.Ok();
 }
 
-void RespRunScriptKill(const RespCall& call) {
+static void RespRunScriptKill(const RespCall& call) {
   call.Error("NOTBUSY No scripts in execution right now.");
+}
+
+std::span<const RespCommand> RespEvalCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"EVAL", -3, kNoFlags, KeyPlaces(0, 0, 0, 2), RespRunEval, "scripting", "2.6.0",
+       "Runs a script."},
+      {"EVALSHA", -3, kNoFlags, KeyPlaces(0, 0, 0, 2), RespRunEval, "scripting", "2.6.0",
+       "Runs a cached script by its SHA-1."},
+      {"EVALSHA_RO", -3, kReadOnly, KeyPlaces(0, 0, 0, 2), RespRunEval, "scripting", "7.0.0",
+       "Runs a cached read-only script by its SHA-1."},
+      {"EVAL_RO", -3, kReadOnly, KeyPlaces(0, 0, 0, 2), RespRunEval, "scripting", "7.0.0",
+       "Runs a script that only reads."},
+      {"FCALL", -3, kNoFlags, KeyPlaces(0, 0, 0, 2), RespRunEval, "scripting", "7.0.0",
+       "Calls a function."},
+      {"FCALL_RO", -3, kReadOnly, KeyPlaces(0, 0, 0, 2), RespRunEval, "scripting", "7.0.0",
+       "Calls a function that only reads."},
+      {"FUNCTION|KILL", 2, kDoor, kNoKeys, RespRunScriptKill, "scripting", "7.0.0",
+       "Has no effect, because functions stop at their time limit."},
+      {"SCRIPT", -2, kNoFlags, kNoKeys, nullptr, "scripting", "2.6.0",
+       "Manages this node's script cache."},
+      {"SCRIPT|EXISTS", -3, kDoor, kNoKeys, RespRunScriptExists, "scripting", "2.6.0",
+       "Tests whether scripts are in this node's cache."},
+      {"SCRIPT|FLUSH", -2, kDoor, kNoKeys, RespRunScriptFlush, "scripting", "2.6.0",
+       "Empties this node's script cache."},
+      {"SCRIPT|KILL", 2, kDoor, kNoKeys, RespRunScriptKill, "scripting", "2.6.0",
+       "Has no effect, because scripts stop at their time limit."},
+      {"SCRIPT|LOAD", 3, kDoor, kNoKeys, RespRunScriptLoad, "scripting", "2.6.0",
+       "Adds a script to this node's cache."},
+  });
+  return kCommands;
 }
 
 }  // namespace eddy::server

@@ -1,7 +1,6 @@
 #include "server/resp/resp_events.h"
 
 #include <algorithm>
-#include <array>
 #include <span>
 
 #include <fmt/format.h>
@@ -9,6 +8,7 @@
 #include "base/text.h"
 #include "base/words.h"
 #include "model/types/reply.h"
+#include "model/types/run.h"
 #include "node/bucket.h"
 
 namespace eddy::server {
@@ -19,84 +19,12 @@ namespace {
 constexpr std::string_view kLetters = "g$lshzxetdmn";
 constexpr size_t kLettersOfAll = 10;
 
-// Which answers mean that nothing was done.
-enum class Unless : uint8_t { kNever, kZero, kNothing };
-
-struct Event {
-  std::string_view command;
-  char letter;
-  std::string_view name;
-  Unless unless = Unless::kNever;
-};
-
-constexpr auto kEvents = std::to_array<Event>({
-    {"APPEND", '$', "append"},
-    {"BITFIELD", '$', "setbit"},
-    {"DEL", 'g', "del", Unless::kZero},
-    {"DELEX", 'g', "del", Unless::kZero},
-    {"DELIFEQ", 'g', "del", Unless::kZero},
-    {"EDDY.LOAD", 'g', "restore"},
-    {"EXPIRE", 'g', "expire", Unless::kZero},
-    {"EXPIREAT", 'g', "expire", Unless::kZero},
-    {"GEOADD", 'z', "zadd"},
-    {"GETDEL", 'g', "del", Unless::kNothing},
-    {"GETSET", '$', "set"},
-    {"HDEL", 'h', "hdel", Unless::kZero},
-    {"HINCRBY", 'h', "hincrby"},
-    {"HINCRBYFLOAT", 'h', "hincrbyfloat"},
-    {"HMSET", 'h', "hset"},
-    {"HSET", 'h', "hset"},
-    {"HSETNX", 'h', "hset", Unless::kZero},
-    {"INCR", '$', "incrby"},
-    {"INCRBY", '$', "incrby"},
-    {"INCRBYFLOAT", '$', "incrbyfloat"},
-    {"LINSERT", 'l', "linsert", Unless::kZero},
-    {"LPOP", 'l', "lpop", Unless::kNothing},
-    {"LPUSH", 'l', "lpush"},
-    {"LPUSHX", 'l', "lpush", Unless::kZero},
-    {"LREM", 'l', "lrem", Unless::kZero},
-    {"LSET", 'l', "lset"},
-    {"LTRIM", 'l', "ltrim"},
-    {"PERSIST", 'g', "persist", Unless::kZero},
-    {"PEXPIRE", 'g', "expire", Unless::kZero},
-    {"PEXPIREAT", 'g', "expire", Unless::kZero},
-    {"PFADD", '$', "pfadd", Unless::kZero},
-    {"RESTORE", 'g', "restore"},
-    {"RPOP", 'l', "rpop", Unless::kNothing},
-    {"RPUSH", 'l', "rpush"},
-    {"RPUSHX", 'l', "rpush", Unless::kZero},
-    {"SADD", 's', "sadd", Unless::kZero},
-    {"SET", '$', "set", Unless::kNothing},
-    {"SETBIT", '$', "setbit"},
-    {"SETNX", '$', "set", Unless::kZero},
-    {"SETRANGE", '$', "setrange", Unless::kZero},
-    {"SPOP", 's', "spop", Unless::kNothing},
-    {"SREM", 's', "srem", Unless::kZero},
-    {"XADD", 't', "xadd", Unless::kNothing},
-    {"XDEL", 't', "xdel", Unless::kZero},
-    {"XGROUP|CREATE", 't', "xgroup-create"},
-    {"XGROUP|CREATECONSUMER", 't', "xgroup-createconsumer", Unless::kZero},
-    {"XGROUP|DELCONSUMER", 't', "xgroup-delconsumer"},
-    {"XGROUP|DESTROY", 't', "xgroup-destroy", Unless::kZero},
-    {"XGROUP|SETID", 't', "xgroup-setid"},
-    {"XSETID", 't', "xsetid"},
-    {"XTRIM", 't', "xtrim", Unless::kZero},
-    {"ZADD", 'z', "zadd"},
-    {"ZINCRBY", 'z', "zincr"},
-    {"ZPOPMAX", 'z', "zpopmax", Unless::kNothing},
-    {"ZPOPMIN", 'z', "zpopmin", Unless::kNothing},
-    {"ZREM", 'z', "zrem", Unless::kZero},
-    {"ZREMRANGEBYLEX", 'z', "zremrangebylex", Unless::kZero},
-    {"ZREMRANGEBYRANK", 'z', "zremrangebyrank", Unless::kZero},
-    {"ZREMRANGEBYSCORE", 'z', "zremrangebyscore", Unless::kZero},
-});
-static_assert(std::ranges::is_sorted(kEvents, {}, &Event::command));
-
-bool Shows(Unless unless, std::span<const std::string_view> words, std::string_view reply) {
+bool Shows(types::Event::When when, std::span<const std::string_view> words,
+           std::string_view reply) {
   const auto value = types::ReplyReader(reply).Next();
   if (!value || value->kind == types::ReplyKind::kError) return false;
-  if (unless == Unless::kZero) return value->number > 0;
-  if (unless == Unless::kNever) return true;
+  if (when == types::Event::When::kUnlessZero) return value->number > 0;
+  if (when == types::Event::When::kAlways) return true;
   const bool nothing =
       value->kind == types::ReplyKind::kNull || value->kind == types::ReplyKind::kNoArray ||
       ((value->kind == types::ReplyKind::kArray || value->kind == types::ReplyKind::kPairs ||
@@ -190,12 +118,14 @@ std::vector<wire::Publication> RespEvents::Of(const wire::ClientRequest& request
   const auto* edit = std::get_if<wire::EditAction>(&request.action);
   const auto words = edit == nullptr ? std::nullopt : UnpackWords(edit->words);
   if (!words) return published;
-  const auto event = std::ranges::find_if(
-      kEvents, [&](const Event& known) { return WordIs(words->front(), known.command); });
-  if (event == kEvents.end() || !Shows(event->unless, *words, reply)) return published;
-  add(event->letter, event->name);
+  const types::Command* const command = types::FindCommand(words->front());
+  if (command == nullptr || command->event.name.empty() ||
+      !Shows(command->event.when, *words, reply)) {
+    return published;
+  }
+  add(command->event.letter, command->event.name);
   const bool sets_expiry =
-      event->command == "SET" && std::ranges::any_of(*words, [](std::string_view word) {
+      command->name == "SET" && std::ranges::any_of(*words, [](std::string_view word) {
         return WordIs(word, "EX") || WordIs(word, "PX") || WordIs(word, "EXAT") ||
                WordIs(word, "PXAT");
       });

@@ -1,6 +1,7 @@
 // FUNCTION and its subcommands. Cluster clients send those that change libraries to every node,
 // where one is enough: so loading what is there, or deleting what has just gone, is no error.
 #include <algorithm>
+#include <array>
 #include <set>
 #include <string>
 #include <string_view>
@@ -108,8 +109,6 @@ std::string DumpSeal(std::span<const std::string_view> codes) {
   return fmt::format("eddy libraries 1 {:016x}", Hash64(PackWords(codes)));
 }
 
-}  // namespace
-
 void RespRunFunctionLoad(const RespCall& call) {
   const auto options = call.arguments.subspan(2, call.arguments.size() - 3);
   for (const std::string_view option : options) {
@@ -204,6 +203,31 @@ void RespRunFunctionRestore(const RespCall& call) {
     if (!added) return call.Error("ERR " + added.error().text);
   }
   DecideLibraries(call, wanted, RespWriteOk);
+}
+
+}  // namespace
+
+std::span<const RespCommand> RespFunctionCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"FUNCTION", -2, kNoFlags, kNoKeys, nullptr, "scripting", "7.0.0",
+       "Manages function libraries."},
+      {"FUNCTION|DELETE", 3, kWrite, kNoKeys, RespRunFunctionDelete, "scripting", "7.0.0",
+       "Deletes a library on all nodes."},
+      {"FUNCTION|DUMP", 2, kDoor, kNoKeys, RespRunFunctionDump, "scripting", "7.0.0",
+       "Serialises all libraries for FUNCTION RESTORE."},
+      {"FUNCTION|FLUSH", -2, kWrite, kNoKeys, RespRunFunctionFlush, "scripting", "7.0.0",
+       "Deletes all libraries on all nodes."},
+      {"FUNCTION|LIST", -2, kDoor, kNoKeys, RespRunFunctionList, "scripting", "7.0.0",
+       "Lists the libraries and their functions."},
+      {"FUNCTION|LOAD", -3, kStore, kNoKeys, RespRunFunctionLoad, "scripting", "7.0.0",
+       "Adds or replaces a library on all nodes."},
+      {"FUNCTION|RESTORE", -3, kStore, kNoKeys, RespRunFunctionRestore, "scripting", "7.0.0",
+       "Loads libraries from the output of FUNCTION DUMP."},
+      {"FUNCTION|STATS", 2, kDoor, kNoKeys, RespRunFunctionStats, "scripting", "7.0.0",
+       "Returns the number of libraries and functions."},
+  });
+  return kCommands;
 }
 
 }  // namespace eddy::server

@@ -1,5 +1,6 @@
 // GEORADIUS .. STORE, GEOSEARCHSTORE and ZRANGESTORE: a search in one sorted set, then one write of
 // what it has found.
+#include <array>
 #include <string>
 #include <utility>
 #include <vector>
@@ -46,8 +47,6 @@ wire::ClientRequest Search(const RespCall& call, size_t key_at) {
   return Way::Command(call.client.database, call.arguments[key_at], words);
 }
 
-}  // namespace
-
 void RespRunGeoRadius(const RespCall& call) {
   wire::ClientRequest search = Search(call, 1);
   const auto to = RespStoredKey(call.command, call.arguments);
@@ -57,6 +56,23 @@ void RespRunGeoRadius(const RespCall& call) {
 
 void RespRunStoreFound(const RespCall& call) {
   RunSteps(call, StoreMembers, Search(call, 2), std::string(call.arguments[1]));
+}
+
+}  // namespace
+
+std::span<const RespCommand> RespGeoCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"GEORADIUS", -6, kStore | kMayStore, kOneKey, RespRunGeoRadius, "geo", "3.2.0",
+       "Returns or stores the members within a radius of a point."},
+      {"GEORADIUSBYMEMBER", -5, kStore | kMayStore, kOneKey, RespRunGeoRadius, "geo", "3.2.0",
+       "Returns or stores the members within a radius of a member."},
+      {"GEOSEARCHSTORE", -8, kStore | kCombines, kTwoKeys, RespRunStoreFound, "geo", "6.2.0",
+       "Stores the members within a circle or a box."},
+      {"ZRANGESTORE", -5, kStore | kCombines, kTwoKeys, RespRunStoreFound, "sorted-set", "6.2.0",
+       "Stores members by rank, score or name."},
+  });
+  return kCommands;
 }
 
 }  // namespace eddy::server

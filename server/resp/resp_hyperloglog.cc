@@ -1,4 +1,5 @@
 // PFCOUNT and PFMERGE: HyperLogLogs of several keys together.
+#include <array>
 #include <string>
 #include <utility>
 #include <vector>
@@ -56,13 +57,24 @@ std::vector<std::string> KeysAfterName(const RespCall& call) {
   return {call.arguments.begin() + 1, call.arguments.end()};
 }
 
-}  // namespace
-
 void RespRunPfCount(const RespCall& call) {
   if (call.arguments.size() == 2) return RespRunOnKey(call);
   RunSteps(call, CountTogether, KeysAfterName(call));
 }
 
 void RespRunPfMerge(const RespCall& call) { RunSteps(call, MergeCounted, KeysAfterName(call)); }
+
+}  // namespace
+
+std::span<const RespCommand> RespHyperLogLogCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"PFCOUNT", -2, kReadOnly, kAllKeys, RespRunPfCount, "hyperloglog", "2.8.9",
+       "Estimates the number of distinct elements."},
+      {"PFMERGE", -2, kStore | kCombines, kAllKeys, RespRunPfMerge, "hyperloglog", "2.8.9",
+       "Merges HyperLogLogs into a key."},
+  });
+  return kCommands;
+}
 
 }  // namespace eddy::server

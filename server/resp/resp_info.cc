@@ -166,7 +166,7 @@ bool RespGlobMatches(std::string_view pattern, std::string_view text) {
   return std::ranges::all_of(pattern.substr(at), [](char c) { return c == '*'; });
 }
 
-void RespRunInfo(const RespCall& call) {
+static void RespRunInfo(const RespCall& call) {
   const auto sections = call.arguments.subspan(1);
   const wire::NodeStatus status = call.front.Status();
   // A node that is starting can count nothing, and clients wait to hear that it has started.
@@ -189,7 +189,7 @@ void RespRunInfo(const RespCall& call) {
       });
 }
 
-void RespRunConfigGet(const RespCall& call) {
+static void RespRunConfigGet(const RespCall& call) {
   const std::string port = fmt::format("{}", PortOf(call.front.Status()));
   const std::string events = call.clients.events().Letters();
   const std::string bulk_max = fmt::format("{}", call.options.parser.bulk_bytes_max);
@@ -218,12 +218,12 @@ void RespRunConfigGet(const RespCall& call) {
   }
 }
 
-void RespRunConfigResetStat(const RespCall& call) {
+static void RespRunConfigResetStat(const RespCall& call) {
   call.clients.ResetFigures();
   call.Ok();
 }
 
-void RespRunTime(const RespCall& call) {
+static void RespRunTime(const RespCall& call) {
   const auto wall = call.front.now().wall.time_since_epoch();
   const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(wall);
   RespWriter writer = call.pipeline.Answer();
@@ -232,12 +232,31 @@ void RespRunTime(const RespCall& call) {
   writer.Bulk(fmt::format("{}", std::chrono::microseconds(wall - seconds).count()));
 }
 
-void RespRunWait(const RespCall& call) {
+static void RespRunWait(const RespCall& call) {
   const auto replicas = types::ParseInteger(call.arguments[1]);
   const auto timeout_ms = types::ParseInteger(call.arguments[2]);
   if (!replicas || !timeout_ms) return call.Error(types::kNotAnInteger);
   if (*timeout_ms < 0) return call.Error("ERR timeout is negative");
   call.pipeline.AnswerReplicas();
+}
+
+std::span<const RespCommand> RespInfoCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"CONFIG", -2, kNoFlags, kNoKeys, nullptr, "server", "2.0.0",
+       "Reads and changes Redis-style settings."},
+      {"CONFIG|GET", -3, kDoor | kAdmin, kNoKeys, RespRunConfigGet, "server", "2.0.0",
+       "Returns settings under their Redis names."},
+      {"CONFIG|RESETSTAT", 2, kDoor | kAdmin, kNoKeys, RespRunConfigResetStat, "server", "2.0.0",
+       "Resets the statistics of this node."},
+      {"INFO", -1, kDoor | kDangerous, kNoKeys, RespRunInfo, "server", "1.0.0",
+       "Returns information and statistics about this node."},
+      {"TIME", 1, kDoor | kFast, kNoKeys, RespRunTime, "server", "2.6.0",
+       "Returns the time of this node."},
+      {"WAIT", 3, kNoFlags, kNoKeys, RespRunWait, "generic", "3.0.0",
+       "Returns how many replicas acknowledged this connection's last write."},
+  });
+  return kCommands;
 }
 
 }  // namespace eddy::server

@@ -1,5 +1,6 @@
 // COMMAND and its kin: the command table, as clients and redis-cli ask for it.
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <optional>
 #include <string_view>
@@ -106,8 +107,6 @@ void WriteDocs(const RespCommand& command, RespWriter* writer) {
   for (const RespCommand* subcommand : subcommands) WriteDocs(*subcommand, writer);
 }
 
-}  // namespace
-
 void RespRunCommand(const RespCall& call) {
   if (call.arguments.size() > 1) return call.Error(RespUnknownCommandText(call.arguments));
   const auto commands = TopCommands();
@@ -195,6 +194,40 @@ void RespRunCommandGetKeys(const RespCall& call) {
   RespWriter writer = call.pipeline.Answer();
   writer.Array(keys.size());
   for (const RespKey& key : keys) writer.Bulk(key.key);
+}
+
+}  // namespace
+
+std::span<const RespCommand> RespIntrospectionCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"COMMAND", -1, kDoor, kNoKeys, RespRunCommand, "server", "2.8.13",
+       "Describes all commands."},
+      {"COMMAND|COUNT", 2, kDoor, kNoKeys, RespRunCommandCount, "server", "2.8.13",
+       "Returns the number of commands."},
+      {"COMMAND|DOCS", -2, kDoor, kNoKeys, RespRunCommandDocs, "server", "7.0.0",
+       "Returns the documentation of commands."},
+      {"COMMAND|GETKEYS", -3, kDoor, kNoKeys, RespRunCommandGetKeys, "server", "2.8.13",
+       "Extracts the keys from a command."},
+      {"COMMAND|INFO", -2, kDoor, kNoKeys, RespRunCommandInfo, "server", "2.8.13",
+       "Describes the given commands."},
+      {"COMMAND|LIST", -2, kDoor, kNoKeys, RespRunCommandList, "server", "7.0.0",
+       "Lists the names of the commands."},
+      {"FUNCTION|HELP", 2, kDoor, kNoKeys, RespRunHelp, "scripting", "7.0.0",
+       "Lists the subcommands."},
+      {"LATENCY|HELP", 2, kDoor, kNoKeys, RespRunHelp, "server", "2.8.13",
+       "Lists the subcommands."},
+      {"MEMORY", -2, kNoFlags, kNoKeys, nullptr, "server", "4.0.0", "Inspects memory use."},
+      {"MEMORY|HELP", 2, kDoor, kNoKeys, RespRunHelp, "server", "4.0.0", "Lists the subcommands."},
+      {"OBJECT", -2, kNoFlags, kNoKeys, nullptr, "generic", "2.2.3", "Inspects keys."},
+      {"OBJECT|HELP", 2, kDoor, kNoKeys, RespRunHelp, "generic", "6.2.0", "Lists the subcommands."},
+      {"SLOWLOG|HELP", 2, kDoor, kNoKeys, RespRunHelp, "server", "6.2.0", "Lists the subcommands."},
+      {"XGROUP", -2, kNoFlags, kNoKeys, nullptr, "stream", "5.0.0", "Manages consumer groups."},
+      {"XGROUP|HELP", 2, kDoor, kNoKeys, RespRunHelp, "stream", "5.0.0", "Lists the subcommands."},
+      {"XINFO", -2, kNoFlags, kNoKeys, nullptr, "stream", "5.0.0", "Inspects streams."},
+      {"XINFO|HELP", 2, kDoor, kNoKeys, RespRunHelp, "stream", "5.0.0", "Lists the subcommands."},
+  });
+  return kCommands;
 }
 
 }  // namespace eddy::server

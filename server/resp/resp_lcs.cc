@@ -1,4 +1,5 @@
 // LCS: what two texts have in common.
+#include <array>
 #include <optional>
 #include <string>
 #include <utility>
@@ -77,8 +78,6 @@ RespSteps Compare(RespSteps::Way way, std::string first, std::string second, Lcs
   }
 }
 
-}  // namespace
-
 void RespRunLcs(const RespCall& call) {
   LcsOptions options;
   for (size_t at = 3; at < call.arguments.size(); ++at) {
@@ -101,6 +100,17 @@ void RespRunLcs(const RespCall& call) {
     return call.Error("ERR If you want both the length and indexes, please just use IDX.");
   }
   RunSteps(call, Compare, std::string(call.arguments[1]), std::string(call.arguments[2]), options);
+}
+
+}  // namespace
+
+std::span<const RespCommand> RespLcsCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"LCS", -3, kReadOnly, kTwoKeys, RespRunLcs, "string", "7.0.0",
+       "Returns the longest common subsequence of two strings."},
+  });
+  return kCommands;
 }
 
 }  // namespace eddy::server

@@ -426,8 +426,6 @@ std::optional<bool> IsLeft(std::string_view word) {
   return std::nullopt;
 }
 
-}  // namespace
-
 void RespRunRename(const RespCall& call) {
   RunSteps(call, Rename, std::string(call.arguments[1]), std::string(call.arguments[2]),
            call.command.name == "RENAMENX");
@@ -541,6 +539,62 @@ void RespRunMPop(const RespCall& call) {
   const std::string command =
       of_lists ? (first ? "LPOP" : "RPOP") : (first ? "ZPOPMIN" : "ZPOPMAX");
   RunSteps(call, PopFromFirst, KeysOf(*keys), command, std::to_string(count));
+}
+
+}  // namespace
+
+std::span<const RespCommand> RespMultiKeyCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"BITOP", -4, kStore | kCombines, KeyPlaces(2, -1, 1, 0), RespRunBitOp, "bitmap", "2.6.0",
+       "Stores the result of a bitwise operation on strings."},
+      {"COPY", -3, kStore | kHandsOn, kTwoKeys, RespRunCopy, "generic", "6.2.0", "Copies a key."},
+      {"LMOVE", 5, kStore | kHandsOn | kShows, kTwoKeys, RespRunLMove, "list", "6.2.0",
+       "Moves an element from one list to another."},
+      {"LMPOP", -4, kWrite | kShows, KeyPlaces(0, 0, 0, 1), RespRunMPop, "list", "7.0.0",
+       "Pops elements from the first non-empty list."},
+      {"MSETNX", -3, kStore, KeyPlaces(1, -1, 2, 0), RespRunMSetNx, "string", "1.0.1",
+       "Sets several keys if none of them exists. Not atomic."},
+      {"RENAME", 3, kWrite | kHandsOn | kShows, kTwoKeys, RespRunRename, "generic", "1.0.0",
+       "Renames a key. Not atomic."},
+      {"RENAMENX", 3, kWrite | kFast | kHandsOn | kShows, kTwoKeys, RespRunRename, "generic",
+       "1.0.0", "Renames a key if the new name is unused. Not atomic."},
+      {"RPOPLPUSH", 3, kStore | kHandsOn | kShows, kTwoKeys, RespRunLMove, "list", "1.2.0",
+       "Moves the last element of a list to the beginning of another."},
+      {"SDIFF", -2, kReadOnly, kAllKeys, RespRunSetAlgebra, "set", "1.0.0",
+       "Returns the difference of sets."},
+      {"SDIFFSTORE", -3, kStore | kCombines, kAllKeys, RespRunSetAlgebra, "set", "1.0.0",
+       "Stores the difference of sets."},
+      {"SINTER", -2, kReadOnly, kAllKeys, RespRunSetAlgebra, "set", "1.0.0",
+       "Returns the intersection of sets."},
+      {"SINTERCARD", -3, kReadOnly, KeyPlaces(0, 0, 0, 1), RespRunCountedAlgebra, "set", "7.0.0",
+       "Returns the size of the intersection of sets."},
+      {"SINTERSTORE", -3, kStore | kCombines, kAllKeys, RespRunSetAlgebra, "set", "1.0.0",
+       "Stores the intersection of sets."},
+      {"SMOVE", 4, kWrite | kFast | kHandsOn | kShows, kTwoKeys, RespRunSMove, "set", "1.0.0",
+       "Moves a member from one set to another."},
+      {"SUNION", -2, kReadOnly, kAllKeys, RespRunSetAlgebra, "set", "1.0.0",
+       "Returns the union of sets."},
+      {"SUNIONSTORE", -3, kStore | kCombines, kAllKeys, RespRunSetAlgebra, "set", "1.0.0",
+       "Stores the union of sets."},
+      {"ZDIFF", -3, kReadOnly, KeyPlaces(0, 0, 0, 1), RespRunCountedAlgebra, "sorted-set", "6.2.0",
+       "Returns the difference of sorted sets."},
+      {"ZDIFFSTORE", -4, kStore | kCombines, KeyPlaces(1, 1, 1, 2), RespRunCountedAlgebra,
+       "sorted-set", "6.2.0", "Stores the difference of sorted sets."},
+      {"ZINTER", -3, kReadOnly, KeyPlaces(0, 0, 0, 1), RespRunCountedAlgebra, "sorted-set", "6.2.0",
+       "Returns the intersection of sorted sets."},
+      {"ZINTERCARD", -3, kReadOnly, KeyPlaces(0, 0, 0, 1), RespRunCountedAlgebra, "sorted-set",
+       "7.0.0", "Returns the size of the intersection of sorted sets."},
+      {"ZINTERSTORE", -4, kStore | kCombines, KeyPlaces(1, 1, 1, 2), RespRunCountedAlgebra,
+       "sorted-set", "2.0.0", "Stores the intersection of sorted sets."},
+      {"ZMPOP", -4, kWrite | kShows, KeyPlaces(0, 0, 0, 1), RespRunMPop, "sorted-set", "7.0.0",
+       "Pops members from the first non-empty sorted set."},
+      {"ZUNION", -3, kReadOnly, KeyPlaces(0, 0, 0, 1), RespRunCountedAlgebra, "sorted-set", "6.2.0",
+       "Returns the union of sorted sets."},
+      {"ZUNIONSTORE", -4, kStore | kCombines, KeyPlaces(1, 1, 1, 2), RespRunCountedAlgebra,
+       "sorted-set", "2.0.0", "Stores the union of sorted sets."},
+  });
+  return kCommands;
 }
 
 }  // namespace eddy::server

@@ -1,5 +1,6 @@
 #include "server/resp/resp_monitors.h"
 
+#include <array>
 #include <string>
 
 #include <fmt/format.h>
@@ -66,10 +67,19 @@ void RespMonitors::Show(const RespClient& by, const RespCommand& command,
   }
 }
 
-void RespRunMonitor(const RespCall& call) {
+static void RespRunMonitor(const RespCall& call) {
   call.clients.monitors().Add(&call.client);
   call.client.is_monitor = true;
   call.Ok();
+}
+
+std::span<const RespCommand> RespMonitorCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"MONITOR", 1, kDoor | kAdmin, kNoKeys, RespRunMonitor, "server", "1.0.0",
+       "Streams every command that this node receives."},
+  });
+  return kCommands;
 }
 
 }  // namespace eddy::server

@@ -1,4 +1,5 @@
 // MOVE: a key goes to another database.
+#include <array>
 #include <string>
 #include <utility>
 #include <vector>
@@ -31,8 +32,6 @@ RespSteps MoveKey(RespSteps::Way way, std::string key, uint32_t database) {
   if (!way.Failed(deleted)) way.Integer(1);
 }
 
-}  // namespace
-
 void RespRunMove(const RespCall& call) {
   const auto database = types::ParseInteger(call.arguments[2]);
   if (!database) return call.Error(types::kNotAnInteger);
@@ -43,6 +42,17 @@ void RespRunMove(const RespCall& call) {
     return call.Error("ERR source and destination objects are the same");
   }
   RunSteps(call, MoveKey, std::string(call.arguments[1]), static_cast<uint32_t>(*database));
+}
+
+}  // namespace
+
+std::span<const RespCommand> RespMoveCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"MOVE", 3, kWrite | kFast | kShows, kOneKey, RespRunMove, "generic", "1.0.0",
+       "Moves a key to another database."},
+  });
+  return kCommands;
 }
 
 }  // namespace eddy::server

@@ -1,5 +1,6 @@
 // Publish and subscribe. A message goes to the subscribers at all nodes that can be reached now;
 // who is away misses it, as in Redis.
+#include <array>
 #include <optional>
 #include <string>
 #include <utility>
@@ -41,8 +42,6 @@ void Tell(const RespCall& call, Kind kind, std::optional<std::string_view> name)
   name ? writer.Bulk(*name) : writer.Null();
   writer.Integer(CountAll(call, kind));
 }
-
-}  // namespace
 
 void RespRunSubscribe(const RespCall& call) {
   const Kind kind = KindOf(call.command);
@@ -99,6 +98,43 @@ void RespRunPubSub(const RespCall& call) {
       channels.Matching(call.arguments.size() > 2 ? call.arguments[2] : "*", kind);
   writer.Array(matching.size());
   for (const std::string& name : matching) writer.Bulk(name);
+}
+
+}  // namespace
+
+std::span<const RespCommand> RespPubSubCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"PSUBSCRIBE", -2, kDoor, kNoKeys, RespRunSubscribe, "pubsub", "2.0.0",
+       "Subscribes to channels that match patterns."},
+      {"PUBLISH", 3, kDoor | kFast, kNoKeys, RespRunPublish, "pubsub", "2.0.0",
+       "Publishes a message to subscribers on all nodes."},
+      {"PUBSUB", -2, kNoFlags, kNoKeys, nullptr, "pubsub", "2.8.0",
+       "Inspects subscriptions on this node."},
+      {"PUBSUB|CHANNELS", -2, kDoor, kNoKeys, RespRunPubSub, "pubsub", "2.8.0",
+       "Lists the channels with subscribers on this node."},
+      {"PUBSUB|NUMPAT", 2, kDoor, kNoKeys, RespRunPubSub, "pubsub", "2.8.0",
+       "Counts the pattern subscriptions on this node."},
+      {"PUBSUB|NUMSUB", -2, kDoor, kNoKeys, RespRunPubSub, "pubsub", "2.8.0",
+       "Counts the subscribers of channels on this node."},
+      {"PUBSUB|SHARDCHANNELS", -2, kDoor, kNoKeys, RespRunPubSub, "pubsub", "7.0.0",
+       "Lists the shard channels with subscribers on this node."},
+      {"PUBSUB|SHARDNUMSUB", -2, kDoor, kNoKeys, RespRunPubSub, "pubsub", "7.0.0",
+       "Counts the subscribers of shard channels on this node."},
+      {"PUNSUBSCRIBE", -1, kDoor, kNoKeys, RespRunUnsubscribe, "pubsub", "2.0.0",
+       "Unsubscribes from patterns."},
+      {"SPUBLISH", 3, kDoor | kFast, kNoKeys, RespRunPublish, "pubsub", "7.0.0",
+       "Publishes a message to a shard channel."},
+      {"SSUBSCRIBE", -2, kDoor, kNoKeys, RespRunSubscribe, "pubsub", "7.0.0",
+       "Subscribes to shard channels."},
+      {"SUBSCRIBE", -2, kDoor, kNoKeys, RespRunSubscribe, "pubsub", "2.0.0",
+       "Subscribes to channels."},
+      {"SUNSUBSCRIBE", -1, kDoor, kNoKeys, RespRunUnsubscribe, "pubsub", "7.0.0",
+       "Unsubscribes from shard channels."},
+      {"UNSUBSCRIBE", -1, kDoor, kNoKeys, RespRunUnsubscribe, "pubsub", "2.0.0",
+       "Unsubscribes from channels."},
+  });
+  return kCommands;
 }
 
 }  // namespace eddy::server

@@ -57,8 +57,6 @@ constexpr auto kSettable = std::to_array<Setting>({
     {"slowlog-max-len", 0, SlowLimits::kEntriesMax},
 });
 
-}  // namespace
-
 void RespRunSlowLogGet(const RespCall& call) {
   int64_t count = 10;
   if (call.arguments.size() > 3) return call.WrongArity();
@@ -207,6 +205,37 @@ void RespRunConfigSet(const RespCall& call) {
   times.SetLimits(limits);
   times.latency_ms_min = latency_ms_min;
   call.Ok();
+}
+
+}  // namespace
+
+std::span<const RespCommand> RespSlowLogCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"CONFIG|SET", -4, kDoor | kAdmin, kNoKeys, RespRunConfigSet, "server", "2.0.0",
+       "Configures keyspace events on all nodes, or SLOWLOG and LATENCY on this one."},
+      {"LATENCY", -2, kNoFlags, kNoKeys, nullptr, "server", "2.8.13",
+       "Inspects command latency on this node."},
+      {"LATENCY|DOCTOR", 2, kDoor | kAdmin, kNoKeys, RespRunLatencyDoctor, "server", "2.8.13",
+       "Returns a latency report as text."},
+      {"LATENCY|HISTOGRAM", -2, kDoor | kAdmin, kNoKeys, RespRunLatencyHistogram, "server", "7.0.0",
+       "Returns latency histograms of commands."},
+      {"LATENCY|HISTORY", 3, kDoor | kAdmin, kNoKeys, RespRunLatencyHistory, "server", "2.8.13",
+       "Returns the latency samples of an event."},
+      {"LATENCY|LATEST", 2, kDoor | kAdmin, kNoKeys, RespRunLatencyLatest, "server", "2.8.13",
+       "Returns the latest latency sample of each event."},
+      {"LATENCY|RESET", -2, kDoor | kAdmin, kNoKeys, RespRunLatencyReset, "server", "2.8.13",
+       "Clears latency samples."},
+      {"SLOWLOG", -2, kNoFlags, kNoKeys, nullptr, "server", "2.2.12",
+       "Inspects the slow log of this node."},
+      {"SLOWLOG|GET", -2, kDoor | kAdmin, kNoKeys, RespRunSlowLogGet, "server", "2.2.12",
+       "Returns entries of the slow log."},
+      {"SLOWLOG|LEN", 2, kDoor | kAdmin, kNoKeys, RespRunSlowLogLen, "server", "2.2.12",
+       "Returns the number of entries in the slow log."},
+      {"SLOWLOG|RESET", 2, kDoor | kAdmin, kNoKeys, RespRunSlowLogReset, "server", "2.2.12",
+       "Clears the slow log."},
+  });
+  return kCommands;
 }
 
 }  // namespace eddy::server

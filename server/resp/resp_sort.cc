@@ -1,6 +1,7 @@
 // SORT: the elements of a key in order, by themselves or by what other keys say of them, and what
 // other keys say of those that are left. Each of these keys is read for itself.
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cmath>
 #include <cstdlib>
@@ -250,11 +251,22 @@ std::optional<SortOptions> ReadSortOptions(const RespCall& call) {
   return options;
 }
 
-}  // namespace
-
 void RespRunSort(const RespCall& call) {
   auto options = ReadSortOptions(call);
   if (options) RunSteps(call, Sort, std::string(call.arguments[1]), *std::move(options));
+}
+
+}  // namespace
+
+std::span<const RespCommand> RespSortCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"SORT", -2, kStore | kMayStore | kDangerous, kOneKey, RespRunSort, "generic", "1.0.0",
+       "Sorts a list, set or sorted set, and returns or stores the result."},
+      {"SORT_RO", -2, kReadOnly | kDangerous, kOneKey, RespRunSort, "generic", "7.0.0",
+       "Sorts a list, set or sorted set, and returns the result."},
+  });
+  return kCommands;
 }
 
 }  // namespace eddy::server

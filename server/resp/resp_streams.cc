@@ -1,6 +1,7 @@
 // Streams. Each command is one on its key (model/types/commands/streams.cc); XREAD and XREADGROUP
 // ask several, and may wait for them.
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <string>
 #include <utility>
@@ -150,19 +151,22 @@ void RespTryXRead(const RespCall& call) {
   if (read) RunSteps(call, ReadEach, *std::move(read));
 }
 
-void RespRunXRead(const RespCall& call) {
+static void RespRunXRead(const RespCall& call) {
   auto read = ReadStreamRead(call);
   if (!read) return;
   if (read->wait_max) return RespWaitFor(call, read->keys, *read->wait_max);
   RunSteps(call, ReadEach, *std::move(read));
 }
 
-void RespRunStream(const RespCall& call) {
-  const bool is_subcommand = call.command.IsSubcommand();
-  std::vector<std::string_view> words = {call.command.name};
-  const auto arguments = call.arguments.subspan(is_subcommand ? 2 : 1);
-  words.insert(words.end(), arguments.begin(), arguments.end());
-  call.pipeline.Run(RespSteps::Way::Command(call.client.database, arguments[0], words));
+std::span<const RespCommand> RespStreamCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"XREAD", -4, kReadOnly | kBlocks, kNoKeys, RespRunXRead, "stream", "5.0.0",
+       "Returns the entries after given ids, optionally blocking."},
+      {"XREADGROUP", -7, kWrite | kShows | kBlocks, kNoKeys, RespRunXRead, "stream", "5.0.0",
+       "Delivers entries to a consumer of a group, optionally blocking."},
+  });
+  return kCommands;
 }
 
 }  // namespace eddy::server

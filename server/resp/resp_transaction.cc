@@ -97,19 +97,19 @@ void RespSpoil(RespClient* client) {
   if (IsOpen(*client)) client->transaction->spoilt = true;
 }
 
-void RespRunMulti(const RespCall& call) {
+static void RespRunMulti(const RespCall& call) {
   if (IsOpen(call.client)) return call.Error("ERR MULTI calls can not be nested");
   TransactionOf(&call.client).open = true;
   call.Ok();
 }
 
-void RespRunDiscard(const RespCall& call) {
+static void RespRunDiscard(const RespCall& call) {
   if (!IsOpen(call.client)) return call.Error("ERR DISCARD without MULTI");
   call.client.transaction.reset();
   call.Ok();
 }
 
-void RespRunExec(const RespCall& call) {
+static void RespRunExec(const RespCall& call) {
   if (!IsOpen(call.client)) return call.Error("ERR EXEC without MULTI");
   const auto transaction = std::exchange(call.client.transaction, nullptr);
   if (transaction->spoilt) {
@@ -133,7 +133,7 @@ void RespRunExec(const RespCall& call) {
                  std::move(keys));
 }
 
-void RespRunWatch(const RespCall& call) {
+static void RespRunWatch(const RespCall& call) {
   if (IsOpen(call.client)) return call.Error("ERR WATCH inside MULTI is not allowed");
   const auto keys = call.arguments.subspan(1);
   TransactionOf(&call.client).watched_in.insert(call.client.database);
@@ -141,9 +141,25 @@ void RespRunWatch(const RespCall& call) {
            std::vector<std::string>(keys.begin(), keys.end()));
 }
 
-void RespRunUnwatch(const RespCall& call) {
+static void RespRunUnwatch(const RespCall& call) {
   call.client.transaction.reset();
   call.Ok();
+}
+
+std::span<const RespCommand> RespTransactionCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"DISCARD", 1, kDoor | kFast, kNoKeys, RespRunDiscard, "transactions", "2.0.0",
+       "Discards a transaction."},
+      {"EXEC", 1, kNoFlags, kNoKeys, RespRunExec, "transactions", "1.2.0", "Runs a transaction."},
+      {"MULTI", 1, kDoor | kFast, kNoKeys, RespRunMulti, "transactions", "1.2.0",
+       "Begins a transaction."},
+      {"UNWATCH", 1, kDoor | kFast, kNoKeys, RespRunUnwatch, "transactions", "2.2.0",
+       "Stops watching all keys."},
+      {"WATCH", -2, kFast, kAllKeys, RespRunWatch, "transactions", "2.2.0",
+       "Makes the next EXEC abort if one of the keys changes."},
+  });
+  return kCommands;
 }
 
 }  // namespace eddy::server

@@ -1,6 +1,7 @@
 // ACL SETUSER and DELUSER: the members decide on users together, and the answer comes when they
 // have.
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <set>
 #include <span>
@@ -49,8 +50,6 @@ bool IsText(std::string_view name) {
   return !name.empty();
 }
 
-}  // namespace
-
 void RespRunAclSetUser(const RespCall& call) {
   if (call.options.authority == nullptr) return call.Error(kRespNoAuthority);
   const Authority& authority = *call.options.authority;
@@ -89,6 +88,19 @@ void RespRunAclDelUser(const RespCall& call) {
         return std::ranges::none_of(
             names, [&](const std::string& name) { return authority.users().contains(name); });
       });
+}
+
+}  // namespace
+
+std::span<const RespCommand> RespUsersCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"ACL|DELUSER", -3, kDoor | kAdmin, kNoKeys, RespRunAclDelUser, "server", "6.0.0",
+       "Deletes users on all nodes."},
+      {"ACL|SETUSER", -3, kDoor | kAdmin, kNoKeys, RespRunAclSetUser, "server", "6.0.0",
+       "Creates or changes a user on all nodes."},
+  });
+  return kCommands;
 }
 
 }  // namespace eddy::server

@@ -2,6 +2,7 @@
 #include "server/resp/resp_walk.h"
 
 #include <algorithm>
+#include <array>
 #include <functional>
 #include <string>
 #include <utility>
@@ -155,7 +156,7 @@ std::optional<RespScan> RespReadScan(const RespCall& call) {
   return scan;
 }
 
-void RespRunScan(const RespCall& call) {
+static void RespRunScan(const RespCall& call) {
   const auto scan = RespReadScan(call);
   if (!scan) return;
   RunSteps(call, WalkKeys,
@@ -168,7 +169,7 @@ void RespRunScan(const RespCall& call) {
            AnswerScan);
 }
 
-void RespRunKeys(const RespCall& call) {
+static void RespRunKeys(const RespCall& call) {
   RunSteps(call, WalkKeys,
            Wanted{.pattern = std::string(call.arguments[1]), .visible = RespVisible(call)},
            AnswerKeys);
@@ -182,7 +183,7 @@ void RespListKeys(RespSteps::Way way, std::string pattern,
            });
 }
 
-void RespRunDbSize(const RespCall& call) {
+static void RespRunDbSize(const RespCall& call) {
   RunSteps(call, WalkKeys, Wanted{.count = kCountedMax + 1}, AnswerCount);
 }
 
@@ -200,7 +201,7 @@ void RespCountKeys(Front* front, uint32_t database, RespCounted counted) {
            AnswerCount);
 }
 
-void RespRunRandomKey(const RespCall& call) {
+static void RespRunRandomKey(const RespCall& call) {
   // From somewhere on; where nothing follows there, from the beginning.
   const auto time = static_cast<uint64_t>(call.front.now().monotonic.time_since_epoch().count());
   Random random(time);
@@ -214,7 +215,7 @@ void RespRunRandomKey(const RespCall& call) {
   });
 }
 
-void RespRunClusterCountKeysInSlot(const RespCall& call) {
+static void RespRunClusterCountKeysInSlot(const RespCall& call) {
   const auto slot = types::ParseInteger(call.arguments[2]);
   if (!slot) return call.Error(types::kNotAnInteger);
   if (*slot < 0 || *slot >= ring::kSlots) return call.Error("ERR Invalid slot");
@@ -222,7 +223,7 @@ void RespRunClusterCountKeysInSlot(const RespCall& call) {
            AnswerSize);
 }
 
-void RespRunClusterGetKeysInSlot(const RespCall& call) {
+static void RespRunClusterGetKeysInSlot(const RespCall& call) {
   const auto slot = types::ParseInteger(call.arguments[2]);
   const auto count = types::ParseInteger(call.arguments[3]);
   if (!slot || !count) return call.Error(types::kNotAnInteger);
@@ -243,14 +244,37 @@ bool RespIsFlush(const RespCall& call) {
           (WordIs(call.arguments[1], "ASYNC") || WordIs(call.arguments[1], "SYNC")));
 }
 
-void RespRunFlushDb(const RespCall& call) {
+static void RespRunFlushDb(const RespCall& call) {
   if (!RespIsFlush(call)) return call.SyntaxError();
   RunSteps(call, Flush, call.client.database, call.client.database);
 }
 
-void RespRunFlushAll(const RespCall& call) {
+static void RespRunFlushAll(const RespCall& call) {
   if (!RespIsFlush(call)) return call.SyntaxError();
   RunSteps(call, Flush, 0U, node::BucketTable::kRedisDatabases - 1);
+}
+
+std::span<const RespCommand> RespWalkCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"CLUSTER|COUNTKEYSINSLOT", 3, kNoFlags, kNoKeys, RespRunClusterCountKeysInSlot, "cluster",
+       "3.0.0", "Counts the keys in a hash slot."},
+      {"CLUSTER|GETKEYSINSLOT", 4, kNoFlags, kNoKeys, RespRunClusterGetKeysInSlot, "cluster",
+       "3.0.0", "Returns keys of a hash slot."},
+      {"DBSIZE", 1, kRead, kNoKeys, RespRunDbSize, "server", "1.0.0",
+       "Returns the number of keys, estimated above 10,000."},
+      {"FLUSHALL", -1, kWrite | kDangerous, kNoKeys, RespRunFlushAll, "server", "1.0.0",
+       "Deletes all keys of all databases."},
+      {"FLUSHDB", -1, kWrite | kDangerous, kNoKeys, RespRunFlushDb, "server", "1.0.0",
+       "Deletes all keys of the current database."},
+      {"KEYS", 2, kReadOnly | kDangerous, kNoKeys, RespRunKeys, "generic", "1.0.0",
+       "Returns all keys that match a pattern."},
+      {"RANDOMKEY", 1, kReadOnly, kNoKeys, RespRunRandomKey, "generic", "1.0.0",
+       "Returns a random key."},
+      {"SCAN", -2, kReadOnly, kNoKeys, RespRunScan, "generic", "2.8.0",
+       "Iterates over the keys of the whole cluster."},
+  });
+  return kCommands;
 }
 
 }  // namespace eddy::server

@@ -41,7 +41,7 @@ void AddCommandNames(types::Type type,
   for (const auto table : tables) {
     for (const types::Command& command : table) {
       std::string& seed = seeds->emplace_back(start).append(command.name);
-      for (size_t word = 1; word < command.words; ++word) seed += " 1";
+      for (size_t word = 1; word < command.words_min(); ++word) seed += " 1";
     }
   }
 }

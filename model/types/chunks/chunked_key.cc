@@ -12,6 +12,7 @@
 #include "model/types/command.h"
 #include "model/types/reach.h"
 #include "model/types/reply.h"
+#include "model/types/run.h"
 #include "model/types/scores.h"
 
 namespace eddy::types {
@@ -188,11 +189,8 @@ void ChunkedKey::Counted() {
 // --- Commands
 
 bool ChunkedKey::Grows(std::string_view command) {
-  static constexpr auto kGrowing = std::to_array<std::string_view>(
-      {"EDDY.LOAD", "GEOADD", "HINCRBY", "HINCRBYFLOAT", "HMSET", "HSET", "HSETNX", "LINSERT",
-       "LPUSH", "LPUSHX", "RESTORE", "RPUSH", "RPUSHX", "SADD", "XADD", "ZADD", "ZINCRBY"});
-  return std::ranges::any_of(kGrowing,
-                             [&](std::string_view growing) { return WordIs(command, growing); });
+  const Command* const row = FindCommand(command);
+  return row != nullptr && row->growth.adds_elements;
 }
 
 void ChunkedKey::Suspect() {

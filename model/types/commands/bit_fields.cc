@@ -204,12 +204,15 @@ void RunBitFieldRo(const Call& call) {
 }  // namespace
 
 std::span<const Command> BitFieldCommands() {
-  using enum Manner;
+  using enum Command::Flag;
+  using enum Event::When;
   static constexpr auto kCommands = std::to_array<Command>({
-      {"BITFIELD", 1, kGrows, RunBitField},
-      {"BITFIELD_RO", 1, kLooks, RunBitFieldRo},
+      {"BITFIELD", -2, kStore | kShows, kOneKey, Scope::kSize, kNoGrowth,
+       Event('$', "setbit", kAlways), RunBitField, "bitmap", "3.2.0",
+       "Reads, sets and increments integer fields within a string."},
+      {"BITFIELD_RO", -2, kRead, kOneKey, Scope::kSize, kNoGrowth, kNoEvent, RunBitFieldRo,
+       "bitmap", "6.0.0", "Reads integer fields within a string."},
   });
-  static_assert(std::ranges::is_sorted(kCommands, {}, &Command::name));
   return kCommands;
 }
 

@@ -123,14 +123,18 @@ void RunBitPos(const Call& call) {
 }  // namespace
 
 std::span<const Command> BitCommands() {
-  using enum Manner;
+  using enum Command::Flag;
+  using enum Event::When;
   static constexpr auto kCommands = std::to_array<Command>({
-      {"BITCOUNT", 1, kLooks, RunBitCount},
-      {"BITPOS", 2, kLooks, RunBitPos},
-      {"GETBIT", 2, kLooks, RunGetBit},
-      {"SETBIT", 3, kGrows, RunSetBit},
+      {"BITCOUNT", -2, kReadOnly, kOneKey, Scope::kSize, kNoGrowth, kNoEvent, RunBitCount, "bitmap",
+       "2.6.0", "Counts the set bits of a string."},
+      {"BITPOS", -3, kReadOnly, kOneKey, Scope::kSize, kNoGrowth, kNoEvent, RunBitPos, "bitmap",
+       "2.8.7", "Returns the position of the first set or clear bit."},
+      {"GETBIT", 3, kRead, kOneKey, Scope::kSize, kNoGrowth, kNoEvent, RunGetBit, "bitmap", "2.2.0",
+       "Returns one bit of a string."},
+      {"SETBIT", 4, kStore | kShows, kOneKey, Scope::kSize, kNoGrowth,
+       Event('$', "setbit", kAlways), RunSetBit, "bitmap", "2.2.0", "Sets a bit of a string."},
   });
-  static_assert(std::ranges::is_sorted(kCommands, {}, &Command::name));
   return kCommands;
 }
 

@@ -101,12 +101,12 @@ void RunShow(const Call& call) {
 }  // namespace
 
 std::span<const Command> ConditionalCommands() {
-  using enum Manner;
+  using enum Command::Flag;
   static constexpr auto kCommands = std::to_array<Command>({
-      {"EDDY.CHECK", 2, kLooks, RunCheck},
-      {"EDDY.DELIF", 2, kShrinks, RunDelIf},
-      {"EDDY.PUTIF", 4, kGrows, RunPutIf},
-      {"EDDY.SHOW", 1, kLooks, RunShow},
+      Step("EDDY.CHECK", 2, kReadOnly, Scope::kWhole, kNoGrowth, kNoEvent, RunCheck),
+      Step("EDDY.DELIF", 2, kWrite, Scope::kWhole, kNoGrowth, kNoEvent, RunDelIf),
+      Step("EDDY.PUTIF", 4, kStore, Scope::kWhole, kNoGrowth, kNoEvent, RunPutIf),
+      Step("EDDY.SHOW", 1, kReadOnly, Scope::kWhole, kNoGrowth, kNoEvent, RunShow),
   });
   return kCommands;
 }

@@ -81,8 +81,7 @@ void RunGeoAdd(const Call& call) {
     words.push_back(scores[i]);
     words.push_back(places[3 * i + 2]);
   }
-  const auto add = std::ranges::find(SortedSetCommands(), words[0], &Command::name);
-  add->run({words, call.key, call.reply, call.random});
+  FindCommand(words[0])->run({words, call.key, call.reply, call.random});
 }
 
 void RunGeoDist(const Call& call) {
@@ -116,14 +115,18 @@ void RunGeoPos(const Call& call) {
 }  // namespace
 
 std::span<const Command> GeoCommands() {
-  using enum Manner;
+  using enum Command::Flag;
+  using enum Event::When;
   static constexpr auto kCommands = std::to_array<Command>({
-      {"GEOADD", 4, kGrows, RunGeoAdd},
-      {"GEODIST", 3, kLooks, RunGeoDist},
-      {"GEOHASH", 1, kLooks, RunGeoHash},
-      {"GEOPOS", 1, kLooks, RunGeoPos},
+      {"GEOADD", -5, kStore, kOneKey, Scope::kArguments, kAddsElements, Event('z', "zadd", kAlways),
+       RunGeoAdd, "geo", "3.2.0", "Adds members with coordinates, or updates them."},
+      {"GEODIST", -4, kReadOnly, kOneKey, Scope::kArguments, kNoGrowth, kNoEvent, RunGeoDist, "geo",
+       "3.2.0", "Returns the distance between two members."},
+      {"GEOHASH", -2, kReadOnly, kOneKey, Scope::kArguments, kNoGrowth, kNoEvent, RunGeoHash, "geo",
+       "3.2.0", "Returns the geohashes of members."},
+      {"GEOPOS", -2, kReadOnly, kOneKey, Scope::kArguments, kNoGrowth, kNoEvent, RunGeoPos, "geo",
+       "3.2.0", "Returns the longitude and latitude of members."},
   });
-  static_assert(std::ranges::is_sorted(kCommands, {}, &Command::name));
   return kCommands;
 }
 

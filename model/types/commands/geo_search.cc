@@ -270,16 +270,19 @@ void RunGeoSearchStore(const Call& call) {
 }  // namespace
 
 std::span<const Command> GeoSearchCommands() {
-  using enum Manner;
+  using enum Command::Flag;
   static constexpr auto kCommands = std::to_array<Command>({
-      {"GEORADIUS", 5, kLooks, RunGeoRadius},
-      {"GEORADIUSBYMEMBER", 4, kLooks, RunGeoRadiusByMember},
-      {"GEORADIUSBYMEMBER_RO", 4, kLooks, RunGeoRadiusByMemberRo},
-      {"GEORADIUS_RO", 5, kLooks, RunGeoRadiusRo},
-      {"GEOSEARCH", 1, kLooks, RunGeoSearch},
-      {"GEOSEARCHSTORE", 1, kLooks, RunGeoSearchStore},
+      Step("GEORADIUS", 5, kReadOnly, Scope::kWhole, kNoGrowth, kNoEvent, RunGeoRadius),
+      Step("GEORADIUSBYMEMBER", 4, kReadOnly, Scope::kWhole, kNoGrowth, kNoEvent,
+           RunGeoRadiusByMember),
+      {"GEORADIUSBYMEMBER_RO", -5, kReadOnly, kOneKey, Scope::kWhole, kNoGrowth, kNoEvent,
+       RunGeoRadiusByMemberRo, "geo", "3.2.10", "Returns the members within a radius of a member."},
+      {"GEORADIUS_RO", -6, kReadOnly, kOneKey, Scope::kWhole, kNoGrowth, kNoEvent, RunGeoRadiusRo,
+       "geo", "3.2.10", "Returns the members within a radius of a point."},
+      {"GEOSEARCH", -7, kReadOnly, kOneKey, Scope::kWhole, kNoGrowth, kNoEvent, RunGeoSearch, "geo",
+       "6.2.0", "Returns the members within a circle or a box."},
+      Step("GEOSEARCHSTORE", 1, kReadOnly, Scope::kWhole, kNoGrowth, kNoEvent, RunGeoSearchStore),
   });
-  static_assert(std::ranges::is_sorted(kCommands, {}, &Command::name));
   return kCommands;
 }
 

@@ -166,26 +166,45 @@ void RunHScan(const Call& call) {
 }  // namespace
 
 std::span<const Command> HashCommands() {
-  using enum Manner;
+  using enum Command::Flag;
+  using enum Event::When;
   static constexpr auto kCommands = std::to_array<Command>({
-      {"HDEL", 2, kShrinks, RunHDel},
-      {"HEXISTS", 2, kLooks, RunHExists},
-      {"HGET", 2, kLooks, RunHGet},
-      {"HGETALL", 1, kLooks, RunHGetAll},
-      {"HINCRBY", 3, kGrows, RunHIncrBy},
-      {"HINCRBYFLOAT", 3, kGrows, RunHIncrByFloat},
-      {"HKEYS", 1, kLooks, RunHKeys},
-      {"HLEN", 1, kLooks, RunHLen},
-      {"HMGET", 2, kLooks, RunHMGet},
-      {"HMSET", 3, kGrows, RunHSet},
-      {"HRANDFIELD", 1, kLooks, RunHRandField},
-      {"HSCAN", 2, kLooks, RunHScan},
-      {"HSET", 3, kGrows, RunHSet},
-      {"HSETNX", 3, kGrows, RunHSetNx},
-      {"HSTRLEN", 2, kLooks, RunHStrLen},
-      {"HVALS", 1, kLooks, RunHVals},
+      {"HDEL", -3, kWrite | kFast | kSharesView, kOneKey, Scope::kArguments, kNoGrowth,
+       Event('h', "hdel", kUnlessZero), RunHDel, "hash", "2.0.0", "Deletes fields."},
+      {"HEXISTS", 3, kRead | kSharesView, kOneKey, Scope::kFirst, kNoGrowth, kNoEvent, RunHExists,
+       "hash", "2.0.0", "Tests whether a field exists."},
+      {"HGET", 3, kRead | kSharesView, kOneKey, Scope::kFirst, kNoGrowth, kNoEvent, RunHGet, "hash",
+       "2.0.0", "Returns the value of a field."},
+      {"HGETALL", 2, kReadOnly | kSharesView, kOneKey, Scope::kWhole, kNoGrowth, kNoEvent,
+       RunHGetAll, "hash", "2.0.0", "Returns all fields and values."},
+      {"HINCRBY", 4, kStore | kFast | kShows | kSharesView, kOneKey, Scope::kFirst, kAddsElements,
+       Event('h', "hincrby", kAlways), RunHIncrBy, "hash", "2.0.0",
+       "Increments the integer in a field."},
+      {"HINCRBYFLOAT", 4, kStore | kFast | kShows | kSharesView, kOneKey, Scope::kFirst,
+       kAddsElements, Event('h', "hincrbyfloat", kAlways), RunHIncrByFloat, "hash", "2.6.0",
+       "Increments a field by a floating-point amount."},
+      {"HKEYS", 2, kReadOnly | kSharesView, kOneKey, Scope::kWhole, kNoGrowth, kNoEvent, RunHKeys,
+       "hash", "2.0.0", "Returns the names of all fields."},
+      {"HLEN", 2, kRead | kSharesView, kOneKey, Scope::kSize, kNoGrowth, kNoEvent, RunHLen, "hash",
+       "2.0.0", "Returns the number of fields."},
+      {"HMGET", -3, kRead | kSharesView, kOneKey, Scope::kArguments, kNoGrowth, kNoEvent, RunHMGet,
+       "hash", "2.0.0", "Returns the values of several fields."},
+      {"HMSET", -4, kStore | kFast | kSharesView, kOneKey, Scope::kFields, kAddsElements,
+       Event('h', "hset", kAlways), RunHSet, "hash", "2.0.0", "Sets fields."},
+      {"HRANDFIELD", -2, kReadOnly, kOneKey, Scope::kDraw, kNoGrowth, kNoEvent, RunHRandField,
+       "hash", "6.2.0", "Returns random fields."},
+      {"HSCAN", -3, kReadOnly, kOneKey, Scope::kScan, kNoGrowth, kNoEvent, RunHScan, "hash",
+       "2.8.0", "Iterates over fields and values."},
+      {"HSET", -4, kStore | kFast | kSharesView, kOneKey, Scope::kFields, kAddsElements,
+       Event('h', "hset", kAlways), RunHSet, "hash", "2.0.0", "Sets fields."},
+      {"HSETNX", 4, kStore | kFast | kSharesView, kOneKey, Scope::kFirst, kAddsElements,
+       Event('h', "hset", kUnlessZero), RunHSetNx, "hash", "2.0.0",
+       "Sets a field if it does not exist."},
+      {"HSTRLEN", 3, kRead | kSharesView, kOneKey, Scope::kFirst, kNoGrowth, kNoEvent, RunHStrLen,
+       "hash", "3.2.0", "Returns the length of a field's value."},
+      {"HVALS", 2, kReadOnly | kSharesView, kOneKey, Scope::kWhole, kNoGrowth, kNoEvent, RunHVals,
+       "hash", "2.0.0", "Returns the values of all fields."},
   });
-  static_assert(std::ranges::is_sorted(kCommands, {}, &Command::name));
   return kCommands;
 }
 

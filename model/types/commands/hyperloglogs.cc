@@ -47,13 +47,16 @@ void RunPfJoin(const Call& call) {
 }  // namespace
 
 std::span<const Command> HyperLogLogCommands() {
-  using enum Manner;
+  using enum Command::Flag;
+  using enum Event::When;
   static constexpr auto kCommands = std::to_array<Command>({
-      {"EDDY.PFJOIN", 1, kGrows, RunPfJoin},
-      {"PFADD", 1, kGrows, RunPfAdd},
-      {"PFCOUNT", 1, kLooks, RunPfCount},
+      Step("EDDY.PFJOIN", 1, kStore, Scope::kSize, kNoGrowth, Event('$', "pfadd", kAlways),
+           RunPfJoin),
+      {"PFADD", -2, kStore | kFast, kOneKey, Scope::kSize, kNoGrowth,
+       Event('$', "pfadd", kUnlessZero), RunPfAdd, "hyperloglog", "2.8.9",
+       "Adds elements to a HyperLogLog."},
+      Step("PFCOUNT", 1, kReadOnly, Scope::kSize, kNoGrowth, kNoEvent, RunPfCount),
   });
-  static_assert(std::ranges::is_sorted(kCommands, {}, &Command::name));
   return kCommands;
 }
 

@@ -253,25 +253,46 @@ void RunLMove(const Call& call) {
 }  // namespace
 
 std::span<const Command> ListCommands() {
-  using enum Manner;
+  using enum Command::Flag;
+  using enum Event::When;
   static constexpr auto kCommands = std::to_array<Command>({
-      {"LINDEX", 2, kLooks, RunLIndex},
-      {"LINSERT", 4, kGrows, RunLInsert},
-      {"LLEN", 1, kLooks, RunLLen},
-      {"LMOVE", 3, kGrows, RunLMove},
-      {"LPOP", 1, kShrinks, RunLPop},
-      {"LPOS", 2, kLooks, RunLPos},
-      {"LPUSH", 2, kGrows, RunLPush},
-      {"LPUSHX", 2, kGrows, RunLPushX},
-      {"LRANGE", 3, kLooks, RunLRange},
-      {"LREM", 3, kShrinks, RunLRem},
-      {"LSET", 3, kGrows, RunLSet},
-      {"LTRIM", 3, kShrinks, RunLTrim},
-      {"RPOP", 1, kShrinks, RunRPop},
-      {"RPUSH", 2, kGrows, RunRPush},
-      {"RPUSHX", 2, kGrows, RunRPushX},
+      {"LINDEX", 3, kReadOnly | kSharesView, kOneKey, Scope::kIndex, kNoGrowth, kNoEvent, RunLIndex,
+       "list", "1.0.0", "Returns the element at an index."},
+      {"LINSERT", 5, kStore, kOneKey, Scope::kWhole, kAddsElements,
+       Event('l', "linsert", kUnlessZero), RunLInsert, "list", "2.2.0",
+       "Inserts an element before or after another."},
+      {"LLEN", 2, kRead | kSharesView, kOneKey, Scope::kSize, kNoGrowth, kNoEvent, RunLLen, "list",
+       "1.0.0", "Returns the length of a list."},
+      Step("LMOVE", 3, kStore, Scope::kBothEnds, kNoGrowth, kNoEvent, RunLMove),
+      {"LPOP", -2, kWrite | kFast | kShows | kSharesView, kOneKey, Scope::kPopLeft, kNoGrowth,
+       Event('l', "lpop", kUnlessEmpty), RunLPop, "list", "1.0.0",
+       "Pops elements from the head of a list."},
+      {"LPOS", -3, kReadOnly, kOneKey, Scope::kWhole, kNoGrowth, kNoEvent, RunLPos, "list", "6.0.6",
+       "Returns the index of an element."},
+      {"LPUSH", -3, kStore | kFast | kSharesView, kOneKey, Scope::kPushLeft, kAddsElements,
+       Event('l', "lpush", kAlways), RunLPush, "list", "1.0.0",
+       "Pushes elements onto the head of a list."},
+      {"LPUSHX", -3, kStore | kFast | kSharesView, kOneKey, Scope::kPushLeft, kAddsElements,
+       Event('l', "lpush", kUnlessZero), RunLPushX, "list", "2.2.0",
+       "Pushes elements onto the head of a list if the list exists."},
+      {"LRANGE", 4, kReadOnly | kSharesView, kOneKey, Scope::kRange, kNoGrowth, kNoEvent, RunLRange,
+       "list", "1.0.0", "Returns a range of elements."},
+      {"LREM", 4, kWrite, kOneKey, Scope::kWhole, kNoGrowth, Event('l', "lrem", kUnlessZero),
+       RunLRem, "list", "1.0.0", "Removes elements that equal a value."},
+      {"LSET", 4, kStore | kSharesView, kOneKey, Scope::kReplace, kNoGrowth,
+       Event('l', "lset", kAlways), RunLSet, "list", "1.0.0", "Sets the element at an index."},
+      {"LTRIM", 4, kWrite, kOneKey, Scope::kTrim, kNoGrowth, Event('l', "ltrim", kAlways), RunLTrim,
+       "list", "1.0.0", "Removes all elements outside a range."},
+      {"RPOP", -2, kWrite | kFast | kShows | kSharesView, kOneKey, Scope::kPopRight, kNoGrowth,
+       Event('l', "rpop", kUnlessEmpty), RunRPop, "list", "1.0.0",
+       "Pops elements from the tail of a list."},
+      {"RPUSH", -3, kStore | kFast | kSharesView, kOneKey, Scope::kPushRight, kAddsElements,
+       Event('l', "rpush", kAlways), RunRPush, "list", "1.0.0",
+       "Pushes elements onto the tail of a list."},
+      {"RPUSHX", -3, kStore | kFast | kSharesView, kOneKey, Scope::kPushRight, kAddsElements,
+       Event('l', "rpush", kUnlessZero), RunRPushX, "list", "2.2.0",
+       "Pushes elements onto the tail of a list if the list exists."},
   });
-  static_assert(std::ranges::is_sorted(kCommands, {}, &Command::name));
   return kCommands;
 }
 

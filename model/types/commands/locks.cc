@@ -35,8 +35,10 @@ void RunLock(const Call& call) {
 }  // namespace
 
 std::span<const Command> LockCommands() {
+  using enum Command::Flag;
   static constexpr auto kCommands = std::to_array<Command>({
-      {kLock, 2, Manner::kGrows, RunLock},
+      {kLock, 3, kStore | kFast, kOneKey, Scope::kWhole, kNoGrowth, kNoEvent, RunLock, "eddy",
+       "0.1.0", "Acquires a lock for a time in milliseconds, and returns a fencing token."},
   });
   return kCommands;
 }

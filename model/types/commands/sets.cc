@@ -105,19 +105,29 @@ void RunSScan(const Call& call) {
 }  // namespace
 
 std::span<const Command> SetCommands() {
-  using enum Manner;
+  using enum Command::Flag;
+  using enum Event::When;
   static constexpr auto kCommands = std::to_array<Command>({
-      {"SADD", 2, kGrows, RunSAdd},
-      {"SCARD", 1, kLooks, RunSCard},
-      {"SISMEMBER", 2, kLooks, RunSIsMember},
-      {"SMEMBERS", 1, kLooks, RunSMembers},
-      {"SMISMEMBER", 2, kLooks, RunSMIsMember},
-      {"SPOP", 1, kShrinks, RunSPop},
-      {"SRANDMEMBER", 1, kLooks, RunSRandMember},
-      {"SREM", 2, kShrinks, RunSRem},
-      {"SSCAN", 2, kLooks, RunSScan},
+      {"SADD", -3, kStore | kFast | kSharesView, kOneKey, Scope::kArguments, kAddsElements,
+       Event('s', "sadd", kUnlessZero), RunSAdd, "set", "1.0.0", "Adds members."},
+      {"SCARD", 2, kRead | kSharesView, kOneKey, Scope::kSize, kNoGrowth, kNoEvent, RunSCard, "set",
+       "1.0.0", "Returns the number of members."},
+      {"SISMEMBER", 3, kRead | kSharesView, kOneKey, Scope::kFirst, kNoGrowth, kNoEvent,
+       RunSIsMember, "set", "1.0.0", "Tests whether a value is a member."},
+      {"SMEMBERS", 2, kReadOnly | kSharesView, kOneKey, Scope::kWhole, kNoGrowth, kNoEvent,
+       RunSMembers, "set", "1.0.0", "Returns all members."},
+      {"SMISMEMBER", -3, kRead | kSharesView, kOneKey, Scope::kArguments, kNoGrowth, kNoEvent,
+       RunSMIsMember, "set", "6.2.0", "Tests whether each of several values is a member."},
+      {"SPOP", -2, kWrite | kFast | kShows, kOneKey, Scope::kDraw, kNoGrowth,
+       Event('s', "spop", kUnlessEmpty), RunSPop, "set", "1.0.0",
+       "Removes and returns random members."},
+      {"SRANDMEMBER", -2, kReadOnly, kOneKey, Scope::kDraw, kNoGrowth, kNoEvent, RunSRandMember,
+       "set", "1.0.0", "Returns random members."},
+      {"SREM", -3, kWrite | kFast | kSharesView, kOneKey, Scope::kArguments, kNoGrowth,
+       Event('s', "srem", kUnlessZero), RunSRem, "set", "1.0.0", "Removes members."},
+      {"SSCAN", -3, kReadOnly, kOneKey, Scope::kScan, kNoGrowth, kNoEvent, RunSScan, "set", "2.8.0",
+       "Iterates over members."},
   });
-  static_assert(std::ranges::is_sorted(kCommands, {}, &Command::name));
   return kCommands;
 }
 

@@ -514,20 +514,38 @@ uint64_t StreamDotsFor(std::span<const std::string_view> words) {
 }
 
 std::span<const Command> StreamGroupCommands() {
-  using enum Manner;
+  using enum Command::Flag;
+  using enum Event::When;
   static constexpr auto kCommands = std::to_array<Command>({
-      {"XACK", 4, kShrinks, RunXAck},
-      {"XAUTOCLAIM", 6, kShrinks, RunXAutoClaim},
-      {"XCLAIM", 6, kShrinks, RunXClaim},
-      {"XGROUP|CREATE", 4, kGrows, RunXGroupCreate},
-      {"XGROUP|CREATECONSUMER", 4, kGrows, RunXGroupCreateConsumer},
-      {"XGROUP|DELCONSUMER", 4, kShrinks, RunXGroupDelConsumer},
-      {"XGROUP|DESTROY", 3, kShrinks, RunXGroupDestroy},
-      {"XGROUP|SETID", 4, kShrinks, RunXGroupSetId},
-      {"XPENDING", 3, kLooks, RunXPending},
-      {"XREADGROUP", 7, kShrinks, RunXReadGroup},
+      {"XACK", -4, kWrite | kFast | kSeesKey, kOneKey, Scope::kEntries, kNoGrowth, kNoEvent,
+       RunXAck, "stream", "5.0.0",
+       "Acknowledges entries, which removes them from the group's pending list."},
+      {"XAUTOCLAIM", -6, kWrite | kFast | kShows | kSeesKey, kOneKey, Scope::kEntries,
+       Growth(false, StreamDotsFor), kNoEvent, RunXAutoClaim, "stream", "6.2.0",
+       "Transfers idle pending entries to a consumer."},
+      {"XCLAIM", -6, kWrite | kFast | kShows | kSeesKey, kOneKey, Scope::kEntries, kNoGrowth,
+       kNoEvent, RunXClaim, "stream", "5.0.0",
+       "Transfers the given pending entries to a consumer."},
+      {"XGROUP|CREATE", -5, kStore | kSeesKey, kKeySecond, Scope::kEntries, kNoGrowth,
+       Event('t', "xgroup-create", kAlways), RunXGroupCreate, "stream", "5.0.0",
+       "Creates a consumer group."},
+      {"XGROUP|CREATECONSUMER", 5, kStore | kSeesKey, kKeySecond, Scope::kEntries, kNoGrowth,
+       Event('t', "xgroup-createconsumer", kUnlessZero), RunXGroupCreateConsumer, "stream", "6.2.0",
+       "Adds a consumer to a group."},
+      {"XGROUP|DELCONSUMER", 5, kWrite | kSeesKey, kKeySecond, Scope::kEntries, kNoGrowth,
+       Event('t', "xgroup-delconsumer", kAlways), RunXGroupDelConsumer, "stream", "5.0.0",
+       "Removes a consumer and its pending entries from a group."},
+      {"XGROUP|DESTROY", 4, kWrite | kSeesKey, kKeySecond, Scope::kEntries, kNoGrowth,
+       Event('t', "xgroup-destroy", kUnlessZero), RunXGroupDestroy, "stream", "5.0.0",
+       "Deletes a group."},
+      {"XGROUP|SETID", -5, kWrite | kSeesKey, kKeySecond, Scope::kEntries, kNoGrowth,
+       Event('t', "xgroup-setid", kAlways), RunXGroupSetId, "stream", "5.0.0",
+       "Sets the last delivered id of a group."},
+      {"XPENDING", -3, kReadOnly | kSeesKey, kOneKey, Scope::kEntries, kNoGrowth, kNoEvent,
+       RunXPending, "stream", "5.0.0", "Lists entries that were delivered but not acknowledged."},
+      Step("XREADGROUP", 7, kWrite, Scope::kEntries, Growth(false, StreamDotsFor), kNoEvent,
+           RunXReadGroup),
   });
-  static_assert(std::ranges::is_sorted(kCommands, {}, &Command::name));
   return kCommands;
 }
 

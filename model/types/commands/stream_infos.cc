@@ -194,13 +194,15 @@ void RunXInfoConsumers(const Call& call) {
 }  // namespace
 
 std::span<const Command> StreamInfoCommands() {
-  using enum Manner;
+  using enum Command::Flag;
   static constexpr auto kCommands = std::to_array<Command>({
-      {"XINFO|CONSUMERS", 3, kLooks, RunXInfoConsumers},
-      {"XINFO|GROUPS", 2, kLooks, RunXInfoGroups},
-      {"XINFO|STREAM", 2, kLooks, RunXInfoStream},
+      {"XINFO|CONSUMERS", 4, kReadOnly | kSeesKey, kKeySecond, Scope::kEntries, kNoGrowth, kNoEvent,
+       RunXInfoConsumers, "stream", "5.0.0", "Lists the consumers of a group."},
+      {"XINFO|GROUPS", 3, kReadOnly | kSeesKey, kKeySecond, Scope::kEntries, kNoGrowth, kNoEvent,
+       RunXInfoGroups, "stream", "5.0.0", "Lists the consumer groups of a stream."},
+      {"XINFO|STREAM", -3, kReadOnly | kSeesKey, kKeySecond, Scope::kEntries, kNoGrowth, kNoEvent,
+       RunXInfoStream, "stream", "5.0.0", "Describes a stream."},
   });
-  static_assert(std::ranges::is_sorted(kCommands, {}, &Command::name));
   return kCommands;
 }
 

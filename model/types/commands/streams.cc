@@ -311,19 +311,28 @@ void RunXSetId(const Call& call) {
 }  // namespace
 
 std::span<const Command> StreamCommands() {
-  using enum Manner;
+  using enum Command::Flag;
+  using enum Event::When;
   static constexpr auto kCommands = std::to_array<Command>({
-      {"EDDY.LAST", 2, kLooks, RunXLast},
-      {"XADD", 5, kGrows, RunXAdd},
-      {"XDEL", 3, kShrinks, RunXDel},
-      {"XLEN", 2, kLooks, RunXLen},
-      {"XRANGE", 4, kLooks, RunXRange},
-      {"XREAD", 4, kLooks, RunXRead},
-      {"XREVRANGE", 4, kLooks, RunXRevRange},
-      {"XSETID", 3, kGrows, RunXSetId},
-      {"XTRIM", 4, kShrinks, RunXTrim},
+      Step("EDDY.LAST", 2, kReadOnly, Scope::kEntries, kNoGrowth, kNoEvent, RunXLast),
+      {"XADD", -5, kStore | kFast | kSeesKey | kSharesView, kOneKey, Scope::kEntries, kAddsElements,
+       Event('t', "xadd", kUnlessEmpty), RunXAdd, "stream", "5.0.0", "Adds an entry at the end."},
+      {"XDEL", -3, kWrite | kFast | kSeesKey, kOneKey, Scope::kEntries, kNoGrowth,
+       Event('t', "xdel", kUnlessZero), RunXDel, "stream", "5.0.0", "Deletes entries."},
+      {"XLEN", 2, kRead | kSeesKey | kSharesView, kOneKey, Scope::kEntries, kNoGrowth, kNoEvent,
+       RunXLen, "stream", "5.0.0", "Returns the number of entries."},
+      {"XRANGE", -4, kReadOnly | kSeesKey, kOneKey, Scope::kEntries, kNoGrowth, kNoEvent, RunXRange,
+       "stream", "5.0.0", "Returns the entries in a range of ids."},
+      Step("XREAD", 4, kReadOnly, Scope::kEntries, kNoGrowth, kNoEvent, RunXRead),
+      {"XREVRANGE", -4, kReadOnly | kSeesKey, kOneKey, Scope::kEntries, kNoGrowth, kNoEvent,
+       RunXRevRange, "stream", "5.0.0", "Returns the entries in a range of ids, in reverse order."},
+      {"XSETID", -3, kStore | kFast | kSeesKey, kOneKey, Scope::kEntries, kNoGrowth,
+       Event('t', "xsetid", kAlways), RunXSetId, "stream", "5.0.0",
+       "Sets the last id of a stream."},
+      {"XTRIM", -4, kWrite | kSeesKey, kOneKey, Scope::kEntries, kNoGrowth,
+       Event('t', "xtrim", kUnlessZero), RunXTrim, "stream", "5.0.0",
+       "Deletes the oldest entries."},
   });
-  static_assert(std::ranges::is_sorted(kCommands, {}, &Command::name));
   return kCommands;
 }
 

@@ -307,20 +307,54 @@ void RunIncrByFloat(const Call& call) {
 }  // namespace
 
 std::span<const Command> StringCommands() {
-  using enum Manner;
+  using enum Command::Flag;
+  using enum Event::When;
   static constexpr auto kCommands = std::to_array<Command>({
-      {"APPEND", 2, kGrows, RunAppend},    {"DECR", 1, kGrows, RunDecr},
-      {"DECRBY", 2, kGrows, RunDecrBy},    {"DELEX", 1, kShrinks, RunDelEx},
-      {"DELIFEQ", 2, kShrinks, RunDelEx},  {"DIGEST", 1, kLooks, RunDigest},
-      {"GET", 1, kLooks, RunGet},          {"GETDEL", 1, kShrinks, RunGetDel},
-      {"GETEX", 1, kShrinks, RunGetEx},    {"GETRANGE", 3, kLooks, RunGetRange},
-      {"GETSET", 2, kGrows, RunGetSet},    {"INCR", 1, kGrows, RunIncr},
-      {"INCRBY", 2, kGrows, RunIncrBy},    {"INCRBYFLOAT", 2, kGrows, RunIncrByFloat},
-      {"MGET", 1, kLooks, RunGetIfString}, {"SET", 2, kGrows, RunSet},
-      {"SETNX", 2, kGrows, RunSetNx},      {"SETRANGE", 3, kGrows, RunSetRange},
-      {"STRLEN", 1, kLooks, RunStrLen},    {"SUBSTR", 3, kLooks, RunGetRange},
+      {"APPEND", 3, kStore | kFast, kOneKey, Scope::kSize, kNoGrowth, Event('$', "append", kAlways),
+       RunAppend, "string", "2.0.0", "Appends to a string, creating the key if necessary."},
+      {"DECR", 2, kStore | kFast | kShows, kOneKey, Scope::kSize, kNoGrowth,
+       Event('$', "incrby", kAlways), RunDecr, "string", "1.0.0", "Decrements an integer by one."},
+      {"DECRBY", 3, kStore | kFast | kShows, kOneKey, Scope::kSize, kNoGrowth,
+       Event('$', "incrby", kAlways), RunDecrBy, "string", "1.0.0",
+       "Decrements an integer by a given amount."},
+      {"DELEX", -2, kWrite | kFast, kOneKey, Scope::kWhole, kNoGrowth,
+       Event('g', "del", kUnlessZero), RunDelEx, "string", "8.4.0",
+       "Deletes a key if its value meets a condition."},
+      {"DELIFEQ", 3, kWrite | kFast | kShows, kOneKey, Scope::kWhole, kNoGrowth,
+       Event('g', "del", kUnlessZero), RunDelEx, "string", "9.0.0",
+       "Deletes a key if it has this value."},
+      {"DIGEST", 2, kRead, kOneKey, Scope::kWhole, kNoGrowth, kNoEvent, RunDigest, "string",
+       "8.4.0", "Returns the XXH3 hash of a string."},
+      Step("GET", 1, kReadOnly, Scope::kSize, kNoGrowth, kNoEvent, RunGet),
+      {"GETDEL", 2, kWrite | kFast | kShows, kOneKey, Scope::kSize, kNoGrowth,
+       Event('g', "del", kUnlessEmpty), RunGetDel, "string", "6.2.0",
+       "Returns the value of a key and deletes the key."},
+      {"GETEX", -2, kWrite | kFast | kShows, kOneKey, Scope::kSize, kNoGrowth, kNoEvent, RunGetEx,
+       "string", "6.2.0", "Returns the value of a key and changes its expiry."},
+      {"GETRANGE", 4, kReadOnly, kOneKey, Scope::kSize, kNoGrowth, kNoEvent, RunGetRange, "string",
+       "2.4.0", "Returns a substring."},
+      {"GETSET", 3, kStore | kFast | kShows, kOneKey, Scope::kSize, kNoGrowth,
+       Event('$', "set", kAlways), RunGetSet, "string", "1.0.0",
+       "Sets a key and returns its previous value."},
+      {"INCR", 2, kStore | kFast | kShows, kOneKey, Scope::kSize, kNoGrowth,
+       Event('$', "incrby", kAlways), RunIncr, "string", "1.0.0", "Increments an integer by one."},
+      {"INCRBY", 3, kStore | kFast | kShows, kOneKey, Scope::kSize, kNoGrowth,
+       Event('$', "incrby", kAlways), RunIncrBy, "string", "1.0.0",
+       "Increments an integer by a given amount."},
+      {"INCRBYFLOAT", 3, kStore | kFast | kShows, kOneKey, Scope::kSize, kNoGrowth,
+       Event('$', "incrbyfloat", kAlways), RunIncrByFloat, "string", "2.6.0",
+       "Increments a number by a floating-point amount."},
+      Step("MGET", 1, kReadOnly, Scope::kSize, kNoGrowth, kNoEvent, RunGetIfString),
+      Step("SET", 2, kStore, Scope::kSize, kNoGrowth, Event('$', "set", kUnlessEmpty), RunSet),
+      {"SETNX", 3, kStore | kFast, kOneKey, Scope::kSize, kNoGrowth, Event('$', "set", kUnlessZero),
+       RunSetNx, "string", "1.0.0", "Sets a key if it does not exist."},
+      {"SETRANGE", 4, kStore, kOneKey, Scope::kSize, kNoGrowth, Event('$', "setrange", kUnlessZero),
+       RunSetRange, "string", "2.2.0", "Overwrites part of a string."},
+      {"STRLEN", 2, kRead, kOneKey, Scope::kSize, kNoGrowth, kNoEvent, RunStrLen, "string", "2.2.0",
+       "Returns the length of a string."},
+      {"SUBSTR", 4, kReadOnly, kOneKey, Scope::kSize, kNoGrowth, kNoEvent, RunGetRange, "string",
+       "1.0.0", "Returns a substring."},
   });
-  static_assert(std::ranges::is_sorted(kCommands, {}, &Command::name));
   return kCommands;
 }
 

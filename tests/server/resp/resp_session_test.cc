@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "model/types/command.h"
+#include "model/types/run.h"
 #include "server/resp/resp_command.h"
 #include "server/resp/resp_scripts.h"
 #include "tests/server/resp/resp_fakes.h"
@@ -235,17 +235,21 @@ TEST_F(RespSessionTest, WhatDependsOnTheKeyIsOneRequest) {
   EXPECT_EQ(front_.requests()[3].bucket, "redis:3");
 }
 
-// The table of this door and that of the types say the same of each command.
-TEST_F(RespSessionTest, EveryCommandOnAKeyIsKnownToTheTypes) {
-  for (const RespCommand& command : RespCommands()) {
-    const types::Manner manner = types::MannerOf(command.name);
-    if (manner == types::Manner::kUnknown) continue;
-    const auto is = [&](RespCommand::Flag flag) { return (command.flags & flag) != 0; };
-    // What is written is another key: the types only look at this one.
-    const bool stores = is(RespCommand::kMayStore) || is(RespCommand::kCombines);
-    if (stores && manner == types::Manner::kLooks) continue;
-    EXPECT_EQ(is(RespCommand::kWrite), manner != types::Manner::kLooks) << command.name;
-    EXPECT_EQ(is(RespCommand::kDenyOom), manner == types::Manner::kGrows) << command.name;
+TEST_F(RespSessionTest, PassesEveryCommandOnOneKeyToItsHandler) {
+  for (const types::Command* command : types::Commands()) {
+    if ((command->flags & types::Command::kStep) != 0) continue;
+    Words words{std::string(command->name)};
+    if (const size_t bar = words[0].find('|'); bar != std::string::npos) {
+      words = {words[0].substr(0, bar), words[0].substr(bar + 1)};
+    }
+    words.emplace_back("key");
+    words.resize(static_cast<size_t>(std::abs(command->arity)), "1");
+    const size_t before = front_.requests().size();
+    const std::string reply = Send(RespArray(words));
+    ASSERT_EQ(front_.requests().size(), before + 1) << command->name;
+    EXPECT_EQ(front_.requests().back().key, "key") << command->name;
+    EXPECT_EQ(front_.requests().back().IsWrite(), (command->flags & types::Command::kWrite) != 0);
+    EXPECT_FALSE(reply.empty()) << command->name;
   }
 }
 
