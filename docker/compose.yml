@@ -16,6 +16,9 @@ x-environment: &environment
   EDDY_SEEDS: n1@n1:7401/z1,n2@n2:7401/z2,n3@n3:7401/z3,n4@n4:7401/z1,n5@n5:7401/z2
   EDDY_CLUSTER: eddy
   EDDY_STORAGE_MEMORY_LIMIT: 256MiB
+  # Clients on the host are told the published ports, and clients in the Compose network the service names.
+  EDDY_ANNOUNCE_HOST: ${ANNOUNCE:-127.0.0.1}
+  EDDY_ANNOUNCE_TO: external
   # Only this machine reaches the doors. Before another PUBLISH make a first user, as above.
   EDDY_DOORS_INSECURE: "true"
   # The cluster as one Redis server, published at 1637k.
@@ -42,6 +45,9 @@ services:
     environment:
       <<: *environment
       EDDY_NODE_NAME: n1
+      EDDY_ANNOUNCE_NATIVE: 17401
+      EDDY_ANNOUNCE_RESP: 17371
+      EDDY_ANNOUNCE_HTTP: 17481
     ports:
       - ${PUBLISH:-127.0.0.1}:17401:7400
       - ${PUBLISH:-127.0.0.1}:17371:7379
@@ -55,6 +61,9 @@ services:
     environment:
       <<: *environment
       EDDY_NODE_NAME: n2
+      EDDY_ANNOUNCE_NATIVE: 17402
+      EDDY_ANNOUNCE_RESP: 17372
+      EDDY_ANNOUNCE_HTTP: 17482
     ports:
       - ${PUBLISH:-127.0.0.1}:17402:7400
       - ${PUBLISH:-127.0.0.1}:17372:7379
@@ -68,6 +77,9 @@ services:
     environment:
       <<: *environment
       EDDY_NODE_NAME: n3
+      EDDY_ANNOUNCE_NATIVE: 17403
+      EDDY_ANNOUNCE_RESP: 17373
+      EDDY_ANNOUNCE_HTTP: 17483
     ports:
       - ${PUBLISH:-127.0.0.1}:17403:7400
       - ${PUBLISH:-127.0.0.1}:17373:7379
@@ -81,6 +93,9 @@ services:
     environment:
       <<: *environment
       EDDY_NODE_NAME: n4
+      EDDY_ANNOUNCE_NATIVE: 17404
+      EDDY_ANNOUNCE_RESP: 17374
+      EDDY_ANNOUNCE_HTTP: 17484
     ports:
       - ${PUBLISH:-127.0.0.1}:17404:7400
       - ${PUBLISH:-127.0.0.1}:17374:7379
@@ -94,6 +109,9 @@ services:
     environment:
       <<: *environment
       EDDY_NODE_NAME: n5
+      EDDY_ANNOUNCE_NATIVE: 17405
+      EDDY_ANNOUNCE_RESP: 17375
+      EDDY_ANNOUNCE_HTTP: 17485
     ports:
       - ${PUBLISH:-127.0.0.1}:17405:7400
       - ${PUBLISH:-127.0.0.1}:17375:7379
@@ -111,6 +129,10 @@ services:
     environment:
       <<: *environment
       EDDY_NODE_ZONE: z3
+      # Its ports are not published, so clients on the host are not sent here.
+      EDDY_ANNOUNCE_NATIVE: 0
+      EDDY_ANNOUNCE_RESP: 0
+      EDDY_ANNOUNCE_HTTP: 0
     entrypoint:
       - tini
       - --

@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <string>
+#include <string_view>
 
 #include "base/time.h"
 #include "ring/layout.h"
@@ -39,6 +40,8 @@ class Front {
   // Tells the other nodes, for their clients.
   virtual void Publish(wire::Publication publication) = 0;
   virtual wire::NodeStatus Status() = 0;
+  // With the members' addresses that this client can reach (server/net/announcement.h).
+  virtual wire::NodeStatus StatusFor(std::string_view /*client_address*/) { return Status(); }
   // As Prometheus reads it (server/monitor/metrics.h).
   virtual std::string Metrics() = 0;
   virtual const ring::Layout& layout() = 0;

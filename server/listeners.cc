@@ -10,6 +10,7 @@
 #include "server/admin/admin_router.h"
 #include "server/config/seed.h"
 #include "server/monitor/monitor.h"
+#include "server/net/announcement.h"
 #include "server/net/peer_network.h"
 #include "server/net/socket_address.h"
 #include "server/resp/resp_program.h"
@@ -27,6 +28,7 @@ constexpr Duration kNativeHelloMax = std::chrono::seconds(10);
 HttpHosts HostsOfHttp(const Config& config) {
   std::vector<std::string> names = SplitNames(config.http_names);
   names.insert(names.end(), {config.host, config.listen, config.name});
+  if (!config.announce.host.empty()) names.push_back(config.announce.host);
   char machine[UV_MAXHOSTNAMESIZE];
   size_t size = sizeof(machine);
   if (uv_os_gethostname(machine, &size) == 0) names.emplace_back(machine);
@@ -63,6 +65,14 @@ class Listeners::PortFront final : public Front {
     backend_.peers->Publish(layout(), std::move(publication));
   }
   wire::NodeStatus Status() override { return backend_.monitor->Status(); }
+  wire::NodeStatus StatusFor(std::string_view client_address) override {
+    wire::NodeStatus status = Status();
+    AnnounceMembers(
+        listeners_.context_.config,
+        [this](NodeId member) { return backend_.peers->transport().AnnouncedBy(member); },
+        [&] { return OriginOfClient(client_address, ReadLocalNetwork()); }, &status);
+    return status;
+  }
   std::string Metrics() override { return backend_.monitor->Metrics(); }
   const ring::Layout& layout() override { return backend_.shard->node().layout(); }
   Now now() override { return listeners_.context_.clock.Read(); }

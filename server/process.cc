@@ -15,6 +15,7 @@
 #include "server/config/cluster_buckets.h"
 #include "server/config/file_plan.h"
 #include "server/config/seed.h"
+#include "server/net/announcement.h"
 #include "server/reload.h"
 #include "server/service_manager.h"
 #include "server/version.h"
@@ -168,6 +169,7 @@ Status Process::OpenPorts(uint64_t files_max, size_t clients_max) {
                     .doors = PortsOfConfig(config_)};
   hello.doors.standalone = config_.standalone;
   hello.doors.shard = config_.shard.value_or(0);
+  hello.announced = AnnouncedPorts(config_, hello.doors);
   peers_.emplace(context_,
                  PeerNetwork::Options{.hello = hello,
                                       .queues_bytes_max = memory_.peers / 2,

@@ -35,6 +35,8 @@ struct Hello {
   std::string gossip_key;
   // Whether other nodes may ask it admin calls; an older version takes such a frame for an error.
   bool answers_nodes = false;
+  // Where clients reach it, if not at `doors` (server/net/announcement.h).
+  std::optional<ring::Doors> announced;
 
   friend bool operator==(const Hello&, const Hello&) = default;
 };

@@ -24,12 +24,14 @@ void Encoder::AppendHello(const Hello& hello, std::string* out) {
   const auto software = ToText(builder_.get(), hello.software);
   const auto node_name = ToText(builder_.get(), hello.node_name);
   const auto doors = ToDoors(builder_.get(), hello.doors);
+  const auto announced =
+      hello.announced ? ToDoors(builder_.get(), *hello.announced) : Offset<flat::Doors>();
   const auto gossip_key = ToBytes(builder_.get(), hello.gossip_key);
   const flat::Id node = ToId(hello.node);
   const flat::Digest layout = ToDigest(hello.layout);
-  const auto root = flat::CreateHello(*builder_, hello.version, hello.version_oldest, cluster,
-                                      software, &node, node_name, doors, &layout,
-                                      hello.payload_bytes_max, gossip_key, hello.answers_nodes);
+  const auto root = flat::CreateHello(
+      *builder_, hello.version, hello.version_oldest, cluster, software, &node, node_name, doors,
+      &layout, hello.payload_bytes_max, gossip_key, hello.answers_nodes, announced);
   Finish(FrameKind::kHello, root.o, out);
 }
 
@@ -50,6 +52,7 @@ Result<Hello> DecodeHello(std::string_view payload) {
   hello.payload_bytes_max = flat.payload_bytes_max();
   hello.gossip_key = FromBytes(flat.gossip_key());
   hello.answers_nodes = flat.answers_nodes();
+  if (flat.announced() != nullptr) hello.announced = FromDoors(flat.announced());
   return hello;
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <cctype>
 #include <charconv>
 #include <utility>
 
@@ -172,7 +173,36 @@ Field SwitchField(std::string_view key, Target* target) {
           }};
 }
 
+void CheckAnnouncement(const Config& config, std::vector<ConfigError>* errors) {
+  const std::string& host = config.announce.host;
+  const bool is_host = std::ranges::all_of(host, [](unsigned char c) {
+    return std::isalnum(c) != 0 || c == '.' || c == '-' || c == '_' || c == ':';
+  });
+  if (!is_host || std::ranges::count(host, ':') == 1 || host.size() > ring::kMemberHostBytesMax) {
+    errors->push_back({"",
+                       "host in [announce] must be a host name or address without a port; "
+                       "ports have their own keys there, such as resp"});
+  } else if (IsWildcardHost(host)) {
+    errors->push_back({"", fmt::format("clients cannot connect to {}: set host in [announce] to a "
+                                       "name or address at which they reach this node",
+                                       host)});
+  }
+  const auto check_port = [&](std::string_view key, uint16_t own, std::optional<uint16_t> told) {
+    if (own != 0 || told.value_or(0) == 0) return;
+    errors->push_back({"", fmt::format("{0} is set in [announce], but that port is disabled: "
+                                       "remove it, or set {0} in [doors] to a port other than 0",
+                                       key)});
+  };
+  check_port("native", config.native, config.announce.native);
+  check_port("resp", config.resp, config.announce.resp);
+  check_port("http", config.http, config.announce.http);
+  check_port("standalone", config.standalone, config.announce.standalone);
+  check_port("shard", *config.shard, config.announce.shard);
+}
+
 }  // namespace
+
+bool IsWildcardHost(std::string_view host) { return host == "0.0.0.0" || host == "::"; }
 
 std::vector<Field> BucketFields(node::BucketProperties* bucket) {
   return {
@@ -227,6 +257,14 @@ std::vector<Section> SectionsOf(Config* config) {
         PortField("http", &config->http), TextField("http_names", &config->http_names),
         SwitchField("trust_local", &config->trust_local),
         SwitchField("insecure", &config->insecure)}},
+      {"announce",
+       {TextField("host", &config->announce.host), PortField("native", &config->announce.native),
+        PortField("resp", &config->announce.resp), PortField("http", &config->announce.http),
+        PortField("standalone", &config->announce.standalone),
+        PortField("shard", &config->announce.shard),
+        ChoiceField<AnnounceTo>("to",
+                                {{"all", AnnounceTo::kAll}, {"external", AnnounceTo::kExternal}},
+                                &config->announce.to)}},
       {"tls",
        {ChoiceField("clients", kTlsModes, &config->tls_clients),
         ChoiceField("peers", kTlsModes, &config->tls_peers),
@@ -285,6 +323,7 @@ std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_
   if (auto ok = CheckSeeds(config->seeds); !ok) errors.push_back({"", ok.error().text});
   if (config->seeds.empty()) {
     if (config->name.empty()) config->name = "n1";
+    if (config->host.empty() && !IsWildcardHost(config->listen)) config->host = config->listen;
     if (config->host.empty()) config->host = "127.0.0.1";
     if (!config->peer) config->peer = 0;
   } else if (config->name.empty()) {
@@ -309,7 +348,7 @@ std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_
     }
     if (!config->peer) config->peer = 7401;
   }
-  if (!config->seeds.empty() && (config->host == "0.0.0.0" || config->host == "::")) {
+  if (!config->seeds.empty() && IsWildcardHost(config->host)) {
     errors.push_back({"", fmt::format("other nodes cannot connect to {0}: use --listen {0}, and "
                                       "set --host to a name or address of this machine",
                                       config->host)});
@@ -349,6 +388,7 @@ std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_
                    doors[j].first, doors[i].first, doors[i].second)});
     }
   }
+  CheckAnnouncement(*config, &errors);
   if (!config->memory_limit_bytes) {
     config->memory_limit_bytes = MemoryLimitFor(machine_memory_bytes);
   }

@@ -26,6 +26,8 @@
 namespace eddy::server {
 
 enum class TlsMode { kOff, kAccept, kRequire };  // kAccept: and who speaks plainly
+// kExternal: not to clients on this machine or its subnets, except for the gateway.
+enum class AnnounceTo { kAll, kExternal };
 enum class EngineKind { kRocksDb, kMemory };
 enum class LogFormat { kAuto, kText, kJson };  // kAuto: text on a terminal, JSON lines elsewhere
 
@@ -65,6 +67,18 @@ struct Config {
   // node does not start; not set, it warns.
   std::optional<bool> insecure;
   std::string http_names;  // further ones of this node, where that door is on loopback alone
+
+  // [announce]: where clients reach the node, if not at `host` and the ports above
+  struct Announce {
+    std::string host;
+    std::optional<uint16_t> native;  // 0: clients are not sent to this port
+    std::optional<uint16_t> resp;
+    std::optional<uint16_t> http;
+    std::optional<uint16_t> standalone;
+    std::optional<uint16_t> shard;
+    AnnounceTo to = AnnounceTo::kAll;
+  };
+  Announce announce;
 
   // [tls]
   TlsMode tls_clients = TlsMode::kOff;
@@ -141,6 +155,9 @@ inline constexpr std::string_view kConfigVariable = "EDDY_CONFIG";
 // host do, and that the memory is enough for the partitions.
 [[nodiscard]] std::vector<ConfigError> CompleteConfig(Config* config,
                                                       uint64_t machine_memory_bytes = 0);
+
+// Whether listening on `host` means listening on every address.
+bool IsWildcardHost(std::string_view host);
 
 // What its memory is shared out by.
 MemoryNeeds NeedsOf(const Config& config);

@@ -58,6 +58,19 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
     {"doors", "insecure",
      "Whether other machines may have full access without a login. If they do, false refuses to "
      "start and unset logs a warning."},
+    {"announce", "host",
+     "Name or address at which clients reach this node. Defaults to the node's host."},
+    {"announce", "native", "Native port that clients are told, if it is mapped. 0 hides it."},
+    {"announce", "resp", "Redis port that clients are told, if it is mapped. 0 hides it."},
+    {"announce", "http", "HTTP port that clients are told, if it is mapped. 0 hides it."},
+    {"announce", "standalone",
+     "Standalone port that clients are told, if it is mapped. 0 hides it."},
+    {"announce", "shard",
+     "Shard port that clients are told, if it is mapped. 0 hides it, which is the default if resp "
+     "is mapped."},
+    {"announce", "to",
+     "Whether all clients get the announced addresses, or only those from outside the node's "
+     "subnets or from its gateway (external)."},
     {"tls", "clients",
      "Whether clients may (accept) or must (require) use TLS. The ports stay the same."},
     {"tls", "peers",

@@ -23,6 +23,14 @@ std::array<std::pair<uint16_t*, unsigned>, 6> PortsAndSteps(Config* node) {
            {&node->standalone, 1}}};
 }
 
+std::array<std::pair<std::optional<uint16_t>*, unsigned>, 5> AnnouncedPortsAndSteps(Config* node) {
+  return {{{&node->announce.native, kPortsPerCore},
+           {&node->announce.resp, kPortsPerCore},
+           {&node->announce.http, kPortsPerCore},
+           {&node->announce.shard, kPortsPerCore},
+           {&node->announce.standalone, 1}}};
+}
+
 }  // namespace
 
 Config ConfigOfCore(Config node, unsigned core) {
@@ -36,6 +44,9 @@ Config ConfigOfCore(Config node, unsigned core) {
   node.data_dir += fmt::format("/core{}", core);
   for (const auto& [port, step] : PortsAndSteps(&node)) {
     if (*port != 0) *port = static_cast<uint16_t>(*port + (core - 1) * step);
+  }
+  for (const auto& [port, step] : AnnouncedPortsAndSteps(&node)) {
+    if (port->value_or(0) != 0) *port = static_cast<uint16_t>(**port + (core - 1) * step);
   }
   return node;
 }
@@ -64,6 +75,9 @@ std::vector<ConfigError> CheckCores(const Config& node) {
       const unsigned port = *first + core * step;
       ports_fit = ports_fit && port <= UINT16_MAX && ports.insert(port).second;
     }
+  }
+  for (const auto& [port, step] : AnnouncedPortsAndSteps(&first_core)) {
+    ports_fit = ports_fit && port->value_or(0) + (node.cores - 1) * step <= UINT16_MAX;
   }
   if (!ports_fit) {
     refuse(

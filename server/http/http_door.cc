@@ -93,7 +93,7 @@ HttpReply FollowRefused(const Error& error) {
 }
 
 // Everything but the keys.
-HttpReply TellOf(Front* front, const HttpRequest& request) {
+HttpReply TellOf(Front* front, const HttpRequest& request, std::string_view client_address) {
   const std::string_view path = request.path();
   const bool known =
       path == "/livez" || path == "/readyz" || path == "/metrics" || path == kStatusPath;
@@ -112,9 +112,11 @@ HttpReply TellOf(Front* front, const HttpRequest& request) {
   if (path == "/metrics") {
     return {.type = "text/plain; version=0.0.4; charset=utf-8", .body = front->Metrics()};
   }
+  if (path == kStatusPath) {
+    return {.type = "application/json",
+            .body = StatusJson(front->StatusFor(client_address), front->layout())};
+  }
   const wire::NodeStatus status = front->Status();
-  if (path == kStatusPath)
-    return {.type = "application/json", .body = StatusJson(status, front->layout())};
   return status.ready ? TextReply(200, "ready")
                       : TextReply(503, fmt::format("not ready: {}", status.reason));
 }
@@ -216,7 +218,7 @@ class HttpSession final : public Session {
     }
     if (IsChangesPath(request.path())) return Follow(request, *user, asked);
     if (request.path() == kTransactionPath) return AskTransaction(request, *user, asked);
-    if (!IsKvPath(request.path())) return Reply(TellOf(door_->front_, request), asked);
+    if (!IsKvPath(request.path())) return Reply(TellOf(door_->front_, request, from_), asked);
     auto call = ReadKvCall(std::move(request), door_->front_->now().wall);
     if (!call) return Reply(call.error(), asked);
     if (Status may = MayRequest(authority, *user, call->request, from_); !may) {

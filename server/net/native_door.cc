@@ -146,7 +146,7 @@ Status NativeSession::OnRequest(std::string_view payload) {
 Status NativeSession::OnStatusRequest(std::string_view payload) {
   const auto id = wire::DecodeStatusRequest(payload);
   if (!id) return std::unexpected(id.error());
-  door_->encoder_.AppendStatusReply(*id, door_->front_->Status(), outlet_->out());
+  door_->encoder_.AppendStatusReply(*id, door_->front_->StatusFor(from_), outlet_->out());
   if (in_flight_ == 0) pipeline_bytes_ = 0;
   return {};
 }

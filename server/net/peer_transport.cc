@@ -229,6 +229,13 @@ const ring::Doors* PeerTransport::DoorsOf(NodeId node) const {
   return link == nullptr ? nullptr : &link->doors;
 }
 
+const ring::Doors* PeerTransport::AnnouncedBy(NodeId node) const {
+  const auto& own = options_.hello.announced;
+  if (node == options_.hello.node) return own ? &*own : nullptr;
+  const Link* link = Find(node);
+  return link != nullptr && link->announced ? &*link->announced : nullptr;
+}
+
 std::string_view PeerTransport::GossipKeyOf(NodeId node) const {
   const Link* link = Find(node);
   return link == nullptr ? std::string_view() : link->gossip_key;
@@ -440,6 +447,7 @@ Result<PeerTransport::Link*> PeerTransport::OnHello(TcpConnection* connection, T
   link.out.Reset();
   link.in.Reset();
   link.doors = theirs.doors;
+  link.announced = theirs.announced;
   link.gossip_key = connection->sealed() ? theirs.gossip_key : "";
   link.answers_nodes = theirs.answers_nodes;
   link.payload_bytes_max = std::clamp<size_t>(theirs.payload_bytes_max, wire::kPayloadBytesMax,

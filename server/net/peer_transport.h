@@ -126,6 +126,8 @@ class PeerTransport {
 
   // As its hello said, and before one was heard, as SetCluster did; null: of an unknown node.
   const ring::Doors* DoorsOf(NodeId node) const;
+  // Where clients reach it, as its last hello said; null if it announces nothing or is unknown.
+  const ring::Doors* AnnouncedBy(NodeId node) const;
   // Of its datagrams, as it said under TLS; empty: none is known.
   std::string_view GossipKeyOf(NodeId node) const;
   // Nodes of another cluster of the same name that have called lately: their names, and doors.
@@ -167,6 +169,7 @@ class PeerTransport {
     NodeId id;
     Target target;
     ring::Doors doors;
+    std::optional<ring::Doors> announced;
     std::string gossip_key;
     size_t payload_bytes_max = 0;  // of the largest message that it takes
     bool answers_nodes = false;    // takes admin calls of nodes

@@ -40,6 +40,16 @@ std::vector<std::pair<std::vector<ring::MemberIndex>, std::vector<ring::SlotRang
   return {shards.begin(), shards.end()};
 }
 
+// Where the client reaches a member. The status has what the member announces, the layout does not.
+const ring::Doors& ClientPortsOf(const ring::Member& member, const wire::NodeStatus& status) {
+  const auto found = std::ranges::find(status.members, member.id, &wire::MemberStatus::id);
+  return found != status.members.end() ? found->doors : member.doors;
+}
+
+wire::NodeStatus StatusForCaller(const RespCall& call) {
+  return call.front.StatusFor(call.options.peer_address);
+}
+
 std::string SlotsText(const ring::SlotRange& range) {
   return range.first == range.last ? fmt::format("{}", range.first)
                                    : fmt::format("{}-{}", range.first, range.last);
@@ -58,7 +68,7 @@ bool KnowsOneRoleANode(const RespClient& client) {
 }
 
 RespRing LookAtRing(const RespCall& call) {
-  RespRing ring{call.front.layout(), call.front.Status(), {}};
+  RespRing ring{call.front.layout(), StatusForCaller(call), {}};
   const size_t nodes = KnowsOneRoleANode(call.client) ? 1 : call.options.replicas;
   ring.ranges = RespSlotRanges(ring.layout, ring.status, nodes);
   return ring;
@@ -70,7 +80,8 @@ std::vector<bool> RespReachable(const ring::Layout& layout, const wire::NodeStat
   std::vector<bool> reachable(layout.members().size(), false);
   for (const wire::MemberStatus& member : status.members) {
     const auto index = layout.IndexOf(member.id);
-    if (index) reachable[index->value] = member.reachable || member.id == status.node;
+    if (!index || member.doors.resp == 0) continue;
+    reachable[index->value] = member.reachable || member.id == status.node;
   }
   return reachable;
 }
@@ -114,11 +125,12 @@ std::string RespClusterNodesText(const ring::Layout& layout, const wire::NodeSta
   std::string text;
   for (size_t index = 0; index < slots.size(); ++index) {
     const ring::Member& member = layout.members()[index];
-    text += fmt::format("{} {}:{}@{} {}master{} - 0 0 {} {}{}\n", RespNodeId(member.id),
-                        member.doors.host, member.doors.resp, member.doors.peer,
-                        member.id == status.node ? "myself," : "", reachable[index] ? "" : ",fail",
-                        layout.version(), reachable[index] ? "connected" : "disconnected",
-                        slots[index]);
+    const ring::Doors& ports = ClientPortsOf(member, status);
+    if (ports.resp == 0 && slots[index].empty()) continue;
+    text += fmt::format("{} {}:{}@{} {}master{} - 0 0 {} {}{}\n", RespNodeId(member.id), ports.host,
+                        ports.resp, ports.peer, member.id == status.node ? "myself," : "",
+                        reachable[index] ? "" : ",fail", layout.version(),
+                        reachable[index] ? "connected" : "disconnected", slots[index]);
   }
   return text;
 }
@@ -129,13 +141,16 @@ std::string RespClusterInfoText(const ring::Layout& layout, const wire::NodeStat
   const auto ranges = RespSlotRanges(layout, status, replicas);
   std::vector<bool> is_master(layout.members().size(), false);
   for (const RespSlotRange& range : ranges) is_master[range.nodes.front().value] = true;
+  const auto known = std::ranges::count_if(layout.members(), [&](const ring::Member& member) {
+    return ClientPortsOf(member, status).resp != 0;
+  });
   // What a client asks here is whether it may go on: that is for the node to say.
   return fmt::format(
       "cluster_enabled:1\r\ncluster_state:{}\r\ncluster_slots_assigned:{}\r\n"
       "cluster_slots_ok:{}\r\ncluster_slots_pfail:0\r\ncluster_slots_fail:0\r\n"
       "cluster_known_nodes:{}\r\ncluster_size:{}\r\ncluster_current_epoch:{}\r\n"
       "cluster_my_epoch:{}\r\ncluster_nodes_reachable:{}\r\n",
-      status.ready ? "ok" : "fail", ring::kSlots, ring::kSlots, layout.members().size(),
+      status.ready ? "ok" : "fail", ring::kSlots, ring::kSlots, known,
       std::ranges::count(is_master, true), layout.version(), layout.version(),
       std::ranges::count(reachable, true));
 }
@@ -150,9 +165,10 @@ static void RespRunClusterSlots(const RespCall& call) {
     writer.Integer(range.last);
     for (const ring::MemberIndex index : range.nodes) {
       const ring::Member& member = ring.layout.member(index);
+      const ring::Doors& ports = ClientPortsOf(member, ring.status);
       writer.Array(4);
-      writer.Bulk(member.doors.host);
-      writer.Integer(member.doors.resp);
+      writer.Bulk(ports.host);
+      writer.Integer(ports.resp);
       writer.Bulk(RespNodeId(member.id));
       writer.Array(0);
     }
@@ -176,15 +192,16 @@ static void RespRunClusterShards(const RespCall& call) {
     writer.Array(nodes.size());
     for (const ring::MemberIndex index : nodes) {
       const ring::Member& member = ring.layout.member(index);
+      const ring::Doors& ports = ClientPortsOf(member, ring.status);
       writer.Map(7);
       writer.Bulk("id");
       writer.Bulk(RespNodeId(member.id));
       writer.Bulk("port");
-      writer.Integer(member.doors.resp);
+      writer.Integer(ports.resp);
       writer.Bulk("ip");
-      writer.Bulk(member.doors.host);
+      writer.Bulk(ports.host);
       writer.Bulk("endpoint");
-      writer.Bulk(member.doors.host);
+      writer.Bulk(ports.host);
       writer.Bulk("role");
       writer.Bulk(index == nodes.front() ? "master" : "replica");
       writer.Bulk("replication-offset");
@@ -197,12 +214,12 @@ static void RespRunClusterShards(const RespCall& call) {
 
 static void RespRunClusterNodes(const RespCall& call) {
   call.pipeline.Answer().Verbatim(
-      RespClusterNodesText(call.front.layout(), call.front.Status(), call.options.replicas));
+      RespClusterNodesText(call.front.layout(), StatusForCaller(call), call.options.replicas));
 }
 
 static void RespRunClusterInfo(const RespCall& call) {
   call.pipeline.Answer().Verbatim(
-      RespClusterInfoText(call.front.layout(), call.front.Status(), call.options.replicas));
+      RespClusterInfoText(call.front.layout(), StatusForCaller(call), call.options.replicas));
 }
 
 static void RespRunClusterMyId(const RespCall& call) {

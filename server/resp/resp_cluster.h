@@ -26,7 +26,8 @@ struct RespSlotRange {
 std::vector<RespSlotRange> RespSlotRanges(const ring::Layout& layout,
                                           const wire::NodeStatus& status, size_t replicas);
 
-// Which of layout.members() can be reached from the node that tells, itself included.
+// Which of layout.members() can be reached from the node that tells, itself included, and have
+// a Redis port for the client.
 std::vector<bool> RespReachable(const ring::Layout& layout, const wire::NodeStatus& status);
 
 // A node's id in the 40 hexadecimal digits that Redis Cluster has for one.

@@ -10,6 +10,7 @@ eddy_python_test(membership_long_test SCRIPT membership_test.py COST 45 PROCESSO
 eddy_python_test(package_index_long_test SCRIPT package_index_test.py COST 25 PROCESSORS 2 LONG)
 eddy_python_test(upgrade_long_test SCRIPT upgrade_test.py TIMEOUT 600 COST 75 LONG)
 
+eddy_python_test(announce_test SCRIPT announce_test.py)
 eddy_python_test(any_keys_test SCRIPT any_keys_test.py)
 eddy_python_test(certificate_renewal_test SCRIPT certificate_renewal_test.py COST 35)
 eddy_python_test(chaos_test SCRIPT chaos_test.py TIMEOUT 400 COST 30 PROCESSORS 2)

@@ -14,6 +14,8 @@ import tempfile
 import unittest
 import urllib.request
 
+import redis
+
 sys.path.insert(0, os.path.join(os.environ["EDDY_ROOT"], "tests", "cluster"))
 import harness  # noqa: E402
 from commands import ROOT, Commands  # noqa: E402
@@ -23,7 +25,7 @@ ADDRESS = "127.74.0.1"
 NODES = (1, 2, 3, 4, 5)
 IMAGE_SECONDS = 1200
 # EDDY_ variables of the test are no settings.
-ENVIRONMENT = harness.daemon_environment(COMPOSE_PROJECT_NAME=PROJECT, PUBLISH=ADDRESS)
+ENVIRONMENT = harness.daemon_environment(COMPOSE_PROJECT_NAME=PROJECT, PUBLISH=ADDRESS, ANNOUNCE=ADDRESS)
 COMMANDS = Commands(ENVIRONMENT)
 run, must = COMMANDS.run, COMMANDS.must
 
@@ -150,6 +152,14 @@ class ComposeTest(unittest.TestCase):
                 self.assertIn('node="n%d"' % k, metrics.read().decode())
         self.assertIn("SAFE: all 5 nodes are ready", must(*eddyctl_words("status")))
         self.assertEqual(must(*eddyctl_words("get", "greeting")).rstrip("\n"), "hello, containers")
+
+    def test_clients_that_discover_the_nodes_work_from_the_host(self):
+        harness.wait_until(lambda: "SAFE: all 5 nodes are ready" in eddyctl_at(1, "status").stdout, "eddyctl to reach all nodes", 60)
+        with redis.RedisCluster(ADDRESS, 17371) as client:
+            self.assertEqual({(each.host, each.port) for each in client.get_nodes()}, {(ADDRESS, 17370 + k) for k in NODES})
+            for i in range(50):
+                self.assertTrue(client.set("discovered:%d" % i, "v%d" % i))
+        self.check("discovered", through=2)
 
     def test_what_nodes_tell_prometheus_is_well_formed(self):
         for k in NODES:

@@ -89,6 +89,7 @@ Hello MakeHello(Random* random) {
   hello.doors = MakeDoors(random);
   hello.layout = MakeDigest(random);
   hello.answers_nodes = random->Chance(1, 2);
+  if (random->Chance(1, 2)) hello.announced = MakeDoors(random);
   return hello;
 }
 
