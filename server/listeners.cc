@@ -7,12 +7,14 @@
 
 #include <fmt/core.h>
 
+#include "ring/token.h"
 #include "server/admin/admin_router.h"
 #include "server/config/seed.h"
 #include "server/monitor/monitor.h"
 #include "server/net/announcement.h"
 #include "server/net/peer_network.h"
 #include "server/net/socket_address.h"
+#include "server/resp/resp_cluster.h"
 #include "server/resp/resp_program.h"
 #include "server/resp/resp_revocation.h"
 #include "server/resp/resp_session.h"
@@ -23,6 +25,7 @@ namespace {
 
 // Only for the native port: Redis and HTTP clients may connect long before their first request.
 constexpr Duration kNativeHelloMax = std::chrono::seconds(10);
+constexpr Duration kOwnSlotsKeptFor = std::chrono::milliseconds(200);
 
 // The names under which this machine knows itself.
 HttpHosts HostsOfHttp(const Config& config) {
@@ -98,6 +101,10 @@ Listeners::Listeners(const ProcessContext& context, Options options)
                                     .authority = options_.authority}),
       key_watch_(own_front_.get(), &resp_clients_.events(),
                  [this](wire::Publication publication) { Broadcast(std::move(publication)); }) {
+  resp_clients_.channels().is_master_of = [this](std::string_view key) { return IsMasterOf(key); };
+  resp_clients_.sentinel().names = SplitNames(context.config.sentinel_names);
+  resp_clients_.clients_max =
+      std::min<size_t>(options_.clients_max, context.config.connections_max);
   tcp_.loop = context.loop;
   tcp_.input_age = options_.input_age;
   tcp_.connections_max = options_.clients_max;
@@ -131,12 +138,21 @@ Status Listeners::Open() {
                   return http_->MakeSession(connection, connection->peer_address());
                 });
   if (!ok) return ok;
-  return OpenPort({.door = "resp",
-                   .flag = "--resp-port",
-                   .port = config.resp,
-                   .full_reply = "-ERR max number of clients reached\r\n",
-                   .tls = options_.tls->resp()},
-                  [this](TcpConnection* connection) { return MakeRedisSession(connection); });
+  ok = OpenRedisPort(RespPort::kCluster, "resp", config.resp);
+  if (!ok) return ok;
+  ok = OpenRedisPort(RespPort::kStandalone, "standalone", config.standalone);
+  if (!ok) return ok;
+  return OpenRedisPort(RespPort::kShard, "shard", config.shard.value_or(0));
+}
+
+Status Listeners::OpenRedisPort(RespPort port, const std::string& name, uint16_t number) {
+  return OpenPort(
+      {.door = name,
+       .flag = fmt::format("--{}-port", name),
+       .port = number,
+       .full_reply = "-ERR max number of clients reached\r\n",
+       .tls = options_.tls->resp()},
+      [this, port](TcpConnection* connection) { return MakeRedisSession(port, connection); });
 }
 
 Status Listeners::OpenPort(ListenerOptions options, TcpListener::MakeSession make_session) {
@@ -150,14 +166,25 @@ Status Listeners::OpenPort(ListenerOptions options, TcpListener::MakeSession mak
   return {};
 }
 
-std::unique_ptr<Session> Listeners::MakeRedisSession(TcpConnection* connection) {
+std::unique_ptr<Session> Listeners::MakeRedisSession(RespPort port, TcpConnection* connection) {
   RespOptions options;
+  options.port = port;
   options.peer_address = connection->peer_address();
   options.local_address = connection->local_address();
   options.authority = options_.authority;
   options.replicas = backend_.shard->buckets().Find(node::BucketTable::kRedisBucket).n;
   options.clients = &resp_clients_;
   return MakeRespSession(resp_front_.get(), connection, std::move(options));
+}
+
+bool Listeners::IsMasterOf(std::string_view key) {
+  if (const MonotonicTime now = context_.monotonic(); now >= own_slots_until_) {
+    own_slots_ = RespOwnSlots(own_front_->layout(), own_front_->Status());
+    own_slots_until_ = now + kOwnSlotsKeptFor;
+  }
+  const uint16_t slot = ring::SlotOf(key);
+  const auto range = std::ranges::lower_bound(own_slots_, slot, {}, &ring::SlotRange::last);
+  return range != own_slots_.end() && range->first <= slot;
 }
 
 void Listeners::LogEviction(const TcpConnection& connection, size_t bytes,
@@ -203,7 +230,7 @@ void Listeners::Follow(const cluster::Settings& settings) {
   key_watch_.Follow(settings);
   resp_clients_.libraries().Follow(settings);
   resp_clients_.eventual_databases.clear();
-  for (uint32_t database = 0; database < node::BucketTable::kRedisDatabases; ++database) {
+  for (uint32_t database = 0; database <= node::BucketTable::kStandaloneDatabase; ++database) {
     if (!backend_.shard->buckets().Find(node::BucketTable::RedisBucket(database)).one_order()) {
       resp_clients_.eventual_databases.insert(database);
     }
@@ -217,7 +244,7 @@ void Listeners::ReviewConnections(const RevokedUsers& revoked) {
 }
 
 void Listeners::Deliver(const wire::Publication& publication) {
-  resp_clients_.channels().Deliver(publication.channel, publication.message, publication.sharded);
+  resp_clients_.Deliver(publication);
 }
 
 void Listeners::Broadcast(wire::Publication publication) {
@@ -228,6 +255,7 @@ void Listeners::Broadcast(wire::Publication publication) {
 void Listeners::Tick(Now now) {
   key_watch_.Tick(now.wall);
   cache_feed_->Tick(now);
+  resp_clients_.Tick(own_front_.get());
 }
 
 void Listeners::CheckTimes(MonotonicTime now) {

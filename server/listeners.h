@@ -9,11 +9,13 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/status.h"
 #include "node/cluster/settings.h"
+#include "ring/partition.h"
 #include "server/auth/authority.h"
 #include "server/changes/cache_feed.h"
 #include "server/changes/change_hub.h"
@@ -102,8 +104,10 @@ class Listeners {
  private:
   class PortFront;
 
+  Status OpenRedisPort(RespPort port, const std::string& name, uint16_t number);
   Status OpenPort(ListenerOptions options, TcpListener::MakeSession make_session);
-  std::unique_ptr<Session> MakeRedisSession(TcpConnection* connection);
+  std::unique_ptr<Session> MakeRedisSession(RespPort port, TcpConnection* connection);
+  bool IsMasterOf(std::string_view key);
   void LogEviction(const TcpConnection& connection, size_t bytes, std::string_view reason);
 
   const ProcessContext context_;
@@ -120,6 +124,9 @@ class Listeners {
   NativeDoor native_;
   std::optional<HttpDoor> http_;  // from Serve on
   RespClients resp_clients_;
+  // The slots that this node is master of, cached because every keyspace event asks.
+  std::vector<ring::SlotRange> own_slots_;
+  MonotonicTime own_slots_until_;
   KeyWatch key_watch_;
   std::optional<CacheFeed> cache_feed_;  // from Serve on
   std::vector<std::unique_ptr<TcpListener>> ports_;

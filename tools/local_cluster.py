@@ -15,6 +15,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Self, TypeVar
 
 NATIVE, PEER, RESP, HTTP = 7400, 7401, 7379, 7480
+STANDALONE, SHARD = 6379, 17379  # open with --standalone-port
 PORTS = (NATIVE, PEER, RESP, HTTP)
 
 READY_SECONDS = 60

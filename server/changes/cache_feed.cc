@@ -21,7 +21,7 @@ void CacheFeed::Tick(Now now) {
 }
 
 void CacheFeed::Follow() {
-  for (uint32_t database = 0; database < node::BucketTable::kRedisDatabases; ++database) {
+  for (uint32_t database = 0; database <= node::BucketTable::kStandaloneDatabase; ++database) {
     const auto follower =
         hub_.Follow({.bucket = node::BucketTable::RedisBucket(database)}, std::nullopt, [](Now) {});
     if (!follower) {

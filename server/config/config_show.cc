@@ -53,6 +53,8 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
      "Port of the HTTP API, web console, health checks and metrics. 0 disables it."},
     {"doors", "http_names",
      "Extra host names, separated by commas, that HTTP accepts when listening on loopback."},
+    {"doors", "sentinel_names",
+     "Master names, separated by commas, that Sentinel clients are configured with."},
     {"doors", "trust_local",
      "Give local clients full access without a login, to recover from lost passwords."},
     {"doors", "insecure",

@@ -13,11 +13,14 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 Json DoorsObject(const ring::Doors& doors) {
-  return {{"host", doors.host},
-          {"native", doors.native},
-          {"peer", doors.peer},
-          {"resp", doors.resp},
-          {"http", doors.http}};
+  Json object = {{"host", doors.host},
+                 {"native", doors.native},
+                 {"peer", doors.peer},
+                 {"resp", doors.resp},
+                 {"http", doors.http}};
+  if (doors.standalone != 0) object["standalone"] = doors.standalone;
+  if (doors.shard != 0) object["shard"] = doors.shard;
+  return object;
 }
 
 Json NodeObject(const NodeView& view) {

@@ -298,6 +298,18 @@ void ExamineLayout(Diagnosis* diagnosis, std::string& good) {
                      newest.empty() ? 0 : *newest.begin(), members, weight_of_zone.size());
 }
 
+bool HasStandalonePort(const NodeFacts& node) { return node.view.member.doors.standalone != 0; }
+
+void ExamineStandalonePorts(Diagnosis* diagnosis) {
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    if (!node.view.status || !node.view.member.reachable || HasStandalonePort(node)) continue;
+    diagnosis->Warning(
+        fmt::format("{} has no standalone port, although other nodes have", node.view.member.name),
+        "clients of that port cannot fail over to it: set standalone in its [doors] and restart "
+        "it");
+  }
+}
+
 // What all nodes must be told alike, and what is worth a word where it is so.
 void ExamineConfiguration(Diagnosis* diagnosis, std::string& good) {
   struct Seen {
@@ -562,6 +574,13 @@ std::vector<Finding> Diagnose(const std::vector<NodeFacts>& nodes, std::string_v
                     [&](std::string& good) { ExamineVersions(&diagnosis, version, good); });
   diagnosis.Subject("configuration", "",
                     [&](std::string& good) { ExamineConfiguration(&diagnosis, good); });
+  if (std::ranges::any_of(nodes, HasStandalonePort)) {
+    diagnosis.Subject(
+        "standalone",
+        "database 0 of the standalone port is bucket redis:0, and has other keys than "
+        "database 0 of the Redis port",
+        [&](std::string&) { ExamineStandalonePorts(&diagnosis); });
+  }
   diagnosis.Subject("access", "connections from other machines must authenticate",
                     [&](std::string& good) { ExamineAccess(&diagnosis, good); });
   return diagnosis.Take();

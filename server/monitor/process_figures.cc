@@ -33,6 +33,17 @@ std::optional<uint64_t> ResidentBytes() {
   return resident * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
 }
 
+ProcessUsage UsageOfProcess() {
+  rusage usage{};
+  getrusage(RUSAGE_SELF, &usage);
+  const auto seconds = [](timeval time) {
+    return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_usec) / 1e6;
+  };
+  return {.user_seconds = seconds(usage.ru_utime),
+          .system_seconds = seconds(usage.ru_stime),
+          .resident_bytes_peak = static_cast<uint64_t>(usage.ru_maxrss) * 1024};
+}
+
 std::optional<uint64_t> OpenFiles() {
   DIR* const directory = opendir("/proc/self/fd");
   if (directory == nullptr) return std::nullopt;

@@ -21,6 +21,13 @@ std::optional<uint64_t> OpenFilesMax();
 // Of all threads, user and system, in microseconds.
 uint64_t ProcessorMicroseconds();
 
+struct ProcessUsage {
+  double user_seconds = 0;
+  double system_seconds = 0;
+  uint64_t resident_bytes_peak = 0;
+};
+ProcessUsage UsageOfProcess();
+
 // Gives the machine back what the process has freed and the allocator keeps for the next request;
 // nothing happens where that is not jemalloc. Takes milliseconds, and what is needed again costs a
 // page fault each.

@@ -146,7 +146,7 @@ bool NamesKeysByPattern(const RespCommand& command, std::span<const std::string_
 }
 
 // Into which other database COPY and MOVE put a key; nullopt: none, or nothing is done.
-std::optional<uint32_t> OtherDatabase(const RespCommand& command,
+std::optional<uint32_t> OtherDatabase(RespPort port, const RespCommand& command,
                                       std::span<const std::string_view> words) {
   std::optional<int64_t> database;
   if (command.name == "MOVE" && words.size() > 2) database = types::ParseInteger(words[2]);
@@ -156,7 +156,7 @@ std::optional<uint32_t> OtherDatabase(const RespCommand& command,
   if (!database || *database < 0 || *database >= node::BucketTable::kRedisDatabases) {
     return std::nullopt;
   }
-  return static_cast<uint32_t>(*database);
+  return RespDatabaseAt(port, *database);
 }
 
 // What can be known of a command without its arguments. It is worked out once, because every
@@ -202,12 +202,12 @@ access::Touch PermissionOf(const RespCommand& command, std::span<const std::stri
 
 // Puts the command into the terms of ACL rules, and returns what `judge` says of that.
 template <class Judge>
-std::string JudgeRequest(uint32_t database, const RespCommand& command,
+std::string JudgeRequest(const RespAsker& asker, const RespCommand& command,
                          std::span<const std::string_view> words, const Judge& judge) {
   const CommandAccess& row = CommandAccessOf(command);
   access::Request request{.command = row.command};
   if (words.size() > 1) request.command.first_argument = words[1];
-  const std::string own_bucket = node::BucketTable::RedisBucket(database);
+  const std::string own_bucket = node::BucketTable::RedisBucket(asker.database);
   if (row.uses_one_key) {
     const access::KeyUse use{own_bucket, words[1],
                              row.permission ? *row.permission : TouchOf(command, words, 0, 1)};
@@ -226,7 +226,7 @@ std::string JudgeRequest(uint32_t database, const RespCommand& command,
     uses.push_back({bucket, key.key, PermissionOf(command, words, uses.size(), key.touch)});
   }
   std::string other_bucket;
-  if (const auto other = OtherDatabase(command, words)) {
+  if (const auto other = OtherDatabase(asker.port, command, words)) {
     other_bucket = node::BucketTable::RedisBucket(*other);
     uses.push_back({other_bucket, uses.back().key, access::Touch::kWrites});
   }
@@ -253,7 +253,8 @@ access::Touch RespPermissionOf(const RespCommand& command,
 
 RespAsker RespAskerOf(const RespClient& client) {
   return {.caller = {client.user, client.peer_address, client.is_forwarded},
-          .database = client.database};
+          .database = client.database,
+          .port = client.port};
 }
 
 std::string RespDenialText(const Error& error) {
@@ -316,16 +317,16 @@ std::string RespDenial(Authority* authority, const RespAsker& asker, const RespC
   if (authority == nullptr || is_login) return {};
   const access::User* const user = authority->RightsOf(asker.caller);
   if (user != nullptr && user->unlimited()) return {};
-  return JudgeRequest(asker.database, command, words, [&](const access::Request& request) {
+  return JudgeRequest(asker, command, words, [&](const access::Request& request) {
     if (user != nullptr && !user->Check(request)) return std::string();
     return RespDenialText(authority->Check(asker.caller, request).error());
   });
 }
 
-std::string RespDryRun(std::string_view name, const access::User& user, uint32_t database,
+std::string RespDryRun(std::string_view name, const access::User& user, const RespAsker& asker,
                        const RespCommand& command, std::span<const std::string_view> words) {
   if ((command.flags & RespCommand::kNoAuth) != 0) return {};
-  return JudgeRequest(database, command, words, [&](const access::Request& request) {
+  return JudgeRequest(asker, command, words, [&](const access::Request& request) {
     const auto refusal = user.Check(request);
     return refusal ? "NOPERM " + RefusalText(name, request, *refusal) : std::string();
   });

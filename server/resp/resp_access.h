@@ -36,6 +36,7 @@ access::Touch RespPermissionOf(const RespCommand& command, std::span<const std::
 struct RespAsker {
   Caller caller;
   uint32_t database = 0;
+  RespPort port = RespPort::kCluster;
 };
 RespAsker RespAskerOf(const RespClient& client);
 
@@ -43,7 +44,7 @@ RespAsker RespAskerOf(const RespClient& client);
 std::string RespDenial(Authority* authority, const RespAsker& asker, const RespCommand& command,
                        std::span<const std::string_view> words);
 // The same for ACL DRYRUN: whether the user is on does not matter, and nothing is noted.
-std::string RespDryRun(std::string_view name, const access::User& user, uint32_t database,
+std::string RespDryRun(std::string_view name, const access::User& user, const RespAsker& asker,
                        const RespCommand& command, std::span<const std::string_view> words);
 // Which keys of the client's database it may see the names of; null: all.
 std::function<bool(std::string_view key)> RespVisible(const Authority* authority,

@@ -174,7 +174,7 @@ static void RespRunAclDryRun(const RespCall& call) {
     return call.Error(
         fmt::format("ERR wrong number of arguments for '{}' command", command->LowerName()));
   }
-  const std::string denied = RespDryRun(name, *user, call.client.database, *command, words);
+  const std::string denied = RespDryRun(name, *user, RespAskerOf(call.client), *command, words);
   if (denied.empty()) return call.Ok();
   call.pipeline.Answer().Bulk(denied);
 }

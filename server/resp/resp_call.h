@@ -45,8 +45,8 @@ inline void RespRenderOk(const wire::ClientReply&, WallTime, RespWriter* writer)
 }
 
 inline constexpr std::string_view kRespCrossSlot =
-    "CROSSSLOT Keys in request don't hash to the same slot: give them a {tag} in common, or SELECT "
-    "a database from 1 on, where all keys share one hash slot";
+    "CROSSSLOT Keys in request don't hash to the same slot: give them a {tag} in common, or use "
+    "the standalone port (6379) or a database from 1 on, where all keys share one hash slot";
 inline constexpr std::string_view kRespNoScript = "NOSCRIPT No matching script. Please use EVAL.";
 inline constexpr std::string_view kRespNoAuthority = "ERR this port has no users";
 

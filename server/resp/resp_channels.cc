@@ -2,6 +2,9 @@
 
 #include <array>
 #include <memory>
+#include <optional>
+
+#include <fmt/format.h>
 
 #include "base/glob.h"
 #include "server/resp/resp_clients.h"
@@ -15,14 +18,20 @@ namespace {
 constexpr size_t kSharedMessageBytesMin = 512;
 
 // Sends what `write` writes to all of them; a larger message is encoded once per RESP version.
-void PushToSubscribers(const std::set<RespClient*>& clients, size_t message_bytes,
-                       const RespPipeline::Write& write) {
-  if (clients.size() == 1 || message_bytes < kSharedMessageBytesMin) {
-    for (const RespClient* client : clients) client->pipeline->Push(write);
-    return;
-  }
+// Returns how many were in the audience.
+int64_t PushToSubscribers(const std::set<RespClient*>& clients,
+                          const RespChannels::Audience& audience, size_t message_bytes,
+                          const RespPipeline::Write& write) {
+  const bool copies = clients.size() == 1 || message_bytes < kSharedMessageBytesMin;
+  int64_t receivers = 0;
   std::array<std::shared_ptr<SharedOutput>, 2> by_version;
   for (const RespClient* client : clients) {
+    if (audience != nullptr && !audience(*client)) continue;
+    ++receivers;
+    if (copies) {
+      client->pipeline->Push(write);
+      continue;
+    }
     const RespVersion version = client->pipeline->version();
     std::shared_ptr<SharedOutput>& message = by_version[version == RespVersion::k2 ? 0 : 1];
     if (message == nullptr) {
@@ -32,7 +41,30 @@ void PushToSubscribers(const std::set<RespClient*>& clients, size_t message_byte
     }
     client->pipeline->Push(message);
   }
+  return receivers;
 }
+
+// "__keyspace@0__:key" or "__keyevent@0__:event".
+struct EventChannel {
+  static constexpr std::string_view kByKey = "__keyspace@";
+  static constexpr std::string_view kByEvent = "__keyevent@";
+
+  static std::optional<EventChannel> Parse(std::string_view channel) {
+    if (!channel.starts_with(kByKey) && !channel.starts_with(kByEvent)) return std::nullopt;
+    const size_t end = channel.find("__:", kByKey.size());
+    if (end == std::string_view::npos) return std::nullopt;
+    return EventChannel{.prefix = channel.substr(0, kByKey.size()),
+                        .database = channel.substr(kByKey.size(), end - kByKey.size()),
+                        .name = channel.substr(end + 3)};
+  }
+  std::string InDatabase(std::string_view other) const {
+    return fmt::format("{}{}__:{}", prefix, other, name);
+  }
+
+  std::string_view prefix;
+  std::string_view database;
+  std::string_view name;
+};
 
 }  // namespace
 
@@ -81,29 +113,51 @@ int64_t RespChannels::Receivers(std::string_view channel, bool sharded) const {
   return static_cast<int64_t>(receivers);
 }
 
+std::string RespChannels::PublishedAs(const RespClient& by, std::string_view channel) {
+  const auto event = by.port == RespPort::kStandalone ? EventChannel::Parse(channel) : std::nullopt;
+  return event && event->database == "0" ? event->InDatabase(kStandaloneDatabase)
+                                         : std::string(channel);
+}
+
 int64_t RespChannels::Deliver(std::string_view channel, std::string_view message, bool sharded) {
+  const auto event = EventChannel::Parse(channel);
+  if (event && event->database == kStandaloneDatabase) {
+    return DeliverTo([](const RespClient& client) { return client.port == RespPort::kStandalone; },
+                     event->InDatabase("0"), message, sharded);
+  }
+  if (!event || event->database != "0") return DeliverTo(nullptr, channel, message, sharded);
+  const std::string_view key = event->prefix == EventChannel::kByKey ? event->name : message;
+  const auto sees_key = [&](const RespClient& client) {
+    return client.port == RespPort::kCluster ||
+           (client.port == RespPort::kShard && is_master_of(key));
+  };
+  return DeliverTo(sees_key, channel, message, sharded);
+}
+
+int64_t RespChannels::DeliverTo(const Audience& audience, std::string_view channel,
+                                std::string_view message, bool sharded) {
   int64_t receivers = 0;
   const Names& names = names_[static_cast<size_t>(sharded ? Kind::kSharded : Kind::kChannel)];
   if (const auto found = names.find(channel); found != names.end()) {
-    PushToSubscribers(found->second, message.size(), [&](RespWriter* writer) {
-      writer->Push(3);
-      writer->Bulk(sharded ? "smessage" : "message");
-      writer->Bulk(channel);
-      writer->Bulk(message);
-    });
-    receivers += static_cast<int64_t>(found->second.size());
+    receivers +=
+        PushToSubscribers(found->second, audience, message.size(), [&](RespWriter* writer) {
+          writer->Push(3);
+          writer->Bulk(sharded ? "smessage" : "message");
+          writer->Bulk(channel);
+          writer->Bulk(message);
+        });
   }
   if (sharded) return receivers;
   for (const auto& [pattern, clients] : names_[static_cast<size_t>(Kind::kPattern)]) {
     if (!GlobMatches(pattern, channel)) continue;
-    PushToSubscribers(clients, message.size(), [&, &pattern = pattern](RespWriter* writer) {
-      writer->Push(4);
-      writer->Bulk("pmessage");
-      writer->Bulk(pattern);
-      writer->Bulk(channel);
-      writer->Bulk(message);
-    });
-    receivers += static_cast<int64_t>(clients.size());
+    receivers += PushToSubscribers(clients, audience, message.size(),
+                                   [&, &pattern = pattern](RespWriter* writer) {
+                                     writer->Push(4);
+                                     writer->Bulk("pmessage");
+                                     writer->Bulk(pattern);
+                                     writer->Bulk(channel);
+                                     writer->Bulk(message);
+                                   });
   }
   return receivers;
 }

@@ -20,6 +20,16 @@ class RespChannels {
   enum class Kind : uint8_t { kChannel, kPattern, kSharded };
   static constexpr size_t kKinds = 3;
 
+  // Keyspace events of the standalone port's database 0 travel under this number, because the other
+  // ports have a database 0 of their own. Deliver shows each port its own as 0.
+  static constexpr std::string_view kStandaloneDatabase = "16";
+  // The name under which a client's PUBLISH travels, so that it reaches subscribers of its port.
+  static std::string PublishedAs(const RespClient& by, std::string_view channel);
+
+  // Whether this node is the master of a key of database 0. Subscribers on the shard port get the
+  // keyspace events of such keys only.
+  std::function<bool(std::string_view key)> is_master_of;
+
   // False: it had so already, or had not.
   bool Subscribe(RespClient* client, Kind kind, std::string_view name);
   bool Unsubscribe(RespClient* client, Kind kind, std::string_view name);
@@ -36,11 +46,16 @@ class RespChannels {
   int64_t Receivers(std::string_view channel, bool sharded) const;
   // Tells the subscribers; to how many it went.
   int64_t Deliver(std::string_view channel, std::string_view message, bool sharded);
+  // The same for some of them; null: for all.
+  using Audience = std::function<bool(const RespClient& client)>;
+  int64_t DeliverTo(const Audience& audience, std::string_view channel, std::string_view message,
+                    bool sharded);
 
   // Channels that have subscribers, by pattern; how many a channel has; how many patterns there
   // are.
   std::vector<std::string> Matching(std::string_view pattern, Kind kind) const;
   size_t Subscribers(std::string_view name, Kind kind) const;
+  size_t channels() const { return names_[static_cast<size_t>(Kind::kChannel)].size(); }
   size_t patterns() const { return names_[static_cast<size_t>(Kind::kPattern)].size(); }
 
  private:

@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include "base/text.h"
 #include "server/resp/resp_pipeline.h"
+#include "server/resp/resp_transaction.h"
 
 namespace eddy::server {
 
@@ -12,23 +14,54 @@ void RespClients::Add(RespClient* client) {
   clients_.emplace(client->id, client);
 }
 
-std::string RespClientLine(const RespClient& client, MonotonicTime now) {
+void RespClients::Tick(Front* front) {
+  const MonotonicTime now = front->now().monotonic;
+  if (pause_.IsOver(now)) pause_.End(clients_);
+  sentinel_.Tick(front, clients_, &channels_);
+  statistics_.Sample(now, commands_total_);
+}
+
+void RespClients::Deliver(const wire::Publication& publication) {
+  if (publication.sharded && publication.channel == RespScripts::kLoadChannel) {
+    scripts_.Add(publication.message);
+    return;
+  }
+  channels_.Deliver(publication.channel, publication.message, publication.sharded);
+}
+
+std::string RespClientLine(const RespClient& client, const RespChannels& channels,
+                           MonotonicTime now) {
+  using Kind = RespChannels::Kind;
   const auto seconds_since = [now](MonotonicTime then) {
     return std::chrono::duration_cast<std::chrono::seconds>(now - then).count();
   };
+  const RespTransaction* const transaction = client.transaction.get();
+  const bool in_multi = transaction != nullptr && transaction->open;
+  const size_t multi_bytes = in_multi ? transaction->bytes : 0;
+  const size_t unsent_bytes = client.outlet->unsent_bytes();
   std::string flags;
+  if (client.is_monitor) flags += 'O';
+  if (channels.CountOf(&client) > 0) flags += 'P';
+  if (in_multi) flags += 'x';
   if (client.waits != nullptr) flags += 'b';
   if (client.no_evict) flags += 'e';
   if (client.no_touch) flags += 'T';
-  if (client.is_monitor) flags += 'O';
   if (flags.empty()) flags = "N";
+  // Redis's fields in its order, because clients parse them. The descriptor and the buffers that
+  // Eddy does not keep per client have constant values.
   return fmt::format(
-      "id={} addr={} laddr={} name={} age={} idle={} flags={} db={} sub=0 psub=0 multi=-1 cmd={} "
-      "user={} resp={} lib-name={} lib-ver={}",
+      "id={} addr={} laddr={} fd=-1 name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
+      "multi={} qbuf=0 qbuf-free=0 argv-mem=0 multi-mem={} rbs=0 rbp=0 obl=0 oll=0 omem={} "
+      "tot-mem={} events=r cmd={} user={} redir=-1 resp={} lib-name={} lib-ver={}",
       client.id, client.peer_address, client.local_address, client.name,
-      seconds_since(client.connected_at), seconds_since(client.active_at), flags, client.database,
-      client.last_command, client.user.empty() ? "default" : client.user,
-      static_cast<int>(client.pipeline->version()), client.library_name, client.library_version);
+      seconds_since(client.connected_at), seconds_since(client.active_at), flags,
+      RespIndexOf(client.database), channels.CountOf(&client, Kind::kChannel),
+      channels.CountOf(&client, Kind::kPattern), channels.CountOf(&client, Kind::kSharded),
+      in_multi ? std::ssize(transaction->commands) : -1, multi_bytes, unsent_bytes,
+      client.pipeline->memory_bytes() + multi_bytes + unsent_bytes,
+      client.last_command == "NULL" ? "NULL" : LowerCase(client.last_command),
+      client.user.empty() ? "default" : client.user, static_cast<int>(client.pipeline->version()),
+      client.library_name, client.library_version);
 }
 
 }  // namespace eddy::server

@@ -14,13 +14,19 @@
 #include "server/resp/resp_keyspace.h"
 #include "server/resp/resp_libraries.h"
 #include "server/resp/resp_monitors.h"
+#include "server/resp/resp_pause.h"
+#include "server/resp/resp_port.h"
 #include "server/resp/resp_scripts.h"
+#include "server/resp/resp_sentinel.h"
+#include "server/resp/resp_statistics.h"
 #include "server/resp/resp_times.h"
 #include "server/resp/resp_tracking.h"
 #include "server/resp/resp_writer.h"
+#include "wire/peer_message.h"
 
 namespace eddy::server {
 
+class Outlet;
 class RespPipeline;
 class RespProgramDoor;
 struct RespScriptBatch;
@@ -34,17 +40,21 @@ struct RespClient {
   std::string local_address;
   std::string user = "default";  // as which it is logged in; empty: it has not logged in
   bool is_forwarded = false;     // it stands for the client of a script, perhaps at another node
-  uint32_t database = 0;
+  RespPort port = RespPort::kCluster;
+  uint32_t database = 0;  // see RespDatabaseAt
   std::string name;
   std::string library_name;
   std::string library_version;
   bool no_evict = false;
   bool no_touch = false;
   bool is_monitor = false;
+  bool replies_off = false;  // CLIENT REPLY
+  bool skips_reply = false;  // of the next command
   MonotonicTime connected_at;
   MonotonicTime active_at;
   std::string_view last_command = "NULL";  // of the command table
   RespPipeline* pipeline = nullptr;
+  Outlet* outlet = nullptr;
   std::shared_ptr<RespTransaction> transaction = nullptr;  // from MULTI or WATCH on
   std::shared_ptr<RespWait> waits = nullptr;               // for its keys (resp_blocking.h)
   RespScriptBatch* batch = nullptr;                        // while its pipeline gathers
@@ -61,11 +71,17 @@ class RespClients {
     clients_.erase(client->id);
   }
 
+  // Ends a CLIENT PAUSE that is over, reports a new master to Sentinel clients, and takes samples.
+  void Tick(Front* front);
+  // What another node, or a script, has published.
+  void Deliver(const wire::Publication& publication);
+
   // In the order in which they came.
   const std::map<uint64_t, RespClient*>& clients() const { return clients_; }
   uint64_t connections_total() const { return connections_total_; }
 
   RespChannels& channels() { return channels_; }
+  const RespChannels& channels() const { return channels_; }
   RespScripts& scripts() { return scripts_; }
   const RespScripts& scripts() const { return scripts_; }
   RespLibraries& libraries() { return libraries_; }
@@ -73,7 +89,12 @@ class RespClients {
   const LuaInterpreter& lua() const { return lua_; }
   RespKeyspace& keyspace() { return keyspace_; }
   RespMonitors& monitors() { return monitors_; }
+  RespPause& pause() { return pause_; }
+  RespSentinel& sentinel() { return sentinel_; }
+  RespStatistics& statistics() { return statistics_; }
+  const RespStatistics& statistics() const { return statistics_; }
   RespTimes& times() { return times_; }
+  const RespTimes& times() const { return times_; }
   RespTracking& tracking() { return tracking_; }
   // What is told of keys, as the members have decided.
   RespEvents& events() { return events_; }
@@ -82,11 +103,13 @@ class RespClients {
   std::shared_ptr<RespProgramDoor>& program_door() { return program_door_; }
   // The databases that are known not to be linearizable: a program there stays in one hash slot.
   std::set<uint32_t> eventual_databases;
+  size_t clients_max = 0;  // of one port, for INFO
 
   void CountCommand() { ++commands_total_; }
   uint64_t commands_total() const { return commands_total_; }
   void ResetFigures() {
     connections_total_ = commands_total_ = 0;
+    statistics_.Reset();
     times_.ForgetFigures();
   }
 
@@ -98,6 +121,9 @@ class RespClients {
   LuaInterpreter lua_;
   RespKeyspace keyspace_;
   RespMonitors monitors_;
+  RespPause pause_;
+  RespSentinel sentinel_;
+  RespStatistics statistics_;
   RespTimes times_;
   RespTracking tracking_{&clients_, &channels_};
   RespEvents events_;
@@ -107,7 +133,13 @@ class RespClients {
   uint64_t commands_total_ = 0;
 };
 
+// Whether commands about the whole keyspace cover only the slots that this node is master of.
+inline bool RespSeesOneShard(const RespClient& client) {
+  return client.port == RespPort::kShard && client.database == 0;
+}
+
 // A line of CLIENT LIST, without its end.
-std::string RespClientLine(const RespClient& client, MonotonicTime now);
+std::string RespClientLine(const RespClient& client, const RespChannels& channels,
+                           MonotonicTime now);
 
 }  // namespace eddy::server

@@ -50,6 +50,22 @@ wire::NodeStatus StatusForCaller(const RespCall& call) {
   return call.front.StatusFor(call.options.peer_address);
 }
 
+// A node as a cluster client knows it in one role.
+struct RespEndpoint {
+  std::string host;
+  uint16_t port = 0;
+  std::string id;
+};
+
+RespEndpoint EndpointOf(const ring::Member& member, const wire::NodeStatus& status,
+                        bool is_master) {
+  const ring::Doors& ports = ClientPortsOf(member, status);
+  RespEndpoint endpoint{.host = ports.host, .port = ports.resp, .id = RespNodeId(member.id)};
+  if (ports.shard != 0 && is_master) endpoint.port = ports.shard;
+  if (ports.shard != 0 && !is_master) endpoint.id.back() = '1';
+  return endpoint;
+}
+
 std::string SlotsText(const ring::SlotRange& range) {
   return range.first == range.last ? fmt::format("{}", range.first)
                                    : fmt::format("{}-{}", range.first, range.last);
@@ -103,6 +119,16 @@ std::vector<RespSlotRange> RespSlotRanges(const ring::Layout& layout,
   return ranges;
 }
 
+std::vector<ring::SlotRange> RespOwnSlots(const ring::Layout& layout,
+                                          const wire::NodeStatus& status) {
+  std::vector<ring::SlotRange> own;
+  for (const RespSlotRange& range : RespSlotRanges(layout, status, 1)) {
+    if (layout.member(range.nodes.front()).id == status.node)
+      own.push_back({range.first, range.last});
+  }
+  return own;
+}
+
 std::string RespNodeId(NodeId id) { return id.ToHex() + "00000000"; }
 
 std::string RespClusterNodesText(const ring::Layout& layout, const wire::NodeStatus& status,
@@ -125,12 +151,13 @@ std::string RespClusterNodesText(const ring::Layout& layout, const wire::NodeSta
   std::string text;
   for (size_t index = 0; index < slots.size(); ++index) {
     const ring::Member& member = layout.members()[index];
-    const ring::Doors& ports = ClientPortsOf(member, status);
-    if (ports.resp == 0 && slots[index].empty()) continue;
-    text += fmt::format("{} {}:{}@{} {}master{} - 0 0 {} {}{}\n", RespNodeId(member.id), ports.host,
-                        ports.resp, ports.peer, member.id == status.node ? "myself," : "",
-                        reachable[index] ? "" : ",fail", layout.version(),
-                        reachable[index] ? "connected" : "disconnected", slots[index]);
+    const RespEndpoint master = EndpointOf(member, status, true);
+    if (master.port == 0 && slots[index].empty()) continue;
+    text +=
+        fmt::format("{} {}:{}@{} {}master{} - 0 0 {} {}{}\n", RespNodeId(member.id), master.host,
+                    master.port, member.doors.peer, member.id == status.node ? "myself," : "",
+                    reachable[index] ? "" : ",fail", layout.version(),
+                    reachable[index] ? "connected" : "disconnected", slots[index]);
   }
   return text;
 }
@@ -164,12 +191,12 @@ static void RespRunClusterSlots(const RespCall& call) {
     writer.Integer(range.first);
     writer.Integer(range.last);
     for (const ring::MemberIndex index : range.nodes) {
-      const ring::Member& member = ring.layout.member(index);
-      const ring::Doors& ports = ClientPortsOf(member, ring.status);
+      const RespEndpoint node =
+          EndpointOf(ring.layout.member(index), ring.status, index == range.nodes.front());
       writer.Array(4);
-      writer.Bulk(ports.host);
-      writer.Integer(ports.resp);
-      writer.Bulk(RespNodeId(member.id));
+      writer.Bulk(node.host);
+      writer.Integer(node.port);
+      writer.Bulk(node.id);
       writer.Array(0);
     }
   }
@@ -191,17 +218,17 @@ static void RespRunClusterShards(const RespCall& call) {
     writer.Bulk("nodes");
     writer.Array(nodes.size());
     for (const ring::MemberIndex index : nodes) {
-      const ring::Member& member = ring.layout.member(index);
-      const ring::Doors& ports = ClientPortsOf(member, ring.status);
+      const RespEndpoint node =
+          EndpointOf(ring.layout.member(index), ring.status, index == nodes.front());
       writer.Map(7);
       writer.Bulk("id");
-      writer.Bulk(RespNodeId(member.id));
+      writer.Bulk(node.id);
       writer.Bulk("port");
-      writer.Integer(ports.resp);
+      writer.Integer(node.port);
       writer.Bulk("ip");
-      writer.Bulk(ports.host);
+      writer.Bulk(node.host);
       writer.Bulk("endpoint");
-      writer.Bulk(ports.host);
+      writer.Bulk(node.host);
       writer.Bulk("role");
       writer.Bulk(index == nodes.front() ? "master" : "replica");
       writer.Bulk("replication-offset");

@@ -3,6 +3,9 @@
 // replica that can be reached stands as its master, the others that can be reached as its replicas.
 // This is a hint for clients and nothing more: any node takes any key, and nobody is ever told
 // MOVED.
+//
+// A master is listed at its shard port if it has one, and a replica always at its Redis port.
+// Clients allow one role for each address, so this also lets them see every node as a master.
 #pragma once
 
 #include <cstdint>
@@ -10,6 +13,7 @@
 #include <vector>
 
 #include "ring/layout.h"
+#include "ring/partition.h"
 #include "wire/hello.h"
 
 namespace eddy::server {
@@ -25,6 +29,10 @@ struct RespSlotRange {
 // partition can be reached, the next node of the walk stands in, and at last the node that tells.
 std::vector<RespSlotRange> RespSlotRanges(const ring::Layout& layout,
                                           const wire::NodeStatus& status, size_t replicas);
+
+// The slots that the node that tells is master of, in order.
+std::vector<ring::SlotRange> RespOwnSlots(const ring::Layout& layout,
+                                          const wire::NodeStatus& status);
 
 // Which of layout.members() can be reached from the node that tells, itself included, and have
 // a Redis port for the client.

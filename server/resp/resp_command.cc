@@ -29,8 +29,9 @@ std::vector<RespCommand> CollectRespCommands() {
         RespGeoCommands(),           RespHyperLogLogCommands(), RespInfoCommands(),
         RespIntrospectionCommands(), RespLcsCommands(),         RespMultiKeyCommands(),
         RespMonitorCommands(),       RespMoveCommands(),        RespPubSubCommands(),
-        RespSlowLogCommands(),       RespSortCommands(),        RespStreamCommands(),
-        RespTransactionCommands(),   RespUsersCommands(),       RespWalkCommands()}) {
+        RespSentinelCommands(),      RespSlowLogCommands(),     RespSortCommands(),
+        RespStreamCommands(),        RespTransactionCommands(), RespUsersCommands(),
+        RespWalkCommands()}) {
     all.insert(all.end(), table.begin(), table.end());
   }
   for (const types::Command* command : types::Commands()) {
@@ -45,8 +46,6 @@ constexpr std::string_view kWhyNoLayout =
     "the ring's layout is not changed through this port; use eddyctl";
 constexpr std::string_view kWhyNoOperator =
     "this is the operator's business, not a client's; see the configuration file and eddyctl";
-constexpr std::string_view kWhyNoSilence =
-    "every command is answered; send them without waiting, and read the replies later";
 constexpr std::string_view kWhyNoSwap =
     "databases are buckets of their own; MOVE key n brings a key to another";
 constexpr std::string_view kWhyNoUsers =
@@ -58,27 +57,16 @@ struct AbsentCommand {
 };
 
 constexpr auto kAbsent = std::to_array<AbsentCommand>({
-    {"ACL|LOAD", kWhyNoUsers},
-    {"ACL|SAVE", kWhyNoUsers},
-    {"BGREWRITEAOF", kWhyNoOperator},
-    {"BGSAVE", kWhyNoOperator},
-    {"CLIENT|REPLY", kWhyNoSilence},
-    {"CLUSTER|ADDSLOTS", kWhyNoLayout},
-    {"CLUSTER|DELSLOTS", kWhyNoLayout},
-    {"CLUSTER|FAILOVER", kWhyNoLayout},
-    {"CLUSTER|FORGET", kWhyNoLayout},
-    {"CLUSTER|MEET", kWhyNoLayout},
-    {"CLUSTER|REPLICATE", kWhyNoLayout},
-    {"CLUSTER|RESET", kWhyNoLayout},
-    {"CLUSTER|SETSLOT", kWhyNoLayout},
-    {"CONFIG|REWRITE", kWhyNoOperator},
-    {"DEBUG", kWhyNoOperator},
-    {"FAILOVER", kWhyNoLayout},
-    {"REPLICAOF", kWhyNoLayout},
-    {"SAVE", kWhyNoOperator},
-    {"SHUTDOWN", kWhyNoOperator},
-    {"SLAVEOF", kWhyNoLayout},
-    {"SWAPDB", kWhyNoSwap},
+    {"ACL|LOAD", kWhyNoUsers},          {"ACL|SAVE", kWhyNoUsers},
+    {"BGREWRITEAOF", kWhyNoOperator},   {"BGSAVE", kWhyNoOperator},
+    {"CLUSTER|ADDSLOTS", kWhyNoLayout}, {"CLUSTER|DELSLOTS", kWhyNoLayout},
+    {"CLUSTER|FAILOVER", kWhyNoLayout}, {"CLUSTER|FORGET", kWhyNoLayout},
+    {"CLUSTER|MEET", kWhyNoLayout},     {"CLUSTER|REPLICATE", kWhyNoLayout},
+    {"CLUSTER|RESET", kWhyNoLayout},    {"CLUSTER|SETSLOT", kWhyNoLayout},
+    {"CONFIG|REWRITE", kWhyNoOperator}, {"DEBUG", kWhyNoOperator},
+    {"FAILOVER", kWhyNoLayout},         {"REPLICAOF", kWhyNoLayout},
+    {"SAVE", kWhyNoOperator},           {"SHUTDOWN", kWhyNoOperator},
+    {"SLAVEOF", kWhyNoLayout},          {"SWAPDB", kWhyNoSwap},
 });
 static_assert(std::ranges::is_sorted(kAbsent, {}, &AbsentCommand::name));
 

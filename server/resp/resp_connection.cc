@@ -2,6 +2,7 @@
 // for their turn.
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -37,19 +38,37 @@ void RunSwitch(const RespCall& call, bool RespClient::* flag) {
   call.Ok();
 }
 
+// A TYPE of CLIENT LIST and CLIENT KILL. No client of Eddy is a master or a replica.
+enum class ClientType : uint8_t { kNormal, kPubSub, kReplication };
+
+std::optional<ClientType> ParseClientType(std::string_view word) {
+  if (WordIs(word, "NORMAL")) return ClientType::kNormal;
+  if (WordIs(word, "PUBSUB")) return ClientType::kPubSub;
+  if (WordIs(word, "MASTER") || WordIs(word, "REPLICA") || WordIs(word, "SLAVE")) {
+    return ClientType::kReplication;
+  }
+  return std::nullopt;
+}
+
+ClientType TypeOfClient(const RespCall& call, const RespClient& client) {
+  return call.clients.channels().CountOf(&client) > 0 ? ClientType::kPubSub : ClientType::kNormal;
+}
+
 // Which connections CLIENT KILL means.
 struct KillFilter {
   std::optional<uint64_t> id;
   std::optional<std::string_view> address;
   std::optional<std::string_view> local_address;
   std::optional<std::string_view> user = {};
+  std::optional<ClientType> type = {};
   bool skip_self = true;
 
-  bool Matches(const RespClient& client, const RespClient& self) const {
+  bool Matches(const RespClient& client, const RespCall& call) const {
     return (!id || client.id == *id) && (!address || client.peer_address == *address) &&
            (!local_address || client.local_address == *local_address) &&
            (!user || (client.user.empty() ? kDefaultUser : client.user) == *user) &&
-           !(skip_self && &client == &self);
+           (!type || TypeOfClient(call, client) == *type) &&
+           !(skip_self && &client == &call.client);
   }
 };
 
@@ -72,6 +91,8 @@ std::optional<KillFilter> ParseKillFilter(const RespCall& call) {
       filter.local_address = value;
     } else if (WordIs(words[at], "USER")) {
       filter.user = value;
+    } else if (WordIs(words[at], "TYPE") && ParseClientType(value)) {
+      filter.type = ParseClientType(value);
     } else if (WordIs(words[at], "SKIPME") && (WordIs(value, "YES") || WordIs(value, "NO"))) {
       filter.skip_self = WordIs(value, "YES");
     } else {
@@ -146,7 +167,9 @@ void RespRunReset(const RespCall& call) {
       call.options.authority == nullptr ? kDefaultUser : call.options.authority->UserOf({});
   call.client.no_evict = false;
   call.client.no_touch = false;
-  call.client.database = 0;
+  call.client.database = RespDatabaseAt(call.client.port, 0);
+  call.client.replies_off = false;
+  call.pipeline.set_silent(false);
   call.client.transaction.reset();
   call.client.is_monitor = false;
   call.clients.monitors().Remove(&call.client);
@@ -162,7 +185,7 @@ void RespRunSelect(const RespCall& call) {
   if (*index < 0 || std::cmp_greater_equal(*index, node::BucketTable::kRedisDatabases)) {
     return call.Error("ERR DB index is out of range");
   }
-  call.client.database = static_cast<uint32_t>(*index);
+  call.client.database = RespDatabaseAt(call.client.port, *index);
   call.Ok();
 }
 
@@ -188,7 +211,7 @@ void RespRunHello(const RespCall& call) {
   writer.Bulk("id");
   writer.Integer(static_cast<int64_t>(call.client.id));
   writer.Bulk("mode");
-  writer.Bulk("cluster");
+  writer.Bulk(RespModeOf(call.client.port));
   writer.Bulk("role");
   writer.Bulk("master");
   writer.Bulk("modules");
@@ -231,16 +254,23 @@ void RespRunClientSetInfo(const RespCall& call) {
 }
 
 void RespRunClientInfo(const RespCall& call) {
-  call.pipeline.Answer().Verbatim(RespClientLine(call.client, call.front.now().monotonic) + "\n");
+  call.pipeline.Answer().Verbatim(
+      RespClientLine(call.client, call.clients.channels(), call.front.now().monotonic) + "\n");
 }
 
 void RespRunClientList(const RespCall& call) {
   const auto words = call.arguments.subspan(2);
   std::vector<uint64_t> ids;
-  if (!words.empty()) {
-    const bool all = words.size() == 2 && WordIs(words[0], "TYPE") && WordIs(words[1], "NORMAL");
-    if (!all && (words.size() < 2 || !WordIs(words[0], "ID"))) return call.SyntaxError();
-    for (const std::string_view word : all ? words.subspan(2) : words.subspan(1)) {
+  std::optional<ClientType> type;
+  if (words.size() == 2 && WordIs(words[0], "TYPE")) {
+    type = ParseClientType(words[1]);
+    if (!type) {
+      return call.Error(
+          fmt::format("ERR Unknown client type '{}'", words[1].substr(0, kNameBytesMax)));
+    }
+  } else if (!words.empty()) {
+    if (words.size() < 2 || !WordIs(words[0], "ID")) return call.SyntaxError();
+    for (const std::string_view word : words.subspan(1)) {
       const auto id = types::ParseInteger(word);
       if (!id || *id <= 0) return call.Error("ERR Invalid client ID");
       ids.push_back(static_cast<uint64_t>(*id));
@@ -251,7 +281,8 @@ void RespRunClientList(const RespCall& call) {
   std::string text;
   for (const auto& [id, client] : call.clients.clients()) {
     if (!ids.empty() && !std::ranges::binary_search(ids, id)) continue;
-    text += RespClientLine(*client, now) + "\n";
+    if (type && TypeOfClient(call, *client) != *type) continue;
+    text += RespClientLine(*client, call.clients.channels(), now) + "\n";
   }
   call.pipeline.Answer().Verbatim(text);
 }
@@ -261,7 +292,7 @@ void RespRunClientKill(const RespCall& call) {
   if (!filter) return call.SyntaxError();
   std::vector<RespClient*> killed;
   for (const auto& [id, client] : call.clients.clients()) {
-    if (filter->Matches(*client, call.client)) killed.push_back(client);
+    if (filter->Matches(*client, call)) killed.push_back(client);
   }
   const bool by_address_alone = call.arguments.size() == 3;
   if (by_address_alone && killed.empty()) return call.Error("ERR No such client");
@@ -281,6 +312,42 @@ void RespRunClientKill(const RespCall& call) {
   std::string last;
   write(RespWriter(&last, call.pipeline.version()));
   call.pipeline.AnswerAndClose(std::move(last));
+}
+
+void RespRunClientReply(const RespCall& call) {
+  const std::string_view mode = call.arguments[2];
+  if (WordIs(mode, "ON")) {
+    call.client.replies_off = false;
+    call.pipeline.set_silent(false);
+    call.Ok();
+  } else if (WordIs(mode, "OFF")) {
+    call.client.replies_off = true;
+  } else if (WordIs(mode, "SKIP")) {
+    call.client.skips_reply = true;
+  } else {
+    call.SyntaxError();
+  }
+}
+
+void RespRunClientPause(const RespCall& call) {
+  constexpr int64_t kPauseMsMax = int64_t{100} * 365 * 86'400'000;  // so that no time overflows
+  const auto words = call.arguments;
+  if (words.size() > 4) return call.WrongArity();
+  const bool holds_reads = words.size() == 3 || WordIs(words[3], "ALL");
+  if (!holds_reads && !WordIs(words[3], "WRITE")) {
+    return call.Error("ERR CLIENT PAUSE mode must be WRITE or ALL");
+  }
+  const auto ms = types::ParseInteger(words[2]);
+  if (!ms) return call.Error("ERR timeout is not an integer or out of range");
+  if (*ms < 0) return call.Error("ERR timeout is negative");
+  const std::chrono::milliseconds pause(std::min(*ms, kPauseMsMax));
+  call.clients.pause().Begin(call.front.now().monotonic + pause, holds_reads);
+  call.Ok();
+}
+
+void RespRunClientUnpause(const RespCall& call) {
+  call.clients.pause().End(call.clients.clients());
+  call.Ok();
 }
 
 void RespRunClientNoEvict(const RespCall& call) { RunSwitch(call, &RespClient::no_evict); }
@@ -309,10 +376,16 @@ std::span<const RespCommand> RespConnectionCommands() {
        "Accepted for compatibility; has no effect."},
       {"CLIENT|NO-TOUCH", 3, kDoor, kNoKeys, RespRunClientNoTouch, "connection", "7.2.0",
        "Accepted for compatibility; has no effect."},
+      {"CLIENT|PAUSE", -3, kDoor | kAdmin, kNoKeys, RespRunClientPause, "connection", "3.0.0",
+       "Holds back commands, or only writes, on this node for a time."},
+      {"CLIENT|REPLY", 3, kDoor, kNoKeys, RespRunClientReply, "connection", "3.2.0",
+       "Turns replies on or off, or skips the next one."},
       {"CLIENT|SETINFO", 4, kDoor, kNoKeys, RespRunClientSetInfo, "connection", "7.2.0",
        "Sets the name or version of the client library."},
       {"CLIENT|SETNAME", 3, kDoor, kNoKeys, RespRunClientSetName, "connection", "2.6.9",
        "Names this connection."},
+      {"CLIENT|UNPAUSE", 2, kDoor | kAdmin, kNoKeys, RespRunClientUnpause, "connection", "6.2.0",
+       "Ends a CLIENT PAUSE."},
       {"ECHO", 2, kDoor | kFast, kNoKeys, RespRunEcho, "connection", "1.0.0",
        "Returns its argument."},
       {"HELLO", -1, kDoor | kFast | kNoAuth, kNoKeys, RespRunHello, "connection", "6.0.0",

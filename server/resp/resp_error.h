@@ -11,6 +11,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 #include "wire/client_message.h"
 
@@ -18,5 +19,10 @@ namespace eddy::server {
 
 // Requires reply.error. `starting`: the node that was asked is not ready yet.
 std::string RespErrorText(const wire::ClientReply& reply, bool starting);
+
+// Whether this RESP reply is the error EDDYUNKNOWN.
+inline bool RespIsUnknownOutcome(std::string_view reply) {
+  return reply.starts_with("-EDDYUNKNOWN ");
+}
 
 }  // namespace eddy::server

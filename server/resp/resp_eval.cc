@@ -88,6 +88,10 @@ static void RespRunScriptLoad(const RespCall& call) {
   const std::string_view source = call.arguments[2];
   if (Status ok = call.clients.lua().Compile(source); !ok)
     return call.Error("ERR " + ok.error().text);
+  // Behind a load balancer, the EVALSHA that follows may arrive at any node.
+  call.front.Publish({.channel = std::string(RespScripts::kLoadChannel),
+                      .message = std::string(source),
+                      .sharded = true});
   call.pipeline.Answer().Bulk(call.clients.scripts().Add(source));
 }
 
@@ -135,7 +139,7 @@ std::span<const RespCommand> RespEvalCommands() {
       {"SCRIPT|KILL", 2, kDoor, kNoKeys, RespRunScriptKill, "scripting", "2.6.0",
        "Has no effect, because scripts stop at their time limit."},
       {"SCRIPT|LOAD", 3, kDoor, kNoKeys, RespRunScriptLoad, "scripting", "2.6.0",
-       "Adds a script to this node's cache."},
+       "Adds a script to the cache of every node."},
   });
   return kCommands;
 }

@@ -10,6 +10,7 @@
 #include "model/types/reply.h"
 #include "model/types/run.h"
 #include "node/bucket.h"
+#include "server/resp/resp_channels.h"
 
 namespace eddy::server {
 
@@ -41,6 +42,7 @@ std::optional<std::string_view> DatabaseOf(std::string_view bucket) {
   constexpr std::string_view kFirst = node::BucketTable::kRedisBucket;
   if (!bucket.starts_with(kFirst)) return std::nullopt;
   if (bucket.size() == kFirst.size()) return "0";
+  if (bucket.substr(kFirst.size()) == ":0") return RespChannels::kStandaloneDatabase;
   return bucket[kFirst.size()] == ':' ? std::optional(bucket.substr(kFirst.size() + 1))
                                       : std::nullopt;
 }

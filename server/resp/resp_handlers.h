@@ -26,6 +26,7 @@ std::span<const RespCommand> RespMultiKeyCommands();
 std::span<const RespCommand> RespMonitorCommands();
 std::span<const RespCommand> RespMoveCommands();
 std::span<const RespCommand> RespPubSubCommands();
+std::span<const RespCommand> RespSentinelCommands();
 std::span<const RespCommand> RespSlowLogCommands();
 std::span<const RespCommand> RespSortCommands();
 std::span<const RespCommand> RespStreamCommands();

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <cmath>
 #include <utility>
 #include <vector>
 
@@ -12,8 +13,10 @@
 
 #include "base/limits.h"
 #include "base/text.h"
+#include "ring/token.h"
 #include "server/monitor/process_figures.h"
 #include "server/resp/resp_call.h"
+#include "server/resp/resp_cluster.h"
 #include "server/resp/resp_handlers.h"
 
 namespace eddy::server {
@@ -22,40 +25,149 @@ namespace {
 
 using Section = std::string (*)(const RespInfoFacts& facts);
 
+uint16_t PortOf(const wire::NodeStatus& status, RespPort port) {
+  const auto self = std::ranges::find(status.members, status.node, &wire::MemberStatus::id);
+  if (self == status.members.end()) return 0;
+  if (port == RespPort::kStandalone) return self->doors.standalone;
+  return port == RespPort::kShard ? self->doors.shard : self->doors.resp;
+}
+
+uint64_t NodeCounter(const RespInfoFacts& facts, std::string_view name) {
+  const auto found = std::ranges::find(facts.status.counters, name, &wire::Counter::name);
+  return found == facts.status.counters.end() ? 0 : found->value;
+}
+
+// The field, and its twin with a unit: "1.50M".
+std::string MemoryFields(std::string_view name, uint64_t bytes) {
+  constexpr std::string_view kUnits = "BKMGT";
+  auto amount = static_cast<double>(bytes);
+  size_t unit = 0;
+  for (; amount >= 1024 && unit + 1 < kUnits.size(); ++unit) amount /= 1024;
+  return fmt::format("{0}:{1}\r\n{0}_human:{2:.{3}f}{4}\r\n", name, bytes, amount,
+                     unit == 0 ? 0 : 2, kUnits[unit]);
+}
+
 std::string ServerSection(const RespInfoFacts& facts) {
   const wire::NodeStatus& status = facts.status;
   return fmt::format(
-      "redis_version:{}\r\nredis_mode:cluster\r\nserver_name:eddy\r\neddy_version:{}\r\n"
-      "process_id:{}\r\nrun_id:{}\r\ntcp_port:{}\r\nuptime_in_seconds:{}\r\n"
+      "redis_version:{}\r\nredis_mode:{}\r\nserver_name:eddy\r\neddy_version:{}\r\nos:Linux\r\n"
+      "arch_bits:{}\r\nprocess_id:{}\r\nrun_id:{}\r\ntcp_port:{}\r\nuptime_in_seconds:{}\r\n"
       "uptime_in_days:{}\r\n",
-      kRespRedisVersion, status.software, getpid(), status.node.ToHex(), facts.port,
-      status.uptime_seconds, status.uptime_seconds / 86400);
+      kRespRedisVersion, RespModeOf(facts.port), status.software, 8 * sizeof(void*), getpid(),
+      status.node.ToHex(), PortOf(status, facts.port), status.uptime_seconds,
+      status.uptime_seconds / 86400);
 }
 
 std::string ClientsSection(const RespInfoFacts& facts) {
   const auto& clients = facts.clients.clients();
   const auto blocked = std::ranges::count_if(
       clients, [](const auto& client) { return client.second->waits != nullptr; });
-  return fmt::format("connected_clients:{}\r\nblocked_clients:{}\r\n", clients.size(), blocked);
+  return fmt::format("connected_clients:{}\r\nmaxclients:{}\r\nblocked_clients:{}\r\n",
+                     clients.size(), facts.clients.clients_max, blocked);
 }
 
 std::string MemorySection(const RespInfoFacts& facts) {
-  return fmt::format(
-      "used_memory:{}\r\nused_memory_lua:{}\r\nnumber_of_cached_scripts:{}\r\n"
-      "maxmemory:0\r\nmaxmemory_policy:noeviction\r\n",
-      ResidentBytes().value_or(0), facts.clients.lua().bytes(), facts.clients.scripts().size());
+  const uint64_t resident = ResidentBytes().value_or(0);
+  return MemoryFields("used_memory", resident) + MemoryFields("used_memory_rss", resident) +
+         MemoryFields("used_memory_peak",
+                      std::max(resident, UsageOfProcess().resident_bytes_peak)) +
+         MemoryFields("used_memory_lua", facts.clients.lua().bytes()) +
+         MemoryFields("maxmemory", 0) +
+         fmt::format(
+             "maxmemory_policy:noeviction\r\nmem_fragmentation_ratio:1.00\r\n"
+             "number_of_cached_scripts:{}\r\n",
+             facts.clients.scripts().size());
 }
 
 std::string PersistenceSection(const RespInfoFacts& facts) {
   std::string text = fmt::format("loading:{}\r\n", facts.status.ready ? 0 : 1);
   // Clients wait so long before they ask again.
   if (!facts.status.ready) text += "loading_eta_seconds:1\r\n";
+  // Every write is logged before its reply, so nothing waits for a snapshot.
+  text +=
+      "rdb_changes_since_last_save:0\r\nrdb_bgsave_in_progress:0\r\nrdb_last_bgsave_status:ok\r\n"
+      "aof_enabled:1\r\naof_rewrite_in_progress:0\r\n";
+  text += fmt::format("aof_last_write_status:{}\r\n",
+                      NodeCounter(facts, "now_out_of_room") == 0 ? "ok" : "err");
   return text + fmt::format("data_bytes:{}\r\n", facts.status.data_bytes);
 }
 
 std::string StatsSection(const RespInfoFacts& facts) {
-  return fmt::format("total_connections_received:{}\r\ntotal_commands_processed:{}\r\n",
-                     facts.clients.connections_total(), facts.clients.commands_total());
+  const RespStatistics& statistics = facts.clients.statistics();
+  const std::pair<std::string_view, uint64_t> fields[] = {
+      {"total_connections_received", facts.clients.connections_total()},
+      {"total_commands_processed", facts.clients.commands_total()},
+      {"instantaneous_ops_per_sec", statistics.commands_per_second()},
+      {"total_net_input_bytes", NodeCounter(facts, "client_bytes_read")},
+      {"total_net_output_bytes", NodeCounter(facts, "client_bytes_written")},
+      {"rejected_connections", NodeCounter(facts, "client_connections_refused")},
+      {"expired_keys", NodeCounter(facts, "keys_expired")},
+      {"evicted_keys", NodeCounter(facts, "keys_evicted")},
+      {"evicted_clients", NodeCounter(facts, "client_connections_evicted")},
+      {"keyspace_hits", statistics.hits()},
+      {"keyspace_misses", statistics.misses()},
+      {"pubsub_channels", facts.clients.channels().channels()},
+      {"pubsub_patterns", facts.clients.channels().patterns()},
+      {"total_error_replies", statistics.errors_total()},
+      {"acl_access_denied_auth", NodeCounter(facts, "logins_failed")}};
+  std::string text;
+  for (const auto& [name, value] : fields) text += fmt::format("{}:{}\r\n", name, value);
+  return text;
+}
+
+std::string CpuSection(const RespInfoFacts&) {
+  const ProcessUsage usage = UsageOfProcess();
+  return fmt::format("used_cpu_sys:{:.6f}\r\nused_cpu_user:{:.6f}\r\n", usage.system_seconds,
+                     usage.user_seconds);
+}
+
+std::string CommandStatsSection(const RespInfoFacts& facts) {
+  std::string text;
+  for (const RespCommand& command : RespCommands()) {
+    const RespTimes::Figures* const figures = facts.clients.times().FiguresOf(command);
+    const RespStatistics::Failures failures = facts.clients.statistics().FailuresOf(command);
+    if (figures == nullptr && failures.rejected == 0) continue;
+    const uint64_t calls = figures == nullptr ? 0 : figures->calls;
+    const uint64_t us = figures == nullptr ? 0 : figures->total_us;
+    text += fmt::format(
+        "cmdstat_{}:calls={},usec={},usec_per_call={:.2f},rejected_calls={},failed_calls={}\r\n",
+        command.LowerName(), calls, us,
+        static_cast<double>(us) / static_cast<double>(std::max<uint64_t>(calls, 1)),
+        failures.rejected, failures.errors - std::min(failures.errors, failures.rejected));
+  }
+  return text;
+}
+
+// In microseconds, rounded up to a power of two.
+double LatencyPercentile(const RespTimes::Figures& figures, uint64_t permille) {
+  uint64_t calls = 0;
+  int power = 0;
+  for (const uint64_t count : figures.by_power) {
+    calls += count;
+    if (calls * 1000 >= figures.calls * permille) break;
+    ++power;
+  }
+  return std::ldexp(1, power);
+}
+
+std::string LatencyStatsSection(const RespInfoFacts& facts) {
+  std::string text;
+  for (const RespCommand& command : RespCommands()) {
+    const RespTimes::Figures* const figures = facts.clients.times().FiguresOf(command);
+    if (figures == nullptr) continue;
+    text += fmt::format("latency_percentiles_usec_{}:p50={:.3f},p99={:.3f},p99.9={:.3f}\r\n",
+                        command.LowerName(), LatencyPercentile(*figures, 500),
+                        LatencyPercentile(*figures, 990), LatencyPercentile(*figures, 999));
+  }
+  return text;
+}
+
+std::string ErrorStatsSection(const RespInfoFacts& facts) {
+  std::string text;
+  for (const auto& [code, count] : facts.clients.statistics().errors_by_code()) {
+    text += fmt::format("errorstat_{}:count={}\r\n", code, count);
+  }
+  return text;
 }
 
 std::string ReplicationSection(const RespInfoFacts& facts) {
@@ -66,13 +178,16 @@ std::string ReplicationSection(const RespInfoFacts& facts) {
   return fmt::format("role:master\r\nconnected_slaves:{}\r\nmaster_repl_offset:0\r\n", others);
 }
 
-std::string ClusterSection(const RespInfoFacts&) { return "cluster_enabled:1\r\n"; }
+std::string ClusterSection(const RespInfoFacts& facts) {
+  return fmt::format("cluster_enabled:{}\r\n", facts.port == RespPort::kStandalone ? 0 : 1);
+}
 
 std::string KeyspaceSection(const RespInfoFacts& facts) {
   std::string text;
-  for (size_t database = 0; database < facts.keys.size(); ++database) {
-    const int64_t keys = facts.keys[database].value_or(0);
-    if (keys > 0) text += fmt::format("db{}:keys={},expires=0,avg_ttl=0\r\n", database, keys);
+  for (uint32_t index = 0; index < node::BucketTable::kRedisDatabases; ++index) {
+    int64_t keys = facts.keys[RespDatabaseAt(facts.port, index)].value_or(0);
+    if (index == 0) keys = std::llround(static_cast<double>(keys) * facts.share);
+    if (keys > 0) text += fmt::format("db{}:keys={},expires=0,avg_ttl=0\r\n", index, keys);
   }
   return text;
 }
@@ -86,6 +201,14 @@ std::string EddySection(const RespInfoFacts& facts) {
       status.partitions, status.partitions_owned, status.members.size(),
       std::ranges::count_if(status.members, &wire::MemberStatus::reachable),
       status.operations_in_flight);
+  // Whoever misses keys may be looking at the other port's database 0.
+  const RespPort other =
+      facts.port == RespPort::kStandalone ? RespPort::kCluster : RespPort::kStandalone;
+  text += fmt::format("db0_bucket:{}\r\n",
+                      node::BucketTable::RedisBucket(RespDatabaseAt(facts.port, 0)));
+  if (const auto keys = facts.keys[RespDatabaseAt(other, 0)]; keys > 0) {
+    text += fmt::format("db0_keys_on_other_port:{}\r\n", *keys);
+  }
   for (const wire::Counter& counter : status.counters) {
     text += fmt::format("{}:{}\r\n", counter.name, counter.value);
   }
@@ -93,6 +216,8 @@ std::string EddySection(const RespInfoFacts& facts) {
 }
 
 constexpr std::string_view kKeyspace = "Keyspace";
+constexpr std::string_view kCommandStats = "Commandstats";
+constexpr std::string_view kLatencyStats = "Latencystats";
 
 constexpr auto kSections = std::to_array<std::pair<std::string_view, Section>>({
     {"Server", ServerSection},
@@ -101,28 +226,37 @@ constexpr auto kSections = std::to_array<std::pair<std::string_view, Section>>({
     {"Persistence", PersistenceSection},
     {"Stats", StatsSection},
     {"Replication", ReplicationSection},
+    {"CPU", CpuSection},
+    {kCommandStats, CommandStatsSection},
+    {"Errorstats", ErrorStatsSection},
+    {kLatencyStats, LatencyStatsSection},
     {"Cluster", ClusterSection},
     {kKeyspace, KeyspaceSection},
     {"Eddy", EddySection},
 });
 
 bool IsWanted(std::string_view section, std::span<const std::string_view> wanted) {
-  return wanted.empty() || std::ranges::any_of(wanted, [&](std::string_view word) {
-           return WordIs(word, section) || WordIs(word, "all") || WordIs(word, "everything") ||
-                  WordIs(word, "default");
-         });
+  const bool by_default = section != kCommandStats && section != kLatencyStats;
+  if (wanted.empty()) return by_default;
+  return std::ranges::any_of(wanted, [&](std::string_view word) {
+    return WordIs(word, section) || WordIs(word, "all") || WordIs(word, "everything") ||
+           (by_default && WordIs(word, "default"));
+  });
 }
 
-uint16_t PortOf(const wire::NodeStatus& status) {
-  const auto self = std::ranges::find(status.members, status.node, &wire::MemberStatus::id);
-  return self == status.members.end() ? uint16_t{0} : self->doors.resp;
+// Keys are spread evenly, so a master's share of them is about its share of the slots.
+double ShareOfKeys(RespPort port, const ring::Layout& layout, const wire::NodeStatus& status) {
+  if (port != RespPort::kShard) return 1;
+  double slots = 0;
+  for (const ring::SlotRange& range : RespOwnSlots(layout, status))
+    slots += range.last - range.first + 1;
+  return slots / ring::kSlots;
 }
 
 // What Eddy's way of doing things comes to in Redis's settings.
 constexpr auto kSettings = std::to_array<std::pair<std::string_view, std::string_view>>({
     {"appendfsync", "always"},
     {"appendonly", "yes"},
-    {"cluster-enabled", "yes"},
     {"databases", "16"},
     {"maxmemory", "0"},
     {"maxmemory-policy", "noeviction"},
@@ -172,29 +306,35 @@ static void RespRunInfo(const RespCall& call) {
   // A node that is starting can count nothing, and clients wait to hear that it has started.
   if (!status.ready || !IsWanted(kKeyspace, sections)) {
     return call.pipeline.Answer().Verbatim(
-        RespInfoText({status, call.clients, PortOf(status), {}}, sections));
+        RespInfoText({status, call.clients, call.client.port, {}}, sections));
   }
   const bool is_named = std::ranges::any_of(
       sections, [](std::string_view section) { return WordIs(section, kKeyspace); });
   call.clients.keyspace().Tell(
       &call.front, is_named,
-      [front = &call.front, clients = &call.clients, answer = call.pipeline.AnswerLater(),
+      [front = &call.front, clients = &call.clients, port = call.client.port,
+       answer = call.pipeline.AnswerLater(),
        names = std::vector<std::string>(sections.begin(), sections.end())](
           const RespKeyspace::Counts& keys) mutable {
         answer([&](RespWriter* writer) {
           const wire::NodeStatus now = front->Status();
           const std::vector<std::string_view> wanted(names.begin(), names.end());
-          writer->Verbatim(RespInfoText({now, *clients, PortOf(now), keys}, wanted));
+          writer->Verbatim(RespInfoText(
+              {now, *clients, port, keys, ShareOfKeys(port, front->layout(), now)}, wanted));
         });
       });
 }
 
 static void RespRunConfigGet(const RespCall& call) {
-  const std::string port = fmt::format("{}", PortOf(call.front.Status()));
+  const std::string port = fmt::format("{}", PortOf(call.front.Status(), call.client.port));
+  const std::string clients_max = fmt::format("{}", call.clients.clients_max);
   const std::string events = call.clients.events().Letters();
   const std::string bulk_max = fmt::format("{}", call.options.parser.bulk_bytes_max);
   std::vector<std::pair<std::string_view, std::string_view>> settings(kSettings.begin(),
                                                                       kSettings.end());
+  settings.emplace_back("cluster-enabled",
+                        call.client.port == RespPort::kStandalone ? "no" : "yes");
+  settings.emplace_back("maxclients", clients_max);
   settings.emplace_back("notify-keyspace-events", events);
   settings.emplace_back("port", port);
   settings.emplace_back("proto-max-bulk-len", bulk_max);

@@ -17,11 +17,13 @@ inline constexpr std::string_view kRespRedisVersion = "7.0.15";
 struct RespInfoFacts {
   const wire::NodeStatus& status;
   const RespClients& clients;
-  uint16_t port;  // of this door
+  RespPort port;  // on which the client asks
   const RespKeyspace::Counts& keys;
+  double share = 1;  // of the keys of database 0 that this port answers for
 };
 
-// The sections named (`all`, `everything` and `default` name them all); none named: all.
+// The sections named. `all` and `everything` name them all; `default`, or no name, all but those
+// with a line for each command.
 std::string RespInfoText(const RespInfoFacts& facts, std::span<const std::string_view> sections);
 
 // Whether `text` matches the pattern, in which '*' stands for any characters and '?' for one;

@@ -18,7 +18,7 @@ namespace eddy::server {
 class RespKeyspace {
  public:
   // By database; nullopt where it could not be counted.
-  using Counts = std::array<std::optional<int64_t>, node::BucketTable::kRedisDatabases>;
+  using Counts = std::array<std::optional<int64_t>, node::BucketTable::kStandaloneDatabase + 1>;
   using Told = std::move_only_function<void(const Counts& counts)>;
 
   // Counting takes this part of the time at most: one in so many.

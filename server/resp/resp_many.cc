@@ -442,7 +442,7 @@ void RespRunCopy(const RespCall& call) {
       if (*database < 0 || std::cmp_greater_equal(*database, node::BucketTable::kRedisDatabases)) {
         return call.Error("ERR DB index is out of range");
       }
-      options.database = static_cast<uint32_t>(*database);
+      options.database = RespDatabaseAt(call.client.port, *database);
     } else {
       return call.SyntaxError();
     }

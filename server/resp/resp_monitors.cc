@@ -55,8 +55,8 @@ void RespMonitors::Show(const RespClient& by, const RespCommand& command,
                         std::span<const std::string_view> words, WallTime now) const {
   if ((command.flags & RespCommand::kAdmin) != 0) return;
   const auto ms = now.time_since_epoch().count();
-  std::string line =
-      fmt::format("{}.{:03}000 [{} {}]", ms / 1000, ms % 1000, by.database, by.peer_address);
+  std::string line = fmt::format("{}.{:03}000 [{} {}]", ms / 1000, ms % 1000,
+                                 RespIndexOf(by.database), by.peer_address);
   const size_t secrets = RespSecretsFrom(&command, words);
   for (size_t i = 0; i < words.size(); ++i) {
     line += ' ';

@@ -38,10 +38,11 @@ void RespRunMove(const RespCall& call) {
   if (*database < 0 || *database >= node::BucketTable::kRedisDatabases) {
     return call.Error("ERR DB index is out of range");
   }
-  if (*database == call.client.database) {
+  const uint32_t target = RespDatabaseAt(call.client.port, *database);
+  if (target == call.client.database) {
     return call.Error("ERR source and destination objects are the same");
   }
-  RunSteps(call, MoveKey, std::string(call.arguments[1]), static_cast<uint32_t>(*database));
+  RunSteps(call, MoveKey, std::string(call.arguments[1]), target);
 }
 
 }  // namespace

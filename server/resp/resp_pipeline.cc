@@ -11,6 +11,7 @@
 #include "model/types/reply.h"
 #include "server/resp/resp_error.h"
 #include "server/resp/resp_reply.h"
+#include "server/resp/resp_statistics.h"
 #include "server/resp/resp_times.h"
 
 namespace eddy::server {
@@ -83,12 +84,24 @@ RespPipeline::Place& RespPipeline::PushPlace() {
   }
   Place& place = PlaceAt(end_place_++);
   place.version = version_;
+  place.silent = silent_;
+  place.reply_of = command_;
   return place;
 }
 
 RespWriter RespPipeline::Answer() {
-  std::string* out = first_place_ == end_place_ && !closed_ ? outlet_->out() : &PushPlace().bytes;
-  return RespWriter(out, version_);
+  if (first_place_ != end_place_ || closed_ || silent_) {
+    return RespWriter(&PushPlace().bytes, version_);
+  }
+  answered_from_ = outlet_->out()->size();
+  return RespWriter(outlet_->out(), version_);
+}
+
+void RespPipeline::EndCommand() {
+  if (silent_) Flush();
+  const auto start = std::exchange(answered_from_, std::nullopt);
+  if (!start || statistics_ == nullptr || closed_ || *start >= outlet_->out()->size()) return;
+  statistics_->CountReply(command_, std::string_view(*outlet_->out()).substr(*start));
 }
 
 void RespPipeline::Fill(uint64_t number, const Write& write) {
@@ -425,10 +438,22 @@ void RespPipeline::Render(Place* place) {
   }
 }
 
+void RespPipeline::Review(Place* place, size_t start) {
+  std::string& out = *outlet_->out();
+  const std::string_view reply = std::string_view(out).substr(start);
+  if (reply.empty()) return;
+  if (statistics_ != nullptr) statistics_->CountReply(place->reply_of, reply);
+  const bool is_lost = closes_on_unknown_ && reply.front() == '-' && RespIsUnknownOutcome(reply);
+  if (is_lost) place->closes = true;
+  if (is_lost || place->silent) out.resize(start);
+}
+
 bool RespPipeline::Flush() {
   while (!closed_ && first_place_ < end_place_ && PlaceAt(first_place_).open == 0) {
     Place& place = PlaceAt(first_place_++);
+    const size_t start = outlet_->out()->size();
     Render(&place);
+    Review(&place, start);
     if (!pushed_.empty() && pushed_.begin()->first == first_place_) {
       outlet_->out()->append(pushed_.extract(pushed_.begin()).mapped());
     }

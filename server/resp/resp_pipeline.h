@@ -31,6 +31,7 @@
 
 namespace eddy::server {
 
+class RespStatistics;
 class RespTimes;
 struct RespClient;
 
@@ -127,6 +128,17 @@ class RespPipeline {
     times_ = times;
     client_ = client;
   }
+  // Likewise, for the replies.
+  void TellReplies(RespStatistics* statistics) { statistics_ = statistics; }
+  // The replies given between these two calls are those of `command`; null: of an unknown one.
+  void BeginCommand(const RespCommand* command) { command_ = command; }
+  void EndCommand();
+  // Whether the replies of the commands that follow are dropped (CLIENT REPLY).
+  bool silent() const { return silent_; }
+  void set_silent(bool silent) { silent_ = silent; }
+  // The connection closes in place of an EDDYUNKNOWN reply.
+  void CloseOnUnknownOutcome() { closes_on_unknown_ = true; }
+
   uint64_t places() const { return end_place_; }
   // The command has come in this turn and was given to the pipeline, which had `places` before. It
   // takes until it has its reply.
@@ -142,6 +154,7 @@ class RespPipeline {
     RespVersion version = RespVersion::k2;
     bool tells_replicas = false;
     bool closes = false;
+    bool silent = false;
     uint32_t operations = 0;
     uint32_t open = 0;  // operations that have not ended
     uint32_t failed = 0;
@@ -153,6 +166,7 @@ class RespPipeline {
     std::vector<std::string> results;  // of several, by part
     std::optional<uint8_t> answered;   // the fewest replicas that acknowledged one of its writes
     size_t held_bytes = 0;
+    const RespCommand* reply_of = nullptr;
     const RespCommand* command = nullptr;  // that takes since then; null: nobody asks how long
     MonotonicTime since;
     std::string sketch;  // of its words (server/resp/resp_times.h)
@@ -203,6 +217,8 @@ class RespPipeline {
   void Complete(Place* place);
   void Render(Place* place);
   void RenderError(const Place& place, RespWriter* writer);
+  // Counts the reply that the output holds from `start` on, and withdraws it if it is not to leave.
+  void Review(Place* place, size_t start);
   // False once the connection closes: touch nothing after that.
   bool Flush();
   void BeginAlone();
@@ -218,6 +234,11 @@ class RespPipeline {
   const std::shared_ptr<RespPipeline*> anchor_;
   RespTimes* times_ = nullptr;
   const RespClient* client_ = nullptr;
+  RespStatistics* statistics_ = nullptr;
+  const RespCommand* command_ = nullptr;
+  std::optional<size_t> answered_from_;  // in the output, if command_ has answered without a place
+  bool silent_ = false;
+  bool closes_on_unknown_ = false;
 
   RespVersion version_ = RespVersion::k2;
   bool ending_ = false;  // the last reply has its place

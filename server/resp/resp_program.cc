@@ -104,7 +104,7 @@ std::optional<RespProgram> RespProgram::Unpack(std::string_view packed) {
   const auto is_transaction = types::ParseInteger((*words)[2]);
   const auto watched = types::ParseInteger((*words)[3]);
   if (!version || !database || !is_transaction || !watched || *database < 0 || *watched < 0 ||
-      std::cmp_greater_equal(*database, node::BucketTable::kRedisDatabases) ||
+      std::cmp_greater(*database, node::BucketTable::kStandaloneDatabase) ||
       std::cmp_greater(*watched, (words->size() - kFixed) / 2)) {
     return std::nullopt;
   }

@@ -139,6 +139,9 @@ class ProgramRun final : LuaHost {
     client_.peer_address = program.from;
     client_.is_forwarded = true;
     client_.database = program.database;
+    if (program.database == node::BucketTable::kStandaloneDatabase) {
+      client_.port = RespPort::kStandalone;
+    }
   }
 
   // Whether the keys that were watched are as they were.
@@ -168,8 +171,9 @@ class ProgramRun final : LuaHost {
       RunOnListed(call);
     } else if (command.name.ends_with("PUBLISH")) {
       const bool sharded = command.name == "SPUBLISH";
-      door_.Publish(
-          {.channel = std::string(words[1]), .message = std::string(words[2]), .sharded = sharded});
+      door_.Publish({.channel = RespChannels::PublishedAs(client_, words[1]),
+                     .message = std::string(words[2]),
+                     .sharded = sharded});
       call.pipeline.Answer().Integer(host_.clients->channels().Receivers(words[1], sharded));
     } else {
       (command.flags & RespCommand::kBlocks) != 0 ? RespTry(call) : command.handler(call);

@@ -47,6 +47,7 @@ void RespRunSubscribe(const RespCall& call) {
   const Kind kind = KindOf(call.command);
   for (const std::string_view name : call.arguments.subspan(1)) {
     call.clients.channels().Subscribe(&call.client, kind, name);
+    call.clients.sentinel().NoteSubscription(&call.front, name);
     Tell(call, kind, name);
   }
 }
@@ -69,10 +70,9 @@ void RespRunUnsubscribe(const RespCall& call) {
 
 void RespRunPublish(const RespCall& call) {
   const bool sharded = call.command.name == "SPUBLISH";
-  const std::string_view channel = call.arguments[1];
+  const std::string channel = RespChannels::PublishedAs(call.client, call.arguments[1]);
   const std::string_view message = call.arguments[2];
-  call.front.Publish(
-      {.channel = std::string(channel), .message = std::string(message), .sharded = sharded});
+  call.front.Publish({.channel = channel, .message = std::string(message), .sharded = sharded});
   call.pipeline.Answer().Integer(call.clients.channels().Deliver(channel, message, sharded));
 }
 

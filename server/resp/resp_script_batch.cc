@@ -2,7 +2,7 @@
 // before it unless the two cannot meet:
 //
 //   database 0            a script stays in its hash slot: those of other slots run side by side
-//   databases 1 to 15     all keys share a slot: scripts that have come together are one program
+//   colocated databases   all keys share a slot: scripts that have come together are one program
 //   a linearizable one    a script may touch any key: one at a time
 #include <memory>
 #include <utility>
@@ -19,6 +19,7 @@ struct RespScriptBatch {
   std::vector<std::string> scripts = {};            // packed
   std::vector<std::vector<std::string>> keys = {};  // that each names
   size_t bytes = 0;
+  bool closes_on_unknown = false;  // the connection does
 };
 
 namespace {
@@ -41,8 +42,13 @@ void BringOneByOne(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch, s
   RespSteps::Way own(host.front, program.database,
                      [way = std::move(way), batch = std::move(batch), next,
                       replies = std::move(replies)](const RespPipeline::Write& write) mutable {
+                       const size_t start = replies.size();
                        RespWriter writer(&replies, batch->program.version);
                        write(&writer);
+                       if (batch->closes_on_unknown &&
+                           RespIsUnknownOutcome(std::string_view(replies).substr(start))) {
+                         return way.Finish(write);
+                       }
                        BringOneByOne(std::move(way), std::move(batch), next + 1,
                                      std::move(replies));
                      });
@@ -80,6 +86,7 @@ void RespRunScript(const RespCall& call, std::string packed, std::vector<std::st
       !keys.empty() && call.clients.eventual_databases.contains(call.client.database);
   if (has_slot && call.client.database != 0 && !call.pipeline.gathers()) {
     auto batch = std::make_unique<RespScriptBatch>(host, RespProgramOf(call, {}));
+    batch->closes_on_unknown = call.client.port == RespPort::kStandalone;
     call.client.batch = batch.get();
     call.pipeline.Gather(StepsOf(call, BringBatch, std::move(batch)));
   }

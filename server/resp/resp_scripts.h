@@ -13,6 +13,8 @@ namespace eddy::server {
 
 class RespScripts {
  public:
+  // SCRIPT LOAD publishes the source here, as a shard channel, so that every node caches it.
+  static constexpr std::string_view kLoadChannel = "__eddy__:script-load";
   static constexpr size_t kBytesMax = size_t{16} << 20;
   // What a script takes besides its source: two copies of its SHA-1, and three container nodes.
   static constexpr size_t kEntryBytes = 384;

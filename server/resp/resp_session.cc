@@ -37,9 +37,15 @@ class RespSession final : public Session {
     client_.peer_address = options_.peer_address;
     client_.local_address = options_.local_address;
     client_.connected_at = client_.active_at = front->now().monotonic;
+    client_.port = options_.port;
+    client_.database = RespDatabaseAt(options_.port, 0);
     client_.pipeline = &pipeline_;
+    client_.outlet = outlet;
     clients_->Add(&client_);
     pipeline_.TellTimes(&clients_->times(), &client_);
+    pipeline_.TellReplies(&clients_->statistics());
+    // Software written for one Redis server knows a lost connection, but not this error.
+    if (options_.port == RespPort::kStandalone) pipeline_.CloseOnUnknownOutcome();
   }
 
   ~RespSession() override {
@@ -55,6 +61,7 @@ class RespSession final : public Session {
       }
     }
     size_t taken = 0;
+    is_held_ = false;
     while (pipeline_.HasRoom()) {
       if (outlet_->out()->size() >= options_.output_bytes_max) {
         outlet_->Wake();
@@ -66,11 +73,14 @@ class RespSession final : public Session {
         break;
       }
       if (*size == 0) break;
+      is_held_ = clients_->pause().active() && IsHeld(parser_.arguments());
+      if (is_held_) break;
       if (pipeline_.has_slots() && !IsScript(parser_.arguments())) {
         pipeline_.AwaitSlots();
         break;
       }
-      if (pipeline_.gathers() && !(pipeline_.GatheredIsLast() && IsScript(parser_.arguments()))) {
+      if (pipeline_.gathers() &&
+          !(pipeline_.GatheredIsLast() && !pipeline_.silent() && IsScript(parser_.arguments()))) {
         pipeline_.EndGathering();
         continue;
       }
@@ -85,11 +95,12 @@ class RespSession final : public Session {
 
   size_t MessageBytes(std::string_view /*left*/) const override { return parser_.known_bytes(); }
   bool paused() const override {
+    if (is_held_) return true;
     // Most clients send nothing before its reply, and to stop reading costs two system calls.
     if (pipeline_.is_alone() && left_bytes_ == 0) return false;
     return !pipeline_.HasRoom() && !(waits() && left_bytes_ < kLeftBytesMax);
   }
-  bool awaiting() const override { return pipeline_.Awaits() && !waits(); }
+  bool awaiting() const override { return (pipeline_.Awaits() || is_held_) && !waits(); }
   bool waits() const override { return client_.waits != nullptr; }
   void Resume() override { pipeline_.SubmitReady(); }
   void Rest() override {
@@ -98,19 +109,30 @@ class RespSession final : public Session {
   }
 
  private:
+  bool IsHeld(std::span<const std::string_view> words) const {
+    const RespCommand* const command = words.empty() ? nullptr : FindRespCommand(words);
+    return command != nullptr && clients_->pause().Holds(*command);
+  }
+
   void Run(std::span<const std::string_view> words) {
     client_.active_at = front_->now().monotonic;
     clients_->CountCommand();
-    const RespCommand* command = FindRespCommand(words);
-    if (command == nullptr) return RunUnknown(words);
+    const RespCommand* const command = FindRespCommand(words);
+    pipeline_.set_silent(std::exchange(client_.skips_reply, false) || client_.replies_off);
+    pipeline_.BeginCommand(command);
+    command == nullptr ? RunUnknown(words) : RunKnown(command, words);
+    pipeline_.EndCommand();
+  }
+
+  void RunKnown(const RespCommand* command, std::span<const std::string_view> words) {
     client_.last_command = command->name;
     const RespCall call{*command, words, *front_, pipeline_, client_, *clients_, options_};
-    const auto refuse = [&](std::string_view error) {
+    const auto reject = [&] {
       RespSpoil(&client_);
-      call.Error(error);
+      clients_->statistics().CountRejection(*command);
     };
     if (!command->TakesArguments(words.size())) {
-      RespSpoil(&client_);
+      reject();
       return call.WrongArity();
     }
     // A client that has not logged in is `default` as soon as that needs no password.
@@ -120,7 +142,13 @@ class RespSession final : public Session {
     if (!denied.empty()) {
       // As in Redis, a refused EXEC ends the transaction.
       if (command->name == "EXEC") client_.transaction.reset();
-      return refuse(denied);
+      reject();
+      return call.Error(denied);
+    }
+    if (client_.port == RespPort::kStandalone && command->group == "cluster") {
+      reject();
+      // Clients probe with CLUSTER commands, and compare the error with this text.
+      return call.Error("ERR This instance has cluster support disabled");
     }
     if (IsListening() && !MayListener(*command)) {
       return call.Error(
@@ -176,6 +204,7 @@ class RespSession final : public Session {
   RespClient client_;
   RespParser parser_;
   RespPipeline pipeline_;
+  bool is_held_ = false;   // the next command, by CLIENT PAUSE
   size_t left_bytes_ = 0;  // of the input, by the last Consume
 };
 

@@ -12,12 +12,14 @@
 #include "server/resp/resp_clients.h"
 #include "server/resp/resp_parser.h"
 #include "server/resp/resp_pipeline.h"
+#include "server/resp/resp_port.h"
 
 namespace eddy::server {
 
 class Authority;
 
 struct RespOptions {
+  RespPort port = RespPort::kCluster;
   // Of this connection, as "host:port".
   std::string peer_address;
   std::string local_address;

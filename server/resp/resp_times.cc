@@ -95,6 +95,7 @@ bool RespTimes::Count(const RespCommand& command, Duration took) {
   if (figures_[place] == nullptr) figures_[place] = std::make_unique<Figures>();
   const auto us = static_cast<uint64_t>(std::max<int64_t>(took.count(), 0));
   ++figures_[place]->calls;
+  figures_[place]->total_us += us;
   ++figures_[place]->by_power[std::min<size_t>(static_cast<size_t>(std::bit_width(us)), 63)];
   return limits_.IsSlow(took) || IsEvent(took);
 }

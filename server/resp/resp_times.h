@@ -45,6 +45,7 @@ class RespTimes {
   // How many calls took less than 2^n microseconds and not less than half of it, by n.
   struct Figures {
     uint64_t calls = 0;
+    uint64_t total_us = 0;
     std::array<uint64_t, 64> by_power{};
   };
   // One kind of event that took longer than the threshold: the worst of each second.

@@ -98,7 +98,7 @@ void RespTracking::Remember(const RespCall& call, const std::string& key) {
   if (is_new) bytes_ += kKeptKeyBytes + key.size();
   Kept& kept = at->second;
   if (kept.readers.insert(call.client.id).second) bytes_ += kReaderBytes;
-  const auto database = static_cast<uint16_t>(1U << call.client.database);
+  const uint32_t database = 1U << call.client.database;
   if ((kept.databases & database) != 0) return;
   kept.databases |= database;
   LookForExpiry(&call.front, call.client.database, key);

@@ -81,7 +81,7 @@ class RespTracking {
   };
   struct Kept {
     std::set<uint64_t> readers;  // some may have left
-    uint16_t databases = 0;      // a bit for each in which its expiry was looked for
+    uint32_t databases = 0;      // a bit for each in which its expiry was looked for
     WallTime expires_at = WallTime::max();
   };
 

@@ -14,6 +14,7 @@
 #include "ring/token.h"
 #include "server/insight/key_walk.h"
 #include "server/resp/resp_access.h"
+#include "server/resp/resp_cluster.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_steps.h"
 
@@ -38,7 +39,21 @@ struct Wanted {
   std::function<bool(std::string_view key)> visible = {};  // to who asks; null: every key
   CursorRange range = {};
   size_t scanned_max = SIZE_MAX;
+  std::vector<CursorRange> shard = {CursorRange()};  // keys elsewhere are skipped; in ring order
 };
+
+// The parts of the ring that a walk covers for this client: on the shard port, only the slots that
+// this node is master of, because cluster clients ask every master and combine the answers.
+std::vector<CursorRange> ShardOf(const RespCall& call) {
+  if (!RespSeesOneShard(call.client)) return {CursorRange()};
+  std::vector<CursorRange> shard;
+  for (const ring::SlotRange& slots :
+       RespOwnSlots(call.front.layout(), call.front.StatusFor(call.client.peer_address))) {
+    shard.push_back({.begin = CursorRange::OfSlot(slots.first).begin,
+                     .end = CursorRange::OfSlot(slots.last).end});
+  }
+  return shard;
+}
 
 struct Walked {
   std::vector<std::string> keys;
@@ -50,22 +65,35 @@ RespSteps WalkKeys(Way way, Wanted wanted, AnswerWalk answer) {
   const auto filter = [&wanted](std::string_view key) {
     return GlobMatches(wanted.pattern, key) && (wanted.visible == nullptr || wanted.visible(key));
   };
-  KeyWalk walk(
-      {.bucket = node::BucketTable::RedisBucket(way.database()),
-       .filter = filter,
-       .read = KeyWalk::Read::kType,
-       .type = wanted.type,
-       .count = wanted.count},
-      KeyWalk::Partitions{.bits = way.front().layout().partition_bits(), .range = wanted.range});
   Walked walked;
-  while (!walk.done()) {
-    auto replies = co_await way.Ask(walk.Next());
-    if (way.Failed(replies)) co_return;
-    walk.Take(std::move(replies));
-    for (KeyWalk::Found& found : walk.TakeFound()) walked.keys.push_back(std::move(found.key.key));
-    if (walk.rows_scanned() >= wanted.scanned_max) walk.StopListing();
+  size_t scanned = 0;
+  for (const CursorRange& part : wanted.shard) {
+    const CursorRange range{.begin = std::max(part.begin, wanted.range.begin),
+                            .end = std::min(part.end, wanted.range.end)};
+    if (range.begin >= range.end) continue;
+    if (walked.keys.size() >= wanted.count || scanned >= wanted.scanned_max) {
+      walked.cursor = range.begin;
+      break;
+    }
+    KeyWalk walk(
+        {.bucket = node::BucketTable::RedisBucket(way.database()),
+         .filter = filter,
+         .read = KeyWalk::Read::kType,
+         .type = wanted.type,
+         .count = wanted.count - walked.keys.size()},
+        KeyWalk::Partitions{.bits = way.front().layout().partition_bits(), .range = range});
+    while (!walk.done()) {
+      auto replies = co_await way.Ask(walk.Next());
+      if (way.Failed(replies)) co_return;
+      walk.Take(std::move(replies));
+      for (KeyWalk::Found& found : walk.TakeFound())
+        walked.keys.push_back(std::move(found.key.key));
+      if (scanned + walk.rows_scanned() >= wanted.scanned_max) walk.StopListing();
+    }
+    scanned += walk.rows_scanned();
+    walked.cursor = walk.cursor();
+    if (walked.cursor) break;
   }
-  walked.cursor = walk.cursor();
   answer(&way, std::move(walked));
 }
 
@@ -122,6 +150,21 @@ void AnswerCount(Way* way, const Walked& walked) {
   way->Integer(static_cast<int64_t>(static_cast<double>(walked.keys.size()) / part + 0.5));
 }
 
+// Exact up to kCountedMax keys; beyond, it extrapolates from the slots that it has walked.
+void CountShard(const RespCall& call) {
+  const Wanted wanted{.count = kCountedMax + 1, .shard = ShardOf(call)};
+  RunSteps(call, WalkKeys, wanted, [shard = wanted.shard](Way* way, const Walked& walked) {
+    if (!walked.cursor) return AnswerSize(way, walked);
+    double whole = 0;
+    double covered = 0;
+    for (const CursorRange& part : shard) {
+      whole += static_cast<double>(part.end - part.begin);
+      covered += static_cast<double>(std::clamp(*walked.cursor, part.begin, part.end) - part.begin);
+    }
+    way->Integer(static_cast<int64_t>(static_cast<double>(walked.keys.size()) * whole / covered));
+  });
+}
+
 void AnswerOne(Way* way, const Walked& walked) {
   way->Finish([&](RespWriter* writer) {
     walked.keys.empty() ? writer->Null() : writer->Bulk(walked.keys.front());
@@ -165,13 +208,16 @@ static void RespRunScan(const RespCall& call) {
                   .count = scan->count.value_or(10),
                   .visible = RespVisible(call),
                   .range = {.begin = scan->cursor},
-                  .scanned_max = kScannedMax},
+                  .scanned_max = kScannedMax,
+                  .shard = ShardOf(call)},
            AnswerScan);
 }
 
 static void RespRunKeys(const RespCall& call) {
   RunSteps(call, WalkKeys,
-           Wanted{.pattern = std::string(call.arguments[1]), .visible = RespVisible(call)},
+           Wanted{.pattern = std::string(call.arguments[1]),
+                  .visible = RespVisible(call),
+                  .shard = ShardOf(call)},
            AnswerKeys);
 }
 
@@ -184,6 +230,7 @@ void RespListKeys(RespSteps::Way way, std::string pattern,
 }
 
 static void RespRunDbSize(const RespCall& call) {
+  if (RespSeesOneShard(call.client)) return CountShard(call);
   RunSteps(call, WalkKeys, Wanted{.count = kCountedMax + 1}, AnswerCount);
 }
 
@@ -251,7 +298,9 @@ static void RespRunFlushDb(const RespCall& call) {
 
 static void RespRunFlushAll(const RespCall& call) {
   if (!RespIsFlush(call)) return call.SyntaxError();
-  RunSteps(call, Flush, 0U, node::BucketTable::kRedisDatabases - 1);
+  // Each port has its own database 0, which is numbered just before or just after the others.
+  const uint32_t first = call.client.port == RespPort::kStandalone ? 1 : 0;
+  RunSteps(call, Flush, first, first + node::BucketTable::kRedisDatabases - 1);
 }
 
 std::span<const RespCommand> RespWalkCommands() {

@@ -14,7 +14,7 @@ import time
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools"))
 
 import local_cluster  # noqa: E402
-from local_cluster import (END_SECONDS, HTTP, NATIVE, PEER, PORTS, READY_SECONDS, RESP,  # noqa: E402, F401
+from local_cluster import (END_SECONDS, HTTP, NATIVE, PEER, PORTS, READY_SECONDS, RESP, SHARD, STANDALONE,  # noqa: E402, F401
                            daemon_environment, reserve_network, reserve_port, wait_until)
 
 BIN = os.environ["EDDY_BIN"]
@@ -93,8 +93,8 @@ class Node(local_cluster.Node):
         nodes = json.loads(self.ctl("status", "--json").stdout)["nodes"]
         return next(node for node in nodes if node["name"] == self.name)["counters"][name]
 
-    def resp(self):
-        return RespClient(self.address)
+    def resp(self, port=RESP):
+        return RespClient(self.address, port)
 
 
 class Cluster(local_cluster.Cluster):

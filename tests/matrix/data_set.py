@@ -6,16 +6,17 @@ import json
 from collections import namedtuple
 
 import transactions
-from deployment import RespError, wait_until
+from deployment import STANDALONE_DATABASE, RespError, wait_until
 from values import MODELS, YEAR_2100_MS, Plain, Step
 
 YEAR_MS = 365 * 86_400_000
 
 BUCKET_DEFAULTS = {"siblings_max": 50}
 
-# The Redis databases hold every model. Those from 1 on are colocated: all their keys have the same replicas.
+# The Redis databases hold every model. All but the first are colocated: all their keys have the same replicas.
 BUCKETS = {
     "redis": {},
+    "redis:0": {},
     "redis:1": {},
     "redis:2": {"conflict": "siblings"},
     "redis:3": {"ttl_ms": YEAR_MS},
@@ -49,7 +50,9 @@ KEYSPACE_EVENTS = "xE"
 
 
 def database_of(bucket):
-    """The number of the Redis database, or None for another bucket."""
+    """The Redis database as Deployment.resp takes it, or None for another bucket."""
+    if bucket == "redis:0":
+        return STANDALONE_DATABASE
     name, _, number = bucket.partition(":")
     return int(number or 0) if name == "redis" else None
 
@@ -109,9 +112,11 @@ def creation_steps(value):
 class DataSet:
     """write() stores it in an empty cluster. Whoever changes the cluster afterwards changes this object too."""
 
-    def __init__(self):
+    def __init__(self, standalone=True):
         self.defaults = dict(BUCKET_DEFAULTS)
         self.buckets = copy.deepcopy(BUCKETS)
+        if not standalone:
+            del self.buckets["redis:0"]
         self.values = []
         self.absent = []  # (bucket, key) of other keys that were written once and must not exist
         self.transactions = 0

@@ -19,6 +19,10 @@ SECONDS = 120
 CORE_PORT_STEP = 100
 
 
+# Database 0 of the standalone port.
+STANDALONE_DATABASE = "standalone"
+
+
 class Resp(harness.RespClient):
     def __init__(self, connection):
         self.socket = connection
@@ -113,10 +117,16 @@ class Deployment:
 
     def launch(self, node, *flags, settings=None):
         node.environment = {**self.settings, "EDDY_NODE_CORES": str(self.cores), **self.tls_files(node), **(settings or {})}
+        if self.has_standalone_port():
+            node.environment["EDDY_DOORS_STANDALONE"] = str(harness.STANDALONE)
         node.seeds = ",".join(f"{seed.name}@{seed.address}:{harness.PEER}/z{seed.name[1:]}" for seed in self.nodes)
         if node in self.nodes:
             node.flags = ()  # the seeds give its address and zone
         node.start(*flags)
+
+    def has_standalone_port(self):
+        """The previous release has none."""
+        return self.cluster.eddyd == harness.EDDYD
 
     def restart(self, node):
         """An orderly restart, which applies the current programs and settings."""
@@ -190,12 +200,13 @@ class Deployment:
     # Below, `login` is the deployment's unless given; () is a client that does not log in.
 
     def resp(self, node=None, database=0, login=None):
-        client = Resp(self.connect(node or self.nodes[0], harness.RESP))
+        standalone = database == STANDALONE_DATABASE
+        client = Resp(self.connect(node or self.nodes[0], harness.STANDALONE if standalone else harness.RESP))
         login = self.login if login is None else login
         try:
             if login:
                 client.ask("AUTH", *login)
-            if database:
+            if database and not standalone:
                 client.ask("SELECT", database)
         except BaseException:
             client.close()

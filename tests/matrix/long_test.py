@@ -16,7 +16,7 @@ OLD_PROGRAMS = os.environ.get("EDDY_OLD_BIN")
 class MatrixCase(unittest.TestCase):
     def deploy(self, programs=harness.BIN):
         deployment = self.enterContext(Deployment(programs))
-        data = DataSet()
+        data = DataSet(deployment.has_standalone_port())
         data.write(deployment)
         return deployment, data
 

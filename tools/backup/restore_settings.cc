@@ -28,7 +28,7 @@ bool IsBucketSetting(std::string_view name) {
 std::vector<std::string> WithHeirs(const std::string& bucket) {
   constexpr int kDatabases = 16;
   std::vector<std::string> buckets = {bucket};
-  for (int i = 1; bucket == "redis" && i < kDatabases; ++i) {
+  for (int i = 0; bucket == "redis" && i < kDatabases; ++i) {
     buckets.push_back(fmt::format("redis:{}", i));
   }
   return buckets;

@@ -347,7 +347,7 @@ Result<std::vector<std::string>> VacantBuckets(const GlobalOptions& global, cons
                                                const std::string& bucket) {
   constexpr int kDatabases = 16;
   std::set<std::string> buckets = {bucket};
-  for (int i = 1; bucket == "redis" && i < kDatabases; ++i) {
+  for (int i = 0; bucket == "redis" && i < kDatabases; ++i) {
     const std::string database = fmt::format("redis:{}", i);
     if (!FindSetting(settings, SettingOf(database)).value.contains("consistency")) {
       buckets.insert(database);

@@ -45,6 +45,7 @@ struct ImportRun {
   bool yes = false;
   bool skips_functions = false;
   bool direct = false;
+  bool standalone = false;
   tls::Files source_tls;
   ImportOptions options;
   Verb verb;
@@ -241,6 +242,7 @@ class ImportCommand {
     if (const Status opened = OpenKeys(); !opened) {
       return Interrupted() ? ExitCode::kInterrupted : output_.Fail(opened.error());
     }
+    if (const Status named = NameDatabaseZero(); !named) return output_.Fail(named.error());
     const bool of_lines = from_.lines.has_value();
     Progress progress(of_lines ? "lines" : "keys", shows_progress());
     FailureReport report(output_, &progress, of_lines);
@@ -314,6 +316,9 @@ class ImportCommand {
     // Before the file is read: where nobody answers, one clear error and not one a line.
     const auto status = client_->Status();
     if (!status) return std::unexpected(status.error());
+    has_standalone_port_ = std::ranges::any_of(
+        status->members,
+        [](const wire::MemberStatus& member) { return member.doors.standalone != 0; });
     const auto clock = AskClock(global_);
     if (!clock) return std::unexpected(clock.error());
     run_.options.now = [clock = *clock] { return clock.Now(); };
@@ -327,8 +332,10 @@ class ImportCommand {
     if (from_.lines) return {};
     const Wait wait = WaitBeside(client_.get());
     Progress checking(is_server() ? "keys listed" : "MB checked", shows_progress());
-    SourceOptions options{
-        .wait = wait, .now = run_.options.now, .into_one = !run_.options.into.empty()};
+    SourceOptions options{.wait = wait,
+                          .now = run_.options.now,
+                          .into_one = !run_.options.into.empty(),
+                          .standalone = run_.standalone};
     if (is_server()) {
       if (const Status opened = OpenServer(std::move(options)); !opened) return opened;
     } else {
@@ -345,6 +352,25 @@ class ImportCommand {
     return from_.keys->Check([&](uint64_t done) {
       checking.Update(done, from_.keys->total(), is_server() ? done : done / 1'000'000);
     });
+  }
+
+  // The two Redis ports each have a database 0, and keys in the wrong one would seem to be lost.
+  Status NameDatabaseZero() const {
+    const bool has_databases =
+        from_.keys && SchemeOf(run_.file) != "riak" && run_.options.into.empty();
+    if (!has_databases && run_.standalone) {
+      return Fail(Code::kInvalidArgument,
+                  "--standalone works only with an RDB file or redis://, and without --into; to "
+                  "store other keys in that database, use --into redis:0");
+    }
+    if (run_.standalone) {
+      output_.Note("Database 0 goes into bucket redis:0, which the standalone port serves.");
+    } else if (has_databases && has_standalone_port_) {
+      output_.Note(
+          "Database 0 goes into bucket redis, which the standalone port does not serve. For that "
+          "port, add --standalone.");
+    }
+    return {};
   }
 
   Status OpenInput(std::string begun) {
@@ -394,6 +420,7 @@ class ImportCommand {
     const auto began = std::chrono::steady_clock::now();
     const auto deleted = DeleteMissing(global_,
                                        {.into = run_.options.into,
+                                        .standalone = run_.standalone,
                                         .dry_run = run_.options.dry_run,
                                         .yes = run_.yes,
                                         .shows_progress = shows_progress()},
@@ -412,6 +439,7 @@ class ImportCommand {
   std::unique_ptr<client::Client> client_;
   std::optional<SourceFile> file_;  // an RDB file
   ImportFrom from_;
+  bool has_standalone_port_ = false;
   RedisSource* redis_ = nullptr;  // the source, if it is one
 };
 
@@ -430,6 +458,9 @@ void AddImportCommand(Verb app) {
   verb.Take("--into", &run->options.into,
             "Store all keys in this bucket, whichever bucket they name")
       .Value("NAME");
+  verb.Flag("--standalone", &run->standalone,
+            "Store Redis database 0 for the standalone port (bucket redis:0), not for port 7379 "
+            "(bucket redis)");
   AddQuorumOption(verb, "-n", "Replication factor [the bucket's n]", &run->options.quorum.n);
   AddQuorumOption(verb, "-w", "Replicas that must store a write [the bucket's w]",
                   &run->options.quorum.w);

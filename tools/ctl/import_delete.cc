@@ -102,7 +102,7 @@ class Deletion {
   };
 
   std::string BucketOf(uint64_t database) const {
-    return terms_.into.empty() ? BucketOfDatabase(database) : terms_.into;
+    return terms_.into.empty() ? BucketOfDatabase(database, terms_.standalone) : terms_.into;
   }
 
   // Passes on the cluster's keys in batches. Some may be deleted or expired.

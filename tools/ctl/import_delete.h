@@ -13,9 +13,10 @@
 namespace eddy::tools {
 
 struct DeleteTerms {
-  std::string into;      // the bucket of the one database that is read; empty: its own
-  bool dry_run = false;  // only counts
-  bool yes = false;      // no pause at a terminal, and a named database may be emptied
+  std::string into;         // the bucket of the one database that is read; empty: its own
+  bool standalone = false;  // database 0 is that of the standalone port
+  bool dry_run = false;     // only counts
+  bool yes = false;         // no pause at a terminal, and a named database may be emptied
   bool shows_progress = false;
 };
 

@@ -13,16 +13,17 @@
 
 namespace eddy::tools {
 
-std::string BucketOfDatabase(uint64_t number) {
-  return number == 0 ? "redis" : fmt::format("redis:{}", number);
+std::string BucketOfDatabase(uint64_t number, bool standalone) {
+  return number == 0 && !standalone ? "redis" : fmt::format("redis:{}", number);
 }
 
-SourceKey FromRedis(uint64_t number, rdb::Key key, bool into_one) {
+SourceKey FromRedis(uint64_t number, rdb::Key key, const SourceOptions& options) {
   SourceKey taken{.number = number,
-                  .entry = {.bucket = BucketOfDatabase(key.database), .key = std::move(key.name)},
+                  .entry = {.bucket = BucketOfDatabase(key.database, options.standalone),
+                            .key = std::move(key.name)},
                   .refused = std::move(key.value.refused),
                   .unsupported_type = std::move(key.value.unsupported_type)};
-  if (key.database >= kDatabases && !into_one && !taken.refused) {
+  if (key.database >= kDatabases && !options.into_one && !taken.refused) {
     taken.refused = Error{Code::kUnsupported,
                           fmt::format("database {}: there are 0 to {}; --into names a bucket for "
                                       "all keys",
@@ -97,7 +98,7 @@ Result<std::optional<SourceKey>> RdbSource::Next() {
     return Fail(key.error().code, fmt::format("cannot read {}: {}", name_, key.error().text));
   }
   if (!*key) return std::nullopt;
-  return FromRedis(++keys_, *std::move(*key), options_.into_one);
+  return FromRedis(++keys_, *std::move(*key), options_);
 }
 
 SourceExtras RdbSource::extras() const {

@@ -16,12 +16,12 @@
 namespace eddy::tools {
 
 // The bucket in which the door of Redis's protocol keeps a database.
-std::string BucketOfDatabase(uint64_t number);
+std::string BucketOfDatabase(uint64_t number, bool standalone);
 // Those that Eddy has.
 inline constexpr uint64_t kDatabases = 16;
 
 // One key of Redis's, as an entry; refused, if its database is none of Eddy's and that matters.
-SourceKey FromRedis(uint64_t number, rdb::Key key, bool into_one);
+SourceKey FromRedis(uint64_t number, rdb::Key key, const SourceOptions& options);
 
 class RdbSource final : public Source {
  public:

@@ -299,7 +299,7 @@ Result<std::optional<SourceKey>> RedisSource::KeyFrom(std::string name, const Re
     key.value.refused = std::move(value).error();
   }
   used_databases_.insert(key.database);
-  return FromRedis(++keys_, std::move(key), options_.into_one);
+  return FromRedis(++keys_, std::move(key), options_);
 }
 
 Result<std::vector<bool>> RedisSource::Has(uint64_t database,

@@ -24,6 +24,7 @@ struct SourceOptions {
   std::function<WallTime()> now;  // of the cluster
   // All keys go into one bucket, so it does not matter whether Eddy has their database.
   bool into_one = false;
+  bool standalone = false;  // database 0 is that of the standalone port
 };
 
 struct SourceKey {

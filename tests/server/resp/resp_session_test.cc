@@ -145,10 +145,13 @@ TEST_F(RespSessionTest, KnowsItsClientByName) {
   EXPECT_EQ(Ask({"CLIENT", "NO-TOUCH", "maybe"}), "-ERR syntax error\r\n");
   EXPECT_EQ(Ask({"CLIENT", "GETNAME"}), "$6\r\nworker\r\n");
   front_.Advance(std::chrono::seconds(5));
-  EXPECT_THAT(Ask({"CLIENT", "INFO"}),
-              HasSubstr("id=1 addr=10.0.0.1:5555 laddr=127.0.0.1:7379 name=worker age=5 idle=0 "
-                        "flags=e db=0 sub=0 psub=0 multi=-1 cmd=CLIENT|INFO user=default resp=2 "
-                        "lib-name=redis-py lib-ver=4.3.4\n"));
+  EXPECT_THAT(
+      Ask({"CLIENT", "INFO"}),
+      testing::AllOf(
+          HasSubstr("id=1 addr=10.0.0.1:5555 laddr=127.0.0.1:7379 fd=-1 name=worker age=5 idle=0 "
+                    "flags=e db=0 sub=0 psub=0 ssub=0 multi=-1 qbuf=0 "),
+          HasSubstr(" cmd=client|info user=default redir=-1 resp=2 "
+                    "lib-name=redis-py lib-ver=4.3.4\n")));
   EXPECT_EQ(Ask({"RESET"}), "+RESET\r\n");
   EXPECT_EQ(Ask({"CLIENT", "GETNAME"}), "$-1\r\n");
 }
