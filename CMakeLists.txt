@@ -39,7 +39,7 @@ if(EDDY_TESTS)
   enable_testing()
 endif()
 
-foreach(folder ${client_folders} client/library gossip storage node server tools)
+foreach(folder ${client_folders} client/library model/rdb gossip storage node server tools)
   add_subdirectory(${folder})
 endforeach()
 # The image is built without this folder.

@@ -5,14 +5,7 @@ find_package(OpenSSL REQUIRED)
 find_package(pugixml CONFIG REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(EDIT REQUIRED IMPORTED_TARGET libedit)
-pkg_check_modules(LZF REQUIRED IMPORTED_TARGET liblzf)
 find_package(ZLIB REQUIRED)
-
-# Apart, so that its tests need nothing else.
-eddy_library(eddy_rdb
-  SOURCES rdb/checksum.cc rdb/file.cc rdb/gathered.cc rdb/input.cc rdb/module_value.cc rdb/packed.cc rdb/sketch.cc
-          rdb/stream_value.cc rdb/value.cc
-  LINKS eddy_types eddy_lattice eddy_base fmt::fmt PkgConfig::LZF)
 
 eddy_library(eddy_tools
   SOURCES report_page.cc run_program.cc

@@ -14,13 +14,13 @@
 #include <vector>
 
 #include "base/check.h"
+#include "model/rdb/checksum.h"
+#include "model/rdb/file.h"
+#include "model/rdb/value.h"
 #include "model/types/collection.h"
 #include "tests/fuzz/target.h"
 #include "tests/fuzz/typed_key.h"
 #include "tests/tools/rdb/writer.h"
-#include "tools/rdb/checksum.h"
-#include "tools/rdb/file.h"
-#include "tools/rdb/value.h"
 
 namespace eddy::fuzz {
 

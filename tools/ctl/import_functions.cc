@@ -7,9 +7,9 @@
 #include <fmt/format.h>
 
 #include "base/text.h"
+#include "model/rdb/file.h"
 #include "tools/ctl/session.h"
 #include "tools/migrate/redis_client.h"
-#include "tools/rdb/file.h"
 
 namespace eddy::tools {
 

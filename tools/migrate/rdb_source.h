@@ -1,4 +1,4 @@
-// The keys of an RDB file (tools/rdb/). One that is damaged is refused before anything is stored,
+// The keys of an RDB file (model/rdb/). One that is damaged is refused before anything is stored,
 // if it can be read twice; of a pipe the damage shows when it comes.
 #pragma once
 
@@ -8,10 +8,10 @@
 #include <string>
 
 #include "base/status.h"
+#include "model/rdb/file.h"
 #include "tools/descriptor.h"
 #include "tools/migrate/source.h"
 #include "tools/migrate/source_file.h"
-#include "tools/rdb/file.h"
 
 namespace eddy::tools {
 

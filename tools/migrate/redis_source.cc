@@ -8,10 +8,10 @@
 #include <fmt/format.h>
 
 #include "base/figures.h"
+#include "model/rdb/value.h"
 #include "ring/token.h"
 #include "tools/migrate/rdb_source.h"
 #include "tools/migrate/url.h"
-#include "tools/rdb/value.h"
 
 namespace eddy::tools {
 

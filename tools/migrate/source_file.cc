@@ -18,8 +18,8 @@
 #include <fmt/format.h>
 
 #include "base/figures.h"
+#include "model/rdb/file.h"
 #include "tools/migrate/url.h"
-#include "tools/rdb/file.h"
 
 namespace eddy::tools {
 

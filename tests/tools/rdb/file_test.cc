@@ -1,4 +1,4 @@
-#include "tools/rdb/file.h"
+#include "model/rdb/file.h"
 
 #include <algorithm>
 #include <fstream>

@@ -1,4 +1,4 @@
-#include "tools/rdb/value.h"
+#include "model/rdb/value.h"
 
 #include <algorithm>
 #include <bit>
@@ -8,9 +8,9 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
+#include "model/rdb/checksum.h"
 #include "model/types/number.h"
 #include "tests/tools/rdb/writer.h"
-#include "tools/rdb/checksum.h"
 
 namespace eddy::rdb {
 namespace {

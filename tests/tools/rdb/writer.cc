@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <map>
 
+#include "model/rdb/checksum.h"
 #include "model/types/number.h"
-#include "tools/rdb/checksum.h"
 
 namespace eddy::rdb {
 

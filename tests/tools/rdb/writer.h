@@ -1,4 +1,4 @@
-// Writes what tools/rdb/ reads, as Redis does, so that tests can make any of it: also encodings
+// Writes what model/rdb/ reads, as Redis does, so that tests can make any of it: also encodings
 // that only old versions had.
 #pragma once
 
@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/rdb/packed.h"
+#include "model/rdb/packed.h"
 
 namespace eddy::rdb {
 

@@ -1,4 +1,4 @@
-#include "tools/rdb/packed.h"
+#include "model/rdb/packed.h"
 
 #include <charconv>
 

@@ -1,4 +1,4 @@
-#include "tools/rdb/value.h"
+#include "model/rdb/value.h"
 
 #include <algorithm>
 #include <bit>
@@ -10,13 +10,13 @@
 
 #include "base/figures.h"
 #include "base/limits.h"
+#include "model/rdb/checksum.h"
+#include "model/rdb/gathered.h"
+#include "model/rdb/module_value.h"
+#include "model/rdb/packed.h"
+#include "model/rdb/sketch.h"
+#include "model/rdb/stream_value.h"
 #include "model/types/number.h"
-#include "tools/rdb/checksum.h"
-#include "tools/rdb/gathered.h"
-#include "tools/rdb/module_value.h"
-#include "tools/rdb/packed.h"
-#include "tools/rdb/sketch.h"
-#include "tools/rdb/stream_value.h"
 
 namespace eddy::rdb {
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "tools/rdb/input.h"
+#include "model/rdb/input.h"
 
 namespace eddy::rdb {
 

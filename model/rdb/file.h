@@ -15,9 +15,9 @@
 
 #include "base/status.h"
 #include "base/time.h"
+#include "model/rdb/input.h"
+#include "model/rdb/value.h"
 #include "model/record/record.h"
-#include "tools/rdb/input.h"
-#include "tools/rdb/value.h"
 
 namespace eddy::rdb {
 

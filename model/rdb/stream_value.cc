@@ -1,4 +1,4 @@
-#include "tools/rdb/stream_value.h"
+#include "model/rdb/stream_value.h"
 
 #include <map>
 #include <string>
@@ -8,11 +8,11 @@
 
 #include "base/hash.h"
 #include "base/random.h"
+#include "model/rdb/gathered.h"
+#include "model/rdb/packed.h"
 #include "model/types/elements.h"
 #include "model/types/number.h"
 #include "model/types/stream.h"
-#include "tools/rdb/gathered.h"
-#include "tools/rdb/packed.h"
 
 namespace eddy::rdb {
 

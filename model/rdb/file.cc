@@ -1,4 +1,4 @@
-#include "tools/rdb/file.h"
+#include "model/rdb/file.h"
 
 #include <algorithm>
 #include <array>
@@ -9,7 +9,7 @@
 
 #include "base/figures.h"
 #include "base/limits.h"
-#include "tools/rdb/module_value.h"
+#include "model/rdb/module_value.h"
 
 namespace eddy::rdb {
 

@@ -1,4 +1,4 @@
-#include "tools/rdb/checksum.h"
+#include "model/rdb/checksum.h"
 
 #include <array>
 #include <cstddef>

@@ -1,4 +1,4 @@
-#include "tools/rdb/gathered.h"
+#include "model/rdb/gathered.h"
 
 #include <utility>
 

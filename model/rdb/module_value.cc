@@ -1,4 +1,4 @@
-#include "tools/rdb/module_value.h"
+#include "model/rdb/module_value.h"
 
 #include <string_view>
 

@@ -9,8 +9,8 @@
 #include <string_view>
 
 #include "base/status.h"
+#include "model/rdb/input.h"
 #include "model/types/collection.h"
-#include "tools/rdb/input.h"
 
 namespace eddy::rdb {
 

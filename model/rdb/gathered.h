@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "base/limits.h"
+#include "model/rdb/input.h"
+#include "model/rdb/value.h"
 #include "model/types/collection.h"
-#include "tools/rdb/input.h"
-#include "tools/rdb/value.h"
 
 namespace eddy::rdb {
 

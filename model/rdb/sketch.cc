@@ -1,4 +1,4 @@
-#include "tools/rdb/sketch.h"
+#include "model/rdb/sketch.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -5,8 +5,8 @@
 
 #include <cstdint>
 
-#include "tools/rdb/input.h"
-#include "tools/rdb/value.h"
+#include "model/rdb/input.h"
+#include "model/rdb/value.h"
 
 namespace eddy::rdb {
 

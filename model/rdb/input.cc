@@ -1,4 +1,4 @@
-#include "tools/rdb/input.h"
+#include "model/rdb/input.h"
 
 #include <algorithm>
 #include <utility>
@@ -9,7 +9,7 @@ extern "C" {
 }
 
 #include "base/figures.h"
-#include "tools/rdb/checksum.h"
+#include "model/rdb/checksum.h"
 
 namespace eddy::rdb {
 
