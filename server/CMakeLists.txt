@@ -20,13 +20,14 @@ eddy_library(eddy_resp
           resp/resp_eddy.cc resp/resp_error.cc resp/resp_info.cc resp/resp_introspection.cc resp/resp_keyspace.cc resp/resp_many.cc
           resp/resp_parser.cc resp/resp_pipeline.cc resp/resp_pubsub.cc resp/resp_program.cc resp/resp_reply.cc resp/resp_scripts.cc resp/resp_session.cc resp/resp_steps.cc resp/resp_transaction.cc resp/resp_users.cc resp/resp_walk.cc
           resp/resp_secrets.cc
-          resp/resp_pause.cc resp/resp_sentinel.cc resp/resp_statistics.cc
+          resp/resp_dump.cc resp/resp_snapshot.cc resp/resp_pause.cc resp/resp_sentinel.cc resp/resp_statistics.cc
           resp/resp_geo.cc resp/resp_hyperloglog.cc resp/resp_lcs.cc resp/resp_monitors.cc resp/resp_move.cc resp/resp_slowlog.cc resp/resp_sort.cc resp/resp_streams.cc resp/resp_blocking.cc resp/resp_config.cc resp/resp_events.cc resp/resp_times.cc
           resp/resp_eval.cc resp/resp_functions.cc resp/resp_libraries.cc resp/resp_settings.cc
           resp/resp_caching.cc resp/resp_tracking.cc resp/resp_wait.cc
           resp/resp_program_run.cc resp/resp_script_batch.cc resp/resp_other_commands.cc resp/resp_revocation.cc
   LINKS eddy_authority eddy_access eddy_password eddy_process_figures eddy_base eddy_lattice eddy_ring eddy_types eddy_wire eddy_lua eddy_resp_writer
         eddy_insight
+        eddy_rdb
         nlohmann_json::nlohmann_json)
 
 file(GLOB page_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/http/page/*)

@@ -15,6 +15,7 @@
 
 #include "base/status.h"
 #include "node/cluster/settings.h"
+#include "node/cluster/view.h"
 #include "ring/partition.h"
 #include "server/auth/authority.h"
 #include "server/changes/cache_feed.h"
@@ -71,6 +72,7 @@ class Listeners {
 
   // Applies users, keyspace events and functions. Requires that the shard has the new buckets.
   void Follow(const cluster::Settings& settings);
+  void Follow(const cluster::View& view) { resp_clients_.all_upgraded = view.all_upgraded; }
   // Applies changed rights to the open connections.
   void ReviewConnections(const RevokedUsers& revoked);
 

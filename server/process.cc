@@ -199,6 +199,7 @@ void Process::MakeNode(DataDirectory::Claimed claimed, MonotonicTime started_at)
   cluster_.emplace(ClusterOptionsOf(config_, claimed.partition_bits), self, claimed.identity,
                    random_.Fork());
   view_ = cluster_->views();
+  listeners_->Follow(cluster_->View());
   settings_version_ = cluster_->settings().version();
   shard_.emplace(
       Shard::Setting{.host = this,
@@ -294,7 +295,9 @@ void Process::ExchangeViews() {
   }
   if (view_ != cluster_->views()) {
     view_ = cluster_->views();
-    shard_->node().Follow(now(), cluster_->View());
+    cluster::View view = cluster_->View();
+    listeners_->Follow(view);
+    shard_->node().Follow(now(), std::move(view));
   }
   cluster_->Follow(shard_->node().report());
 }

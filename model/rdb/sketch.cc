@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <vector>
 
 #include "model/types/registers.h"
@@ -51,7 +52,46 @@ std::vector<uint8_t> FromSparse(std::string_view bytes) {
   return values;
 }
 
+std::string ToDense(std::span<const uint8_t> values) {
+  std::string bytes;
+  for (size_t i = 0; i < kRegisters; i += 4) {
+    uint32_t four = 0;
+    for (size_t j = 0; j < 4; ++j) four |= uint32_t{values[i + j]} << (kValueBits * j);
+    for (const int shift : {0, 8, 16}) bytes.push_back(static_cast<char>(four >> shift));
+  }
+  return bytes;
+}
+
+// nullopt: a value is too large for it, or Redis would have made the string dense by now.
+std::optional<std::string> ToSparse(std::span<const uint8_t> values) {
+  constexpr uint8_t kValueMax = 32;
+  constexpr size_t kSparseBytesMax = 3000;
+  std::string bytes;
+  for (size_t at = 0; at < values.size();) {
+    if (values[at] > kValueMax || bytes.size() > kSparseBytesMax) return std::nullopt;
+    if (values[at] != 0) {
+      bytes.push_back(static_cast<char>(0x80 | (values[at++] - 1) << 2));
+      continue;
+    }
+    size_t further = 0;
+    for (++at; at < values.size() && values[at] == 0; ++at) ++further;
+    if (further >= 64) bytes.push_back(static_cast<char>(0x40 | further >> 8));
+    bytes.push_back(static_cast<char>(further));
+  }
+  return bytes;
+}
+
 }  // namespace
+
+std::string SketchOf(std::string_view registers) {
+  const types::Registers decoded(registers);
+  const auto sparse = ToSparse(decoded.values());
+  std::string head = "HYLL";
+  head.resize(kHeadBytes);
+  head[4] = sparse ? 1 : 0;
+  head.back() = '\x80';  // no estimate is cached
+  return head + (sparse ? *sparse : ToDense(decoded.values()));
+}
 
 std::optional<std::string> RegistersOf(std::string_view string) {
   constexpr char kDense = 0;

@@ -10,6 +10,7 @@
 
 #include <array>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -26,6 +27,7 @@ class Registers {
   void Join(std::string_view encoded);
   int64_t Estimate() const;
   std::string Encode() const;
+  std::span<const uint8_t> values() const { return values_; }
 
  private:
   static constexpr unsigned kIndexBits = 14;

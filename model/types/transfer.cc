@@ -1,4 +1,5 @@
-// DUMP and RESTORE: a key as bytes that any cluster of Eddy takes, its expiry left out.
+// DUMP and RESTORE: a key as bytes that any cluster of Eddy takes, its expiry left out. The Redis
+// ports convert this format to Redis's and back (server/resp/resp_dump.h).
 //
 //   payload = "EDDY" version(u8, = 1) type(bytes) count(varint) element* checksum(u64)
 //   element = name(bytes) value(bytes) expiry(varint)
@@ -6,6 +7,8 @@
 // Elements are those of model/types/elements.h, in their order; one of a list has no name, and a
 // score is a number as model/types/number.h keeps it. Only fields of hashes expire: milliseconds
 // since 1970, 0 for never. The checksum is the XXH3 of all before it.
+#include "model/types/transfer.h"
+
 #include <algorithm>
 #include <array>
 #include <cmath>
@@ -70,21 +73,7 @@ std::optional<Payload> ReadPayload(std::string_view body) {
 
 void RunKeyDump(const Call& call) {
   if (call.key.type() == Type::kNone) return call.reply.Null();
-  std::string payload(kPayloadBegin);
-  const auto all = call.key.All();
-  const Type type = call.key.type();
-  AppendBytes(&payload, NameOf(type));
-  AppendVarint(&payload, all.size());
-  for (const Elements::Element* element : all) {
-    const bool expires = type == Type::kHash && element->expires_at != kNoExpiry;
-    AppendBytes(&payload, type == Type::kList ? std::string_view() : element->name);
-    AppendBytes(&payload, type == Type::kSortedSet ? EncodeScore(element->score) : element->value);
-    AppendVarint(
-        &payload,
-        expires ? static_cast<uint64_t>(element->expires_at.time_since_epoch().count()) : 0);
-  }
-  AppendU64(&payload, Hash64(payload));
-  call.reply.Bulk(payload);
+  call.reply.Bulk(PayloadOf(CollectionOf(call.key)));
 }
 
 // `expires_at`: nullopt: as long as the bucket's values live.
@@ -176,15 +165,32 @@ uint64_t RestoredElements(std::span<const std::string_view> words) {
 
 }  // namespace
 
+std::string PayloadOf(const Collection& collection) {
+  std::string payload(kPayloadBegin);
+  const Type type = collection.type;
+  AppendBytes(&payload, NameOf(type));
+  AppendVarint(&payload, collection.elements.size());
+  for (const Collection::Element& element : collection.elements) {
+    const bool expires = type == Type::kHash && element.expires_at != kNoExpiry;
+    AppendBytes(&payload, element.name);
+    AppendBytes(&payload, type == Type::kSortedSet ? EncodeScore(element.score) : element.value);
+    AppendVarint(
+        &payload,
+        expires ? static_cast<uint64_t>(element.expires_at.time_since_epoch().count()) : 0);
+  }
+  AppendU64(&payload, Hash64(payload));
+  return payload;
+}
+
 std::span<const Command> TransferCommands() {
   using enum Command::Flag;
   using enum Event::When;
   static constexpr auto kCommands = std::to_array<Command>({
       {"DUMP", 2, kReadOnly, kOneKey, Scope::kWhole, kNoGrowth, kNoEvent, RunKeyDump, "generic",
-       "2.6.0", "Serialises a key for RESTORE on an Eddy cluster."},
+       "2.6.0", "Serialises a key for RESTORE, in Redis's format."},
       {"RESTORE", -4, kStore | kDangerous, kOneKey, Scope::kSize, Growth(true, RestoredElements),
        Event('g', "restore", kAlways), RunRestore, "generic", "2.6.0",
-       "Creates a key from the output of Eddy's DUMP."},
+       "Creates a key from the output of DUMP on Redis or Eddy."},
   });
   return kCommands;
 }

@@ -234,6 +234,7 @@ std::string JudgeRequest(const RespAsker& asker, const RespCommand& command,
     const std::string_view flushed = command.name == "FLUSHALL" ? std::string_view() : bucket;
     uses.push_back({.bucket = flushed, .touch = access::Touch::kWrites, .every_key = true});
   }
+  if (command.name == "SYNC") uses.push_back({.bucket = {}, .every_key = true});
   if (NamesKeysByPattern(command, words)) uses.push_back({.bucket = bucket, .every_key = true});
   request.keys = uses;
   return judge(request);

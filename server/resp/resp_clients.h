@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -33,6 +34,9 @@ struct RespScriptBatch;
 struct RespTransaction;
 struct RespWait;
 
+// What REPLCONF has asked SYNC to send (resp_snapshot.cc).
+enum class RespTransfer : uint8_t { kNone, kAll, kFunctions };
+
 // One connection, as its commands see and change it.
 struct RespClient {
   uint64_t id = 0;  // given by RespClients
@@ -50,6 +54,8 @@ struct RespClient {
   bool is_monitor = false;
   bool replies_off = false;  // CLIENT REPLY
   bool skips_reply = false;  // of the next command
+  RespTransfer transfer = RespTransfer::kNone;
+  std::function<void()> on_resume = nullptr;  // see Session::Resume
   MonotonicTime connected_at;
   MonotonicTime active_at;
   std::string_view last_command = "NULL";  // of the command table
@@ -103,7 +109,8 @@ class RespClients {
   std::shared_ptr<RespProgramDoor>& program_door() { return program_door_; }
   // The databases that are known not to be linearizable: a program there stays in one hash slot.
   std::set<uint32_t> eventual_databases;
-  size_t clients_max = 0;  // of one port, for INFO
+  bool all_upgraded = false;  // as in cluster::View
+  size_t clients_max = 0;     // of one port, for INFO
 
   void CountCommand() { ++commands_total_; }
   uint64_t commands_total() const { return commands_total_; }

@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "model/types/run.h"
+#include "server/resp/resp_dump.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_other_commands.h"
 #include "server/resp/resp_secrets.h"
@@ -19,6 +20,11 @@
 namespace eddy::server {
 
 namespace {
+
+RespHandler HandlerOnKey(const types::Command& command) {
+  if (command.name == "DUMP") return RespRunDump;
+  return command.name == "RESTORE" ? RespRunRestore : RespRunOnKey;
+}
 
 std::vector<RespCommand> CollectRespCommands() {
   std::vector<RespCommand> all;
@@ -29,13 +35,14 @@ std::vector<RespCommand> CollectRespCommands() {
         RespGeoCommands(),           RespHyperLogLogCommands(), RespInfoCommands(),
         RespIntrospectionCommands(), RespLcsCommands(),         RespMultiKeyCommands(),
         RespMonitorCommands(),       RespMoveCommands(),        RespPubSubCommands(),
-        RespSentinelCommands(),      RespSlowLogCommands(),     RespSortCommands(),
-        RespStreamCommands(),        RespTransactionCommands(), RespUsersCommands(),
-        RespWalkCommands()}) {
+        RespSentinelCommands(),      RespSlowLogCommands(),     RespSnapshotCommands(),
+        RespSortCommands(),          RespStreamCommands(),      RespTransactionCommands(),
+        RespUsersCommands(),         RespWalkCommands()}) {
     all.insert(all.end(), table.begin(), table.end());
   }
   for (const types::Command* command : types::Commands()) {
-    if ((command->flags & RespCommand::kStep) == 0) all.emplace_back(*command, RespRunOnKey);
+    if ((command->flags & RespCommand::kStep) == 0)
+      all.emplace_back(*command, HandlerOnKey(*command));
   }
   std::ranges::sort(all, {}, &RespCommand::name);
   CHECK(std::ranges::adjacent_find(all, {}, &RespCommand::name) == all.end());
@@ -46,6 +53,16 @@ constexpr std::string_view kWhyNoLayout =
     "the ring's layout is not changed through this port; use eddyctl";
 constexpr std::string_view kWhyNoOperator =
     "this is the operator's business, not a client's; see the configuration file and eddyctl";
+constexpr std::string_view kWhyNoMemory = "use INFO memory, MEMORY USAGE or eddyctl doctor";
+constexpr std::string_view kWhyNoModules =
+    "Eddy has no modules; use FUNCTION LOAD for your own code";
+constexpr std::string_view kWhyNoSentinel =
+    "every node is a master, so there is no failover to manage; see sentinel_names in [doors] and "
+    "eddyctl status";
+constexpr std::string_view kWhyNoShards =
+    "every node is a master of some slots and a replica of others; use CLUSTER SHARDS or eddyctl "
+    "status";
+constexpr std::string_view kWhyNoSketch = "it tests Redis's internals; use PFCOUNT or DUMP";
 constexpr std::string_view kWhyNoSwap =
     "databases are buckets of their own; MOVE key n brings a key to another";
 constexpr std::string_view kWhyNoUsers =
@@ -57,16 +74,69 @@ struct AbsentCommand {
 };
 
 constexpr auto kAbsent = std::to_array<AbsentCommand>({
-    {"ACL|LOAD", kWhyNoUsers},          {"ACL|SAVE", kWhyNoUsers},
-    {"BGREWRITEAOF", kWhyNoOperator},   {"BGSAVE", kWhyNoOperator},
-    {"CLUSTER|ADDSLOTS", kWhyNoLayout}, {"CLUSTER|DELSLOTS", kWhyNoLayout},
-    {"CLUSTER|FAILOVER", kWhyNoLayout}, {"CLUSTER|FORGET", kWhyNoLayout},
-    {"CLUSTER|MEET", kWhyNoLayout},     {"CLUSTER|REPLICATE", kWhyNoLayout},
-    {"CLUSTER|RESET", kWhyNoLayout},    {"CLUSTER|SETSLOT", kWhyNoLayout},
-    {"CONFIG|REWRITE", kWhyNoOperator}, {"DEBUG", kWhyNoOperator},
-    {"FAILOVER", kWhyNoLayout},         {"REPLICAOF", kWhyNoLayout},
-    {"SAVE", kWhyNoOperator},           {"SHUTDOWN", kWhyNoOperator},
-    {"SLAVEOF", kWhyNoLayout},          {"SWAPDB", kWhyNoSwap},
+    {"ACL|LOAD", kWhyNoUsers},
+    {"ACL|SAVE", kWhyNoUsers},
+    {"BGREWRITEAOF",
+     "Eddy rewrites its files by itself; to free disk space now, use eddyctl compact"},
+    {"CLUSTER|ADDSLOTS", kWhyNoLayout},
+    {"CLUSTER|ADDSLOTSRANGE", kWhyNoLayout},
+    {"CLUSTER|BUMPEPOCH", kWhyNoLayout},
+    {"CLUSTER|COUNT-FAILURE-REPORTS", kWhyNoShards},
+    {"CLUSTER|DELSLOTS", kWhyNoLayout},
+    {"CLUSTER|DELSLOTSRANGE", kWhyNoLayout},
+    {"CLUSTER|FAILOVER", kWhyNoLayout},
+    {"CLUSTER|FLUSHSLOTS", kWhyNoLayout},
+    {"CLUSTER|FORGET", kWhyNoLayout},
+    {"CLUSTER|LINKS", kWhyNoShards},
+    {"CLUSTER|MEET", kWhyNoLayout},
+    {"CLUSTER|MYSHARDID", kWhyNoShards},
+    {"CLUSTER|REPLICAS", kWhyNoShards},
+    {"CLUSTER|REPLICATE", kWhyNoLayout},
+    {"CLUSTER|RESET", kWhyNoLayout},
+    {"CLUSTER|SAVECONFIG", kWhyNoLayout},
+    {"CLUSTER|SET-CONFIG-EPOCH", kWhyNoLayout},
+    {"CLUSTER|SETSLOT", kWhyNoLayout},
+    {"CLUSTER|SLAVES", kWhyNoShards},
+    {"COMMAND|GETKEYSANDFLAGS", "use COMMAND GETKEYS, or ACL DRYRUN to test permissions"},
+    {"CONFIG|REWRITE", kWhyNoOperator},
+    {"DEBUG", kWhyNoOperator},
+    {"FAILOVER", kWhyNoLayout},
+    {"LATENCY|GRAPH", "use LATENCY HISTORY"},
+    {"LOLWUT", "for the version, use INFO server"},
+    {"MEMORY|DOCTOR", kWhyNoMemory},
+    {"MEMORY|MALLOC-STATS", kWhyNoMemory},
+    {"MEMORY|PURGE", kWhyNoMemory},
+    {"MEMORY|STATS", kWhyNoMemory},
+    {"MIGRATE", "use DUMP here and RESTORE on the other server, or redis-cli --rdb for all keys"},
+    {"MODULE|LOAD", kWhyNoModules},
+    {"MODULE|LOADEX", kWhyNoModules},
+    {"MODULE|UNLOAD", kWhyNoModules},
+    {"PFDEBUG", kWhyNoSketch},
+    {"PFSELFTEST", kWhyNoSketch},
+    {"PSYNC", "Eddy cannot feed a Redis replica; copy the data with redis-cli --rdb"},
+    {"REPLICAOF", kWhyNoLayout},
+    {"RESTORE-ASKING", "use RESTORE, because every node accepts every key"},
+    {"SAVE",
+     "writes are already on disk; for a copy, use eddyctl backup create or redis-cli --rdb"},
+    {"SCRIPT|DEBUG", "debug the script on a Redis server, or return values from it"},
+    {"SENTINEL|CONFIG", kWhyNoSentinel},
+    {"SENTINEL|DEBUG", kWhyNoSentinel},
+    {"SENTINEL|FAILOVER", kWhyNoSentinel},
+    {"SENTINEL|FLUSHCONFIG", kWhyNoSentinel},
+    {"SENTINEL|INFO-CACHE", kWhyNoSentinel},
+    {"SENTINEL|IS-MASTER-DOWN-BY-ADDR", kWhyNoSentinel},
+    {"SENTINEL|MONITOR", kWhyNoSentinel},
+    {"SENTINEL|MYID", kWhyNoSentinel},
+    {"SENTINEL|PENDING-SCRIPTS", kWhyNoSentinel},
+    {"SENTINEL|REMOVE", kWhyNoSentinel},
+    {"SENTINEL|RESET", kWhyNoSentinel},
+    {"SENTINEL|SET", kWhyNoSentinel},
+    {"SENTINEL|SIMULATE-FAILURE", kWhyNoSentinel},
+    {"SHUTDOWN", kWhyNoOperator},
+    {"SLAVEOF", kWhyNoLayout},
+    {"SWAPDB", kWhyNoSwap},
+    {"WAITAOF",
+     "by default a write is on the disks of w replicas before its reply; use WAIT to count them"},
 });
 static_assert(std::ranges::is_sorted(kAbsent, {}, &AbsentCommand::name));
 

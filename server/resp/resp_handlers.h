@@ -28,6 +28,7 @@ std::span<const RespCommand> RespMoveCommands();
 std::span<const RespCommand> RespPubSubCommands();
 std::span<const RespCommand> RespSentinelCommands();
 std::span<const RespCommand> RespSlowLogCommands();
+std::span<const RespCommand> RespSnapshotCommands();
 std::span<const RespCommand> RespSortCommands();
 std::span<const RespCommand> RespStreamCommands();
 std::span<const RespCommand> RespTransactionCommands();

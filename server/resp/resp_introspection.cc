@@ -182,6 +182,8 @@ void RespRunHelp(const RespCall& call) {
   }
 }
 
+void RespRunModuleList(const RespCall& call) { call.pipeline.Answer().Array(0); }
+
 void RespRunCommandGetKeys(const RespCall& call) {
   const auto words = call.arguments.subspan(2);
   const RespCommand* command = FindRespCommand(words);
@@ -217,6 +219,22 @@ std::span<const RespCommand> RespIntrospectionCommands() {
        "Lists the subcommands."},
       {"LATENCY|HELP", 2, kDoor, kNoKeys, RespRunHelp, "server", "2.8.13",
        "Lists the subcommands."},
+      {"ACL|HELP", 2, kDoor, kNoKeys, RespRunHelp, "server", "5.0.0", "Lists the subcommands."},
+      {"CLIENT|HELP", 2, kDoor, kNoKeys, RespRunHelp, "connection", "5.0.0",
+       "Lists the subcommands."},
+      {"CLUSTER|HELP", 2, kDoor, kNoKeys, RespRunHelp, "cluster", "5.0.0",
+       "Lists the subcommands."},
+      {"COMMAND|HELP", 2, kDoor, kNoKeys, RespRunHelp, "server", "5.0.0", "Lists the subcommands."},
+      {"CONFIG|HELP", 2, kDoor, kNoKeys, RespRunHelp, "server", "5.0.0", "Lists the subcommands."},
+      {"MODULE|HELP", 2, kDoor, kNoKeys, RespRunHelp, "server", "5.0.0", "Lists the subcommands."},
+      {"PUBSUB|HELP", 2, kDoor, kNoKeys, RespRunHelp, "pubsub", "5.0.0", "Lists the subcommands."},
+      {"SCRIPT|HELP", 2, kDoor, kNoKeys, RespRunHelp, "scripting", "5.0.0",
+       "Lists the subcommands."},
+      {"SENTINEL|HELP", 2, kDoor, kNoKeys, RespRunHelp, "server", "5.0.0",
+       "Lists the subcommands."},
+      {"MODULE", -2, kNoFlags, kNoKeys, nullptr, "server", "4.0.0", "Inspects modules."},
+      {"MODULE|LIST", 2, kDoor | kAdmin, kNoKeys, RespRunModuleList, "server", "4.0.0",
+       "Returns an empty list, because Eddy has no modules."},
       {"MEMORY", -2, kNoFlags, kNoKeys, nullptr, "server", "4.0.0", "Inspects memory use."},
       {"MEMORY|HELP", 2, kDoor, kNoKeys, RespRunHelp, "server", "4.0.0", "Lists the subcommands."},
       {"OBJECT", -2, kNoFlags, kNoKeys, nullptr, "generic", "2.2.3", "Inspects keys."},

@@ -186,7 +186,7 @@ void RespRunSentinelMasters(const RespCall& call) {
   for (const std::string& name : names) WriteSentinelFields(view.FieldsOfMaster(name), &writer);
 }
 
-// Clients check that a replica's ROLE is "slave", which no node's is. They then read from the master.
+// Clients check that a replica's ROLE is "slave", which no node's is.
 void RespRunSentinelReplicas(const RespCall& call) { call.pipeline.Answer().Array(0); }
 
 void RespRunSentinelSentinels(const RespCall& call) {

@@ -23,7 +23,7 @@ class RespSentinel {
  public:
   static constexpr Duration kCheckEvery = std::chrono::milliseconds(200);
 
-  // The master's names in SENTINEL MASTERS and +switch-master. Commands that take a name accept any.
+  // The master's names in SENTINEL MASTERS and +switch-master. Other commands accept any name.
   std::vector<std::string> names = {"mymaster"};
 
   // A client is subscribing to this channel or pattern: a change from now on must reach it.

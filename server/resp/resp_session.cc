@@ -102,7 +102,10 @@ class RespSession final : public Session {
   }
   bool awaiting() const override { return (pipeline_.Awaits() || is_held_) && !waits(); }
   bool waits() const override { return client_.waits != nullptr; }
-  void Resume() override { pipeline_.SubmitReady(); }
+  void Resume() override {
+    pipeline_.SubmitReady();
+    if (client_.on_resume != nullptr) client_.on_resume();
+  }
   void Rest() override {
     pipeline_.Rest();
     outlet_->Hold(pipeline_.memory_bytes());

@@ -1,6 +1,7 @@
 """The standalone port, Sentinel mode and the shard port, on three nodes (docs/develop/redis.md)."""
 
 import json
+import logging
 import os
 import unittest
 
@@ -8,6 +9,8 @@ import harness
 import redis
 import redis.sentinel
 from harness import RESP, SHARD, STANDALONE, RespError, wait_until
+
+logging.getLogger("redis").setLevel(logging.CRITICAL)  # RedisCluster logs each NOSCRIPT that it handles
 
 FLAGS = ("--standalone-port", str(STANDALONE))
 
@@ -131,16 +134,16 @@ class Ports(unittest.TestCase):
         self.assertEqual({(master[b"ip"], master[b"port"]) for master in masters}, addresses)
 
     def test_import_and_doctor_say_which_database_0_is_meant(self):
-        empty = os.path.join(self.cluster.folder, "one-key.rdb")
-        with open(empty, "wb") as file:
+        path = os.path.join(self.cluster.folder, "one-key.rdb")
+        with open(path, "wb") as file:
             file.write(b"REDIS0009\x00\x01k\x01v\xff" + bytes(8))
-        said = self.nodes[0].ctl("import", empty, "--standalone")
+        said = self.nodes[0].ctl("import", path, "--standalone")
         self.assertIn(b"bucket redis:0", said.stdout + said.stderr)
         self.assertEqual((self.standalone.ask("GET", "k"), self.plain.ask("GET", "k")), (b"v", None))
-        said = self.nodes[0].ctl("import", empty)
+        said = self.nodes[0].ctl("import", path)
         self.assertIn(b"add --standalone", said.stdout + said.stderr)
         self.assertEqual(self.plain.ask("GET", "k"), b"v")
-        self.assertEqual(self.nodes[0].ctl("import", empty, "--standalone", "--into", "b").returncode, harness.USAGE)
+        self.assertEqual(self.nodes[0].ctl("import", path, "--standalone", "--into", "b").returncode, harness.USAGE)
         findings = json.loads(self.nodes[0].ctl("doctor", "--json").stdout)["findings"]
         self.assertEqual([each["weight"] for each in findings if each["subject"] == "standalone" and "redis:0" in each["text"]], ["good"])
 

@@ -362,10 +362,9 @@ class TypesTest(unittest.TestCase):
         with RedisServer() as redis:
             redis.ask("SET", "x", "v")
             foreign = redis.ask("DUMP", "x")
-            for words in (["RESTORE", "x", "0", payload, "REPLACE"], ["RESTORE", "x", "-1", foreign, "REPLACE"],
+            for words in (["RESTORE", "x", "0", foreign[:-1], "REPLACE"], ["RESTORE", "x", "-1", foreign, "REPLACE"],
                           ["RESTORE", "x", "0", foreign, "no"], ["RESTORE", "x", "0", foreign, "FREQ", "300"]):
-                mine = [foreign if word == payload else word for word in words]
-                self.assertEqual(answer(client, ["RESTORE", "n", *mine[2:]]), answer(redis, words), words[-1])
+                self.assertEqual(answer(client, ["RESTORE", "n", *words[2:]]), answer(redis, words), words[-1])
         self.assertIsNone(client.ask("DUMP", "n"))
         self.assertEqual(client.ask("RESTORE", "new", "1", payload, "REPLACE", "ABSTTL"), b"OK")
         self.assertEqual(client.ask("EXISTS", "new"), 0)

@@ -1,0 +1,208 @@
+// SYNC, as `redis-cli --rdb` sends it: all databases of the port as an RDB file. The keys are read
+// one by one from a quorum, as fast as the client takes them, so the file is not of one moment. If
+// a key cannot be read, the connection closes before the end mark, and redis-cli fails.
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "model/rdb/encoder.h"
+#include "model/types/reply.h"
+#include "server/insight/key_walk.h"
+#include "server/resp/resp_dump.h"
+#include "server/resp/resp_handlers.h"
+#include "server/resp/resp_steps.h"
+#include "server/script/lua.h"
+
+namespace eddy::server {
+
+namespace {
+
+// Its client owns it through `on_resume`, so it ends with the connection.
+class RdbTransfer : public std::enable_shared_from_this<RdbTransfer> {
+ public:
+  RdbTransfer(Front* front, RespClient* client, RespPipeline::Finish finish)
+      : front_(*front), client_(*client), finish_(std::move(finish)) {}
+
+  void Begin(const RespLibraries& libraries) {
+    client_.on_resume = [self = shared_from_this()] { self->Continue(); };
+    // The mark ends the file. It must differ from the data, which may hold earlier marks.
+    mark_ = LuaSha1(fmt::format("{} {} {}", front_.now().wall.time_since_epoch().count(),
+                                front_.moment().time_since_epoch().count(), client_.id));
+    Send(fmt::format("$EOF:{}\r\n", mark_));
+    Send(file_.Begin());
+    for (const auto& [name, library] : libraries.all()) Send(file_.Library(library.code));
+    if (client_.transfer == RespTransfer::kFunctions) return End();
+    BeginDatabase();
+    Continue();
+  }
+
+ private:
+  // In a row; each has waited for its deadline, or found too few replicas.
+  static constexpr size_t kFailuresMax = 5;
+
+  uint32_t database() const { return RespDatabaseAt(client_.port, index_); }
+
+  void BeginDatabase() {
+    walk_.emplace(insight::KeyWalk::Options{.bucket = node::BucketTable::RedisBucket(database())},
+                  insight::KeyWalk::Partitions{.bits = front_.layout().partition_bits()});
+  }
+
+  void Continue() {
+    if (client_.pipeline->closed() || finish_ == nullptr) return;
+    if (failures_ > kFailuresMax) return client_.pipeline->Close();
+    while (!keys_.empty() && client_.outlet->MayStart(running_)) {
+      ReadKey(std::move(keys_.front()));
+      keys_.pop_front();
+    }
+    while (keys_.empty() && running_ == 0) {
+      if (!walk_->done()) {
+        ListKeys();
+      } else if (++index_ < node::BucketTable::kRedisDatabases) {
+        BeginDatabase();
+      } else {
+        return End();
+      }
+    }
+  }
+
+  // Calls `take` with the reply, unless the connection has gone.
+  template <class Take>
+  void Ask(wire::ClientRequest request, Take take) {
+    ++running_;
+    front_.Submit(std::move(request), [weak = weak_from_this(),
+                                       take = std::move(take)](wire::ClientReply&& reply) mutable {
+      const auto self = weak.lock();
+      if (self == nullptr || self->client_.pipeline->closed()) return;
+      --self->running_;
+      take(std::move(reply));
+      self->Continue();
+    });
+  }
+
+  void ListKeys() {
+    std::vector<wire::ClientRequest> requests = walk_->Next();
+    pages_.assign(requests.size(), {});
+    if (requests.empty()) return TakePages();
+    for (size_t i = 0; i < requests.size(); ++i) {
+      Ask(std::move(requests[i]), [this, i](wire::ClientReply reply) {
+        pages_[i] = std::move(reply);
+        if (running_ == 0) TakePages();
+      });
+    }
+  }
+
+  void TakePages() {
+    const auto has_failed = [](const wire::ClientReply& page) { return page.error.has_value(); };
+    failures_ = std::ranges::any_of(pages_, has_failed) ? failures_ + 1 : 0;
+    walk_->Take(std::exchange(pages_, {}));
+    for (auto& found : walk_->TakeFound()) keys_.push_back(std::move(found.key.key));
+  }
+
+  void ReadKey(std::string name) {
+    wire::ClientRequest request = RespSteps::Way::Command(database(), name, {"EDDY.DUMP"});
+    Ask(std::move(request), [this, key = std::move(name)](const wire::ClientReply& reply) mutable {
+      const auto first = types::ReplyReader(reply.result).Next();
+      if (reply.error || !first || first->kind == types::ReplyKind::kError) {
+        ++failures_;
+        return keys_.push_front(std::move(key));
+      }
+      failures_ = 0;
+      client_.outlet->NoteReply(reply.result.size());
+      auto dumped = RespDumpedKey(reply);
+      if (!dumped) return;
+      dumped->database = index_;
+      dumped->name = std::move(key);
+      Send(file_.Entry(*dumped));
+    });
+  }
+
+  void Send(std::string_view bytes) {
+    client_.outlet->out()->append(bytes);
+    client_.outlet->Wake();
+  }
+
+  void End() {
+    Send(file_.End());
+    std::exchange(finish_, nullptr)([this](RespWriter* writer) { writer->Raw(mark_); });
+  }
+
+  Front& front_;
+  RespClient& client_;
+  RespPipeline::Finish finish_;  // null after End
+  std::string mark_;
+  rdb::FileEncoder file_;
+
+  uint32_t index_ = 0;  // of the database, as the client numbers it
+  std::optional<insight::KeyWalk> walk_;
+  std::vector<wire::ClientReply> pages_;
+  std::deque<std::string> keys_;  // listed, and not yet requested
+  size_t running_ = 0;            // requests: either pages or keys
+  size_t failures_ = 0;
+};
+
+void RunReplConf(const RespCall& call) {
+  const auto words = call.arguments;
+  if (words.size() % 2 == 0) return call.SyntaxError();
+  for (size_t at = 1; at < words.size(); at += 2) {
+    if (WordIs(words[at], "RDB-FILTER-ONLY")) {
+      if (!WordIs(words[at + 1], "FUNCTIONS")) return call.SyntaxError();
+      call.client.transfer = RespTransfer::kFunctions;
+    } else if (WordIs(words[at], "RDB-ONLY") && words[at + 1] == "1") {
+      call.client.transfer = std::max(call.client.transfer, RespTransfer::kAll);
+    }
+  }
+  call.Ok();
+}
+
+void RunSync(const RespCall& call) {
+  // A replica would load the file and then never hear of another write.
+  if (call.client.transfer == RespTransfer::kNone) {
+    return call.Error(
+        "ERR Eddy cannot feed a Redis replica; copy the data with redis-cli --rdb, version 6.2 or "
+        "later");
+  }
+  call.pipeline.RunAlone([front = &call.front, client = &call.client,
+                          clients = &call.clients](RespPipeline::Finish finish) {
+    std::make_shared<RdbTransfer>(front, client, std::move(finish))->Begin(clients->libraries());
+  });
+}
+
+void RunBackgroundSave(const RespCall& call) {
+  if (call.arguments.size() > 2 ||
+      (call.arguments.size() == 2 && !WordIs(call.arguments[1], "SCHEDULE"))) {
+    return call.SyntaxError();
+  }
+  call.pipeline.Answer().Simple("Background saving started");
+}
+
+void RunLastSave(const RespCall& call) {
+  call.pipeline.Answer().Integer(call.front.now().wall.time_since_epoch() /
+                                 std::chrono::seconds(1));
+}
+
+}  // namespace
+
+std::span<const RespCommand> RespSnapshotCommands() {
+  using enum RespCommand::Flag;
+  static constexpr auto kCommands = std::to_array<RespCommand>({
+      {"BGSAVE", -1, kAdmin, kNoKeys, RunBackgroundSave, "server", "1.0.0",
+       "Has no effect and writes no file, because writes are already on disk."},
+      {"LASTSAVE", 1, kDoor | kFast | kAdmin, kNoKeys, RunLastSave, "server", "1.0.0",
+       "Returns the current time, because writes are already on disk."},
+      {"REPLCONF", -1, kDoor | kAdmin, kNoKeys, RunReplConf, "server", "3.0.0",
+       "Prepares a SYNC for redis-cli --rdb."},
+      {"SYNC", 1, kAdmin, kNoKeys, RunSync, "server", "1.0.0",
+       "Sends all keys as an RDB file, for redis-cli --rdb."},
+  });
+  return kCommands;
+}
+
+}  // namespace eddy::server

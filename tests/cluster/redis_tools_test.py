@@ -1,0 +1,127 @@
+"""What operators run against a Redis server: INFO, DUMP and RESTORE, redis-cli --rdb, and all other commands of Redis.
+A real redis-server is the reference."""
+
+import os
+import shutil
+import subprocess
+import unittest
+
+import harness
+import redis
+import redis_data
+import redis_servers
+from harness import RESP, STANDALONE, RespError
+
+LIBRARY = "#!lua name=mylib\nredis.register_function('f', function() return 1 end)"
+# Redis then checks every byte of what it restores or loads.
+STRICT = ("--sanitize-dump-payload", "yes", "--enable-debug-command", "yes")
+
+
+def contents(server, key):
+    """All that a redis-server holds under the key, apart from its encoding."""
+    if key.startswith(b"visitors"):
+        return server.ask("PFCOUNT", key)
+    if server.ask("TYPE", key) == b"stream":
+        info = server.ask("XINFO", "STREAM", key, "FULL", "COUNT", 0)
+        return {name: value for name, value in zip(info[::2], info[1::2]) if not name.startswith(b"radix-tree")}
+    return server.ask("DEBUG", "DIGEST-VALUE", key)
+
+
+@unittest.skipUnless(shutil.which("redis-server"), "redis-server is not installed")
+class RedisTools(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(harness.Cluster(nodes=1, flags=("--standalone-port", str(STANDALONE)),
+                                                            environment={"EDDY_LIMITS_DEADLINE_MS": "30000"}))
+        cls.node = cls.cluster.nodes[0]
+        cls.source = cls.enterClassContext(redis_servers.Server("redis-server", *STRICT))
+        redis_data.fill(cls.source)
+        for number in range(250):
+            cls.source.ask("XADD", "stream:long", f"{1000 + number // 7}-{300 * (number % 7)}", "n", number)
+        cls.keys = cls.source.ask("KEYS", "*")
+
+    def setUp(self):
+        self.client = self.enterContext(self.node.resp(STANDALONE))
+        self.client.ask("FLUSHALL")
+
+    def restore_all(self):
+        for key in self.keys:
+            self.client.ask("RESTORE", key, max(self.source.ask("PEXPIRETIME", key), 0), self.source.ask("DUMP", key), "ABSTTL")
+
+    def assert_has_all(self, server):
+        self.assertEqual({key: contents(server, key) for key in server.ask("KEYS", "*")},
+                         {key: contents(self.source, key) for key in self.keys})
+
+    def test_every_type_goes_from_redis_to_eddy_and_back(self):
+        self.restore_all()
+        self.assertEqual(self.client.ask("ZSCORE", "zset", "bob"), b"-inf")
+        with redis_servers.Server("redis-server", *STRICT) as target:
+            for key in self.keys:
+                target.ask("RESTORE", key, max(self.client.ask("PEXPIRETIME", key), 0), self.client.ask("DUMP", key), "ABSTTL")
+            self.assert_has_all(target)
+
+    def test_a_script_copies_a_hash_with_the_expiry_of_its_fields(self):
+        self.client.ask("HSET", "old", "a", 1, "b", 2, "c", 3)
+        self.client.ask("HPEXPIREAT", "old", redis_data.FOREVER_MS, "FIELDS", 1, "a")
+        self.client.ask("HPEXPIREAT", "old", redis_data.FOREVER_MS + 5, "FIELDS", 1, "c")
+        self.client.ask("EVAL", "return redis.call('restore', 'new', 0, redis.call('dump', 'old'))", 0)
+        self.assertEqual(self.client.ask("HPEXPIRETIME", "new", "FIELDS", 3, "a", "b", "c"),
+                         [redis_data.FOREVER_MS, -1, redis_data.FOREVER_MS + 5])
+
+    def test_a_payload_of_eddy_0_1_restores(self):
+        self.client.ask("RESTORE", "old", 0, bytes.fromhex("4544445901046c6973740200016100000162006317f52b1666f67e"))
+        self.assertEqual(self.client.ask("LRANGE", "old", 0, -1), [b"a", b"b"])
+
+    def test_redis_loads_what_redis_cli_has_copied(self):
+        self.restore_all()
+        self.client.ask("FUNCTION", "LOAD", "REPLACE", LIBRARY)
+        self.client.ask("SELECT", 3)
+        # More than a connection buffers, so that the transfer has to wait for its client.
+        for number in range(12):
+            self.client.ask("SET", number, bytes([number]) * 2**20)
+        self.client.ask("DEL", 11)
+        path = os.path.join(self.cluster.folder, "copy.rdb")
+        subprocess.run(["redis-cli", "-h", self.node.address, "--rdb", path], check=True, capture_output=True, timeout=120)
+        with redis_servers.Server("redis-server", *STRICT, "--dir", self.cluster.folder, "--dbfilename", "copy.rdb") as target:
+            self.assert_has_all(target)
+            self.assertEqual(target.ask("FCALL", "f", 0), 1)
+            target.ask("SELECT", 3)
+            self.assertEqual((target.ask("DBSIZE"), target.ask("GET", 7)), (11, b"\x07" * 2**20))
+
+    def test_only_a_user_who_may_read_all_keys_gets_the_file(self):
+        self.assertRaisesRegex(RespError, "redis-cli --rdb", self.client.ask, "SYNC")
+        self.client.ask("ACL", "SETUSER", "some", "on", "nopass", "+@all", "~some:*")
+        self.assertIn(b"key", self.client.ask("ACL", "DRYRUN", "some", "SYNC"))
+
+    def test_info_counts_what_clients_did(self):
+        self.client.ask("SET", "there", 1)
+        self.client.ask("CONFIG", "RESETSTAT")
+        self.client.ask("GET", "there")
+        self.client.ask("GET", "absent")
+        self.client.ask("MGET", "there", "absent", "there")
+        for wrong in (("LPUSH", "there", 1), ("GET",), ("SELECT", 99)):
+            self.assertRaises(RespError, self.client.ask, *wrong)
+        info = redis.Redis(self.node.address, STANDALONE).info("all")
+        self.assertEqual([info[name] for name in ("keyspace_hits", "keyspace_misses", "total_error_replies")], [3, 2, 3])
+        self.assertEqual(self.client.ask("INFO", "errorstats").split()[2:], [b"errorstat_ERR:count=2", b"errorstat_WRONGTYPE:count=1"])
+        self.assertEqual([[info[f"cmdstat_{name}"][figure] for figure in ("calls", "rejected_calls", "failed_calls")]
+                          for name in ("get", "lpush", "select")], [[2, 1, 0], [1, 0, 1], [1, 0, 1]])
+        for name in ("total_net_input_bytes", "total_net_output_bytes", "maxclients", "used_memory_rss", "used_memory_peak"):
+            self.assertGreater(info[name], 0, name)
+        self.assertNotIn(b"cmdstat_", self.client.ask("INFO"))
+
+    def test_client_info_has_the_fields_of_redis(self):
+        def names(server):
+            return [field.split(b"=")[0] for field in server.ask("CLIENT", "INFO").split()]
+
+        self.assertEqual(names(self.client)[:len(names(self.source))], names(self.source))
+
+    def test_every_command_of_redis_is_known_or_has_advice(self):
+        with self.node.resp(RESP) as client:
+            for name in [*self.source.ask("COMMAND", "LIST"), b"waitaof", b"cluster|myshardid", b"client|no-touch", b"client|setinfo"]:
+                if client.ask("COMMAND", "INFO", name) == [None]:
+                    self.assertRaisesRegex(RespError, "is not supported: ", client.ask, *name.split(b"|"))
+
+
+if __name__ == "__main__":
+    unittest.main()
