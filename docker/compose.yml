@@ -21,7 +21,7 @@ x-environment: &environment
   EDDY_ANNOUNCE_TO: external
   # Only this machine reaches the doors. Before another PUBLISH make a first user, as above.
   EDDY_DOORS_INSECURE: "true"
-  # The cluster as one Redis server, published at 1637k.
+  # The cluster as one Redis server, published at 1637k. This also opens the shard port for cluster clients, at 1738k.
   EDDY_DOORS_STANDALONE: "6379"
 
 x-image: &image
@@ -47,11 +47,14 @@ services:
       EDDY_NODE_NAME: n1
       EDDY_ANNOUNCE_NATIVE: 17401
       EDDY_ANNOUNCE_RESP: 17371
+      EDDY_ANNOUNCE_STANDALONE: 16371
+      EDDY_ANNOUNCE_SHARD: 17381
       EDDY_ANNOUNCE_HTTP: 17481
     ports:
       - ${PUBLISH:-127.0.0.1}:17401:7400
       - ${PUBLISH:-127.0.0.1}:17371:7379
       - ${PUBLISH:-127.0.0.1}:16371:6379
+      - ${PUBLISH:-127.0.0.1}:17381:17379
       - ${PUBLISH:-127.0.0.1}:17481:7480
     volumes:
       - n1:/var/lib/eddy
@@ -63,11 +66,14 @@ services:
       EDDY_NODE_NAME: n2
       EDDY_ANNOUNCE_NATIVE: 17402
       EDDY_ANNOUNCE_RESP: 17372
+      EDDY_ANNOUNCE_STANDALONE: 16372
+      EDDY_ANNOUNCE_SHARD: 17382
       EDDY_ANNOUNCE_HTTP: 17482
     ports:
       - ${PUBLISH:-127.0.0.1}:17402:7400
       - ${PUBLISH:-127.0.0.1}:17372:7379
       - ${PUBLISH:-127.0.0.1}:16372:6379
+      - ${PUBLISH:-127.0.0.1}:17382:17379
       - ${PUBLISH:-127.0.0.1}:17482:7480
     volumes:
       - n2:/var/lib/eddy
@@ -79,11 +85,14 @@ services:
       EDDY_NODE_NAME: n3
       EDDY_ANNOUNCE_NATIVE: 17403
       EDDY_ANNOUNCE_RESP: 17373
+      EDDY_ANNOUNCE_STANDALONE: 16373
+      EDDY_ANNOUNCE_SHARD: 17383
       EDDY_ANNOUNCE_HTTP: 17483
     ports:
       - ${PUBLISH:-127.0.0.1}:17403:7400
       - ${PUBLISH:-127.0.0.1}:17373:7379
       - ${PUBLISH:-127.0.0.1}:16373:6379
+      - ${PUBLISH:-127.0.0.1}:17383:17379
       - ${PUBLISH:-127.0.0.1}:17483:7480
     volumes:
       - n3:/var/lib/eddy
@@ -95,11 +104,14 @@ services:
       EDDY_NODE_NAME: n4
       EDDY_ANNOUNCE_NATIVE: 17404
       EDDY_ANNOUNCE_RESP: 17374
+      EDDY_ANNOUNCE_STANDALONE: 16374
+      EDDY_ANNOUNCE_SHARD: 17384
       EDDY_ANNOUNCE_HTTP: 17484
     ports:
       - ${PUBLISH:-127.0.0.1}:17404:7400
       - ${PUBLISH:-127.0.0.1}:17374:7379
       - ${PUBLISH:-127.0.0.1}:16374:6379
+      - ${PUBLISH:-127.0.0.1}:17384:17379
       - ${PUBLISH:-127.0.0.1}:17484:7480
     volumes:
       - n4:/var/lib/eddy
@@ -111,11 +123,14 @@ services:
       EDDY_NODE_NAME: n5
       EDDY_ANNOUNCE_NATIVE: 17405
       EDDY_ANNOUNCE_RESP: 17375
+      EDDY_ANNOUNCE_STANDALONE: 16375
+      EDDY_ANNOUNCE_SHARD: 17385
       EDDY_ANNOUNCE_HTTP: 17485
     ports:
       - ${PUBLISH:-127.0.0.1}:17405:7400
       - ${PUBLISH:-127.0.0.1}:17375:7379
       - ${PUBLISH:-127.0.0.1}:16375:6379
+      - ${PUBLISH:-127.0.0.1}:17385:17379
       - ${PUBLISH:-127.0.0.1}:17485:7480
     volumes:
       - n5:/var/lib/eddy
@@ -132,6 +147,7 @@ services:
       # Its ports are not published, so clients on the host are not sent here.
       EDDY_ANNOUNCE_NATIVE: 0
       EDDY_ANNOUNCE_RESP: 0
+      EDDY_ANNOUNCE_STANDALONE: 0
       EDDY_ANNOUNCE_HTTP: 0
     entrypoint:
       - tini

@@ -156,7 +156,7 @@ class ComposeTest(unittest.TestCase):
     def test_clients_that_discover_the_nodes_work_from_the_host(self):
         harness.wait_until(lambda: "SAFE: all 5 nodes are ready" in eddyctl_at(1, "status").stdout, "eddyctl to reach all nodes", 60)
         with redis.RedisCluster(ADDRESS, 17371) as client:
-            self.assertEqual({(each.host, each.port) for each in client.get_nodes()}, {(ADDRESS, 17370 + k) for k in NODES})
+            self.assertEqual({(each.host, each.port) for each in client.get_primaries()}, {(ADDRESS, 17380 + k) for k in NODES})
             for i in range(50):
                 self.assertTrue(client.set("discovered:%d" % i, "v%d" % i))
         self.check("discovered", through=2)
