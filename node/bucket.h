@@ -103,7 +103,7 @@ class BucketTable {
     return std::string(kRedisBucket) + (database == 0 ? "" : ":" + std::to_string(database));
   }
 
-  // Eddy's own: what becomes of transactions (node/requests/transaction_op.h).
+  // Eddy's own: what becomes of transactions (node/commands/transaction_op.h).
   static constexpr std::string_view kTransactionsBucket = "~transactions";
   // kDenied for a bucket of Eddy's own.
   [[nodiscard]] static Status IsForClients(std::string_view bucket);

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/words.h"
 #include "node/cluster/messages.h"
 #include "ring/planner.h"
 #include "ring/token.h"
@@ -19,6 +20,17 @@ namespace {
 bool IsDurability(uint8_t value) {
   return value >= static_cast<uint8_t>(storage::Durability::kSync) &&
          value <= static_cast<uint8_t>(storage::Durability::kMemory);
+}
+
+// The store relies on the keys of a batch being distinct, and having the same replicas.
+bool HasSoundKeys(const wire::WriteRequest& request) {
+  if (!storage::DecodeKey(request.key)) return false;
+  const auto slot = [](std::string_view key) { return ring::SlotOf({storage::TokenOfKey(key)}); };
+  std::string_view last = request.key;
+  return std::ranges::all_of(request.more, [&](const wire::KeyedRecord& each) {
+    return storage::DecodeKey(each.key) && slot(each.key) == slot(last) &&
+           std::exchange(last, each.key) < each.key;
+  });
 }
 
 // What a node goes by that knows no cluster: itself.
@@ -41,37 +53,21 @@ Node::Core::Core(NodeOptions options, BucketTable bucket_table, ring::Member sel
       background(options, topology, buckets, static_cast<uint32_t>(random.Next()), identity),
       options_(std::move(options)),
       random_(random),
-      operations_(options_.operations_max, static_cast<uint32_t>(random_.Next())),
-      recent_(options_.recent_requests_max),
-      announcement_(random_.Next()),
-      witnessed_(std::move(identity.witnessed)) {
+      operations_(options_, static_cast<uint32_t>(random_.Next()),
+                  [this](const std::string& key) { commands_.room().Change(key); }),
+      leases_(services_, std::move(identity.witnessed)) {
   for (const auto& [owner, usage] : identity.hints) hints.Note(owner);
   topology.CountReplicasSince(buckets.replicas_since());
   Follow(Now{}, std::move(view));
 }
 
-template <class Op>
-void Node::Core::Settle(uint64_t id, Op& op, bool ended) {
-  if constexpr (std::is_same_v<Op, PutOp>) RememberOutcome(op);
-  if constexpr (std::is_same_v<Op, ForwardOp>) RememberCoordinator(op);
-  if (ended) operations_.Erase(id);
-}
-
-// For core_edits.cc.
-template void Node::Core::Settle(uint64_t id, GetOp& op, bool ended);
-template void Node::Core::Settle(uint64_t id, PutOp& op, bool ended);
-template void Node::Core::Settle(uint64_t id, ElectOp& op, bool ended);
-template void Node::Core::Settle(uint64_t id, ForwardOp& op, bool ended);
-
-template <class Op, class Run>
-void Node::Core::With(uint64_t id, Run run) {
-  Operation* operation = operations_.Find(id);
-  Op* op = operation == nullptr ? nullptr : std::get_if<Op>(operation);
-  if (op == nullptr) {
-    counters.Add(Count::kLateReplies);
-    return;
+bool Node::Core::Ready(std::string_view* reason) const {
+  if (!view_.member) {
+    *reason = view_.awaits;
+    return false;
   }
-  Settle(id, *op, run(*op));
+  if (!leases_.confirmed()) *reason = "waiting for the other members to confirm its lease";
+  return leases_.confirmed();
 }
 
 // --- Requests
@@ -107,7 +103,7 @@ void Node::Core::Coordinate(Now now, const Origin& origin, wire::ClientRequest&&
   const MonotonicTime deadline = now.monotonic + wait;
   const uint64_t op = operations_.NextId();
   const Placement& placement = placed->placement;
-  RecentWrite* const known = request.IsWrite() ? recent_.Find(request.id) : nullptr;
+  RecentWrite* const known = request.IsWrite() ? operations_.recent().Find(request.id) : nullptr;
   const bool handed_on = known != nullptr && known->state == RecentWrite::State::kHandedOn;
   const bool is_edit = std::holds_alternative<wire::EditAction>(request.action) ||
                        (bucket.one_order() && request.IsWrite());
@@ -115,12 +111,12 @@ void Node::Core::Coordinate(Now now, const Origin& origin, wire::ClientRequest&&
   if (handed_on) {
     rather = known->to;
   } else if (is_edit) {
-    rather = FirstOwner(placement);
+    rather = LeaderOf(placement);
   }
   const auto forward = [&] {
-    auto& made = Make<ForwardOp>(op, origin, std::move(request), deadline, placement,
-                                 placed->quorum.sloppy, rather.value_or(kSelf));
-    Settle(op, made, made.Begin(context));
+    auto& made = operations_.Make<ForwardOp>(op, origin, std::move(request), deadline, placement,
+                                             placed->quorum.sloppy, rather.value_or(kSelf));
+    operations_.Settle(op, made, made.Begin(context));
   };
   if (placement.PlaceOf(kSelf) >= placement.readers) {
     const bool may_stand_in = placed->quorum.sloppy && placement.IsStandIn(kSelf);
@@ -143,9 +139,9 @@ void Node::Core::Coordinate(Now now, const Origin& origin, wire::ClientRequest&&
                           [&](PeerIndex peer) { return peer != kSelf && peers.Reachable(peer); })) {
     return forward();
   }
-  if ((known == nullptr || handed_on) && pause.Stops(now.monotonic, origin, request)) {
-    if (pause.size() >= options_.operations_max) return refuse(TooManyOperations());
-    return pause.Add(now.monotonic, origin, std::move(request), deadline);
+  if ((known == nullptr || handed_on) && commands_.pause().Stops(now.monotonic, origin, request)) {
+    if (commands_.pause().size() >= options_.operations_max) return refuse(TooManyOperations());
+    return commands_.pause().Add(now.monotonic, origin, std::move(request), deadline);
   }
   Coordination coordination{
       .op = op,
@@ -175,12 +171,70 @@ void Node::Core::Coordinate(Now now, const Origin& origin, wire::ClientRequest&&
     coordination.seen = *std::move(seen);
   }
   if (auto* get = std::get_if<wire::GetAction>(&request.action)) {
-    auto& made = Make<GetOp>(std::move(coordination), std::move(*get));
-    return Settle(op, made, made.Begin(context));
+    auto& made = operations_.Make<GetOp>(std::move(coordination), std::move(*get));
+    return operations_.Settle(op, made, made.Begin(context));
   }
   if (known != nullptr && !handed_on && RecogniseRetry(context, &coordination, known)) return;
-  if (handed_on) recent_.Forget(coordination.origin.request);
+  if (handed_on) operations_.recent().Forget(coordination.origin.request);
   CoordinateWrite(context, bucket, std::move(coordination), std::move(request));
+}
+
+void Node::Core::CoordinateWrite(OpContext& context, const BucketProperties& bucket,
+                                 Coordination&& coordination, wire::ClientRequest&& request) {
+  if (bucket.closed && !Writes::OnlyDeletes(request)) {
+    return AnswerError(context, coordination.origin,
+                       {Code::kInvalidArgument,
+                        fmt::format("nothing done: bucket {} is closed, or being dropped: it takes "
+                                    "nothing but deletes",
+                                    request.bucket)},
+                       0, 0);
+  }
+  if (auto* const edit = std::get_if<wire::EditAction>(&request.action)) {
+    commands_.Begin(context, std::move(coordination), std::move(*edit));
+  } else if (!coordination.one_order) {
+    writes_.Begin(context, bucket, std::move(coordination), std::move(request));
+  } else if (auto command = writes_.AsCommand(coordination, request)) {
+    commands_.Begin(context, std::move(coordination), *std::move(command));
+  } else {
+    AnswerError(context, coordination.origin, command.error(), 0, 0);
+  }
+}
+
+bool Node::Core::RecogniseRetry(OpContext& context, Coordination* retry, RecentWrite* recent) {
+  if (recent->state != RecentWrite::State::kUnderWay) return writes_.Repeat(context, retry, recent);
+  counters.Add(Count::kRetriesRecognised);
+  if (!commands_.AddOrigin(recent->op, retry->origin)) {
+    operations_.Find<PutOp>(recent->op)->AddOrigin(retry->origin);
+  }
+  return true;
+}
+
+std::optional<PeerIndex> Node::Core::LeaderOf(const Placement& placement) const {
+  for (size_t place = 0; place < placement.readers; ++place) {
+    const PeerIndex owner = placement.replicas[place];
+    // Not who is only slow: nodes do not agree on that, and two of them would act at once.
+    if (peers.Reachable(owner)) return owner;
+  }
+  return std::nullopt;
+}
+
+bool Node::Core::OwnStoreIsSlow(MonotonicTime now, const Placement& placement) {
+  const AnswerTime& own = peers.TimeOf(kSelf, Work::kWrite);
+  // What is not even slow beside an answer in no time.
+  if (own.usual() <= AnswerTime::SlowFrom({}, options_.slack) && !peers.Silent(kSelf)) return false;
+  Duration quickest = Duration::max();
+  for (size_t place = 0; place < placement.readers; ++place) {
+    const PeerIndex peer = placement.replicas[place];
+    const Duration usual = peers.TimeOf(peer, Work::kWrite).usual();
+    if (peer == kSelf || usual == Duration{} || !peers.Reachable(peer) || peers.Silent(peer)) {
+      continue;
+    }
+    quickest = std::min(quickest, usual);
+  }
+  if (quickest == Duration::max()) return false;
+  if (own.usual() <= AnswerTime::SlowFrom(quickest, options_.slack) && !peers.Silent(kSelf))
+    return false;
+  return !peers.TakeTest(kSelf, Work::kWrite, now, std::chrono::seconds(1));
 }
 
 // --- Messages
@@ -202,7 +256,7 @@ void Node::Core::Receive(Now now, NodeId from, wire::PeerMessage&& message) {
         }
       },
       message);
-  GoOn(context);
+  commands_.GoOn(context);
 }
 
 // Hints are kept for members alone, so there are no more owners of hints than members.
@@ -236,13 +290,13 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ReadRequest&& 
     const uint64_t op = operations_.NextId();
     std::vector<NodeId> hint_owners =
         request.as_owner ? std::vector<NodeId>() : HintOwnersOf(context, *key);
-    Make<ServedRead>(context, op, from, std::move(request), std::move(hint_owners));
+    operations_.Make<ServedRead>(context, op, from, std::move(request), std::move(hint_owners));
   }
 }
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, wire::WriteRequest&& request) {
   if (request.hint_for == id()) request.hint_for = {};
-  if (!storage::DecodeKey(request.key) || !IsDurability(request.durability) ||
+  if (!HasSoundKeys(request) || !IsDurability(request.durability) ||
       !MayBeHintedFor(request.hint_for)) {
     counters.Add(Count::kRefusedMalformed);
   } else if (request.budget <= Duration{}) {
@@ -252,19 +306,18 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::WriteRequest&&
     context.Send(from, wire::WriteReply{.op = request.op,
                                         .error = Error{Code::kBusy, "too many operations"}});
   } else {
-    NoteHeld(context.now.monotonic, request);
+    commands_.transactions().NoteWrite(context.now.monotonic, request);
     std::optional<WrittenTo> to;
     if (request.hint_for.IsNone()) to = background.handover().NoteWrite(request.key);
     const uint64_t op = operations_.NextId();
-    Make<ServedWrite>(context, op, from, std::move(request), to);
+    operations_.Make<ServedWrite>(context, op, from, std::move(request), to);
   }
 }
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ReadReply&& reply) {
   if (reply.takes_brief) peers.NoteTakesBrief(from);
   if (Background::IsMine(reply.op)) return background.Receive(context, from, std::move(reply));
-  const Operation* operation = operations_.Find(reply.op);
-  if (operation != nullptr && std::holds_alternative<ElectOp>(*operation)) {
+  if (operations_.Find<ElectOp>(reply.op) != nullptr) {
     return With<ElectOp>(
         reply.op, [&](ElectOp& op) { return op.OnReadReply(context, from, std::move(reply)); });
   }
@@ -284,8 +337,7 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::SegmentReply r
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::WriteReply& reply) {
   if (Background::IsMine(reply.op)) return background.Receive(context, from, reply);
-  Operation* operation = operations_.Find(reply.op);
-  if (operation != nullptr && std::holds_alternative<GetOp>(*operation)) {
+  if (operations_.Find<GetOp>(reply.op) != nullptr) {
     With<GetOp>(reply.op, [&](GetOp& op) { return op.OnWriteReply(context, from, reply); });
   } else {
     With<PutOp>(reply.op, [&](PutOp& op) { return op.OnWriteReply(context, from, reply); });
@@ -308,9 +360,38 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ForwardRequest
 }
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ForwardReply&& reply) {
-  if (TakeLateAnswer(context, from, &reply)) return;
+  if (commands_.blocking().TakeLateAnswer(context, from, &reply)) return;
   With<ForwardOp>(
       reply.op, [&](ForwardOp& op) { return op.OnForwardReply(context, from, std::move(reply)); });
+}
+
+void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::WaitNotice& notice) {
+  commands_.blocking().Receive(context, from, notice);
+}
+
+void Node::Core::Handle(OpContext& context, PeerIndex from, wire::DigestRequest request) {
+  const auto keys = UnpackWords(request.keys);
+  const auto is_key = [](std::string_view key) { return storage::DecodeKey(key).has_value(); };
+  if (!keys || keys->size() > wire::kDigestKeysMax || !std::ranges::all_of(*keys, is_key)) {
+    counters.Add(Count::kRefusedMalformed);
+  } else if (operations_.full() || !topology.settled()) {
+    // While data moves, some of what this node holds of a key may lie in hints.
+    context.Send(from, wire::DigestReply{.op = request.op, .digests = {}});
+  } else {
+    const uint64_t op = operations_.NextId();
+    operations_.Make<ServedDigests>(context, op, from, std::move(request));
+  }
+}
+
+void Node::Core::Handle(OpContext& context, PeerIndex from,
+                        const wire::LeaseAnnouncement& announced) {
+  leases_.Receive(context, from, announced);
+}
+
+void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::LeaseAnswer& answer) {
+  const bool was_confirmed = leases_.confirmed();
+  leases_.Receive(context, from, answer);
+  if (leases_.confirmed() && !was_confirmed) background.Begin();
 }
 
 // --- Storage
@@ -328,7 +409,8 @@ void Node::Core::Complete(Now now, storage::StoreResult&& result) {
   if (result.hint_owner) hints.Note(*result.hint_owner);
   if (result.damage) background.mender().Found(context, *result.damage);
   // What another node has written may come long after the key's own record has said so.
-  if (result.chunk_changed) books_.Doubt(storage::KeyWithoutChunk(result.reply));
+  if (result.chunk_changed)
+    commands_.executor().chunks().Doubt(storage::KeyWithoutChunk(result.reply));
   bool lost_actor = false;
   if (!result.record) {
     const Code code = result.record.error().code;
@@ -342,45 +424,22 @@ void Node::Core::Complete(Now now, storage::StoreResult&& result) {
     // Of a row that is bad the store knows itself (storage/store.h).
     if (!result.damage) StoreFailed(result.record.error());
   }
-  if (result.promised != 0) Differs(result.reply, result.promised);
+  if (result.promised != 0) commands_.unsettled().Note(result.reply, result.promised);
   const uint64_t id = result.id;
   if (Background::IsMine(id)) {
     background.Complete(context, std::move(result));
-  } else if (Operation* operation = operations_.Find(id)) {
-    bool ended = false;
-    if (auto* row = std::get_if<LeaseRow>(operation)) {
-      ended = true;
-      if (result.record) {
-        lease.Extend(row->lease);
-        AnnounceLeaseToAll(context);
-      } else {
-        lease.ExtendFailed();
-      }
-    } else if (auto* put = std::get_if<PutOp>(operation)) {
-      ended = put->OnStore(context, std::move(result));
-      RememberOutcome(*put);
-    } else if (auto* get = std::get_if<GetOp>(operation)) {
-      ended = get->OnStore(context, std::move(result));
-    } else if (auto* elect = std::get_if<ElectOp>(operation)) {
-      ended = elect->OnStore(context, std::move(result));
-    } else if (auto* scan = std::get_if<ChunkScan>(operation)) {
-      ended = scan->OnStore(context, std::move(result));
-    } else if (auto* read = std::get_if<ServedRead>(operation)) {
-      ended = read->OnStore(context, std::move(result));
-    } else if (auto* write = std::get_if<ServedWrite>(operation)) {
-      if (write->to()) background.handover().NoteWritten(*write->to());
-      ended = write->OnStore(context, result);
-    } else if (auto* digests = std::get_if<DigestRead>(operation)) {
-      ended = digests->OnStore(context, std::move(result));
-    } else if (auto* served = std::get_if<ServedDigests>(operation)) {
-      ended = served->OnStore(context, std::move(result));
-    } else if (auto* witness = std::get_if<ServedLease>(operation)) {
-      ended = witness->OnStore(context, result);
+  } else if (auto* const operation = operations_.Find(id)) {
+    if (const auto* const row = std::get_if<LeaseRow>(operation)) {
+      leases_.Stored(context, row->lease, result.record.has_value());
     }
-    if (ended) operations_.Erase(id);
+    // A batch has a result for each record, and ends with the last one.
+    const auto* const write = std::get_if<ServedWrite>(operation);
+    const std::optional<WrittenTo> to = write == nullptr ? std::nullopt : write->to();
+    operations_.OnStore(context, operation, std::move(result));
+    if (to && operations_.Find(id) == nullptr) background.handover().NoteWritten(*to);
   }
-  GoOn(context);
-  if (lost_actor) LoseActor(context);
+  commands_.GoOn(context);
+  if (lost_actor) leases_.LoseActor(context);
 }
 
 // --- Peers and time
@@ -389,87 +448,53 @@ void Node::Core::Complete(Now now, storage::StoreResult&& result) {
 void Node::Core::PeerUp(Now now, PeerIndex peer) {
   OpContext context = Context(now);
   peers.Up(peer);
-  first_owners_changed_ = true;
-  if (topology.IsMember(peer)) AnnounceLease(context, peer);
+  commands_.blocking().NoteNewLeaders();
+  if (topology.IsMember(peer)) leases_.Announce(context, peer);
   background.PeerUp(context, peer);
 }
 
 void Node::Core::PeerDown(Now now, PeerIndex peer) {
   OpContext context = Context(now);
   peers.Down(peer);
-  first_owners_changed_ = true;
   background.PeerDown(context, peer);
-  operations_.EraseIf([&](Operation& operation) {
-    if (auto* get = std::get_if<GetOp>(&operation)) return get->OnPeerDown(context, peer);
-    if (auto* elect = std::get_if<ElectOp>(&operation)) return elect->OnPeerDown(context, peer);
-    if (auto* scan = std::get_if<ChunkScan>(&operation)) return scan->OnPeerDown(context, peer);
-    if (auto* read = std::get_if<DigestRead>(&operation)) return read->OnPeerDown(context, peer);
-    if (auto* forward = std::get_if<ForwardOp>(&operation)) {
-      return forward->OnPeerDown(context, peer);
-    }
-    if (auto* put = std::get_if<PutOp>(&operation)) {
-      const bool ended = put->OnPeerDown(context, peer);
-      RememberOutcome(*put);
-      return ended;
-    }
-    return false;
-  });
-  room_.LeaveFrom(peer);
-  LoseWaitingPlaces(context, peer);
-  GoOn(context);
+  operations_.OnPeerDown(context, peer);
+  commands_.blocking().PeerDown(context, peer);
+  commands_.GoOn(context);
 }
 
 void Node::Core::BeginStop() {
-  stops_ = true;
+  commands_.blocking().BeginStop();
   background.BeginStop();
 }
 
 void Node::Core::Tick(Now now) {
   OpContext context = Context(now);
   ticked_at_ = now.monotonic;
-  LevelDue(context);
-  operations_.EraseIf([&](Operation& operation) {
-    if (auto* get = std::get_if<GetOp>(&operation)) return get->OnTick(context);
-    if (auto* elect = std::get_if<ElectOp>(&operation)) return elect->OnTick(context);
-    if (auto* scan = std::get_if<ChunkScan>(&operation)) return scan->OnTick(context);
-    if (auto* read = std::get_if<DigestRead>(&operation)) return read->OnTick(context);
-    if (auto* forward = std::get_if<ForwardOp>(&operation)) return forward->OnTick(context);
-    if (auto* put = std::get_if<PutOp>(&operation)) {
-      const bool ended = put->OnTick(context);
-      RememberOutcome(*put);
-      return ended;
-    }
-    return false;
-  });
-  TickTransactions(context);
-  TickWaiting(context);
-  GoOn(context);
+  commands_.unsettled().Tick(context);
+  operations_.OnTick(context);
+  commands_.Tick(context);
   ReportProgress(context);
-  if (!started_at_ && view_.member) started_at_ = now.monotonic;
   background.Tick(context);
-  RenewLease(context);
+  const bool was_confirmed = leases_.confirmed();
+  leases_.Tick(context);
   budget.Tick(now.monotonic);
   background.Run(context);
   TickReaping(context);
-  for (const auto& [member, witness] : witnesses_) {
-    const bool due = !witness.granted && now.monotonic >= witness.announced_at + kAnnounceEvery;
-    if (due && peers.Reachable(member)) AnnounceLease(context, member);
-  }
-  ConfirmLease(now);
+  if (leases_.confirmed() && !was_confirmed) background.Begin();
 }
 
 std::array<TableSize, Node::kTables> Node::Core::Tables() const {
   return {{
       // The row of its lease, which the node writes for itself, finds room in any case.
       {"operations", operations_.size(), options_.operations_max + 1},
-      {"recent-requests", recent_.size(), options_.recent_requests_max},
-      {"edits-waiting", edits_.size(), options_.operations_max},
-      {"blocked-clients", blocked_.size(), options_.operations_max},
-      {"programs-waiting", room_.size(), options_.operations_max},
+      {"recent-requests", operations_.recent().size(), options_.recent_requests_max},
+      {"edits-waiting", commands_.executor().queued(), options_.operations_max},
+      {"blocked-clients", commands_.blocking().clients().size(), options_.operations_max},
+      {"programs-waiting", commands_.room().size(), options_.operations_max},
       {"background-operations", background.in_flight(), Background::kErrandsMax},
       {"background-items", budget.items_in_flight(), options_.background.items_in_flight_max},
       {"fences", fences_.size(), Fences::kFencesMax},
-      {"witnessed-leases", witnessed_.size(), kWitnessedMax},
+      {"witnessed-leases", leases_.witnessed(), LeaseKeeper::kWitnessedMax},
   }};
 }
 

@@ -53,13 +53,9 @@ void Node::Core::FollowLayouts(OpContext& context) {
   reading_ = reading;
   topology.Follow(history, reading);
   draining_ = true;
-  first_owners_changed_ = true;
+  commands_.blocking().NoteNewLeaders();
   filling_.reset();
-  std::erase_if(witnesses_, [&](const auto& witness) { return !topology.IsMember(witness.first); });
-  for (const PeerIndex member : topology.others()) {
-    const bool fresh = witnesses_.emplace(member, Witness()).second;
-    if (fresh && peers.Reachable(member)) AnnounceLease(context, member);
-  }
+  leases_.FollowMembers(context);
   background.Follow(context);
 }
 
@@ -70,18 +66,7 @@ void Node::Core::ReportProgress(OpContext& context) {
   const uint64_t newest = history.newest().version();
   const ring::LayoutProgress told = history.ProgressOf(id());
   ring::LayoutProgress& reached = report_.progress;
-  if (draining_) {
-    draining_ = false;
-    operations_.EraseIf([&](const Operation& operation) {
-      const auto* get = std::get_if<GetOp>(&operation);
-      const auto* put = std::get_if<PutOp>(&operation);
-      const auto* read = std::get_if<DigestRead>(&operation);
-      draining_ |= read != nullptr && read->epoch() < topology.epoch();
-      draining_ |= get != nullptr && get->epoch() < topology.epoch();
-      draining_ |= put != nullptr && put->epoch() < topology.epoch();
-      return false;
-    });
-  }
+  draining_ = draining_ && operations_.AnyPlacedBefore(topology.epoch());
   if (!draining_) {
     reached.acked = newest;
     reached.reading = reading_;
@@ -92,13 +77,13 @@ void Node::Core::ReportProgress(OpContext& context) {
       if (background.handover().removing()) return;
       filling_ = newest;
       background.BeginFill(context);
-    } else if (confirmed_ && background.Filled()) {
+    } else if (leases_.confirmed() && background.Filled()) {
       reached.synced = newest;
     }
   }
   const bool emptied = history.newest().Find(id())->leaving && topology.settled() &&
-                       told.reading == newest && confirmed_ && background.handover().done() &&
-                       hints.empty();
+                       told.reading == newest && leases_.confirmed() &&
+                       background.handover().done() && hints.empty();
   if (emptied) report_.emptied_by = newest;
 }
 

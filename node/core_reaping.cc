@@ -24,7 +24,8 @@ void Node::Core::AnswerQuiet(OpContext& context, PeerIndex to, uint64_t id) {
 }
 
 void Node::Core::PassFence(MonotonicTime now, PeerIndex asker, uint64_t id, uint64_t version) {
-  std::vector<uint64_t> under_way = operations_.Ids();
+  std::vector<uint64_t> under_way = operations_.table().Ids();
+  for (const uint64_t run : commands_.Ids()) under_way.push_back(run);
   const std::vector<uint64_t> carriers = background.Carriers();
   under_way.insert(under_way.end(), carriers.begin(), carriers.end());
   fences_.Begin(now, asker, id, version, std::move(under_way));
@@ -72,11 +73,14 @@ void Node::Core::Handle(OpContext& context, PeerIndex, wire::ReapRequest request
 }
 
 void Node::Core::TickReaping(OpContext& context) {
-  for (const std::string& key : background.reaper().TakeExpired()) Level(context, key, 0);
+  for (const std::string& key : background.reaper().TakeExpired()) {
+    commands_.unsettled().AskForRound(context, key, 0);
+  }
   const auto begun = background.reaper().Tick(context, QuietEpoch());
   if (begun) PassFence(context.now.monotonic, kSelf, begun->id, begun->version);
   const auto lives = [&](uint64_t op) {
-    return Background::IsMine(op) ? background.Lives(op) : operations_.Find(op) != nullptr;
+    if (Background::IsMine(op)) return background.Lives(op);
+    return operations_.Find(op) != nullptr || commands_.Has(op);
   };
   for (const Fences::Answer& answer : fences_.Tick(context, topology, lives)) {
     AnswerQuiet(context, answer.to, answer.id);

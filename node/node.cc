@@ -16,13 +16,21 @@ void Node::Submit(Now now, uint64_t ticket, wire::ClientRequest&& request) {
   const Origin origin{
       .forwarder = std::nullopt, .id = ticket, .request = request.id, .since = now.monotonic};
   core_->Coordinate(now, origin, std::move(request));
+  OpContext context = core_->Context(now);
+  core_->commands().GoOn(context);
 }
 
 void Node::Block(Now now, uint64_t ticket, wire::ClientRequest request, Duration wait_max) {
-  core_->Block(now, ticket, std::move(request), wait_max);
+  OpContext context = core_->Context(now);
+  core_->commands().blocking().Block(context, ticket, std::move(request), wait_max);
+  core_->commands().GoOn(context);
 }
 
-void Node::Unblock(Now now, uint64_t ticket) { core_->Unblock(now, ticket); }
+void Node::Unblock(Now now, uint64_t ticket) {
+  OpContext context = core_->Context(now);
+  core_->commands().blocking().Unblock(context, ticket);
+  core_->commands().GoOn(context);
+}
 
 void Node::Receive(Now now, NodeId from, wire::PeerMessage&& message) {
   core_->Receive(now, from, std::move(message));
@@ -51,18 +59,22 @@ void Node::PeerDown(Now now, NodeId peer) {
 }
 
 void Node::PauseTransactions(Now now, Duration length) {
-  core_->pause.Begin(now.monotonic, length);
+  core_->commands().pause().Begin(now.monotonic, length);
 }
-PauseState Node::pause_state(Now now) const { return core_->PauseStateAt(now.monotonic); }
+PauseState Node::pause_state(Now now) const {
+  return core_->commands().PauseStateAt(now.monotonic);
+}
 void Node::NoRoom(bool refused) { core_->no_room = refused; }
 
 void Node::ReleaseExpired() { core_->background.reaper().ReleaseExpired(); }
 
 bool Node::releases_expired() const { return core_->background.reaper().releases_expired(); }
 
-void Node::ReadSingly(bool singly) { core_->reads_singly = singly; }
+void Node::ReadSingly(bool singly) { core_->commands().executor().reader().ReadSingly(singly); }
 
-void Node::SetProgramRunner(ProgramRunner runner) { core_->run_program = std::move(runner); }
+void Node::SetProgramRunner(ProgramRunner runner) {
+  core_->commands().executor().SetProgramRunner(std::move(runner));
+}
 
 void Node::Tick(Now now) { core_->Tick(now); }
 
@@ -77,8 +89,7 @@ void Node::BeginStop() { core_->BeginStop(); }
 
 void Node::TakeEffects(Effects* effects) {
   effects->clear();
-  core_->SendDigestReads();
-  core_->NoteChanges();
+  core_->commands().EndTurn(core_->peers, &core_->effects);
   if (!core_->effects.empty()) effects->swap(core_->effects);
 }
 

@@ -1,15 +1,17 @@
 #include "node/operation.h"
 
+#include "node/requests/inbox.h"
+
 namespace eddy::node {
 
 void Answer(OpContext& context, const Origin& origin, wire::ClientReply&& reply) {
   reply.id = origin.request;
   if (origin.program != 0) {
-    context.parts.push_back({origin.program, std::move(reply)});
+    context.inbox.parts.push_back({origin.program, std::move(reply)});
     return;
   }
   if (origin.waits_since && !origin.forwarder) {
-    context.parts.push_back({0, std::move(reply)});
+    context.inbox.parts.push_back({0, std::move(reply)});
   } else if (origin.forwarder) {
     context.Send(*origin.forwarder, wire::ForwardReply{.op = origin.id, .reply = std::move(reply)});
   } else {
@@ -40,6 +42,11 @@ void AnswerError(OpContext& context, const Origin& origin, Error error, uint8_t 
   reply.needed = needed;
   reply.answered = answered;
   Answer(context, origin, std::move(reply));
+}
+
+void AnswerAndCount(OpContext& context, const Origin& origin, wire::ClientReply&& reply) {
+  if (!reply.error) return Answer(context, origin, std::move(reply));
+  AnswerError(context, origin, *std::move(reply.error), reply.needed, reply.answered);
 }
 
 std::string Coordination::SeenWith(const lattice::Seen& more) const {

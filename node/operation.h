@@ -31,8 +31,13 @@ namespace eddy::node {
 inline constexpr uint64_t kNobodyWaits = 0;
 // As the program of an Origin: nobody hears what becomes of the request.
 inline constexpr uint64_t kNobodyAsks = ~uint64_t{0};
+// Runs and transactions have tables of their own, whose ids differ from those of operations in
+// these bits (OperationTable).
+inline constexpr uint32_t kRunIds = 1U << 28;
+inline constexpr uint32_t kTransactionIds = 2U << 28;
+inline constexpr uint32_t kFinishIds = 3U << 28;
 
-// A key that was read so that edits can build on it (node/requests/edit_queue.h).
+// A key that was read so that edits can build on it (node/commands/edit_queue.h).
 struct OpenedKey {
   uint64_t op = 0;  // that has read it
   std::string key;
@@ -45,7 +50,7 @@ struct OpenedKey {
   uint64_t remembered_since = 0;  // as the store said then
   uint64_t program = 0;   // that has asked for it, and holds the key that this is a chunk of
   bool unread = false;    // a digest read could not tell: it is to be read by itself
-  bool is_check = false;  // of a read that was under way (node/requests/edit_queue.h)
+  bool is_check = false;  // of a read that was under way (node/commands/edit_queue.h)
   Digest agreed = {};     // what all have said whom a digest read has asked; zero: they have not
 
   // What the next edit has to be told of it.
@@ -55,8 +60,8 @@ struct OpenedKey {
   }
 };
 
-// One of the writes of a program (node/requests/program_op.h) has ended, or what was asked for a
-// client who waits.
+// The write of a run (node/commands/run.h) has ended, or a request of a transaction or of a client
+// who waits.
 struct EndedPart {
   uint64_t program = 0;  // 0: a client's, whom the reply names
   wire::ClientReply reply;
@@ -68,12 +73,12 @@ struct Origin {
   uint64_t id = 0;         // the client's ticket, or the forwarder's operation
   RequestId request = {};  // goes back in the reply
   MonotonicTime since = {};
-  // This node itself, whose edits wait for the key: the answer goes to OpContext::opened.
+  // This node itself, whose edits wait for the key: the answer goes to Inbox::opened.
   bool opens_edits = false;
-  // A program of this node, of which this is a part: the answer goes to OpContext::parts.
+  // A program of this node, of which this is a part: the answer goes to Inbox::parts.
   uint64_t program = 0;
   // Set: its program may wait for its keys, and its client has waited since then. The answer to
-  // this node's own clients goes to OpContext::parts too (node/requests/blocked_clients.h).
+  // this node's own clients goes to Inbox::parts too (node/commands/blocked_clients.h).
   std::optional<MonotonicTime> waits_since = {};
 };
 
@@ -88,8 +93,7 @@ struct Unsettled {
   MonotonicTime deadline;   // of the request, however often it is asked again
   wire::ClientRequest request;
 };
-struct LargeRequest;
-struct ChunkPage;
+struct Inbox;
 
 // What handlers may look at and act through; lives for one call.
 struct OpContext {
@@ -103,11 +107,7 @@ struct OpContext {
   HedgeBudget& hedges;
   Staleness& staleness;
   Effects& effects;
-  std::vector<OpenedKey>& opened;
-  std::vector<EndedPart>& parts;
-  std::vector<Unsettled>& unsettled;
-  std::vector<LargeRequest>& large;  // node/requests/large_key.h
-  std::vector<ChunkPage>& pages;     // node/requests/chunk_scan.h
+  Inbox& inbox;
   // Whose answer this call is about, and when that one was asked.
   struct Heard {
     PeerIndex peer = kSelf;
@@ -162,6 +162,13 @@ void Answer(OpContext& context, const Origin& origin, wire::ClientReply&& reply)
 // An answer that carries an error; counts its class.
 void AnswerError(OpContext& context, const Origin& origin, Error error, uint8_t needed,
                  uint8_t answered);
+// Either of the two.
+void AnswerAndCount(OpContext& context, const Origin& origin, wire::ClientReply&& reply);
+
+inline Error NothingWritten(Error cause) {
+  cause.text.insert(0, "nothing written: ");
+  return cause;
+}
 
 // What coordinating needs to know of a request, settled before the operation begins.
 struct Coordination {

@@ -10,7 +10,7 @@
 #include "base/status.h"
 #include "model/record/dot.h"
 #include "model/record/record.h"
-#include "storage/store.h"
+#include "storage/verb.h"
 
 namespace eddy::storage {
 

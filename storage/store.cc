@@ -57,6 +57,13 @@ bool HasNewValues(std::string_view joined, std::string_view stored) {
   });
 }
 
+// Joins and removals have no result before they are durable.
+Stage FirstStageOf(const StoreVerb& verb) {
+  const bool is_quiet = std::holds_alternative<JoinVerb>(verb.action) ||
+                        std::holds_alternative<RemoveVerb>(verb.action);
+  return is_quiet ? Stage::kDurable : Stage::kApplied;
+}
+
 }  // namespace
 
 bool Store::Call::Answer(StoreResult&& result) const {
@@ -199,27 +206,63 @@ Result<bool> Store::LoadToWrite(const StoreVerb& verb, const Place& place, Fetch
 }
 
 bool Store::ExecuteWrite(const Call& call) {
-  StoreVerb& verb = *call.verb;
-  if (std::optional<Error> refuses = Refuses(verb)) return call.Refuse(*std::move(refuses));
-  const bool removes = std::holds_alternative<RemoveVerb>(verb.action);
-  const Stage stage =
-      removes || std::holds_alternative<JoinVerb>(verb.action) ? Stage::kDurable : Stage::kApplied;
-  std::string hint_key;
-  const Place place = PlaceOf(verb, &hint_key);
   Found found;
+  Step step = FindPlace(call, &found);
+  if (step == Step::kReady) step = PrepareWrite(call, &found);
+  if (step == Step::kReady) StageWrite(call, &found);
+  return step != Step::kLacksRow;
+}
+
+bool Store::ExecuteBatch(std::span<StoreVerb> verbs, std::span<Fetch> fetches,
+                         std::vector<StoreResult>* results) {
+  const auto call = [&](size_t i) { return Call{&verbs[i], &fetches[i], results}; };
+  std::vector<Found> found(verbs.size());
+  bool lacks_rows = false;
+  for (size_t i = 0; i < verbs.size(); ++i) {
+    const Step step = FindPlace(call(i), &found[i]);
+    if (step == Step::kRefused) return true;
+    lacks_rows |= step == Step::kLacksRow;
+    // Loading the next row may evict this one from the cache.
+    std::string_view& record = found[i].stored.record;
+    if (!lacks_rows) record = found[i].row = std::string(record);
+  }
+  if (lacks_rows) return false;
+  for (size_t i = 0; i < verbs.size(); ++i) {
+    if (PrepareWrite(call(i), &found[i]) == Step::kRefused) return true;
+  }
+  for (size_t i = 0; i < verbs.size(); ++i) StageWrite(call(i), &found[i]);
+  return true;
+}
+
+Store::Step Store::RefuseWrite(const Call& call, const Found& found, const Error& error,
+                               ActorId twin_of) {
+  call.Answer({.id = call.verb->id,
+               .stage = FirstStageOf(*call.verb),
+               .record = std::unexpected(error),
+               .damage = found.damage,
+               .twin_of = twin_of});
+  return Step::kRefused;
+}
+
+Store::Step Store::FindPlace(const Call& call, Found* found) {
+  if (std::optional<Error> refuses = Refuses(*call.verb)) {
+    call.Refuse(*std::move(refuses));
+    return Step::kRefused;
+  }
+  found->place = PlaceOf(*call.verb, &found->hint_key);
+  const Result<bool> loaded = LoadToWrite(*call.verb, found->place, call.fetch, found);
+  if (!loaded.has_value()) return RefuseWrite(call, *found, loaded.error());
+  return *loaded ? Step::kReady : Step::kLacksRow;
+}
+
+Store::Step Store::PrepareWrite(const Call& call, Found* found) {
+  StoreVerb& verb = *call.verb;
   const auto refuse = [&](const Error& error, ActorId twin_of = {}) {
-    return call.Answer({.id = verb.id,
-                        .stage = stage,
-                        .record = std::unexpected(error),
-                        .damage = found.damage,
-                        .twin_of = twin_of});
+    return RefuseWrite(call, *found, error, twin_of);
   };
-  const Result<bool> loaded = LoadToWrite(verb, place, call.fetch, &found);
-  if (!loaded.has_value()) return refuse(loaded.error());
-  if (!*loaded) return false;
-  Stored& stored = found.stored;
+  Stored& stored = found->stored;
   if (stored.record.empty()) stored.remembered_since = minted_ + 1;
-  const uint64_t remembered_since = std::max(stored.remembered_since, forgotten_ + 1);
+  found->remembered_since = std::max(stored.remembered_since, forgotten_ + 1);
   // Of a write of our own, the last dot that was minted for it.
   std::optional<lattice::Dot> minted;
   if (const auto* put = std::get_if<PutVerb>(&verb.action)) minted = put->sibling.dot;
@@ -228,18 +271,19 @@ bool Store::ExecuteWrite(const Call& call) {
     minted = {terms.author.actor, terms.first_counter + terms.dots - 1};
   }
   if (minted) minted_ = std::max(minted_, minted->counter);
-  Applied applied;
+  Applied& applied = found->applied;
   Result<std::string> record =
-      Apply(&verb, stored.record, remembered_since, {actor_, minted_}, &applied);
+      Apply(&verb, stored.record, found->remembered_since, {actor_, minted_}, &applied);
   if (!record.has_value()) {
     if (record.error().code == Code::kBusy) {
       const Result<Voted> voted = DecodeVoted(stored.record);
-      return call.Answer({.id = verb.id,
-                          .stage = stage,
-                          .record = std::unexpected(record.error()),
-                          .reply = verb.key,
-                          .damage = found.damage,
-                          .promised = voted.has_value() ? voted->promised.number : 0});
+      call.Answer({.id = verb.id,
+                   .stage = FirstStageOf(verb),
+                   .record = std::unexpected(record.error()),
+                   .reply = verb.key,
+                   .damage = found->damage,
+                   .promised = voted.has_value() ? voted->promised.number : 0});
+      return Step::kRefused;
     }
     if (record.error().code != Code::kConflict || applied.unseen) return refuse(record.error());
     const ActorId twin_of = minted ? minted->actor : actor_;
@@ -247,7 +291,7 @@ bool Store::ExecuteWrite(const Call& call) {
     if (twin_of == actor_) actor_ = {};
     return refuse(record.error(), twin_of);
   }
-  if (refuse_new_values_ && std::holds_alternative<JoinVerb>(verb.action) &&
+  if (refuse_new_values_ && !verb.uses_reserve && std::holds_alternative<JoinVerb>(verb.action) &&
       HasNewValues(*record, stored.record)) {
     return refuse(*refuse_new_values_);
   }
@@ -257,26 +301,38 @@ bool Store::ExecuteWrite(const Call& call) {
                                "(hint_bytes_max): start that node, or remove it from the cluster",
                                hints_.bytes_max())});
   }
+  found->record = *std::move(record);
+  return Step::kReady;
+}
+
+void Store::StageWrite(const Call& call, Found* found) {
+  const StoreVerb& verb = *call.verb;
+  const Place& place = found->place;
+  const Stored& stored = found->stored;
+  Applied& applied = found->applied;
+  std::string& record = found->record;
+  const bool removes = std::holds_alternative<RemoveVerb>(verb.action);
+  const Stage stage = FirstStageOf(verb);
   if (stage == Stage::kApplied) {
     StoreResult& result = call.results->emplace_back();
     result.id = verb.id;
-    result.record = *record;
+    result.record = record;
     result.siblings = applied.siblings;
     result.reply = std::move(applied.reply);
     result.patch = std::move(applied.patch);
-    result.remembered_since = remembered_since;
+    result.remembered_since = found->remembered_since;
   }
-  Await(verb, found.damage, removes ? std::optional(*record) : std::nullopt);
+  Await(verb, found->damage, removes ? std::optional(record) : std::nullopt);
   const Logging logging =
       verb.durability == Durability::kMemory ? Logging::kUnlogged : Logging::kLogged;
   // What is stored unchanged is covered by the next sync only if it is in the log.
   const bool covered = logging == Logging::kUnlogged || !wrote_unlogged_;
-  if (*record == stored.record && found.bad_hint_bytes == 0 && (covered || record->empty())) {
-    return true;
+  if (record == stored.record && found->bad_hint_bytes == 0 && (covered || record.empty())) {
+    return;
   }
   if (trees_ != nullptr && place.space == Space::kData) {
     trees_->Change(place.key, stored.outlined ? stored.outlined : DigestOf(stored.record),
-                   DigestOf(*record));
+                   DigestOf(record));
   }
   // A reader who asks from now on waits until it is as durable as it is to be. A promise is no
   // change, and what is removed is dead or held by others.
@@ -284,16 +340,15 @@ bool Store::ExecuteWrite(const Call& call) {
       place.space == Space::kData && !removes && !std::holds_alternative<PromiseVerb>(verb.action);
   if (changes_ != nullptr && is_change) changes_->Note(place.key);
   if (is_change && stage == Stage::kDurable && !ChunkIn(place.key).empty() &&
-      *record != stored.record) {
+      record != stored.record) {
     staged_.back().chunk_changed = place.key;
   }
   const size_t bytes_before =
-      found.bad_hint_bytes > 0 ? found.bad_hint_bytes : RowBytes(place.key, stored.record);
-  StageRecord(place, *std::move(record), stored.remembered_since, logging, bytes_before,
+      found->bad_hint_bytes > 0 ? found->bad_hint_bytes : RowBytes(place.key, stored.record);
+  StageRecord(place, std::move(record), stored.remembered_since, logging, bytes_before,
               verb.background);
   // What was read is the past now, for the verbs that wait behind this one.
   call.fetch->rows.clear();
-  return true;
 }
 
 void Store::Await(const StoreVerb& verb, const std::optional<FoundDamage>& damage,

@@ -30,6 +30,7 @@
 #include "base/hash.h"
 #include "base/status.h"
 #include "model/record/record.h"
+#include "storage/apply.h"
 #include "storage/change_log.h"
 #include "storage/damage.h"
 #include "storage/engine.h"
@@ -74,6 +75,11 @@ class Store {
   // The same for callers that may wait for the disk, with Tier::kDisk: reads what it lacks by
   // itself, scans too. With Tier::kCache, false: it lacks something.
   [[nodiscard]] bool Execute(StoreVerb* verb, Tier tier, std::vector<StoreResult>* results);
+
+  // Executes a batch (StoreVerb::continues_batch). `fetches` has one entry for each verb. Returns
+  // false if rows are missing, and then names all of them.
+  [[nodiscard]] bool ExecuteBatch(std::span<StoreVerb> verbs, std::span<Fetch> fetches,
+                                  std::vector<StoreResult>* results);
 
   // Writes what Execute staged, as one batch per logging class, and appends the durable results
   // that need no sync. Returns the number of this commit, for Synced; the same number as before
@@ -146,13 +152,19 @@ class Store {
     bool Answer(StoreResult&& result) const;
     bool Refuse(Error error) const;
   };
-  // What a write finds in its place.
+  // What a write finds in its place, and what it is going to put there.
   struct Found {
+    std::string hint_key;
+    Place place;
     Stored stored;
     std::string row;  // of which `stored` may be a part
     std::optional<FoundDamage> damage;
     size_t bad_hint_bytes = 0;  // of a row that cannot be read
+    std::string record;
+    Applied applied;
+    uint64_t remembered_since = 0;
   };
+  enum class Step : uint8_t { kReady, kRefused, kLacksRow };
 
   struct KeyHash {
     size_t operator()(std::string_view key) const { return Hash64(key); }
@@ -174,6 +186,12 @@ class Store {
   bool Execute(const Call& call, const JoinVerb* /*join*/) { return ExecuteWrite(call); }
   bool Execute(const Call& call, const RemoveVerb* /*remove*/) { return ExecuteWrite(call); }
   bool ExecuteWrite(const Call& call);
+  // The three steps of a write. The first two change no record, and answer a verb that they refuse.
+  Step FindPlace(const Call& call, Found* found);
+  Step PrepareWrite(const Call& call, Found* found);
+  void StageWrite(const Call& call, Found* found);
+  static Step RefuseWrite(const Call& call, const Found& found, const Error& error,
+                          ActorId twin_of = {});
   // False: it has to be fetched first.
   Result<bool> LoadToWrite(const StoreVerb& verb, const Place& place, Fetch* fetch, Found* found);
   // The verb ends when what it has written, or found to be there already, is as durable as it asks

@@ -1,5 +1,7 @@
 #include "storage/turns.h"
 
+#include <algorithm>
+#include <iterator>
 #include <span>
 #include <utility>
 
@@ -81,7 +83,11 @@ void Turns::Execute(std::vector<StoreVerb>* verbs, std::vector<StoreResult>* res
       continue;
     }
     if (IsOfRequest(verb)) turns_alone_ = 0;
-    if (const auto* glance = std::get_if<GlanceVerb>(&verb.action)) {
+    if (verb.continues_batch) {
+      const size_t first = i;
+      while ((*verbs)[i].continues_batch && i + 1 < verbs->size()) ++i;
+      ExecuteNext(std::span(*verbs).subspan(first, i + 1 - first), results);
+    } else if (const auto* glance = std::get_if<GlanceVerb>(&verb.action)) {
       // After the commit it sees more, and an answer to another node leaves no sooner.
       const bool waits = uncommitted_ && !glance->records;
       waits ? glances_.push_back(std::move(verb)) : Glance(std::move(verb), results);
@@ -111,15 +117,43 @@ void Turns::ExecuteBackground(std::vector<StoreResult>* results) {
 void Turns::ExecuteNext(StoreVerb&& verb, std::vector<StoreResult>* results) {
   if (waiting_count_ > 0) {
     if (const auto behind = waiting_.find(verb.key); behind != waiting_.end()) {
-      if (!RefuseIfFull(verb, results)) Wait(&behind->second, std::move(verb));
-      return;
+      if (RefuseIfFull(verb, results)) return;
+      const size_t bytes = BytesOf(verb);
+      return Wait(&behind->second, {std::move(verb)}, bytes);
     }
   }
   Fetch fetch;
   if (ExecuteOne(&verb, &fetch, results) || RefuseIfFull(verb, results)) return;
   const std::string key = verb.key;
-  Wait(&waiting_[key], std::move(verb));
+  const size_t bytes = BytesOf(verb);
+  Wait(&waiting_[key], {std::move(verb)}, bytes);
   Read(key, std::move(fetch));
+}
+
+void Turns::ExecuteNext(std::span<StoreVerb> batch, std::vector<StoreResult>* results) {
+  const auto behind = static_cast<size_t>(std::ranges::count_if(
+      batch, [&](const StoreVerb& verb) { return waiting_.contains(verb.key); }));
+  std::vector<Fetch> fetches(batch.size());
+  if (behind == 0 && ExecuteBatch(batch, fetches, results)) return;
+  if (RefuseIfFull(batch.front(), results)) return;
+  const auto waiting = std::make_shared<Batch>(
+      Batch{{std::move_iterator(batch.begin()), std::move_iterator(batch.end())},
+            std::move(fetches),
+            behind});
+  for (size_t part = 0; part < batch.size(); ++part) {
+    const StoreVerb& verb = waiting->verbs[part];
+    Wait(&waiting_[verb.key], {.verb = {}, .batch = waiting, .part = part}, BytesOf(verb));
+  }
+  if (behind == 0) ReadMissing(waiting.get());
+}
+
+void Turns::ReadMissing(Batch* batch) {
+  for (size_t part = 0; part < batch->verbs.size(); ++part) {
+    const std::vector<FetchedRow>& rows = batch->fetches[part].rows;
+    if (rows.empty() || rows.back().remembered_since.has_value()) continue;
+    ++batch->awaited;
+    Read(batch->verbs[part].key, std::move(batch->fetches[part]));
+  }
 }
 
 bool Turns::IsFull() const {
@@ -139,11 +173,11 @@ bool Turns::RefuseIfFull(const StoreVerb& verb, std::vector<StoreResult>* result
   return true;
 }
 
-void Turns::Wait(std::deque<StoreVerb>* behind, StoreVerb verb) {
+void Turns::Wait(Line* line, Waiter waiter, size_t bytes) {
   ++waiting_count_;
-  largest_.Note(waiting_bytes_, BytesOf(verb));
-  waiting_bytes_ += BytesOf(verb);
-  behind->push_back(std::move(verb));
+  largest_.Note(waiting_bytes_, bytes);
+  waiting_bytes_ += bytes;
+  line->push_back(std::move(waiter));
 }
 
 std::optional<Error> Turns::Refuses(const StoreVerb& verb) {
@@ -173,15 +207,38 @@ bool Turns::ExecuteOne(StoreVerb* verb, Fetch* fetch, std::vector<StoreResult>* 
   const size_t waiting = store_->waiting();
   const size_t answered = results->size();
   if (!Run(verb, fetch, results)) return false;
-  if (no_room_ && results->size() > answered && !results->back().record &&
-      results->back().record.error() == *no_room_) {
+  NoteExecuted(*verb, bytes, waiting, answered, *results);
+  return true;
+}
+
+bool Turns::ExecuteBatch(std::span<StoreVerb> verbs, std::span<Fetch> fetches,
+                         std::vector<StoreResult>* results) {
+  if (uncommitted_bytes_ >= limits_.bytes_waiting_max) WriteExecuted(results);
+  size_t bytes = 0;
+  for (const StoreVerb& verb : verbs) {
+    if (std::optional<Error> refused = Refuses(verb)) {
+      results->push_back(Refusal(verb, *std::move(refused)));
+      return true;
+    }
+    bytes += BytesWritten(verb);
+  }
+  const size_t waiting = store_->waiting();
+  const size_t answered = results->size();
+  if (!store_->ExecuteBatch(verbs, fetches, results)) return false;
+  NoteExecuted(verbs.front(), bytes, waiting, answered, *results);
+  return true;
+}
+
+void Turns::NoteExecuted(const StoreVerb& verb, size_t bytes, size_t waiting, size_t answered,
+                         const std::vector<StoreResult>& results) {
+  if (no_room_ && results.size() > answered && !results.back().record &&
+      results.back().record.error() == *no_room_) {
     ++counters_.refused_no_room;
   }
-  awaited_ = awaited_ || (!verb->background && store_->waiting() > waiting);
+  awaited_ = awaited_ || (!verb.background && store_->waiting() > waiting);
   // A read waits too, where what it would show is not on disk yet; and may have found damage.
   uncommitted_ = uncommitted_ || store_->staged();
   if (uncommitted_) uncommitted_bytes_ += bytes;
-  return true;
 }
 
 void Turns::Read(std::string key, Fetch fetch) {
@@ -219,20 +276,42 @@ void Turns::Arrived(DiskRead read, std::vector<StoreResult>* results) {
     results->push_back(*std::move(read.page));
     return;
   }
-  const auto waited = waiting_.find(read.key);
+  std::vector<std::string> freed;
+  Advance(read.key, std::move(read.fetch), &freed, results);
+  while (!freed.empty()) {
+    for (const std::string& key : std::exchange(freed, {})) Advance(key, {}, &freed, results);
+  }
+}
+
+void Turns::Advance(const std::string& key, Fetch fetch, std::vector<std::string>* freed,
+                    std::vector<StoreResult>* results) {
+  const auto waited = waiting_.find(key);
   CHECK(waited != waiting_.end());
-  std::deque<StoreVerb>& verbs = waited->second;
-  while (!verbs.empty()) {
-    read.fetch.shared = verbs.size() > 1;
-    const size_t bytes = BytesOf(verbs.front());
-    if (!ExecuteOne(&verbs.front(), &read.fetch, results)) {
-      return Read(std::move(read.key), std::move(read.fetch));
-    }
+  Line& line = waited->second;
+  while (!line.empty() && line.front().batch == nullptr) {
+    fetch.shared = line.size() > 1;
+    const size_t bytes = BytesOf(line.front().verb);
+    if (!ExecuteOne(&line.front().verb, &fetch, results)) return Read(key, std::move(fetch));
     --waiting_count_;
     waiting_bytes_ -= bytes;
-    verbs.pop_front();
+    line.pop_front();
   }
-  waiting_.erase(waited);
+  if (line.empty()) {
+    waiting_.erase(waited);
+    return;
+  }
+  const std::shared_ptr<Batch> batch = line.front().batch;
+  batch->fetches[line.front().part] = std::move(fetch);
+  if (--batch->awaited > 0) return;
+  size_t bytes = 0;
+  for (const StoreVerb& verb : batch->verbs) bytes += BytesOf(verb);
+  if (!ExecuteBatch(batch->verbs, batch->fetches, results)) return ReadMissing(batch.get());
+  waiting_count_ -= batch->verbs.size();
+  waiting_bytes_ -= bytes;
+  for (const StoreVerb& verb : batch->verbs) {
+    waiting_.at(verb.key).pop_front();
+    freed->push_back(verb.key);
+  }
 }
 
 void Turns::WriteExecuted(std::vector<StoreResult>* results) {

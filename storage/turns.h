@@ -18,6 +18,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -126,23 +127,48 @@ class Turns {
   size_t bytes_waiting() const { return waiting_bytes_ + uncommitted_bytes_; }
 
  protected:
-  // Every verb but scans passes here, as Store::Execute: the simulator looks on.
+  // Every verb but scans and batches passes here, as Store::Execute: the simulator looks on.
   [[nodiscard]] virtual bool Run(StoreVerb* verb, Fetch* fetch, std::vector<StoreResult>* results) {
     return store_->Execute(verb, fetch, results);
   }
 
  private:
+  // It runs when it is the first in the line of each of its keys, and has all its rows.
+  struct Batch {
+    std::vector<StoreVerb> verbs;
+    std::vector<Fetch> fetches;
+    size_t awaited = 0;  // lines in which it is not the first, or rows that are being read
+  };
+  // A verb, or the place of a batch in the line of one of its keys.
+  struct Waiter {
+    StoreVerb verb;
+    std::shared_ptr<Batch> batch = {};
+    size_t part = 0;
+  };
+  using Line = std::deque<Waiter>;
+
   // Behind those that wait for the same record.
   void ExecuteNext(StoreVerb&& verb, std::vector<StoreResult>* results);
   // False: it has to wait for the rows that `fetch` names now.
   [[nodiscard]] bool ExecuteOne(StoreVerb* verb, Fetch* fetch, std::vector<StoreResult>* results);
+  void ExecuteNext(std::span<StoreVerb> batch, std::vector<StoreResult>* results);
+  [[nodiscard]] bool ExecuteBatch(std::span<StoreVerb> verbs, std::span<Fetch> fetches,
+                                  std::vector<StoreResult>* results);
+  // Executes what waits for the key, until something has to wait on. Appends to `freed` the keys of
+  // a batch that it has executed, whose lines go on next.
+  void Advance(const std::string& key, Fetch fetch, std::vector<std::string>* freed,
+               std::vector<StoreResult>* results);
+  void ReadMissing(Batch* batch);
+  // `waiting` and `answered`: the store's waiting verbs and the results before the verb ran.
+  void NoteExecuted(const StoreVerb& verb, size_t bytes, size_t waiting, size_t answered,
+                    const std::vector<StoreResult>& results);
   // Why this write is not taken; nullopt: it is.
   std::optional<Error> Refuses(const StoreVerb& verb);
   bool IsFull() const;
   bool RefuseIfFull(const StoreVerb& verb, std::vector<StoreResult>* results);
   // Gives the engine what was executed since the last time, unless it stalls.
   void WriteExecuted(std::vector<StoreResult>* results);
-  void Wait(std::deque<StoreVerb>* behind, StoreVerb verb);
+  void Wait(Line* line, Waiter waiter, size_t bytes);
   void Read(std::string key, Fetch fetch);
   void Glance(StoreVerb verb, std::vector<StoreResult>* results);
   void Scan(StoreVerb verb, std::vector<StoreResult>* results);
@@ -152,7 +178,7 @@ class Turns {
   const std::unique_ptr<Store> store_;
 
   // By key, the verbs that wait for it to be read, in order; the first is the one that missed.
-  std::unordered_map<std::string, std::deque<StoreVerb>> waiting_;  // lookup only
+  std::unordered_map<std::string, Line> waiting_;  // lookup only
   size_t waiting_count_ = 0;
   size_t waiting_bytes_ = 0;
   LargestWaiting largest_;

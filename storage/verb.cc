@@ -8,6 +8,7 @@
 namespace eddy::storage {
 
 bool NeedsRoom(const StoreVerb& verb) {
+  if (verb.uses_reserve) return false;
   if (std::holds_alternative<PutVerb>(verb.action)) return true;
   const auto* edit = std::get_if<EditVerb>(&verb.action);
   if (edit == nullptr) return false;

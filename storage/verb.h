@@ -204,6 +204,12 @@ struct StoreVerb {
   // One of many that no client waits for: what it writes takes no room in the cache from what
   // somebody has asked for, and it may itself wait a little (server/store_runner.h).
   bool background = false;
+  // The next verb belongs to the same batch. A batch consists of edits and joins of different keys,
+  // and is stored whole, in one write, or not at all. Results: those of each verb, in order, or one
+  // refusal.
+  bool continues_batch = false;
+  // It is stored even on a full disk, because it results from commands that need no room.
+  bool uses_reserve = false;
 };
 
 enum class Stage : uint8_t { kApplied, kDurable };

@@ -33,7 +33,17 @@ Status CheckRecord(std::string_view key, std::string_view record) {
 
 Status CheckBody(const ReadRequest& request) { return CheckRecord(request.key, {}); }
 Status CheckBody(const ReadReply& reply) { return CheckRecord({}, reply.record); }
-Status CheckBody(const WriteRequest& request) { return CheckRecord(request.key, request.record); }
+Status CheckBody(const WriteRequest& request) {
+  size_t bytes = request.record.size();
+  for (const KeyedRecord& each : request.more) {
+    if (Status ok = CheckRecord(each.key, {}); !ok) return ok;
+    bytes += each.key.size() + each.record.size();
+  }
+  if (!request.more.empty() && bytes > kRecordBytesMax) {
+    return Fail(Code::kTooLarge, "a batch is larger than a message between nodes can be");
+  }
+  return CheckRecord(request.key, request.record);
+}
 Status CheckBody(const ForwardRequest& forward) { return CheckRequest(forward.request); }
 Status CheckBody(const SegmentRequest& request) { return CheckRecord(request.from, {}); }
 Status CheckBody(const SegmentReply& reply) {
@@ -124,13 +134,22 @@ Offset<flat::DigestReply> ToBody(FlatBufferBuilder* builder, const DigestReply& 
   return flat::CreateDigestReply(*builder, digests);
 }
 Offset<flat::WriteRequest> ToBody(FlatBufferBuilder* builder, const WriteRequest& request) {
+  const auto to_keyed = [&](size_t i) {
+    const auto record = ToBytes(builder, request.more[i].record);
+    const auto key = ToBytesAlways(builder, request.more[i].key);
+    return flat::CreateKeyedRecord(*builder, key, record);
+  };
+  Offset<flatbuffers::Vector<Offset<flat::KeyedRecord>>> more;
+  if (!request.more.empty()) {
+    more = builder->CreateVector<Offset<flat::KeyedRecord>>(request.more.size(), to_keyed);
+  }
   const auto record = ToBytes(builder, request.record);
   const auto key = ToBytesAlways(builder, request.key);
   const flat::Id hint_for = ToId(request.hint_for);
   return flat::CreateWriteRequest(
       *builder, key, record, static_cast<flat::Durability>(request.durability),
       ToMicroseconds(request.budget), request.hint_for.IsNone() ? nullptr : &hint_for,
-      request.background);
+      request.background, more, request.uses_reserve);
 }
 Offset<flat::WriteReply> ToBody(FlatBufferBuilder* builder, const WriteReply& reply) {
   const auto error = ToError(builder, reply.error);
@@ -319,13 +338,25 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::WriteRequest& flat) {
   if (flat.durability() > flat::Durability::MAX) {
     return Fail(Code::kUnsupported, "a write request with a durability of a newer version");
   }
+  std::vector<KeyedRecord> more;
+  // A forged message could name one large record many times.
+  size_t bytes = 0;
+  for (uint32_t i = 0; flat.more() != nullptr && i < flat.more()->size(); ++i) {
+    const std::string_view next = FromBytes(flat.more()->Get(i)->key());
+    const std::string_view record = FromBytes(flat.more()->Get(i)->record());
+    bytes += next.size() + record.size();
+    if (!IsRecordKey(next) || bytes > kRecordBytesMax) return Malformed("write request");
+    more.push_back({std::string(next), ToBeStored(record)});
+  }
   return WriteRequest{.op = op,
                       .key = std::string(key),
                       .record = ToBeStored(FromBytes(flat.record())),
                       .durability = static_cast<uint8_t>(flat.durability()),
                       .budget = FromMicroseconds(flat.budget_us()),
                       .hint_for = FromId<NodeId>(flat.hint_for()),
-                      .background = flat.background()};
+                      .background = flat.background(),
+                      .more = std::move(more),
+                      .uses_reserve = flat.uses_reserve()};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::WriteReply& flat) {
   WriteReply reply{.op = op, .error = std::nullopt};

@@ -64,6 +64,13 @@ struct DigestReply {
   friend bool operator==(const DigestReply&, const DigestReply&) = default;
 };
 
+struct KeyedRecord {
+  std::string key;
+  std::string record;
+
+  friend bool operator==(const KeyedRecord&, const KeyedRecord&) = default;
+};
+
 // Join this record, or the one that this patch makes (storage/record_patch.h), and say when it is
 // durable.
 struct WriteRequest {
@@ -76,6 +83,10 @@ struct WriteRequest {
   // (Dynamo, section 4.6).
   NodeId hint_for;
   bool background = false;  // as in storage::StoreVerb: no client waits for it
+  // The rest of a batch, which is stored whole or not at all. The keys ascend from `key` on, and
+  // share its hash slot. Version 0.1 ignores these records.
+  std::vector<KeyedRecord> more = {};
+  bool uses_reserve = false;  // as in storage::StoreVerb
 
   friend bool operator==(const WriteRequest&, const WriteRequest&) = default;
 };
@@ -92,7 +103,7 @@ struct WriteReply {
 struct ForwardRequest {
   uint64_t op = 0;
   ClientRequest request;
-  // Set: its program waits for its keys (node/requests/waiting_room.h), and its client has waited
+  // Set: its program waits for its keys (node/commands/waiting_room.h), and its client has waited
   // so long.
   std::optional<Duration> waited = {};
 

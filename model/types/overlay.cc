@@ -27,6 +27,8 @@ Overlay::Overlay(Records records, const EditTerms& terms, uint64_t random)
 std::string Overlay::Run(std::string_view key, std::string_view packed_words) {
   const auto words = UnpackWords(packed_words);
   CHECK(words.has_value());
+  const Manner manner = MannerOf(*words);
+  grows_ |= manner == Manner::kGrows;
   if (const auto large = large_.find(key); large != large_.end()) {
     auto reply = large->second->Run(*words, random_.Next());
     return reply ? *std::move(reply) : Look(kTypeOfKey, lattice::Record(), terms_.now, 0);
@@ -36,10 +38,14 @@ std::string Overlay::Run(std::string_view key, std::string_view packed_words) {
     lacking_.emplace_back(key);
     record = records_.emplace(key, lattice::Record()).first;
   }
+  if (manner != Manner::kLooks && !dots_before_.contains(key)) {
+    std::vector<lattice::Dot>& dots = dots_before_[record->first];
+    for (const lattice::Sibling& sibling : record->second.siblings()) dots.push_back(sibling.dot);
+  }
   const uint64_t random = random_.Next();
   EditSeries& series = series_.try_emplace(record->first, &record->second, terms_).first->second;
   std::string reply = series.Run(*words, random);
-  if (MannerOf(*words) == Manner::kLooks) return reply;
+  if (manner == Manner::kLooks) return reply;
   const auto answer = ReplyReader(reply).Next();
   if (!answer || answer->kind != ReplyKind::kError) {
     edits_.push_back({std::string(key), std::string(packed_words), random});
@@ -52,6 +58,17 @@ std::vector<std::string> Overlay::Names() const {
   for (const auto& [key, record] : records_) names.push_back(key);
   for (const auto& [key, large] : large_) names.push_back(key);
   return names;
+}
+
+std::vector<std::pair<std::string_view, ChunkEdit>> Overlay::Changes() {
+  std::vector<std::pair<std::string_view, ChunkEdit>> changes;
+  if (taken_back_) return changes;
+  for (const auto& [key, dots] : dots_before_) {
+    series_.at(key).Finish();
+    ChunkEdit edit = EditBetween(dots, records_.find(key)->second, terms_.author.actor);
+    if (!edit.empty()) changes.emplace_back(key, std::move(edit));
+  }
+  return changes;
 }
 
 std::vector<std::string> Overlay::Outgrown(const ChunkLimits& limits) {

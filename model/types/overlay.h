@@ -1,6 +1,7 @@
 // The keys of a program while it runs (node/program.h): what they held when it began, as its own
-// commands have changed them since. Nothing is written here: `edits` says which commands are to run
-// on the keys themselves, in this order and with the same draws, and come to the same there.
+// commands have changed them since. Nothing is written here. `Changes` says which siblings the
+// program has removed and added, so that what is stored is what its reply describes, whatever has
+// reached the keys in the meantime.
 #pragma once
 
 #include <cstdint>
@@ -54,17 +55,25 @@ class Overlay {
   // Keys that have so many elements now that they are to lie in several records.
   std::vector<std::string> Outgrown(const ChunkLimits& limits);
   const std::vector<std::string>& lacking() const { return lacking_; }
+  // By key, except for the large ones.
+  std::vector<std::pair<std::string_view, ChunkEdit>> Changes();
+  // The commands that may have changed a small key. On the same state and with the same draws they
+  // come to the same result, which a transaction makes sure of by the key's version.
   const std::vector<Edit>& edits() const { return edits_; }
+  // Whether some command needs room on the disk.
+  bool grows() const { return grows_; }
 
  private:
   Records records_;
-  std::map<std::string_view, EditSeries> series_;  // by key, on its record
+  std::map<std::string_view, std::vector<lattice::Dot>> dots_before_;  // by key, once it is edited
+  std::map<std::string_view, EditSeries> series_;                      // by key, on its record
   std::map<std::string, ChunkedKey*, std::less<>> large_;
   EditTerms terms_;
   Random random_;
   std::vector<std::string> lacking_;
   std::vector<Edit> edits_;
   bool taken_back_ = false;
+  bool grows_ = false;
 };
 
 // All edits of one key as one command on it.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/requests/inbox.h"
 #include "storage/hash_tree.h"
 #include "storage/key.h"
 
@@ -105,14 +106,14 @@ bool ChunkScan::Finish(OpContext& context) {
                          same ? std::move(row.record) : std::nullopt);
   }
   if (!horizon_.empty()) page.next = horizon_.substr(coordination_.key.size());
-  context.pages.push_back(std::move(page));
+  context.inbox.pages.push_back(std::move(page));
   return true;
 }
 
 bool ChunkScan::Fail(OpContext& context, Error error) {
-  context.pages.push_back({.program = coordination_.origin.program,
-                           .key = coordination_.key,
-                           .error = std::move(error)});
+  context.inbox.pages.push_back({.program = coordination_.origin.program,
+                                 .key = coordination_.key,
+                                 .error = std::move(error)});
   return true;
 }
 

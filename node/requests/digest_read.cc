@@ -5,6 +5,7 @@
 
 #include "base/answer_time.h"
 #include "base/bytes.h"
+#include "node/requests/inbox.h"
 
 namespace eddy::node {
 
@@ -97,7 +98,7 @@ bool DigestRead::OnDigestReply(OpContext& context, PeerIndex from, wire::DigestR
 bool DigestRead::OnStore(OpContext& context, storage::StoreResult&& result) {
   ByteReader keys(keys_);
   for (size_t i = 0; i < purposes_.size(); ++i) {
-    OpenedKey& opened = context.opened.emplace_back();
+    OpenedKey& opened = context.inbox.opened.emplace_back();
     opened.op = op_;
     opened.key = keys.Bytes();
     opened.program = purposes_[i].program;

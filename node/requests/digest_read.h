@@ -6,7 +6,7 @@
 //
 // It repairs nobody and waits for no disk. Where a digest differs, is not told or comes late, the
 // key is opened as `unread`, and a GetOp reads it. Of a key that is only checked
-// (node/requests/edit_queue.h) it tells the others' digest, whatever this node holds.
+// (node/commands/edit_queue.h) it tells the others' digest, whatever this node holds.
 #pragma once
 
 #include <cstdint>

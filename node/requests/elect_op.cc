@@ -6,6 +6,7 @@
 #include <fmt/core.h>
 
 #include "base/hash.h"
+#include "node/requests/inbox.h"
 #include "storage/record_codec.h"
 #include "storage/voted.h"
 
@@ -51,12 +52,12 @@ bool ElectOp::OnStore(OpContext& context, storage::StoreResult result) {
   }
   const auto ours = storage::DecodeVoted(*result.record);
   if (ours && ours->promised < round_) {
-    context.opened.push_back({.op = coordination_.op,
-                              .key = coordination_.key,
-                              .record = std::move(*result.record),
-                              .round = ours->promised,
-                              .led = true,
-                              .remembered_since = result.remembered_since});
+    context.inbox.opened.push_back({.op = coordination_.op,
+                                    .key = coordination_.key,
+                                    .record = std::move(*result.record),
+                                    .round = ours->promised,
+                                    .led = true,
+                                    .remembered_since = result.remembered_since});
     return true;
   }
   own_ = *result.record;
@@ -115,11 +116,11 @@ bool ElectOp::Progress(OpContext& context) {
   if (again_at_) return false;
   const PlaceMask self = PlaceBit(placement().PlaceOf(kSelf));
   if ((promised_ & self) != 0 && placement().IsWriteQuorum(promised_)) {
-    context.opened.push_back({.op = coordination_.op,
-                              .key = coordination_.key,
-                              .record = std::move(latest_),
-                              .round = round_,
-                              .remembered_since = remembered_since_});
+    context.inbox.opened.push_back({.op = coordination_.op,
+                                    .key = coordination_.key,
+                                    .record = std::move(latest_),
+                                    .round = round_,
+                                    .remembered_since = remembered_since_});
     return true;
   }
   if (((promised_ | asked_) & self) != 0 && placement().IsWriteQuorum(promised_ | asked_)) {
@@ -143,9 +144,9 @@ bool ElectOp::OnTick(OpContext& context) {
 }
 
 bool ElectOp::Fail(OpContext& context, std::string text) {
-  context.opened.push_back({.op = coordination_.op,
-                            .key = coordination_.key,
-                            .error = Error{Code::kUnavailable, std::move(text)}});
+  context.inbox.opened.push_back({.op = coordination_.op,
+                                  .key = coordination_.key,
+                                  .error = Error{Code::kUnavailable, std::move(text)}});
   return true;
 }
 

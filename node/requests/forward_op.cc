@@ -45,7 +45,7 @@ std::optional<PeerIndex> ForwardOp::Choose(OpContext& context) {
     return MayTry(context, member) && !context.peers.Silent(member);
   };
   const auto usual = [&](PeerIndex member) { return context.peers.TimeOf(member, work()).usual(); };
-  // An edit is for one node, also where that is slow (node/requests/edit_queue.h). So is a read
+  // An edit is for one node, also where that is slow (node/commands/edit_queue.h). So is a read
   // that names one: another would count a large collection anew, and then the first one again.
   const bool bound =
       std::holds_alternative<wire::EditAction>(request_.action) || !request_.IsWrite();

@@ -8,9 +8,8 @@
 #include "model/types/collection.h"
 #include "model/types/command.h"
 #include "model/types/reply.h"
-#include "node/requests/ask.h"
 #include "node/requests/get_op.h"
-#include "node/requests/large_key.h"
+#include "node/requests/inbox.h"
 #include "storage/intent.h"
 #include "storage/record_codec.h"
 #include "storage/voted.h"
@@ -39,25 +38,26 @@ bool GetOp::AskAgain(OpContext& context) {
   // Most are let go very soon.
   const Duration pause =
       std::min((context.now.monotonic - coordination_.origin.since) / 4, kPauseMax);
-  context.unsettled.push_back({.origin = coordination_.origin,
-                               .key = std::move(coordination_.key),
-                               .promised = storage::DecodeVoted(encoded_)->promised.number,
-                               .holder = std::string(settled ? holder : std::string_view()),
-                               .again_at = context.now.monotonic + (settled ? pause : Duration{}),
-                               .deadline = coordination_.deadline,
-                               .request = {.id = coordination_.origin.request,
-                                           .bucket = std::move(coordination_.bucket),
-                                           .key = std::move(coordination_.client_key),
-                                           .action = std::move(action_)}});
+  context.inbox.unsettled.push_back(
+      {.origin = coordination_.origin,
+       .key = std::move(coordination_.key),
+       .promised = storage::DecodeVoted(encoded_)->promised.number,
+       .holder = std::string(settled ? holder : std::string_view()),
+       .again_at = context.now.monotonic + (settled ? pause : Duration{}),
+       .deadline = coordination_.deadline,
+       .request = {.id = coordination_.origin.request,
+                   .bucket = std::move(coordination_.bucket),
+                   .key = std::move(coordination_.client_key),
+                   .action = std::move(action_)}});
   return true;
 }
 
 void GetOp::AnswerJoin(OpContext& context) {
   if (coordination_.origin.opens_edits) {
-    context.opened.push_back({.op = coordination_.op,
-                              .key = coordination_.key,
-                              .record = encoded_,
-                              .program = coordination_.origin.program});
+    context.inbox.opened.push_back({.op = coordination_.op,
+                                    .key = coordination_.key,
+                                    .record = encoded_,
+                                    .program = coordination_.origin.program});
     return;
   }
   const auto words = action_.words.empty() ? std::nullopt : UnpackWords(action_.words);
@@ -76,7 +76,8 @@ void GetOp::AnswerJoin(OpContext& context) {
   // A linearizable bucket has no chunks, but may have the tombstones of a dropped one that had.
   if (!coordination_.one_order && storage::HasChunks(encoded_) &&
       !ShowsText(*join_, action_, context.now.wall)) {
-    context.large.push_back({.coordination = coordination_, .look = action_, .record = encoded_});
+    context.inbox.large.push_back(
+        {.coordination = coordination_, .look = action_, .record = encoded_});
     return;
   }
   wire::ClientReply reply;
@@ -171,10 +172,10 @@ void GetOp::AnswerParts(OpContext& context, wire::ClientReply&& reply) {
 
 void GetOp::AnswerWith(OpContext& context, Error error) {
   if (coordination_.origin.opens_edits) {
-    context.opened.push_back({.op = coordination_.op,
-                              .key = coordination_.key,
-                              .error = std::move(error),
-                              .program = coordination_.origin.program});
+    context.inbox.opened.push_back({.op = coordination_.op,
+                                    .key = coordination_.key,
+                                    .error = std::move(error),
+                                    .program = coordination_.origin.program});
     return;
   }
   AnswerError(context, coordination_.origin, std::move(error), coordination_.quorum.r,

@@ -38,6 +38,12 @@
 
 namespace eddy::node {
 
+// A look at a key of a linearizable bucket, in words of a GetAction. Answers the encoded record as
+// a string. Where a transaction holds the key, it waits until it does no more; unless the second
+// word is kAtOnce: then it answers who that is, as a status.
+inline constexpr std::string_view kLookCommand = "EDDY.LOOK";
+inline constexpr std::string_view kAtOnce = "NOW";
+
 class GetOp {
  public:
   GetOp(Coordination&& coordination, wire::GetAction&& action);

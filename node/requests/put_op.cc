@@ -7,7 +7,7 @@
 
 #include "base/inline_vector.h"
 #include "base/words.h"
-#include "node/requests/large_key.h"
+#include "node/requests/inbox.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/voted.h"
@@ -40,10 +40,19 @@ bool PutOp::BeginDelete(OpContext& context, storage::DeleteVerb verb) {
   return Begin(context, storage::StoreVerb{.action = std::move(verb)});
 }
 
-bool PutOp::BeginEdit(OpContext& context, storage::EditVerb verb) {
+bool PutOp::BeginEdit(OpContext& context, storage::EditVerb verb, bool uses_reserve) {
   context.counters.Add(Count::kEdits);
   is_edit_ = true;
+  uses_reserve_ = uses_reserve;
   return Begin(context, storage::StoreVerb{.action = std::move(verb)});
+}
+
+bool PutOp::BeginBatch(OpContext& context, std::unique_ptr<BatchWrite> batch, bool uses_reserve) {
+  context.counters.Add(Count::kEdits, batch->size());
+  is_edit_ = true;
+  uses_reserve_ = uses_reserve;
+  batch_ = std::move(batch);
+  return Begin(context, {});
 }
 
 bool PutOp::BeginRestore(OpContext& context, std::string record) {
@@ -131,8 +140,14 @@ bool PutOp::Begin(OpContext& context, storage::StoreVerb&& verb) {
   } else {
     owners_.asked |= PlaceBit(own_place_);
   }
-  context.effects.verbs.push_back(std::move(verb));
+  Store(context, std::move(verb));
   return false;
+}
+
+void PutOp::Store(OpContext& context, storage::StoreVerb&& verb) {
+  verb.uses_reserve = uses_reserve_;
+  if (batch_) return batch_->AppendVerbs(verb, &context.effects.verbs);
+  context.effects.verbs.push_back(std::move(verb));
 }
 
 bool PutOp::NotDone(OpContext& context, Error error) {
@@ -171,9 +186,14 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
     own_failure_ = fmt::format(" (this node: {})", result.record.error().text);
     return settled(false);
   }
+  if (batch_ && !batch_->TakeResult(&result)) return false;
   if (result.stage == storage::Stage::kDurable) return settled(true);
   context.peers.Took(kSelf, Work::kWrite, context.now.monotonic - coordination_.origin.since,
                      context.now.monotonic);
+  if (batch_) {
+    Replicate(context);
+    return Progress(context);
+  }
   if (again_) {
     const auto record = storage::DecodeRecord(*result.record);
     if (!record || !record->context().Covers(*again_)) {
@@ -201,7 +221,7 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
   }
   if (is_delete_ && storage::HasChunks(record_)) {
     // What lies beside this record is to go as well, and then it is answered.
-    context.large.push_back(
+    context.inbox.large.push_back(
         {.coordination = coordination_, .words = PackWords({&kDeleteCommand, 1})});
     return true;
   }
@@ -237,7 +257,9 @@ void PutOp::Replicate(OpContext& context, std::string_view patch) {
     }
   }
   // While data moves, some owners have nothing to patch yet.
-  if (!patch.empty() && patch.size() < record_.size() && placement().write_sets.size() == 1 &&
+  const bool has_patch =
+      batch_ ? batch_->SendsPatches() : !patch.empty() && patch.size() < record_.size();
+  if (has_patch && placement().write_sets.size() == 1 &&
       std::ranges::all_of(reachable, [&](PeerIndex to) { return context.peers.TakesBrief(to); })) {
     patched_ = owners_.asked;
     context.counters.Add(Count::kPatchesSent, reachable.size());
@@ -250,15 +272,20 @@ void PutOp::Replicate(OpContext& context, std::string_view patch) {
 
 void PutOp::Ask(OpContext& context, std::span<const PeerIndex> peers, std::string_view record,
                 uint64_t op, NodeId hint_for) {
-  context.SendAll(peers, wire::WriteRequest{
-                             .op = op,
-                             .key = coordination_.key,
-                             .record = std::string(record),
-                             .durability = static_cast<uint8_t>(coordination_.durability),
-                             .budget = op == 0 ? context.options.deadline_max
-                                               : context.Left(coordination_.deadline),
-                             .hint_for = hint_for,
-                         });
+  wire::WriteRequest request{
+      .op = op,
+      .key = coordination_.key,
+      .record = std::string(record),
+      .durability = static_cast<uint8_t>(coordination_.durability),
+      .budget = op == 0 ? context.options.deadline_max : context.Left(coordination_.deadline),
+      .hint_for = hint_for,
+      .uses_reserve = uses_reserve_};
+  if (!batch_ || peers.empty()) return context.SendAll(peers, std::move(request));
+  const bool patches =
+      hint_for.IsNone() && (patched_ & PlaceBit(placement().PlaceOf(peers[0]))) != 0;
+  for (wire::WriteRequest& each : batch_->MessagesTo(peers, request, patches)) {
+    context.SendAll(peers, std::move(each));
+  }
 }
 
 PeerIndex PutOp::NextStandIn(const OpContext& context) {
@@ -297,13 +324,14 @@ void PutOp::StandIn(OpContext& context, size_t place, bool count) {
                           .durability = coordination_.durability,
                           .action = storage::JoinVerb{record_}};
   context.HintHere(owner, &verb);
-  context.effects.verbs.push_back(std::move(verb));
+  Store(context, std::move(verb));
 }
 
 bool PutOp::OnWriteReply(OpContext& context, PeerIndex from, const wire::WriteReply& reply) {
   context.peers.Answered(from);
   context.heard = {from, sent_at_};
   if (!reply.error) {
+    if (batch_ && !batch_->Acknowledged(from)) return false;
     const MonotonicTime now = context.now.monotonic;
     context.peers.Took(from, Work::kWrite, now - sent_at_, now);
   } else if (const size_t place = placement().PlaceOf(from);
@@ -428,8 +456,9 @@ void PutOp::TellOfLarge(OpContext& context) const {
   if (!is_large) return;
   // A text may have taken the place of a collection, of which something lies beside it still.
   const std::string_view words = restores_ ? kRestoredCommand : types::kTend;
-  context.large.push_back({.coordination = {.key = storage::KeyWithoutChunk(coordination_.key)},
-                           .words = PackWords({&words, 1})});
+  context.inbox.large.push_back(
+      {.coordination = {.key = storage::KeyWithoutChunk(coordination_.key)},
+       .words = PackWords({&words, 1})});
 }
 
 void PutOp::AnswerAll(OpContext& context, const std::optional<Error>& error) {

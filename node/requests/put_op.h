@@ -24,6 +24,7 @@
 
 #include <array>
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -31,6 +32,7 @@
 #include <vector>
 
 #include "node/operation.h"
+#include "node/requests/batch_write.h"
 #include "storage/store.h"
 
 namespace eddy::node {
@@ -48,7 +50,10 @@ class PutOp {
   bool BeginPut(OpContext& context, storage::PutVerb&& verb, std::string shown_context);
   bool BeginDelete(OpContext& context, storage::DeleteVerb verb);
   // Nothing is sent to others where the key is absent, and stays so.
-  bool BeginEdit(OpContext& context, storage::EditVerb verb);
+  // `uses_reserve`: as in storage::StoreVerb, at every replica.
+  bool BeginEdit(OpContext& context, storage::EditVerb verb, bool uses_reserve);
+  // Edits of several records of one hash slot, which every replica stores whole or not at all.
+  bool BeginBatch(OpContext& context, std::unique_ptr<BatchWrite> batch, bool uses_reserve);
   // An encoded record, to be joined with what every owner holds.
   bool BeginRestore(OpContext& context, std::string record);
   // A client retries a put of unknown outcome: replicate what is stored again, without a new dot.
@@ -97,6 +102,8 @@ class PutOp {
   bool CanSuffice(const OpContext& context) const;
 
   bool Begin(OpContext& context, storage::StoreVerb&& verb);
+  // `verb` is for this node's store. Of a batch it is the pattern for all verbs.
+  void Store(OpContext& context, storage::StoreVerb&& verb);
   // Ends the operation before anything was sent: not done, or, when it was a retry, as unknown as
   // before.
   bool NotDone(OpContext& context, Error error);
@@ -127,6 +134,7 @@ class PutOp {
   std::string shown_context_;
   bool is_delete_ = false;
   bool restores_ = false;
+  bool uses_reserve_ = false;
   bool is_edit_ = false;               // then `shown_context_` is what its command answers
   std::optional<lattice::Dot> again_;  // the dot of the earlier try
   // Where this node stands: as an owner, or in the first owner's stead. Always the first one's,
@@ -138,9 +146,10 @@ class PutOp {
   Outcome outcome_ = Outcome::kOpen;
   Outcome told_ = Outcome::kOpen;
   bool replicated_ = false;
-  std::string record_;       // joined, encoded; once replicated
-  std::string own_failure_;  // why this node's own store has not done it, in brackets
-  MonotonicTime begun_at_;   // here
+  std::string record_;                 // joined, encoded; once replicated
+  std::unique_ptr<BatchWrite> batch_;  // takes the place of `record_`
+  std::string own_failure_;            // why this node's own store has not done it, in brackets
+  MonotonicTime begun_at_;             // here
   MonotonicTime sent_at_;
   MonotonicTime done_at_;
   Staleness::Write known_;

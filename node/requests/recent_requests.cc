@@ -5,6 +5,16 @@
 
 namespace eddy::node {
 
+void RecentWrite::Complete(uint8_t w, uint8_t replicas, uint8_t primary_replicas, std::string shown,
+                           bool shows_reply) {
+  state = State::kDone;
+  needed = w;
+  answered = replicas;
+  primaries = primary_replicas;
+  context = std::move(shown);
+  is_edit = shows_reply;
+}
+
 RecentRequests::Request* RecentRequests::Seek(RequestId id) {
   const auto client = clients_.find(id.client);
   if (client == clients_.end() || id.sequence > client->second.newest) return nullptr;
@@ -52,6 +62,18 @@ void RecentRequests::HandedOn(RequestId id, PeerIndex to) {
     Add(id, write);
   } else if (known->state == RecentWrite::State::kHandedOn) {
     known->to = to;
+  }
+}
+
+void RecentRequests::End(RequestId id, uint64_t op, const wire::ClientReply& reply) {
+  RecentWrite* const recent = Find(id);
+  if (recent == nullptr || recent->op != op) return;
+  if (!reply.error && reply.waiting == wire::Waiting::kNo) {
+    recent->Complete(reply.needed, reply.answered, reply.primaries, reply.result, true);
+  } else if (reply.error && reply.error->code == Code::kUnknownOutcome) {
+    recent->state = RecentWrite::State::kUnknown;
+  } else {
+    Forget(id);
   }
 }
 

@@ -12,6 +12,7 @@
 #include "base/ids.h"
 #include "model/record/dot.h"
 #include "node/peers.h"
+#include "wire/client_message.h"
 
 namespace eddy::node {
 
@@ -32,6 +33,9 @@ struct RecentWrite {
   std::string context;
   PeerIndex to;          // of one that was handed on
   bool is_edit = false;  // then `context` is what its command has answered
+
+  void Complete(uint8_t w, uint8_t replicas, uint8_t primary_replicas, std::string shown,
+                bool shows_reply);
 };
 
 class RecentRequests {
@@ -46,6 +50,8 @@ class RecentRequests {
   }
   // It was handed to `to`. What was begun here before is remembered as that.
   void HandedOn(RequestId id, PeerIndex to);
+  // The run or transaction `op` has answered the request so.
+  void End(RequestId id, uint64_t op, const wire::ClientReply& reply);
   // Nothing was done: a retry is a new write.
   void Forget(RequestId id);
   size_t size() const { return requests_.size(); }

@@ -72,22 +72,30 @@ bool ServedDigests::OnStore(OpContext& context, storage::StoreResult&& result) {
 
 ServedWrite::ServedWrite(OpContext& context, uint64_t op, PeerIndex from,
                          wire::WriteRequest&& request, std::optional<WrittenTo> to)
-    : from_(from), their_op_(request.op), to_(to) {
-  context.counters.Add(Count::kReplicaWrites);
-  storage::StoreVerb verb{.id = op,
-                          .key = std::move(request.key),
-                          .durability = static_cast<storage::Durability>(request.durability),
-                          .action = storage::JoinVerb{std::move(request.record)},
-                          .background = request.background};
-  if (!request.hint_for.IsNone()) {
+    : from_(from), their_op_(request.op), to_(to), records_left_(1 + request.more.size()) {
+  context.counters.Add(Count::kReplicaWrites, records_left_);
+  const auto join = [&](std::string&& key, std::string&& record) {
+    storage::StoreVerb& verb = context.effects.verbs.emplace_back(
+        storage::StoreVerb{.id = op,
+                           .key = std::move(key),
+                           .durability = static_cast<storage::Durability>(request.durability),
+                           .action = storage::JoinVerb{std::move(record)},
+                           .background = request.background,
+                           .uses_reserve = request.uses_reserve});
+    if (request.hint_for.IsNone()) return;
     context.counters.Add(Count::kHintsKept);
     context.hints.Note(request.hint_for);
     verb.hint_owner = request.hint_for;
+  };
+  join(std::move(request.key), std::move(request.record));
+  for (wire::KeyedRecord& each : request.more) {
+    context.effects.verbs.back().continues_batch = true;
+    join(std::move(each.key), std::move(each.record));
   }
-  context.effects.verbs.push_back(std::move(verb));
 }
 
 bool ServedWrite::OnStore(OpContext& context, const storage::StoreResult& result) {
+  if (result.record && --records_left_ > 0) return false;
   if (their_op_ == 0) return true;  // a repair that nobody waits for
   wire::WriteReply reply{.op = their_op_};
   if (!result.record) reply.error = result.record.error();

@@ -45,7 +45,7 @@ class ServedDigests {
 
 class ServedWrite {
  public:
-  // `to`: none of a hint.
+  // `to`: none of a hint. Requires that the keys of a batch are distinct.
   ServedWrite(OpContext& context, uint64_t op, PeerIndex from, wire::WriteRequest&& request,
               std::optional<WrittenTo> to);
   bool OnStore(OpContext& context, const storage::StoreResult& result);
@@ -56,6 +56,7 @@ class ServedWrite {
   PeerIndex from_;
   uint64_t their_op_;
   std::optional<WrittenTo> to_;
+  size_t records_left_;  // that are not durable yet
 };
 
 class ServedLease {

@@ -7,7 +7,7 @@
 #include "model/record/record.h"
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/elements.h"
-#include "node/requests/large_key.h"
+#include "node/requests/inbox.h"
 #include "node/upkeep/partition_page.h"
 #include "ring/partition.h"
 #include "storage/key.h"
@@ -329,7 +329,7 @@ bool Reaper::MayGo(OpContext& context, const std::string& key, const std::string
   std::string own = storage::KeyWithoutChunk(key);
   if (!dead && own != shown_ && own != tended_) {
     tended_ = std::move(own);
-    context.large.push_back(
+    context.inbox.large.push_back(
         {.coordination = {.key = tended_}, .words = PackWords({&types::kTend, 1})});
   }
   return dead;

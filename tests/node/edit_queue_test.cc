@@ -1,4 +1,4 @@
-#include "node/requests/edit_queue.h"
+#include "node/commands/edit_queue.h"
 
 #include <gtest/gtest.h>
 
@@ -70,7 +70,7 @@ TEST(EditQueue, NoEditIsServedWithWhatWasOverwrittenBeforeItCame) {
       if (random.Chance(5, 6)) opened.agreed = {.high = 0, .low = ends->found};
       if (!opened.is_check) opened.record = std::to_string(ends->found);
       asked.erase(ends);
-      if (opened.is_check && queue.Checked(&opened) == nullptr) continue;
+      if (opened.is_check && queue.Checked(&opened).empty()) continue;
       if (opened.unread) {
         read(queue.Next(kKey));
         continue;

@@ -5,7 +5,7 @@
 
 #include <gmock/gmock.h>
 
-#include "node/requests/large_key.h"
+#include "node/requests/inbox.h"
 #include "ring/partition.h"
 #include "storage/key.h"
 #include "tests/node/bench.h"
@@ -47,11 +47,7 @@ class HandoverTest : public ::testing::Test {
                       .hedges = hedges_,
                       .staleness = staleness_,
                       .effects = effects_,
-                      .opened = opened_,
-                      .parts = parts_,
-                      .unsettled = unsettled_,
-                      .large = large_,
-                      .pages = pages_};
+                      .inbox = inbox_};
     for (int step = 0; step < 1'000 && !handover_.done(); ++step) {
       const auto verb = handover_.NextScan(context);
       if (!verb) continue;
@@ -74,11 +70,7 @@ class HandoverTest : public ::testing::Test {
   HedgeBudget hedges_;
   BackgroundBudget budget_{{}};
   Effects effects_;
-  std::vector<OpenedKey> opened_;
-  std::vector<EndedPart> parts_;
-  std::vector<Unsettled> unsettled_;
-  std::vector<LargeRequest> large_;
-  std::vector<ChunkPage> pages_;
+  Inbox inbox_;
   Staleness staleness_;
   Topology topology_;
   const BucketTable buckets_;

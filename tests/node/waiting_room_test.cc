@@ -1,9 +1,9 @@
-#include "node/requests/waiting_room.h"
+#include "node/commands/waiting_room.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "node/requests/blocked_clients.h"
+#include "node/commands/blocked_clients.h"
 
 namespace eddy::node {
 namespace {
@@ -22,10 +22,11 @@ class WaitingRoomTest : public testing::Test {
     room_.Enter({.origin = {.forwarder = std::nullopt,
                             .request = Named(number),
                             .waits_since = MonotonicTime(seconds(since))},
-                 .keys = std::move(keys)});
+                 .keys = std::move(keys),
+                 .run = number});
   }
   void Sleep(uint64_t number, const std::string& rivals, std::vector<std::string> keys = {"key"}) {
-    room_.Sleep(Named(number), {}, std::move(keys), rivals);
+    room_.Sleep(Named(number), std::move(keys), rivals);
   }
   void EnterAndSleep(uint64_t number, int since, const std::string& rivals = "takers") {
     Enter(number, since);
@@ -33,7 +34,7 @@ class WaitingRoomTest : public testing::Test {
   }
   std::vector<RequestId> Change(const std::string& key) {
     room_.Change(key);
-    return room_.Wake();
+    return room_.Wake(MonotonicTime::max());
   }
 
   WaitingRoom room_;
@@ -57,7 +58,7 @@ TEST_F(WaitingRoomTest, WhoGoesToTakeSomethingHasItsTimeForThat) {
   room_.Tick(MonotonicTime(seconds(4)));
   EXPECT_FALSE(room_.HasChanged());
   room_.Tick(MonotonicTime(seconds(5)));
-  EXPECT_THAT(room_.Wake(), ElementsAre(Named(2)));
+  EXPECT_THAT(room_.Wake(MonotonicTime::max()), ElementsAre(Named(2)));
   room_.Tick(MonotonicTime(seconds(6)));
   EXPECT_FALSE(room_.HasChanged());
 }
@@ -67,16 +68,16 @@ TEST_F(WaitingRoomTest, WhoLeavesEmptyHandedWakesTheNext) {
   EnterAndSleep(2, 2);
   EXPECT_THAT(Change("key"), ElementsAre(Named(1)));
   room_.Leave(Named(1), false);
-  EXPECT_THAT(room_.Wake(), ElementsAre(Named(2)));
+  EXPECT_THAT(room_.Wake(MonotonicTime::max()), ElementsAre(Named(2)));
 }
 
 TEST_F(WaitingRoomTest, AChangeThatCameMeanwhileIsNotMissed) {
   Enter(1, 1);
   EXPECT_THAT(Change("key"), IsEmpty()) << "it looks already";
   Sleep(1, "takers");
-  EXPECT_THAT(room_.Wake(), ElementsAre(Named(1)));
+  EXPECT_THAT(room_.Wake(MonotonicTime::max()), ElementsAre(Named(1)));
   Sleep(1, "takers");
-  EXPECT_THAT(room_.Wake(), IsEmpty());
+  EXPECT_THAT(room_.Wake(MonotonicTime::max()), IsEmpty());
 }
 
 TEST_F(WaitingRoomTest, WhoeverLooksFirstHearsOfAChangeAsWellAsTheFirstInLine) {
@@ -85,7 +86,7 @@ TEST_F(WaitingRoomTest, WhoeverLooksFirstHearsOfAChangeAsWellAsTheFirstInLine) {
   EXPECT_THAT(Change("key"), ElementsAre(Named(1)));
   Sleep(2, "takers");
   Sleep(1, "takers");
-  EXPECT_THAT(room_.Wake(), ElementsAre(Named(1)));
+  EXPECT_THAT(room_.Wake(MonotonicTime::max()), ElementsAre(Named(1)));
 }
 
 TEST_F(WaitingRoomTest, WhoTakesNothingAwayLooksBesides) {
@@ -104,7 +105,7 @@ TEST_F(WaitingRoomTest, ThoseWhoMissedAChangeDoNotWakeEachOtherForEver) {
   for (const size_t woken : {1U, 0U}) {
     for (const uint64_t number : {1U, 2U}) {
       Sleep(number, "");
-      EXPECT_EQ(room_.Wake().size(), woken);
+      EXPECT_EQ(room_.Wake(MonotonicTime::max()).size(), woken);
     }
   }
 }
@@ -115,7 +116,7 @@ TEST_F(WaitingRoomTest, OneLookIsEnoughForTheChangesOfTwoKeys) {
   room_.Change("a");
   EXPECT_THAT(Change("b"), ElementsAre(Named(1)));
   Sleep(1, "takers", {"a", "b"});
-  EXPECT_THAT(room_.Wake(), IsEmpty());
+  EXPECT_THAT(room_.Wake(MonotonicTime::max()), IsEmpty());
 }
 
 TEST_F(WaitingRoomTest, WhoLeavesBeforeItHasCaughtUpWakesTheNext) {
@@ -125,7 +126,7 @@ TEST_F(WaitingRoomTest, WhoLeavesBeforeItHasCaughtUpWakesTheNext) {
   Change("key");
   Sleep(1, "takers");
   room_.Leave(Named(1), false);
-  EXPECT_THAT(room_.Wake(), ElementsAre(Named(2)));
+  EXPECT_THAT(room_.Wake(MonotonicTime::max()), ElementsAre(Named(2)));
 }
 
 TEST_F(WaitingRoomTest, NobodyLooksForANodeThatIsGone) {

@@ -15,15 +15,26 @@ namespace {
 
 using lattice::Sibling;
 
+lattice::Dot ReadEditedDot(ByteReader* reader) {
+  lattice::Dot dot;
+  dot.actor.high = reader->U64();
+  dot.actor.low = reader->U64();
+  dot.counter = reader->Varint();
+  return dot;
+}
+
+void AppendEditedDot(std::string* packed, const lattice::Dot& dot) {
+  AppendU64(packed, dot.actor.high);
+  AppendU64(packed, dot.actor.low);
+  AppendVarint(packed, dot.counter);
+}
+
 std::optional<ChunkEdit> ReadChunkEdit(std::string_view packed) {
   ByteReader reader(packed);
   ChunkEdit edit;
   edit.levels = static_cast<unsigned>(reader.Varint());
   for (uint64_t left = reader.Varint(); left > 0 && reader.ok(); --left) {
-    lattice::Dot& dot = edit.dropped.emplace_back();
-    dot.actor.high = reader.U64();
-    dot.actor.low = reader.U64();
-    dot.counter = reader.Varint();
+    edit.dropped.push_back(ReadEditedDot(&reader));
   }
   for (uint64_t left = reader.Varint(); left > 0 && reader.ok(); --left) {
     ChunkEdit::Added& added = edit.added.emplace_back();
@@ -31,6 +42,13 @@ std::optional<ChunkEdit> ReadChunkEdit(std::string_view packed) {
     added.value = reader.Bytes();
     added.expires_at = WallTime(WallTime::duration(static_cast<WallTime::rep>(reader.U64())));
     added.adds = reader.U8() != 0;
+  }
+  for (uint64_t left = reader.Varint(); left > 0 && reader.ok(); --left) {
+    lattice::Mark& mark = edit.marks.emplace_back();
+    mark.field = reader.Bytes();
+    mark.seen = ReadEditedDot(&reader);
+    mark.chain = reader.Varint();
+    mark.total = reader.Bytes();
   }
   return reader.AtEnd() && edit.levels <= kChunkLevelsMax ? std::optional(std::move(edit))
                                                           : std::nullopt;
@@ -50,21 +68,42 @@ size_t OwnTotal(const lattice::Record& record, std::string_view field,
 
 }  // namespace
 
+ChunkEdit EditBetween(std::span<const lattice::Dot> before, const lattice::Record& after,
+                      ActorId author) {
+  ChunkEdit edit;
+  for (const lattice::Dot& dot : before) {
+    if (!std::ranges::binary_search(after.siblings(), dot, {}, &Sibling::dot)) {
+      edit.dropped.push_back(dot);
+    }
+  }
+  for (const Sibling& sibling : after.siblings()) {
+    if (sibling.dot.actor != author) continue;
+    edit.added.push_back({sibling.field, sibling.value, sibling.expires_at, sibling.chain != 0});
+  }
+  for (const lattice::Mark& mark : after.marks()) {
+    if (std::ranges::binary_search(edit.dropped, mark.seen)) edit.marks.push_back(mark);
+  }
+  return edit;
+}
+
 std::string PackChunkEdit(const ChunkEdit& edit) {
   std::string packed;
   AppendVarint(&packed, edit.levels);
   AppendVarint(&packed, edit.dropped.size());
-  for (const lattice::Dot& dot : edit.dropped) {
-    AppendU64(&packed, dot.actor.high);
-    AppendU64(&packed, dot.actor.low);
-    AppendVarint(&packed, dot.counter);
-  }
+  for (const lattice::Dot& dot : edit.dropped) AppendEditedDot(&packed, dot);
   AppendVarint(&packed, edit.added.size());
   for (const ChunkEdit::Added& added : edit.added) {
     AppendBytes(&packed, added.field);
     AppendBytes(&packed, added.value);
     AppendU64(&packed, static_cast<uint64_t>(added.expires_at.time_since_epoch().count()));
     AppendU8(&packed, added.adds ? 1 : 0);
+  }
+  AppendVarint(&packed, edit.marks.size());
+  for (const lattice::Mark& mark : edit.marks) {
+    AppendBytes(&packed, mark.field);
+    AppendEditedDot(&packed, mark.seen);
+    AppendVarint(&packed, mark.chain);
+    AppendBytes(&packed, mark.total);
   }
   const std::string dots = std::to_string(edit.added.size());
   return PackWords(std::vector<std::string_view>{kChunkEdit, dots, packed});
@@ -97,6 +136,10 @@ void EditChunk(std::span<const std::string_view> words, const EditTerms& terms,
       dropped.push_back(static_cast<size_t>(place - siblings.begin()));
     }
   }
+  // Dropping a total that is still there marks it anyway.
+  std::erase_if(edit->marks, [&](const lattice::Mark& mark) {
+    return std::ranges::binary_search(siblings, mark.seen, {}, &Sibling::dot);
+  });
   std::vector<Sibling> added;
   for (const ChunkEdit::Added& each : edit->added) {
     Sibling& sibling = added.emplace_back();
@@ -117,6 +160,13 @@ void EditChunk(std::span<const std::string_view> words, const EditTerms& terms,
   std::ranges::sort(dropped);
   dropped.erase(std::ranges::unique(dropped).begin(), dropped.end());
   record->Edit(terms.author, dropped, std::move(added));
+  for (const lattice::Mark& mark : edit->marks) {
+    lattice::CausalContext seen;
+    seen.Add({mark.seen.actor, mark.seen.counter - 1, mark.seen.counter});
+    if (const auto marked = lattice::Record::FromParts(std::move(seen), {}, {mark})) {
+      excerpt->ReadAll().Join(*marked);
+    }
+  }
   if (edit->levels == 0) return;
   excerpt->ReadAll().Join(*lattice::Record::FromParts(ContextOfLevels(edit->levels), {}));
 }

@@ -31,9 +31,16 @@ struct ChunkEdit {
   unsigned levels = 0;  // the key has at least so many from now on
   std::vector<lattice::Dot> dropped;
   std::vector<Added> added;
+  // How far the running totals among the dropped siblings had come. A total that has grown since
+  // then keeps only what was added later.
+  std::vector<lattice::Mark> marks = {};
 
   bool empty() const { return levels == 0 && dropped.empty() && added.empty(); }
 };
+
+// What `author` has made of a record that had the siblings `before`.
+ChunkEdit EditBetween(std::span<const lattice::Dot> before, const lattice::Record& after,
+                      ActorId author);
 
 // The words, packed.
 std::string PackChunkEdit(const ChunkEdit& edit);

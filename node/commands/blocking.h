@@ -1,0 +1,75 @@
+// Blocking commands (docs/internals/decisions/blocking-commands.md). A client's node sends the
+// command to the leader of its keys. If it finds nothing, the leader keeps the client in its
+// waiting room, and tells that node to ask again when a key has changed.
+//
+// The leader never takes an element by itself. Only a request in flight can take one, so a timeout
+// means that nothing was taken, and a node that is cut off takes nothing. Part of the node, on its
+// thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "node/commands/blocked_clients.h"
+#include "node/commands/waiting_room.h"
+#include "node/services.h"
+
+namespace eddy::node {
+
+class Blocking {
+ public:
+  // Borrows the room, into which the executor puts the programs that find nothing.
+  Blocking(const Services& services, WaitingRoom* room) : node_(services), room_(*room) {}
+
+  // --- On the client's node. See Node::Block.
+
+  void Block(OpContext& context, uint64_t ticket, wire::ClientRequest&& request, Duration wait_max);
+  void Unblock(OpContext& context, uint64_t ticket) { EndClients(context, {ticket}); }
+  // The answer to a client's request.
+  void Take(OpContext& context, wire::ClientReply&& reply);
+  // True: it was a further answer about a client who waits there, and is dealt with.
+  bool TakeLateAnswer(OpContext& context, PeerIndex from, wire::ForwardReply* reply);
+  const BlockedClients& clients() const { return clients_; }
+
+  // --- On the leader.
+
+  // Calls the clients whose keys have changed.
+  void Wake(OpContext& context);
+  void Receive(OpContext& context, PeerIndex from, const wire::WaitNotice& notice);
+
+  // --- On both.
+
+  void PeerDown(OpContext& context, PeerIndex peer);
+  // Some keys may have another leader now.
+  void NoteNewLeaders() { leaders_changed_ = true; }
+  // This node stops: its clients are answered, and those of other nodes wait elsewhere.
+  void BeginStop() { room_.Close(); }
+  void Tick(OpContext& context);
+
+ private:
+  void AskFor(OpContext& context, uint64_t ticket);
+  void AnswerClient(OpContext& context, uint64_t ticket, wire::ClientReply&& reply);
+  // The answer to a client who has got nothing.
+  wire::ClientReply Over(RequestId request) const;
+  // These are to be answered, with nothing if need be.
+  void EndClients(OpContext& context, const std::vector<uint64_t>& tickets);
+  // Asks the nodes where these wait to let them go.
+  void TakeLeave(OpContext& context, const std::vector<uint64_t>& tickets);
+  // Asks again where nothing was heard, and moves clients to new leaders.
+  void Review(OpContext& context);
+  // Tells each leader who waits there, in case a message was lost.
+  void CallRoll(OpContext& context);
+  // `from`: the client's node; nullopt: this one.
+  void LeaveRoom(OpContext& context, std::optional<PeerIndex> from, RequestId name);
+
+  const Services node_;
+  WaitingRoom& room_;
+  BlockedClients clients_;
+  bool leaders_changed_ = false;  // since the last review
+  MonotonicTime review_at_;
+  uint32_t reviews_ = 0;
+};
+
+}  // namespace eddy::node

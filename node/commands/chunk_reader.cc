@@ -1,0 +1,288 @@
+#include "node/commands/chunk_reader.h"
+
+#include <algorithm>
+#include <memory>
+#include <set>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "base/check.h"
+#include "base/words.h"
+#include "model/types/command.h"
+#include "node/requests/inbox.h"
+#include "storage/key.h"
+#include "storage/record_codec.h"
+
+namespace eddy::node {
+
+namespace {
+
+// Chunks that one run reads side by side.
+constexpr size_t kChunksAtOnce = 1024;
+// Fewer of those that are to be emptied, since no limit on a run's bytes bounds them.
+constexpr size_t kClearedAtOnce = 256;
+// A read that needs more chunks that lie close together gets them a page at a time.
+constexpr size_t kChunksByName = 8;
+// No element takes less in a record.
+constexpr size_t kElementBytesMin = 16;
+
+Coordination ChunkReadOf(const OpContext& context, const Run& run, const Run::Key& key) {
+  Coordination one = run.For(key);
+  // A collection may take longer than one request.
+  one.deadline = std::max(one.deadline, context.now.monotonic + context.options.deadline_default);
+  one.origin.since = context.now.monotonic;
+  return one;
+}
+
+}  // namespace
+
+bool ChunkReader::IsLarge(const std::string& record, std::span<const EditQueue::Edit> edits) const {
+  if (storage::HasChunks(record)) return true;
+  const types::ChunkLimits& limits = node_.options.chunks;
+  size_t bytes = record.size();
+  for (const EditQueue::Edit& edit : edits) {
+    if (edit.look || edit.tends) return true;
+    bytes += edit.words.size();
+  }
+  if (limits.elements == 0 || bytes < kElementBytesMin * limits.elements) return false;
+  const bool has_elements = storage::HasFields(record);
+  size_t elements = has_elements ? storage::SiblingsIn(record) : 0;
+  bool grows = false;
+  for (const EditQueue::Edit& edit : edits) {
+    const auto words = UnpackWords(edit.words);
+    grows |= types::ChunkedKey::Grows(words->front());
+    elements += types::DotsFor(*words);
+  }
+  return grows && (elements > limits.elements || (has_elements && record.size() > limits.bytes()));
+}
+
+std::optional<Error> ChunkReader::WhyTooFar(const types::ChunkedKey::Reached& reached) const {
+  const types::ChunkLimits& limits = node_.options.chunks;
+  // However large chunks are, one element can be moved from one collection to another.
+  constexpr size_t kChunksAlways = 2 * types::kChunkLevelsMax;
+  if (reached.bytes <= limits.reach_bytes || reached.chunks <= kChunksAlways) return std::nullopt;
+  return Error{Code::kTooLarge,
+               fmt::format("nothing done: its elements lie in {} MiB or more of a collection, and "
+                           "a node holds {} MiB for one command, transaction or script (an eighth "
+                           "of memory_limit, or 64 MiB): take fewer at a time, or raise the limit",
+                           reached.bytes >> 20, limits.reach_bytes >> 20)};
+}
+
+void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
+  auto root = storage::DecodeRecord(key->opened.record);
+  CHECK(root.has_value());
+  const bool is_new = key->large == nullptr;
+  if (is_new) key->large = std::make_unique<LargeKey>();
+  LargeKey& large = *key->large;
+  if (is_new && key->held) {
+    large.book = books_.Take(key->key, *root, context.now.monotonic, &node_.random);
+  } else if (large.book != nullptr) {
+    large.book->TakeBack();
+  }
+  const types::EditTerms terms{.timestamp = context.clock.Tick(context.now.wall),
+                               .now = context.now.wall,
+                               .ttl = node_.buckets.Find(run.coordination().bucket).ttl,
+                               .random = node_.random.Next()};
+  large.chunked.emplace(*std::move(root), large.book, node_.options.chunks, terms);
+  for (const auto& [chunk, record] : large.records) {
+    large.chunked->Add(chunk, *storage::DecodeExcerpt(record));
+  }
+  if (large.book != nullptr) large.book->Keep();
+  if (std::ranges::any_of(run.requests, [](const auto& request) { return request.edit.tends; })) {
+    large.chunked->Suspect();
+  }
+}
+
+bool ChunkReader::Fetch(OpContext& context, Run& run) {
+  const size_t most = ChunksAtOnce();
+  std::vector<std::string> reads;
+  for (const Run::Key& key : run.keys()) {
+    if (!key.large) continue;
+    const auto& lacking = key.large->chunked->lacking();
+    // What this node has begun to write is not in a page yet. A read need not see it.
+    const bool are_many = lacking.chunks.size() > kChunksByName && run.OnlyLooks();
+    if (lacking.count || (are_many && key.large->chunked->LacksDensely())) {
+      run.reads.counts = lacking.count;
+      BeginScan(context, run, key.key, lacking.count ? std::string() : *lacking.chunks.begin());
+      return true;
+    }
+    for (const std::string& chunk : lacking.chunks) {
+      if (reads.size() == most) break;
+      reads.push_back(storage::KeyOfChunk(key.key, chunk));
+    }
+  }
+  ReadChunks(context, run, reads);
+  return !reads.empty();
+}
+
+bool ChunkReader::ReadCleared(OpContext& context, Run& run) {
+  const size_t most = std::min(ChunksAtOnce(), kClearedAtOnce);
+  std::vector<std::string> reads;
+  for (const Run::Key& key : run.keys()) {
+    if (!key.large || run.outcome.taken_back) continue;
+    const std::set<std::string>& cleared = key.large->chunked->cleared();
+    for (auto chunk = cleared.upper_bound(key.large->last_cleared);
+         chunk != cleared.end() && reads.size() < most; ++chunk) {
+      key.large->last_cleared = *chunk;
+      reads.push_back(storage::KeyOfChunk(key.key, *chunk));
+    }
+  }
+  run.reads.clears = !reads.empty();
+  ReadChunks(context, run, reads);
+  return !reads.empty();
+}
+
+size_t ChunkReader::ChunksAtOnce() const {
+  const size_t most = node_.options.operations_max;
+  return std::clamp<size_t>((most - std::min(node_.operations.size(), most)) / 2, 1, kChunksAtOnce);
+}
+
+void ChunkReader::ReadChunks(OpContext& context, Run& run, std::span<const std::string> keys) {
+  if (keys.empty()) return;
+  run.reads.awaited = keys.size();
+  // All keys of a run have the same replicas.
+  Coordination read = ChunkReadOf(context, run, run.keys().front());
+  for (const std::string& key : keys) {
+    read.key = key;
+    reader_.Read(context, read, run.id());
+  }
+}
+
+void ChunkReader::BeginScan(OpContext& context, Run& run, const std::string& key,
+                            const std::string& from) {
+  Operations& operations = node_.operations;
+  run.reads.awaited = 1;
+  if (operations.full()) {
+    context.counters.Add(Count::kRefusedBusy);
+    context.inbox.pages.push_back({.program = run.id(), .key = key, .error = TooManyOperations()});
+    return;
+  }
+  Coordination scan = ChunkReadOf(context, run, run.KeyOf(key));
+  const uint64_t id = scan.op = operations.NextId();
+  const ReplicaCount n = node_.buckets.Find(scan.bucket).replicas();
+  auto& made = operations.Make<ChunkScan>(std::move(scan), from, n,
+                                          node_.topology.layout().partition_bits());
+  operations.Settle(id, made, made.Begin(context));
+}
+
+bool ChunkReader::Take(OpContext& context, Run& run, OpenedKey&& chunk) {
+  Run::Key& key = run.KeyOf(chunk.key);
+  if (chunk.unread) {
+    Coordination read = ChunkReadOf(context, run, key);
+    read.key = std::move(chunk.key);
+    reader_.ReadAlone(context, std::move(read), run.id());
+    return false;
+  }
+  ChunkReads& reads = run.reads;
+  const std::string name = chunk.key.substr(key.key.size());
+  node_.fences.Succeed(chunk.op, run.id());
+  // An excerpt borrows its bytes, so they go to their final place first.
+  const bool stays = !chunk.error && !reads.clears && !reads.page;
+  const std::string& bytes =
+      stays ? key.large->records[name] = std::move(chunk.record) : chunk.record;
+  auto record = storage::DecodeExcerpt(bytes);
+  if (!chunk.error && !record) chunk.error = record.error();
+  if (chunk.error) {
+    reads.error = std::move(chunk.error);
+  } else if (reads.page) {
+    reads.page->records[name] = std::move(chunk.record);
+  } else if (!reads.clears) {
+    key.large->chunked->Add(name, *std::move(record));
+  } else if (storage::SiblingsIn(bytes) > 0) {
+    lattice::Record& ended = record->ReadAll();
+    ended.Delete(lattice::CausalContext(ended.context()));
+    key.large->tombstones[name] = storage::EncodeRecord(ended);
+    reads.cleared_bytes += bytes.size();
+  }
+  return --reads.awaited == 0 && EndReads(context, run);
+}
+
+bool ChunkReader::Take(OpContext& context, Run& run, ChunkPage&& page) {
+  run.reads.awaited = 0;
+  if (page.error) {
+    run.reads.error = std::move(page.error);
+    return true;
+  }
+  std::vector<std::string> differing;
+  for (const auto& [chunk, record] : page.records) {
+    if (!record) differing.push_back(storage::KeyOfChunk(run.KeyOf(page.key).key, chunk));
+  }
+  run.reads.page = std::move(page);
+  ReadChunks(context, run, differing);
+  return differing.empty() && EndReads(context, run);
+}
+
+bool ChunkReader::EndReads(OpContext& context, Run& run) {
+  if (run.reads.error || !run.reads.page) return true;
+  ChunkPage page = *std::exchange(run.reads.page, {});
+  types::ChunkedKey& chunked = *run.KeyOf(page.key).large->chunked;
+  if (run.reads.counts) {
+    for (const auto& [chunk, record] : page.records) {
+      chunked.Count(chunk, *storage::DecodeRecord(*record));
+    }
+    if (page.next.empty()) chunked.Counted();
+  } else {
+    // A chunk that is in no page does not exist.
+    const std::set<std::string> lacking = chunked.lacking().chunks;
+    for (const std::string& chunk : lacking) {
+      if (!page.next.empty() && chunk >= page.next) break;
+      const auto found = page.records.find(chunk);
+      const std::string record =
+          found == page.records.end() ? std::string() : *std::move(found->second);
+      chunked.Add(chunk, lattice::Excerpt(*storage::DecodeRecord(record)));
+    }
+  }
+  const bool goes_on = !page.next.empty() && (run.reads.counts || chunked.lacking().any());
+  if (goes_on) BeginScan(context, run, page.key, page.next);
+  return !goes_on;
+}
+
+void ChunkReader::AppendTombstones(Run& run, std::vector<RecordChange>* changes) {
+  run.reads.cleared_bytes = 0;
+  for (Run::Key& key : run.keys()) {
+    if (!key.large) continue;
+    // The store joins the base of an edit to what it holds, so these need no edit.
+    for (auto& [chunk, tombstone] : std::exchange(key.large->tombstones, {})) {
+      changes->push_back({.key = storage::KeyOfChunk(key.key, chunk),
+                          .edit = {},
+                          .base = {.key = {}, .record = std::move(tombstone)}});
+    }
+  }
+}
+
+void ChunkReader::AppendChanges(Run& run, std::vector<RecordChange>* changes) {
+  for (Run::Key& key : run.keys()) {
+    if (!key.large || key.large->book == nullptr) continue;
+    LargeKey& large = *key.large;
+    if (run.outcome.taken_back) continue;
+    large.written = true;
+    for (auto& [chunk, edit] : large.chunked->Edits()) {
+      auto tombstone = large.tombstones.extract(chunk);
+      std::string& base = tombstone       ? tombstone.mapped()
+                          : chunk.empty() ? key.opened.record
+                                          : large.records[chunk];
+      changes->push_back({.key = chunk.empty() ? key.key : storage::KeyOfChunk(key.key, chunk),
+                          .edit = std::move(edit),
+                          .base = {.key = {}, .record = std::move(base)},
+                          .large = &*large.chunked});
+    }
+  }
+  AppendTombstones(run, changes);
+}
+
+void ChunkReader::Close(MonotonicTime now, Run& run) {
+  for (Run::Key& key : run.keys()) {
+    if (!key.large || key.large->book == nullptr) continue;
+    if (key.large->written) {
+      key.large->book->Keep();
+      key.large->book->doubled().clear();
+    } else {
+      key.large->book->TakeBack();
+    }
+    books_.GiveBack(key.key, now);
+    key.large.reset();
+  }
+}
+
+}  // namespace eddy::node

@@ -1,0 +1,134 @@
+#include "node/commands/commands.h"
+
+#include <utility>
+#include <variant>
+
+#include "base/words.h"
+#include "node/commands/request_kind.h"
+
+namespace eddy::node {
+
+void Commands::Begin(OpContext& context, Coordination&& coordination, wire::EditAction&& action) {
+  RequestKind kind = DecodeEdit(action.words, coordination.one_order);
+  if (coordination.repeats_since && (SpansKeys(kind) || !coordination.one_order)) {
+    return AnswerError(context, coordination.origin,
+                       {Code::kUnknownOutcome,
+                        "another node may have run the command; read the key before you repeat it"},
+                       0, 0);
+  }
+  if (SpansKeys(kind) && !coordination.origin.waits_since) ++scripts_begun_;
+  if (auto* const program = std::get_if<ProgramCommand>(&kind)) {
+    return executor_.BeginProgram(context, std::move(coordination), std::string(program->program),
+                                  std::move(program->keys));
+  }
+  EditQueue::Edit edit{.coordination = std::move(coordination), .words = {}};
+  if (const auto* const command = std::get_if<KeyCommand>(&kind)) {
+    edit.alone = edit.coordination.new_round = command->locks;
+    edit.grows = command->manner == types::Manner::kGrows;
+    edit.tends = command->tends;
+    edit.dots = command->dots;
+  } else if (const auto* const hold = std::get_if<storage::HoldWords>(&kind)) {
+    edit.alone = true;
+    edit.intent = EditQueue::Intent::kHold;
+    edit.transaction = hold->transaction;
+  } else if (std::holds_alternative<storage::SettleWords>(kind)) {
+    edit.alone = true;
+    edit.intent = EditQueue::Intent::kSettle;
+  } else if (const auto* const round = std::get_if<NewRoundCommand>(&kind)) {
+    executor_.reader().Outbid(edit.coordination.key, round->greater_than);
+    action.words = PackWords({&types::kSeveral, 1});
+  } else if (std::holds_alternative<RestoredCommand>(kind)) {
+    executor_.chunks().Doubt(edit.coordination.key);
+    return edit.Answer(context, {});
+  } else if (std::holds_alternative<UnknownCommand>(kind)) {
+    return edit.Answer(
+        context, {.error = Error{Code::kUnsupported,
+                                 "nothing done: this node does not know the command; upgrade it"}});
+  }
+  edit.words = std::move(action.words);
+  if (std::holds_alternative<StepsCommand>(kind)) {
+    return transactions_.BeginSteps(context, std::move(edit));
+  }
+  executor_.Queue(context, std::move(edit));
+}
+
+void Commands::Begin(OpContext& context, Coordination&& coordination, Writes::Command&& command) {
+  coordination.shows_context = true;
+  executor_.Queue(context, {.coordination = std::move(coordination),
+                            .words = std::move(command.words),
+                            .seen = std::move(command.seen)});
+}
+
+void Commands::TakeInbox(OpContext& context) {
+  Inbox& inbox = context.inbox;
+  for (const OpenedKey& opened : inbox.opened) {
+    if (opened.program == 0) executor_.Expect(opened);
+  }
+  while (HasWork(context)) {
+    for (EndedPart& part : std::exchange(inbox.parts, {})) {
+      if (part.program == 0) {
+        blocking_.Take(context, std::move(part.reply));
+      } else if (!transactions_.Take(context, &part)) {
+        executor_.Take(context, std::move(part));
+      }
+    }
+    for (LargeRequest& large : std::exchange(inbox.large, {})) {
+      executor_.Take(context, std::move(large));
+    }
+    for (ChunkPage& page : std::exchange(inbox.pages, {})) executor_.Take(context, std::move(page));
+    for (Executor::Spread& program : executor_.TakeSpread()) {
+      transactions_.Begin(context, std::move(program));
+    }
+    for (const auto& [key, holder] : executor_.TakeHeld()) transactions_.Meet(context, key, holder);
+    if (room_.HasChanged()) blocking_.Wake(context);
+    if (inbox.opened.empty()) continue;
+    OpenedKey opened = std::move(inbox.opened.back());
+    inbox.opened.pop_back();
+    executor_.Take(context, std::move(opened));
+  }
+}
+
+void Commands::Tick(OpContext& context) {
+  ResumePaused(context);
+  transactions_.Tick(context);
+  executor_.Tick(context);
+  blocking_.Tick(context);
+  GoOn(context);
+}
+
+void Commands::ResumePaused(OpContext& context) {
+  const MonotonicTime now = context.now.monotonic;
+  // A node that stops lets them through, so that they can end.
+  if (room_.closed()) pause_.Begin(now, {});
+  for (TransactionPause::Waiting& waiting : pause_.TakeDue(now)) {
+    if (now >= waiting.refuse_at) {
+      AnswerError(context, waiting.origin,
+                  {Code::kBusy, "nothing done: transactions are paused for a backup; try again"}, 0,
+                  0);
+      continue;
+    }
+    if (waiting.request.sent_ago > Duration{}) waiting.request.sent_ago += now - waiting.since;
+    waiting.request.deadline = context.Left(waiting.deadline);
+    node_.router.Coordinate(context.now, waiting.origin, std::move(waiting.request));
+  }
+}
+
+void Commands::EndTurn(const Peers& peers, Effects* effects) {
+  executor_.SendReads(peers, effects);
+  // What is about to be stored may be what somebody waits for.
+  if (!room_.empty()) room_.Note(effects->verbs);
+}
+
+std::vector<uint64_t> Commands::Ids() const {
+  std::vector<uint64_t> ids = executor_.runs().Ids();
+  for (const uint64_t id : transactions_.Ids()) ids.push_back(id);
+  return ids;
+}
+
+PauseState Commands::PauseStateAt(MonotonicTime now) {
+  return {.paused = pause_.Lasts(now),
+          .running = transactions_.size() + executor_.CountScripts(),
+          .activity = node_.lease.lease().boot + scripts_begun_ + transactions_.finishes_begun()};
+}
+
+}  // namespace eddy::node

@@ -1,0 +1,87 @@
+// The entrance to node/commands: everything that depends on what a key holds, and therefore runs at
+// the key's leader. It hands each request, and each result of a quorum operation, to the class that
+// it is for. Part of the node, on its thread.
+//
+//   Commands ──▶ Executor ──▶ KeyReader, ChunkReader, KeyWriter ──▶ quorum operations
+//      │            ▲ ▲
+//      ├─▶ Transactions
+//      └─▶ Blocking ──┘ (through the waiting room)
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "node/commands/blocking.h"
+#include "node/commands/executor.h"
+#include "node/commands/transaction_pause.h"
+#include "node/commands/transactions.h"
+#include "node/commands/unsettled_keys.h"
+#include "node/commands/waiting_room.h"
+#include "node/requests/inbox.h"
+#include "node/requests/writes.h"
+#include "node/services.h"
+
+namespace eddy::node {
+
+class Commands {
+ public:
+  explicit Commands(const Services& services)
+      : node_(services),
+        executor_(services, &room_),
+        transactions_(services, &executor_),
+        blocking_(services, &room_),
+        unsettled_(services, &transactions_) {}
+
+  // This node leads the key.
+  void Begin(OpContext& context, Coordination&& coordination, wire::EditAction&& action);
+  // A put, delete or restore in a linearizable bucket.
+  void Begin(OpContext& context, Coordination&& coordination, Writes::Command&& command);
+  // A retry of the request that this run or transaction serves. False: there is no such one.
+  bool AddOrigin(uint64_t id, const Origin& origin) {
+    return executor_.AddOrigin(id, origin) || transactions_.AddOrigin(id, origin);
+  }
+
+  // Passes on what is in the inbox, until nothing is left. Must follow every event.
+  void GoOn(OpContext& context) {
+    if (HasWork(context)) TakeInbox(context);
+  }
+  void Tick(OpContext& context);
+  // Must be called before the node's effects are taken.
+  void EndTurn(const Peers& peers, Effects* effects);
+
+  // The runs and transactions in progress.
+  size_t size() const { return executor_.runs().size() + transactions_.size(); }
+  std::vector<uint64_t> Ids() const;
+  bool Has(uint64_t id) { return executor_.Has(id) || transactions_.Has(id); }
+  PauseState PauseStateAt(MonotonicTime now);
+
+  Executor& executor() { return executor_; }
+  const Executor& executor() const { return executor_; }
+  Transactions& transactions() { return transactions_; }
+  Blocking& blocking() { return blocking_; }
+  const Blocking& blocking() const { return blocking_; }
+  WaitingRoom& room() { return room_; }
+  const WaitingRoom& room() const { return room_; }
+  UnsettledKeys& unsettled() { return unsettled_; }
+  TransactionPause& pause() { return pause_; }
+  const TransactionPause& pause() const { return pause_; }
+
+ private:
+  bool HasWork(const OpContext& context) const {
+    return context.inbox.HasResults() || executor_.HasHandovers() || room_.HasChanged();
+  }
+  void TakeInbox(OpContext& context);
+  void ResumePaused(OpContext& context);
+
+  const Services node_;
+  WaitingRoom room_;
+  Executor executor_;
+  Transactions transactions_;
+  Blocking blocking_;
+  UnsettledKeys unsettled_;
+  TransactionPause pause_;
+  uint64_t scripts_begun_ = 0;  // and transactions
+};
+
+}  // namespace eddy::node

@@ -1,0 +1,102 @@
+#include "node/commands/key_writer.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "base/words.h"
+#include "storage/intent.h"
+#include "storage/key.h"
+
+namespace eddy::node {
+
+namespace {
+
+Error LeasingCounters() {
+  return {Code::kBusy, "nothing written: this node is leasing counters; try again"};
+}
+
+}  // namespace
+
+void KeyWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opened) {
+  Operations& operations = node_.operations;
+  Coordination& coordination = edit.coordination;
+  const uint64_t dots = edit.dots > 0 ? edit.dots : storage::DotsForEdit(*UnpackWords(edit.words));
+  auto verb = VerbOf(context, coordination, std::move(edit.words), dots, opened);
+  if (!verb) return edit.Answer(context, {.error = LeasingCounters()});
+  verb->seen = std::move(edit.seen);
+  if (coordination.one_order) verb->request = RequestOf(context.now, coordination);
+  const uint64_t id = coordination.op = operations.NextId();
+  node_.fences.Succeed(opened->op, id);
+  operations.recent().Begin(coordination.origin.request, id,
+                            {node_.lease.actor(), verb->terms.first_counter + dots - 1}, true);
+  auto& made = operations.Make<PutOp>(std::move(coordination));
+  for (const Origin& origin : edit.more) made.AddOrigin(origin);
+  operations.Settle(id, made,
+                    made.BeginEdit(context, *std::move(verb), node_.no_room && !edit.grows));
+}
+
+void KeyWriter::Store(OpContext& context, Coordination coordination,
+                      std::vector<RecordChange> changes, bool grows) {
+  Operations& operations = node_.operations;
+  if (operations.full()) {
+    context.counters.Add(Count::kRefusedBusy);
+    return AnswerError(context, coordination.origin, NothingWritten(TooManyOperations()), 0, 0);
+  }
+  std::ranges::sort(changes, {}, &RecordChange::key);
+  coordination.key = changes.front().key;
+  auto batch = std::make_unique<BatchWrite>(node_.view.all_upgraded);
+  for (RecordChange& change : changes) {
+    // In a linearizable bucket the last dot numbers the change, so each needs one.
+    const uint64_t dots = std::max<uint64_t>(change.edit.added.size(), 1);
+    auto verb = VerbOf(context, coordination, PackChunkEdit(change.edit), dots, &change.base);
+    if (!verb) return AnswerError(context, coordination.origin, LeasingCounters(), 0, 0);
+    if (change.large != nullptr) change.large->Minted(storage::ChunkIn(change.key), verb->terms);
+    batch->Add(std::move(change.key), *std::move(verb));
+  }
+  const uint64_t id = coordination.op = operations.NextId();
+  auto& made = operations.Make<PutOp>(std::move(coordination));
+  operations.Settle(id, made, made.BeginBatch(context, std::move(batch), node_.no_room && !grows));
+}
+
+std::optional<storage::EditVerb> KeyWriter::VerbOf(OpContext& context,
+                                                   const Coordination& coordination,
+                                                   std::string words, uint64_t dots,
+                                                   OpenedKey* opened) {
+  ActorLease& lease = node_.lease;
+  const auto first = lease.Mint(dots);
+  if (!first) return std::nullopt;
+  const BucketProperties& bucket = node_.buckets.Find(coordination.bucket);
+  storage::EditVerb verb{.words = std::move(words),
+                         .terms = {.author = {lease.actor(), lease.history()},
+                                   .first_counter = *first,
+                                   .dots = dots,
+                                   .timestamp = context.clock.Tick(context.now.wall),
+                                   .now = context.now.wall,
+                                   .ttl = bucket.ttl,
+                                   .random = node_.random.Next(),
+                                   .last_writer_wins = bucket.conflict == Conflict::kLastWriter},
+                         .patch_bytes_min = node_.options.patch_bytes_min,
+                         .round = opened->round,
+                         .remembered_since = opened->remembered_since};
+  if (std::string news = opened->TakeNews(); !news.empty()) verb.others.push_back(std::move(news));
+  return verb;
+}
+
+std::optional<storage::EditVerb::Request> KeyWriter::RequestOf(
+    Now now, const Coordination& coordination) const {
+  const Origin& origin = coordination.origin;
+  if (origin.request.IsNone()) return std::nullopt;
+  const Duration ago = now.monotonic - coordination.repeats_since.value_or(origin.since);
+  // A client that has heard nothing for so long may have sent it to another node as well.
+  const bool repeated = coordination.repeats_since || ago >= wire::kRepeatedAfter;
+  return storage::EditVerb::Request{
+      .id = origin.request,
+      .sent_at = now.wall - std::chrono::ceil<WallTime::duration>(ago),
+      .done_below = coordination.done_below,
+      .repeated = repeated,
+      .shows_key = coordination.shows_context,
+      .begins_list = node_.view.all_read_outcomes};
+}
+
+}  // namespace eddy::node

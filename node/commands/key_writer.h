@@ -1,0 +1,47 @@
+// Gives edits their dots and timestamps, and begins their quorum writes. Part of the node, on its
+// thread.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "model/types/chunks/chunked_key.h"
+#include "node/commands/edit_queue.h"
+#include "node/services.h"
+
+namespace eddy::node {
+
+// What a run has made of one record.
+struct RecordChange {
+  std::string key;  // encoded
+  types::ChunkEdit edit;
+  OpenedKey base;                      // the record as the run has read it
+  types::ChunkedKey* large = nullptr;  // is told which dots the edit gets
+};
+
+class KeyWriter {
+ public:
+  explicit KeyWriter(const Services& services) : node_(services) {}
+
+  // A command on one small key, which runs inside the store. `opened`: the key as it was read. The
+  // first edit takes the record from it, and later ones find the record in the store.
+  void Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opened);
+  // Stores the changes as one batch, and answers `coordination.origin` once. Requires at least one,
+  // and distinct keys of one hash slot. `grows`: they result from a command that needs disk space.
+  void Store(OpContext& context, Coordination coordination, std::vector<RecordChange> changes,
+             bool grows);
+
+ private:
+  // Nullopt: the next block of the lease is not durable yet.
+  std::optional<storage::EditVerb> VerbOf(OpContext& context, const Coordination& coordination,
+                                          std::string words, uint64_t dots, OpenedKey* opened);
+  // How the store recognises a repeated request. Nullopt: the request has no id.
+  std::optional<storage::EditVerb::Request> RequestOf(Now now,
+                                                      const Coordination& coordination) const;
+
+  const Services node_;
+};
+
+}  // namespace eddy::node

@@ -1,0 +1,16 @@
+// Runs one client request on a collection with chunks. Pure.
+#pragma once
+
+#include <optional>
+
+#include "base/time.h"
+#include "node/commands/run.h"
+#include "wire/client_message.h"
+
+namespace eddy::node {
+
+// Nullopt: chunks are missing (types::ChunkedKey::lacking). Requires `key.large`.
+std::optional<wire::ClientReply> RunOnLargeKey(WallTime now, const Run::Key& key,
+                                               const Run::Request& request);
+
+}  // namespace eddy::node

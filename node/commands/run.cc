@@ -1,0 +1,76 @@
+#include "node/commands/run.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "base/limits.h"
+#include "ring/token.h"
+#include "storage/key.h"
+
+namespace eddy::node {
+
+bool Run::OnlyLooks() const {
+  return std::ranges::all_of(requests,
+                             [](const Request& request) { return request.edit.look.has_value(); });
+}
+
+std::string Run::Encode(std::string_view client_key) const {
+  const ring::Token token = ring::TokenOf(coordination_.bucket, client_key);
+  return storage::EncodeKey({token.value, coordination_.bucket, client_key});
+}
+
+Status Run::AddKey(std::string_view client_key) {
+  if (Status ok = CheckKey(coordination_.bucket, client_key); !ok) return ok;
+  std::string key = Encode(client_key);
+  if (places_.contains(key)) return {};
+  if (keys_.size() >= kKeysMax) {
+    return Fail(Code::kTooLarge,
+                fmt::format("a transaction or script has {} keys at most", kKeysMax));
+  }
+  if (ring::SlotOf(ring::Token{storage::TokenOfKey(key)}) !=
+      ring::SlotOf(ring::Token{storage::TokenOfKey(coordination_.key)})) {
+    return Fail(Code::kInvalidArgument, std::string(kCrossSlot));
+  }
+  places_.emplace(key, keys_.size());
+  keys_.push_back({.client_key = std::string(client_key), .key = std::move(key)});
+  return {};
+}
+
+Run::Key& Run::KeyOf(std::string_view encoded) {
+  return keys_[places_.at(storage::KeyWithoutChunk(encoded))];
+}
+
+Run::Key& Run::KeyNamed(std::string_view client_key) {
+  return keys_[places_.at(Encode(client_key))];
+}
+
+Coordination Run::For(const Key& key) const {
+  Coordination one = coordination_;
+  one.op = 0;
+  one.origin = {.since = coordination_.origin.since, .program = coordination_.op};
+  one.client_key = key.client_key;
+  one.key = key.key;
+  return one;
+}
+
+bool Run::Opened(OpenedKey&& opened) {
+  Key& key = keys_[places_.at(opened.key)];
+  key.held = true;
+  if (opened.error && !error_) error_ = opened.error;
+  key.opened = std::move(opened);
+  return ++held_ == keys_.size();
+}
+
+void Run::LetGo() {
+  held_ = 0;
+  reads.reached = {};
+  for (Key& key : keys_) {
+    key.held = false;
+    key.opened = {};
+    key.large.reset();
+  }
+}
+
+}  // namespace eddy::node

@@ -1,0 +1,129 @@
+// The state of one turn at the executor (node/commands/executor.h): the keys that it holds, and the
+// requests that it serves. Those are either one program on any keys of a hash slot, or all commands
+// that have waited for one large collection.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "model/types/chunks/chunked_key.h"
+#include "node/commands/edit_queue.h"
+#include "node/commands/key_writer.h"
+#include "node/operation.h"
+#include "node/requests/chunk_scan.h"
+
+namespace eddy::node {
+
+inline constexpr std::string_view kCrossSlot =
+    "CROSSSLOT Keys in request don't hash to the same slot";
+
+// A key with chunks (model/types/chunks/chunks.h), as far as a run has read and changed it.
+struct LargeKey {
+  using Records = std::map<std::string, std::string, std::less<>>;  // encoded, by chunk
+
+  types::ChunkBook* book = nullptr;  // null: the run only looks up elements by name
+  std::optional<types::ChunkedKey> chunked = {};
+  Records records = {};     // what a quorum holds
+  Records tombstones = {};  // what the chunks of an ended collection are to become
+  std::string last_cleared = {};
+  bool written = false;  // its changes are on their way
+};
+
+// The reads of chunks that a run waits for (node/commands/chunk_reader.h).
+struct ChunkReads {
+  size_t awaited = 0;
+  std::optional<Error> error = {};
+  std::optional<ChunkPage> page = {};  // whose records are being completed
+  bool counts = false;                 // that page is counted, not looked at
+  bool clears = false;                 // they are read to be emptied
+  size_t cleared_bytes = 0;            // that the tombstones replace
+  types::ChunkedKey::Reached reached = {};
+};
+
+class Run {
+ public:
+  static constexpr size_t kKeysMax = 10'000;
+  static constexpr uint32_t kRoundsMax = 64;
+
+  enum class Kind : uint8_t { kProgram, kCommands };
+  enum class Stage : uint8_t {
+    kReading,
+    kClearing,  // it has run, and reads or empties the chunks of a collection that it has ended
+    kWriting,
+  };
+  struct Key {
+    std::string client_key;
+    std::string key;  // encoded
+    OpenedKey opened = {};
+    bool held = false;
+    std::unique_ptr<LargeKey> large = {};
+  };
+  struct Request {
+    EditQueue::Edit edit;  // of a program, `words` are its bytes
+    uint64_t random = 0;   // the same each time that it is run
+    std::optional<wire::ClientReply> reply = {};
+  };
+  // What the requests have come to, until it is written.
+  struct Outcome {
+    std::vector<RecordChange> changes = {};  // of small keys
+    std::vector<wire::Publication> published = {};
+    bool grows = false;
+    bool taken_back = false;
+    bool partly_written = false;
+  };
+
+  // `coordination.op` is its id.
+  Run(Kind run_kind, Coordination coordination)
+      : kind(run_kind), coordination_(std::move(coordination)) {}
+
+  uint64_t id() const { return coordination_.op; }
+  const Coordination& coordination() const { return coordination_; }
+  // Whether it is a program that may wait for its keys to change.
+  bool may_wait() const { return kind == Kind::kProgram && coordination_.origin.waits_since; }
+  // Whether all its requests are reads.
+  bool OnlyLooks() const;
+
+  // kInvalidArgument for a key of another hash slot, kTooLarge for too many. Ignores a known key.
+  Status AddKey(std::string_view client_key);
+  const std::vector<Key>& keys() const { return keys_; }
+  std::vector<Key>& keys() { return keys_; }
+  // Both require one of its keys. `encoded` may also be a chunk of it.
+  Key& KeyOf(std::string_view encoded);
+  Key& KeyNamed(std::string_view client_key);
+  // For an operation that reads or writes the key on behalf of this run.
+  Coordination For(const Key& key) const;
+
+  // The key was read, and is held. True: all are.
+  bool Opened(OpenedKey&& opened);
+  // Why a key could not be read.
+  const std::optional<Error>& error() const { return error_; }
+  // All keys are to be read again.
+  void LetGo();
+  // The program is to run again with more keys. False: that has happened too often.
+  bool BeginRound() { return ++rounds_ < kRoundsMax; }
+
+  Kind kind;
+  Stage stage = Stage::kReading;
+  std::vector<Request> requests;
+  ChunkReads reads;
+  Outcome outcome;
+
+ private:
+  std::string Encode(std::string_view client_key) const;
+
+  Coordination coordination_;
+  std::vector<Key> keys_;
+  std::map<std::string, size_t, std::less<>> places_;  // in keys_, by encoded key
+  size_t held_ = 0;
+  std::optional<Error> error_;
+  uint32_t rounds_ = 0;
+};
+
+}  // namespace eddy::node

@@ -1,0 +1,288 @@
+#include "node/commands/transaction_op.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "base/limits.h"
+#include "base/words.h"
+#include "model/types/reply.h"
+#include "node/commands/finish_op.h"
+#include "ring/token.h"
+#include "storage/intent.h"
+#include "storage/key.h"
+
+namespace eddy::node {
+
+namespace {
+
+// When what one who began later holds is looked at again.
+constexpr Duration kLookAgainAfter = std::chrono::milliseconds(3);
+constexpr Duration kAskAgainAfter = std::chrono::milliseconds(20);
+
+std::string EncodedKeyOf(const TransactionOp::Key& key) {
+  return storage::EncodeKey(
+      {ring::TokenOf(key.bucket, key.client_key).value, key.bucket, key.client_key});
+}
+
+}  // namespace
+
+Status TransactionOp::AddKey(std::string_view name) {
+  if (places_.contains(name)) return {};
+  if (keys_.size() >= kKeysMax) {
+    return Fail(Code::kTooLarge, fmt::format("a transaction has {} keys at most", kKeysMax));
+  }
+  Key key{
+      .bucket = coordination_.bucket, .client_key = std::string(name), .name = std::string(name)};
+  if (across_buckets_) {
+    const auto parts = UnpackWords(name);
+    if (!parts || parts->size() != 2) return Fail(Code::kInvalidArgument, "a key without a bucket");
+    key.bucket = parts->front();
+    key.client_key = parts->back();
+  }
+  if (Status ok = CheckKey(key.bucket, key.client_key); !ok) return ok;
+  places_.emplace(key.name, keys_.size());
+  keys_.push_back(std::move(key));
+  return {};
+}
+
+void TransactionOp::Begin(std::string record, WallTime now) {
+  record_ = std::move(record);
+  now_ = now;
+  ++tries_;
+  for (Key& key : keys_) {
+    key.seen = false;
+    key.record.clear();
+    key.words.clear();
+  }
+  seen_bytes_ = 0;
+  made_ = asked_verdict_ = Step::kIdle;
+  beats_ = 0;
+  beat_open_ = conflict_ = may_be_committed_ = false;
+  refused_.reset();
+  reply_.reset();
+  again_at_.reset();
+  ask_at_ = {};
+  open_ = 0;
+  Enter(Phase::kLooking);
+}
+
+void TransactionOp::Enter(Phase phase) {
+  phase_ = phase;
+  steps_.assign(keys_.size(), Step::kIdle);
+  next_ = 0;
+}
+
+bool TransactionOp::IsOfPhase(const Key& key) const {
+  if (phase_ == Phase::kLooking) return !key.seen;
+  if (phase_ == Phase::kHolding) return !key.words.empty();
+  return phase_ == Phase::kLookingAgain && key.words.empty();
+}
+
+void TransactionOp::Ran(const std::map<std::string, std::string>& words, ProgramOutput output) {
+  output_ = std::move(output);
+  for (const auto& [name, of_key] : words) keys_[places_.at(name)].words = of_key;
+  expects_writes_ = !words.empty();
+  if (words.empty()) return Enter(Phase::kLookingAgain);
+  Enter(made_ == Step::kDone ? Phase::kHolding : Phase::kMaking);
+}
+
+void TransactionOp::Refuse(Error error) {
+  // Of what was only begun it is known that nothing comes.
+  if (error.code == Code::kUnknownOutcome) error.code = Code::kUnavailable;
+  if (!error.text.starts_with("nothing ")) error.text = "nothing written: " + error.text;
+  refused_ = std::move(error);
+  if (phase_ == Phase::kRunning) Enter(Phase::kLooking);
+}
+
+Ask TransactionOp::AskOf(size_t place) const {
+  const Key& key = keys_[place];
+  if (phase_ != Phase::kHolding) {
+    return {place, LookAt(key.bucket, key.client_key, phase_ == Phase::kLookingAgain), tries_};
+  }
+  return {place,
+          EditOf(key.bucket, key.client_key,
+                 storage::PackHold({.transaction = record_,
+                                    .version = storage::VersionAt(key.record),
+                                    .now = now_,
+                                    .words = key.words})),
+          tries_};
+}
+
+void TransactionOp::AskRecord(MonotonicTime now, std::vector<Ask>* asks) {
+  const bool is_time = phase_ == Phase::kMaking || (phase_ == Phase::kLooking && expects_writes_);
+  if (is_time && made_ == Step::kIdle) {
+    made_ = Step::kAsked;
+    ++open_;
+    beat_at_ = now + FinishOp::kBeatEvery;
+    asks->push_back({Ask::kRecord, EditOfRecord(record_, "EDDY.BEGIN", "0"), tries_});
+  } else if (phase_ == Phase::kDeciding && asked_verdict_ == Step::kIdle) {
+    asked_verdict_ = Step::kAsked;
+    ++open_;
+    const std::vector<std::string> held = HeldKeys();
+    const std::vector<std::string_view> keys(held.begin(), held.end());
+    asks->push_back({Ask::kRecord, EditOfRecord(record_, "EDDY.COMMIT", PackWords(keys)), tries_});
+  } else if (made_ == Step::kDone && !beat_open_ && now >= beat_at_ && phase_ != Phase::kDeciding) {
+    beat_open_ = true;
+    beat_at_ = now + FinishOp::kBeatEvery;
+    asks->push_back(
+        {Ask::kBeat, EditOfRecord(record_, "EDDY.BEGIN", std::to_string(++beats_)), tries_});
+  }
+}
+
+std::vector<Ask> TransactionOp::TakeAsks(MonotonicTime now) {
+  std::vector<Ask> asks;
+  const bool fails = conflict_ || refused_;
+  for (;;) {
+    if (phase_ == Phase::kEnded || phase_ == Phase::kRunning) return asks;
+    if (fails && open_ == 0) {
+      End(refused_ ? std::optional(wire::ClientReply{.error = refused_}) : std::nullopt);
+      return asks;
+    }
+    if (fails || now < ask_at_) return asks;
+    AskRecord(now, &asks);
+    for (; next_ < keys_.size() && open_ < kAsksMax; ++next_) {
+      if (!IsOfPhase(keys_[next_]) || steps_[next_] != Step::kIdle) continue;
+      steps_[next_] = Step::kAsked;
+      ++open_;
+      asks.push_back(AskOf(next_));
+    }
+    if (open_ > 0 || next_ < keys_.size()) return asks;
+    EndPhase();
+  }
+}
+
+void TransactionOp::EndPhase() {
+  switch (phase_) {
+    case Phase::kLooking:
+      phase_ = Phase::kRunning;
+      break;
+    case Phase::kMaking:
+      Enter(Phase::kHolding);
+      break;
+    case Phase::kHolding:
+      Enter(Phase::kLookingAgain);
+      break;
+    case Phase::kLookingAgain:
+      // Who only reads has seen all at one moment.
+      if (HeldKeys().empty()) return End(wire::ClientReply{.result = std::move(output_.reply)});
+      Enter(Phase::kDeciding);
+      break;
+    default:
+      break;
+  }
+}
+
+void TransactionOp::Answered(MonotonicTime now, const Ask& ask, wire::ClientReply&& reply) {
+  if (ask.tries != tries_ || phase_ == Phase::kEnded) return;
+  if (ask.about == Ask::kBeat) {
+    beat_open_ = false;
+    return;
+  }
+  --open_;
+  if (ask.about == Ask::kRecord) {
+    AnsweredByRecord(now, std::move(reply));
+  } else {
+    AnsweredByKey(now, ask.about, std::move(reply));
+  }
+}
+
+void TransactionOp::AnsweredByRecord(MonotonicTime now, wire::ClientReply&& reply) {
+  const auto value = types::ReplyReader(reply.result).Next();
+  const bool says = !reply.error && value && value->kind != types::ReplyKind::kNull;
+  if (phase_ != Phase::kDeciding) {
+    made_ = Step::kDone;
+    if (reply.error) return Refuse(*std::move(reply.error));
+    conflict_ |= !says;
+    return;
+  }
+  if (!reply.error) {
+    if (!says) {
+      // Aborted: somebody has waited for it too long. Or committed, finished and forgotten, if the
+      // answer was lost before: then it must not run again.
+      if (may_be_committed_) return EndUnknown("its record is gone");
+      conflict_ = true;
+      return;
+    }
+    committed_ = true;
+    return End(wire::ClientReply{.needed = reply.needed,
+                                 .answered = reply.answered,
+                                 .primaries = reply.primaries,
+                                 .result = std::move(output_.reply)});
+  }
+  may_be_committed_ |= reply.error->code == Code::kUnknownOutcome;
+  if (now + kAskAgainAfter < coordination_.deadline) {
+    asked_verdict_ = Step::kIdle;
+    ask_at_ = now + kAskAgainAfter;
+    return;
+  }
+  if (!may_be_committed_) return Refuse(*std::move(reply.error));
+  EndUnknown(reply.error->text);
+}
+
+void TransactionOp::EndUnknown(std::string_view why) {
+  End(wire::ClientReply{
+      .error = Error{Code::kUnknownOutcome,
+                     fmt::format("the transaction may be committed, as a whole or not at all: read "
+                                 "one of its keys ({})",
+                                 why)}});
+}
+
+void TransactionOp::AnsweredByKey(MonotonicTime now, size_t place, wire::ClientReply&& reply) {
+  Key& key = keys_[place];
+  steps_[place] = Step::kDone;
+  const auto value = types::ReplyReader(reply.result).Next();
+  if (reply.error) {
+    const Code code = reply.error->code;
+    const bool hopeless = phase_ == Phase::kLooking || code == Code::kTooLarge ||
+                          code == Code::kInvalidArgument || code == Code::kUnsupported ||
+                          now >= coordination_.deadline;
+    if (hopeless) return Refuse(*std::move(reply.error));
+    conflict_ = true;
+  } else if (!value) {
+    Refuse({Code::kUnsupported, "an older node owns one of the keys; upgrade it"});
+  } else if (phase_ == Phase::kLooking) {
+    key.record = value->text;
+    key.seen = true;
+    seen_bytes_ += key.record.size();
+    if (seen_bytes_ > kSeenBytesMax) {
+      Refuse({Code::kTooLarge, fmt::format("its keys hold more than {} bytes together, which is "
+                                           "the most for a transaction; use fewer of them at once",
+                                           kSeenBytesMax)});
+    }
+  } else if (phase_ == Phase::kHolding) {
+    conflict_ |= value->kind != types::ReplyKind::kStatus;
+  } else if (value->kind != types::ReplyKind::kStatus) {
+    conflict_ |= storage::VersionAt(value->text) != storage::VersionAt(key.record);
+  } else if (value->text > record_) {
+    // Whoever began later does not wait for this one.
+    met_.emplace_back(EncodedKeyOf(key), value->text);
+    steps_[place] = Step::kIdle;
+    next_ = std::min(next_, place);
+    ask_at_ = now + kLookAgainAfter;
+  } else {
+    conflict_ = true;
+  }
+}
+
+void TransactionOp::End(std::optional<wire::ClientReply> reply) {
+  if (!reply && tries_ >= kTriesMax) {
+    reply = wire::ClientReply{
+        .error = Error{Code::kBusy,
+                       "nothing written: other clients were changing its keys all the "
+                       "while; try again"}};
+  }
+  reply_ = std::move(reply);
+  phase_ = Phase::kEnded;
+}
+
+std::vector<std::string> TransactionOp::HeldKeys() const {
+  std::vector<std::string> held;
+  for (const Key& key : keys_) {
+    if (!key.words.empty()) held.push_back(EncodedKeyOf(key));
+  }
+  return held;
+}
+
+}  // namespace eddy::node

@@ -1,0 +1,281 @@
+#include "node/commands/transactions.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "model/types/command.h"
+#include "model/types/key_steps.h"
+#include "model/types/overlay.h"
+#include "ring/token.h"
+#include "storage/intent.h"
+#include "storage/key.h"
+#include "storage/record_codec.h"
+
+namespace eddy::node {
+
+namespace {
+
+// So long a key is held before another owner than its first one looks after it: most are let go by
+// then, and the others are met by whoever needs them.
+constexpr Duration kRestsFor = std::chrono::seconds(2);
+constexpr size_t kRestingMax = 64 * 1024;
+
+// The part of a key that says in which slot it lies, if it can say so of another key, too.
+std::string_view TagOf(std::string_view bucket, std::string_view key) {
+  constexpr size_t kTagBytesMax = 128;
+  if (bucket.starts_with(ring::kTogetherPrefix)) return bucket;
+  const size_t begin = key.find('{');
+  const size_t end = begin == std::string_view::npos ? begin : key.find('}', begin);
+  if (end != std::string_view::npos && end > begin + 1)
+    key = key.substr(begin + 1, end - begin - 1);
+  const bool can = key.size() <= kTagBytesMax && key.find('}') == std::string_view::npos;
+  return can ? key : std::string_view();
+}
+
+bool SomeStepWrites(std::string_view steps) {
+  const auto all = types::UnpackSteps(steps);
+  return all && std::ranges::any_of(*all, [](const types::KeyStep& step) {
+           return types::MannerOf(step.words.front()) != types::Manner::kLooks;
+         });
+}
+
+}  // namespace
+
+Transactions::Transactions(const Services& services, Executor* executor)
+    : node_(services),
+      executor_(*executor),
+      running_(services.options.operations_max, static_cast<uint32_t>(services.random.Next()),
+               kTransactionIds),
+      finishing_(services.options.operations_max, static_cast<uint32_t>(services.random.Next()),
+                 kFinishIds) {}
+
+// --- The coordinator
+
+void Transactions::Begin(OpContext& context, Executor::Spread&& program) {
+  node_.fences.Succeed(program.run, running_.NextId());
+  Begin(context, std::move(program.edit), program.keys, false);
+}
+
+void Transactions::BeginSteps(OpContext& context, EditQueue::Edit&& edit) {
+  const auto steps = types::UnpackSteps(edit.words);
+  if (!steps) return edit.Answer(context, {.error = steps.error()});
+  std::vector<std::string> keys;
+  keys.reserve(steps->size());
+  for (const types::KeyStep& step : *steps) keys.push_back(types::NameOfKey(step.bucket, step.key));
+  Begin(context, std::move(edit), keys, true);
+}
+
+void Transactions::Begin(OpContext& context, EditQueue::Edit&& edit,
+                         const std::vector<std::string>& keys, bool across_buckets) {
+  if (running_.full()) {
+    context.counters.Add(Count::kRefusedBusy);
+    return edit.Answer(context, {.error = NothingWritten(TooManyOperations())});
+  }
+  edit.coordination.op = running_.NextId();
+  std::vector<Origin> origins = edit.more;
+  origins.insert(origins.begin(), edit.coordination.origin);
+  TransactionOp transaction(edit.coordination, std::move(origins), std::move(edit.words),
+                            across_buckets);
+  for (const std::string& key : keys) {
+    if (Status ok = AddKey(transaction, key); !ok)
+      return edit.Answer(context, {.error = ok.error()});
+  }
+  transaction.ExpectWrites(!across_buckets || SomeStepWrites(transaction.program()));
+  node_.operations.recent().Begin(edit.coordination.origin.request, transaction.id(), {}, true);
+  Try(context, running_.Insert(std::move(transaction)));
+}
+
+bool Transactions::AddOrigin(uint64_t id, const Origin& origin) {
+  TransactionOp* const transaction = running_.Find(id);
+  if (transaction != nullptr) transaction->AddOrigin(origin);
+  return transaction != nullptr;
+}
+
+Status Transactions::AddKey(TransactionOp& transaction, std::string_view name) const {
+  if (Status ok = transaction.AddKey(name); !ok) return ok;
+  const std::string& bucket = transaction.keys().back().bucket;
+  if (node_.buckets.Find(bucket).one_order()) return {};
+  return Fail(Code::kInvalidArgument,
+              fmt::format("nothing done: a transaction needs linearizable buckets, and {} is none: "
+                          "'eddyctl bucket create NAME consistency=linearizable' makes one",
+                          bucket));
+}
+
+void Transactions::Try(OpContext& context, TransactionOp& transaction) {
+  constexpr size_t kTimeDigits = 16;
+  // Each try keeps the time of the first, so one that has tried for long waits for few others.
+  const std::string time = transaction.record().empty()
+                               ? fmt::format("{:016x}", context.clock.Tick(context.now.wall).value)
+                               : transaction.record().substr(0, kTimeDigits);
+  const Coordination& coordination = transaction.coordination();
+  const std::string_view tag = TagOf(coordination.bucket, coordination.client_key);
+  transaction.Begin(
+      fmt::format("{}-{:016x}-{:x}{{{}}}", time, node_.lease.lease().boot, ++asked_, tag),
+      context.now.wall);
+  GoOn(context, transaction);
+}
+
+void Transactions::GoOn(OpContext& context, TransactionOp& transaction) {
+  for (;;) {
+    Send(context, transaction.id(), transaction.TakeAsks(context.now.monotonic),
+         context.Left(transaction.coordination().deadline));
+    if (transaction.phase() == TransactionOp::Phase::kEnded) return End(context, transaction);
+    if (transaction.phase() != TransactionOp::Phase::kRunning) return;
+    RunProgram(context, transaction);
+  }
+}
+
+void Transactions::RunProgram(OpContext& context, TransactionOp& transaction) {
+  types::Overlay::Records records;
+  for (const TransactionOp::Key& key : transaction.keys()) {
+    auto record = storage::DecodeRecord(key.record);
+    if (!record) return transaction.Refuse(record.error());
+    records.emplace(key.name, *std::move(record));
+  }
+  const types::EditTerms terms{.timestamp = context.clock.Tick(context.now.wall),
+                               .now = transaction.now(),
+                               .ttl = node_.buckets.Find(transaction.coordination().bucket).ttl};
+  // Each run of a try draws the same, or it might name other keys each time.
+  types::Overlay overlay(std::move(records), terms, Hash64(transaction.record()));
+  ProgramOutput output;
+  if (transaction.across_buckets()) {
+    output.reply = types::RunSteps(*types::UnpackSteps(transaction.program()), &overlay);
+  } else {
+    output = executor_.program_runner()(
+        {.program = transaction.program(), .keys = &overlay, .now = transaction.now()});
+  }
+  if (!overlay.lacking().empty()) {
+    for (const std::string& key : overlay.lacking()) {
+      if (Status ok = AddKey(transaction, key); !ok) return transaction.Refuse(ok.error());
+    }
+    return transaction.LookOn();
+  }
+  std::map<std::string, std::vector<const types::Overlay::Edit*>> by_key;
+  for (const types::Overlay::Edit& edit : overlay.edits()) by_key[edit.key].push_back(&edit);
+  std::map<std::string, std::string> words;
+  for (const auto& [key, edits] : by_key) words.emplace(key, types::PackEdits(edits));
+  transaction.Ran(words, std::move(output));
+}
+
+void Transactions::End(OpContext& context, TransactionOp& transaction) {
+  const MonotonicTime now = context.now.monotonic;
+  if (const auto known = finishers_.find(transaction.record()); known != finishers_.end()) {
+    finishing_.Find(known->second)->Conclude(now, transaction.committed(), transaction.HeldKeys());
+    GoOnToFinish(context, known->second);
+  } else if (transaction.has_record()) {
+    Finish(context,
+           FinishOp(now, transaction.record(), transaction.committed(), transaction.HeldKeys()));
+  }
+  if (!transaction.reply()) {
+    // Two that pause alike would meet again.
+    constexpr uint32_t kDoublings = 6;
+    const uint64_t most = uint64_t{1'000} << std::min(transaction.tries(), kDoublings);
+    return transaction.PauseUntil(now + Duration(node_.random.Below(most)));
+  }
+  for (wire::Publication& publication : transaction.output().published) {
+    if (transaction.committed()) context.effects.published.push_back(std::move(publication));
+  }
+  const wire::ClientReply& reply = *transaction.reply();
+  node_.operations.recent().End(transaction.origins().front().request, transaction.id(), reply);
+  for (const Origin& origin : transaction.origins()) {
+    AnswerAndCount(context, origin, wire::ClientReply(reply));
+  }
+  running_.Erase(transaction.id());
+}
+
+// --- Requests to the keys and the record
+
+void Transactions::Send(OpContext& context, uint64_t id, std::vector<Ask>&& asks, Duration left) {
+  for (Ask& ask : asks) {
+    const RequestId name{~node_.lease.lease().boot, ++asked_};
+    asks_.emplace(asked_, Ask{.about = ask.about, .tries = ask.tries});
+    ask.request.id = name;
+    // Zero would be the node's default.
+    ask.request.deadline = std::max(left, Duration(1));
+    node_.router.Coordinate(context.now,
+                            {.request = name, .since = context.now.monotonic, .program = id},
+                            std::move(ask.request));
+  }
+}
+
+bool Transactions::Take(OpContext& context, EndedPart* part) {
+  const auto asked = asks_.extract(part->reply.id.sequence);
+  if (asked.empty()) return false;
+  if (FinishOp* const finish = finishing_.Find(part->program)) {
+    finish->Answered(context.now.monotonic, asked.mapped(), part->reply);
+    GoOnToFinish(context, part->program);
+  } else if (TransactionOp* const transaction = running_.Find(part->program)) {
+    transaction->Answered(context.now.monotonic, asked.mapped(), std::move(part->reply));
+    for (const auto& [key, holder] : transaction->TakeMet()) Meet(context, key, holder);
+    if (!transaction->again_at()) GoOn(context, *transaction);
+  }
+  return true;
+}
+
+// --- Locked keys
+
+void Transactions::Finish(OpContext& context, FinishOp&& finish) {
+  // Whoever meets one of its keys next sees to it.
+  if (finishing_.full()) return;
+  const uint64_t id = finishing_.NextId();
+  ++finishes_begun_;
+  finishers_.emplace(finish.record(), id);
+  finishing_.Insert(std::move(finish));
+  GoOnToFinish(context, id);
+}
+
+void Transactions::GoOnToFinish(OpContext& context, uint64_t id) {
+  FinishOp& finish = *finishing_.Find(id);
+  Send(context, id, finish.TakeAsks(context.now.monotonic), FinishOp::kTime);
+  if (!finish.ended()) return;
+  for (const std::string& key : finish.keys()) executor_.Resume(context, key);
+  finishers_.erase(finish.record());
+  finishing_.Erase(id);
+}
+
+void Transactions::Meet(OpContext& context, const std::string& key, std::string_view holder) {
+  const auto known = finishers_.find(holder);
+  if (known != finishers_.end()) return finishing_.Find(known->second)->Meet(key);
+  Finish(context, FinishOp(context.now.monotonic, std::string(holder), key));
+}
+
+void Transactions::NoteWrite(MonotonicTime now, const wire::WriteRequest& request) {
+  if (storage::HolderIn(request.record).empty()) {
+    if (!resting_.empty()) resting_.erase(request.key);
+  } else if (resting_.size() < kRestingMax) {
+    // Not all replicas at once.
+    const auto more = Duration(node_.random.Below(static_cast<uint64_t>(kRestsFor.count())));
+    resting_.emplace(request.key, now + kRestsFor + more);
+  }
+}
+
+void Transactions::Tick(OpContext& context) {
+  const MonotonicTime now = context.now.monotonic;
+  for (const uint64_t id : running_.Ids()) {
+    TransactionOp& transaction = *running_.Find(id);
+    if (!transaction.again_at()) {
+      GoOn(context, transaction);
+    } else if (now >= *transaction.again_at()) {
+      Try(context, transaction);
+    }
+  }
+  for (const uint64_t id : finishing_.Ids()) GoOnToFinish(context, id);
+  std::erase_if(resting_, [&](const auto& held) {
+    if (now < held.second) return false;
+    const auto named = storage::DecodeKey(held.first);
+    // Nobody hears the answer: reading the key is enough to get it released.
+    node_.router.Coordinate(context.now, {.since = now, .program = kNobodyAsks},
+                            LookAt(named->bucket, named->key, false));
+    return true;
+  });
+}
+
+std::vector<uint64_t> Transactions::Ids() const {
+  std::vector<uint64_t> ids = running_.Ids();
+  for (const uint64_t id : finishing_.Ids()) ids.push_back(id);
+  return ids;
+}
+
+}  // namespace eddy::node

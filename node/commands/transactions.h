@@ -1,0 +1,72 @@
+// Two-phase commit over keys of linearizable buckets
+// (docs/internals/decisions/distributed-transactions.md). It drives the transactions that this node
+// coordinates (TransactionOp), and finishes those whose locks somebody has met here (FinishOp).
+// Both work by ordinary requests to the executors of their keys. Part of the node, on its thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "node/commands/executor.h"
+#include "node/commands/finish_op.h"
+#include "node/commands/transaction_op.h"
+#include "node/operation_table.h"
+#include "node/services.h"
+
+namespace eddy::node {
+
+class Transactions {
+ public:
+  Transactions(const Services& services, Executor* executor);
+
+  void Begin(OpContext& context, Executor::Spread&& program);
+  // `edit.words`: see model/types/key_steps.h.
+  void BeginSteps(OpContext& context, EditQueue::Edit&& edit);
+  // A retry of this transaction's request. False: there is no such transaction.
+  bool AddOrigin(uint64_t id, const Origin& origin);
+  // False: it is no answer to a request of this class.
+  bool Take(OpContext& context, EndedPart* part);
+
+  // Somebody waits for a key that this transaction holds.
+  void Meet(OpContext& context, const std::string& key, std::string_view holder);
+  // Another node has written to this replica. If that locks the key and nobody releases it, this
+  // node finishes the transaction after a while.
+  void NoteWrite(MonotonicTime now, const wire::WriteRequest& request);
+  void Tick(OpContext& context);
+
+  size_t size() const { return running_.size() + finishing_.size(); }
+  std::vector<uint64_t> Ids() const;
+  bool Has(uint64_t id) { return running_.Find(id) != nullptr || finishing_.Find(id) != nullptr; }
+  // How many it has begun to finish.
+  uint64_t finishes_begun() const { return finishes_begun_; }
+
+ private:
+  void Begin(OpContext& context, EditQueue::Edit&& edit, const std::vector<std::string>& keys,
+             bool across_buckets);
+  Status AddKey(TransactionOp& transaction, std::string_view name) const;
+  void Try(OpContext& context, TransactionOp& transaction);
+  void GoOn(OpContext& context, TransactionOp& transaction);
+  void RunProgram(OpContext& context, TransactionOp& transaction);
+  void End(OpContext& context, TransactionOp& transaction);
+  void Finish(OpContext& context, FinishOp&& finish);
+  void GoOnToFinish(OpContext& context, uint64_t id);
+  void Send(OpContext& context, uint64_t id, std::vector<Ask>&& asks, Duration left);
+
+  const Services node_;
+  Executor& executor_;
+  OperationTable<TransactionOp> running_;
+  OperationTable<FinishOp> finishing_;
+  std::map<std::string, uint64_t, std::less<>> finishers_;  // in `finishing_`, by record
+  uint64_t finishes_begun_ = 0;
+  uint64_t asked_ = 0;            // numbers the requests of this class
+  std::map<uint64_t, Ask> asks_;  // by that number, without the request
+  // Keys that were locked when this node last voted, and when it looks what became of them.
+  std::map<std::string, MonotonicTime> resting_;
+};
+
+}  // namespace eddy::node

@@ -1,0 +1,73 @@
+#include "node/commands/unsettled_keys.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/words.h"
+#include "node/commands/request_kind.h"
+#include "storage/key.h"
+
+namespace eddy::node {
+
+namespace {
+
+Error UnsettledTooLong(const Unsettled& read) {
+  return {Code::kTimeout, read.holder.empty()
+                              ? "the deadline passed before a majority of the replicas agreed on "
+                                "the key's value; try again, or run 'eddyctl status'"
+                              : "the deadline passed while a transaction held the key; try again"};
+}
+
+}  // namespace
+
+void UnsettledKeys::Note(const std::string& key, uint64_t promised) {
+  Difference& difference = differing_[key];
+  difference.promised = std::max(difference.promised, promised);
+  difference.due = true;
+}
+
+void UnsettledKeys::AskForRound(OpContext& context, std::string_view key, uint64_t promised) {
+  const auto named = storage::DecodeKey(key);
+  if (!named || !node_.buckets.Find(named->bucket).one_order()) return;
+  if (2 * node_.operations.size() > node_.options.operations_max) return;
+  const std::string greater_than = std::to_string(promised);
+  const std::vector<std::string_view> words = {kNewRoundCommand, greater_than};
+  node_.router.Coordinate(context.now, {.since = context.now.monotonic, .program = kNobodyAsks},
+                          EditOf(named->bucket, named->key, PackWords(words)));
+}
+
+void UnsettledKeys::Tick(OpContext& context) {
+  // A round that is refused finds a difference again, which would ask for the next one at once.
+  constexpr Duration kPause = std::chrono::milliseconds(100);
+  const MonotonicTime now = context.now.monotonic;
+  std::vector<Unsettled> reads = std::exchange(context.inbox.unsettled, {});
+  for (const Unsettled& read : reads) {
+    if (read.holder.empty()) {
+      Note(read.key, read.promised);
+    } else {
+      transactions_.Meet(context, read.key, read.holder);
+    }
+  }
+  std::erase_if(differing_, [&](const auto& pair) {
+    return !pair.second.due && now >= pair.second.not_before;
+  });
+  for (auto& [key, difference] : differing_) {
+    if (!difference.due || now < difference.not_before) continue;
+    difference.due = false;
+    difference.not_before = now + kPause;
+    AskForRound(context, key, difference.promised);
+  }
+  for (Unsettled& read : reads) {
+    if (now >= read.deadline) {
+      AnswerError(context, read.origin, UnsettledTooLong(read), 0, 0);
+    } else if (now < read.again_at) {
+      context.inbox.unsettled.push_back(std::move(read));
+    } else {
+      read.request.deadline = context.Left(read.deadline);
+      node_.router.Coordinate(context.now, read.origin, std::move(read.request));
+    }
+  }
+}
+
+}  // namespace eddy::node

@@ -1,0 +1,41 @@
+// What quorum operations hand to the classes of node/commands. An operation never calls anybody: it
+// leaves its result here, and the node passes the results on when the operation's handler has
+// returned (Commands::GoOn).
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "node/operation.h"
+#include "node/requests/chunk_scan.h"
+#include "wire/client_message.h"
+
+namespace eddy::node {
+
+// A request that turned out to be about a collection with chunks, which only its leader can serve.
+struct LargeRequest {
+  Coordination coordination;
+  wire::GetAction look = {};
+  // Not empty: a packed command that repeats on all chunks what was done to the key's own record.
+  std::string words = {};
+  // What a quorum holds of the key's own record, encoded. Empty: it has to be read.
+  std::string record = {};
+};
+
+// Tells the leader of a key that a chunk was restored without it, so its index is out of date.
+inline constexpr std::string_view kRestoredCommand = "EDDY.RESTORED";
+
+struct Inbox {
+  std::vector<OpenedKey> opened;
+  std::vector<EndedPart> parts;
+  std::vector<LargeRequest> large;
+  std::vector<ChunkPage> pages;
+  std::vector<Unsettled> unsettled;  // wait for the next tick
+
+  bool HasResults() const {
+    return !opened.empty() || !parts.empty() || !large.empty() || !pages.empty();
+  }
+};
+
+}  // namespace eddy::node

@@ -1,0 +1,42 @@
+// The parts of a node that its request and command classes share. Unlike an OpContext, which lives
+// for one call, these live as long as the node.
+#pragma once
+
+#include <optional>
+
+#include "base/random.h"
+#include "node/actor_lease.h"
+#include "node/bucket.h"
+#include "node/cluster/view.h"
+#include "node/operation.h"
+#include "node/requests/operations.h"
+#include "node/topology.h"
+#include "node/upkeep/fences.h"
+
+namespace eddy::node {
+
+class Router {
+ public:
+  // Serves a request of this node's own like one from a client, here or on another node.
+  virtual void Coordinate(Now now, const Origin& origin, wire::ClientRequest&& request) = 0;
+  // The replica that runs the commands of a key. Nullopt: no replica is reachable.
+  virtual std::optional<PeerIndex> LeaderOf(const Placement& placement) const = 0;
+
+ protected:
+  ~Router() = default;
+};
+
+struct Services {
+  Router& router;
+  const NodeOptions& options;
+  const BucketTable& buckets;
+  const Topology& topology;
+  const cluster::View& view;
+  const bool& no_room;  // the store refuses writes that need room
+  ActorLease& lease;
+  Operations& operations;
+  Fences& fences;
+  Random& random;
+};
+
+}  // namespace eddy::node
