@@ -169,6 +169,13 @@ bool Store::Execute(const Call& call, const GlanceVerb* glance) {
   return call.Answer(std::move(result));
 }
 
+std::string Store::Peek(std::string_view key, Tier tier) {
+  Fetch lacking;
+  std::string row;
+  const auto loaded = Load({Space::kData, key}, tier == Tier::kDisk ? nullptr : &lacking, &row);
+  return loaded.has_value() && *loaded ? std::string((*loaded)->record) : std::string();
+}
+
 std::optional<std::string_view> Store::AtHand(std::string_view key, std::string* row) {
   const uint64_t token = TokenOfKey(key);
   if ((damage_.any() && damage_.Holds(token)) || unsynced_tokens_.contains(token) ||

@@ -81,6 +81,11 @@ class Store {
   [[nodiscard]] bool ExecuteBatch(std::span<StoreVerb> verbs, std::span<Fetch> fetches,
                                   std::vector<StoreResult>* results);
 
+  // The record as this replica has it now, durable or not, and possibly about to be replaced by a
+  // verb that waits. Empty: there is none, it cannot be read, or it is not in memory and `tier` is
+  // Tier::kCache.
+  std::string Peek(std::string_view key, Tier tier);
+
   // Writes what Execute staged, as one batch per logging class, and appends the durable results
   // that need no sync. Returns the number of this commit, for Synced; the same number as before
   // when nothing waits for a sync.

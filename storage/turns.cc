@@ -224,7 +224,7 @@ bool Turns::ExecuteBatch(std::span<StoreVerb> verbs, std::span<Fetch> fetches,
   }
   const size_t waiting = store_->waiting();
   const size_t answered = results->size();
-  if (!store_->ExecuteBatch(verbs, fetches, results)) return false;
+  if (!RunBatch(verbs, fetches, results)) return false;
   NoteExecuted(verbs.front(), bytes, waiting, answered, *results);
   return true;
 }

@@ -111,6 +111,8 @@ class Turns {
     no_room_ = std::move(error);
   }
 
+  std::string Peek(std::string_view key, Tier tier) { return store_->Peek(key, tier); }
+
   // No verb waits for anything.
   bool idle() const {
     return waiting_count_ == 0 && scans_under_way_ == 0 && background_.empty() && !uncommitted_ &&
@@ -127,9 +129,13 @@ class Turns {
   size_t bytes_waiting() const { return waiting_bytes_ + uncommitted_bytes_; }
 
  protected:
-  // Every verb but scans and batches passes here, as Store::Execute: the simulator looks on.
+  // Every verb but scans passes one of these: the simulator looks on.
   [[nodiscard]] virtual bool Run(StoreVerb* verb, Fetch* fetch, std::vector<StoreResult>* results) {
     return store_->Execute(verb, fetch, results);
+  }
+  [[nodiscard]] virtual bool RunBatch(std::span<StoreVerb> verbs, std::span<Fetch> fetches,
+                                      std::vector<StoreResult>* results) {
+    return store_->ExecuteBatch(verbs, fetches, results);
   }
 
  private:

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -13,6 +14,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/random.h"
 #include "base/words.h"
 #include "storage/key.h"
 #include "storage/memory_engine.h"
@@ -109,6 +111,78 @@ class TurnsTest : public testing::Test {
   std::vector<StoreResult> results_;
   std::optional<Turns> turns_;
 };
+
+// A record with one value, or its tombstone.
+StoreVerb BatchJoin(uint64_t id, std::string_view key, uint64_t counter, bool deletes = false) {
+  lattice::Record record;
+  record.Put({}, {.dot = {{9, 9}, counter}, .value = std::to_string(counter)}, {});
+  if (deletes) record.Delete(lattice::CausalContext(record.context()));
+  return {.id = id, .key = Key(key), .action = JoinVerb{EncodeRecord(record)}};
+}
+
+TEST_F(TurnsTest, AFullDiskRefusesTheWholeBatch) {
+  Open();
+  Execute({BatchJoin(1, "from", 1)});
+  CommitAndSync();
+  results_.clear();
+  turns_->RefuseForRoom(Error{Code::kUnavailable, "no room"});
+  std::vector<StoreVerb> move = {BatchJoin(2, "from", 1, true), BatchJoin(2, "to", 2)};
+  move[0].continues_batch = true;
+  Execute(move);
+  EXPECT_EQ(Refused(Code::kUnavailable), std::vector<uint64_t>{2});
+  EXPECT_EQ(DecodeRecord(turns_->Peek(Key("from"), Tier::kDisk))->siblings().size(), 1u);
+  EXPECT_TRUE(turns_->idle());
+
+  for (StoreVerb& verb : move) verb.uses_reserve = true;
+  Execute(move);
+  EXPECT_TRUE(DecodeRecord(turns_->Peek(Key("from"), Tier::kDisk))->IsTombstone());
+  EXPECT_EQ(DecodeRecord(turns_->Peek(Key("to"), Tier::kDisk))->siblings().size(), 1u);
+}
+
+// Batches and single verbs share keys, whose rows are evicted and come back in any order.
+TEST_F(TurnsTest, BatchesKeepTheOrderOfEachKeyAndCommitTogether) {
+  const std::array<std::string_view, 4> names = {"a", "b", "c", "d"};
+  for (uint64_t seed = 0; seed < 200; ++seed) {
+    SCOPED_TRACE(seed);
+    Random random(seed);
+    Open();
+    results_.clear();
+    std::map<uint64_t, std::vector<size_t>> keys_of;
+    std::vector<DiskRead> reads;
+    std::array<uint64_t, 4> last{};
+    size_t ended = 0;
+    for (uint64_t id = 1; id <= 30 || !turns_->idle(); ++id) {
+      ASSERT_LT(id, 1000u) << "deadlock";
+      std::vector<StoreVerb> verbs;
+      for (size_t key = 0; key < names.size() && id <= 30; ++key) {
+        if (random.Chance(1, 2)) engine_.memory.Evict(Space::kData, Key(names[key]));
+        if (random.Chance(1, 2)) continue;
+        if (!verbs.empty()) verbs.back().continues_batch = true;
+        verbs.push_back(BatchJoin(id, names[key], ++counter_, true));
+        keys_of[id].push_back(key);
+      }
+      Execute(std::move(verbs));
+      for (DiskRead& read : turns_->TakeReads()) reads.push_back(std::move(read));
+      while (!reads.empty() && random.Chance(2, 3)) {
+        std::swap(reads[random.Below(reads.size())], reads.back());
+        reads.back().Run(&engine_);
+        turns_->Arrived(std::move(reads.back()), &results_);
+        reads.pop_back();
+      }
+      if (const auto sync = Commit()) turns_->Synced(sync->commit, engine_.Sync(), &results_);
+      for (; !results_.empty(); ++ended) {
+        const uint64_t batch = results_.front().id;
+        for (const size_t key : keys_of.at(batch)) {
+          ASSERT_FALSE(results_.empty()) << "a part of the batch is missing from the commit";
+          ASSERT_EQ(Next().id, batch);
+          ASSERT_LT(std::exchange(last[key], batch), batch);
+        }
+      }
+    }
+    EXPECT_EQ(ended, keys_of.size());
+    EXPECT_EQ(turns_->bytes_waiting(), 0u);
+  }
+}
 
 TEST_F(TurnsTest, ClientsDoNotWaitBehindTheBackground) {
   constexpr uint64_t kRows = 1'000;

@@ -226,6 +226,9 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                           static_cast<uint8_t>(random->Between(1, 3)),
                           MakeDuration(random),
                           random->Chance(1, 2) ? NodeId{} : random->NextId<NodeId>(),
+                          random->Chance(1, 2),
+                          std::vector<KeyedRecord>(random->Below(3), {MakeBytes(random, 1, 100),
+                                                                      MakeBytes(random, 0, 300)}),
                           random->Chance(1, 2)};
     case 3:
       return WriteReply{op, MakeOptionalError(random)};
