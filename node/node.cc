@@ -76,6 +76,10 @@ void Node::SetProgramRunner(ProgramRunner runner) {
   core_->commands().executor().SetProgramRunner(std::move(runner));
 }
 
+void Node::SetLocalReader(LocalReader reader) {
+  core_->commands().executor().SetLocalReader(std::move(reader));
+}
+
 void Node::Tick(Now now) { core_->Tick(now); }
 
 Duration Node::TickPeriod() const {

@@ -179,6 +179,8 @@ class Node {
   bool releases_expired() const;
   // Who runs what comes to this node as the first owner of several keys (node/program.h).
   void SetProgramRunner(ProgramRunner runner);
+  // Optional: without it a program finds one undeclared key in each run.
+  void SetLocalReader(LocalReader reader);
   // New transactions and scripts wait so long; zero: they wait no longer.
   void PauseTransactions(Now now, Duration length);
   PauseState pause_state(Now now) const;

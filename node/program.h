@@ -12,6 +12,7 @@
 
 #include "base/time.h"
 #include "model/types/overlay.h"
+#include "storage/engine.h"
 #include "wire/peer_message.h"
 
 namespace eddy::node {
@@ -44,5 +45,10 @@ struct ProgramOutput {
 
 // Where a key was lacking it is run anew, with that key, and what it has said does not count.
 using ProgramRunner = std::function<ProgramOutput(const ProgramInput&)>;
+
+// What this node's own replica holds under an encoded key (storage::Store::Peek). A program that
+// touches a key which it has not declared goes on with this as a guess, and so finds all its keys in
+// one run. The run counts only if a quorum confirms every guess.
+using LocalReader = std::function<std::string(std::string_view key, storage::Tier tier)>;
 
 }  // namespace eddy::node

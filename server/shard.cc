@@ -80,7 +80,10 @@ Shard::Shard(const Setting& setting, const ring::Member& self, cluster::View vie
                            : std::move(identity),
             random),
       slow_(setting.slow),
-      keys_(random.Fork()) {}
+      keys_(random.Fork()) {
+  node_.SetLocalReader(
+      [this](std::string_view key, storage::Tier tier) { return store_.Peek(key, tier); });
+}
 
 // --- A turn
 

@@ -36,7 +36,7 @@ std::string Overlay::Run(std::string_view key, std::string_view packed_words) {
   auto record = records_.find(key);
   if (record == records_.end()) {
     lacking_.emplace_back(key);
-    record = records_.emplace(key, lattice::Record()).first;
+    record = records_.emplace(key, guess_ ? guess_(key) : lattice::Record()).first;
   }
   if (manner != Manner::kLooks && !dots_before_.contains(key)) {
     std::vector<lattice::Dot>& dots = dots_before_[record->first];
@@ -75,11 +75,12 @@ std::vector<std::string> Overlay::Outgrown(const ChunkLimits& limits) {
   std::vector<std::string> keys;
   for (auto& [key, series] : series_) series.Finish();
   if (limits.elements == 0) return keys;
-  for (const Edit& edit : edits_) {
-    const auto& siblings = records_.find(edit.key)->second.siblings();
+  if (taken_back_) return keys;
+  for (const auto& [key, dots] : dots_before_) {
+    const auto& siblings = records_.find(key)->second.siblings();
     const bool is_large = siblings.size() > limits.elements &&
                           std::ranges::count_if(siblings, IsElement) > limits.elements;
-    if (is_large && std::ranges::find(keys, edit.key) == keys.end()) keys.push_back(edit.key);
+    if (is_large) keys.emplace_back(key);
   }
   return keys;
 }

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
@@ -36,8 +37,12 @@ class Overlay {
   // changed, and what it says without all of it means nothing.
   void Add(std::string key, ChunkedKey* large) { large_.emplace(std::move(key), large); }
 
+  using Guess = std::function<lattice::Record(std::string_view key)>;
+  void GuessWith(Guess guess) { guess_ = std::move(guess); }
+
   // What the command answers (model/types/reply.h). Requires one that is known
-  // (model/types/command.h). A key that was not given is noted, and absent.
+  // (model/types/command.h). A key that was not given is noted as lacking, and is absent unless
+  // there is a guess for it.
   std::string Run(std::string_view key, std::string_view packed_words);
 
   // The keys that were given, or lacking.
@@ -65,6 +70,7 @@ class Overlay {
 
  private:
   Records records_;
+  Guess guess_;
   std::map<std::string_view, std::vector<lattice::Dot>> dots_before_;  // by key, once it is edited
   std::map<std::string_view, EditSeries> series_;                      // by key, on its record
   std::map<std::string, ChunkedKey*, std::less<>> large_;

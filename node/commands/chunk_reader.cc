@@ -35,6 +35,19 @@ Coordination ChunkReadOf(const OpContext& context, const Run& run, const Run::Ke
   return one;
 }
 
+// Appends chunks that the run has not asked for, up to `most` reads. Not of a collection so large
+// that they would hardly be the ones that it needs next.
+void ReadAhead(const Run::Key& key, size_t most, std::vector<std::string>* reads) {
+  constexpr size_t kAheadBytesMax = size_t{4} << 20;
+  const LargeKey& large = *key.large;
+  if (large.book == nullptr || large.book->totals().bytes > kAheadBytesMax) return;
+  for (const auto& [chunk, contents] : large.book->chunks()) {
+    if (reads->size() >= most) return;
+    if (large.records.contains(chunk) || large.chunked->lacking().chunks.contains(chunk)) continue;
+    reads->push_back(storage::KeyOfChunk(key.key, chunk));
+  }
+}
+
 }  // namespace
 
 bool ChunkReader::IsLarge(const std::string& record, std::span<const EditQueue::Edit> edits) const {
@@ -111,6 +124,12 @@ bool ChunkReader::Fetch(OpContext& context, Run& run) {
       if (reads.size() == most) break;
       reads.push_back(storage::KeyOfChunk(key.key, chunk));
     }
+    if (lacking.any()) ReadAhead(key, std::min(most, reads.size() + run.reads.ahead), &reads);
+  }
+  // A program starts again after each fetch, and may find only one more chunk each time. Reading
+  // more and more ahead keeps the number of its runs small.
+  if (!reads.empty() && run.kind == Run::Kind::kProgram) {
+    run.reads.ahead = std::min(kChunksAtOnce, 4 * run.reads.ahead + 4);
   }
   ReadChunks(context, run, reads);
   return !reads.empty();

@@ -87,6 +87,8 @@ class EditQueue {
   std::vector<Edit> TakeBack(const std::string& key);
   const std::map<std::string, std::vector<Edit>>& aside() const { return aside_; }
 
+  // Whether nobody holds the key or waits for it.
+  bool IsFree(const std::string& key) const { return !waiting_.contains(key); }
   // Those that wait, for whatever.
   size_t size() const { return size_; }
 

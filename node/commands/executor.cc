@@ -4,11 +4,13 @@
 #include <iterator>
 
 #include "base/check.h"
+#include "base/limits.h"
 #include "base/words.h"
 #include "model/types/command.h"
 #include "model/types/overlay.h"
 #include "model/types/reply.h"
 #include "node/commands/large_command.h"
+#include "ring/token.h"
 #include "storage/intent.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
@@ -21,6 +23,8 @@ namespace {
 constexpr size_t kChunksWithoutBook = 64;
 // Emptying more of a collection in one batch would stall every replica for too long.
 constexpr size_t kClearedBytesMax = size_t{8} << 20;
+// In so many rounds a program's guesses come from memory only.
+constexpr uint32_t kRoundsFromMemory = 2;
 // A batch gets one more default deadline for each so many records.
 constexpr size_t kRecordsPerDeadline = 1024;
 
@@ -53,6 +57,13 @@ Executor::Executor(const Services& services, WaitingRoom* room)
       reader_(services),
       writer_(services),
       chunks_(services, &reader_) {}
+
+std::string Executor::Guess(std::string_view bucket, std::string_view client_key,
+                            storage::Tier tier) const {
+  if (!read_local_ || !CheckKey(bucket, client_key)) return {};
+  const ring::Token token = ring::TokenOf(bucket, client_key);
+  return read_local_(storage::EncodeKey({token.value, bucket, client_key}), tier);
+}
 
 // --- Queue and read
 
@@ -108,6 +119,7 @@ bool Executor::AddOrigin(uint64_t run, const Origin& origin) {
 // cannot deadlock.
 void Executor::OpenKeys(OpContext& context, const Run& run) {
   for (const Run::Key& key : run.keys()) {
+    if (key.held) continue;
     const Coordination* const read =
         queue_.Add({.coordination = run.For(key), .words = {}, .program = run.id()}).read;
     if (read != nullptr) reader_.Read(context, *read);
@@ -293,17 +305,19 @@ void Executor::Proceed(OpContext& context, Run& run) {
 
 void Executor::RunProgram(OpContext& context, Run& run) {
   Run::Request& request = run.requests.front();
-  const RequestId name = run.coordination().origin.request;
-  const WaitingRoom::Waiter* const waiter = run.may_wait() ? room_.Find(name) : nullptr;
+  const WaitingRoom::Waiter* const waiter =
+      run.may_wait() ? room_.Find(run.coordination().origin.request) : nullptr;
   if (waiter != nullptr && waiter->leaves) {
     request.reply = {.waiting = wire::Waiting::kOver};
     return End(context, run, {});
   }
   if (run.error()) return End(context, run, {.error = NothingWritten(*run.error())});
+  if (run.IsGuessRight()) return Conclude(context, run);
 
   const bool linearizable = run.coordination().one_order;
   types::Overlay::Records records;
   for (Run::Key& key : run.keys()) {
+    key.guessed.reset();
     if (key.large || (!linearizable && chunks_.IsLarge(key.opened.record))) {
       chunks_.Open(context, run, &key);
       continue;
@@ -321,49 +335,54 @@ void Executor::RunProgram(OpContext& context, Run& run) {
   for (const Run::Key& key : run.keys()) {
     if (key.large) overlay.Add(key.client_key, &*key.large->chunked);
   }
+  std::vector<Digest> guesses;
+  bool guesses_suffice = true;
+  size_t guessed_bytes = 0;
+  overlay.GuessWith([&](std::string_view key) {
+    // Waiting for the disk stalls the node, so it is only for programs that keep finding keys.
+    const auto tier =
+        run.rounds() < kRoundsFromMemory ? storage::Tier::kCache : storage::Tier::kDisk;
+    const bool has_room =
+        guesses.size() < Run::kKeysMax && guessed_bytes < node_.options.chunks.reach_bytes;
+    const std::string record = has_room ? Guess(run.coordination().bucket, key, tier) : "";
+    guessed_bytes += record.size();
+    guesses.push_back(storage::RecordDigest(record));
+    guesses_suffice &= !storage::HasChunks(record);
+    return storage::DecodeRecord(record).value_or(lattice::Record());
+  });
   ProgramOutput output = run_program_({.program = request.edit.words,
                                        .keys = &overlay,
                                        .now = context.now.wall,
                                        .may_wait = waiter != nullptr,
                                        .has_waited = waiter != nullptr && waiter->has_slept});
 
-  if (!overlay.lacking().empty()) return AddKeys(context, run, overlay.lacking());
   const std::vector<std::string> outgrown =
       linearizable ? std::vector<std::string>() : overlay.Outgrown(node_.options.chunks);
-  for (const std::string& key : outgrown) chunks_.Open(context, run, &run.KeyNamed(key));
-  if (!outgrown.empty()) return RunProgram(context, run);
+  run.outcome = {
+      .output = std::move(output), .grows = overlay.grows(), .taken_back = overlay.taken_back()};
+  for (auto& [key, edit] : overlay.Changes())
+    run.outcome.changes.emplace_back(key, std::move(edit));
+  bool lacks_chunks = false;
   for (const Run::Key& key : run.keys()) {
     if (!key.large) continue;
+    lacks_chunks |= key.large->chunked->lacking().any();
     run.reads.reached.chunks += key.large->chunked->reached().chunks;
     run.reads.reached.bytes += key.large->chunked->reached().bytes;
   }
   if (auto error = chunks_.WhyTooFar(run.reads.reached)) {
     return End(context, run, {.error = std::move(error)});
   }
-  if (chunks_.Fetch(context, run)) return;
-  if (output.waits_as) return Sleep(context, run, std::move(output));
-
-  request.reply = {.result = std::move(output.reply)};
-  if (output.reserves_for > Duration{}) {
-    // Nothing rests on what it has seen, so it needs no vote.
-    room_.LeaveToTake(name, context.now.monotonic + output.reserves_for);
-    return End(context, run, {});
+  if (!overlay.lacking().empty()) {
+    run.outcome.is_guess = guesses_suffice && outgrown.empty() && !lacks_chunks;
+    return AddKeys(context, run, overlay.lacking(), guesses);
   }
-  run.outcome = {.published = std::move(output.published),
-                 .grows = overlay.grows(),
-                 .taken_back = overlay.taken_back()};
-  for (auto& [client_key, edit] : overlay.Changes()) {
-    const Run::Key& key = run.KeyNamed(client_key);
-    run.outcome.changes.push_back({key.key, std::move(edit), key.opened});
-  }
-  if (linearizable && run.outcome.changes.empty()) {
-    // What it has read may be a change that came to nothing, or not the last one. A vote tells.
-    run.outcome.changes.push_back({run.keys().front().key, {}, run.keys().front().opened});
-  }
-  Write(context, run);
+  for (const std::string& key : outgrown) chunks_.Open(context, run, &run.KeyNamed(key));
+  if (!outgrown.empty()) return RunProgram(context, run);
+  if (!chunks_.Fetch(context, run)) Conclude(context, run);
 }
 
-void Executor::AddKeys(OpContext& context, Run& run, const std::vector<std::string>& keys) {
+void Executor::AddKeys(OpContext& context, Run& run, const std::vector<std::string>& keys,
+                       const std::vector<Digest>& guesses) {
   const auto fail = [&](Error error) {
     End(context, run, {.error = NothingWritten(std::move(error))});
   };
@@ -375,14 +394,38 @@ void Executor::AddKeys(OpContext& context, Run& run, const std::vector<std::stri
     std::ranges::copy(keys, std::back_inserter(spread_.back().keys));
     return runs_.Erase(run.id());
   }
-  for (const std::string& key : keys) {
-    if (Status ok = run.AddKey(key); !ok) return fail(ok.error());
+  bool are_free = true;
+  for (size_t i = 0; i < keys.size(); ++i) {
+    if (Status ok = run.AddKey(keys[i]); !ok) return fail(ok.error());
+    run.keys().back().guessed = guesses[i];
+    are_free &= queue_.IsFree(run.keys().back().key);
   }
   if (!run.BeginRound()) {
     return fail({Code::kBusy, "it needs other keys each time that it is run; try again"});
   }
-  Release(context, run, true);
+  if (queue_.size() + run.keys().size() > node_.options.operations_max) {
+    return fail(TooManyOperations());
+  }
+  // Waiting for a key while holding others could deadlock.
+  if (!are_free) Release(context, run, true);
   OpenKeys(context, run);
+}
+
+void Executor::Conclude(OpContext& context, Run& run) {
+  ProgramOutput& output = run.outcome.output;
+  if (output.waits_as) return Sleep(context, run);
+  run.requests.front().reply = {.result = std::move(output.reply)};
+  if (output.reserves_for > Duration{}) {
+    // Nothing rests on what it has seen, so it needs no vote.
+    room_.LeaveToTake(run.coordination().origin.request,
+                      context.now.monotonic + output.reserves_for);
+    return End(context, run, {});
+  }
+  if (run.coordination().one_order && run.outcome.changes.empty()) {
+    // What it has read may be a change that came to nothing, or not the last one. A vote tells.
+    run.outcome.changes.emplace_back(run.keys().front().client_key, types::ChunkEdit());
+  }
+  Write(context, run);
 }
 
 void Executor::RunCommands(OpContext& context, Run& run) {
@@ -440,7 +483,8 @@ bool Executor::EnterRoom(OpContext& context, const Run& run) {
   return true;
 }
 
-void Executor::Sleep(OpContext& context, Run& run, ProgramOutput&& output) {
+void Executor::Sleep(OpContext& context, Run& run) {
+  ProgramOutput output = std::move(run.outcome.output);
   const RequestId name = run.coordination().origin.request;
   EditQueue::Edit& edit = run.requests.front().edit;
   std::vector<std::string> keys;
@@ -472,7 +516,10 @@ void Executor::Write(OpContext& context, Run& run) {
   if (!is_refused && chunks_.ReadCleared(context, run)) return;
 
   run.stage = Run::Stage::kWriting;
-  changes = std::move(run.outcome.changes);
+  for (auto& [name, edit] : run.outcome.changes) {
+    Run::Key& key = run.KeyNamed(name);
+    changes.push_back({key.key, std::move(edit), std::move(key.opened)});
+  }
   const bool has_large =
       std::ranges::any_of(run.keys(), [](const Run::Key& key) { return key.large != nullptr; });
   chunks_.AppendChanges(run, &changes);
@@ -517,7 +564,7 @@ void Executor::Take(OpContext& context, EndedPart&& part) {
     room_.Change(key.key);
     if (!is_stored) chunks_.Doubt(key.key);
   }
-  if (!is_stored) run->outcome.published.clear();
+  if (!is_stored) run->outcome.output.published.clear();
   End(context, *run, part.reply);
 }
 
@@ -565,7 +612,7 @@ void Executor::End(OpContext& context, Run& run, const wire::ClientReply& writte
   }
   if (run.stage != Run::Stage::kReading) PutBack(context, run);
   if (run.stage == Run::Stage::kWriting) {
-    std::ranges::move(run.outcome.published, std::back_inserter(context.effects.published));
+    std::ranges::move(run.outcome.output.published, std::back_inserter(context.effects.published));
   }
   Release(context, run, false);
   if (run.may_wait()) room_.Leave(run.coordination().origin.request, false);

@@ -49,6 +49,9 @@ class Executor {
 
   void SetProgramRunner(ProgramRunner runner) { run_program_ = std::move(runner); }
   const ProgramRunner& program_runner() const { return run_program_; }
+  void SetLocalReader(LocalReader reader) { read_local_ = std::move(reader); }
+  // What this node's replica holds of a key, encoded (LocalReader). Empty: nothing, or unknown.
+  std::string Guess(std::string_view bucket, std::string_view client_key, storage::Tier tier) const;
   KeyReader& reader() { return reader_; }
   ChunkReader& chunks() { return chunks_; }
 
@@ -86,6 +89,7 @@ class Executor {
 
  private:
   // --- Queue and read
+  // Those that the run does not hold yet.
   void OpenKeys(OpContext& context, const Run& run);
   void ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Turn&& turn);
   // Whether the edit has to wait for a transaction that holds its key, or was refused for that.
@@ -100,10 +104,14 @@ class Executor {
   void Proceed(OpContext& context, Run& run);
   void RunProgram(OpContext& context, Run& run);
   void RunCommands(OpContext& context, Run& run);
-  void AddKeys(OpContext& context, Run& run, const std::vector<std::string>& keys);
+  // The program has touched these keys, and guessed that they hold records with these digests.
+  void AddKeys(OpContext& context, Run& run, const std::vector<std::string>& keys,
+               const std::vector<Digest>& guesses);
+  // The program's outcome counts.
+  void Conclude(OpContext& context, Run& run);
   // False: the program is not to run, and was answered.
   bool EnterRoom(OpContext& context, const Run& run);
-  void Sleep(OpContext& context, Run& run, ProgramOutput&& output);
+  void Sleep(OpContext& context, Run& run);
 
   // --- Write, release and answer
   void Write(OpContext& context, Run& run);
@@ -118,6 +126,7 @@ class Executor {
   const Services node_;
   WaitingRoom& room_;
   ProgramRunner run_program_;  // null: this node runs no programs
+  LocalReader read_local_;
   EditQueue queue_;
   OperationTable<Run> runs_;
   KeyReader reader_;

@@ -8,6 +8,7 @@
 #include "base/limits.h"
 #include "ring/token.h"
 #include "storage/key.h"
+#include "storage/record_codec.h"
 
 namespace eddy::node {
 
@@ -63,7 +64,14 @@ bool Run::Opened(OpenedKey&& opened) {
   return ++held_ == keys_.size();
 }
 
+bool Run::IsGuessRight() const {
+  return outcome.is_guess && std::ranges::all_of(keys_, [](const Key& key) {
+           return !key.guessed || *key.guessed == storage::RecordDigest(key.opened.record);
+         });
+}
+
 void Run::LetGo() {
+  outcome.is_guess = false;
   held_ = 0;
   reads.reached = {};
   for (Key& key : keys_) {

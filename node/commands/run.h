@@ -11,12 +11,14 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "model/types/chunks/chunked_key.h"
 #include "node/commands/edit_queue.h"
 #include "node/commands/key_writer.h"
 #include "node/operation.h"
+#include "node/program.h"
 #include "node/requests/chunk_scan.h"
 
 namespace eddy::node {
@@ -39,6 +41,7 @@ struct LargeKey {
 // The reads of chunks that a run waits for (node/commands/chunk_reader.h).
 struct ChunkReads {
   size_t awaited = 0;
+  size_t ahead = 0;  // chunks that the next fetch reads besides the missing ones
   std::optional<Error> error = {};
   std::optional<ChunkPage> page = {};  // whose records are being completed
   bool counts = false;                 // that page is counted, not looked at
@@ -49,7 +52,7 @@ struct ChunkReads {
 
 class Run {
  public:
-  static constexpr size_t kKeysMax = 10'000;
+  static constexpr size_t kKeysMax = 20'000;
   static constexpr uint32_t kRoundsMax = 64;
 
   enum class Kind : uint8_t { kProgram, kCommands };
@@ -64,6 +67,7 @@ class Run {
     OpenedKey opened = {};
     bool held = false;
     std::unique_ptr<LargeKey> large = {};
+    std::optional<Digest> guessed = {};  // the record on which the outcome rests
   };
   struct Request {
     EditQueue::Edit edit;  // of a program, `words` are its bytes
@@ -72,8 +76,9 @@ class Run {
   };
   // What the requests have come to, until it is written.
   struct Outcome {
-    std::vector<RecordChange> changes = {};  // of small keys
-    std::vector<wire::Publication> published = {};
+    std::vector<std::pair<std::string, types::ChunkEdit>> changes = {};  // of small keys, by name
+    ProgramOutput output = {};
+    bool is_guess = false;  // it counts if the keys hold what was guessed
     bool grows = false;
     bool taken_back = false;
     bool partly_written = false;
@@ -106,8 +111,11 @@ class Run {
   const std::optional<Error>& error() const { return error_; }
   // All keys are to be read again.
   void LetGo();
+  // Whether the outcome rests on guesses, and all were right.
+  bool IsGuessRight() const;
   // The program is to run again with more keys. False: that has happened too often.
   bool BeginRound() { return ++rounds_ < kRoundsMax; }
+  uint32_t rounds() const { return rounds_; }
 
   Kind kind;
   Stage stage = Stage::kReading;

@@ -143,6 +143,12 @@ void Transactions::RunProgram(OpContext& context, TransactionOp& transaction) {
   if (transaction.across_buckets()) {
     output.reply = types::RunSteps(*types::UnpackSteps(transaction.program()), &overlay);
   } else {
+    // Keys that this node holds are found in one run. They are read from their leaders anyway.
+    overlay.GuessWith([&](std::string_view key) {
+      const std::string& bucket = transaction.coordination().bucket;
+      return storage::DecodeRecord(executor_.Guess(bucket, key, storage::Tier::kCache))
+          .value_or(lattice::Record());
+    });
     output = executor_.program_runner()(
         {.program = transaction.program(), .keys = &overlay, .now = transaction.now()});
   }

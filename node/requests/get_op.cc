@@ -64,6 +64,11 @@ bool GetOp::OnStore(OpContext& context, storage::StoreResult&& result) {
     if (replica.writing_back) WrittenBack(self, result.record.has_value());
     return Progress(context);
   }
+  // The others may not have the edits that this node has just made, so they cannot replace it.
+  if (NeedsOwn() && !result.record && result.record.error().code == Code::kBusy) {
+    AnswerWith(context, std::move(result.record.error()));
+    return true;
+  }
   // An error here is never "not found": the others are asked instead.
   Answered(context, self, result.record && Take(self, std::move(*result.record)));
   said_ = replica.holds;

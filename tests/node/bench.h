@@ -71,6 +71,7 @@ class Bench {
   static NodeId Peer(uint64_t k) { return NodeId{1, k}; }
   Now now() const { return Now{monotonic_, wall_}; }
   Node& node() { return *node_; }
+  storage::Store& store() { return *store_; }
   cluster::Cluster& cluster() { return *cluster_; }
   storage::MemoryEngine& engine() { return engine_; }
   const ring::Layout& layout() const { return layout_; }

@@ -107,6 +107,8 @@ bool SimNode::Start() {
                                        *std::move(identity), random_.Fork());
   node_->NoRoom(disk_full_);
   node_->SetProgramRunner([this](const node::ProgramInput& input) { return Run(input); });
+  node_->SetLocalReader(
+      [this](std::string_view key, storage::Tier tier) { return turns_->Peek(key, tier); });
   layout_changes_ = 0;
   settings_learnt_ = 0;
   world_->trace.Mix(node_->actor().high);

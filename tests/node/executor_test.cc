@@ -1,0 +1,300 @@
+// What the executor promises of programs: their stored result is the one that they answered, it
+// reaches each replica whole, and a leader takes nothing for a client that has not just asked.
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/words.h"
+#include "model/types/command.h"
+#include "model/types/reply.h"
+#include "tests/node/bench.h"
+
+namespace eddy::node {
+namespace {
+
+class ExecutorTest : public ::testing::Test {
+ protected:
+  using Words = std::vector<std::string_view>;
+
+  ExecutorTest() {
+    bench_.GrantLeases();
+    const ring::Layout& layout = bench_.layout();
+    for (int i = 0; tag_.empty(); ++i) {
+      const std::string tag = "{" + std::to_string(i) + "}";
+      const auto list = layout.PreferenceList(layout.PartitionOf(ring::TokenOf("b", tag)), 3);
+      if (layout.member(list[0]).id == Bench::Self()) tag_ = tag;
+    }
+    bench_.node().SetProgramRunner([this](const ProgramInput& input) {
+      ++runs_;
+      return program_(input);
+    });
+    bench_.node().SetLocalReader([this](std::string_view key, storage::Tier tier) {
+      return bench_.store().Peek(key, tier);
+    });
+  }
+
+  void UpgradePeers() {
+    for (const NodeId peer : peers_) {
+      bench_.Receive(peer,
+                     wire::LayoutNews{.history = ring::LayoutHistory(bench_.layout()).Encode(),
+                                      .settings_next = 1,
+                                      .counts_machines = true});
+    }
+  }
+
+  // The text of the command's reply. Nullopt: it answers null.
+  std::optional<std::string> Call(const ProgramInput& input, const std::string& key,
+                                  const Words& words) const {
+    const std::string reply = input.keys->Run(tag_ + key, PackWords(words));
+    const auto first = types::ReplyReader(reply).Next();
+    if (first->kind != types::ReplyKind::kBulk) return std::nullopt;
+    return std::string(first->text);
+  }
+  // Moves the first job of "todo" to "doing", and waits for one where it may.
+  void UseMove() {
+    program_ = [this](const ProgramInput& input) -> ProgramOutput {
+      const auto job = Call(input, "todo", {"LPOP"});
+      if (!job) return {.reply = {}, .waits_as = std::string(input.program), .rivals = "lists"};
+      Call(input, "doing", {"RPUSH", *job});
+      return {.reply = *job};
+    };
+  }
+
+  wire::ClientRequest Command(const std::string& key, const Words& words) const {
+    return {
+        .bucket = "b", .key = tag_ + key, .action = wire::EditAction{.words = PackWords(words)}};
+  }
+  wire::ClientRequest Program() const {
+    return Command("todo", {kProgramCommand, "program", tag_ + "todo", tag_ + "doing"});
+  }
+  // A client of another node asks to wait.
+  void Wait(NodeId node, uint64_t client) {
+    wire::ClientRequest request = Program();
+    request.id = {.client = node.low, .sequence = client};
+    request.deadline = std::chrono::seconds(2);
+    bench_.node().Receive(
+        bench_.now(), node,
+        wire::ForwardRequest{.op = ++forwards_, .request = request, .waited = Duration{}});
+  }
+
+  // The other replicas hold what this node holds.
+  void AnswerReads() {
+    for (size_t before = SIZE_MAX; before != reads_;) {
+      before = reads_;
+      bench_.Pump();
+      for (const NodeId peer : peers_) {
+        for (const auto& read : bench_.Sent<wire::ReadRequest>(peer)) {
+          ++reads_;
+          bench_.Receive(peer, wire::ReadReply{.op = read.op, .same = true});
+        }
+      }
+    }
+  }
+  void Settle() {
+    for (int round = 0; round < 4; ++round) {
+      AnswerReads();
+      for (const NodeId peer : peers_) {
+        for (const auto& write : bench_.Sent<wire::WriteRequest>(peer)) {
+          bench_.Receive(peer, wire::WriteReply{.op = write.op});
+        }
+      }
+      bench_.Sync();
+    }
+  }
+  void Do(const std::string& key, const Words& words) {
+    const uint64_t ticket = bench_.Submit(Command(key, words));
+    Settle();
+    ASSERT_NE(bench_.Reply(ticket), nullptr);
+    ASSERT_FALSE(bench_.Reply(ticket)->error);
+  }
+
+  // Another leader runs the command on what this node has stored. Its write arrives after the read
+  // of this program, and before the program's write reaches the store.
+  uint64_t RunBehind(const std::string& key, const std::function<void(lattice::Record*)>& change) {
+    lattice::Record theirs = Stored(key);
+    change(&theirs);
+    storage::StoreVerb join{.key = RecordKeyOf(tag_ + key),
+                            .action = storage::JoinVerb{storage::EncodeRecord(theirs)}};
+    const ProgramRunner program = program_;
+    program_ = [&](const ProgramInput& input) {
+      std::vector<storage::StoreResult> unheard;
+      EXPECT_TRUE(bench_.store().Execute(&join, storage::Tier::kDisk, &unheard));
+      return program(input);
+    };
+    const uint64_t ticket = bench_.Submit(Program());
+    Settle();
+    program_ = program;
+    return ticket;
+  }
+  void EditElsewhere(const Words& words, lattice::Record* record) {
+    const types::EditTerms terms{.author = {.actor = {9, 9}},
+                                 .first_counter = counter_ += 10,
+                                 .dots = 10,
+                                 .now = bench_.now().wall};
+    types::Edit(words, terms, record);
+  }
+
+  lattice::Record Stored(const std::string& key) { return bench_.Stored(RecordKeyOf(tag_ + key)); }
+  std::vector<std::string> ValuesOf(const std::string& key) {
+    const lattice::Record record = Stored(key);
+    const types::Elements elements(record, bench_.now().wall);
+    std::vector<std::string> values;
+    for (const auto* element : elements.All()) values.emplace_back(element->value);
+    return values;
+  }
+  std::vector<wire::Waiting> Told(NodeId node) {
+    std::vector<wire::Waiting> told;
+    for (const auto& reply : bench_.Sent<wire::ForwardReply>(node)) {
+      told.push_back(reply.reply.waiting);
+    }
+    return told;
+  }
+
+  using Values = std::vector<std::string>;
+  Bench bench_;
+  const std::vector<NodeId> peers_ = {Bench::Peer(2), Bench::Peer(3)};
+  std::string tag_;  // of keys that this node leads
+  ProgramRunner program_;
+  size_t runs_ = 0;
+  size_t reads_ = 0;
+  uint64_t forwards_ = 0;
+  uint64_t counter_ = 0;
+};
+
+TEST_F(ExecutorTest, RemovesTheElementThatItAnsweredEvenIfAnotherLeaderHasTakenIt) {
+  Do("todo", {"RPUSH", "first", "second"});
+  UseMove();
+  const uint64_t ticket =
+      RunBehind("todo", [&](lattice::Record* record) { EditElsewhere({"LPOP"}, record); });
+  EXPECT_EQ(bench_.Reply(ticket)->result, "first");
+  EXPECT_EQ(ValuesOf("todo"), Values{"second"});
+  EXPECT_EQ(ValuesOf("doing"), Values{"first"});
+}
+
+TEST_F(ExecutorTest, ResettingACounterKeepsOnlyWhatWasAddedAfterTheRead) {
+  lattice::Record counter;
+  EditElsewhere({"INCRBY", "100"}, &counter);
+  bench_.Receive(peers_[0], wire::WriteRequest{.key = RecordKeyOf(tag_ + "todo"),
+                                               .record = storage::EncodeRecord(counter),
+                                               .budget = std::chrono::seconds(1)});
+  bench_.Sync();
+  program_ = [this](const ProgramInput& input) {
+    return ProgramOutput{.reply = *Call(input, "todo", {"GETSET", "0"})};
+  };
+  const uint64_t ticket =
+      RunBehind("todo", [&](lattice::Record* record) { EditElsewhere({"INCRBY", "5"}, record); });
+  EXPECT_EQ(bench_.Reply(ticket)->result, "100");
+  EXPECT_EQ(ValuesOf("todo"), Values{"5"});
+}
+
+TEST_F(ExecutorTest, SendsAllKeysInOneMessage) {
+  UpgradePeers();
+  Do("todo", {"RPUSH", "job"});
+  UseMove();
+  bench_.Submit(Program());
+  AnswerReads();
+  const auto writes = bench_.Sent<wire::WriteRequest>(peers_[0]);
+  ASSERT_EQ(writes.size(), 1u);
+  ASSERT_EQ(writes[0].more.size(), 1u);
+  EXPECT_LT(writes[0].key, writes[0].more[0].key);
+}
+
+TEST_F(ExecutorTest, AnOlderReplicaCountsOnlyWhenItHasEveryKey) {
+  Do("todo", {"RPUSH", "job"});
+  UseMove();
+  const uint64_t ticket = bench_.Submit(Program());
+  AnswerReads();
+  bench_.Sync();
+  const auto writes = bench_.Sent<wire::WriteRequest>(peers_[0]);
+  ASSERT_EQ(writes.size(), 2u);
+  bench_.Receive(peers_[0], wire::WriteReply{.op = writes[0].op});
+  EXPECT_EQ(bench_.Reply(ticket), nullptr);
+  bench_.Receive(peers_[0], wire::WriteReply{.op = writes[1].op});
+  ASSERT_NE(bench_.Reply(ticket), nullptr);
+  EXPECT_EQ(bench_.Reply(ticket)->result, "job");
+}
+
+TEST_F(ExecutorTest, IgnoresABatchThatNamesAKeyTwice) {
+  const std::string key = RecordKeyOf(tag_ + "todo");
+  const std::string record = storage::EncodeRecord(RecordOf(1, 1, "value"));
+  bench_.Receive(peers_[0], wire::WriteRequest{.op = 7,
+                                               .key = key,
+                                               .record = record,
+                                               .budget = std::chrono::seconds(1),
+                                               .more = {{key, record}}});
+  bench_.Sync();
+  EXPECT_FALSE(bench_.HasSent<wire::WriteReply>(peers_[0]));
+  EXPECT_TRUE(Stored("todo").empty());
+}
+
+TEST_F(ExecutorTest, CallsAWaitingClientAndTakesNothingUntilItAsksAgain) {
+  UseMove();
+  for (const NodeId node : peers_) {
+    Wait(node, 1);
+    Settle();
+    EXPECT_EQ(Told(node), std::vector{wire::Waiting::kBegun});
+    bench_.Advance(std::chrono::milliseconds(1));
+  }
+  Do("todo", {"RPUSH", "job"});
+  EXPECT_EQ(Told(peers_[0]), std::vector{wire::Waiting::kOver});
+  EXPECT_TRUE(Told(peers_[1]).empty());
+  EXPECT_EQ(ValuesOf("todo"), Values{"job"});
+
+  // The first node is cut off, so the job goes to the second client.
+  bench_.Advance(std::chrono::milliseconds(300));
+  EXPECT_EQ(Told(peers_[1]), std::vector{wire::Waiting::kOver});
+  Wait(peers_[1], 1);
+  Settle();
+  EXPECT_EQ(bench_.Sent<wire::ForwardReply>(peers_[1]).at(0).reply.result, "job");
+  EXPECT_EQ(ValuesOf("doing"), Values{"job"});
+}
+
+TEST_F(ExecutorTest, ClientsThatBeginToWaitTogetherShareTheirReads) {
+  constexpr size_t kClients = 300;
+  UseMove();
+  for (uint64_t client = 1; client <= kClients; ++client) Wait(peers_[0], client);
+  Settle();
+  EXPECT_EQ(Told(peers_[0]), std::vector(kClients, wire::Waiting::kBegun));
+  EXPECT_EQ(runs_, kClients);
+  EXPECT_LE(reads_, 4u) << "of each key: one for the first client, and one for all others";
+}
+
+class UndeclaredKeysTest : public ExecutorTest {
+ protected:
+  // Each key names the next one, so a run can find only one key that it has no value for.
+  UndeclaredKeysTest() {
+    for (int i = 0; i < kLinks; ++i) Do(std::to_string(i), {"SET", std::to_string(i + 1)});
+    program_ = [this](const ProgramInput& input) {
+      std::string key = "0";
+      while (const auto next = Call(input, key, {"GET"})) key = *next;
+      Call(input, "doing", {"SET", key});
+      return ProgramOutput{.reply = key};
+    };
+  }
+
+  static constexpr int kLinks = 100;
+};
+
+TEST_F(UndeclaredKeysTest, AProgramFindsThemAllInOneRun) {
+  const uint64_t ticket = bench_.Submit(Program());
+  Settle();
+  EXPECT_EQ(bench_.Reply(ticket)->result, "100");
+  EXPECT_EQ(ValuesOf("doing"), Values{"100"});
+  EXPECT_EQ(runs_, 1u);
+}
+
+TEST_F(UndeclaredKeysTest, AProgramRunsAgainWhereItHasGuessedWrong) {
+  const std::string stale = storage::EncodeRecord(RecordOf(1, 1, "nowhere"));
+  bench_.node().SetLocalReader([&](std::string_view key, storage::Tier tier) {
+    return key == RecordKeyOf(tag_ + "50") ? stale : bench_.store().Peek(key, tier);
+  });
+  const uint64_t ticket = bench_.Submit(Program());
+  Settle();
+  EXPECT_EQ(bench_.Reply(ticket)->result, "100");
+  EXPECT_EQ(ValuesOf("doing"), Values{"100"});
+  EXPECT_EQ(runs_, 2u);
+}
+
+}  // namespace
+}  // namespace eddy::node
