@@ -8,6 +8,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "base/time.h"
 #include "server/resp/resp_channels.h"
@@ -68,6 +69,10 @@ struct RespClient {
 
 class RespClients {
  public:
+  RespClients() = default;
+  // With the clock by which scripts are limited.
+  explicit RespClients(LuaInterpreter::Clock clock) : lua_(std::move(clock)) {}
+
   // Gives the client its id; it stays where it is until Remove.
   void Add(RespClient* client);
   void Remove(RespClient* client) {

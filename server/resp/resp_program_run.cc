@@ -243,10 +243,10 @@ class ProgramRun final : LuaHost {
     script.random = keys_.seed() + ++scripts_ * 0x9e3779b97f4a7c15;
     // The scripts of a transaction share one time limit, because nothing else runs between them.
     script.time_spent = scripts_took_;
-    const MonotonicTime began =
-        program_.is_transaction ? LuaInterpreter::SteadyNow() : MonotonicTime();
-    LuaResult result = host_.clients->lua().Run(script, program_.version, this);
-    if (program_.is_transaction) scripts_took_ += LuaInterpreter::SteadyNow() - began;
+    LuaInterpreter& lua = host_.clients->lua();
+    const MonotonicTime began = program_.is_transaction ? lua.now() : MonotonicTime();
+    LuaResult result = lua.Run(script, program_.version, this);
+    if (program_.is_transaction) scripts_took_ += lua.now() - began;
     client_.database = program_.database;
     if (result.stopped) keys_.TakeBack();
     return std::move(result.reply);
@@ -341,13 +341,13 @@ node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::Prog
   };
   const bool is_batch = !program->is_transaction && program->commands.size() > 1;
   // The node's own clock stands still during a turn.
-  using Clock = std::chrono::steady_clock;
-  const auto until = is_batch ? Clock::now() + kBatchTimeMax : Clock::time_point();
+  const LuaInterpreter& lua = host.clients->lua();
+  const MonotonicTime until = is_batch ? lua.now() + kBatchTimeMax : MonotonicTime();
   for (const std::string& command : program->commands) {
     const std::string reply = run.Run(*UnpackWords(command));
     output.reply += reply;
     if (is_batch && (input.keys->taken_back() || run.lacks_listed() ||
-                     output.reply.size() > kValueBytesMax || Clock::now() > until)) {
+                     output.reply.size() > kValueBytesMax || lua.now() > until)) {
       return undone(kRespOneByOne);
     }
     if (run.lacks_listed()) return undone(ReplyLacking(*run.lacks_listed()));

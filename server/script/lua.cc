@@ -78,8 +78,8 @@ std::string WhyStopped(LuaLimit limit) {
 }  // namespace
 
 struct LuaInterpreter::State {
-  explicit State(const Clock& clock)
-      : context(clock),
+  State(const Clock& clock, bool has_alarm)
+      : context(clock, has_alarm),
         lua(lua_newstate(LuaLimits::Allocate, static_cast<LuaLimits*>(&context)), lua_close) {
     CHECK(lua != nullptr);
     CheckLuaLayout(lua.get());
@@ -98,7 +98,7 @@ struct LuaInterpreter::State {
 class LuaInterpreter::Lease {
  public:
   explicit Lease(LuaInterpreter* owner) : state_(owner->state_) {
-    if (state_ == nullptr) state_ = std::make_unique<State>(owner->clock_);
+    if (state_ == nullptr) state_ = std::make_unique<State>(owner->clock_, owner->has_alarm_);
     run() = {};
   }
   ~Lease() {
@@ -200,7 +200,7 @@ MonotonicTime LuaInterpreter::SteadyNow() {
       std::chrono::duration_cast<Duration>(std::chrono::steady_clock::now().time_since_epoch()));
 }
 
-LuaInterpreter::LuaInterpreter() : LuaInterpreter(SteadyNow) {}
+LuaInterpreter::LuaInterpreter() : clock_(SteadyNow), has_alarm_(true) {}
 LuaInterpreter::LuaInterpreter(Clock clock) : clock_(std::move(clock)) {}
 LuaInterpreter::~LuaInterpreter() = default;
 

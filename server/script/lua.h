@@ -63,6 +63,7 @@ class LuaInterpreter {
   static MonotonicTime SteadyNow();
 
   LuaInterpreter();
+  // No timer interrupts this one, so the time limit depends on nothing but `clock`.
   explicit LuaInterpreter(Clock clock);
   ~LuaInterpreter();
 
@@ -72,11 +73,13 @@ class LuaInterpreter {
   [[nodiscard]] Result<std::vector<LuaFunction>> FunctionsOf(std::string_view library,
                                                              Duration time_spent = {});
   size_t bytes() const;
+  MonotonicTime now() const { return clock_(); }
 
  private:
   class Lease;
   struct State;
   const Clock clock_;
+  const bool has_alarm_ = false;
   std::unique_ptr<State> state_;  // null: the next run makes one
 };
 

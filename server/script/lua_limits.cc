@@ -8,7 +8,9 @@
 
 namespace eddy::server {
 
-LuaLimits::LuaLimits(LuaInterpreter::Clock clock) : clock_(std::move(clock)) {}
+LuaLimits::LuaLimits(LuaInterpreter::Clock clock, bool has_alarm) : clock_(std::move(clock)) {
+  if (has_alarm) alarm_.emplace([this] { Interrupt(); });
+}
 
 void* LuaLimits::Allocate(void* data, void* block, size_t before, size_t after) {
   size_t& bytes = static_cast<LuaLimits*>(data)->bytes_;
@@ -28,12 +30,12 @@ void LuaLimits::Begin(lua_State* lua, Duration time) {
   steps_left_ = kStepsPerCheck;
   running_ = lua;
   lua_sethook(lua, OnInstructions, LUA_MASKCOUNT, kStepsPerCheck);
-  alarm_.Set(time);
+  if (alarm_) alarm_->Set(time);
   if (time <= Duration::zero()) Interrupt();
 }
 
 void LuaLimits::End() {
-  alarm_.Cancel();
+  if (alarm_) alarm_->Cancel();
   bytes_max_ = SIZE_MAX;
   deadline_ = MonotonicTime::max();
 }

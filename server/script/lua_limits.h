@@ -28,7 +28,7 @@ enum class LuaLimit : uint8_t { kTime, kMemory, kKeyCollisions };
 
 class LuaLimits {
  public:
-  explicit LuaLimits(LuaInterpreter::Clock clock);
+  LuaLimits(LuaInterpreter::Clock clock, bool has_alarm);
 
   // Lua's allocator, whose data is a LuaLimits. It only counts.
   static void* Allocate(void* data, void* block, size_t before, size_t after);
@@ -79,7 +79,7 @@ class LuaLimits {
   // Shared with the signal handler.
   std::atomic<lua_State*> running_ = nullptr;
   std::atomic<bool> interrupted_ = false;
-  LuaAlarm alarm_{[this] { Interrupt(); }};
+  std::optional<LuaAlarm> alarm_;
 };
 
 }  // namespace eddy::server
