@@ -30,6 +30,12 @@ eddy_library(eddy_resp
         eddy_rdb
         nlohmann_json::nlohmann_json)
 
+# Apart, because the simulator runs the change feed too.
+eddy_library(eddy_changes
+  SOURCES changes/change_desk.cc changes/change_hub.cc changes/change_position.cc changes/change_question.cc changes/change_tail.cc
+          json_input.cc
+  LINKS eddy_base eddy_storage eddy_wire eddy_node eddy_insight fmt::fmt nlohmann_json::nlohmann_json)
+
 file(GLOB page_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/http/page/*)
 set(page ${CMAKE_CURRENT_BINARY_DIR}/page_html.cc)
 add_custom_command(
@@ -47,7 +53,7 @@ eddy_library(eddy_server
           monitor/disk_monitor.cc monitor/monitor.cc monitor/node_events.cc monitor/node_metrics.cc monitor/readiness_log.cc
           admin/admin.cc admin/admin_changes.cc admin/admin_cluster.cc admin/admin_faults.cc admin/admin_hints.cc admin/admin_keys.cc
           admin/admin_looks.cc admin/admin_process.cc admin/admin_settings.cc admin/admin_slow.cc admin/admin_table.cc admin/admin_tasks.cc admin/cluster_answers.cc admin/member_rounds.cc admin/replica_moves.cc admin/settings_waits.cc
-          changes/cache_feed.cc changes/change_desk.cc changes/change_hub.cc changes/change_position.cc changes/change_question.cc changes/change_tail.cc
+          changes/cache_feed.cc
           config/cluster_buckets.cc config/command_line.cc config/config.cc config/config_environment.cc config/config_file.cc
           config/config_show.cc config/file_plan.cc config/machine_memory.cc config/memory_plan.cc config/seed.cc
           config/service_variables.cc
@@ -58,9 +64,9 @@ eddy_library(eddy_server
           net/tcp_listener.cc
           net/client_memory.cc
           net/announcement.cc
-          config/cores.cc core_processes.cc monitor/event_log.cc fatal_signals.cc json_input.cc
+          config/cores.cc core_processes.cc monitor/event_log.cc fatal_signals.cc
           admin/admin_buckets.cc admin/admin_history.cc monitor/request_history.cc
-  LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_tls
+  LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_changes eddy_tls
         PkgConfig::UV http_parser Threads::Threads fmt::fmt)
 target_link_libraries(eddy_server PUBLIC eddy_version)
 

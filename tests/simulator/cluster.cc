@@ -43,7 +43,19 @@ std::vector<SimKey> MakeKeys(const Plan& plan, const ring::Layout& layout) {
 // Of buckets that the checker does not know.
 bool IsOfAnotherBucket(std::string_view key) {
   const std::string_view bucket = storage::DecodeKey(key)->bucket;
-  return bucket == node::BucketTable::kTransactionsBucket || bucket == kSessionBucket;
+  return bucket == node::BucketTable::kTransactionsBucket || bucket == kSessionBucket ||
+         bucket.starts_with(node::BucketTable::kRedisBucket);
+}
+
+std::array<bool, kRules> CheckedRules(const RunOptions& options) {
+  std::array<bool, kRules> checked{};
+  checked.fill(true);
+  for (const KnownFailure& known : kKnownFailures) {
+    const auto rule = static_cast<size_t>(known.rule);
+    checked[rule] =
+        options.check[rule] || (options.bug != PlantedBug::kNone && options.bug == known.bug);
+  }
+  return checked;
 }
 
 }  // namespace
@@ -67,7 +79,6 @@ Cluster::Cluster(const RunOptions& options)
       sessions_(plan_),
       transactions_(plan_),
       backups_(plan_.seed, &transactions_),
-      queue_(plan_, edits_.bucket(), edits_.calm()),
       locks_(edits_.bucket()) {
   checker_.SetRottenNow([this](KeyIndex key) {
     uint64_t copies = 0;
@@ -80,6 +91,16 @@ Cluster::Cluster(const RunOptions& options)
   }
   workload_ = std::make_unique<Workload>(&world_, plan_, keys_, &checker_, this, random_.Fork());
   faults_ = std::make_unique<Faults>(&world_, plan_, this, random_.Fork());
+  if (!plan_.redis) return;
+  const auto fail = [this](std::string what) {
+    if (KeptAllDisks()) checker_.Fail(std::move(what));
+  };
+  redis_ = std::make_unique<RedisWorkload>(RedisWorkload::Setting{.world = &world_,
+                                                                  .plan = &plan_,
+                                                                  .nodes = &nodes_,
+                                                                  .checked = CheckedRules(options),
+                                                                  .fail = fail},
+                                           random_.Fork());
 }
 
 Report Cluster::Run() {
@@ -119,6 +140,7 @@ Report Cluster::Run() {
   report.unknown = workload_->unknown();
   report.replies_checked = checker_.checked();
   report.faults = faults_->counts();
+  if (redis_) report.counters = redis_->Counters();
   for (const auto& node : nodes_) {
     for (const wire::Counter& counter : node->Counters()) {
       report.counters[counter.name] += counter.value;
@@ -138,6 +160,9 @@ void Cluster::Dispatch(const Event& event) {
       return workload_->OnEvent(event);
     case Event::Kind::kLockWritten:
       return ClaimLock(event.argument);
+    case Event::Kind::kRedisStep:
+    case Event::Kind::kRedisReplied:
+      return redis_->OnEvent(event);
     case Event::Kind::kFaultBegins:
     case Event::Kind::kFaultEnds:
       return faults_->OnEvent(event);
@@ -173,7 +198,6 @@ void Cluster::Answered(NodeIndex at, uint64_t ticket, wire::ClientReply reply) {
     return;
   }
   if (EditJudge::IsMine(ticket)) return EditAnswered(ticket, reply);
-  if (QueueJudge::IsMine(ticket)) return queue_.Answered(ticket, reply, world_.now);
   if (LockJudge::IsMine(ticket)) {
     if (!locks_.Answered(ticket, reply)) return;
     return world_.Schedule(
@@ -201,8 +225,7 @@ void Cluster::Reaped(NodeIndex at, std::string_view key, std::string_view tombst
   }
   const std::string own = storage::KeyWithoutChunk(key);
   const bool judged = edits_.Names(own) || locks_.Names(key) || registers_.Names(key) ||
-                      ClaimJudge::Names(key) || transactions_.Names(key) || own == queue_.key() ||
-                      IsOfAnotherBucket(key);
+                      ClaimJudge::Names(key) || transactions_.Names(key) || IsOfAnotherBucket(key);
   if (!judged) {
     checker_.Reaped(key, tombstone);
   }
@@ -359,7 +382,16 @@ void Cluster::Stopped(NodeIndex at, bool clean) {
 void Cluster::ProcessGone(NodeIndex node, bool abrupt) {
   network_->ProcessDown(node, abrupt);
   workload_->ProcessGone(node, nodes_[node.value]->life());
-  queue_.ProcessGone(node);
+}
+
+bool Cluster::Healthy() const {
+  const ring::Layout* newest = NewestLayout();
+  const auto is_well = [&](const auto& node) {
+    return node->ready() && !node->stopping() && !node->paused(world_.now) && node->Settled() &&
+           node->layouts()->newest().version() == newest->version() && !node->HoldsHints();
+  };
+  return std::ranges::all_of(nodes_, is_well) && newest->members().size() == plan_.nodes &&
+         KnowEachOther();
 }
 
 // Not while the place of one that was lost is empty still.

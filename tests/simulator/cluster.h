@@ -13,6 +13,7 @@
 #include "base/time.h"
 #include "tests/simulator/plan.h"
 #include "tests/simulator/planted_bug.h"
+#include "tests/simulator/rules.h"
 #include "tests/simulator/trace.h"
 
 namespace eddy::sim {
@@ -21,7 +22,8 @@ struct RunOptions {
   PlanOptions plan;
   Duration length = std::chrono::seconds(20);  // of the part with faults
   PlantedBug bug = PlantedBug::kNone;
-  Trace::Listener listener;  // may be empty
+  Trace::Listener listener;          // may be empty
+  std::array<bool, kRules> check{};  // rules that are checked although they are known failures
 };
 
 struct Report {

@@ -25,6 +25,7 @@ constexpr Duration kLimpWatched = seconds(6);
 constexpr Duration kDeliverMax = seconds(30);
 constexpr Duration kConvergeMax = seconds(60);
 constexpr Duration kProveMax = seconds(60);
+constexpr Duration kReadBackMax = seconds(120);
 constexpr Duration kReapMax = seconds(60);
 constexpr Duration kDrainMax = seconds(10);
 constexpr Duration kPhasePeriod = milliseconds(10);
@@ -74,6 +75,10 @@ void Cluster::CheckLimp() {
       limping_->value, waits.long_ones, waits.requests, Workload::kLong.count() / 1'000));
 }
 
+void Cluster::BeginReadingBack() {
+  redis_ ? EnterPhase(Phase::kReadingBack, kReadBackMax) : BeginReaping();
+}
+
 // A row of a linearizable bucket stays until every clock has passed the number of its last round,
 // which is a time: so clocks that were wrong are set by now.
 void Cluster::BeginReaping() {
@@ -96,6 +101,7 @@ void Cluster::OnPhase() {
       CommitStaged();
       ChangeSettings();
       ChangeReplicas();
+      if (redis_ && HasFormed(!plan_.focus.empty())) redis_->Begin();
       AskEdits();
       AskRegisters();
       AskSessions();
@@ -107,6 +113,7 @@ void Cluster::OnPhase() {
       world_.trace.Tell(world_.now, "faults stop");
       faults_->Heal();
       workload_->Quiesce();
+      if (redis_) redis_->Quiesce();
       for (uint8_t i = 0; i < plan_.nodes; ++i) ScheduleStart(NodeIndex{i}, Duration{});
       EnterPhase(Phase::kHealing, kHealMax);
       break;
@@ -149,7 +156,10 @@ void Cluster::OnPhase() {
       ConvergeNext();
       break;
     case Phase::kProving:
-      if (AllProvenEqual()) BeginReaping();
+      if (AllProvenEqual()) BeginReadingBack();
+      break;
+    case Phase::kReadingBack:
+      if (redis_->Finish()) BeginReaping();
       break;
     case Phase::kReaping:
       if (AllReaped()) EnterPhase(Phase::kDraining, kDrainMax);
@@ -167,13 +177,14 @@ void Cluster::OnPhase() {
   if (phase_ == Phase::kOver) return;
   if (world_.now > phase_ends_by_) {
     TellDifferences();
-    static constexpr std::array<std::string_view, 8> kUnfinished = {
+    static constexpr std::array<std::string_view, 9> kUnfinished = {
         "",
         "the cluster did not heal",
         "a node limped too long",
         "hints were left undelivered",
         "the replicas did not converge",
         "equal replicas were not found equal",
+        "the Redis clients could not read their keys",
         "tombstones were left behind",
         "operations were left in flight"};
     return checker_.Fail(
@@ -203,7 +214,7 @@ bool Cluster::Healed() const {
            node->settings().replicas_since() <= newest->version();
   });
   return all_ready && all_staged && all_set && KnowEachOther() && workload_->idle() &&
-         newest->members().size() == plan_.nodes &&
+         (!redis_ || redis_->idle()) && newest->members().size() == plan_.nodes &&
          std::ranges::none_of(newest->members(), &ring::Member::leaving);
 }
 
@@ -234,7 +245,6 @@ void Cluster::ConvergeNext() {
 
 void Cluster::TellDifferences() {
   if (!world_.trace.told()) return;
-  if (!queue_.AllEnded()) world_.trace.Tell(world_.now, "clients wait:{}", queue_.Waiting());
   for (const auto& node : nodes_) {
     for (const auto& [owner, usage] : node->Hints()) {
       world_.trace.Tell(world_.now, "{} keeps {} hints for {}", node->name(), usage.rows,
@@ -285,16 +295,14 @@ bool Cluster::AllReaped() const {
   // Replicas become equal when somebody compares or reads them, and nobody reads the keys of judges
   // at the end.
   const bool compares = plan_.node.anti_entropy_period > Duration{};
-  const bool are_equal =
-      compares || !(plan_.registers || plan_.sessions || plan_.transactions || queue_.watches());
+  const bool are_equal = compares || !(plan_.registers || plan_.sessions || plan_.transactions);
   return plan_.node.reap_after == Duration{} || !are_equal ||
          std::ranges::none_of(nodes_, [](const auto& node) { return node->HoldsTombstones(); });
 }
 
 bool Cluster::Drained() const {
-  return queue_.AllEnded() && std::ranges::all_of(nodes_, [](const auto& node) {
-           return node->operations_in_flight() == 0;
-         });
+  return std::ranges::all_of(nodes_,
+                             [](const auto& node) { return node->operations_in_flight() == 0; });
 }
 
 }  // namespace eddy::sim

@@ -16,15 +16,17 @@
 
 namespace eddy::sim {
 
-void Cluster::AskEdits() {
-  if ((!plan_.edits && !queue_.watches()) || !edits_.watches()) return;
+bool Cluster::HasFormed(bool patient) const {
   constexpr Duration kPatience = std::chrono::seconds(5);
-  const bool stands = KnowEachOther() &&
-                      std::ranges::all_of(nodes_, [](const auto& node) { return node->ready(); });
-  edits_begun_ |= stands || (!edits_.calm() && world_.now > VirtualTime(kPatience));
+  if (!patient && world_.now > VirtualTime(kPatience)) return true;
+  return KnowEachOther() &&
+         std::ranges::all_of(nodes_, [](const auto& node) { return node->ready(); });
+}
+
+void Cluster::AskEdits() {
+  if (!plan_.edits || !edits_.watches()) return;
+  edits_begun_ |= HasFormed(edits_.calm());
   if (!edits_begun_) return;
-  if (queue_.watches()) AskQueue();
-  if (!plan_.edits) return;
   for (uint64_t left = random_.Below(4); left > 0; --left) {
     for (EditJudge::Ask& ask : edits_.Draw(world_.now)) {
       const NodeIndex node{static_cast<uint8_t>(random_.Below(plan_.nodes))};
@@ -69,24 +71,6 @@ void Cluster::EditAnswered(uint64_t ticket, const wire::ClientReply& reply) {
   });
   if (holders > 1) return;
   checker_.Fail(fmt::format("{} is acknowledged, and {} nodes hold it", member, holders));
-}
-
-void Cluster::AskQueue() {
-  // The next push or pop would hide that somebody was not woken.
-  constexpr Duration kLull = std::chrono::milliseconds(1500);
-  if (edits_.calm() && world_.now.time_since_epoch() / kLull % 2 == 1) return;
-  for (uint64_t left = random_.Below(4); left > 0; --left) {
-    const NodeIndex node{static_cast<uint8_t>(random_.Below(plan_.nodes))};
-    QueueJudge::Ask ask = queue_.Draw(node, world_.now);
-    SimNode& target = *nodes_[node.value];
-    if (!ask.wait_max) {
-      if (!Submit(node, ask.ticket, std::move(ask.request))) queue_.Refused(ask.ticket);
-    } else if (target.running() && !target.stopping()) {
-      target.Block(ask.ticket, std::move(ask.request), *ask.wait_max);
-    } else {
-      queue_.Refused(ask.ticket);
-    }
-  }
 }
 
 std::string Cluster::Joined(const std::string& key) const {
@@ -134,10 +118,6 @@ bool Cluster::BringLateChunk() {
 }
 
 void Cluster::CheckEdits() {
-  if (queue_.watches()) {
-    const std::string wrong = queue_.Check(Joined(queue_.key()));
-    if (!wrong.empty()) return checker_.Fail(wrong);
-  }
   if (!plan_.edits || !edits_.watches()) return;
   if (KeptAllDisks() && !locks_.wrong().empty()) return checker_.Fail(locks_.wrong());
   std::array<std::string, EditJudge::kKeys> records;

@@ -21,7 +21,7 @@
 #include "tests/simulator/faults.h"
 #include "tests/simulator/lock_judge.h"
 #include "tests/simulator/machines.h"
-#include "tests/simulator/queue_judge.h"
+#include "tests/simulator/redis_workload.h"
 #include "tests/simulator/register_judge.h"
 #include "tests/simulator/session_judge.h"
 #include "tests/simulator/settings_judge.h"
@@ -62,6 +62,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   Workload& workload() override { return *workload_; }
   void TakeDown(NodeIndex node, Fault how) override;
   void BringUp(NodeIndex node) override { ScheduleStart(node, Duration{}); }
+  bool Healthy() const override;
   bool MayLose(NodeIndex node) const override;
   bool Leave(NodeIndex node) override;
   bool Replace(NodeIndex node) override;
@@ -79,6 +80,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
     kDelivering,
     kConverging,
     kProving,
+    kReadingBack,
     kReaping,
     kDraining,
     kOver
@@ -99,9 +101,10 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   void ChangeSettings();
   // Or another number of replicas.
   void ChangeReplicas();
-  // Now and then clients count, collect and wait for work, from when the cluster stands.
+  // Whether the cluster has formed, or has had time enough for that despite its faults.
+  bool HasFormed(bool patient) const;
+  // Now and then clients count and collect.
   void AskEdits();
-  void AskQueue();
   void RaceForLock();
   void ClaimLock(uint64_t written);
   // In a run whose members stay.
@@ -140,6 +143,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   // One node is slow from now on, or no more.
   void BeginLimp();
   void EndLimp();
+  void BeginReadingBack();
   void BeginReaping();
   // Whether clients felt it where they need not.
   void CheckLimp();
@@ -175,11 +179,11 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   SessionJudge sessions_;
   TransactionJudge transactions_;
   BackupJudge backups_;
-  QueueJudge queue_;
   LockJudge locks_;
   bool edits_begun_ = false;
 
   std::unique_ptr<Workload> workload_;
+  std::unique_ptr<RedisWorkload> redis_;  // null: the plan has no Redis clients
   std::unique_ptr<Faults> faults_;
 
   Phase phase_ = Phase::kBreaking;

@@ -12,6 +12,7 @@
 #include <iterator>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -42,11 +43,15 @@ struct Options {
   std::optional<uint32_t> rate;
   std::string plant;
   std::vector<std::string> without;
+  std::string focus;
+  std::vector<std::string> check;
   std::vector<std::string> scenarios;
   uint64_t minutes = 0;
   unsigned jobs = 0;  // 0: one a core
   bool mutants = false;
   uint64_t seeds_max = 5'000;
+  std::string record;
+  bool keep_going = false;
   bool minimize = false;
   bool trace = false;
   bool json = false;
@@ -77,6 +82,11 @@ RunOptions RunOptionsOf(const Options& options, uint64_t seed) {
   for (size_t kind = 0; kind < kFaults; ++kind) {
     run.plan.without[kind] =
         std::ranges::find(options.without, kFaultNames[kind]) != options.without.end();
+  }
+  run.plan.focus = options.focus;
+  for (size_t rule = 0; rule < kRules; ++rule) {
+    run.check[rule] = std::ranges::count(options.check, kRuleNames[rule]) > 0 ||
+                      std::ranges::count(options.check, "all") > 0;
   }
   run.bug = PlantedOf(options);
   run.listener = ListenerOf(options);
@@ -138,6 +148,9 @@ void PrintSummary(const Report& report) {
     if (report.faults[kind] > 0) fmt::print(" {} {}", kFaultNames[kind], report.faults[kind]);
   }
   fmt::print("{}\n", faults == 0 ? " none" : "");
+  for (const auto& [name, runs] : report.counters) {
+    if (name.starts_with("known_failure")) fmt::print("{} in {} seeds\n", name, runs);
+  }
 }
 
 std::string Reproduction(const RunOptions& run) {
@@ -154,6 +167,10 @@ std::string Reproduction(const RunOptions& run) {
     without += fmt::format("{}{}", without.empty() ? "" : ",", kFaultNames[kind]);
   }
   if (!without.empty()) command += " --without " + without;
+  if (!run.plan.focus.empty()) command += " --focus " + run.plan.focus;
+  for (size_t rule = 0; rule < kRules; ++rule) {
+    if (run.check[rule]) command += fmt::format(" --check {}", kRuleNames[rule]);
+  }
   if (run.bug != PlantedBug::kNone) {
     command += fmt::format(" --plant {}", kPlantedBugNames[static_cast<size_t>(run.bug)]);
   }
@@ -214,12 +231,16 @@ int RunMany(const Options& options) {
       {
         const std::lock_guard lock(mutex);
         const bool late = options.minutes > 0 && std::chrono::steady_clock::now() >= over;
-        if (broken || late || next > options.last) return;
+        if ((broken && !options.keep_going) || late || next > options.last) return;
         seed = next++;
       }
       const Report report = RunWorld(RunOptionsOf(options, seed));
       const std::lock_guard lock(mutex);
       totals.Add(report);
+      if (options.keep_going && !report.violation.empty()) {
+        fmt::print("seed {}: {}\n", seed, report.violation);
+        std::fflush(stdout);
+      }
       // The least one counts, whichever was found first.
       if (!report.violation.empty() && (!broken || seed < broken->seed)) broken = report;
       if (show) {
@@ -261,7 +282,21 @@ std::string Shortened(const std::string& text) {
   return line.size() <= kShown ? line : line.substr(0, kShown - 3) + "...";
 }
 
+bool RecordSeeds(const std::string& path, CatchingSeeds seeds,
+                 const std::vector<std::optional<Mutant>>& hunted) {
+  for (const auto& mutant : hunted) {
+    seeds.erase(mutant->bug);
+    if (!mutant->violation.empty()) seeds[mutant->bug] = mutant->seeds;
+  }
+  if (std::ofstream(path) << FormatCatchingSeeds(seeds) << std::flush) return true;
+  fmt::print(stderr, "{}: cannot be written\n", path);
+  return false;
+}
+
 int RunMutants(const Options& options) {
+  std::ifstream recorded(options.record);
+  const CatchingSeeds known =
+      ParseCatchingSeeds(std::string{std::istreambuf_iterator<char>(recorded), {}});
   std::vector<PlantedBug> bugs;
   for (size_t bug = 1; bug < kPlantedBugNames.size(); ++bug) {
     if (!options.plant.empty() && kPlantedBugNames[bug] != options.plant) continue;
@@ -283,7 +318,7 @@ int RunMutants(const Options& options) {
         if (next == bugs.size()) return;
         mine = next++;
       }
-      Mutant mutant = HuntMutant(bugs[mine], options.seeds_max);
+      Mutant mutant = HuntMutant(bugs[mine], options.seeds_max, known);
       const std::lock_guard lock(mutex);
       hunted[mine] = std::move(mutant);
       // In the order of the list, whichever was caught first.
@@ -302,6 +337,7 @@ int RunMutants(const Options& options) {
   work();
   for (std::thread& worker : workers) worker.join();
   fmt::print("{} planted, {} caught\n", bugs.size(), caught);
+  if (!options.record.empty() && !RecordSeeds(options.record, known, hunted)) return kUsage;
   return caught == bugs.size() ? kKept : kBroken;
 }
 
@@ -342,6 +378,19 @@ bool ParseSeeds(const std::string& text, Options* options) {
          options->first <= options->last;
 }
 
+void AddRedisOptions(CLI::App* app, Options* options) {
+  std::set<std::string> focuses(kFocuses.begin(), kFocuses.end());
+  focuses.emplace(kFocusAny);
+  app->add_option("--focus", options->focus,
+                  "Give every seed Redis clients and this single kind of fault")
+      ->check(CLI::IsMember(focuses));
+  std::vector<std::string> rules(kRuleNames.begin(), kRuleNames.end());
+  rules.emplace_back("all");
+  app->add_option("--check", options->check, "Check these rules although they are known to fail")
+      ->delimiter(',')
+      ->check(CLI::IsMember(rules));
+}
+
 int Main(int argc, char** argv) {
   Options options;
   CLI::App app("Simulates whole Eddy clusters with faults, one a seed, and checks every promise.");
@@ -363,6 +412,7 @@ int Main(int argc, char** argv) {
   app.add_option("--without", options.without, "Kinds of faults to leave out: A,B,..")
       ->delimiter(',')
       ->check(CLI::IsMember(std::vector<std::string>(kFaultNames.begin(), kFaultNames.end())));
+  AddRedisOptions(&app, &options);
   app.add_option("--scenario", options.scenarios,
                  "Live through these files of tests/simulator/scenarios instead "
                  "(docs/internals/simulator.md); takes "
@@ -378,6 +428,8 @@ int Main(int argc, char** argv) {
       ->check(CLI::Range(1u, 100'000u));
   app.add_flag("--trace", options.trace, "Tell what happens, a line an event");
   app.add_flag("--json", options.json, "Print the summary as JSON")->excludes("--trace");
+  app.add_flag("--keep-going", options.keep_going, "List every seed that fails, not only the first")
+      ->excludes("--json");
   app.add_flag("--mutants", options.mutants,
                "Plant each bug, or the one of --plant, and run seed after seed until it is caught; "
                "exit code 1 if one escapes")
@@ -390,6 +442,9 @@ int Main(int argc, char** argv) {
       ->capture_default_str()
       ->needs("--mutants")
       ->check(CLI::Range(uint64_t{1}, uint64_t{1'000'000}));
+  app.add_option("--record", options.record,
+                 "With --mutants: try this file's seeds first, and write the catching ones to it")
+      ->needs("--mutants");
   app.add_option("--plant", options.plant, "Plant a bug, to see the checker find it")
       ->check(CLI::IsMember(
           std::vector<std::string>(kPlantedBugNames.begin(), kPlantedBugNames.end())));

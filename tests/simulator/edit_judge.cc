@@ -14,6 +14,7 @@
 #include "ring/token.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
+#include "tests/simulator/redis_protocol.h"
 
 namespace eddy::sim {
 
@@ -63,15 +64,6 @@ EditJudge::EditJudge(const Plan& plan)
   if (judged == plan.buckets.end()) return;
   bucket_ = judged->name;
   std::ranges::transform(kNames, keys_.begin(), [&](auto name) { return KeyOf(bucket_, name); });
-}
-
-node::ProgramOutput EditJudge::RunTransfer(const node::ProgramInput& input) {
-  const std::string_view amount = input.program;
-  for (const auto& [name, command] :
-       {std::pair(kNames[2], "DECRBY"), std::pair(kNames[3], "INCRBY")}) {
-    input.keys->Run(name, PackWords(std::vector<std::string_view>{command, amount}));
-  }
-  return {};
 }
 
 std::string EditJudge::NewMember(uint64_t number) const {
@@ -144,7 +136,11 @@ std::vector<EditJudge::Ask> EditJudge::Draw(VirtualTime now) {
       [[fallthrough]];
     default:
       edit.paid = amount;
-      command(kNames[2], {node::kProgramCommand, digits, kNames[2], kNames[3]});
+      const std::string pays(kNames[2]);
+      const std::string paid(kNames[3]);
+      ask.request.key = pays;
+      ask.request.action =
+          ExecAction({{"DECRBY", pays, digits}, {"INCRBY", paid, digits}}, {pays, paid});
   }
   std::vector<Ask> asks = {ask};
   // Where the first owner changes meanwhile, it could count twice.
@@ -196,7 +192,7 @@ std::string_view EditJudge::Answered(uint64_t ticket, const wire::ClientReply& r
     const auto value = types::ReplyReader(reply.result).Next();
     edit->second.done = true;
     edit->second.done_at = now;
-    edit->second.shown = value ? value->number : 0;
+    edit->second.shown = value && edit->second.paid == 0 ? value->number : 0;
     if (!edit->second.removes && type_ != types::Type::kStream) return edit->second.member;
   } else if (reply.error->code != Code::kUnknownOutcome && !calm_ && !repeats_) {
     // On a network that repeats messages, one that was refused may be done later.

@@ -18,7 +18,6 @@
 #include "base/time.h"
 #include "model/record/record.h"
 #include "model/types/contents.h"
-#include "node/program.h"
 #include "tests/simulator/clock.h"
 #include "tests/simulator/plan.h"
 #include "wire/client_message.h"
@@ -40,8 +39,6 @@ class EditJudge {
   const std::string& bucket() const { return bucket_; }
   static bool IsMine(uint64_t ticket) { return ticket >= kTickets; }
   bool Names(std::string_view key) const { return std::ranges::find(keys_, key) != keys_.end(); }
-  // The runner of transfers, which are programs on both accounts (node/program.h).
-  static node::ProgramOutput RunTransfer(const node::ProgramInput& input);
 
   struct Ask {
     uint64_t ticket = 0;

@@ -46,8 +46,9 @@ struct Event {
     kSyncDone,
     kFetched,
     kStopCheck,
-    kView,    // of the cluster, for the node
-    kReport,  // of the node, for the cluster
+    kView,     // of the cluster, for the node
+    kReport,   // of the node, for the cluster
+    kSockets,  // a Redis client has written or closed
     // Of the machine `node`.
     kStart,
     kSubmit,  // a client's request arrives; `argument` is its ticket
@@ -55,6 +56,8 @@ struct Event {
     kClient,
     kPatience,
     kLockWritten,  // `argument` is the ticket of the write
+    kRedisStep,
+    kRedisReplied,  // `argument` is the connection
     // Of the world; `argument` is the fault.
     kFaultBegins,
     kFaultEnds,

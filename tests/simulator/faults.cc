@@ -43,7 +43,9 @@ void Faults::OnEvent(const Event& event) {
     Active& active = found.mapped();
     if (active.fault != Fault::kRolling) return Undo(active);
     // As operators do it: the next when this one serves again, or never will.
-    const bool again = !target_->node(active.node).ready() && active.waited++ < kRollPatience;
+    const bool again = plan_.focus.empty()
+                           ? !target_->node(active.node).ready() && active.waited++ < kRollPatience
+                           : !target_->Healthy();
     if (again) return Hold(active, kRollPeriod);
     ++active.node.value;
     active.waited = 0;
@@ -51,7 +53,8 @@ void Faults::OnEvent(const Event& event) {
     return;
   }
   const auto fault = static_cast<Fault>(event.argument);
-  if (Inject(fault)) ++counts_[static_cast<size_t>(fault)];
+  const bool may_begin = plan_.focus.empty() || (active_.empty() && target_->Healthy());
+  if (may_begin && Inject(fault)) ++counts_[static_cast<size_t>(fault)];
   ScheduleNext(fault);
 }
 

@@ -26,6 +26,8 @@ struct FaultTarget {
   virtual void TakeDown(NodeIndex node, Fault how) = 0;
   // Starts one where none runs.
   virtual void BringUp(NodeIndex node) = 0;
+  // All members serve and see each other, and none lacks what a hint or a new layout brings it.
+  virtual bool Healthy() const = 0;
   // Whether the cluster can bear to lose this machine now.
   virtual bool MayLose(NodeIndex node) const = 0;
   // Tells a member to leave; false: none can be spared.

@@ -45,6 +45,10 @@ node::BucketTable MakeBuckets(const Plan& plan) {
     CHECK(buckets.Set(std::string(kRegisterBucket),
                       {.consistency = node::Consistency::kLinearizable}));
   }
+  if (plan.redis && plan.redis->linearizable()) {
+    CHECK(buckets.Set(node::BucketTable::RedisBucket(plan.redis->database),
+                      {.consistency = node::Consistency::kLinearizable}));
+  }
   if (plan.sessions) {
     CHECK(buckets.Set(std::string(kSessionBucket),
                       {.r = 1, .w = 1, .durability = storage::Durability::kSync}));
@@ -66,6 +70,7 @@ bool IsForProcess(Event::Kind kind) {
     case Event::Kind::kStopCheck:
     case Event::Kind::kView:
     case Event::Kind::kReport:
+    case Event::Kind::kSockets:
     case Event::Kind::kSubmit:
       return true;
     default:
@@ -129,6 +134,7 @@ bool Machines::DispatchToMachines(const Event& event) {
     case Event::Kind::kStopCheck:
     case Event::Kind::kView:
     case Event::Kind::kReport:
+    case Event::Kind::kSockets:
       At(event.node).OnEvent(event);
       return true;
     default:
@@ -144,6 +150,10 @@ void Machines::Deliver(NodeIndex to, NodeIndex from, wire::PeerMessage message) 
 
 void Machines::DeliverDatagram(NodeIndex to, NodeIndex from, std::string bytes) {
   At(to).ReceiveDatagram(At(from).address(), bytes);
+}
+
+void Machines::DeliverAdmin(NodeIndex to, NodeIndex from, AdminMessage message) {
+  At(to).ReceiveAdmin(At(from).id(), std::move(message));
 }
 
 void Machines::PeerUp(NodeIndex at, NodeIndex peer) {
@@ -169,6 +179,10 @@ void Machines::SentDatagram(NodeIndex from, const gossip::Address& to, std::stri
   if (at == nodes_.end()) return Wrong("gossip went to an address that nobody has");
   network_->SendDatagram(from, NodeIndex{static_cast<uint8_t>(at - nodes_.begin())},
                          std::move(bytes));
+}
+
+void Machines::SentAdmin(NodeIndex from, NodeId to, AdminMessage message) {
+  if (At(IndexOf(to)).id() == to) network_->SendAdmin(from, IndexOf(to), std::move(message));
 }
 
 void Machines::Overfull(NodeIndex at, const TableSize& table) {

@@ -26,6 +26,7 @@ class Machines : public NetworkListener, public SimNodeListener {
   // NetworkListener.
   void Deliver(NodeIndex to, NodeIndex from, wire::PeerMessage message) override;
   void DeliverDatagram(NodeIndex to, NodeIndex from, std::string bytes) override;
+  void DeliverAdmin(NodeIndex to, NodeIndex from, AdminMessage message) override;
   void PeerUp(NodeIndex at, NodeIndex peer) override;
   void PeerDown(NodeIndex at, NodeIndex peer) override;
   uint64_t IdentityOf(NodeIndex node) const override { return nodes_[node.value]->births(); }
@@ -33,6 +34,7 @@ class Machines : public NetworkListener, public SimNodeListener {
   // SimNodeListener, in part.
   void Sent(NodeIndex from, NodeId to, wire::PeerMessage message) override;
   void SentDatagram(NodeIndex from, const gossip::Address& to, std::string bytes) override;
+  void SentAdmin(NodeIndex from, NodeId to, AdminMessage message) override;
   void Overfull(NodeIndex at, const TableSize& table) override;
 
  protected:

@@ -3,7 +3,9 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
+#include <string_view>
 
 #include "tests/simulator/planted_bug.h"
 
@@ -15,8 +17,14 @@ struct Mutant {
   std::string violation;  // empty: it escaped
 };
 
-// From seed 1 on, until it is caught or `seeds_max` seeds have been run. Of a bug that few seeds
-// catch, one that is known to is tried first.
-Mutant HuntMutant(PlantedBug bug, uint64_t seeds_max);
+// For each bug, a seed that caught it when tests/simulator/catching_seeds.txt was generated. Any
+// change of a protocol may end a seed's luck, which only makes the hunt longer.
+using CatchingSeeds = std::map<PlantedBug, uint64_t>;
+// A line has a bug's name and its seed. Other lines are ignored.
+CatchingSeeds ParseCatchingSeeds(std::string_view text);
+std::string FormatCatchingSeeds(const CatchingSeeds& seeds);
+
+// Tries the known seed, and then the seeds from 1 to `seeds_max`, until the bug is caught.
+Mutant HuntMutant(PlantedBug bug, uint64_t seeds_max, const CatchingSeeds& known = {});
 
 }  // namespace eddy::sim

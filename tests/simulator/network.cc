@@ -83,6 +83,11 @@ void Network::SendDatagram(NodeIndex from, NodeIndex to, std::string bytes) {
              plan_.lost_per_10000 + plan_.datagrams_lost_per_10000);
 }
 
+void Network::SendAdmin(NodeIndex from, NodeIndex to, AdminMessage message) {
+  if (!ConnectionOf(from, to).up) return;
+  SendPacket(Packet{from, to, IdentitiesOf(from, to), std::move(message)}, plan_.lost_per_10000);
+}
+
 // Gives the message as the other side of a socket would get it; false where eddyd would drop it.
 bool Network::PassCodec(Version version, wire::PeerMessage* message) {
   std::string bytes;
@@ -165,6 +170,9 @@ void Network::ArrivePacket(uint64_t number) {
   if (packet.identities != IdentitiesOf(packet.from, packet.to)) {
     ++lost_;
     return;
+  }
+  if (auto* admin = std::get_if<AdminMessage>(&packet.content)) {
+    return listener_->DeliverAdmin(packet.to, packet.from, std::move(*admin));
   }
   Hand(packet.from, packet.to, std::get<wire::PeerMessage>(std::move(packet.content)));
 }

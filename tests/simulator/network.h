@@ -20,6 +20,7 @@
 #include "base/random.h"
 #include "tests/simulator/plan.h"
 #include "tests/simulator/world.h"
+#include "wire/admin.h"
 #include "wire/codec.h"
 #include "wire/peer_message.h"
 
@@ -28,12 +29,16 @@ namespace eddy::sim {
 // This version of the protocol, or the one that will come (tests/simulator/next_version.h).
 enum class Version : uint8_t { kThis, kNext };
 
+// An admin call between two nodes, or its answer.
+using AdminMessage = std::variant<wire::AdminRequest, wire::AdminReply>;
+
 // Where what the network brings goes. Called for running processes only.
 class NetworkListener {
  public:
   virtual ~NetworkListener() = default;
   virtual void Deliver(NodeIndex to, NodeIndex from, wire::PeerMessage message) = 0;
   virtual void DeliverDatagram(NodeIndex to, NodeIndex from, std::string bytes) = 0;
+  virtual void DeliverAdmin(NodeIndex /*to*/, NodeIndex /*from*/, AdminMessage) {}
   virtual void PeerUp(NodeIndex at, NodeIndex peer) = 0;
   virtual void PeerDown(NodeIndex at, NodeIndex peer) = 0;
   // Who this machine is now: a message is for who the machine was when it was sent.
@@ -49,6 +54,8 @@ class Network {
   void Send(NodeIndex from, NodeIndex to, wire::PeerMessage message);
   // To whoever is there when it arrives.
   void SendDatagram(NodeIndex from, NodeIndex to, std::string bytes);
+  // Lost unless the two are connected.
+  void SendAdmin(NodeIndex from, NodeIndex to, AdminMessage message);
 
   // Which version of the protocol the process there speaks from now on.
   void SetVersion(NodeIndex node, Version version) { versions_[node.value] = version; }
@@ -100,7 +107,7 @@ class Network {
     NodeIndex from;
     NodeIndex to;
     uint64_t identities = 0;  // of both, when it was sent; of a message
-    std::variant<wire::PeerMessage, std::string> content;
+    std::variant<wire::PeerMessage, std::string, AdminMessage> content;
   };
 
   Direction& DirectionOf(NodeIndex from, NodeIndex to) {

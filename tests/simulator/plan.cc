@@ -271,6 +271,55 @@ void DrawJoining(Random* random, Plan* plan) {
       DrawLength(random, milliseconds(200), seconds(5));
 }
 
+// Replaces all that the seed has drawn about faults, members and other clients.
+void Focus(std::string_view focus, Random* random, const PlanOptions& options, Plan* plan) {
+  Plan focused;
+  focused.seed = plan->seed;
+  focused.focus = focus;
+  const uint64_t nodes = random->Between(focus == "leave" ? 4 : 3, 5);
+  focused.founders = focused.nodes = options.nodes ? plan->nodes : static_cast<uint32_t>(nodes);
+  focused.zones = plan->zones;
+  focused.partition_bits = std::min(plan->partition_bits, 3u);
+  focused.node = plan->node;
+  focused.node.partition_bits = focused.partition_bits;
+  focused.node.recent_requests_max = node::NodeOptions().recent_requests_max;
+  focused.node.operations_max =
+      focus == kFocusOverload ? random->Between(8, 12) : node::NodeOptions().operations_max;
+  focused.buckets = {{"siblings", {}}};
+  focused.network = plan->network;
+  focused.network.ordered = true;
+  focused.disk = plan->disk;
+  focused.views = plan->views;
+  focused.codec = plan->codec;
+  focused.workload = plan->workload;
+  focused.workload.keys_per_bucket = 4;
+  focused.workload.operations_per_second = options.operations_per_second.value_or(10);
+  focused.faults.lasts = {plan->faults.lasts.least, milliseconds(random->Between(300, 4'000))};
+  if (const auto kind = std::ranges::find(kFaultNames, focus); kind != kFaultNames.end()) {
+    focused.faults.every[static_cast<size_t>(kind - kFaultNames.begin())] = milliseconds(500);
+  }
+  *plan = std::move(focused);
+}
+
+// Redis clients send no request ids, so they need a network that repeats no message. Their last
+// reads take whole collections, and need anti-entropy to have made the replicas equal.
+void DrawRedis(Random random, const PlanOptions& options, Plan* plan) {
+  const std::string_view drawn = kFocuses[random.Below(kFocuses.size())];
+  if (random.Chance(1, 4) || !options.focus.empty()) {
+    Focus(options.focus.empty() || options.focus == kFocusAny ? drawn : options.focus, &random,
+          options, plan);
+  } else if (!plan->network.ordered || !random.Chance(1, 5)) {
+    return;
+  }
+  plan->redis = {.database = static_cast<uint32_t>(random.Below(3)),
+                 .burst_every = milliseconds(plan->focus.empty() ? 160 : 80),
+                 .burst_max = plan->focus == kFocusOverload ? 8u : 3u};
+  plan->node.chunks.reach_bytes = node::NodeOptions().chunks.reach_bytes;
+  if (plan->node.anti_entropy_period == Duration{} || !plan->focus.empty()) {
+    plan->node.anti_entropy_period = seconds(random.Between(2, 6));
+  }
+}
+
 }  // namespace
 
 std::string Plan::NameOf(uint32_t index) const {
@@ -346,11 +395,12 @@ Plan DrawPlan(const PlanOptions& options) {
   plan.claims = plan.registers && options.seed > kPinnedSeedsMax && options.seed % 2 == 0;
   plan.transactions = Random(options.seed ^ 0x74786e73).Chance(1, 3);
   plan.backups = plan.transactions && options.seed > kPinnedSeedsMax && options.seed % 2 == 1;
-  plan.queue = Random(options.seed ^ 0x776f726b).Chance(1, 4);
+  DrawRedis(Random(options.seed ^ 0x72657370), options, &plan);
   for (size_t kind = 0; kind < kFaults; ++kind) {
     if (options.without[kind]) plan.faults.every[kind].reset();
   }
-  plan.sessions = Random(options.seed ^ 0x73657373).Chance(1, 2) && SessionJudge::MayWatch(plan);
+  plan.sessions = plan.focus.empty() && Random(options.seed ^ 0x73657373).Chance(1, 2) &&
+                  SessionJudge::MayWatch(plan);
   return plan;
 }
 
@@ -405,7 +455,14 @@ std::string DescribePlan(const Plan& plan) {
   if (plan.sessions) text += "clients have sessions\n";
   if (plan.transactions) text += "clients use transactions\n";
   if (plan.backups) text += "backups are taken\n";
-  if (plan.queue) text += "clients wait for work\n";
+  if (plan.redis) {
+    text += fmt::format("Redis clients use database {}{}\n", plan.redis->database,
+                        plan.redis->linearizable() ? ", which is linearizable" : "");
+  }
+  if (!plan.focus.empty()) text += fmt::format("one fault at a time: {}\n", plan.focus);
+  if (plan.node.operations_max != node::NodeOptions().operations_max) {
+    text += fmt::format("at most {} operations in flight on a node\n", plan.node.operations_max);
+  }
   if (plan.mixed) text += "nodes of two versions\n";
   for (const BucketPlan& bucket : plan.buckets) {
     const node::BucketProperties& has = bucket.properties;

@@ -121,6 +121,32 @@ struct FaultPlan {
 // (tests/simulator/cluster_end.cc).
 enum class Limp : uint8_t { kNone, kNetwork, kDisk };
 
+// Redis clients (tests/simulator/redis_workload.h).
+struct RedisPlan {
+  static constexpr uint32_t kLinearizableDatabase = 2;
+
+  uint32_t database = 0;  // 0 is spread over the ring, 1 has one slot
+  Duration burst_every{};
+  uint32_t burst_max = 1;  // operations that begin at the same moment
+
+  bool linearizable() const { return database == kLinearizableDatabase; }
+};
+
+// With many kinds of faults every anomaly has an excuse. So a focused run has Redis clients and one
+// kind of fault, of which the next begins only when the cluster is healthy again. Its focus is the
+// name of that kind, or one of these.
+inline constexpr std::string_view kFocusNone = "none";
+inline constexpr std::string_view kFocusOverload = "overload";  // nodes take few operations at once
+inline constexpr std::string_view kFocusAny = "any";            // only in PlanOptions: it is drawn
+// All that a run can have; those that matter most are there several times.
+inline constexpr auto kFocuses = std::to_array<std::string_view>(
+    {kFocusNone,     kFocusNone,   kFocusNone,        kFocusOverload,
+     kFocusOverload, "disk-full",  "disk-full",       "disk-full",
+     "clean-stop",   "clean-stop", "rolling-restart", "rolling-restart",
+     "leave",        "slow-node",  "slow-disk",       "power-loss",
+     "kill",         "pause",      "split",           "one-way",
+     "clog",         "reset",      "io-error"});
+
 struct Plan {
   uint64_t seed = 0;
   uint32_t nodes = 3;
@@ -163,8 +189,18 @@ struct Plan {
   bool sessions = false;  // and sessions (tests/simulator/session_judge.h)
   bool backups = false;   // are taken while transactions run (tests/simulator/backup_judge.h)
   bool transactions =
-      false;           // and several of its keys at once (tests/simulator/transaction_judge.h)
-  bool queue = false;  // and wait for work (tests/simulator/queue_judge.h)
+      false;  // and several of its keys at once (tests/simulator/transaction_judge.h)
+  std::optional<RedisPlan> redis;
+  std::string focus;  // empty: the run is not focused
+  // Whether nodes stop in order or leave, and nothing else happens.
+  bool HandsOver() const {
+    return focus == "clean-stop" || focus == "rolling-restart" || focus == "leave";
+  }
+  // Whether all running nodes see each other throughout.
+  bool AllConnected() const {
+    return HandsOver() || focus == kFocusNone || focus == kFocusOverload || focus == "disk-full" ||
+           focus == "slow-node" || focus == "slow-disk";
+  }
   // Whether preference lists change in this run.
   bool MembersChange() const {
     return founders != nodes || faults.every[static_cast<size_t>(Fault::kLeave)] ||
@@ -188,6 +224,7 @@ struct PlanOptions {
   std::optional<uint32_t> nodes;
   std::optional<uint32_t> operations_per_second;
   std::array<bool, kFaults> without{};  // kinds of faults that are left out
+  std::string focus = {};               // empty: as the seed says
 };
 
 inline constexpr uint32_t kNodesMax = 50;

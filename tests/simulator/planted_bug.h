@@ -87,6 +87,13 @@ enum class PlantedBug : uint8_t {
   kAbsentIsBlind,  // the context of an absent key is no condition in a linearizable bucket
   kDeleteUnnoticed,  // nor does a write with the context of a value notice that the value has gone
   kPauseIgnored,     // a node says that it pauses transactions for a backup, and runs them
+  kPopUnreported,    // a blocking pop takes an element and answers that its time is over
+  kBatchTorn,        // now and then a transaction loses its last command
+  kDoneIsBusy,       // now and then a write that was done is answered with TRYAGAIN
+  kWriteBehind,      // a SET lets the connection's next command run before it
+  kSetKeepsOld,      // a SET does not replace what is there
+  kLeaderUnsynced,   // a key leader ignores what it has read from the other replicas
+  kChangesDropped,   // a member tells a subscriber's node of no changed key
   kCount
 };
 
@@ -165,7 +172,14 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "holder-hidden",
                         "absent-is-blind",
                         "delete-unnoticed",
-                        "pause-ignored"};
+                        "pause-ignored",
+                        "pop-unreported",
+                        "batch-torn",
+                        "done-is-busy",
+                        "write-behind",
+                        "set-keeps-old",
+                        "leader-unsynced",
+                        "changes-dropped"};
 
 // Too few seeds expose these, so a scenario names each after "fails with".
 inline constexpr std::array kBugsOfScenarios = {PlantedBug::kScriptUnvoted,

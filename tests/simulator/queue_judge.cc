@@ -1,149 +1,116 @@
-#include "tests/simulator/queue_judge.h"
-
-#include <set>
+// Clients push elements to one list and others wait for them with BLPOP, in a run without faults.
+// Each element reaches one client or stays in the list, none stays there while a client waits, and
+// the client that has waited longest is served first.
+#include <algorithm>
+#include <chrono>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include <fmt/core.h>
 
-#include "base/words.h"
-#include "model/types/command.h"
-#include "model/types/reply.h"
-#include "ring/token.h"
-#include "storage/key.h"
-#include "storage/record_codec.h"
+#include "tests/simulator/redis_judge.h"
 
 namespace eddy::sim {
 
 namespace {
 
-constexpr std::string_view kQueue = "queue";
+class QueueJudge final : public RedisJudge {
+ public:
+  explicit QueueJudge(RedisContext* context) : context_(*context), random_(context->random()) {}
 
-// Says that its client will take the element, who never does.
-constexpr std::string_view kPeek = "pop later";
+  void Step() override {
+    // The next push or pop would hide that a client was not woken.
+    constexpr Duration kLull = std::chrono::milliseconds(1500);
+    if (context_.now().time_since_epoch() / kLull % 2 == 1) return;
+    random_.Chance(1, 2) ? SendPush() : SendPop();
+  }
 
-std::string ElementOf(uint64_t ticket) { return fmt::format("e{}", ticket); }
+  void ReadBack() override {
+    context_.ReadBack({"LRANGE", "queue", "0", "-1"},
+                      [this](const RedisValue& list) { left_ = list.Texts(); });
+  }
+
+  void Check() override {
+    for (const auto& [element, push] : pushes_) {
+      const auto places =
+          std::ranges::count(pops_, element, &Pop::element) + std::ranges::count(left_, element);
+      if (places > 1 || (places == 0 && push.done_at)) {
+        return context_.Violated(Rule::kWaiting,
+                                 fmt::format("{} is in {} places", element, places));
+      }
+      const auto taker = std::ranges::find(pops_, element, &Pop::element);
+      if (push.done_at) CheckWaits(element, push, taker == pops_.end() ? nullptr : &*taker);
+    }
+  }
+
+ private:
+  struct Push {
+    VirtualTime asked_at;
+    std::optional<VirtualTime> done_at = {};
+  };
+  struct Pop {
+    VirtualTime asked_at;
+    VirtualTime ended_at = {};
+    std::string element = {};  // empty: none
+  };
+
+  void SendPush() {
+    const std::string element = fmt::format("e{}", pushes_.size());
+    Push* const push = &pushes_[element];
+    push->asked_at = context_.now();
+    context_.Ask({{"RPUSH", "queue", element}}, [this, push](const RedisClients::Replies& replies) {
+      if (replies[0].done()) push->done_at = context_.now();
+    });
+  }
+
+  void SendPop() {
+    const std::string timeout = fmt::format("{}.5", random_.Below(5));
+    std::vector<RedisCommand> commands = {{"BLPOP", "queue", timeout}};
+    // This client is woken and then leaves the element where it is, because its move fails.
+    if (random_.Chance(1, 8)) {
+      commands = {{"SET", "wall", "1"}, {"BLMOVE", "queue", "wall", "LEFT", "LEFT", timeout}};
+    }
+    Pop* const pop = &pops_.emplace_back(Pop{.asked_at = context_.now()});
+    context_.Ask(std::move(commands), [this, pop](const RedisClients::Replies& replies) {
+      pop->ended_at = context_.now();
+      if (const auto texts = replies.back().value.Texts(); !texts.empty()) {
+        pop->element = texts.back();
+      }
+    });
+  }
+
+  void CheckWaits(const std::string& element, const Push& push, const Pop* taker) {
+    constexpr Duration kSoon = std::chrono::seconds(1);
+    const VirtualTime taken_at = taker == nullptr ? VirtualTime::max() : taker->ended_at;
+    for (const Pop& pop : pops_) {
+      if (&pop == taker) continue;
+      if (std::min(taken_at, pop.ended_at) > std::max(*push.done_at, pop.asked_at) + kSoon) {
+        return context_.Violated(Rule::kWaiting,
+                                 element + " stayed in a list while a client waited");
+      }
+      if (taker != nullptr && pop.asked_at + kSoon < taker->asked_at &&
+          taker->asked_at + kSoon < push.asked_at && pop.ended_at > taken_at + kSoon) {
+        return context_.Violated(Rule::kWaiting,
+                                 element + " passed over a client that waited longer");
+      }
+    }
+  }
+
+  RedisContext& context_;
+  Random& random_;
+  std::map<std::string, Push> pushes_;  // by element
+  std::deque<Pop> pops_;
+  std::vector<std::string> left_;  // at the end
+};
 
 }  // namespace
 
-QueueJudge::QueueJudge(const Plan& plan, std::string bucket, bool calm)
-    : bucket_(plan.queue || calm ? std::move(bucket) : std::string()),
-      calm_(calm),
-      random_(plan.seed ^ 0x71756575) {
-  if (!watches()) return;
-  key_ = storage::EncodeKey({ring::TokenOf(bucket_, kQueue).value, bucket_, std::string(kQueue)});
-}
-
-node::ProgramOutput QueueJudge::RunPop(const node::ProgramInput& input) {
-  std::string reply =
-      input.keys->Run(kQueue, PackWords(std::vector<std::string_view>{std::string_view("LPOP")}));
-  const auto element = types::ReplyReader(reply).Next();
-  if (input.may_wait && element && element->kind == types::ReplyKind::kNull) {
-    return {.reply = {}, .waits_as = std::string(input.program), .rivals = std::string(kQueue)};
-  }
-  if (input.program == kProgram) return {.reply = std::move(reply)};
-  input.keys->TakeBack();
-  return {.reply = {}, .reserves_for = std::chrono::milliseconds(50)};
-}
-
-QueueJudge::Ask QueueJudge::Draw(NodeIndex node, VirtualTime now) {
-  Ask ask{.ticket = next_++, .request = {}, .wait_max = {}};
-  ask.request.bucket = bucket_;
-  ask.request.key = kQueue;
-  std::vector<std::string_view> words;
-  const std::string element = ElementOf(ask.ticket);
-  if (random_.Chance(1, 2)) {
-    pushes_[element].asked_at = now;
-    ask.request.id = {kTickets, ask.ticket};
-    words = {"RPUSH", element};
-  } else {
-    pops_[ask.ticket] = {.node = node, .asked_at = now};
-    ask.wait_max = std::chrono::milliseconds(random_.Between(1, 5'000));
-    words = {node::kProgramCommand, calm_ && ask.ticket % 8 == 0 ? kPeek : kProgram, kQueue};
-  }
-  ask.request.action = wire::EditAction{.words = PackWords(words)};
-  return ask;
-}
-
-void QueueJudge::Refused(uint64_t ticket) {
-  pushes_.erase(ElementOf(ticket));
-  pops_.erase(ticket);
-}
-
-void QueueJudge::Answered(uint64_t ticket, const wire::ClientReply& reply, VirtualTime now) {
-  if (const auto push = pushes_.find(ElementOf(ticket)); push != pushes_.end()) {
-    if (!reply.error) push->second.done_at = now;
-    return;
-  }
-  const auto pop = pops_.find(ticket);
-  if (pop == pops_.end()) return;
-  pop->second.ended = true;
-  pop->second.ended_at = now;
-  const auto element = types::ReplyReader(reply.result).Next();
-  if (!reply.error && element) pop->second.element = element->text;
-}
-
-void QueueJudge::ProcessGone(NodeIndex node) {
-  for (auto& [ticket, pop] : pops_) {
-    if (pop.node == node) pop.ended = true;
-  }
-}
-
-std::string QueueJudge::Waiting() const {
-  std::string waiting;
-  for (const auto& [ticket, pop] : pops_) {
-    if (pop.ended) continue;
-    waiting += fmt::format(" {:x} at n{} since {} us", ticket, pop.node.value,
-                           pop.asked_at.time_since_epoch().count());
-  }
-  return waiting;
-}
-
-// While the element lay there nobody waited for long, and who got it had waited longest.
-std::string QueueJudge::CheckWaits(const Push& push, const Pop* taker) const {
-  constexpr Duration kSoon = std::chrono::seconds(1);
-  for (const auto& [ticket, pop] : pops_) {
-    if (&pop == taker || !push.done_at) continue;
-    const VirtualTime taken_at = taker == nullptr ? VirtualTime::max() : taker->ended_at;
-    const VirtualTime both_from = std::max(*push.done_at, pop.asked_at);
-    if (std::min(taken_at, pop.ended_at) > both_from + kSoon) {
-      return "an element lay in a list, and a client waited for one";
-    }
-    if (taker != nullptr && pop.asked_at + kSoon < taker->asked_at &&
-        taker->asked_at + kSoon < push.asked_at && pop.ended_at > taken_at + kSoon) {
-      return "an element went to a client, and another one has waited for longer";
-    }
-  }
-  return {};
-}
-
-std::string QueueJudge::Check(std::string_view record) const {
-  std::map<std::string_view, const Pop*> takers;
-  for (const auto& [ticket, pop] : pops_) {
-    if (pop.element.empty()) continue;
-    if (!pushes_.contains(pop.element)) return "a client got an element that nobody has pushed";
-    if (!takers.emplace(pop.element, &pop).second && calm_) return "two clients got one element";
-  }
-  if (!calm_) return {};
-  const auto decoded = storage::DecodeRecord(record);
-  if (!decoded) return {};
-  const std::string all =
-      types::Look(std::vector<std::string_view>{"LRANGE", "0", "-1"}, *decoded, WallTime(), 0);
-  std::set<std::string_view> left;
-  types::ReplyReader reader(all);
-  reader.Next();
-  while (const auto element = reader.Next()) left.insert(element->text);
-  for (const auto& [element, push] : pushes_) {
-    const auto taker = takers.find(element);
-    const bool taken = taker != takers.end();
-    if (taken && left.contains(element)) return "a client got an element that is still there";
-    if (!taken && push.done_at && !left.contains(element)) {
-      return fmt::format("{} was pushed, and no client got it", element);
-    }
-    std::string wrong = CheckWaits(push, taken ? taker->second : nullptr);
-    if (!wrong.empty()) return wrong;
-  }
-  return {};
+std::unique_ptr<RedisJudge> MakeQueueJudge(RedisContext* context) {
+  return std::make_unique<QueueJudge>(context);
 }
 
 }  // namespace eddy::sim

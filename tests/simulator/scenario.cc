@@ -120,6 +120,10 @@ bool ScenarioParser::ParseSetting(Words& words, uint32_t line) {
     words.Need("bytes");
   } else if (words.Accept("deadline")) {
     scenario_.deadline = words.TakeTime();
+  } else if (words.Accept("operations")) {
+    words.Need("at");
+    words.Need("most");
+    scenario_.operations_max = words.TakeNumber("operations", 1, 1'000'000);
   } else if (words.Accept("fails")) {
     words.Need("with");
     ParseBugs(words);

@@ -9,9 +9,9 @@
 //           | "machine" NODE NODE..         cores of one machine; each is n0, n1, .. or a spare
 //           | "place" KEY "on" NAME..       names the nodes in the order of KEY's preference list
 //           | "anti-entropy every" TIME | "reap after" TIME | "hints at most" N "bytes"
-//           | "deadline" TIME
+//           | "deadline" TIME | "operations at most" N       in flight on one node
 //           | "fails with" BUG..            planted bugs (planted_bug.h) that break this one
-//   step    = ["begin"] request | "await" NAME | "retry" NAME "at" NODE
+//   step    = ["begin"] (request | redis) | "await" NAME | "retry" NAME "at" NODE
 //           | "partition" NODE.. "|" NODE.. ["|" NODE..].. | "cut" NODE.. "->" NODE.. | "heal"
 //           | "kill" NODE.. | "power-loss" NODE.. ["keeping-tail"] | "stop" NODE..
 //           | "wipe" NODE ["as-stranger"] | "start" NODE.. | "pause" NODE "for" TIME
@@ -29,6 +29,9 @@
 //             [r N] [w N] [pr N] [pw N] [strict] [seen NAME] [keep NAME] [expires TIME]
 //             [within TIME] [as NAME]
 //   access  = "read" KEY | "write" KEY VALUE      the script's reply has the values that it read
+//   redis   = "redis" WORD.. [";" WORD..].. "at" NODE ["as" NAME]
+//             a pipeline for database 0, whose bucket is "redis"; its reply is its last command's.
+//             A placed KEY may be a WORD, or the {KEY} that a WORD begins with.
 //   reply   = "done" | "not done" [CODE] | "unknown" | "value" VALUE.. | "no value"
 //           | count "siblings" | count "primaries"
 //   state   = NODE "holds" KEY (VALUE.. | "nothing" | "tombstone" | "rotten" | "locked")
@@ -57,7 +60,7 @@
 #include "storage/memory_engine.h"
 #include "tests/simulator/plan.h"
 #include "tests/simulator/planted_bug.h"
-#include "tests/simulator/scenario_script.h"
+#include "tests/simulator/redis_protocol.h"
 #include "wire/client_message.h"
 
 namespace eddy::sim {
@@ -119,6 +122,11 @@ struct Condition {
   bool IsOfReply() const { return kind < Kind::kHolds; }
 };
 
+struct ScriptAccess {
+  std::string key;
+  std::optional<std::string> value;  // to write; nothing: the key is read
+};
+
 struct RequestStep {
   enum class Kind : uint8_t { kGet, kPut, kDelete, kScript };
   Kind kind = Kind::kGet;
@@ -133,6 +141,12 @@ struct RequestStep {
   std::optional<std::chrono::milliseconds> expires_in;
   std::string name;     // for await and retry; may be empty
   bool awaited = true;  // false: the next step follows at once
+};
+struct RedisStep {
+  std::vector<RedisCommand> commands;
+  std::string node;
+  std::string name;  // these two as in RequestStep
+  bool awaited = true;
 };
 struct AwaitStep {
   std::string name;
@@ -211,9 +225,9 @@ struct CheckStep {
   std::optional<Duration> within;  // until it is so; none: it is so now
 };
 
-using Action = std::variant<RequestStep, AwaitStep, RetryStep, CutStep, PartitionStep, HealStep,
-                            MachineStep, PauseStep, ClockStep, LeapStep, FailStep, ForgetStep,
-                            RotStep, CopyStep, OrderStep, WaitStep, CheckStep>;
+using Action = std::variant<RequestStep, RedisStep, AwaitStep, RetryStep, CutStep, PartitionStep,
+                            HealStep, MachineStep, PauseStep, ClockStep, LeapStep, FailStep,
+                            ForgetStep, RotStep, CopyStep, OrderStep, WaitStep, CheckStep>;
 
 struct Step {
   uint32_t line = 0;
@@ -249,6 +263,7 @@ struct Scenario {
   Duration reap_after{};           // zero: never
   std::optional<uint64_t> hint_bytes_max;
   std::optional<Duration> deadline;
+  std::optional<uint64_t> operations_max;
   std::vector<PlantedBug> fails_with;
   std::vector<Step> steps;
 };

@@ -45,6 +45,7 @@ class ScenarioParser {
   Status ParseStep(uint32_t line, Words words);
   Action ParseAction(Words& words);
   Action ParseRequest(Words& words, bool awaited);
+  Action ParseRedis(Words& words, bool awaited);
   void ParseScript(Words& words, RequestStep* request);
   Action ParsePartition(Words& words);
   Action ParseCut(Words& words);
@@ -73,6 +74,7 @@ class ScenarioParser {
   std::set<std::string> nodes_;
   std::set<std::string> contexts_;
   std::set<std::string> requests_;
+  std::set<std::string> pipelines_;  // of the requests, those that cannot be retried
   std::set<std::string> copies_;
 };
 

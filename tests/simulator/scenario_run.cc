@@ -9,7 +9,6 @@
 #include <fmt/ranges.h>
 
 #include "base/check.h"
-#include "base/words.h"
 #include "ring/token.h"
 #include "storage/key.h"
 #include "tests/simulator/scenario_world.h"
@@ -28,6 +27,8 @@ constexpr Duration kStopMax = seconds(10);
 constexpr Duration kNetworkSlowedBy = milliseconds(25);
 // How long a client waits beyond its deadline before it gives up.
 constexpr Duration kPatience = seconds(1);
+// How long a Redis client waits, which may be for a blocking command.
+constexpr Duration kRedisPatience = seconds(60);
 // How many names are tried for a key that is to live on certain nodes.
 constexpr uint32_t kPlacementTries = 10'000;
 
@@ -45,6 +46,7 @@ Plan PlanOf(const Scenario& scenario, uint64_t seed) {
   plan.node.reap_after = scenario.reap_after;
   plan.node.tree_age_max = Duration{};
   if (scenario.deadline) plan.node.deadline_default = *scenario.deadline;
+  if (scenario.operations_max) plan.node.operations_max = *scenario.operations_max;
   plan.codec = true;  // no message is larger than a real one can be
   plan.buckets = scenario.buckets;
   const auto exactly = [](Duration length) { return Span{length, length}; };
@@ -173,6 +175,7 @@ void ScenarioRun::RunUntil(VirtualTime until) {
 
 void ScenarioRun::Dispatch(const Event& event) {
   if (DispatchToMachines(event)) return;
+  if (event.kind == Event::Kind::kRedisReplied) return redis_.OnEvent(event);
   CHECK(event.kind == Event::Kind::kSubmit);
   Submit(event.argument);
 }
@@ -249,14 +252,52 @@ void ScenarioRun::Do(const RequestStep& step) {
   } else if (step.kind == RequestStep::Kind::kDelete) {
     request.action = wire::DeleteAction{.context = std::move(context)};
   } else if (step.kind == RequestStep::Kind::kScript) {
-    std::vector<ScriptAccess> script = step.script;
-    for (ScriptAccess& access : script) {
-      access.key = storage::DecodeKey(EncodedKey({step.key.bucket, access.key}))->key;
+    std::vector<RedisCommand> commands;
+    std::vector<std::string> keys;
+    for (const ScriptAccess& access : step.script) {
+      const std::string& key =
+          keys.emplace_back(storage::DecodeKey(EncodedKey({step.key.bucket, access.key}))->key);
+      commands.push_back(access.value ? RedisCommand{"SET", key, *access.value}
+                                      : RedisCommand{"GET", key});
     }
-    request.action = PackScript(script);
+    request.action = ExecAction(commands, keys);
   }
   request.id = {.client = 1, .sequence = tickets_ + 1};
   const uint64_t ticket = Send(std::move(request), step.node, step.keep);
+  if (!step.name.empty()) requests_[step.name] = ticket;
+  if (step.awaited) Await(ticket);
+}
+
+std::string ScenarioRun::WithPlacedKey(const std::string& word) const {
+  for (const auto& [name, placed] : placed_) {
+    if (word == name.key) return placed;
+    const std::string tag = "{" + name.key + "}";
+    if (word.starts_with(tag)) return "{" + placed + "}" + word.substr(tag.size());
+  }
+  return word;
+}
+
+void ScenarioRun::Do(const RedisStep& step) {
+  std::vector<RedisCommand> commands = step.commands;
+  for (RedisCommand& command : commands) {
+    for (std::string& word : command) word = WithPlacedKey(word);
+  }
+  const uint64_t ticket = ++tickets_;
+  Attempt* const attempt = &attempts_[ticket];
+  attempt->node = IndexOfName(step.node);
+  attempt->over_at = world_.now + kRedisPatience;
+  redis_.Ask(attempt->node, 0, std::move(commands), [attempt](const RedisClients::Replies& all) {
+    const RedisReply& last = all.back();
+    Outcome& outcome = attempt->outcome.emplace(Outcome{});
+    for (std::string& value : last.value.Texts()) {
+      outcome.reply.siblings.push_back({.value = std::move(value)});
+    }
+    if (last.done()) return;
+    const bool unknown = last.outcome == RedisOutcome::kUnknown;
+    outcome.kind = unknown ? Class::kUnknown : Class::kNotDone;
+    const Code code = last.refused() ? Code::kUnavailable : Code::kInvalidArgument;
+    outcome.reply.error = Error{unknown ? Code::kUnknownOutcome : code, last.value.text};
+  });
   if (!step.name.empty()) requests_[step.name] = ticket;
   if (step.awaited) Await(ticket);
 }
@@ -319,9 +360,10 @@ void ScenarioRun::Answered(NodeIndex at, uint64_t ticket, wire::ClientReply repl
     kind = reply.error->code == Code::kUnknownOutcome ? Class::kUnknown : Class::kNotDone;
   } else if (std::holds_alternative<wire::EditAction>(attempt.request.action)) {
     // What a script has read is expected like the values of a get.
-    const auto values = UnpackWords(reply.result).value_or(std::vector<std::string_view>());
-    for (const std::string_view value : values)
-      reply.siblings.push_back({.value = std::string(value)});
+    std::string_view result = reply.result;
+    for (std::string& value : TakeRedisValue(&result).value_or(RedisValue()).Texts()) {
+      reply.siblings.push_back({.value = std::move(value)});
+    }
   }
   if (!attempt.outcome) End(&attempt, {kind, std::move(reply)});
 }

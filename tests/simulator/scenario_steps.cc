@@ -45,7 +45,9 @@ Status ScenarioParser::ParseStep(uint32_t line, Words words) {
 }
 
 Action ScenarioParser::ParseAction(Words& words) {
-  if (words.Accept("begin")) return ParseRequest(words, false);
+  const bool begins = words.Accept("begin");
+  if (words.Accept("redis")) return ParseRedis(words, !begins);
+  if (begins) return ParseRequest(words, false);
   const std::string_view next = words.Peek();
   if (next == "put" || next == "get" || next == "delete" || next == "script")
     return ParseRequest(words, true);
@@ -59,6 +61,7 @@ Action ScenarioParser::ParseAction(Words& words) {
       words.Wrong(fmt::format("no request before was named {}: say 'as NAME' there", Quoted(name)));
     }
     if (verb == "await") return AwaitStep{std::move(name)};
+    if (pipelines_.contains(name)) words.Wrong("Redis commands have no id: send them again");
     words.Need("at");
     return RetryStep{std::move(name), TakeNode(words)};
   }
@@ -105,9 +108,9 @@ Action ScenarioParser::ParseAction(Words& words) {
     if (words.Accept("until")) return ParseCheck(words, true);
     return WaitStep{words.TakeTime()};
   }
-  static constexpr std::array<std::string_view, 11> kSettings = {
-      "nodes",        "spares", "zones", "joining",  "bucket", "place",
-      "anti-entropy", "reap",   "hints", "deadline", "machine"};
+  static constexpr std::array<std::string_view, 12> kSettings = {
+      "nodes",        "spares", "zones", "joining",  "bucket",  "place",
+      "anti-entropy", "reap",   "hints", "deadline", "machine", "operations"};
   const bool setting = verb == "fails" || std::ranges::find(kSettings, verb) != kSettings.end();
   words.Wrong(
       setting ? fmt::format("the setting '{}' comes after the first step: move it up", verb)
@@ -181,6 +184,26 @@ Action ScenarioParser::ParseRequest(Words& words, bool awaited) {
   if (!request.keep.empty()) contexts_.insert(request.keep);
   if (!request.name.empty()) requests_.insert(request.name);
   return request;
+}
+
+Action ScenarioParser::ParseRedis(Words& words, bool awaited) {
+  RedisStep step;
+  step.awaited = awaited;
+  do {
+    RedisCommand& command = step.commands.emplace_back();
+    while (!words.AtEnd() && words.Peek() != ";" && words.Peek() != "at") {
+      command.push_back(words.Take("a word"));
+    }
+    if (command.empty()) words.Wrong("a Redis command is missing here");
+  } while (words.Accept(";"));
+  words.Need("at");
+  step.node = TakeNode(words);
+  if (awaited && words.AtEnd()) return step;
+  words.Need("as");
+  step.name = words.Take("a name for the request");
+  requests_.insert(step.name);
+  pipelines_.insert(step.name);
+  return step;
 }
 
 void ScenarioParser::ParseScript(Words& words, RequestStep* request) {

@@ -13,6 +13,7 @@
 
 #include "storage/memory_engine.h"
 #include "tests/simulator/machines.h"
+#include "tests/simulator/redis_clients.h"
 #include "tests/simulator/scenario.h"
 #include "tests/simulator/scenario_run.h"
 #include "wire/client_message.h"
@@ -67,6 +68,7 @@ class ScenarioRun final : public Machines {
   void Fail(std::string what);
 
   void Do(const RequestStep& step);
+  void Do(const RedisStep& step);
   void Do(const AwaitStep& step);
   void Do(const RetryStep& step);
   void Do(const CutStep& step);
@@ -116,6 +118,8 @@ class ScenarioRun final : public Machines {
   // "A (n2)", as the text and the trace name it.
   std::string NameOf(NodeIndex node) const;
   const std::string& EncodedKey(const KeyName& key);
+  // The word of a Redis command, with what a placed key is really called.
+  std::string WithPlacedKey(const std::string& word) const;
   std::string DescribeHeld(NodeIndex node, const KeyName& key);
   // Running members of the newest layout.
   std::vector<SimNode*> RunningMembers();
@@ -131,6 +135,7 @@ class ScenarioRun final : public Machines {
   std::map<uint64_t, Attempt> attempts_;      // by ticket
   std::map<std::string, uint64_t> requests_;  // the last ticket of each name
   std::map<std::string, std::string> contexts_;
+  RedisClients redis_{&world_, &nodes_};
   std::optional<Outcome> last_;
   uint64_t tickets_ = 0;
 

@@ -9,6 +9,7 @@
 #include "storage/identity.h"
 #include "storage/kept_trees.h"
 #include "tests/simulator/replica_changes.h"
+#include "tests/simulator/sim_server.h"
 
 namespace eddy::sim {
 
@@ -34,6 +35,8 @@ SimNode::SimNode(const Setting& setting, Random random)
       random_(random),
       member_(setting.member),
       waits_(setting.founding == nullptr && setting.plan->joining != Plan::Joining::kFreely) {}
+
+SimNode::~SimNode() = default;
 
 Now SimNode::ProcessNow() const {
   const Duration read = clock_.Read(world_->now);
@@ -91,12 +94,13 @@ bool SimNode::Start() {
           },
       .replicas_digest = [this] { return buckets_.ReplicasDigest(); }});
   if (trees_are_kept) identity->trees = storage::RestoreTrees(&engine_, &*trees_);
+  changes_.emplace(storage::ChangeLog::Options{}, Random(life_).Next());
   // Some bugs are planted in the engine, where a cache would hide them.
   turns_.emplace(this, std::make_unique<storage::Store>(
                            &engine_, identity->lease, &*trees_,
                            setting_.bug == PlantedBug::kNone ? kRecordCacheBytes : 0,
                            storage::HintLedger(setting_.plan->hint_bytes_max, identity->hints),
-                           identity->damaged));
+                           identity->damaged, &*changes_));
   turns_->RefuseForRoom(NoRoom());
   node::NodeOptions options = setting_.plan->node;
   if (setting_.bug == PlantedBug::kLimitsForgotten) {
@@ -106,9 +110,9 @@ bool SimNode::Start() {
   node_ = std::make_unique<node::Node>(options, buckets_, member_, cluster_->View(),
                                        *std::move(identity), random_.Fork());
   node_->NoRoom(disk_full_);
-  node_->SetProgramRunner([this](const node::ProgramInput& input) { return Run(input); });
   node_->SetLocalReader(
       [this](std::string_view key, storage::Tier tier) { return turns_->Peek(key, tier); });
+  MakeServer();
   layout_changes_ = 0;
   settings_learnt_ = 0;
   world_->trace.Mix(node_->actor().high);
@@ -138,11 +142,28 @@ void SimNode::MakeCluster(const storage::Identity& identity) {
   report_ = {};
 }
 
+void SimNode::MakeServer() {
+  server_ = std::make_unique<SimServer>(
+      SimServer::Setting{.node = node_.get(),
+                         .buckets = &buckets_,
+                         .changes = &*changes_,
+                         .now = [this] { return ProcessNow(); },
+                         .send =
+                             [this](NodeId to, AdminMessage message) {
+                               setting_.listener->SentAdmin(setting_.index, to, std::move(message));
+                             },
+                         .bug = setting_.bug},
+      Random(life_));
+  server_->Follow(cluster_->View());
+  node_->SetProgramRunner([this](const node::ProgramInput& input) { return Run(input); });
+}
+
 node::BucketTable SimNode::BucketsNow() const {
   return BucketsOf(*setting_.buckets, settings(), setting_.bug == PlantedBug::kReplicasAtOnce);
 }
 
 void SimNode::Stop() {
+  server_.reset();
   node_.reset();
   cluster_.reset();
   views_.clear();
@@ -191,14 +212,15 @@ void SimNode::BeginStop() {
   stopping_ = true;
   cluster_->BeginStop(ProcessNow());
   node_->BeginStop();
+  server_->BeginStop();
   Perform();
   stop_by_ = world_->now + kStopPatience;
   ScheduleMine(Duration{}, Event::Kind::kStopCheck);
 }
 
 void SimNode::StopCheck() {
-  const bool idle =
-      node_->operations_in_flight() == 0 && verbs_.empty() && turns_->idle() && !syncing_;
+  const bool idle = node_->operations_in_flight() == 0 && server_->idle() && verbs_.empty() &&
+                    turns_->idle() && !syncing_;
   if (!idle && world_->now < stop_by_)
     return ScheduleMine(kStopCheckPeriod, Event::Kind::kStopCheck);
   const bool clean = idle && storage::CloseIdentity(&engine_, node_->history()).has_value();
@@ -301,10 +323,11 @@ void SimNode::Submit(uint64_t ticket, wire::ClientRequest request) {
   Perform();
 }
 
-void SimNode::Block(uint64_t ticket, wire::ClientRequest request, Duration wait_max) {
-  CHECK(running() && !stopping_);
-  node_->Block(ProcessNow(), ticket, std::move(request), wait_max);
-  Perform();
+void SimNode::NotifySockets() { ScheduleMine(Duration{}, Event::Kind::kSockets); }
+
+void SimNode::ReceiveAdmin(NodeId from, AdminMessage message) {
+  CHECK(running());
+  server_->Receive(from, std::move(message));
 }
 
 void SimNode::Receive(NodeId from, wire::PeerMessage message) {
@@ -348,6 +371,7 @@ void SimNode::OnEvent(const Event& event) {
       if (world_->now < tick_at_) return;
       cluster_->Tick(ProcessNow());
       node_->Tick(ProcessNow());
+      server_->Tick();
       CheckTables();
       return Perform();
     case Event::Kind::kStoreTurn:
@@ -362,6 +386,9 @@ void SimNode::OnEvent(const Event& event) {
       return TakeView();
     case Event::Kind::kReport:
       return TakeReport();
+    case Event::Kind::kSockets:
+      server_->Wake();
+      return Perform();
     default:
       CHECK(false);
   }
@@ -394,6 +421,7 @@ void SimNode::TakeView() {
     buckets_ = *std::move(news.buckets);
     node_->Follow(ProcessNow(), buckets_);
   }
+  server_->Follow(news.view);
   node_->Follow(ProcessNow(), std::move(news.view));
   Perform();
 }
@@ -419,6 +447,12 @@ void SimNode::SendAll(std::vector<wire::Send>* sends) {
 }
 
 void SimNode::Perform() {
+  do {
+    PerformEffects();
+  } while (server_->Serve());
+}
+
+void SimNode::PerformEffects() {
   if (layout_changes_ != cluster_->layout_changes()) {
     layout_changes_ = cluster_->layout_changes();
     setting_.listener->Learnt(setting_.index, *cluster_->layouts());
@@ -443,7 +477,11 @@ void SimNode::Perform() {
   }
   for (node::ClientAnswer& answer : effects_.answers) {
     if (!PlantInAnswer(answer.ticket, &answer.reply)) continue;
-    setting_.listener->Answered(setting_.index, answer.ticket, std::move(answer.reply));
+    if (SimServer::IsMine(answer.ticket)) {
+      server_->Answer(answer.ticket, std::move(answer.reply));
+    } else {
+      setting_.listener->Answered(setting_.index, answer.ticket, std::move(answer.reply));
+    }
   }
   ArmTick();
 }

@@ -1,8 +1,8 @@
 // One machine of a simulated cluster: a disk that outlives its processes, and at most one process,
-// which is the very Node and Store that eddyd runs. What eddyd does with threads, this does with
-// virtual time: verbs are executed in turns, turns are committed, one sync at a time runs beside
-// them, records that are not in memory are fetched first. Between any two of these the process can
-// stop.
+// which is the very Node, Store and Redis port that eddyd runs. What eddyd does with threads, this
+// does with virtual time: verbs are executed in turns, turns are committed, one sync at a time runs
+// beside them, records that are not in memory are fetched first. Between any two of these the
+// process can stop.
 #pragma once
 
 #include <cstdint>
@@ -24,15 +24,19 @@
 #include "ring/layout.h"
 #include "ring/layout_change.h"
 #include "ring/layout_history.h"
+#include "storage/change_log.h"
 #include "storage/memory_engine.h"
 #include "storage/store.h"
 #include "storage/turns.h"
 #include "tests/simulator/clock.h"
+#include "tests/simulator/network.h"
 #include "tests/simulator/plan.h"
 #include "tests/simulator/planted_bug.h"
 #include "tests/simulator/world.h"
 
 namespace eddy::sim {
+
+class SimServer;
 
 // A write as the store of its coordinating replica applied it.
 struct AppliedWrite {
@@ -51,6 +55,7 @@ class SimNodeListener {
   virtual ~SimNodeListener() = default;
   virtual void Sent(NodeIndex from, NodeId to, wire::PeerMessage message) = 0;
   virtual void SentDatagram(NodeIndex from, const gossip::Address& to, std::string bytes) = 0;
+  virtual void SentAdmin(NodeIndex from, NodeId to, AdminMessage message) = 0;
   virtual void Answered(NodeIndex at, uint64_t ticket, wire::ClientReply reply) = 0;
   virtual void Applied(NodeIndex at, const AppliedWrite& write) = 0;
   // A tombstone is dropped for ever.
@@ -83,6 +88,7 @@ class SimNode {
   static std::string MemberName(const Plan& plan, uint32_t index, PlantedBug bug);
 
   SimNode(const Setting& setting, Random random);
+  ~SimNode();
 
   // The machine.
   [[nodiscard]] bool Start();  // false: the disk failed; nothing runs
@@ -148,16 +154,19 @@ class SimNode {
   const cluster::Settings& settings() const { return cluster_->settings(); }
   [[nodiscard]] bool Order(cluster::SettingsOrder order);
 
-  // The process. All require running(); Submit and Block also that the process is not stopping.
+  // The process. All require running(); Submit also that the process is not stopping.
   void Submit(uint64_t ticket, wire::ClientRequest request);
   void PauseTransactions(Duration length);
   node::PauseState pause_state() const;
-  void Block(uint64_t ticket, wire::ClientRequest request, Duration wait_max);
+  // A Redis client has written to its socket, or has hung up.
+  void NotifySockets();
+  SimServer& server() { return *server_; }
+  void ReceiveAdmin(NodeId from, AdminMessage message);
   void Receive(NodeId from, wire::PeerMessage message);
   void ReceiveDatagram(const gossip::Address& from, std::string_view bytes);
   void PeerUp(NodeId peer);
   void PeerDown(NodeId peer);
-  // kTick to kReport; those of an earlier life do nothing.
+  // kTick to kSockets; those of an earlier life do nothing.
   void OnEvent(const Event& event);
 
   // How many rows with this record on the disk have rotted, known or not: its own, and hints.
@@ -214,7 +223,9 @@ class SimNode {
 
   void Stop();  // whatever it ended by: the process is no more
   void MakeCluster(const storage::Identity& identity);
+  void MakeServer();
   void Perform();
+  void PerformEffects();
   void SendAll(std::vector<wire::Send>* sends);
   // Sends the cluster's view, or the node's report, on its way to the other one where it is news.
   void ExchangeViews();
@@ -250,7 +261,6 @@ class SimNode {
   void PlantInDigests(wire::DigestReply* reply);
   void PlantInMessage(NodeId from, wire::PeerMessage* message);
   bool PlantInAnswer(uint64_t ticket, wire::ClientReply* reply);
-  // The runner of programs: transfers, and those who wait for work.
   node::ProgramOutput Run(const node::ProgramInput& input);
 
   const Setting setting_;
@@ -275,6 +285,8 @@ class SimNode {
   // The process, while one runs.
   std::unique_ptr<cluster::Cluster> cluster_;
   std::unique_ptr<node::Node> node_;
+  std::optional<storage::ChangeLog> changes_;
+  std::unique_ptr<SimServer> server_;
   // On their way, and what was sent last.
   struct News {
     cluster::View view;

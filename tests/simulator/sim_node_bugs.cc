@@ -13,11 +13,8 @@
 #include "storage/record_codec.h"
 #include "storage/record_patch.h"
 #include "storage/voted.h"
-#include "tests/simulator/edit_judge.h"
-#include "tests/simulator/queue_judge.h"
-#include "tests/simulator/scenario_script.h"
 #include "tests/simulator/sim_node.h"
-#include "tests/simulator/transaction_judge.h"
+#include "tests/simulator/sim_server.h"
 
 namespace eddy::sim {
 
@@ -81,6 +78,9 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
           other = storage::EncodeRecord(*lattice::Record::FromParts(record->context(), {}));
         }
       }
+      return true;
+    case PlantedBug::kLeaderUnsynced:
+      if (auto* edit = std::get_if<storage::EditVerb>(&verb->action)) edit->others.clear();
       return true;
     case PlantedBug::kPromiseForgotten:
       if (const auto* promise = std::get_if<storage::PromiseVerb>(&verb->action)) {
@@ -336,25 +336,24 @@ void SimNode::PlantInMessage(NodeId from, wire::PeerMessage* message) {
 }
 
 node::ProgramOutput SimNode::Run(const node::ProgramInput& input) {
-  if (IsScript(input.program)) {
-    node::ProgramOutput output = RunScript(input);
-    script_only_read_ = input.keys->edits().empty();
-    return output;
-  }
-  if (TransactionJudge::IsMine(input.program)) return TransactionJudge::Run(input);
-  if (!input.program.starts_with(QueueJudge::kProgram)) return EditJudge::RunTransfer(input);
   if (setting_.bug == PlantedBug::kWokenBlind && input.has_waited) {
     return {.reply = {}, .waits_as = std::string(input.program), .rivals = "blind"};
   }
-  node::ProgramOutput output = QueueJudge::RunPop(input);
+  node::ProgramOutput output = server_->RunProgram(input);
+  script_only_read_ = input.keys->edits().empty();
+  if (setting_.bug == PlantedBug::kPopUnreported && output.reply.contains("\r\njob")) {
+    output.reply = "*-1\r\n";
+  }
   if (setting_.bug == PlantedBug::kReservedForEver) output.reserves_for *= 1'000'000;
-  if (setting_.bug == PlantedBug::kPopKeeps) input.keys->TakeBack();
+  if (setting_.bug == PlantedBug::kPopKeeps && output.reply.contains("queue"))
+    input.keys->TakeBack();
   return output;
 }
 
 bool SimNode::PlantInAnswer(uint64_t ticket, wire::ClientReply* reply) {
   if (setting_.bug == PlantedBug::kNoAnswer) return !random_.Chance(1, 500);
-  if (setting_.bug == PlantedBug::kTwoAnswers && random_.Chance(1, 500)) {
+  if (setting_.bug == PlantedBug::kTwoAnswers && !SimServer::IsMine(ticket) &&
+      random_.Chance(1, 500)) {
     setting_.listener->Answered(setting_.index, ticket, *reply);
   }
   if (setting_.bug == PlantedBug::kUnknownIsNotDone && reply->error &&

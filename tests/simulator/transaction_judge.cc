@@ -8,7 +8,6 @@
 
 #include <fmt/core.h>
 
-#include "base/words.h"
 #include "model/types/command.h"
 #include "model/types/number.h"
 #include "model/types/reply.h"
@@ -16,6 +15,7 @@
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/voted.h"
+#include "tests/simulator/redis_protocol.h"
 #include "tests/simulator/register_judge.h"
 
 namespace eddy::sim {
@@ -29,16 +29,20 @@ std::string TextOf(std::string_view reply) {
   return value ? std::string(value->text) : std::string();
 }
 
-// Words of a program: its number, the keys that it reads, and those that it writes.
-std::vector<std::string_view> SplitWords(std::string_view text) {
-  std::vector<std::string_view> words;
-  for (size_t at = 0; at <= text.size();) {
-    const size_t end = std::min(text.find(' ', at), text.size());
-    words.push_back(text.substr(at, end - at));
-    at = end + 1;
-  }
-  return words;
-}
+// Its arguments are its number, and the digits of the keys that it reads and of those that it
+// writes. It returns each key's digit and the text that it has seen there. A network may repeat it:
+// then it changes nothing more, and has seen itself.
+constexpr const char* kAppendScript = R"(
+local seen = {}
+for digit in ARGV[2]:gmatch('.') do
+  local text = redis.call('GET', 't' .. digit) or ''
+  seen[#seen + 1] = digit .. text
+  local is_repeated = (',' .. text):find(',' .. ARGV[1] .. ',', 1, true)
+  if ARGV[3]:find(digit, 1, true) and not is_repeated then
+    redis.call('APPEND', 't' .. digit, ARGV[1] .. ',')
+  end
+end
+return seen)";
 
 }  // namespace
 
@@ -70,27 +74,6 @@ TransactionJudge::Order TransactionJudge::OrderOfRecord(std::string_view encoded
   return OrderIn(TextOf(types::Look(get, *storage::DecodeRecord(encoded), WallTime(), 0)));
 }
 
-// Answers what it has seen, each as its key's digit and the text. Nobody asks twice for the same,
-// but a network may repeat it: then it changes nothing more, and has seen itself.
-node::ProgramOutput TransactionJudge::Run(const node::ProgramInput& input) {
-  const auto words = SplitWords(input.program);
-  const std::string_view number = words[1];
-  std::vector<std::string> seen;
-  for (const char digit : words[2]) {
-    const std::string name = ListName(static_cast<size_t>(digit - '0'));
-    const std::string text =
-        TextOf(input.keys->Run(name, PackWords(std::vector<std::string_view>{"GET"})));
-    seen.push_back(digit + text);
-    if (words[3].find(digit) == std::string_view::npos) continue;
-    const Order before = OrderIn(text);
-    const auto own = static_cast<uint64_t>(types::ParseInteger(number).value_or(0));
-    if (std::ranges::find(before, own) != before.end()) continue;
-    const std::string entry = std::string(number) + ",";
-    input.keys->Run(name, PackWords(std::vector<std::string_view>{"APPEND", entry}));
-  }
-  return {.reply = PackWords(std::vector<std::string_view>(seen.begin(), seen.end()))};
-}
-
 TransactionJudge::Ask TransactionJudge::Draw(VirtualTime now) {
   const uint64_t ticket = next_++;
   Ask ask{.ticket = ticket, .request = {}};
@@ -113,16 +96,14 @@ TransactionJudge::Ask TransactionJudge::Draw(VirtualTime now) {
   for (const char digit : reads) {
     if (random_.Chance(1, 2)) transaction.writes += digit;
   }
-  const std::string program =
-      fmt::format("{}{} {} {}", kProgram, ticket - kTickets + 1, reads, transaction.writes);
   std::vector<std::string> names;
   for (const char digit : reads) names.push_back(ListName(static_cast<size_t>(digit - '0')));
   // Some keys are found out.
   if (random_.Chance(1, 4)) names.resize(1);
   ask.request.key = names.front();
-  std::vector<std::string_view> words = {node::kProgramCommand, program};
-  words.insert(words.end(), names.begin(), names.end());
-  ask.request.action = wire::EditAction{.words = PackWords(words)};
+  const std::string number = std::to_string(ticket - kTickets + 1);
+  ask.request.action =
+      ExecAction({{"EVAL", kAppendScript, "0", number, reads, transaction.writes}}, names);
   return ask;
 }
 
@@ -163,9 +144,10 @@ std::string TransactionJudge::Answered(uint64_t ticket, const wire::ClientReply&
         is_there ? OrderIn(reply.siblings.front().value) : Order();
     return {};
   }
-  const auto seen = UnpackWords(reply.result);
-  if (!seen) return "a transaction answers what it was not asked for";
-  for (const std::string_view each : *seen) {
+  std::string_view result = reply.result;
+  const auto seen = TakeRedisValue(&result);
+  if (!seen || seen->Texts().empty()) return "a transaction answers " + reply.result;
+  for (const std::string& each : seen->Texts()) {
     const Order order = OrderIn(each.substr(1));
     if (std::ranges::find(order, ticket - kTickets + 1) != order.end()) {
       transaction.seen.clear();

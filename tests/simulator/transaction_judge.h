@@ -14,7 +14,6 @@
 #include <vector>
 
 #include "base/random.h"
-#include "node/program.h"
 #include "tests/simulator/clock.h"
 #include "tests/simulator/plan.h"
 #include "wire/client_message.h"
@@ -29,9 +28,6 @@ class TransactionJudge {
 
   static bool IsMine(uint64_t ticket) { return ticket >= kTickets; }
   bool Names(std::string_view key) const;
-  // Whether it is one of these, and what it does.
-  static bool IsMine(std::string_view program) { return program.starts_with(kProgram); }
-  static node::ProgramOutput Run(const node::ProgramInput& input);
 
   struct Ask {
     uint64_t ticket = 0;
@@ -58,7 +54,6 @@ class TransactionJudge {
 
  private:
   static constexpr uint64_t kTickets = uint64_t{3} << 62;
-  static constexpr std::string_view kProgram = "transaction ";
 
   // Numbers of transactions, in the order in which they have changed a key.
   using Order = std::vector<uint64_t>;

@@ -4,7 +4,8 @@ eddy_test(simulator_test
   LINKS eddy_sim eddy_wire
   OPTIMISED
   APART Seeds All/PlantedBugs)
-target_compile_definitions(simulator_test PRIVATE EDDY_SCENARIOS="${CMAKE_SOURCE_DIR}/tests/simulator/scenarios")
+target_compile_definitions(simulator_test PRIVATE EDDY_SCENARIOS="${CMAKE_SOURCE_DIR}/tests/simulator/scenarios"
+  EDDY_CATCHING_SEEDS="${CMAKE_SOURCE_DIR}/tests/simulator/catching_seeds.txt")
 eddy_allocator(simulator_test)
 # Both builds must be of the same sources: `./dev test` sees to it.
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")

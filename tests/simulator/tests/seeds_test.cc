@@ -29,9 +29,10 @@ TEST(Seeds, KeepEveryPromise) {
   EXPECT_GT(sum.unknown, 1'000u);
   for (size_t kind = 0; kind < kFaults; ++kind)
     EXPECT_GT(sum.faults[kind], 20u) << kFaultNames[kind];
-  for (const char* name : {"forwards", "read_repairs", "hedges", "retries_recognised",
-                           "reads_diverged", "store_errors", "histories_begun", "late_replies",
-                           "digest_reads", "patches_sent", "patches_refused"}) {
+  for (const char* name :
+       {"forwards", "read_repairs", "hedges", "retries_recognised", "reads_diverged",
+        "store_errors", "histories_begun", "late_replies", "digest_reads", "patches_sent",
+        "patches_refused", "redis_done", "redis_refused", "redis_unknown"}) {
     EXPECT_GT(sum.counters[name], 0u) << name;
   }
 }

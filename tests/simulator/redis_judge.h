@@ -1,0 +1,64 @@
+// A workload of Redis commands together with the checker of its replies, and what all of them
+// share. Each has keys of its own in the run's database.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/random.h"
+#include "tests/simulator/plan.h"
+#include "tests/simulator/redis_clients.h"
+#include "tests/simulator/rules.h"
+#include "tests/simulator/sim_node.h"
+
+namespace eddy::sim {
+
+class RedisContext {
+ public:
+  virtual ~RedisContext() = default;
+  virtual const Plan& plan() const = 0;
+  virtual VirtualTime now() const = 0;
+  virtual Random& random() = 0;
+  virtual RedisClients& clients() = 0;
+  virtual SimNode& node(NodeIndex index) = 0;
+  // Repeats the read until it gets a value, or an error that is the command's own.
+  virtual void ReadBack(RedisCommand read, std::function<void(const RedisValue&)> then) = 0;
+  virtual void Violated(Rule rule, const std::string& what) = 0;
+
+  NodeIndex DrawNode() { return NodeIndex{static_cast<uint8_t>(random().Below(plan().nodes))}; }
+  // Sends a pipeline to any node.
+  void Ask(std::vector<RedisCommand> commands, RedisClients::Then then) {
+    clients().Ask(DrawNode(), plan().redis->database, std::move(commands), std::move(then));
+  }
+  // Whether commands on one key must behave as on a single server in this run.
+  bool ordered() const { return plan().redis->linearizable() || plan().AllConnected(); }
+  // The rule that a command violates if they do not.
+  Rule leader_rule() const { return plan().HandsOver() ? Rule::kHandover : Rule::kLinearizable; }
+};
+
+class RedisJudge {
+ public:
+  virtual ~RedisJudge() = default;
+  // Begins one more operation.
+  virtual void Step() = 0;
+  // Called once, when all operations have ended and the replicas are equal.
+  virtual void ReadBack() {}
+  // Called repeatedly after those reads, until it is true or a time limit has passed.
+  virtual bool CatchUp() { return true; }
+  virtual void Check() {}
+};
+
+// Each borrows the context. Its source file says what it checks.
+std::unique_ptr<RedisJudge> MakeJobJudge(RedisContext* context);
+std::unique_ptr<RedisJudge> MakeBatchJudge(RedisContext* context);
+std::unique_ptr<RedisJudge> MakeCounterJudge(RedisContext* context);
+std::unique_ptr<RedisJudge> MakeFeedJudge(RedisContext* context);
+// These two require context->ordered().
+std::unique_ptr<RedisJudge> MakePipelineJudge(RedisContext* context);
+std::unique_ptr<RedisJudge> MakeOverwriteJudge(RedisContext* context);
+// Requires a run without faults.
+std::unique_ptr<RedisJudge> MakeQueueJudge(RedisContext* context);
+
+}  // namespace eddy::sim

@@ -1,0 +1,89 @@
+#include "tests/simulator/redis_workload.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include <fmt/core.h>
+
+namespace eddy::sim {
+
+RedisWorkload::RedisWorkload(Setting setting, Random random)
+    : setting_(std::move(setting)), random_(random), clients_(setting_.world, setting_.nodes) {
+  std::vector makers = {MakeJobJudge, MakeBatchJudge, MakeCounterJudge, MakeFeedJudge};
+  if (ordered()) makers.insert(makers.end(), {MakePipelineJudge, MakeOverwriteJudge});
+  // With few judges in a run, the operations of each meet more often.
+  while (judges_.empty()) {
+    for (const auto make : makers) {
+      if (random_.Chance(1, 2)) judges_.push_back(make(this));
+    }
+  }
+  if (plan().focus == kFocusNone) judges_.push_back(MakeQueueJudge(this));
+}
+
+void RedisWorkload::Begin() {
+  if (stage_ != Stage::kWaiting) return;
+  stage_ = Stage::kRunning;
+  ScheduleStep();
+}
+
+void RedisWorkload::ScheduleStep() {
+  const auto most = static_cast<uint64_t>(2 * plan().redis->burst_every.count());
+  setting_.world->Schedule(Duration(random_.Below(most)),
+                           Event{.kind = Event::Kind::kRedisStep, .node = {}, .peer = {}});
+}
+
+void RedisWorkload::OnEvent(const Event& event) {
+  if (event.kind == Event::Kind::kRedisReplied) return clients_.OnEvent(event);
+  if (stage_ != Stage::kRunning) return;
+  RedisJudge& judge = *judges_[random_.Below(judges_.size())];
+  for (uint64_t left = random_.Between(1, plan().redis->burst_max); left > 0; --left) judge.Step();
+  ScheduleStep();
+}
+
+bool RedisWorkload::Finish() {
+  constexpr Duration kCatchUpMax = std::chrono::seconds(20);
+  if (stage_ == Stage::kFinished) return true;
+  if (std::exchange(stage_, Stage::kReading) != Stage::kReading) {
+    for (const auto& judge : judges_) judge->ReadBack();
+  }
+  if (idle()) SendFinalRead();
+  if (!idle()) return false;
+  if (!catch_up_by_) catch_up_by_ = now() + kCatchUpMax;
+  if (now() < *catch_up_by_ && !std::ranges::all_of(judges_, &RedisJudge::CatchUp)) return false;
+  for (const auto& judge : judges_) judge->Check();
+  stage_ = Stage::kFinished;
+  return true;
+}
+
+void RedisWorkload::ReadBack(RedisCommand read, std::function<void(const RedisValue&)> then) {
+  final_reads_.push_back({std::move(read), std::move(then)});
+}
+
+// One at a time, because a node may take few operations at once. Finish repeats a read that failed.
+void RedisWorkload::SendFinalRead() {
+  if (final_reads_.empty()) return;
+  Ask({final_reads_.front().command}, [this](const RedisClients::Replies& replies) {
+    if (!replies[0].done() && replies[0].outcome != RedisOutcome::kFailed) return;
+    final_reads_.front().then(replies[0].value);
+    final_reads_.pop_front();
+    SendFinalRead();
+  });
+}
+
+void RedisWorkload::Violated(Rule rule, const std::string& what) {
+  const std::string_view name = kRuleNames[static_cast<size_t>(rule)];
+  if (setting_.checked[static_cast<size_t>(rule)]) {
+    return setting_.fail(fmt::format("{}: {}", name, what));
+  }
+  setting_.world->trace.Tell(now(), "known failure of {}: {}", name, what);
+  unchecked_[fmt::format("known_failure_{}", name)] = 1;
+}
+
+std::map<std::string, uint64_t> RedisWorkload::Counters() const {
+  std::map<std::string, uint64_t> counters = clients_.counters();
+  counters.insert(unchecked_.begin(), unchecked_.end());
+  return counters;
+}
+
+}  // namespace eddy::sim

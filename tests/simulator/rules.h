@@ -1,0 +1,54 @@
+// The invariants of Redis commands, by name, and those that the product is known to violate.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+#include "tests/simulator/planted_bug.h"
+
+namespace eddy::sim {
+
+enum class Rule : uint8_t {
+  kElements,      // an element leaves a list only into a reply or another list
+  kBatches,       // a transaction or script is stored whole or not at all
+  kMoves,         // so are SMOVE and MSET within one slot
+  kRefusals,      // a retriable error means that nothing changed
+  kOrder,         // a connection's commands on one key take effect in order
+  kOverwrites,    // SET replaces all that was acknowledged before it
+  kLinearizable,  // read-modify-write commands, while all nodes see each other
+  kHandover,      // the same through orderly stops and changes of members
+  kWaiting,       // blocked clients are served soon, and in the order of their arrival
+  kFeed,          // a change feed covers every change
+};
+inline constexpr size_t kRules = 10;
+inline constexpr std::array<std::string_view, kRules> kRuleNames = {
+    "elements",   "batches",      "moves",    "refusals", "order",
+    "overwrites", "linearizable", "handover", "waiting",  "feed"};
+
+// A violation of these rules is counted but does not fail the run, unless `eddy-sim --check` names
+// the rule or the bug that tests its checker is injected.
+struct KnownFailure {
+  Rule rule;
+  PlantedBug bug;
+};
+inline constexpr KnownFailure kKnownFailures[] = {
+    {Rule::kElements, PlantedBug::kPopUnreported},
+
+    {Rule::kBatches, PlantedBug::kBatchTorn},
+
+    {Rule::kMoves, PlantedBug::kNone},
+
+    {Rule::kRefusals, PlantedBug::kDoneIsBusy},
+
+    {Rule::kOrder, PlantedBug::kWriteBehind},
+
+    {Rule::kOverwrites, PlantedBug::kSetKeepsOld},
+
+    {Rule::kLinearizable, PlantedBug::kNone},
+
+    {Rule::kHandover, PlantedBug::kLeaderUnsynced},
+};
+
+}  // namespace eddy::sim

@@ -1,0 +1,225 @@
+#include "tests/simulator/sim_server.h"
+
+#include <chrono>
+#include <string_view>
+#include <utility>
+#include <variant>
+
+#include "base/check.h"
+#include "base/words.h"
+#include "server/net/session.h"
+#include "server/resp/resp_program.h"
+#include "server/resp/resp_session.h"
+
+namespace eddy::sim {
+
+namespace {
+
+// Virtual time stands still while a script runs, so its clock advances with each reading instead.
+// Lua reads it every so many steps, which makes the time limit a limit of steps.
+constexpr Duration kScriptClockStep = std::chrono::milliseconds(2);
+
+}  // namespace
+
+class SimServer::Connection final : public server::Outlet {
+ public:
+  Connection(SimServer* server, SimSocket* socket) : server_(*server), socket_(socket) {
+    server::RespOptions options;
+    options.clients = &server->clients_;
+    session_ = server::MakeRespSession(server, this, std::move(options));
+  }
+  ~Connection() override {
+    session_.reset();
+    if (socket_ != nullptr) socket_->to_client({}, true);
+  }
+
+  void HangUp(const SimSocket* socket) {
+    if (socket_ == socket) socket_ = nullptr;
+  }
+
+  // False: the connection has ended.
+  bool Serve() {
+    if (socket_ == nullptr) return false;
+    if (!closing_ && !server_.stopping_) {
+      socket_->to_server.erase(0, session_->Consume(socket_->to_server));
+    }
+    if (!output_.empty()) socket_->to_client(std::exchange(output_, {}), false);
+    return !closing_;
+  }
+
+  std::string* out() override { return &output_; }
+  void CloseAfterFlush() override {
+    closing_ = true;
+    server_.Wake();
+  }
+  void Wake() override { server_.Wake(); }
+
+ private:
+  SimServer& server_;
+  SimSocket* socket_;  // null: the client has hung up
+  std::string output_;
+  bool closing_ = false;
+  std::unique_ptr<server::Session> session_;
+};
+
+SimServer::SimServer(Setting setting, Random random)
+    : setting_(std::move(setting)),
+      node_(*setting_.node),
+      random_(random),
+      clients_([this] { return script_clock_ += kScriptClockStep; }),
+      change_desk_(setting_.changes, [this] { return node_.equal_since(); }),
+      change_hub_(this, this) {
+  for (uint32_t database = 0; database < node::BucketTable::kRedisDatabases; ++database) {
+    if (!Buckets().Find(node::BucketTable::RedisBucket(database)).one_order()) {
+      clients_.eventual_databases.insert(database);
+    }
+  }
+}
+
+SimServer::~SimServer() {
+  gone_ = true;
+  connections_.clear();
+}
+
+void SimServer::Accept(SimSocket* socket) {
+  connections_.push_back(std::make_unique<Connection>(this, socket));
+}
+
+void SimServer::HangUp(const SimSocket* socket) {
+  for (const auto& connection : connections_) connection->HangUp(socket);
+}
+
+bool SimServer::Serve() {
+  while (std::exchange(woken_, false)) {
+    for (auto& connection : connections_) {
+      if (!connection->Serve()) connection.reset();
+    }
+    std::erase(connections_, nullptr);
+  }
+  return std::exchange(called_node_, false);
+}
+
+void SimServer::Tick() {
+  for (auto& [request, done] : std::exchange(held_back_, {})) {
+    done({});
+    Serve();
+    node_.Submit(now(), NewTicket([](wire::ClientReply&&) {}), std::move(request));
+  }
+  const Now at = now();
+  change_desk_.Look(at.monotonic);
+  change_hub_.Tick(at);
+}
+
+void SimServer::BeginStop() {
+  stopping_ = true;
+  change_hub_.Stop(now());
+}
+
+// --- Requests
+
+uint64_t SimServer::NewTicket(Done done) {
+  called_node_ = true;
+  tickets_.emplace(next_ticket_, std::move(done));
+  return next_ticket_++;
+}
+
+void SimServer::Submit(wire::ClientRequest&& request, Done done) {
+  if (!PlantInRequest(&request, &done)) return;
+  node_.Submit(now(), NewTicket(std::move(done)), std::move(request));
+}
+
+uint64_t SimServer::Block(wire::ClientRequest request, Duration wait_max, Done done) {
+  const uint64_t ticket = NewTicket(std::move(done));
+  node_.Block(now(), ticket, std::move(request), wait_max);
+  return ticket;
+}
+
+void SimServer::Unblock(uint64_t ticket) {
+  if (gone_) return;
+  called_node_ = true;
+  node_.Unblock(now(), ticket);
+}
+
+void SimServer::Answer(uint64_t ticket, wire::ClientReply reply) {
+  auto asked = tickets_.extract(ticket);
+  CHECK(!asked.empty());
+  asked.mapped()(std::move(reply));
+}
+
+wire::NodeStatus SimServer::Status() {
+  wire::NodeStatus status;
+  std::string_view reason;
+  status.node = node_.id();
+  status.ready = node_.Ready(&reason);
+  return status;
+}
+
+node::ProgramOutput SimServer::RunProgram(const node::ProgramInput& input) {
+  node::ProgramInput planted = input;
+  std::string torn;
+  if (setting_.bug == PlantedBug::kBatchTorn && random_.Chance(1, 4)) {
+    auto program = server::RespProgram::Unpack(input.program);
+    if (program->commands.size() == 3) {
+      program->commands.back() = PackWords(std::vector<std::string_view>{"PING"});
+      planted.program = torn = program->Pack();
+    }
+  }
+  return server::RunRespProgram({.front = this, .clients = &clients_, .authority = nullptr},
+                                planted);
+}
+
+bool SimServer::PlantInRequest(wire::ClientRequest* request, Done* done) {
+  const auto* put = std::get_if<wire::PutAction>(&request->action);
+  if (setting_.bug == PlantedBug::kWriteBehind && put != nullptr && random_.Chance(1, 4)) {
+    held_back_.emplace_back(std::move(*request), std::move(*done));
+    return false;
+  }
+  if (setting_.bug == PlantedBug::kSetKeepsOld && put != nullptr &&
+      request->key.starts_with("overwritten")) {
+    request->action =
+        wire::EditAction{.words = PackWords(std::vector<std::string_view>{"SETNX", put->value})};
+  }
+  if (setting_.bug == PlantedBug::kDoneIsBusy && request->IsWrite() && random_.Chance(1, 10)) {
+    *done = [told = std::move(*done)](wire::ClientReply&& reply) mutable {
+      reply.error = Error{Code::kBusy, "nothing done"};
+      told(std::move(reply));
+    };
+  }
+  return true;
+}
+
+// --- The change feed
+
+std::vector<server::ChangeTail::Member> SimServer::Followed() {
+  std::vector<server::ChangeTail::Member> members;
+  for (const ring::Member& member : node_.layout().members()) {
+    members.push_back(
+        {.id = member.id, .reachable = member.id == node_.id() || node_.Reachable(member.id)});
+  }
+  return members;
+}
+
+Status SimServer::AskMember(NodeId member, wire::AdminRequest question) {
+  Send(member, std::move(question));
+  return {};
+}
+
+void SimServer::Send(NodeId to, AdminMessage message) {
+  if (to == node_.id()) return Receive(to, std::move(message));
+  setting_.send(to, std::move(message));
+}
+
+void SimServer::Receive(NodeId from, AdminMessage message) {
+  if (const auto* reply = std::get_if<wire::AdminReply>(&message)) {
+    return change_hub_.Take(from, *reply);
+  }
+  const auto& question = std::get<wire::AdminRequest>(message);
+  change_desk_.Ask(question, now().monotonic,
+                   [this, from, id = question.id](wire::AdminReply reply) {
+                     reply.id = id;
+                     if (setting_.bug == PlantedBug::kChangesDropped) reply.data.clear();
+                     Send(from, std::move(reply));
+                   });
+}
+
+}  // namespace eddy::sim
