@@ -47,8 +47,8 @@ struct ProgramOutput {
 using ProgramRunner = std::function<ProgramOutput(const ProgramInput&)>;
 
 // What this node's own replica holds under an encoded key (storage::Store::Peek). A program that
-// touches a key which it has not declared goes on with this as a guess, and so finds all its keys in
-// one run. The run counts only if a quorum confirms every guess.
+// touches a key which it has not declared goes on with this as a guess, and so finds all its keys
+// in one run. The run counts only if a quorum confirms every guess.
 using LocalReader = std::function<std::string(std::string_view key, storage::Tier tier)>;
 
 }  // namespace eddy::node

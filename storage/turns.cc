@@ -136,15 +136,15 @@ void Turns::ExecuteNext(std::span<StoreVerb> batch, std::vector<StoreResult>* re
   std::vector<Fetch> fetches(batch.size());
   if (behind == 0 && ExecuteBatch(batch, fetches, results)) return;
   if (RefuseIfFull(batch.front(), results)) return;
-  const auto waiting = std::make_shared<Batch>(
-      Batch{{std::move_iterator(batch.begin()), std::move_iterator(batch.end())},
-            std::move(fetches),
-            behind});
+  Batch& waiting = batches_[++last_batch_] = {
+      {std::move_iterator(batch.begin()), std::move_iterator(batch.end())},
+      std::move(fetches),
+      behind};
   for (size_t part = 0; part < batch.size(); ++part) {
-    const StoreVerb& verb = waiting->verbs[part];
-    Wait(&waiting_[verb.key], {.verb = {}, .batch = waiting, .part = part}, BytesOf(verb));
+    const StoreVerb& verb = waiting.verbs[part];
+    Wait(&waiting_[verb.key], {.verb = {}, .batch = last_batch_, .part = part}, BytesOf(verb));
   }
-  if (behind == 0) ReadMissing(waiting.get());
+  if (behind == 0) ReadMissing(&waiting);
 }
 
 void Turns::ReadMissing(Batch* batch) {
@@ -288,7 +288,7 @@ void Turns::Advance(const std::string& key, Fetch fetch, std::vector<std::string
   const auto waited = waiting_.find(key);
   CHECK(waited != waiting_.end());
   Line& line = waited->second;
-  while (!line.empty() && line.front().batch == nullptr) {
+  while (!line.empty() && line.front().batch == 0) {
     fetch.shared = line.size() > 1;
     const size_t bytes = BytesOf(line.front().verb);
     if (!ExecuteOne(&line.front().verb, &fetch, results)) return Read(key, std::move(fetch));
@@ -300,18 +300,20 @@ void Turns::Advance(const std::string& key, Fetch fetch, std::vector<std::string
     waiting_.erase(waited);
     return;
   }
-  const std::shared_ptr<Batch> batch = line.front().batch;
+  const auto entry = batches_.find(line.front().batch);
+  Batch* const batch = &entry->second;
   batch->fetches[line.front().part] = std::move(fetch);
   if (--batch->awaited > 0) return;
   size_t bytes = 0;
   for (const StoreVerb& verb : batch->verbs) bytes += BytesOf(verb);
-  if (!ExecuteBatch(batch->verbs, batch->fetches, results)) return ReadMissing(batch.get());
+  if (!ExecuteBatch(batch->verbs, batch->fetches, results)) return ReadMissing(batch);
   waiting_count_ -= batch->verbs.size();
   waiting_bytes_ -= bytes;
   for (const StoreVerb& verb : batch->verbs) {
     waiting_.at(verb.key).pop_front();
     freed->push_back(verb.key);
   }
+  batches_.erase(entry);
 }
 
 void Turns::WriteExecuted(std::vector<StoreResult>* results) {

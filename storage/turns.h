@@ -16,6 +16,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -148,7 +149,7 @@ class Turns {
   // A verb, or the place of a batch in the line of one of its keys.
   struct Waiter {
     StoreVerb verb;
-    std::shared_ptr<Batch> batch = {};
+    uint64_t batch = 0;  // in `batches_`; 0: none
     size_t part = 0;
   };
   using Line = std::deque<Waiter>;
@@ -185,6 +186,8 @@ class Turns {
 
   // By key, the verbs that wait for it to be read, in order; the first is the one that missed.
   std::unordered_map<std::string, Line> waiting_;  // lookup only
+  std::map<uint64_t, Batch> batches_;              // that wait
+  uint64_t last_batch_ = 0;
   size_t waiting_count_ = 0;
   size_t waiting_bytes_ = 0;
   LargestWaiting largest_;

@@ -5,7 +5,7 @@
 //                 ▼                                                                      │
 //   asks the leader ── nothing there ──▶ waits there ────────────────────────────────────┤
 //     │    ▲                                                                             ▼
-//     │    └── a second later ── not done                     its time is over, or it has gone: leaves
+//     │    └── a second later ── not done                        timed out, or has gone: leaves
 //     └── something is there ──▶ answer                                                  ▼
 //                                                                               answer: nothing
 //

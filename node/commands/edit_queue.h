@@ -32,7 +32,8 @@ class EditQueue {
     uint64_t program = 0;           // not an edit, but this one's turn to have the key
     // Only if all that is there was seen; for linearizable buckets.
     std::optional<lattice::CausalContext> seen = {};
-    // A look at a large collection, which waits for its turn as well (node/commands/chunk_reader.h).
+    // A look at a large collection, which waits for its turn as well
+    // (node/commands/chunk_reader.h).
     std::optional<wire::GetAction> look = {};
     // Its read serves no other.
     bool alone = false;
