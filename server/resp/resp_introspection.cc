@@ -227,7 +227,7 @@ std::span<const RespCommand> RespIntrospectionCommands() {
       {"COMMAND|HELP", 2, kDoor, kNoKeys, RespRunHelp, "server", "5.0.0", "Lists the subcommands."},
       {"CONFIG|HELP", 2, kDoor, kNoKeys, RespRunHelp, "server", "5.0.0", "Lists the subcommands."},
       {"MODULE|HELP", 2, kDoor, kNoKeys, RespRunHelp, "server", "5.0.0", "Lists the subcommands."},
-      {"PUBSUB|HELP", 2, kDoor, kNoKeys, RespRunHelp, "pubsub", "5.0.0", "Lists the subcommands."},
+      {"PUBSUB|HELP", 2, kDoor, kNoKeys, RespRunHelp, "server", "5.0.0", "Lists the subcommands."},
       {"SCRIPT|HELP", 2, kDoor, kNoKeys, RespRunHelp, "scripting", "5.0.0",
        "Lists the subcommands."},
       {"SENTINEL|HELP", 2, kDoor, kNoKeys, RespRunHelp, "server", "5.0.0",

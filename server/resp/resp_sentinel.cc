@@ -213,7 +213,7 @@ void RespRunSentinelCheckQuorum(const RespCall& call) {
 std::span<const RespCommand> RespSentinelCommands() {
   using enum RespCommand::Flag;
   static constexpr auto kCommands = std::to_array<RespCommand>({
-      {"ROLE", 1, kDoor | kFast, kNoKeys, RespRunRole, "server", "2.8.12",
+      {"ROLE", 1, kDoor | kFast | kAdmin, kNoKeys, RespRunRole, "server", "2.8.12",
        "Returns master, because every node accepts writes."},
       {"SENTINEL", -2, kNoFlags, kNoKeys, nullptr, "server", "2.8.4",
        "Directs Sentinel clients to the standalone port of a live node."},

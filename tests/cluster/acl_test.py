@@ -22,8 +22,9 @@ EXAMPLES = (
     "bzmpop 0 1 k1 min", "sintercard 2 k1 k2", "zintercard 1 k1", "zunion 1 k1", "zinter 1 k1", "zdiff 1 k1", "eval s 1 k1",
     "evalsha s 1 k1", "eval_ro s 1 k1", "evalsha_ro s 1 k1", "fcall f 1 k1", "fcall_ro f 1 k1", "eval s 0")
 
-# Eddy asks for the right to write every key for the first two. Redis 7.0 checks no key of a PFMERGE without sources.
-STRICTER = ("flushall", "flushdb", "pfmerge")
+# Eddy asks for the right to write every key for the first two, and to read every key for SYNC.
+# Redis 7.0 checks no key of a PFMERGE without sources.
+STRICTER = ("flushall", "flushdb", "sync", "pfmerge")
 
 
 def commands_of(client):

@@ -5,6 +5,7 @@ import hashlib
 import http.client
 import itertools
 import os
+import re
 import signal
 import subprocess
 import unittest
@@ -47,8 +48,8 @@ class RevocationTest(unittest.TestCase):
     def blocked(self, *command):
         client = self.connect()
         client.send(*command)
-        mine = ("flags=b db=0 sub=0 psub=0 multi=-1 cmd=%s user=%s " % (command[0], self.user)).encode()
-        harness.wait_until(lambda: mine in self.beside.ask("CLIENT", "LIST"), "the client to block")
+        mine = re.compile(("flags=b .* cmd=%s user=%s " % (command[0].lower(), self.user)).encode())
+        harness.wait_until(lambda: mine.search(self.beside.ask("CLIENT", "LIST")), "the client to block")
         return client
 
     def get(self, path):
