@@ -34,7 +34,7 @@
 namespace eddy::storage {
 
 // The newest that is read. A directory has the least that its rows need.
-inline constexpr uint32_t kFormatVersion = 8;
+inline constexpr uint32_t kFormatVersion = 9;
 inline constexpr uint32_t kFormatFounded = 1;
 // With the row `settings`; and where that is of a later format than the first.
 inline constexpr uint32_t kFormatOfSettings = 2;
@@ -43,6 +43,8 @@ inline constexpr uint32_t kFormatOfLaterSettings = 6;
 inline constexpr uint32_t kFormatOfChunks = 5;
 // Older versions would not show these entries.
 inline constexpr uint32_t kFormatOfStreamChunks = 8;
+// With tombstones that say when they were written (storage/record_codec.h).
+inline constexpr uint32_t kFormatOfDeathTimes = 9;
 
 // Counters are leased in blocks of this size: one durable write per so many dots, and as many
 // numbers lost per crash.

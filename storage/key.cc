@@ -84,6 +84,12 @@ std::string_view ChunkIn(std::string_view encoded) {
   return reader.ok() ? reader.rest() : std::string_view();
 }
 
+std::string_view BucketIn(std::string_view encoded) {
+  ByteReader reader(encoded);
+  reader.BigEndian64();
+  return reader.Raw(reader.U8());
+}
+
 uint64_t TokenOfKey(std::string_view encoded) {
   CHECK(encoded.size() >= sizeof(uint64_t));
   return ByteReader(encoded).BigEndian64();

@@ -48,6 +48,9 @@ bool IsChunkOf(std::string_view encoded, std::string_view key);
 // The name of the chunk whose key this is; empty: it is none. Of other bytes, anything.
 std::string_view ChunkIn(std::string_view encoded);
 
+// The bucket of an encoded key. Of other bytes, anything.
+std::string_view BucketIn(std::string_view encoded);
+
 // The first 8 bytes, which every encoded key has.
 uint64_t TokenOfKey(std::string_view encoded);
 

@@ -30,6 +30,7 @@ constexpr uint8_t kPlainFormat = 1;
 constexpr uint8_t kFieldsFormat = 2;
 constexpr uint8_t kChunksFormat = 5;
 constexpr size_t kRememberedSinceBytes = sizeof(uint64_t);
+constexpr uint64_t kHasDeathTime = uint64_t{1} << 63;
 constexpr size_t kChecksumBytes = sizeof(uint64_t);
 // So that encoding allocates once.
 constexpr size_t kIntervalBytesUsual = 32;
@@ -412,12 +413,15 @@ Status UnsealRow(std::string_view key, std::string* row) {
 
 static_assert(kRecordSealBytes == kRememberedSinceBytes + kChecksumBytes);
 
-void SealRecord(std::string_view key, uint64_t remembered_since, std::string* encoded) {
-  AppendU64(encoded, remembered_since);
+void SealRecord(std::string_view key, uint64_t remembered_since, std::string* encoded,
+                std::optional<WallTime> died_at) {
+  if (died_at) AppendU64(encoded, static_cast<uint64_t>(died_at->time_since_epoch().count()));
+  AppendU64(encoded, (remembered_since & ~kHasDeathTime) | (died_at ? kHasDeathTime : 0));
   SealRow(key, encoded);
 }
 
-Result<uint64_t> UnsealRecord(std::string_view key, std::string* stored) {
+Result<uint64_t> UnsealRecord(std::string_view key, std::string* stored,
+                              std::optional<WallTime>* died_at) {
   if (Status sealed = UnsealRow(key, stored); !sealed.has_value()) {
     return std::unexpected(sealed.error());
   }
@@ -426,7 +430,14 @@ Result<uint64_t> UnsealRecord(std::string_view key, std::string* stored) {
   const uint64_t remembered_since =
       ByteReader(std::string_view(*stored).substr(record_bytes)).U64();
   stored->resize(record_bytes);
-  return remembered_since;
+  if ((remembered_since & kHasDeathTime) == 0) return remembered_since;
+  if (record_bytes < sizeof(uint64_t)) return Malformed();
+  const size_t time_at = record_bytes - sizeof(uint64_t);
+  const uint64_t died_ms = ByteReader(std::string_view(*stored).substr(time_at)).U64();
+  if (died_at != nullptr)
+    *died_at = WallTime(std::chrono::milliseconds(static_cast<int64_t>(died_ms)));
+  stored->resize(time_at);
+  return remembered_since & ~kHasDeathTime;
 }
 
 }  // namespace eddy::storage

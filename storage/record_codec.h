@@ -15,6 +15,7 @@
 //   mark     = field(bytes) actor(id) counter(varint) chain(varint) total(bytes)
 //   record   = voted                                             (storage/voted.h)
 //   stored   = record remembered-since(u64) checksum
+//   stored   = record died-at(u64: milliseconds) remembered-since(u64, plus 2^63) checksum
 //   checksum = u64: XXH3-64 of all before it, seeded with XXH3-64 of the row's key
 #pragma once
 
@@ -25,6 +26,7 @@
 
 #include "base/hash.h"
 #include "base/status.h"
+#include "base/time.h"
 #include "model/record/causal_context.h"
 #include "model/record/dot.h"
 #include "model/record/excerpt.h"
@@ -74,7 +76,10 @@ void SealRow(std::string_view key, std::string* row);
 inline constexpr size_t kRecordSealBytes = 2 * sizeof(uint64_t);
 
 // Makes an encoded record a stored one; and the reverse, which returns `remembered_since`.
-void SealRecord(std::string_view key, uint64_t remembered_since, std::string* encoded);
-[[nodiscard]] Result<uint64_t> UnsealRecord(std::string_view key, std::string* stored);
+// A tombstone may have a time of death, which needs kFormatOfDeathTimes.
+void SealRecord(std::string_view key, uint64_t remembered_since, std::string* encoded,
+                std::optional<WallTime> died_at = {});
+[[nodiscard]] Result<uint64_t> UnsealRecord(std::string_view key, std::string* stored,
+                                            std::optional<WallTime>* died_at = nullptr);
 
 }  // namespace eddy::storage

@@ -1,5 +1,6 @@
 #include "storage/scan.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "storage/hint_key.h"
@@ -21,28 +22,35 @@ StoreResult ScanPage(Engine* engine, const StoreVerb& verb) {
 
   StoreResult page{verb.id, Stage::kApplied, std::string()};
   size_t bytes = 0;
-  const Status scanned = engine->Scan(
-      hints ? Space::kHints : Space::kData, from, to,
-      [&](std::string_view key, std::string_view stored) {
-        if (page.rows.size() >= scan.rows_max || bytes >= scan.bytes_max) {
-          page.next = key.substr(prefix);
-          return false;
-        }
-        ScannedRow row{.key = std::string(key.substr(prefix)), .record = {}, .digest = {}};
-        std::string record(stored);
-        if (const auto since = UnsealRecord(key, &record); !since.has_value()) {
-          row.record = std::unexpected(since.error());
-        } else if (const auto named = DecodeKey(row.key); !named.has_value()) {
-          row.record = std::unexpected(named.error());
-        } else {
-          row.digest = RecordDigest(record);
-          row.bytes = static_cast<uint32_t>(record.size());
-          bytes += row.key.size() + record.size();
-          if (!scan.digests_only) row.record = std::move(record);
-        }
-        page.rows.push_back(std::move(row));
-        return true;
-      });
+  const auto visit = [&](std::string_view key, std::string_view stored) {
+    if (page.rows.size() >= scan.rows_max || bytes >= scan.bytes_max) {
+      page.next = key.substr(prefix);
+      return false;
+    }
+    ScannedRow row{.key = std::string(key.substr(prefix)), .record = {}, .digest = {}};
+    std::string record(stored);
+    if (const auto since = UnsealRecord(key, &record, &row.died_at); !since.has_value()) {
+      row.record = std::unexpected(since.error());
+    } else if (const auto named = DecodeKey(row.key); !named.has_value()) {
+      row.record = std::unexpected(named.error());
+    } else {
+      row.digest = RecordDigest(record);
+      row.bytes = static_cast<uint32_t>(record.size());
+      bytes += row.key.size() + record.size();
+      if (!scan.digests_only) row.record = std::move(record);
+    }
+    page.rows.push_back(std::move(row));
+    return true;
+  };
+  Status scanned;
+  if (scan.spans.empty()) {
+    scanned = engine->Scan(hints ? Space::kHints : Space::kData, from, to, visit);
+  }
+  for (const TokenSpan& span : scan.spans) {
+    scanned = engine->Scan(Space::kData, std::max(from, FirstKeyOf(span.first)),
+                           FirstKeyAfter(span.last), visit);
+    if (!scanned.has_value() || !page.next.empty()) break;
+  }
   if (!scanned.has_value()) {
     page.record = std::unexpected(scanned.error());
     page.rows.clear();

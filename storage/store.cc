@@ -41,6 +41,14 @@ std::string Take(std::string_view record, std::string* row, Fetch* fetch) {
   return std::string(record);
 }
 
+// What a RemoveVerb answers. Of a dry run, takes back what it has made of `record`.
+std::string EndRemoval(const StoreVerb& verb, std::string_view stored, std::string* record) {
+  if (!std::get<RemoveVerb>(verb.action).dry_run) return *record;
+  const bool removed = record->empty() && !stored.empty();
+  if (removed) *record = stored;
+  return removed ? verb.key : std::string();
+}
+
 // Whether `joined` holds a value that `stored` has not seen, also as what a transaction is to make
 // of the key.
 bool HasNewValues(std::string_view joined, std::string_view stored) {
@@ -208,8 +216,11 @@ Result<bool> Store::LoadToWrite(const StoreVerb& verb, const Place& place, Fetch
   }
   const auto* remove = std::get_if<RemoveVerb>(&verb.action);
   const bool removes_bad = remove != nullptr && remove->if_bad && place.space == Space::kHints;
-  if (removes_bad || std::holds_alternative<JoinVerb>(verb.action)) return true;
-  return std::unexpected(loaded.error());
+  if (!removes_bad && !std::holds_alternative<JoinVerb>(verb.action)) {
+    return std::unexpected(loaded.error());
+  }
+  if (place.space == Space::kData) census_.Forget(place.key);
+  return true;
 }
 
 bool Store::ExecuteWrite(const Call& call) {
@@ -329,7 +340,8 @@ void Store::StageWrite(const Call& call, Found* found) {
     result.patch = std::move(applied.patch);
     result.remembered_since = found->remembered_since;
   }
-  Await(verb, found->damage, removes ? std::optional(record) : std::nullopt);
+  Await(verb, found->damage,
+        removes ? std::optional(EndRemoval(verb, stored.record, &record)) : std::nullopt);
   const Logging logging =
       verb.durability == Durability::kMemory ? Logging::kUnlogged : Logging::kLogged;
   // What is stored unchanged is covered by the next sync only if it is in the log.
@@ -352,8 +364,10 @@ void Store::StageWrite(const Call& call, Found* found) {
   }
   const size_t bytes_before =
       found->bad_hint_bytes > 0 ? found->bad_hint_bytes : RowBytes(place.key, stored.record);
+  const auto died_at =
+      place.space == Space::kData ? CountWrite(verb, stored, record) : std::nullopt;
   StageRecord(place, std::move(record), stored.remembered_since, logging, bytes_before,
-              verb.background);
+              verb.background, died_at);
   // What was read is the past now, for the verbs that wait behind this one.
   call.fetch->rows.clear();
 }
@@ -402,8 +416,9 @@ Result<std::optional<Store::Stored>> Store::Load(const Place& place, Fetch* fetc
     if (!cached.is_outline) return Stored{cached.record, cached.remembered_since};
     ByteReader reader(cached.record);
     const Digest digest{.high = reader.U64(), .low = reader.U64()};
+    const size_t bytes = reader.Varint();
     if (verb != nullptr && ReplacesAll(*verb, *DecodeOutline(reader.rest()))) {
-      return Stored{reader.rest(), cached.remembered_since, digest};
+      return Stored{reader.rest(), cached.remembered_since, digest, bytes};
     }
   }
   std::string_view record;
@@ -452,10 +467,11 @@ void Store::NeedFormat(uint32_t format) {
 }
 
 void Store::StageRecord(const Place& place, std::string record, uint64_t remembered_since,
-                        Logging logging, size_t bytes_before, bool background) {
+                        Logging logging, size_t bytes_before, bool background,
+                        std::optional<WallTime> died_at) {
   if (damage_.any() && place.space == Space::kData) damage_.Replaced(place.key);
   wrote_unlogged_ = wrote_unlogged_ || logging == Logging::kUnlogged;
-  NeedFormat(FormatNeeded(record));
+  NeedFormat(died_at ? kFormatOfDeathTimes : FormatNeeded(record));
   // Its key, too, is one that older versions cannot read.
   const std::string_view chunk = place.space == Space::kData ? ChunkIn(place.key) : "";
   if (!chunk.empty())
@@ -467,13 +483,14 @@ void Store::StageRecord(const Place& place, std::string record, uint64_t remembe
   if (found == records.end()) {
     const size_t hint_bytes = place.space == Space::kHints ? bytes_before : size_t{0};
     turn_.push_back(StagedWrite{Write{place.space, std::string(place.key), std::move(value)},
-                                logging, remembered_since, hint_bytes, background});
+                                logging, remembered_since, hint_bytes, background, died_at});
     records.emplace(turn_.back().write.key, turn_.size() - 1);
     return;
   }
   StagedWrite& staged = turn_[found->second];
   staged.write.value = std::move(value);
   staged.remembered_since = remembered_since;
+  staged.died_at = died_at;
   staged.background = staged.background && background;
   // The record holds what both verbs wrote, so it is logged if one of them asks for it.
   if (logging == Logging::kLogged) staged.logging = Logging::kLogged;
@@ -502,7 +519,7 @@ Status Store::WriteTurn() {
                                .after = RowBytes(staged.write.key, record)});
     }
     if (staged.write.space != Space::kMeta && staged.write.value.has_value()) {
-      SealRecord(staged.write.key, staged.remembered_since, &*staged.write.value);
+      SealRecord(staged.write.key, staged.remembered_since, &*staged.write.value, staged.died_at);
     }
     WriteBatch& batch = staged.logging == Logging::kLogged ? logged_batch_ : unlogged_batch_;
     batch.push_back(std::move(staged.write));
@@ -556,6 +573,7 @@ void Store::Cache(std::string_view key, std::string_view record, uint64_t rememb
   std::string kept;
   AppendU64(&kept, digest.high);
   AppendU64(&kept, digest.low);
+  AppendVarint(&kept, record.size());
   kept += EncodeRecord(*outline);
   // One of many fields is as large as its record.
   if (!cache_.Takes(key, kept.size())) return cache_.Erase(key);
@@ -566,6 +584,7 @@ uint64_t Store::Commit(std::vector<StoreResult>* results) {
   const Status status = WriteTurn();
   if (!status.has_value()) {
     forgotten_ = minted_;
+    census_.ForgetAll();
     if (trees_ != nullptr) trees_->ForgetAll();
   }
   bool counted = false;

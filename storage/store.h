@@ -31,6 +31,7 @@
 #include "base/status.h"
 #include "model/record/record.h"
 #include "storage/apply.h"
+#include "storage/census.h"
 #include "storage/change_log.h"
 #include "storage/damage.h"
 #include "storage/engine.h"
@@ -58,6 +59,7 @@ class Store {
         cache_(cache_bytes),
         hints_(std::move(hints)),
         damage_(damaged),
+        census_(trees == nullptr ? 0 : trees->options().partition_bits),
         actor_(lease.actor),
         minted_(lease.begin) {}
 
@@ -120,6 +122,7 @@ class Store {
     uint64_t remembered_since = 0;  // the least of our counters with no gap between it and now
     // Set: `record` is an outline, without values, and this the digest of the record itself.
     std::optional<Digest> outlined = {};
+    size_t outlined_bytes = 0;  // of the record itself
   };
   struct StagedWrite {
     Write write;  // a record not yet sealed
@@ -127,6 +130,7 @@ class Store {
     uint64_t remembered_since = 0;
     size_t hint_bytes_before = 0;  // of a hint: the row before this turn
     bool background = false;       // as in the verb
+    std::optional<WallTime> died_at = {};
   };
   // A hint of the batches that are being written, for the ledger.
   struct HintChange {
@@ -179,6 +183,7 @@ class Store {
   bool Execute(const Call& call, PutMetaVerb* meta);
   bool Execute(const Call& call, const TreeVerb* asked);
   bool Execute(const Call& call, const BuildVerb* build);
+  bool Execute(const Call& call, const CensusVerb* census);
   bool Execute(const Call& call, const MendVerb* mend);
   bool Execute(const Call& call, const CheckVerb* check);
   bool Execute(const Call& call, const ReadVerb* read);
@@ -222,7 +227,11 @@ class Store {
   Result<bool> JoinHints(const StoreVerb& verb, Fetch* fetch, std::string* record);
   // `bytes_before`: of the row as it was, where it is a hint's.
   void StageRecord(const Place& place, std::string record, uint64_t remembered_since,
-                   Logging logging, size_t bytes_before, bool background = false);
+                   Logging logging, size_t bytes_before, bool background = false,
+                   std::optional<WallTime> died_at = {});
+  // Tells the census of a write to Space::kData. Returns the time of death to store with it.
+  std::optional<WallTime> CountWrite(const StoreVerb& verb, const Stored& before,
+                                     std::string_view after);
   void StageMeta(std::string key, std::optional<std::string> value);
   // What this turn writes is of this format.
   void NeedFormat(uint32_t format);
@@ -256,6 +265,7 @@ class Store {
   // Of Space::kHints, likewise.
   HintLedger hints_;
   Damage damage_;
+  Census census_;
   std::optional<Error> refuse_new_values_;
 
   // The turn under way: what it writes, one write a record, and which write is whose, for verbs

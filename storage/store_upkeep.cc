@@ -74,6 +74,26 @@ Status Store::Build(const BuildVerb& build, std::optional<FoundDamage>* damage) 
   return {};
 }
 
+std::optional<WallTime> Store::CountWrite(const StoreVerb& verb, const Stored& before,
+                                          std::string_view after) {
+  const bool is_repair = verb.background && std::holds_alternative<JoinVerb>(verb.action);
+  if (is_repair && !ChunkIn(verb.key).empty()) census_.NoteLateChunk(verb.key);
+  const size_t bytes = before.outlined ? before.outlined_bytes : before.record.size();
+  return census_.Change(verb.key, {before.record, bytes}, after);
+}
+
+bool Store::Execute(const Call& call, const CensusVerb* census) {
+  std::vector<Census::Staged> staged;
+  for (const StagedWrite& each : turn_) {
+    const Write& write = each.write;
+    if (write.space != Space::kData) continue;
+    staged.push_back({write.key, write.value ? *write.value : std::string_view()});
+  }
+  Result<std::string> reply = census_.Execute(*census, staged);
+  if (!reply) return call.Refuse(reply.error());
+  return call.Answer({.id = call.verb->id, .record = std::string(), .reply = *std::move(reply)});
+}
+
 bool Store::Execute(const Call& call, const MendVerb* mend) {
   const bool all = damage_.End(TokenRangeOf(mend->first), TokenRangeOf(mend->last), mend->as_of,
                                [&](TokenRange range, const std::set<std::string>& bad) {
@@ -94,6 +114,7 @@ bool Store::Execute(const Call& call, const CheckVerb* /*check*/) {
 }
 
 void Store::DropIfBad(const std::string& key) {
+  census_.Forget(key);
   std::string row;
   const auto now = Load(Place{Space::kData, key}, nullptr, &row);
   if (now.has_value()) {
@@ -132,6 +153,7 @@ bool Store::LookAgain(const std::string& key, Fetch* fetch, std::optional<Digest
   RecordCache::Found cached;
   if (cache_.Find(key, &cached) && !cached.is_outline) {
     *sound = RecordDigest(cached.record);
+    census_.Forget(key);
     StageRecord(Place{Space::kData, key}, std::string(cached.record), cached.remembered_since,
                 Logging::kLogged, 0);
     return true;

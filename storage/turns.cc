@@ -19,6 +19,7 @@ namespace {
 bool IsRead(const StoreVerb& verb) {
   return std::holds_alternative<ReadVerb>(verb.action) ||
          std::holds_alternative<CheckVerb>(verb.action) ||
+         std::holds_alternative<CensusVerb>(verb.action) ||
          std::holds_alternative<TreeVerb>(verb.action) ||
          std::holds_alternative<BuildVerb>(verb.action);
 }

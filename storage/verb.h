@@ -16,6 +16,7 @@
 #include "model/record/record.h"
 #include "model/record/round.h"
 #include "model/types/elements.h"
+#include "storage/census_verb.h"
 #include "storage/damage.h"
 #include "storage/fetch.h"
 
@@ -27,6 +28,7 @@ struct ScannedRow {
   Result<std::string> record;  // encoded; kCorruption: the row is there and cannot be trusted
   Digest digest;               // of the record
   uint32_t bytes = 0;          // of the record
+  std::optional<WallTime> died_at = {};  // of a tombstone, where it was stored with that
 };
 
 // When a write is acknowledged, and so what a crash of the whole machine may take.
@@ -137,6 +139,10 @@ struct RemoveVerb {
   Digest digest;
   // Of a hint: also where its row cannot be read.
   bool if_bad = false;
+  // Nothing is removed. The result's record is the key where it would have been, and else empty.
+  bool dry_run = false;
+  // The reaper removes it for good, not because another node has it now.
+  bool is_garbage = false;
 };
 
 // A page of what lies in [key, end) of a space: of Space::kData, or of the hints for hint_owner,
@@ -147,6 +153,7 @@ struct ScanVerb {
   uint32_t rows_max = 256;
   size_t bytes_max = size_t{1} << 20;  // of keys and records read; exceeded by one row at most
   bool digests_only = false;           // and no records
+  std::vector<TokenSpan> spans = {};   // not empty: only records with these tokens, ascending
 };
 
 // The hashes of a tree (storage/hash_tree.h), if the partition's are known. Result: kApplied, with
@@ -166,6 +173,21 @@ struct BuildVerb {
   uint32_t partition = 0;
   std::vector<ScannedRow> rows;
   std::string next;
+};
+
+// Counting a partition anew: the first step, and a page of its scan. `next` is empty after the
+// last.
+struct CensusBegin {
+  uint32_t partition = 0;
+};
+struct CensusFeed {
+  std::vector<ScannedRow> rows;
+  std::string next;
+};
+
+// Asks the store's census (storage/census.h), or builds it. Result: kApplied.
+struct CensusVerb {
+  std::variant<CensusBegin, CensusFeed, CensusSettings, GarbageTake, BucketCount> step;
 };
 
 // A scan found the row of this key bad, maybe a while ago: looks again, and writes it anew where it
@@ -197,7 +219,7 @@ struct StoreVerb {
   std::string key;  // encoded record key (storage/key.h), or a meta row's name
   Durability durability = Durability::kSync;
   std::variant<ReadVerb, PutVerb, DeleteVerb, EditVerb, JoinVerb, RemoveVerb, ScanVerb, TreeVerb,
-               BuildVerb, CheckVerb, MendVerb, PutMetaVerb, PromiseVerb, GlanceVerb>
+               BuildVerb, CheckVerb, MendVerb, PutMetaVerb, PromiseVerb, GlanceVerb, CensusVerb>
       action;
   // Set: the verb is about the hint that is kept for this owner, not about the record itself.
   std::optional<NodeId> hint_owner = {};

@@ -1,0 +1,97 @@
+// What a store knows about its records without reading them: how many keys and bytes some buckets
+// have in each partition, and where garbage lies (docs/internals/decisions/key-counts.md).
+//
+// It lives in memory, so a write pays for no extra row. Each change of a record keeps it current,
+// and a scan builds it after a start, while records go on changing:
+//
+//   Begin ── scan a page ── Feed ── scan a page ── Feed ... ── the partition is counted
+//
+// A page may or may not show a change that was made while it was read. So the changes ahead of the
+// scan are kept until the next Feed, which prefers them to the page's rows. Part of the store, on
+// its thread; deterministic.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "storage/bucket_tally.h"
+#include "storage/census_verb.h"
+#include "storage/token_schedule.h"
+#include "storage/verb.h"
+
+namespace eddy::storage {
+
+class Census {
+ public:
+  // A record, or its outline (storage/record_codec.h) and the size of the whole; empty: none.
+  struct Before {
+    std::string_view record;
+    size_t bytes = 0;
+  };
+  // A write that the engine has not been given yet, so that a scan would miss it.
+  struct Staged {
+    std::string_view key;
+    std::string_view record;
+  };
+
+  explicit Census(unsigned partition_bits);
+
+  // Returns the time of death to store with `after`, if it is to have one.
+  std::optional<WallTime> Change(std::string_view key, Before before, std::string_view after);
+  // A chunk has arrived late, so its collection may be gone.
+  void NoteLateChunk(std::string_view key);
+  // A row has changed in a way that is not known; or any number of them may have.
+  void Forget(std::string_view key);
+  void ForgetAll();
+
+  // Returns the verb's reply; kBusy for a page that has to be read again from Begin on.
+  Result<std::string> Execute(const CensusVerb& verb, const std::vector<Staged>& staged);
+
+ private:
+  // Of keys that change while one page is read.
+  static constexpr size_t kChangedMax = 64 * 1024;
+
+  struct Counts {
+    uint64_t rows = 0;
+    std::vector<std::pair<size_t, BucketTally>> tallies;  // by index in settings_.buckets
+
+    BucketTally& TallyOf(size_t bucket);
+    void Replace(std::optional<size_t> bucket, const BucketTally::Row& before,
+                 const BucketTally::Row& after);
+  };
+  struct Recount {
+    uint32_t partition = 0;
+    Counts counts = {};  // of the keys before `next`
+    std::string next = {};
+    std::map<std::string, BucketTally::Row, std::less<>> changed = {};
+  };
+
+  uint32_t PartitionOf(uint64_t token) const;
+  std::optional<size_t> BucketOf(std::string_view key) const;
+  void Schedule(const BucketTally::Row& row, std::optional<size_t> bucket,
+                std::optional<WallTime> died_at);
+  void Schedule(const GarbageNote& note);
+  std::string Survey() const;
+  void KeepStaged(const std::vector<Staged>& staged);
+
+  Result<std::string> Run(const CensusSettings& settings, const std::vector<Staged>& staged);
+  Result<std::string> Run(const CensusBegin& begin, const std::vector<Staged>& staged);
+  Result<std::string> Run(const CensusFeed& feed, const std::vector<Staged>& staged);
+  Result<std::string> Run(const GarbageTake& take, const std::vector<Staged>& staged);
+  Result<std::string> Run(const BucketCount& count, const std::vector<Staged>& staged);
+
+  const unsigned partition_bits_;
+  CensusSettings settings_;
+  std::vector<std::optional<Counts>> counts_;  // by partition; nullopt: not counted
+  std::optional<Recount> recount_;
+  std::vector<TokenSchedule> garbage_;  // by kind
+};
+
+}  // namespace eddy::storage

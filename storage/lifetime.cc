@@ -1,0 +1,110 @@
+#include "storage/lifetime.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <optional>
+
+#include "base/bytes.h"
+#include "base/ids.h"
+#include "model/record/sibling_bytes.h"
+#include "model/types/chunks/chunked_fields.h"
+#include "storage/record_codec.h"
+#include "storage/voted.h"
+
+namespace eddy::storage {
+
+namespace {
+
+void SkipContext(ByteReader* reader) {
+  for (uint64_t actors = reader->Varint(); actors > 0 && reader->ok(); --actors) {
+    reader->Raw(sizeof(ActorId));
+    for (uint64_t intervals = reader->Varint(); intervals > 0 && reader->ok(); --intervals) {
+      reader->Varint();
+      reader->Varint();
+    }
+  }
+}
+
+// Of the only sibling of a record without fields, which is what a plain SET makes.
+Lifetime LifetimeOfValue(ByteReader reader) {
+  reader.Varint();  // its actor
+  reader.Varint();  // its counter
+  const Timestamp written{reader.U64()};
+  const auto expiry = static_cast<int64_t>(reader.Varint() & INT64_MAX);
+  const WallTime until =
+      expiry == 0 ? Lifetime::kNever : WallTime(std::chrono::milliseconds(expiry - 1));
+  return {.visible_until = until, .garbage_at = until, .written_at = written.wall()};
+}
+
+// Follows the rules of model/types/elements.h for whether a key has a type. One case would need a
+// table of fields, and errs towards visible: of concurrent values of one field, the later expires.
+class KeyVisibility {
+ public:
+  void Add(const lattice::SiblingView& sibling) {
+    constexpr std::string_view kElementTags = "hszlpx";
+    if (sibling.field.empty() && sibling.chain != 0) {
+      has_counter_ = true;
+    } else if (sibling.field.empty()) {
+      if (string_until_ && sibling.timestamp < string_written_) return;
+      string_until_ = sibling.expires_at;
+      string_written_ = sibling.timestamp;
+    } else if (sibling.field.front() == 'e') {
+      key_until_ = std::max(key_until_.value_or(Lifetime::kEnded), sibling.expires_at);
+    } else if (sibling.field == types::kBookField || kElementTags.contains(sibling.field.front())) {
+      elements_until_ = std::max(elements_until_, sibling.expires_at);
+    }
+  }
+
+  // No further sibling can change the result.
+  bool for_ever() const {
+    return key_until_ == Lifetime::kNever && elements_until_ == Lifetime::kNever;
+  }
+  WallTime until() const {
+    return std::max(string_until_.value_or(has_counter_ ? Lifetime::kNever : Lifetime::kEnded),
+                    std::min(key_until_.value_or(Lifetime::kNever), elements_until_));
+  }
+
+ private:
+  std::optional<WallTime> string_until_;
+  Timestamp string_written_;
+  bool has_counter_ = false;
+  std::optional<WallTime> key_until_;
+  WallTime elements_until_ = Lifetime::kEnded;
+};
+
+}  // namespace
+
+Lifetime LifetimeOf(std::string_view encoded, bool is_chunk) {
+  if (encoded.empty()) return {};
+  if (IsVoted(encoded)) {
+    const Result<Voted> voted = DecodeVoted(encoded);
+    if (!voted) return {};
+    Lifetime lifetime = LifetimeOf(voted->record, is_chunk);
+    if (!voted->holder.empty()) lifetime.garbage_at = Lifetime::kNever;
+    return lifetime;
+  }
+  const bool has_fields = HasFields(encoded);
+  ByteReader reader(encoded.substr(1));
+  SkipContext(&reader);
+  uint64_t siblings = reader.Varint();
+  if (siblings == 1 && !has_fields) return LifetimeOfValue(reader);
+  KeyVisibility key;
+  WallTime last_expiry = Lifetime::kEnded;
+  Timestamp written;
+  for (std::string_view rest = reader.rest(); siblings > 0 && !key.for_ever(); --siblings) {
+    const lattice::ParsedSibling parsed = lattice::ParseSibling(rest, has_fields);
+    if (parsed.bytes == 0) break;
+    rest.remove_prefix(parsed.bytes);
+    key.Add(parsed.view);
+    last_expiry = std::max(last_expiry, parsed.view.expires_at);
+    written = std::max(written, parsed.view.timestamp);
+    if (is_chunk && last_expiry == Lifetime::kNever) break;
+  }
+  const WallTime until = is_chunk ? last_expiry : key.until();
+  return {.visible_until = until,
+          .garbage_at = has_fields ? until : last_expiry,
+          .written_at = written.wall()};
+}
+
+}  // namespace eddy::storage

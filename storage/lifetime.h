@@ -1,0 +1,28 @@
+// How long a record lasts, read from its encoding without copying anything. Every write calls this,
+// so it trusts that the record is well formed; of other bytes it returns some lifetime. Pure.
+#pragma once
+
+#include <string_view>
+
+#include "base/time.h"
+#include "model/record/record.h"
+
+namespace eddy::storage {
+
+struct Lifetime {
+  static constexpr WallTime kNever = lattice::Sibling::kNever;
+  // The record does not say since when: a tombstone has no time.
+  static constexpr WallTime kEnded{};
+
+  // Until then a Redis client finds the key. Of a chunk: until then it has something in it.
+  WallTime visible_until = kEnded;
+  // From then on no client finds anything. Later than `visible_until` where the last writer's value
+  // hides a sibling that outlives it, or a transaction has locked the key.
+  WallTime garbage_at = kEnded;
+  // Of a collection that never expires, this may be the time of an earlier write.
+  WallTime written_at = {};
+};
+
+Lifetime LifetimeOf(std::string_view encoded, bool is_chunk);
+
+}  // namespace eddy::storage

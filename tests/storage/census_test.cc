@@ -1,0 +1,192 @@
+// The census against a model that reads every record, and its parts by themselves.
+#include "storage/census.h"
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <string>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "base/random.h"
+#include "model/types/elements.h"
+#include "storage/key.h"
+#include "storage/lifetime.h"
+#include "storage/record_codec.h"
+
+namespace eddy::storage {
+namespace {
+
+constexpr WallTime kCensusStart{std::chrono::seconds(1'700'000'000)};
+
+WallTime CensusTime(uint64_t ms) { return kCensusStart + std::chrono::milliseconds(ms); }
+
+// Strings, counters, elements and expiries of keys in any mix, or a tombstone.
+lattice::Record AnyCensusRecord(Random* random) {
+  const std::vector<std::string> fields = {"", "", "e", "e", "s", "s", "h"};
+  std::vector<lattice::Sibling> siblings;
+  for (uint64_t counter = 1, count = 1 + random->Below(4); counter <= count; ++counter) {
+    lattice::Sibling sibling{
+        .dot = {{9, 1}, counter},
+        .timestamp = {(static_cast<uint64_t>(kCensusStart.time_since_epoch().count()) << 16) +
+                      random->Below(3)},
+        .value = std::string(random->Below(20), 'v'),
+        .field = fields[random->Below(fields.size())]};
+    if (sibling.field == "s" || sibling.field == "h") sibling.field += std::to_string(counter);
+    if (random->Chance(1, 2)) sibling.expires_at = CensusTime(1 + random->Below(100));
+    siblings.push_back(std::move(sibling));
+  }
+  lattice::Record record;
+  record.Edit({{9, 1}, {}}, {}, std::move(siblings));
+  if (random->Chance(1, 5)) record.Delete(record.context());
+  return record;
+}
+
+bool IsVisibleAt(const std::string& encoded, WallTime now) {
+  const lattice::Record record = *DecodeRecord(encoded);
+  return types::Elements(record, now).type() != types::Type::kNone;
+}
+
+TEST(Lifetime, EndsWhenCommandsNoLongerFindTheKey) {
+  Random random(1);
+  for (int i = 0; i < 2000; ++i) {
+    const std::string encoded = EncodeRecord(AnyCensusRecord(&random));
+    const WallTime now = CensusTime(random.Below(110));
+    const Lifetime lifetime = LifetimeOf(encoded, false);
+    ASSERT_EQ(lifetime.visible_until > now, IsVisibleAt(encoded, now)) << i;
+    ASSERT_GE(lifetime.garbage_at, lifetime.visible_until);
+  }
+}
+
+TEST(TokenSchedule, StaysWithinItsSizeAndLosesNoToken) {
+  Random random(2);
+  TokenSchedule schedule(2, 50);
+  std::vector<std::pair<uint64_t, WallTime>> added;
+  for (int i = 0; i < 2000; ++i) {
+    added.emplace_back(random.Below(100'000), CensusTime(random.Below(1000)));
+    schedule.Add(1, added.back().first, added.back().second);
+    ASSERT_LE(schedule.size(), 50U);
+  }
+  std::vector<TokenSpan> spans;
+  schedule.Take(1, CensusTime(5), &spans);
+  for (const auto& entry : added) {
+    const auto holds = [&](TokenSpan span) {
+      return span.first <= entry.first && entry.first <= span.last;
+    };
+    EXPECT_TRUE(entry.second > CensusTime(5) || std::ranges::any_of(spans, holds));
+  }
+  EXPECT_GT(schedule.next_due(1), CensusTime(5));
+}
+
+TEST(BucketTally, CountsAnExpiredKeyForLessThanAHundredthOfItsLife) {
+  BucketTally tally;
+  const WallTime expiry = CensusTime(3'600'001);
+  tally.Replace({}, {.token = 7, .bytes = 10, .lifetime = {expiry, expiry, kCensusStart}});
+  tally.Expire(expiry - std::chrono::milliseconds(1));
+  EXPECT_EQ(tally.totals(), (KeyTotals{1, 1, 10, 7}));
+  EXPECT_EQ(tally.Sample(0), 7U);
+  tally.Expire(expiry + std::chrono::seconds(36));
+  EXPECT_EQ(tally.totals(), KeyTotals());
+  EXPECT_EQ(tally.Sample(0), std::nullopt);
+}
+
+TEST(RecordSeal, KeepsATimeOfDeathApartFromTheRecord) {
+  std::string row = "record";
+  SealRecord("key", 5, &row, kCensusStart);
+  std::optional<WallTime> died_at;
+  EXPECT_EQ(UnsealRecord("key", &row, &died_at), 5U);
+  EXPECT_EQ(row, "record");
+  EXPECT_EQ(died_at, kCensusStart);
+}
+
+// One partition whose records change at random, also between the steps of a count.
+class CensusModel {
+ public:
+  explicit CensusModel(uint64_t seed) : random_(seed) {
+    Run(CensusSettings{.buckets = {{"b"}},
+                       .now = kCensusStart,
+                       .died_at = kCensusStart,
+                       .schedule_entries_max = 16});
+  }
+
+  void ChangeSome() {
+    for (uint64_t left = random_.Below(20); left > 0; --left) {
+      const std::string key = EncodeKey({random_.Below(60), random_.Chance(1, 5) ? "x" : "b", "k"});
+      const std::string after = random_.Chance(1, 8) ? "" : EncodeRecord(AnyCensusRecord(&random_));
+      census_.Change(key, {records_[key], records_[key].size()}, after);
+      records_[key] = after;
+    }
+  }
+  void Recount() {
+    Run(CensusBegin{0});
+    std::string from;
+    do {
+      ChangeSome();
+      CensusFeed feed;
+      for (auto row = records_.lower_bound(from); row != records_.end(); ++row) {
+        if (feed.rows.size() == 10) {
+          feed.next = row->first;
+          break;
+        }
+        if (!row->second.empty()) feed.rows.push_back({row->first, row->second, {}});
+      }
+      from = feed.next;
+      ChangeSome();
+      Run(std::move(feed));
+    } while (!from.empty());
+  }
+  std::vector<PartitionCount> Counts(WallTime now) {
+    return *DecodeCounts(Run(BucketCount{.bucket = "b", .now = now}));
+  }
+  void ExpectCountAt(WallTime now) {
+    uint64_t keys = 0;
+    uint64_t bytes = 0;
+    for (const auto& [key, record] : records_) {
+      if (BucketIn(key) != "b" || !IsVisibleAt(record, now)) continue;
+      ++keys;
+      bytes += key.size() + record.size();
+    }
+    const std::vector<PartitionCount> counts = Counts(now);
+    EXPECT_EQ(counts.empty() ? 0 : counts[0].totals.keys, keys);
+    EXPECT_EQ(counts.empty() ? 0 : counts[0].totals.bytes, bytes);
+  }
+  void ExpectAllGarbageScheduled(WallTime now) {
+    const std::vector<TokenSpan> spans =
+        DecodeSpans(Run(GarbageTake{.notes = {}, .partition = 0, .since = {now, now, now, now}}));
+    for (const auto& [key, record] : records_) {
+      if (record.empty() || LifetimeOf(record, false).garbage_at > now) continue;
+      EXPECT_TRUE(std::ranges::any_of(spans, [token = TokenOfKey(key)](TokenSpan span) {
+        return span.first <= token && token <= span.last;
+      }));
+    }
+  }
+
+ private:
+  template <class Step>
+  std::string Run(Step step) {
+    return *census_.Execute({std::move(step)}, {});
+  }
+
+  Random random_;
+  Census census_{0};
+  std::map<std::string, std::string> records_;
+};
+
+TEST(Census, AgreesWithReadingEveryRecord) {
+  for (uint64_t seed = 0; seed < 30; ++seed) {
+    SCOPED_TRACE(seed);
+    CensusModel model(seed);
+    model.ChangeSome();
+    EXPECT_FALSE(model.Counts(kCensusStart).at(0).counted);
+    for (uint64_t ms = 0; ms < 120; ms += 10) {
+      if (ms % 50 == 0) model.Recount();
+      model.ChangeSome();
+      model.ExpectCountAt(CensusTime(ms));
+    }
+    model.ExpectAllGarbageScheduled(CensusTime(50));
+  }
+}
+
+}  // namespace
+}  // namespace eddy::storage
