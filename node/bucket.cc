@@ -117,6 +117,13 @@ Status BucketTable::Set(const std::string& bucket, const BucketProperties& prope
   return {};
 }
 
+Status BucketTable::MayBeDefault(const BucketProperties& properties) {
+  if (!properties.is_cache()) return {};
+  return Fail(Code::kInvalidArgument,
+              "bytes_max cannot be a default, because every bucket would evict keys: set it on "
+              "each bucket that is a cache");
+}
+
 Status BucketTable::IsForClients(std::string_view bucket) {
   if (bucket != kTransactionsBucket) return {};
   return Fail(Code::kDenied,
@@ -157,6 +164,25 @@ Digest BucketTable::ReplicasDigest() const {
     counts += kept(properties);
   }
   return Hash128(counts);
+}
+
+std::vector<std::string> BucketTable::Counted() const {
+  std::set<std::string> names;
+  for (uint32_t database = 0; database <= kStandaloneDatabase; ++database) {
+    names.insert(RedisBucket(database));
+  }
+  for (const auto& [name, properties] : named_) {
+    if (properties.is_cache()) names.insert(name);
+  }
+  return {names.begin(), names.end()};
+}
+
+std::vector<std::string> BucketTable::Caches() const {
+  const auto is_cache = [](const auto& named) { return named.second.is_cache(); };
+  if (std::ranges::none_of(named_, is_cache)) return {};
+  std::vector<std::string> names = Counted();
+  std::erase_if(names, [&](const std::string& name) { return !Find(name).is_cache(); });
+  return names;
 }
 
 std::vector<ReplicaCount> BucketTable::ReplicaCounts() const {

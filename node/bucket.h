@@ -55,7 +55,10 @@ struct BucketProperties {
   bool closed = false;
   // Reads ask fewer than r where that meets it (node/read_choice.h).
   std::optional<StalenessTarget> staleness = {};
+  // The size at which keys are evicted (node/upkeep/evictor.h); 0: none are.
+  uint64_t bytes_max = 0;
 
+  bool is_cache() const { return bytes_max > 0; }
   bool one_order() const { return consistency == Consistency::kLinearizable; }
   ReplicaCount replicas() const { return {n_before.value_or(n), n}; }
 };
@@ -112,6 +115,8 @@ class BucketTable {
 
   // kInvalidArgument for impossible properties, kTooLarge beyond kBucketsMax.
   [[nodiscard]] Status Set(const std::string& bucket, const BucketProperties& properties);
+  // kInvalidArgument for properties that only a bucket with a name can have.
+  [[nodiscard]] static Status MayBeDefault(const BucketProperties& properties);
   void SetDefault(const BucketProperties& properties) { default_ = properties; }
   const BucketProperties& Find(std::string_view bucket) const;
   const BucketProperties& defaults() const { return default_; }
@@ -122,6 +127,10 @@ class BucketTable {
   uint64_t replicas_since() const { return replicas_since_; }
   // Tells tables apart in which some bucket has another number of replicas or consistency.
   Digest ReplicasDigest() const;
+  // The buckets whose keys the stores count, ascending: Redis's databases and the caches.
+  std::vector<std::string> Counted() const;
+  // Those with a size limit.
+  std::vector<std::string> Caches() const;
   // The numbers of replicas that buckets have, each once, ascending.
   std::vector<ReplicaCount> ReplicaCounts() const;
 

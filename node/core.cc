@@ -103,6 +103,9 @@ void Node::Core::Coordinate(Now now, const Origin& origin, wire::ClientRequest&&
   const MonotonicTime deadline = now.monotonic + wait;
   const uint64_t op = operations_.NextId();
   const Placement& placement = placed->placement;
+  if (bucket.is_cache() && !origin.forwarder) {
+    background.evictor().NoteUse(context, token, placement);
+  }
   RecentWrite* const known = request.IsWrite() ? operations_.recent().Find(request.id) : nullptr;
   const bool handed_on = known != nullptr && known->state == RecentWrite::State::kHandedOn;
   const bool is_edit = std::holds_alternative<wire::EditAction>(request.action) ||

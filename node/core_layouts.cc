@@ -21,6 +21,7 @@ void Node::Core::Follow(Now now, cluster::View view) {
   OpContext context = Context(now);
   Believe(view);
   view_ = std::move(view);
+  background.FollowUpgrade(view_.all_upgraded);
   if (view_.layouts) FollowLayouts(context);
 }
 

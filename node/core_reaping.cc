@@ -55,6 +55,7 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::FencePas
   fences_.Passed(context.now.monotonic, *asker, passed.op, from);
 }
 
+// From members that run version 0.1.
 void Node::Core::Handle(OpContext& context, PeerIndex, wire::ReapRequest request) {
   const auto record = storage::DecodeRecord(request.tombstone);
   const bool may_be_dead =
@@ -65,11 +66,12 @@ void Node::Core::Handle(OpContext& context, PeerIndex, wire::ReapRequest request
   if (!storage::DecodeKey(request.key) || !may_be_dead) {
     return counters.Add(Count::kRefusedMalformed);
   }
-  context.effects.verbs.push_back(
-      storage::StoreVerb{.id = kNobodyWaits,
-                         .key = std::move(request.key),
-                         .durability = storage::Durability::kOs,
-                         .action = storage::RemoveVerb{storage::RecordDigest(request.tombstone)}});
+  context.effects.verbs.push_back(storage::StoreVerb{
+      .id = kNobodyWaits,
+      .key = std::move(request.key),
+      .durability = storage::Durability::kOs,
+      .action = storage::RemoveVerb{.digest = storage::RecordDigest(request.tombstone),
+                                    .is_garbage = true}});
 }
 
 void Node::Core::TickReaping(OpContext& context) {

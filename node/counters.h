@@ -48,6 +48,8 @@ enum class Count : uint8_t {
   kSyncPushed,
   kHandedOver,
   kReaped,
+  kKeysExpired,
+  kKeysEvicted,
   kCrowdedWrites,
   kRotFound,
   kMended,
@@ -59,7 +61,7 @@ enum class Count : uint8_t {
   kPatchesRefused,
 };
 
-inline constexpr std::array<std::string_view, 46> kCountNames = {
+inline constexpr std::array<std::string_view, 48> kCountNames = {
     "gets",
     "puts",
     "deletes",
@@ -97,6 +99,8 @@ inline constexpr std::array<std::string_view, 46> kCountNames = {
     "sync_pushed",
     "handed_over",
     "tombstones_reaped",
+    "keys_expired",
+    "keys_evicted",
     "crowded_writes",
     "bad_records_found",
     "partitions_mended",

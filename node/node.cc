@@ -64,7 +64,19 @@ void Node::PauseTransactions(Now now, Duration length) {
 PauseState Node::pause_state(Now now) const {
   return core_->commands().PauseStateAt(now.monotonic);
 }
-void Node::NoRoom(bool refused) { core_->no_room = refused; }
+void Node::NoRoom(bool refused) {
+  core_->no_room = refused;
+  core_->background.evictor().NoRoom(refused);
+}
+
+std::vector<wire::ListedKey> Node::TakeEvictions() {
+  return core_->background.evictor().TakeVictims();
+}
+
+void Node::EvictionEnded(bool deleted) {
+  core_->background.evictor().Ended();
+  if (deleted) core_->counters.Add(Count::kKeysEvicted);
+}
 
 void Node::ReleaseExpired() { core_->background.reaper().ReleaseExpired(); }
 
@@ -121,7 +133,7 @@ bool Node::compares() const { return core_->background.anti_entropy().enabled();
 size_t Node::trees_known() const { return core_->background.trees().known(); }
 size_t Node::trees_wanted() const { return core_->background.trees().wanted(); }
 size_t Node::trees_missing() const { return core_->background.trees().missing(); }
-std::optional<uint32_t> Node::scrubbing() const { return core_->background.reaper().passing(); }
+std::optional<uint32_t> Node::scrubbing() const { return core_->background.scrubber().reading(); }
 unsigned Node::background_percent() const {
   return static_cast<unsigned>(core_->budget.share() * 100 / BackgroundBudget::kWhole);
 }

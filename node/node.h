@@ -37,6 +37,7 @@
 #include "storage/identity.h"
 #include "storage/store.h"
 #include "wire/hello.h"
+#include "wire/key_list.h"
 
 namespace eddy::node {
 
@@ -73,8 +74,11 @@ struct NodeOptions {
   // How long a deleted or expired key is seen to be dead before it is forgotten, when all members
   // can be reached (node/upkeep/reaper.h); zero: never.
   Duration reap_after = std::chrono::hours(1);
-  // How often all that is stored is read, and so checked, at least; zero: only where something else
-  // reads it.
+  // Of each of the census's schedules of garbage (storage/token_schedule.h).
+  size_t garbage_entries_max = 32 * 1024;
+  // Keys of caches whose last use is remembered (node/upkeep/key_uses.h).
+  size_t key_uses_max = 128 * 1024;
+  // How often all that is stored is read, and so checked; zero: only after a start.
   Duration scrub_period = std::chrono::days(7);
   // How old a hash tree becomes before it is built anew; zero: any age.
   Duration tree_age_max = std::chrono::days(7);
@@ -177,6 +181,10 @@ class Node {
   // can be freed (Reaper::ReleaseExpired); and whether that is still going on.
   void ReleaseExpired();
   bool releases_expired() const;
+  // Keys that caches have no room for (node/upkeep/evictor.h). The caller submits a DEL of each,
+  // and calls EvictionEnded with each reply.
+  std::vector<wire::ListedKey> TakeEvictions();
+  void EvictionEnded(bool deleted);
   // Who runs what comes to this node as the first owner of several keys (node/program.h).
   void SetProgramRunner(ProgramRunner runner);
   // Optional: without it a program finds one undeclared key in each run.
@@ -217,8 +225,8 @@ class Node {
   // Of how many partitions it wants them, and of how many of those it does not know them yet.
   size_t trees_wanted() const;
   size_t trees_missing() const;
-  // The partition that the pass over all records (node/upkeep/reaper.h) has come to; nullopt: there
-  // is none now.
+  // The partition that the pass over all records (node/upkeep/scrubber.h) has come to; nullopt:
+  // there is none now.
   std::optional<uint32_t> scrubbing() const;
   // What background work may use now of its rate, in percent: less than 100 while clients feel it.
   unsigned background_percent() const;

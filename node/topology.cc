@@ -118,6 +118,24 @@ std::vector<PeerIndex> Topology::Owners(ring::PartitionId partition, ReplicaCoun
   return owners;
 }
 
+std::vector<PeerIndex> Topology::Readers(ring::PartitionId partition, ReplicaCount n) const {
+  const Live& live = live_[reading_];
+  std::vector<PeerIndex> readers;
+  for (const ring::MemberIndex member : ListOf(live, partition, n)) {
+    readers.push_back(live.peer_of[member.value]);
+  }
+  return readers;
+}
+
+size_t Topology::CountMachines(std::span<const PeerIndex> members) const {
+  if (machine_of_.empty()) return members.size();
+  size_t machines = 0;
+  for (size_t i = 0; i < members.size(); ++i) {
+    if (!IsOnMachineOf(members[i], members.first(i))) ++machines;
+  }
+  return machines;
+}
+
 std::vector<PeerIndex> Topology::Sources(ring::PartitionId partition, ReplicaCount n) const {
   const size_t length = ListOf(live_.back(), partition, n).size();
   std::vector<PeerIndex> sources;

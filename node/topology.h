@@ -48,6 +48,10 @@ class Topology {
   // Who holds a partition's keys where they have n replicas: the preference lists of all live
   // layouts together, each owner once.
   std::vector<PeerIndex> Owners(ring::PartitionId partition, ReplicaCount n) const;
+  // The preference list of the layout that reads go by.
+  std::vector<PeerIndex> Readers(ring::PartitionId partition, ReplicaCount n) const;
+  // On how many machines these members run.
+  size_t CountMachines(std::span<const PeerIndex> members) const;
   // From whom this node must copy a partition's keys, because the newest layout gives them to it
   // and an older live one does not: the owners by the older ones that are still members. Likewise
   // where the older list has another length: a write that was enough for that one may lack on more

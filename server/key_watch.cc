@@ -102,6 +102,10 @@ void KeyWatch::Tick(WallTime now) {
   }
 }
 
+void KeyWatch::TellEvicted(std::string_view bucket, std::string_view key) {
+  for (wire::Publication& published : events_.OfEvicted(bucket, key)) tell_(std::move(published));
+}
+
 void KeyWatch::LookWhetherExpired(const Place& place, WallTime expires_at) {
   Look(place, "EDDY.EXPIRED", [this, place, expires_at](int64_t ms) {
     if (ms != expires_at.time_since_epoch().count()) return;

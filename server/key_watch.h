@@ -33,6 +33,7 @@ class KeyWatch {
                                               : std::move(done);
   }
   void Tick(WallTime now);
+  void TellEvicted(std::string_view bucket, std::string_view key);
 
  private:
   using Place = std::pair<std::string, std::string>;  // bucket and key

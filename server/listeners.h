@@ -102,6 +102,7 @@ class Listeners {
   const std::vector<std::unique_ptr<TcpListener>>& ports() const { return ports_; }
   const TcpShared& tcp() const { return tcp_; }
   size_t change_subscribers() const;
+  KeyWatch& key_watch() { return key_watch_; }
 
  private:
   class PortFront;

@@ -100,6 +100,9 @@ class Process final : private EventLoop::Handler, private PeerHandler, private S
   void Send(const wire::Send& send) override {
     peers_->transport().Send(send.to, send.message, send.also_to);
   }
+  void Evicted(std::string_view bucket, std::string_view key) override {
+    listeners_->key_watch().TellEvicted(bucket, key);
+  }
   void Tell(wire::Publication publication) override {
     listeners_->Broadcast(std::move(publication));
   }

@@ -1,11 +1,14 @@
 #include "server/shard.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <utility>
 
 #include <fmt/core.h>
 
+#include "base/words.h"
+#include "model/types/reply.h"
 #include "node/cluster/cluster.h"
 #include "storage/kept_trees.h"
 
@@ -49,6 +52,8 @@ node::NodeOptions OptionsOf(const Config& config, unsigned partition_bits) {
   options.tree_age_max = config.tree_age_max;
   options.scrub_period = config.scrub_period;
   options.reap_after = config.reap_after;
+  options.garbage_entries_max = *config.memory_limit_bytes / 8192;
+  options.key_uses_max = *config.memory_limit_bytes / 2048;
   return options;
 }
 
@@ -153,8 +158,24 @@ void Shard::Tick(Now now) {
   LookAtBegun();
   tracer_.Tick(now.monotonic);
   keys_.Tick(now.monotonic);
+  Evict();
   RefuseWaitedTooLong(now.monotonic);
   if (now.monotonic - reads_chosen_at_ >= node::ReadChoice::kLookEvery) ChooseReads();
+}
+
+void Shard::Evict() {
+  for (wire::ListedKey& key : node_.TakeEvictions()) {
+    wire::ClientRequest request{
+        .bucket = key.bucket,
+        .key = key.key,
+        .action = wire::EditAction{PackWords(std::array<std::string_view, 1>{"DEL"})}};
+    Submit(std::move(request), [this, key = std::move(key)](const wire::ClientReply& reply) {
+      const auto deleted = types::ReplyReader(reply.result).Next();
+      const bool evicted = !reply.error && deleted && deleted->number == 1;
+      node_.EvictionEnded(evicted);
+      if (evicted) host_.Evicted(key.bucket, key.key);
+    });
+  }
 }
 
 void Shard::ChooseReads() {

@@ -54,6 +54,8 @@ class ShardHost {
   virtual void Send(const wire::Send& send) = 0;
   // To the subscribers at all nodes.
   virtual void Tell(wire::Publication publication) = 0;
+  // The key was deleted to keep its bucket within its size limit.
+  virtual void Evicted(std::string_view bucket, std::string_view key) = 0;
   // A verb of the cluster's has ended.
   virtual void ClusterStored(const storage::StoreResult& result) = 0;
 };
@@ -157,6 +159,7 @@ class Shard {
   // Notes what took long.
   void LookAtEnded(const Ticket& ticket, const wire::ClientReply& reply,
                    const node::AwaitedLast& awaited);
+  void Evict();
   void ChooseReads();
   void ShowCrowded(const node::Crowded& crowded);
   void TraceBegun(uint32_t ticket, const wire::ClientRequest& request);

@@ -85,6 +85,11 @@ inline constexpr size_t kWordsBytesMax = 2 * kValueBytesMax + 1024 * 1024;
 struct ListAction {
   uint64_t cursor = 0;  // 0: from the beginning
   uint32_t limit = 100;
+  // Within a node only, for a Redis database or a cache: no keys are listed. The result is an array
+  // of integers. First comes the number of partitions with keys, and for each its first cursor, its
+  // keys, and how many of those expire. Pairs of cursors [begin, end) follow, between which to look
+  // for a random key, in the order in which to try them.
+  bool count = false;
 
   friend bool operator==(const ListAction&, const ListAction&) = default;
 };

@@ -249,6 +249,28 @@ Offset<flat::ReapRequest> ToBody(FlatBufferBuilder* builder, const ReapRequest& 
   const auto tombstone = ToBytesAlways(builder, reap.tombstone);
   return flat::CreateReapRequest(*builder, key, tombstone);
 }
+Offset<flat::SweepRequest> ToBody(FlatBufferBuilder* builder, const SweepRequest& request) {
+  const auto entries = ToBytesAlways(builder, request.entries);
+  return flat::CreateSweepRequest(*builder, entries, request.remove);
+}
+Offset<flat::SweepReply> ToBody(FlatBufferBuilder* builder, const SweepReply& reply) {
+  const auto held = ToBytes(builder, reply.held);
+  return flat::CreateSweepReply(*builder, held);
+}
+Offset<flat::CountRequest> ToBody(FlatBufferBuilder* builder, const CountRequest& request) {
+  const auto bucket = ToBytesAlways(builder, request.bucket);
+  return flat::CreateCountRequest(*builder, bucket);
+}
+Offset<flat::CountReply> ToBody(FlatBufferBuilder* builder, const CountReply& reply) {
+  const auto counts = ToBytes(builder, reply.counts);
+  return flat::CreateCountReply(*builder, reply.refused, counts);
+}
+Offset<flat::KeysUsed> ToBody(FlatBufferBuilder* builder, const KeysUsed& used) {
+  std::string bytes;
+  for (const uint64_t token : used.tokens) AppendU64(&bytes, token);
+  const auto tokens = ToBytes(builder, bytes);
+  return flat::CreateKeysUsed(*builder, tokens);
+}
 Offset<flat::Publication> ToBody(FlatBufferBuilder* builder, const Publication& publication) {
   const auto channel = ToBytes(builder, publication.channel);
   const auto message = ToBytes(builder, publication.message);
@@ -517,6 +539,28 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::FencePassed& flat) {
   if (flat.asker() == nullptr) return Malformed("fence");
   return FencePassed{.op = op, .asker = FromId<NodeId>(flat.asker())};
 }
+Result<PeerMessage> FromBody(uint64_t op, const flat::SweepRequest& flat) {
+  return SweepRequest{
+      .op = op, .entries = std::string(FromBytes(flat.entries())), .remove = flat.remove()};
+}
+Result<PeerMessage> FromBody(uint64_t op, const flat::SweepReply& flat) {
+  return SweepReply{.op = op, .held = std::string(FromBytes(flat.held()))};
+}
+Result<PeerMessage> FromBody(uint64_t op, const flat::CountRequest& flat) {
+  return CountRequest{.op = op, .bucket = std::string(FromBytes(flat.bucket()))};
+}
+Result<PeerMessage> FromBody(uint64_t op, const flat::CountReply& flat) {
+  return CountReply{
+      .op = op, .refused = flat.refused(), .counts = std::string(FromBytes(flat.counts()))};
+}
+Result<PeerMessage> FromBody(uint64_t op, const flat::KeysUsed& flat) {
+  KeysUsed used{.op = op, .tokens = {}};
+  for (ByteReader tokens(FromBytes(flat.tokens())); !tokens.AtEnd();) {
+    used.tokens.push_back(tokens.U64());
+    if (!tokens.ok() || used.tokens.size() > kKeysUsedMax) return Malformed("list of used keys");
+  }
+  return used;
+}
 Result<PeerMessage> FromBody(uint64_t op, const flat::ReapRequest& flat) {
   const std::string_view key = FromBytes(flat.key());
   const std::string_view tombstone = FromBytes(flat.tombstone());
@@ -634,6 +678,16 @@ Result<PeerMessage> DecodePeerMessage(std::string_view payload) {
       return FromBody(op, *message.body_as_QuietReply());
     case flat::PeerBody::FencePassed:
       return FromBody(op, *message.body_as_FencePassed());
+    case flat::PeerBody::SweepRequest:
+      return FromBody(op, *message.body_as_SweepRequest());
+    case flat::PeerBody::SweepReply:
+      return FromBody(op, *message.body_as_SweepReply());
+    case flat::PeerBody::CountRequest:
+      return FromBody(op, *message.body_as_CountRequest());
+    case flat::PeerBody::CountReply:
+      return FromBody(op, *message.body_as_CountReply());
+    case flat::PeerBody::KeysUsed:
+      return FromBody(op, *message.body_as_KeysUsed());
     case flat::PeerBody::ReapRequest:
       return FromBody(op, *message.body_as_ReapRequest());
     case flat::PeerBody::Publication:

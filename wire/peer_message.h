@@ -332,6 +332,49 @@ struct ReapRequest {
   friend bool operator==(const ReapRequest&, const ReapRequest&) = default;
 };
 
+// The reaper's steps for many keys at once (node/upkeep/sweep.h): "Which of these records do you
+// hold, durably?" With `remove`: "Forget those that you hold."
+struct SweepRequest {
+  uint64_t op = 0;
+  std::string entries;  // for each, its key (varint length, bytes) and its digest (two u64)
+  bool remove = false;
+
+  friend bool operator==(const SweepRequest&, const SweepRequest&) = default;
+};
+inline constexpr size_t kSweepKeysMax = 128;
+
+struct SweepReply {
+  uint64_t op = 0;
+  std::string held;  // a byte for each entry, 1 if it is held; empty: the sender is too busy
+
+  friend bool operator==(const SweepReply&, const SweepReply&) = default;
+};
+
+// "How many keys and bytes of this bucket do you hold?" (node/requests/key_count.h)
+struct CountRequest {
+  uint64_t op = 0;
+  std::string bucket;
+
+  friend bool operator==(const CountRequest&, const CountRequest&) = default;
+};
+
+struct CountReply {
+  uint64_t op = 0;
+  bool refused = false;
+  std::string counts;  // by partition (storage/census_verb.h)
+
+  friend bool operator==(const CountReply&, const CountReply&) = default;
+};
+
+// "Clients have just used the keys with these tokens" (node/upkeep/evictor.h). There is no reply.
+struct KeysUsed {
+  uint64_t op = 0;
+  std::vector<uint64_t> tokens;
+
+  friend bool operator==(const KeysUsed&, const KeysUsed&) = default;
+};
+inline constexpr size_t kKeysUsedMax = 8192;
+
 // What a client has published, for those who have subscribed elsewhere.
 struct Publication {
   uint64_t op = 0;
@@ -358,6 +401,7 @@ using PeerMessage =
                  LeaseAnnouncement, LeaseAnswer, TreeRequest, TreeReply, SegmentRequest,
                  SegmentReply, JoinRequest, JoinReply, LayoutNews, LayoutBallot, LayoutVote,
                  GossipPacket, GossipState, QuietRequest, QuietReply, FencePassed, ReapRequest,
-                 Publication, WaitNotice, DigestRequest, DigestReply>;
+                 Publication, WaitNotice, DigestRequest, DigestReply, SweepRequest, SweepReply,
+                 CountRequest, CountReply, KeysUsed>;
 
 }  // namespace eddy::wire

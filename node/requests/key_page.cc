@@ -16,7 +16,6 @@ namespace {
 constexpr unsigned kBitsBelow = 12;
 
 uint64_t TokenAt(uint64_t cursor) { return cursor == 0 ? 0 : (cursor - 1) << kBitsBelow; }
-uint64_t CursorAt(uint64_t token) { return (token >> kBitsBelow) + 1; }
 
 // The least record key with this token.
 std::string LeastKeyOf(uint64_t token) {
@@ -25,6 +24,8 @@ std::string LeastKeyOf(uint64_t token) {
 }
 
 }  // namespace
+
+uint64_t ListCursorAt(uint64_t token) { return (token >> kBitsBelow) + 1; }
 
 uint32_t KeyPage::rows_max() const {
   // Whoever has other buckets too gets fewer of this one, and asks again.
@@ -150,14 +151,14 @@ Progress KeyPage::Finish(OpContext& context) {
   }
   uint64_t next = 0;
   if (!horizon_.empty()) {
-    next = CursorAt(storage::TokenOfKey(horizon_));
+    next = ListCursorAt(storage::TokenOfKey(horizon_));
     // They come with the others of their kind.
     const auto of_next = [&](const std::string& key) {
-      return CursorAt(storage::TokenOfKey(key)) >= next;
+      return ListCursorAt(storage::TokenOfKey(key)) >= next;
     };
     std::erase_if(keys_, of_next);
   } else if (!segment_.end.empty()) {
-    next = CursorAt(storage::TokenOfKey(segment_.end));
+    next = ListCursorAt(storage::TokenOfKey(segment_.end));
   }
   wire::ClientReply reply{.needed = static_cast<uint8_t>(needed_),
                           .answered = static_cast<uint8_t>(needed_)};

@@ -18,6 +18,9 @@
 
 namespace eddy::node {
 
+// The cursor from which the key with this token is listed.
+uint64_t ListCursorAt(uint64_t token);
+
 class KeyPage final : public Errand {
  public:
   KeyPage(const Activity::Setting& setting, const Origin& origin, std::string bucket,

@@ -2,7 +2,9 @@
 
 #include <utility>
 
+#include "node/requests/key_count.h"
 #include "node/requests/key_page.h"
+#include "node/upkeep/sweep.h"
 
 namespace eddy::node {
 
@@ -10,7 +12,7 @@ Background::Background(const NodeOptions& options, const Topology& topology,
                        const BucketTable& buckets, uint32_t first_generation,
                        const storage::Identity& identity)
     : errands_(kErrandsMax, first_generation, kBase),
-      setting_{topology, buckets, errands_},
+      setting_{topology, buckets, errands_, all_upgraded_},
       anti_entropy_(options.anti_entropy_period),
       trees_(setting_, anti_entropy_, topology.layout().partition_bits(), options.tree_age_max,
              identity.trees, first_generation),
@@ -19,8 +21,9 @@ Background::Background(const NodeOptions& options, const Topology& topology,
       syncing_(setting_, anti_entropy_, trees_, handover_),
       mender_(setting_, anti_entropy_, trees_, topology.layout().partition_bits(),
               identity.damaged),
-      reaper_(setting_, options.reap_after, options.scrub_period,
-              topology.layout().partition_bits()),
+      scrubber_(setting_, options, topology.layout().partition_bits()),
+      reaper_(setting_, scrubber_, options.reap_after),
+      evictor_(setting_, options),
       server_(setting_, anti_entropy_, trees_) {}
 
 void Background::Follow(OpContext& context) {
@@ -94,11 +97,39 @@ void Background::Receive(OpContext& context, PeerIndex from, wire::SegmentReply 
        [&](Errand& errand) { return errand.OnSegmentReply(context, from, std::move(reply)); });
 }
 
+void Background::Receive(OpContext& context, PeerIndex from, const wire::SweepRequest& request) {
+  ServeSweep(context, errands_, from, request);
+}
+
+void Background::Receive(OpContext& context, PeerIndex from, const wire::SweepReply& reply) {
+  Pass(context, reply.op,
+       [&](Errand& errand) { return errand.OnSweepReply(context, from, reply); });
+}
+
+void Background::Receive(OpContext& context, PeerIndex from, wire::CountRequest request) {
+  ServeCount(context, errands_, from, std::move(request));
+}
+
+void Background::Receive(OpContext& context, PeerIndex from, const wire::CountReply& reply) {
+  Pass(context, reply.op,
+       [&](Errand& errand) { return errand.OnCountReply(context, from, reply); });
+}
+
 void Background::ListKeys(OpContext& context, const Origin& origin, std::string bucket,
                           const wire::QuorumOptions& quorum, const wire::ListAction& action,
                           MonotonicTime deadline) {
   if (errands_.full()) {
     return AnswerError(context, origin, {Code::kBusy, "too many operations"}, 0, 0);
+  }
+  if (action.count) {
+    const auto answer = [origin, bucket, bits = setting_.topology.layout().partition_bits(),
+                         id = errands_.NextId()](OpContext& later, const CountedBucket& counted) {
+      if (counted.incomplete) return AnswerError(later, origin, *counted.incomplete, 0, 0);
+      const auto time = static_cast<uint64_t>(later.now.monotonic.time_since_epoch().count());
+      Answer(later, origin, {.result = CountResultOf(counted, bucket, bits, id ^ time)});
+    };
+    auto& count = errands_.Begin<KeyCount>(setting_, std::move(bucket), deadline, answer);
+    return errands_.Settle(context, count, count.Begin(context));
   }
   auto& page =
       errands_.Begin<KeyPage>(setting_, origin, std::move(bucket), quorum, action, deadline);
@@ -111,6 +142,7 @@ void Background::PeerDown(OpContext& context, PeerIndex peer) {
 }
 
 void Background::Tick(OpContext& context) {
+  evictor_.Tick(context);
   errands_.ForEach(context, [&](Errand& errand) { return errand.OnTick(context); });
 }
 

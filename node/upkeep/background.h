@@ -14,10 +14,12 @@
 #include "node/topology.h"
 #include "node/upkeep/anti_entropy.h"
 #include "node/upkeep/errand.h"
+#include "node/upkeep/evictor.h"
 #include "node/upkeep/handover.h"
 #include "node/upkeep/hint_delivery.h"
 #include "node/upkeep/mender.h"
 #include "node/upkeep/reaper.h"
+#include "node/upkeep/scrubber.h"
 #include "node/upkeep/sync_server.h"
 #include "node/upkeep/syncing.h"
 #include "node/upkeep/tree_build.h"
@@ -34,6 +36,7 @@ class Background {
 
   // The topology has changed; what is under way by the old one is given up.
   void Follow(OpContext& context);
+  void FollowUpgrade(bool all_upgraded) { all_upgraded_ = all_upgraded; }
   // Some bucket has another number of replicas.
   void FollowBuckets(OpContext& context);
   // See AntiEntropy. Not while records are being removed that might be ours again.
@@ -55,6 +58,13 @@ class Background {
   }
   void Receive(OpContext& context, PeerIndex from, const wire::SegmentRequest& request) {
     server_.Receive(context, from, request);
+  }
+  void Receive(OpContext& context, PeerIndex from, const wire::SweepRequest& request);
+  void Receive(OpContext& context, PeerIndex from, const wire::SweepReply& reply);
+  void Receive(OpContext& context, PeerIndex from, wire::CountRequest request);
+  void Receive(OpContext& context, PeerIndex from, const wire::CountReply& reply);
+  void Receive(OpContext& context, PeerIndex /*from*/, const wire::KeysUsed& used) {
+    evictor_.Receive(context, used);
   }
   // Clients wait for this, but it is made of pages as comparisons are (node/requests/key_page.h).
   void ListKeys(OpContext& context, const Origin& origin, std::string bucket,
@@ -90,6 +100,8 @@ class Background {
   const Handover& handover() const { return handover_; }
   Reaper& reaper() { return reaper_; }
   const Reaper& reaper() const { return reaper_; }
+  const Scrubber& scrubber() const { return scrubber_; }
+  Evictor& evictor() { return evictor_; }
   Mender& mender() { return mender_; }
   const Mender& mender() const { return mender_; }
 
@@ -101,6 +113,7 @@ class Background {
   void Pass(OpContext& context, uint64_t id, Handle handle);
 
   Errands errands_;
+  bool all_upgraded_ = false;
   const Activity::Setting setting_;
   AntiEntropy anti_entropy_;
   TreeBuild trees_;
@@ -108,11 +121,13 @@ class Background {
   HintDelivery hints_;
   Syncing syncing_;
   Mender mender_;
+  Scrubber scrubber_;
   Reaper reaper_;
+  Evictor evictor_;
   SyncServer server_;
   // What brings a replica up to date comes before what looks for more of it.
-  const std::array<Activity*, 6> activities_{&hints_, &mender_,   &syncing_,
-                                             &trees_, &handover_, &reaper_};
+  const std::array<Activity*, 8> activities_{&hints_,    &mender_,   &syncing_, &trees_,
+                                             &handover_, &scrubber_, &reaper_,  &evictor_};
   bool running_ = false;
 };
 

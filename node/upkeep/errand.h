@@ -44,6 +44,12 @@ class Errand {
   virtual Progress OnSegmentReply(OpContext&, PeerIndex, wire::SegmentReply) {
     return Progress::kUnderWay;
   }
+  virtual Progress OnSweepReply(OpContext&, PeerIndex, const wire::SweepReply&) {
+    return Progress::kUnderWay;
+  }
+  virtual Progress OnCountReply(OpContext&, PeerIndex, const wire::CountReply&) {
+    return Progress::kUnderWay;
+  }
   virtual Progress OnPeerDown(OpContext&, PeerIndex) { return Progress::kUnderWay; }
   virtual Progress OnTick(OpContext&) { return Progress::kUnderWay; }
 
@@ -115,6 +121,7 @@ class Activity {
     const Topology& topology;
     const BucketTable& buckets;
     Errands& errands;
+    const bool& all_upgraded;  // as in cluster::View
   };
 
   virtual ~Activity() = default;

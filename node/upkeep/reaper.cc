@@ -3,13 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/words.h"
+#include "base/check.h"
 #include "model/record/record.h"
-#include "model/types/chunks/chunked_key.h"
-#include "model/types/elements.h"
-#include "node/requests/inbox.h"
-#include "node/upkeep/partition_page.h"
-#include "ring/partition.h"
+#include "node/upkeep/sweep.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/voted.h"
@@ -18,19 +14,91 @@ namespace eddy::node {
 
 namespace {
 
-// Whether each sibling expires by itself.
-bool AllExpire(const lattice::Record& record, WallTime at) {
-  return std::ranges::all_of(
-      record.siblings(), [&](const lattice::Sibling& sibling) { return sibling.ExpiredAt(at); });
+std::string TombstoneOf(std::string_view encoded) {
+  lattice::Record record = *storage::DecodeRecord(encoded);
+  record.Delete(record.context());
+  return storage::EncodeRecord(record);
 }
 
-bool GoesAsItIs(std::string_view encoded) {
-  const auto record = storage::DecodeRecord(encoded);
-  // Of a moment so late that only what never expires is left.
-  return record && AllExpire(*record, lattice::Sibling::kNever - std::chrono::milliseconds(1));
+// Nobody waits for it: a replica that misses it gets it from anti-entropy, or from a later pass.
+void SendTombstone(OpContext& context, PeerIndex to, const std::string& key,
+                   const std::string& tombstone, std::optional<PeerIndex> hint_for = {}) {
+  if (to != kSelf) {
+    return context.Send(
+        to, wire::WriteRequest{.op = 0,
+                               .key = key,
+                               .record = tombstone,
+                               .durability = static_cast<uint8_t>(storage::Durability::kSync),
+                               .budget = context.options.deadline_max,
+                               .hint_for = hint_for ? context.peers.IdOf(*hint_for) : NodeId(),
+                               .background = true});
+  }
+  storage::StoreVerb verb{
+      .id = kNobodyWaits, .key = key, .action = storage::JoinVerb{tombstone}, .background = true};
+  if (hint_for) context.HintHere(*hint_for, &verb);
+  context.effects.verbs.push_back(std::move(verb));
 }
 
 }  // namespace
+
+class Reaper::Batch final : public Errand {
+ public:
+  // All keys have the same owners.
+  Batch(Reaper& reaper, std::vector<Found> keys, bool removes)
+      : reaper_(reaper),
+        keys_(std::move(keys)),
+        removes_(removes),
+        awaited_(keys_.front().owners),
+        held_by_all_(keys_.size(), true) {}
+
+  void Begin(OpContext& context) {
+    give_up_at_ = context.now.monotonic + kRoundMax;
+    wire::SweepRequest request{.op = id(), .entries = {}, .remove = removes_};
+    for (const Found& found : keys_) Sweep::AppendEntry(&request.entries, found.key, found.digest);
+    CHECK(own_.Begin(context, id(), request));
+    for (const PeerIndex owner : awaited_) {
+      if (owner != kSelf) context.Send(owner, request);
+    }
+  }
+
+  Progress OnStore(OpContext& /*context*/, storage::StoreResult result) override {
+    return own_.OnStore(result) ? Take(kSelf, own_.held()) : Progress::kUnderWay;
+  }
+  Progress OnSweepReply(OpContext& /*context*/, PeerIndex from,
+                        const wire::SweepReply& reply) override {
+    return Take(from, reply.held);
+  }
+  Progress OnPeerDown(OpContext& /*context*/, PeerIndex down) override {
+    return std::ranges::count(awaited_, down) > 0 ? Progress::kFailed : Progress::kUnderWay;
+  }
+  Progress OnTick(OpContext& context) override {
+    return context.now.monotonic >= give_up_at_ ? Progress::kFailed : Progress::kUnderWay;
+  }
+
+  void Ended(OpContext& /*context*/, bool all_answered) override {
+    --reaper_.batches_;
+    if (!all_answered || removes_) return;
+    for (size_t i = 0; i < keys_.size(); ++i) {
+      (held_by_all_[i] ? reaper_.level_ : reaper_.to_level_).push_back(std::move(keys_[i]));
+    }
+  }
+
+ private:
+  Progress Take(PeerIndex owner, std::string_view held) {
+    if (std::erase(awaited_, owner) == 0) return Progress::kUnderWay;
+    if (held.size() != keys_.size()) return Progress::kFailed;
+    for (size_t i = 0; i < held.size(); ++i) held_by_all_[i] = held_by_all_[i] && held[i] == 1;
+    return awaited_.empty() ? Progress::kDone : Progress::kUnderWay;
+  }
+
+  Reaper& reaper_;
+  std::vector<Found> keys_;
+  const bool removes_;
+  std::vector<PeerIndex> awaited_;
+  std::vector<bool> held_by_all_;
+  Sweep own_;
+  MonotonicTime give_up_at_;
+};
 
 class Reaper::Row final : public Errand {
  public:
@@ -88,11 +156,10 @@ class Reaper::Row final : public Errand {
 
   void Ended(OpContext& context, bool level) override {
     context.budget.Return(found_.charged());
-    --reaper_.levelling_;
+    --reaper_.rows_;
     if (!level) return;
-    if (!GoesAsItIs(tombstone_)) return reaper_.Empty(context, std::move(found_), tombstone_);
-    reaper_.level_.push_back(
-        {std::move(found_.key), std::move(tombstone_), std::move(found_.owners)});
+    if (!found_.goes_as_it_is) return reaper_.Empty(context, std::move(found_), tombstone_);
+    reaper_.level_.push_back(std::move(found_));
   }
   void GivenUp(OpContext& context) override { context.budget.Return(found_.charged()); }
   bool CarriesRecords() const override { return true; }
@@ -140,11 +207,13 @@ class Reaper::Row final : public Errand {
   MonotonicTime give_up_at_;
 };
 
-// Reads the key from the members that do not own it, and then from the owners. In that order,
-// because a hint is removed only after its owner has stored it, and so is seen in one of the two.
+// Reads the key from the reachable members that do not own it, and then from the reachable owners.
+// In that order, because a hint is removed only after its owner has stored it, and so is seen in
+// one of the two.
 class Reaper::ExpiredRow final : public Errand {
  public:
-  ExpiredRow(Reaper& reaper, Found found) : reaper_(reaper), found_(std::move(found)) {}
+  ExpiredRow(Reaper& reaper, Found found, std::vector<PeerIndex> absent)
+      : reaper_(reaper), found_(std::move(found)), absent_(std::move(absent)) {}
 
   void Begin(OpContext& context) {
     give_up_at_ = context.now.monotonic + kRoundMax;
@@ -160,6 +229,7 @@ class Reaper::ExpiredRow final : public Errand {
     if (asks_owners_) return reply.same ? Answered() : Progress::kFailed;
     const auto held = storage::DecodeRecord(reply.record);
     if (!held) return Progress::kFailed;
+    if (!held->empty() || reply.same) hint_keepers_.push_back(from);
     elsewhere_.Join(*held);
     if (awaited_.empty()) AskOwners(context);
     return Progress::kUnderWay;
@@ -181,15 +251,33 @@ class Reaper::ExpiredRow final : public Errand {
   }
 
   void Ended(OpContext& context, bool all_agree) override {
-    context.budget.Return(found_.charged());
+    context.budget.Return(found_.charged(), found_.key.size());
     --reaper_.being_released_;
-    if (all_agree) reaper_.Empty(context, std::move(found_), record_);
+    if (!all_agree) return;
+    if (!storage::IsVoted(record_)) EmptyHints(context);
+    std::erase_if(found_.owners, [&](PeerIndex owner) { return IsAbsent(owner); });
+    reaper_.Empty(context, std::move(found_), record_);
   }
   void GivenUp(OpContext& context) override { context.budget.Return(found_.charged()); }
   bool CarriesRecords() const override { return true; }
 
  private:
+  bool IsAbsent(PeerIndex member) const { return std::ranges::count(absent_, member) > 0; }
+  // The hints for absent owners hold the values too. Any other owner may have one, and a read does
+  // not show that.
+  void EmptyHints(OpContext& context) {
+    std::vector<PeerIndex> keepers = hint_keepers_;
+    keepers.insert(keepers.end(), found_.owners.begin(), found_.owners.end());
+    for (const PeerIndex owner : found_.owners) {
+      if (!IsAbsent(owner)) continue;
+      const std::string tombstone = TombstoneOf(record_);
+      for (const PeerIndex keeper : keepers) {
+        if (!IsAbsent(keeper)) SendTombstone(context, keeper, found_.key, tombstone, owner);
+      }
+    }
+  }
   void Ask(OpContext& context, PeerIndex member) {
+    if (IsAbsent(member)) return;
     awaited_.push_back(member);
     if (member == kSelf) {
       return context.effects.verbs.push_back(
@@ -209,6 +297,8 @@ class Reaper::ExpiredRow final : public Errand {
 
   Reaper& reaper_;
   Found found_;
+  const std::vector<PeerIndex> absent_;
+  std::vector<PeerIndex> hint_keepers_;  // that are no owners
   MonotonicTime give_up_at_;
   bool asks_owners_ = false;
   std::vector<PeerIndex> awaited_;
@@ -216,179 +306,45 @@ class Reaper::ExpiredRow final : public Errand {
   std::string record_;         // encoded; empty until it was read
 };
 
+Reaper::Reaper(const Setting& setting, const Scrubber& scrubber, Duration after)
+    : setting_(setting),
+      scrubber_(scrubber),
+      after_(after),
+      scan_(setting.errands,
+            [this](OpContext& context, uint32_t partition, storage::StoreResult& page) {
+              return OnPage(context, partition, page);
+            }) {}
+
 void Reaper::Empty(OpContext& context, Found found, std::string_view encoded) {
+  if (found.expired) context.counters.Add(Count::kKeysExpired);
   if (storage::IsVoted(encoded)) return expired_.push_back(std::move(found.key));
-  lattice::Record record = *storage::DecodeRecord(encoded);
-  record.Delete(record.context());
-  const std::string empty = storage::EncodeRecord(record);
-  for (const PeerIndex owner : found.owners) {
-    if (owner == kSelf) {
-      context.effects.verbs.push_back(storage::StoreVerb{.id = kNobodyWaits,
-                                                         .key = found.key,
-                                                         .action = storage::JoinVerb{empty},
-                                                         .background = true});
-    } else {
-      context.Send(
-          owner, wire::WriteRequest{.op = 0,
-                                    .key = found.key,
-                                    .record = empty,
-                                    .durability = static_cast<uint8_t>(storage::Durability::kSync),
-                                    .budget = kRoundMax,
-                                    .background = true});
-    }
-  }
+  const std::string tombstone = TombstoneOf(encoded);
+  for (const PeerIndex owner : found.owners) SendTombstone(context, owner, found.key, tombstone);
 }
-
-// --- What is dead
-
-namespace {
-
-// Whether nothing in a record has been alive since `dead_since`. Clocks differ, so what has only
-// just expired is alive.
-bool IsDead(std::string_view encoded, WallTime dead_since) {
-  const auto record = storage::DecodeRecord(encoded);
-  if (!record) return false;
-  if (storage::IsVoted(encoded)) {
-    // When its row is gone, the next round must have a greater number, which is a time.
-    const auto voted = storage::DecodeVoted(encoded);
-    if (!voted->holder.empty()) return false;
-    if (Timestamp{voted->promised.number}.wall() >= dead_since) return false;
-  } else if (record->empty()) {
-    return false;
-  }
-  if (!storage::HasFields(encoded)) return AllExpire(*record, dead_since);
-  return types::Elements(*record, dead_since).type() == types::Type::kNone;
-}
-
-uint64_t NoteOf(std::string_view key, const Digest& digest) { return Hash64(key, digest.low); }
-
-}  // namespace
 
 void Reaper::Start(OpContext& context) {
-  Errands& errands = setting_.errands;
-  while (!errands.full() && StartRow(context)) {
+  BeginLevelling(context.now.monotonic);
+  while (!setting_.errands.full() &&
+         (StartBatch(context, &to_remove_, true) || StartBatch(context, &to_confirm_, false) ||
+          StartRow(context) || StartExpiredRow(context))) {
   }
-  while (!errands.full() && StartExpiredRow(context)) {
-  }
-  if (errands.full()) return;
-  if (auto verb = NextScan(context)) {
-    errands.Ask(
-        context, *std::move(verb),
-        [this](OpContext& now, storage::StoreResult result) { OnScanned(now, std::move(result)); },
-        Errands::Lasts::kForAny);
-  }
+  Find(context);
 }
 
 void Reaper::Follow() {
+  batches_ = 0;
+  rows_ = 0;
   GiveUp();
-  found_.clear();
-  levelling_ = 0;
+  to_remove_.clear();
+  release_wanted_ = release_wanted_ || (mode_ == Mode::kReleasingAtOnce && !to_release_.empty());
   to_release_.clear();
   being_released_ = 0;
-  release_wanted_ = release_wanted_ || (passing_ && releasing_);
-  passing_ = false;
-  outdated_ = scanning_;
 }
 
-bool Reaper::AllAreHere(const OpContext& context) const {
-  return std::ranges::all_of(setting_.topology.others(),
-                             [&](PeerIndex other) { return context.peers.Reachable(other); });
-}
-
-std::optional<storage::StoreVerb> Reaper::NextScan(OpContext& context) {
-  const MonotonicTime now = context.now.monotonic;
-  if (step_ != Step::kReading || scanning_ || !setting_.topology.settled() ||
-      to_release_.size() >= kBatchMax || (!passing_ && !PassIsDue(now))) {
-    return std::nullopt;
-  }
-  if (!std::exchange(passing_, true)) {
-    noting_dead_ = after_ > Duration{} && now >= reap_at_;
-    releasing_ = !noting_dead_ && std::exchange(release_wanted_, false);
-    noting_.clear();
-    shown_.clear();
-    tended_.clear();
-    partition_ = 0;
-    from_.clear();
-  }
-  if (!context.budget.Take(now, kPageBytes)) return std::nullopt;
-  scanning_ = true;
-  return PartitionPage(partition_, partition_bits_, from_, kPageRows, kPageBytes);
-}
-
-bool Reaper::MayGo(OpContext& context, const std::string& key, const std::string& record,
-                   const std::string& next, WallTime dead_since) {
-  const bool dead = IsDead(record, dead_since);
-  if (!storage::DecodeKey(key)->IsChunk()) {
-    if (!storage::HasChunks(record)) return dead;
-    const auto root = storage::DecodeRecord(record);
-    const bool shows = root && types::ChunkedKey::ShowsChunks(*root, dead_since);
-    if (shows) shown_ = key;
-    // Without it nobody would find them.
-    return dead && !shows && !storage::IsChunkOf(next, key);
-  }
-  std::string own = storage::KeyWithoutChunk(key);
-  if (!dead && own != shown_ && own != tended_) {
-    tended_ = std::move(own);
-    context.inbox.large.push_back(
-        {.coordination = {.key = tended_}, .words = PackWords({&types::kTend, 1})});
-  }
-  return dead;
-}
-
-void Reaper::OnScanned(OpContext& context, storage::StoreResult result) {
-  scanning_ = false;
-  size_t used = 0;
-  if (std::exchange(outdated_, false)) return context.budget.Return(kPageBytes, used);
-  const bool all_are_here = AllAreHere(context);
-  for (size_t at = 0; at < result.rows.size(); ++at) {
-    storage::ScannedRow& row = result.rows[at];
-    const std::string& next = at + 1 < result.rows.size() ? result.rows[at + 1].key : result.next;
-    used += row.key.size() + row.bytes;
-    const auto key = storage::DecodeKey(row.key);
-    if (!key) continue;
-    if (!row.record) {
-      context.Check(std::move(row.key));
-      continue;
-    }
-    if (releasing_ && all_are_here) NoteIfExpired(context, &row, next);
-    if (!noting_dead_) continue;
-    const BucketProperties& bucket = setting_.buckets.Find(key->bucket);
-    const Duration age = std::max<Duration>(after_, bucket.reap_age);
-    if (!MayGo(context, row.key, *row.record, next,
-               context.now.wall - std::chrono::duration_cast<std::chrono::milliseconds>(age))) {
-      continue;
-    }
-    std::vector<PeerIndex> owners =
-        setting_.topology.Owners(ring::PartitionId{partition_}, bucket.replicas());
-    if (std::ranges::find(owners, kSelf) == owners.end()) continue;
-    const auto before = std::ranges::count_if(owners, [&](PeerIndex owner) {
-      return context.peers.IdOf(owner) < context.peers.IdOf(kSelf);
-    });
-    const uint64_t note = NoteOf(row.key, row.digest);
-    const auto known = std::ranges::lower_bound(noted_, note, {}, &Note::of);
-    const bool seen = known != noted_.end() && known->of == note;
-    // It stays noted, since this may come to nothing.
-    if (noting_.size() < kNotedMax) noting_.push_back({note, seen ? known->passes + 1 : 1});
-    // A pass begins `after_` behind the one before.
-    const auto ages = (age + after_ - Duration(1)) / after_;
-    if (!all_are_here || !seen || std::cmp_less(known->passes, before + ages)) continue;
-    found_.push_back({std::move(row.key), row.digest, row.bytes, std::move(owners)});
-  }
-  context.budget.Return(kPageBytes, std::min(used, kPageBytes));
-  from_ = std::move(result.next);
-  if (from_.empty()) ++partition_;
-  if (partition_ == ring::PartitionCount(partition_bits_)) EndPass(context.now.monotonic);
-  if (found_.size() >= kBatchMax || (!passing_ && !found_.empty())) step_ = Step::kLevelling;
-}
-
-void Reaper::NoteIfExpired(OpContext& context, storage::ScannedRow* row, const std::string& next) {
-  if (!MayGo(context, row->key, *row->record, next, context.now.wall - kReleaseAfter)) return;
-  if (storage::DecodeOutline(*row->record)->siblings().empty()) return;
-  const BucketProperties& bucket = setting_.buckets.Find(storage::DecodeKey(row->key)->bucket);
-  std::vector<PeerIndex> owners =
-      setting_.topology.Owners(ring::PartitionId{partition_}, bucket.replicas());
-  if (std::ranges::find(owners, kSelf) == owners.end()) return;
-  to_release_.push_back({std::move(row->key), row->digest, row->bytes, std::move(owners)});
+bool Reaper::releases_expired() const {
+  const bool under_way = !scan_.done() || !to_release_.empty() || being_released_ > 0;
+  return setting_.topology.settled() &&
+         (release_wanted_ || (mode_ == Mode::kReleasingAtOnce && under_way));
 }
 
 bool Reaper::StartExpiredRow(OpContext& context) {
@@ -396,38 +352,51 @@ bool Reaper::StartExpiredRow(OpContext& context) {
   if (!context.budget.Take(context.now.monotonic, to_release_.front().charged())) return false;
   Found next = std::move(to_release_.front());
   to_release_.pop_front();
+  if (!MayRelease(context, setting_.buckets.Find(storage::BucketIn(next.key)))) {
+    context.budget.Return(next.charged(), 0);
+    return true;
+  }
   ++being_released_;
-  setting_.errands.Begin<ExpiredRow>(*this, std::move(next)).Begin(context);
+  setting_.errands.Begin<ExpiredRow>(*this, std::move(next), Absent(context)).Begin(context);
   return true;
-}
-
-bool Reaper::releases_expired() const {
-  return setting_.topology.settled() && (release_wanted_ || (passing_ && releasing_) ||
-                                         !to_release_.empty() || being_released_ > 0);
-}
-
-bool Reaper::PassIsDue(MonotonicTime now) const {
-  return release_wanted_ || (after_ > Duration{} && now >= reap_at_) ||
-         (scrub_period_ > Duration{} && now >= scrub_at_);
-}
-
-void Reaper::EndPass(MonotonicTime now) {
-  passing_ = false;
-  scrub_at_ = now + scrub_period_;
-  if (!noting_dead_) return;
-  reap_at_ = now + after_;
-  noted_ = std::exchange(noting_, {});
-  std::ranges::sort(noted_, {}, &Note::of);
 }
 
 // --- The rounds
 
+void Reaper::BeginLevelling(MonotonicTime now) {
+  if (step_ != Step::kIdle || found_.empty() || !to_remove_.empty()) return;
+  if (!setting_.all_upgraded) return GiveUp();
+  const bool is_full = found_.size() >= kRoundKeysMax || found_bytes_ >= kRoundKeyBytesMax;
+  if (!is_full && !scan_.done() && now < found_at_ + std::chrono::seconds(1)) return;
+  step_ = Step::kLevelling;
+  std::ranges::stable_sort(found_, {}, &Found::owners);
+  for (Found& found : std::exchange(found_, {})) {
+    (found.goes_as_it_is ? to_confirm_ : to_level_).push_back(std::move(found));
+  }
+  found_bytes_ = 0;
+}
+
+bool Reaper::StartBatch(OpContext& context, std::deque<Found>* keys, bool removes) {
+  if (keys->empty() || batches_ == kBatchesMax) return false;
+  std::vector<Found> batch;
+  size_t bytes = 0;
+  do {
+    bytes += keys->front().charged();
+    batch.push_back(std::move(keys->front()));
+    keys->pop_front();
+  } while (!keys->empty() && keys->front().owners == batch.front().owners &&
+           batch.size() < wire::kSweepKeysMax && bytes < kBatchBytesMax);
+  ++batches_;
+  setting_.errands.Begin<Batch>(*this, std::move(batch), removes).Begin(context);
+  return true;
+}
+
 bool Reaper::StartRow(OpContext& context) {
-  if (step_ != Step::kLevelling || found_.empty() || levelling_ == kRowsMax) return false;
-  if (!context.budget.Take(context.now.monotonic, found_.front().charged())) return false;
-  Found next = std::move(found_.front());
-  found_.pop_front();
-  ++levelling_;
+  if (to_level_.empty() || rows_ == kRowsMax) return false;
+  if (!context.budget.Take(context.now.monotonic, to_level_.front().charged())) return false;
+  Found next = std::move(to_level_.front());
+  to_level_.pop_front();
+  ++rows_;
   setting_.errands.Begin<Row>(*this, std::move(next)).Begin(context);
   return true;
 }
@@ -463,15 +432,16 @@ void Reaper::BeginRound(OpContext& context, Step step) {
 }
 
 std::optional<Reaper::Begun> Reaper::Tick(OpContext& context, std::optional<uint64_t> epoch) {
-  if (step_ == Step::kReading) return std::nullopt;
-  if (!epoch || !AllAreHere(context)) {
+  quiet_ = epoch.has_value();
+  if (step_ == Step::kIdle) return std::nullopt;
+  if (!epoch || !AllAreHere(context) || !setting_.all_upgraded) {
     GiveUp();
     return std::nullopt;
   }
   if (step_ == Step::kLevelling) {
-    if (!found_.empty() || levelling_ > 0) return std::nullopt;
+    if (!to_confirm_.empty() || !to_level_.empty() || batches_ + rows_ > 0) return std::nullopt;
     if (level_.empty()) {
-      step_ = Step::kReading;
+      step_ = Step::kIdle;
       return std::nullopt;
     }
     BeginRound(context, Step::kAsking);
@@ -480,6 +450,8 @@ std::optional<Reaper::Begun> Reaper::Tick(OpContext& context, std::optional<uint
   }
   if (refused_ || context.now.monotonic >= give_up_at_) {
     GiveUp();
+    // Or all that is due would be found in vain while some member is not quiet.
+    scan_at_ = context.now.monotonic + std::min(kRoundMax, after_);
     return std::nullopt;
   }
   const bool all =
@@ -496,29 +468,24 @@ std::optional<Reaper::Begun> Reaper::Tick(OpContext& context, std::optional<uint
 }
 
 void Reaper::Remove(OpContext& context) {
-  for (const Level& row : level_) {
+  for (const Found& found : level_) {
     context.counters.Add(Count::kReaped);
-    for (const PeerIndex owner : row.owners) {
-      if (owner == kSelf) {
-        context.effects.verbs.push_back(storage::StoreVerb{
-            .id = kNobodyWaits,
-            .key = row.key,
-            .durability = storage::Durability::kOs,
-            .action = storage::RemoveVerb{storage::RecordDigest(row.tombstone)}});
-      } else {
-        context.Send(owner, wire::ReapRequest{.key = row.key, .tombstone = row.tombstone});
-      }
-    }
+    if (found.expired) context.counters.Add(Count::kKeysExpired);
   }
-  level_.clear();
-  step_ = Step::kReading;
+  to_remove_ = std::exchange(level_, {});
+  step_ = Step::kIdle;
 }
 
-// Whatever was found is found again in the next pass.
 void Reaper::GiveUp() {
-  level_.clear();
-  found_.clear();
-  if (levelling_ == 0) step_ = Step::kReading;
+  // A single hint anywhere ends a round, so its keys do not wait for their next regular visit.
+  for (std::deque<Found>* keys : {&found_, &to_confirm_, &to_level_, &level_}) {
+    for (const Found& found : std::exchange(*keys, {})) {
+      scan_.Note({storage::TokenOfKey(found.key), found.kind, WallTime()});
+    }
+  }
+  found_bytes_ = 0;
+  // What is under way adds to `level_`, which no round that has begun may see.
+  step_ = batches_ + rows_ == 0 ? Step::kIdle : Step::kLevelling;
 }
 
 }  // namespace eddy::node

@@ -22,14 +22,14 @@
 // is emptied when all owners hold the same of it, and goes as a tombstone then: an owner that
 // missed its removal would else bring the elements into the key's next life.
 //
-// Expired values can give up their bytes sooner, when disk space is short: see ReleaseExpired.
+// Where these steps cannot be taken, as while a member is down, a record whose values have expired
+// is replaced by its tombstone, which frees their bytes: see ReleaseExpired.
 //
-// Every owner reads all that it holds, a page at a time, over and over; what it has found dead in
-// one pass and finds unchanged in the next, `after` later, is to be reaped, or after so many passes
-// as its bucket's age takes. The owner with the least id begins; each other one waits a pass longer
-// than the one before it, for what that one does not hold. Since a pass reads everything, it is the
-// scrub as well: what it finds bad, the store is told to look at again (storage/damage.h). Part of
-// the node, on its thread.
+// The store's census says where garbage lies, so live data is not read
+// (node/upkeep/garbage_scan.h). The first reachable owner begins when a record has been dead for
+// `after`; each other one waits as long again as the one before it, for what that one does not
+// hold. The steps are taken for thousands of keys together, with one message for many of them
+// (node/upkeep/sweep.h). Part of the node, on its thread.
 #pragma once
 
 #include <cstdint>
@@ -43,32 +43,27 @@
 
 #include "base/hash.h"
 #include "node/upkeep/errand.h"
+#include "node/upkeep/garbage_scan.h"
+#include "node/upkeep/scrubber.h"
 
 namespace eddy::node {
 
 class Reaper final : public Activity {
  public:
-  // `after` zero: nothing is reaped. `scrub_period` zero: all is read only in order to reap.
-  Reaper(const Setting& setting, Duration after, Duration scrub_period, unsigned partition_bits)
-      : setting_(setting),
-        after_(after),
-        scrub_period_(scrub_period),
-        partition_bits_(partition_bits) {}
+  // `after` zero: nothing is reaped. `scrubber` outlives it.
+  Reaper(const Setting& setting, const Scrubber& scrubber, Duration after);
 
   void Start(OpContext& context) override;
   // The topology has changed, or the node stops: what is under way is given up.
   void Follow();
   // What it was asked or has said may be lost.
   void OnPeerDown(PeerIndex peer);
-  // The partition that is being read; nullopt: no pass is under way.
-  std::optional<uint32_t> passing() const {
-    return passing_ ? std::optional(partition_) : std::nullopt;
-  }
 
   // Begins a pass, after the one under way, that replaces each record whose values have all expired
-  // by its tombstone. That writes no value and needs no fence, so it works while disks are full and
-  // hints wait for them. A record stays if its owners differ, or if another member holds a write
-  // that they lack: the expired value may be what hides that write.
+  // by its tombstone, without waiting for `after`. That writes no value and needs no fence, so it
+  // works while disks are full and hints wait for them. The expired value may be what hides an
+  // older write. So a record stays if its reachable owners differ, if another member holds a write
+  // that they lack, or if the members that are down could hold all copies of an acknowledged write.
   void ReleaseExpired() { release_wanted_ = true; }
   // False while data moves, because no pass runs then.
   bool releases_expired() const;
@@ -86,94 +81,104 @@ class Reaper final : public Activity {
   std::optional<Begun> Tick(OpContext& context, std::optional<uint64_t> epoch);
 
  private:
-  class Row;         // a key being levelled
+  class Batch;       // keys that the owners confirm, or remove, together
+  class Row;         // a key being levelled by itself
   class ExpiredRow;  // a key whose expired values are being released
 
-  static constexpr uint32_t kPageRows = 256;
-  static constexpr size_t kPageBytes = size_t{1} << 20;
-  static constexpr size_t kBatchMax = 1024;     // keys that go through the rounds together
-  static constexpr size_t kRowsMax = 64;        // under way
-  static constexpr size_t kNotedMax = 1 << 19;  // tombstones remembered from one pass to the next
+  // Of the keys that go through the rounds together.
+  static constexpr size_t kRoundKeysMax = 16 * 1024;
+  static constexpr size_t kRoundKeyBytesMax = size_t{1} << 20;
+  static constexpr size_t kBatchBytesMax = size_t{1} << 20;  // of keys and records
+  static constexpr size_t kBatchesMax = 8;                   // under way
+  static constexpr size_t kRowsMax = 256;                    // under way, of each kind
+  static constexpr size_t kReleasesMax = 1024;               // waiting
   static constexpr Duration kRoundMax = std::chrono::seconds(10);
-  // A value is released this long after its expiry, because clocks differ.
+  // A value is released this long after its expiry at the earliest, because clocks differ.
   static constexpr std::chrono::seconds kReleaseAfter{10};
+  // Instead of `after`, in a bucket with a size limit.
+  static constexpr std::chrono::seconds kCacheAge{10};
 
-  enum class Step : uint8_t { kReading, kLevelling, kAsking, kFencing };
+  enum class Step : uint8_t { kIdle, kLevelling, kAsking, kFencing };
+  enum class Mode : uint8_t { kWaiting, kReaping, kReleasing, kReleasingAtOnce };
 
-  // A key that was found dead.
+  // A key that was found dead. Its name alone: a record that waits here could be brought back to
+  // others when they have forgotten it. A row reads it anew, as an operation that fences wait for.
   struct Found {
     std::string key;
     Digest digest;                  // of its record
     uint32_t bytes = 0;             // likewise
-    std::vector<PeerIndex> owners;  // this node and the others
+    std::vector<PeerIndex> owners;  // this node and the others, ascending
+    bool expired = false;           // a key with values, not a chunk
+    bool goes_as_it_is = false;     // and need not be emptied first
+    storage::Garbage kind = storage::Garbage::kTombstone;
 
     // Of the budget.
     size_t charged() const { return key.size() + bytes; }
   };
 
-  // What all owners hold alike.
-  struct Level {
-    std::string key;
-    std::string tombstone;
-    std::vector<PeerIndex> owners;
-  };
-
-  struct Note {
-    uint64_t of = 0;      // hashed: key and tombstone
-    uint32_t passes = 0;  // in a row
-  };
+  // --- Finding garbage (reaper_finding.cc).
 
   // Every other member can be reached: without one of them nothing comes of it.
   bool AllAreHere(const OpContext& context) const;
-  std::optional<storage::StoreVerb> NextScan(OpContext& context);
-  void OnScanned(OpContext& context, storage::StoreResult result);
+  std::vector<PeerIndex> Absent(const OpContext& context) const;
+  bool MayRelease(const OpContext& context, const BucketProperties& bucket) const;
+  Mode ModeNow(const OpContext& context) const;
+  // How long garbage of this kind waits at this node; nullopt: it is left alone in this mode.
+  std::optional<Duration> WaitOf(storage::Garbage kind, size_t rank) const;
+  size_t RankIn(const OpContext& context, uint32_t partition) const;
+  void Find(OpContext& context);
+  void PlanPass(OpContext& context);
+  size_t OnPage(OpContext& context, uint32_t partition, storage::StoreResult& page);
+  // Whether the row was taken up. `next`: the key of the record that follows.
+  bool Examine(OpContext& context, size_t rank, storage::ScannedRow* row, const std::string& next);
+  // Whether the record may go, as far as it is about a collection that lies in several. Has those
+  // tended that are in the way of that.
+  bool MayGo(OpContext& context, const std::string& key, const std::string& record,
+             const std::string& next, WallTime dead_since);
+
+  // --- Removing it.
+
+  bool StartBatch(OpContext& context, std::deque<Found>* keys, bool removes);
   bool StartRow(OpContext& context);
-  void NoteIfExpired(OpContext& context, storage::ScannedRow* row, const std::string& next);
   bool StartExpiredRow(OpContext& context);
   // Has the owners drop the values of a dead record that they all hold.
   void Empty(OpContext& context, Found found, std::string_view encoded);
-  // Whether the record may go, as far as it is about a collection that lies in several. Has those
-  // tended that are in the way of that. `next`: the key of the record that follows.
-  bool MayGo(OpContext& context, const std::string& key, const std::string& record,
-             const std::string& next, WallTime dead_since);
+  void BeginLevelling(MonotonicTime now);
   void BeginRound(OpContext& context, Step step);
   void Remove(OpContext& context);
   void GiveUp();
-  bool PassIsDue(MonotonicTime now) const;
-  void EndPass(MonotonicTime now);
 
   const Setting setting_;
+  const Scrubber& scrubber_;
   const Duration after_;
-  const Duration scrub_period_;
-  const unsigned partition_bits_;
 
-  Step step_ = Step::kReading;
-  MonotonicTime reap_at_;   // when the next pass begins in which the dead are noted
-  MonotonicTime scrub_at_;  // and the next in any case
-  bool passing_ = false;
-  bool noting_dead_ = false;  // in this pass
-  uint32_t partition_ = 0;
-  std::string from_;  // where the next page begins; empty: at the partition's beginning
-  bool scanning_ = false;
-  bool outdated_ = false;  // what is being scanned is of no use any more
-  std::string shown_;      // the last key of which chunks were shown
-  std::string tended_;     // the last one that was to be tended
-  // What was found dead in the pass before, sorted; and in this one.
-  std::vector<Note> noted_;
-  std::vector<Note> noting_;
-
-  // To be levelled. Their names alone: a record that waits here could be brought back to others
-  // when they have forgotten it. A row reads it anew, as an operation that fences wait for.
-  std::deque<Found> found_;
-  size_t levelling_ = 0;
-  std::vector<Level> level_;
-  std::vector<std::string> expired_;
-
+  GarbageScan scan_;
+  Mode mode_ = Mode::kWaiting;  // of the pass
   bool release_wanted_ = false;
-  bool releasing_ = false;  // in this pass
+  bool quiet_ = false;                       // this node keeps nothing for others
+  std::optional<MonotonicTime> blocked_at_;  // since then nothing can be reaped
+  uint64_t planned_survey_ = 0;
+  Duration pause_per_row_{};  // that is read in vain
+  MonotonicTime scan_at_;
+  std::string shown_;   // the last key of which chunks were shown
+  std::string tended_;  // the last one that was to be tended
+
+  // A key passes through these in order; `to_level_` is for those that some owner lacks.
+  std::deque<Found> found_;
+  size_t found_bytes_ = 0;
+  MonotonicTime found_at_;  // the first of them
+  std::deque<Found> to_confirm_;
+  std::deque<Found> to_level_;
+  std::deque<Found> level_;  // all owners hold the same
+  std::deque<Found> to_remove_;
+  size_t batches_ = 0;  // under way
+  size_t rows_ = 0;     // likewise
+
+  std::vector<std::string> expired_;
   std::deque<Found> to_release_;
   size_t being_released_ = 0;
 
+  Step step_ = Step::kIdle;
   uint64_t round_ = 0;  // greater than every one before, in earlier lives as well if clocks allow
   MonotonicTime give_up_at_;
   std::map<PeerIndex, std::optional<uint64_t>> epochs_;  // of whom was asked

@@ -182,6 +182,18 @@ Status CheckConsistency(const node::BucketTable& before, const node::BucketTable
   return {};
 }
 
+// Version 0.1 applies no settings at all that have a bucket property which it does not know.
+Status CheckUpgraded(const ProcessSubject& process, const SettingsOrder& order) {
+  const bool has_limit = std::ranges::any_of(order.changes, [](const SettingsChange& change) {
+    return change.name.starts_with("bucket") && change.value &&
+           ValueOf(*change.value).contains("bytes_max");
+  });
+  if (!has_limit || process.cluster.View().all_upgraded) return {};
+  return Fail(Code::kUnavailable,
+              "nothing was changed: bytes_max needs every member to run version 0.2 or later. "
+              "Upgrade or start the others ('eddyctl status' shows them), and try again");
+}
+
 SettingsChange NoteReplicasBefore(const Settings& settings,
                                   const std::map<std::string, uint8_t>& changed) {
   const Settings::Value* const now = settings.Find(Settings::kReplicasBeforeName);
@@ -266,6 +278,7 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
   if (!next) return std::unexpected(next.error());
   const auto buckets = BucketsOf(*next);
   if (!buckets) return std::unexpected(buckets.error());
+  if (Status ok = CheckUpgraded(process, order); !ok) return std::unexpected(ok.error());
   const auto users = UsersOf(*next, process.authority);
   if (!users) return std::unexpected(users.error());
   if (const auto before = UsersOf(settings, process.authority)) {

@@ -102,6 +102,8 @@ Result<node::BucketTable> BucketsOf(const cluster::Settings& settings) {
     if (Status ok = Apply(kBucketDefaultsName, *value, &defaults); !ok) {
       return std::unexpected(ok.error());
     }
+    if (Status ok = node::BucketTable::MayBeDefault(defaults); !ok)
+      return std::unexpected(ok.error());
     table.SetDefault(defaults);
   }
   for (const auto& [name, value] : settings.values()) {

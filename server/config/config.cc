@@ -224,6 +224,7 @@ std::vector<Field> BucketFields(node::BucketProperties* bucket) {
       ChoiceField("durability", kDurabilities, &bucket->durability),
       NumberField("reap_minutes", 0, 10 * 365 * 24 * 60, &bucket->reap_age),
       NumberField("siblings_max", 1, 10'000, &bucket->siblings_max),
+      BytesField("bytes_max", 0, uint64_t{1} << 50, &bucket->bytes_max),
       SwitchField("closed", &bucket->closed),
       StalenessField("staleness", &bucket->staleness),
   };

@@ -147,7 +147,7 @@ class EnvironmentReader {
       ok = config_->buckets.Set(name, properties);
     } else if (auto quorum = node::ResolveQuorum(properties, {}, properties.n); !quorum) {
       ok = std::unexpected(quorum.error());
-    } else {
+    } else if (ok = node::BucketTable::MayBeDefault(properties); ok) {
       config_->buckets.SetDefault(properties);
       ok = RenewBuckets();
     }

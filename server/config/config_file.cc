@@ -138,6 +138,9 @@ class FileReader {
   void ReadBucketDefaults(const toml::node& node) {
     node::BucketProperties properties;
     if (ReadBucket(std::string(kBucketDefaults), node, &properties)) {
+      if (Status ok = node::BucketTable::MayBeDefault(properties); !ok) {
+        return Report(node.source(), ok.error().text);
+      }
       config_->buckets.SetDefault(properties);
     }
   }

@@ -80,6 +80,8 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"sync_pushed",
      "Records sent to other nodes by anti-entropy comparisons that this node started."},
     {"handed_over", "Records deleted from this node after their new replicas had stored them."},
+    {"keys_expired", "Expired keys whose values this node had removed from all replicas."},
+    {"keys_evicted", "Keys that this node deleted to keep a bucket within its bytes_max."},
     {"tombstones_reaped", "Tombstones and expired records whose removal this node coordinated."},
     {"bad_records_found", "Times this node found corrupt data and marked a hash slot as damaged."},
     {"partitions_mended", "Damaged partitions that this node repaired from the other replicas."},

@@ -135,6 +135,13 @@ std::vector<wire::Publication> RespEvents::Of(const wire::ClientRequest& request
   return published;
 }
 
+std::vector<wire::Publication> RespEvents::OfEvicted(std::string_view bucket,
+                                                     std::string_view key) const {
+  std::vector<wire::Publication> published;
+  Add(bucket, key, 'e', "evicted", &published);
+  return published;
+}
+
 std::vector<wire::Publication> RespEvents::OfExpired(std::string_view bucket,
                                                      std::string_view key) const {
   std::vector<wire::Publication> published;

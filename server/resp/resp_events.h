@@ -36,6 +36,7 @@ class RespEvents {
   std::vector<wire::Publication> Of(const wire::ClientRequest& request,
                                     std::string_view reply) const;
   std::vector<wire::Publication> OfExpired(std::string_view bucket, std::string_view key) const;
+  std::vector<wire::Publication> OfEvicted(std::string_view bucket, std::string_view key) const;
 
  private:
   static constexpr uint32_t kByKey = 1 << 0;    // K

@@ -185,9 +185,14 @@ std::string ClusterSection(const RespInfoFacts& facts) {
 std::string KeyspaceSection(const RespInfoFacts& facts) {
   std::string text;
   for (uint32_t index = 0; index < node::BucketTable::kRedisDatabases; ++index) {
-    int64_t keys = facts.keys[RespDatabaseAt(facts.port, index)].value_or(0);
-    if (index == 0) keys = std::llround(static_cast<double>(keys) * facts.share);
-    if (keys > 0) text += fmt::format("db{}:keys={},expires=0,avg_ttl=0\r\n", index, keys);
+    const RespKeyCount count =
+        facts.keys[RespDatabaseAt(facts.port, index)].value_or(RespKeyCount());
+    const auto shown = [&](int64_t keys) {
+      return index == 0 ? std::llround(static_cast<double>(keys) * facts.share) : keys;
+    };
+    if (shown(count.keys) == 0) continue;
+    text += fmt::format("db{}:keys={},expires={},avg_ttl=0\r\n", index, shown(count.keys),
+                        shown(count.expires));
   }
   return text;
 }
@@ -206,8 +211,8 @@ std::string EddySection(const RespInfoFacts& facts) {
       facts.port == RespPort::kStandalone ? RespPort::kCluster : RespPort::kStandalone;
   text += fmt::format("db0_bucket:{}\r\n",
                       node::BucketTable::RedisBucket(RespDatabaseAt(facts.port, 0)));
-  if (const auto keys = facts.keys[RespDatabaseAt(other, 0)]; keys > 0) {
-    text += fmt::format("db0_keys_on_other_port:{}\r\n", *keys);
+  if (const auto count = facts.keys[RespDatabaseAt(other, 0)]; count && count->keys > 0) {
+    text += fmt::format("db0_keys_on_other_port:{}\r\n", count->keys);
   }
   for (const wire::Counter& counter : status.counters) {
     text += fmt::format("{}:{}\r\n", counter.name, counter.value);

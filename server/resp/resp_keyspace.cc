@@ -37,8 +37,8 @@ void RespKeyspace::Tell(Front* front, bool wants_fresh, Told told) {
   state_->left = state_->counting.size();
   state_->since = now;
   for (uint32_t database = 0; database < state_->counting.size(); ++database) {
-    RespCountKeys(front, database, [=, state = state_](std::optional<int64_t> keys) {
-      state->counting[database] = keys;
+    RespCountKeys(front, database, [=, state = state_](std::optional<RespKeyCount> count) {
+      state->counting[database] = count;
       if (--state->left == 0) state->End(front->now().monotonic);
     });
   }

@@ -1,5 +1,5 @@
 // How many keys each database has, over the whole cluster, for INFO: programs ask it every second,
-// and counting reads keys. So it is counted anew only now and then, while somebody asks. Loop
+// and counting asks all members. So it is counted anew only now and then, while somebody asks. Loop
 // thread only.
 #pragma once
 
@@ -12,13 +12,15 @@
 
 #include "node/bucket.h"
 #include "server/front.h"
+#include "server/resp/resp_walk.h"
 
 namespace eddy::server {
 
 class RespKeyspace {
  public:
   // By database; nullopt where it could not be counted.
-  using Counts = std::array<std::optional<int64_t>, node::BucketTable::kStandaloneDatabase + 1>;
+  using Counts =
+      std::array<std::optional<RespKeyCount>, node::BucketTable::kStandaloneDatabase + 1>;
   using Told = std::move_only_function<void(const Counts& counts)>;
 
   // Counting takes this part of the time at most: one in so many.

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
+#include <cmath>
 #include <functional>
 #include <string>
 #include <utility>
@@ -28,9 +30,11 @@ using insight::KeyWalk;
 
 // One SCAN ends after about so many keys, also where none matches.
 constexpr size_t kScannedMax = 10'000;
-// DBSIZE is exact up to so many keys. Beyond, it extrapolates from the part of the ring that it has
-// walked, since keys lie evenly.
+// Where the replicas have no counts, DBSIZE walks so many keys and extrapolates from the part of
+// the ring that it has passed.
 constexpr size_t kCountedMax = 10'000;
+// How long DBSIZE waits before that for replicas that are still counting after a start.
+constexpr Duration kCountWaitMax = std::chrono::seconds(10);
 
 struct Wanted {
   std::string pattern = "*";
@@ -143,25 +147,22 @@ void AnswerSize(Way* way, const Walked& walked) {
   way->Integer(static_cast<int64_t>(walked.keys.size()));
 }
 
-void AnswerCount(Way* way, const Walked& walked) {
-  const CursorRange range = RangeOfDatabase(way->database());
-  const double part = static_cast<double>(walked.cursor.value_or(range.end) - range.begin) /
-                      static_cast<double>(range.end - range.begin);
-  way->Integer(static_cast<int64_t>(static_cast<double>(walked.keys.size()) / part + 0.5));
-}
-
-// Exact up to kCountedMax keys; beyond, it extrapolates from the slots that it has walked.
-void CountShard(const RespCall& call) {
-  const Wanted wanted{.count = kCountedMax + 1, .shard = ShardOf(call)};
-  RunSteps(call, WalkKeys, wanted, [shard = wanted.shard](Way* way, const Walked& walked) {
-    if (!walked.cursor) return AnswerSize(way, walked);
+// Exact up to kCountedMax keys; beyond, it extrapolates from the part of `shard` that it has
+// walked.
+void EstimateSize(Way way, std::vector<CursorRange> shard) {
+  const CursorRange all = RangeOfDatabase(way.database());
+  const Wanted wanted{.count = kCountedMax + 1, .shard = shard};
+  WalkKeys(std::move(way), wanted, [all, shard](Way* walked_way, const Walked& walked) {
+    if (!walked.cursor) return AnswerSize(walked_way, walked);
     double whole = 0;
     double covered = 0;
     for (const CursorRange& part : shard) {
-      whole += static_cast<double>(part.end - part.begin);
-      covered += static_cast<double>(std::clamp(*walked.cursor, part.begin, part.end) - part.begin);
+      const uint64_t begin = std::max(part.begin, all.begin);
+      const uint64_t end = std::max(begin, std::min(part.end, all.end));
+      whole += static_cast<double>(end - begin);
+      covered += static_cast<double>(std::clamp(*walked.cursor, begin, end) - begin);
     }
-    way->Integer(static_cast<int64_t>(static_cast<double>(walked.keys.size()) * whole / covered));
+    walked_way->Integer(std::llround(static_cast<double>(walked.keys.size()) * whole / covered));
   });
 }
 
@@ -169,6 +170,93 @@ void AnswerOne(Way* way, const Walked& walked) {
   way->Finish([&](RespWriter* writer) {
     walked.keys.empty() ? writer->Null() : writer->Bulk(walked.keys.front());
   });
+}
+
+wire::ClientRequest CountRequestOf(uint32_t database, Duration deadline = {}) {
+  return {.bucket = node::BucketTable::RedisBucket(database),
+          .key = "*",
+          .deadline = deadline,
+          .action = wire::ListAction{.count = true}};
+}
+
+// As wire::ListAction describes it.
+struct KeptCount {
+  RespKeyCount count;               // of the partitions in the shard
+  std::vector<CursorRange> ranges;  // to look for a random key in
+};
+
+KeptCount KeptCountIn(const wire::ClientReply& reply,
+                      const std::vector<CursorRange>& shard = {CursorRange()}) {
+  types::ReplyReader reader(reply.result);
+  const auto cursor = [&] { return static_cast<uint64_t>(reader.Next()->number); };
+  reader.Next();
+  KeptCount kept;
+  for (int64_t partitions = reader.Next()->number; partitions > 0; --partitions) {
+    const uint64_t begin = cursor();
+    const RespKeyCount count{.keys = reader.Next()->number, .expires = reader.Next()->number};
+    const auto holds = [&](const CursorRange& part) {
+      return part.begin <= begin && begin < part.end;
+    };
+    if (std::ranges::none_of(shard, holds)) continue;
+    kept.count.keys += count.keys;
+    kept.count.expires += count.expires;
+  }
+  while (const auto begin = reader.Next()) {
+    kept.ranges.push_back({.begin = static_cast<uint64_t>(begin->number), .end = cursor()});
+  }
+  return kept;
+}
+
+RespSteps CountKeys(Way way, std::vector<CursorRange> shard) {
+  wire::ClientRequest request = CountRequestOf(way.database(), kCountWaitMax);
+  const auto replies = co_await way.Ask(std::move(request));
+  if (replies[0].error) {
+    EstimateSize(std::move(way), std::move(shard));
+  } else {
+    way.Integer(KeptCountIn(replies[0], shard).count.keys);
+  }
+}
+
+// Answers with the first key of the first of the ranges that has one.
+void FindKeyIn(Way way, std::vector<CursorRange> ranges, Wanted wanted) {
+  wanted.range = ranges.front();
+  ranges.erase(ranges.begin());
+  WalkKeys(std::move(way), wanted, [ranges, wanted](Way* walked_way, const Walked& walked) {
+    if (!walked.keys.empty() || ranges.empty()) return AnswerOne(walked_way, walked);
+    FindKeyIn(std::move(*walked_way), ranges, wanted);
+  });
+}
+
+RespSteps FindRandomKey(Way way, Wanted wanted) {
+  wire::ClientRequest request = CountRequestOf(way.database());
+  const auto replies = co_await way.Ask(std::move(request));
+  std::vector<CursorRange> ranges;
+  if (!replies[0].error) {
+    ranges = KeptCountIn(replies[0]).ranges;
+    if (ranges.empty()) co_return AnswerOne(&way, {});
+  }
+  // For a user who may not see the keys there, or where there are no counts: from somewhere on, and
+  // then from the beginning.
+  Random random(static_cast<uint64_t>(way.front().moment().time_since_epoch().count()));
+  const CursorRange all = RangeOfDatabase(way.database());
+  const uint64_t from = random.Between(all.begin, all.end - 1);
+  ranges.push_back({.begin = from});
+  ranges.push_back({.end = from});
+  FindKeyIn(std::move(way), std::move(ranges), std::move(wanted));
+}
+
+void EstimateKeys(Front* front, uint32_t database, RespCounted counted) {
+  auto finish = [counted = std::move(counted)](const RespPipeline::Write& write) mutable {
+    std::string reply;
+    RespWriter writer(&reply, RespVersion::k2);
+    write(&writer);
+    // ":7\r\n", or an error.
+    const auto keys = reply.starts_with(':')
+                          ? types::ParseInteger(std::string_view(reply).substr(1, reply.size() - 3))
+                          : std::nullopt;
+    counted(keys ? std::optional(RespKeyCount{.keys = *keys}) : std::nullopt);
+  };
+  EstimateSize(Way(front, database, std::move(finish)), {CursorRange()});
 }
 
 }  // namespace
@@ -229,40 +317,23 @@ void RespListKeys(RespSteps::Way way, std::string pattern,
            });
 }
 
-static void RespRunDbSize(const RespCall& call) {
-  if (RespSeesOneShard(call.client)) return CountShard(call);
-  RunSteps(call, WalkKeys, Wanted{.count = kCountedMax + 1}, AnswerCount);
-}
+static void RespRunDbSize(const RespCall& call) { RunSteps(call, CountKeys, ShardOf(call)); }
 
 void RespCountKeys(Front* front, uint32_t database, RespCounted counted) {
-  auto finish = [counted = std::move(counted)](const RespPipeline::Write& write) mutable {
-    std::string reply;
-    RespWriter writer(&reply, RespVersion::k2);
-    write(&writer);
-    // ":7\r\n", or an error.
-    const bool is_number = reply.starts_with(':');
-    counted(is_number ? types::ParseInteger(std::string_view(reply).substr(1, reply.size() - 3))
-                      : std::nullopt);
-  };
-  WalkKeys(RespSteps::Way(front, database, std::move(finish)), Wanted{.count = kCountedMax + 1},
-           AnswerCount);
+  front->Submit(CountRequestOf(database),
+                [=, counted = std::move(counted)](const wire::ClientReply& reply) mutable {
+                  if (!reply.error) return counted(KeptCountIn(reply).count);
+                  // A walk would compete with the replicas that are counting.
+                  if (reply.error->code == Code::kBusy) return counted(std::nullopt);
+                  EstimateKeys(front, database, std::move(counted));
+                });
 }
 
-static void RespRunRandomKey(const RespCall& call) {
-  // From somewhere on; where nothing follows there, from the beginning.
-  const auto time = static_cast<uint64_t>(call.front.now().monotonic.time_since_epoch().count());
-  Random random(time);
-  const CursorRange range = RangeOfDatabase(call.client.database);
-  const uint64_t from = random.Between(range.begin, range.end - 1);
-  const Wanted after{.count = 1, .visible = RespVisible(call), .range = {.begin = from}};
-  const Wanted before{.count = 1, .visible = after.visible, .range = {.end = from}};
-  RunSteps(call, WalkKeys, after, [before](Way* way, const Walked& walked) {
-    if (!walked.keys.empty()) return AnswerOne(way, walked);
-    WalkKeys(std::move(*way), before, AnswerOne);
-  });
+void RespRunRandomKey(const RespCall& call) {
+  RunSteps(call, FindRandomKey, Wanted{.count = 1, .visible = RespVisible(call)});
 }
 
-static void RespRunClusterCountKeysInSlot(const RespCall& call) {
+void RespRunClusterCountKeysInSlot(const RespCall& call) {
   const auto slot = types::ParseInteger(call.arguments[2]);
   if (!slot) return call.Error(types::kNotAnInteger);
   if (*slot < 0 || *slot >= ring::kSlots) return call.Error("ERR Invalid slot");

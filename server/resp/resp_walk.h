@@ -10,9 +10,14 @@
 
 namespace eddy::server {
 
+struct RespKeyCount {
+  int64_t keys = 0;
+  int64_t expires = 0;  // of them, those with an expiry
+};
+
 // Counts the keys of a database as DBSIZE does. `counted` is called once, with nothing where too
 // few nodes answer; not at all where the node stops first.
-using RespCounted = std::move_only_function<void(std::optional<int64_t> keys)>;
+using RespCounted = std::move_only_function<void(std::optional<RespKeyCount> count)>;
 void RespCountKeys(Front* front, uint32_t database, RespCounted counted);
 
 struct RespCall;

@@ -12,6 +12,7 @@ eddy_python_test(upgrade_long_test SCRIPT upgrade_test.py TIMEOUT 600 COST 75 LO
 
 eddy_python_test(announce_test SCRIPT announce_test.py)
 eddy_python_test(any_keys_test SCRIPT any_keys_test.py)
+eddy_python_test(cache_test SCRIPT cache_test.py COST 10)
 eddy_python_test(certificate_renewal_test SCRIPT certificate_renewal_test.py COST 35)
 eddy_python_test(chaos_test SCRIPT chaos_test.py TIMEOUT 400 COST 30 PROCESSORS 2)
 set_property(TEST chaos_test chaos_long_test APPEND PROPERTY LABELS chaos)

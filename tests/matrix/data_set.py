@@ -24,7 +24,7 @@ BUCKETS = {
     "default": {},
     "profiles": {"conflict": "lww", "durability": "sync"},
     "bank": {"consistency": "linearizable"},
-    "sessions": {"ttl_ms": YEAR_MS},
+    "sessions": {"ttl_ms": YEAR_MS, "bytes_max": 1_000_000_000},
     "tuned": {"n": 2, "r": 1, "w": 2, "pr": 1, "pw": 1, "sloppy": False, "durability": "os", "reap_minutes": 600, "siblings_max": 5},
     "fresh": {"n": 3, "w": 3, "staleness": "99% @ 10ms"},
     "archive": {"closed": True},

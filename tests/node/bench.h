@@ -85,6 +85,9 @@ class Bench {
     }
   }
 
+  // As if every peer had said that it runs this version.
+  void UpgradeAll() { all_upgraded_ = true; }
+
   void Advance(Duration by) {
     monotonic_ += by;
     wall_ += std::chrono::duration_cast<std::chrono::milliseconds>(by);
@@ -121,7 +124,9 @@ class Bench {
     cluster::Effects theirs;
     Effects effects;
     do {
-      node_->Follow(now(), cluster_->View());
+      cluster::View view = cluster_->View();
+      view.all_upgraded = view.all_upgraded || all_upgraded_;
+      node_->Follow(now(), std::move(view));
       cluster_->Follow(node_->report());
       cluster_->TakeEffects(&theirs);
       Keep(&theirs.sends);
@@ -142,6 +147,10 @@ class Bench {
   const std::vector<storage::StoreVerb>& held() const { return held_; }
   void ReleaseStore() {
     store_held_ = false;
+    ExecuteHeld();
+  }
+  // What follows from them is held in turn.
+  void ExecuteHeld() {
     std::vector<storage::StoreResult> results;
     for (storage::StoreVerb& verb : std::exchange(held_, {})) {
       EXPECT_TRUE(store_->Execute(&verb, storage::Tier::kDisk, &results));
@@ -256,6 +265,7 @@ class Bench {
   std::optional<storage::Store> store_;
   Result<std::string> fail_store_;
   bool store_held_ = false;
+  bool all_upgraded_ = false;
   std::vector<storage::StoreVerb> held_;
   std::unique_ptr<cluster::Cluster> cluster_;
   std::unique_ptr<Node> node_;

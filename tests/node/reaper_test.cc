@@ -7,6 +7,8 @@
 
 #include <gmock/gmock.h>
 
+#include "base/bytes.h"
+#include "storage/hint_key.h"
 #include "tests/node/bench.h"
 
 namespace eddy::node {
@@ -25,10 +27,34 @@ NodeOptions Options() {
   return options;
 }
 
+// The keys that a request of the reaper names.
+std::vector<std::string> KeysIn(const wire::SweepRequest& request) {
+  std::vector<std::string> keys;
+  for (ByteReader entries(request.entries); !entries.AtEnd(); entries.Raw(sizeof(Digest))) {
+    keys.emplace_back(entries.Bytes());
+  }
+  return keys;
+}
+
+// A key of which the bench's node is the first owner, and so reaps first.
+std::string KeyLedHere(const std::string& name, std::string_view bucket = "b") {
+  static const ring::Layout kLayout = LayoutOf(3);
+  for (int i = 0;; ++i) {
+    const std::string key = name + "-" + std::to_string(i);
+    const ring::Token token = ring::TokenOf(bucket, key);
+    if (kLayout.member(kLayout.PreferenceList(kLayout.PartitionOf(token), 1)[0]).id ==
+        Bench::Self()) {
+      return storage::EncodeKey({token.value, bucket, key});
+    }
+  }
+}
+
 class ReaperTest : public ::testing::Test {
  protected:
   ReaperTest() : bench_(3, Options()) {
     bench_.GrantLeases();
+    bench_.UpgradeAll();
+    Pass(seconds(2));
     const std::string tombstone = storage::EncodeRecord(Tombstone());
     for (const uint64_t peer : {2, 3}) bench_.Sent<wire::WriteRequest>(Bench::Peer(peer));
     bench_.Receive(
@@ -50,13 +76,30 @@ class ReaperTest : public ::testing::Test {
     }
   }
 
-  // Until the tombstone is brought to the others: two passes.
+  // Until the others are asked whether they hold the tombstone.
   void UntilLevelling() {
     Pass(kAfter + seconds(5));
     bench_.Sync();
   }
-  // The others join it and say that they hold just that; or the first says that it does not.
+  // The others say whether they hold what they are asked about. Returns those keys.
+  std::vector<std::string> Confirm(bool held) {
+    std::vector<std::string> keys;
+    for (const uint64_t peer : {2, 3}) {
+      for (const auto& request : bench_.Sent<wire::SweepRequest>(Bench::Peer(peer))) {
+        const std::vector<std::string> named = KeysIn(request);
+        if (peer == 2) keys.insert(keys.end(), named.begin(), named.end());
+        bench_.Receive(
+            Bench::Peer(peer),
+            wire::SweepReply{.op = request.op, .held = std::string(named.size(), held ? 1 : 0)});
+      }
+    }
+    bench_.Sync();
+    return keys;
+  }
+  // The others lack it. They join it and say that they hold just that; or the first says that it
+  // does not.
   void Level(bool same = true) {
+    Confirm(false);
     for (const uint64_t peer : {2, 3}) {
       const auto writes = bench_.Sent<wire::WriteRequest>(Bench::Peer(peer));
       ASSERT_THAT(writes, SizeIs(1)) << peer;
@@ -88,13 +131,18 @@ class ReaperTest : public ::testing::Test {
           Bench::Peer(peer),
           wire::QuietReply{.op = asked[0].op, .quiet = true, .epoch = peer == 3 ? epoch_of_3 : 4});
     }
-    bench_.Advance(std::chrono::milliseconds(5));
-    bench_.Advance(std::chrono::milliseconds(5));
+    for (int i = 0; i < 3; ++i) bench_.Advance(std::chrono::milliseconds(5));
   }
   void PassFence(uint64_t peer, uint64_t id) {
     bench_.Receive(Bench::Peer(peer), wire::FencePassed{.op = id, .asker = Bench::Self()});
   }
-  size_t Reaped(uint64_t peer) { return bench_.Sent<wire::ReapRequest>(Bench::Peer(peer)).size(); }
+  size_t Reaped(uint64_t peer) {
+    size_t keys = 0;
+    for (const auto& request : bench_.Sent<wire::SweepRequest>(Bench::Peer(peer))) {
+      if (request.remove) keys += KeysIn(request).size();
+    }
+    return keys;
+  }
   // Nothing was removed, here or there.
   void ExpectKept() {
     bench_.Advance(std::chrono::milliseconds(5));
@@ -110,6 +158,12 @@ class ReaperTest : public ::testing::Test {
                                                       .record = storage::EncodeRecord(record),
                                                       .budget = seconds(1),
                                                       .hint_for = hint_for});
+    bench_.Sync();
+  }
+  // So that no round for the fixture's tombstone is in the way.
+  void DropTombstone() {
+    bench_.Receive(Bench::Peer(3),
+                   wire::ReapRequest{.key = key_, .tombstone = storage::EncodeRecord(Tombstone())});
     bench_.Sync();
   }
   // Adds a value that expires in a second.
@@ -129,7 +183,7 @@ class ReaperTest : public ::testing::Test {
     return !replies.empty() && replies[0].quiet;
   }
 
-  const std::string key_ = RecordKeyOf("k");
+  const std::string key_ = KeyLedHere("k");
   Bench bench_;
   uint64_t asked_ = 0;
 };
@@ -152,6 +206,7 @@ TEST_F(ReaperTest, APassTellsHowFarItIs) {
     Hold(RecordKeyOf("large" + std::to_string(i)),
          RecordOf(6, static_cast<uint64_t>(i) + 1, std::string(1'000'000, 'v')));
   }
+  bench_.Advance(NodeOptions().scrub_period);
   std::vector<uint32_t> seen;
   for (int i = 0; i < 1000 && (seen.empty() || bench_.node().scrubbing()); ++i) {
     bench_.Advance(std::chrono::milliseconds(100));
@@ -164,9 +219,97 @@ TEST_F(ReaperTest, APassTellsHowFarItIs) {
 }
 
 TEST_F(ReaperTest, WhatHasJustDiedIsLeftForAWhile) {
-  Pass(kAfter - seconds(2));
-  EXPECT_THAT(bench_.Sent<wire::WriteRequest>(Bench::Peer(2)), IsEmpty());
+  Pass(kAfter - std::chrono::milliseconds(500));
+  EXPECT_THAT(bench_.Sent<wire::SweepRequest>(Bench::Peer(2)), IsEmpty());
   ExpectKept();
+}
+
+TEST_F(ReaperTest, TombstonesThatAllHoldGoInBatchesWithoutBeingSent) {
+  constexpr size_t kKeys = 300;
+  for (size_t i = 1; i < kKeys; ++i) Hold(KeyLedHere("k" + std::to_string(i)), Tombstone());
+  UntilLevelling();
+  EXPECT_THAT(Confirm(true), SizeIs(kKeys));
+  bench_.Advance(std::chrono::milliseconds(5));
+  Answer(false);
+  Answer(true);
+  EXPECT_THAT(bench_.Sent<wire::WriteRequest>(Bench::Peer(2)), IsEmpty());
+  EXPECT_THAT(bench_.Sent<wire::SweepRequest>(Bench::Peer(2)), SizeIs(3));
+  EXPECT_EQ(Reaped(3), kKeys);
+  bench_.Sync();
+  EXPECT_EQ(bench_.engine().Estimate().data_keys, 0U);
+}
+
+TEST_F(ReaperTest, LiveRecordsAreNotRead) {
+  for (uint64_t i = 0; i < 2000; ++i)
+    Hold(RecordKeyOf("live" + std::to_string(i)), RecordOf(6, i + 1, "v"));
+  std::vector<storage::TokenSpan> read;
+  for (Duration passed{}; passed < kAfter + seconds(5); passed += seconds(1)) {
+    bench_.HoldStore();
+    bench_.Advance(seconds(1));
+    while (!bench_.held().empty()) {
+      for (const storage::StoreVerb& verb : bench_.held()) {
+        const auto* scan = std::get_if<storage::ScanVerb>(&verb.action);
+        if (scan == nullptr) continue;
+        ASSERT_THAT(scan->spans, testing::Not(IsEmpty()));
+        read.insert(read.end(), scan->spans.begin(), scan->spans.end());
+      }
+      bench_.ExecuteHeld();
+    }
+  }
+  const uint64_t token = storage::TokenOfKey(key_);
+  EXPECT_EQ(read, std::vector({storage::TokenSpan{token, token}}));
+}
+
+TEST_F(ReaperTest, NothingNewIsSentOrStoredBeforeAllMembersAreUpgraded) {
+  Bench bench(3, Options());
+  bench.GrantLeases();
+  bench.Receive(Bench::Peer(2), wire::WriteRequest{.op = 0,
+                                                   .key = key_,
+                                                   .record = storage::EncodeRecord(Tombstone()),
+                                                   .budget = seconds(1)});
+  const auto is_asked_within = [&](Duration time) {
+    for (Duration passed{}; passed < time; passed += seconds(1)) {
+      bench.Advance(seconds(1));
+      bench.Sync();
+    }
+    return bench.HasSent<wire::SweepRequest>(Bench::Peer(2));
+  };
+  EXPECT_FALSE(is_asked_within(3 * kAfter));
+  EXPECT_LT(*storage::FormatOf(&bench.engine()), storage::kFormatOfDeathTimes);
+  bench.UpgradeAll();
+  EXPECT_FALSE(is_asked_within(kAfter)) << "it may have just died";
+  EXPECT_TRUE(is_asked_within(seconds(5)));
+}
+
+TEST_F(ReaperTest, AnExpiredValueIsReleasedWhileAMemberIsDown) {
+  const std::string key = KeyLedHere("short");
+  lattice::Record record;
+  PutExpiring(&record);
+  Hold(key, record);
+  Hold(key, record, Bench::Peer(3));
+  bench_.PeerDown(Bench::Peer(3));
+  UntilLevelling();
+  const auto reads = bench_.Sent<wire::ReadRequest>(Bench::Peer(2));
+  ASSERT_THAT(reads, SizeIs(1));
+  bench_.Receive(Bench::Peer(2), wire::ReadReply{.op = reads[0].op, .same = true});
+  bench_.Sync();
+  EXPECT_TRUE(bench_.Stored(key).IsTombstone());
+  std::string hint;
+  const std::string hint_key = storage::EncodeHintKey(Bench::Peer(3), key);
+  ASSERT_TRUE(bench_.engine().Get(storage::Space::kHints, hint_key, storage::Tier::kDisk, &hint));
+  ASSERT_TRUE(storage::UnsealRecord(hint_key, &hint));
+  EXPECT_TRUE(storage::DecodeRecord(hint)->IsTombstone());
+  EXPECT_TRUE(Holds());
+}
+
+TEST_F(ReaperTest, AnExpiredValueStaysWhileAWriteQuorumIsDown) {
+  const std::string key = KeyLedHere("short");
+  lattice::Record record;
+  PutExpiring(&record);
+  Hold(key, record);
+  for (const uint64_t peer : {2, 3}) bench_.PeerDown(Bench::Peer(peer));
+  Pass(3 * kAfter);
+  EXPECT_EQ(bench_.Stored(key), record);
 }
 
 TEST_F(ReaperTest, WhatLivesAtOneOwnerIsKept) {
@@ -229,7 +372,7 @@ TEST_F(ReaperTest, AYearAwayIsNoLongerThanAMinute) {
   ExpectKept();
   bench_.Sent<wire::WriteRequest>(Bench::Peer(2));
   bench_.PeerUp(Bench::Peer(3));
-  for (Duration passed{}; !bench_.HasSent<wire::WriteRequest>(Bench::Peer(2));
+  for (Duration passed{}; !bench_.HasSent<wire::SweepRequest>(Bench::Peer(2));
        passed += seconds(1)) {
     ASSERT_LT(passed, 3 * kAfter);
     Pass(seconds(1));
@@ -261,23 +404,22 @@ TEST_F(ReaperTest, AMemberThatGoesMeanwhileHoldsItBack) {
 }
 
 TEST_F(ReaperTest, AnExpiredValueGoesLikeADeletedOne) {
-  const std::string key = RecordKeyOf("short");
+  DropTombstone();
+  const std::string key = KeyLedHere("short");
   lattice::Record record;
   PutExpiring(&record);
   Hold(key, record);
   Pass(kAfter);
   EXPECT_EQ(bench_.Stored(key).siblings().size(), 1u) << "clocks differ";
   bench_.Sent<wire::WriteRequest>(Bench::Peer(3));
-  Pass(4 * kAfter);
-  const auto writes = bench_.Sent<wire::WriteRequest>(Bench::Peer(3));
-  EXPECT_TRUE(std::ranges::any_of(writes, [&](const wire::WriteRequest& write) {
-    return write.key == key && *storage::DecodeRecord(write.record) == record;
-  })) << "to be reaped as it is";
+  Pass(seconds(5));
+  EXPECT_THAT(Confirm(true), testing::Contains(key)) << "to be reaped as it is";
   EXPECT_EQ(bench_.Stored(key), record);
 }
 
 TEST_F(ReaperTest, ACollectionThatHasExpiredIsEmptiedFirst) {
-  const std::string key = RecordKeyOf("set");
+  DropTombstone();
+  const std::string key = KeyLedHere("set");
   lattice::Record record;
   record.Edit({{9, 6}, {}}, {},
               {{.dot = {{9, 6}, 1}, .timestamp = {1}, .value = "", .field = "sx"},
@@ -290,7 +432,8 @@ TEST_F(ReaperTest, ACollectionThatHasExpiredIsEmptiedFirst) {
   // The others hold whatever is brought to them.
   std::vector<wire::WriteRequest> emptied;
   for (int passes = 0; passes < 20 && !bench_.Stored(key).IsTombstone(); ++passes) {
-    Pass(seconds(10));
+    Pass(seconds(5));
+    Confirm(true);
     for (const uint64_t peer : {2, 3}) {
       for (const auto& write : bench_.Sent<wire::WriteRequest>(Bench::Peer(peer))) {
         bench_.Receive(Bench::Peer(peer), wire::WriteReply{.op = write.op});
@@ -310,7 +453,7 @@ TEST_F(ReaperTest, ACollectionThatHasExpiredIsEmptiedFirst) {
 }
 
 TEST_F(ReaperTest, AValueThatExpiresAmongOthersStays) {
-  const std::string key = RecordKeyOf("short");
+  const std::string key = KeyLedHere("short");
   lattice::Record record = RecordOf(5, 9, "stays");
   PutExpiring(&record);
   Hold(key, record);
@@ -323,8 +466,8 @@ TEST_F(ReaperTest, ABucketMayKeepItsTombstonesLonger) {
   ASSERT_TRUE(buckets.Set("b", {.reap_age = std::chrono::minutes(2)}).has_value());
   Bench bench(3, Options(), buckets);
   bench.GrantLeases();
-  for (const std::string& key :
-       {key_, storage::EncodeKey({.token = 1, .bucket = "x", .key = "k"})}) {
+  bench.UpgradeAll();
+  for (const std::string& key : {key_, KeyLedHere("k", "x")}) {
     bench.Receive(Bench::Peer(2), wire::WriteRequest{.op = 0,
                                                      .key = key,
                                                      .record = storage::EncodeRecord(Tombstone()),
@@ -337,12 +480,12 @@ TEST_F(ReaperTest, ABucketMayKeepItsTombstonesLonger) {
     ASSERT_LT(passed, 10 * kAfter);
     bench.Advance(std::chrono::milliseconds(500));
     bench.Sync();
-    for (const auto& write : bench.Sent<wire::WriteRequest>(Bench::Peer(2))) {
-      levelled.try_emplace(write.key, passed);
+    for (const auto& request : bench.Sent<wire::SweepRequest>(Bench::Peer(2))) {
+      for (const std::string& key : KeysIn(request)) levelled.try_emplace(key, passed);
     }
   }
-  EXPECT_LT(levelled.at(storage::EncodeKey({.token = 1, .bucket = "x", .key = "k"})), 2 * kAfter);
-  EXPECT_GE(levelled.at(key_), std::chrono::minutes(2));
+  EXPECT_LT(levelled.at(KeyLedHere("k", "x")), 2 * kAfter);
+  EXPECT_GE(levelled.at(key_) + std::chrono::milliseconds(500), std::chrono::minutes(2));
 }
 
 // --- What a node answers

@@ -438,9 +438,6 @@ void SimNode::SendAll(std::vector<wire::Send>* sends) {
   for (wire::Send& send : *sends) {
     std::move(send).Unfold([&](NodeId to, wire::PeerMessage message) {
       if (!PlantInSend(to, &message)) return;
-      if (const auto* reap = std::get_if<wire::ReapRequest>(&message)) {
-        setting_.listener->Reaped(setting_.index, reap->key, reap->tombstone);
-      }
       setting_.listener->Sent(setting_.index, to, std::move(message));
     });
   }

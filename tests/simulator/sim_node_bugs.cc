@@ -169,8 +169,10 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
       if (auto* read = std::get_if<storage::ReadVerb>(&verb->action)) read->despite_damage = true;
       return true;
     case PlantedBug::kReapNever:
-      return !std::holds_alternative<storage::RemoveVerb>(verb->action) ||
-             verb->id != node::kNobodyWaits;
+      if (auto* remove = std::get_if<storage::RemoveVerb>(&verb->action)) {
+        remove->dry_run = remove->dry_run || remove->is_garbage;
+      }
+      return true;
     case PlantedBug::kHandoverKeeps:
       if (!std::holds_alternative<storage::RemoveVerb>(verb->action) || verb->hint_owner) {
         return true;

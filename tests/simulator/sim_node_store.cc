@@ -12,10 +12,9 @@
 
 namespace eddy::sim {
 
-// Where a key has but one owner nothing is sent.
 void SimNode::TellReaped(const storage::StoreVerb& verb) {
   const auto* remove = std::get_if<storage::RemoveVerb>(&verb.action);
-  if (remove == nullptr || verb.hint_owner || verb.id != node::kNobodyWaits) return;
+  if (remove == nullptr || !remove->is_garbage) return;
   const std::string record = RecordOf(verb.key);
   if (storage::RecordDigest(record) != remove->digest) return;
   setting_.listener->Reaped(setting_.index, verb.key, record);

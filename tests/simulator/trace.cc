@@ -123,6 +123,14 @@ void Trace::Mix(const wire::PeerMessage& message) {
           hash_ = Chain<4>(hash_, {kind, body.op, body.quiet, body.epoch});
         } else if constexpr (std::is_same_v<Body, wire::FencePassed>) {
           hash_ = Chain<3>(hash_, {kind, body.op, body.asker.low});
+        } else if constexpr (std::is_same_v<Body, wire::SweepRequest>) {
+          hash_ = Chain<3>(hash_, {kind, body.op, body.remove}, body.entries);
+        } else if constexpr (std::is_same_v<Body, wire::SweepReply>) {
+          hash_ = Chain<2>(hash_, {kind, body.op}, body.held);
+        } else if constexpr (std::is_same_v<Body, wire::CountRequest> ||
+                             std::is_same_v<Body, wire::CountReply> ||
+                             std::is_same_v<Body, wire::KeysUsed>) {
+          hash_ = Chain<2>(hash_, {kind, body.op});
         } else if constexpr (std::is_same_v<Body, wire::ReapRequest>) {
           hash_ = Chain<1>(Hash64(body.key, hash_), {kind}, body.tombstone);
         } else if constexpr (std::is_same_v<Body, wire::Publication>) {
@@ -252,6 +260,19 @@ std::string Describe(const wire::PeerMessage& message) {
           return fmt::format("{} {}", body.quiet ? "quiet" : "not quiet", body.op);
         } else if constexpr (std::is_same_v<Body, wire::FencePassed>) {
           return fmt::format("fence {} of n{} passed", body.op, body.asker.low - 1);
+        } else if constexpr (std::is_same_v<Body, wire::SweepRequest>) {
+          std::string text = fmt::format("{} {:x}", body.remove ? "reap" : "confirm", body.op);
+          for (ByteReader entries(body.entries); !entries.AtEnd(); entries.Raw(sizeof(Digest))) {
+            text += " " + DescribeKey(entries.Bytes());
+          }
+          return text;
+        } else if constexpr (std::is_same_v<Body, wire::SweepReply>) {
+          return fmt::format("holds {} of {:x}", std::ranges::count(body.held, 1), body.op);
+        } else if constexpr (std::is_same_v<Body, wire::CountRequest> ||
+                             std::is_same_v<Body, wire::CountReply>) {
+          return fmt::format("count {:x}", body.op);
+        } else if constexpr (std::is_same_v<Body, wire::KeysUsed>) {
+          return fmt::format("{} keys were used", body.tokens.size());
         } else if constexpr (std::is_same_v<Body, wire::ReapRequest>) {
           return fmt::format("reap {} {}", DescribeKey(body.key), DescribeRecord(body.tombstone));
         } else if constexpr (std::is_same_v<Body, wire::GossipState>) {

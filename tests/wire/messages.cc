@@ -330,6 +330,16 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
       for (uint64_t i = random->Below(4); i > 0; --i) reply.digests.push_back(MakeDigest(random));
       return reply;
     }
+    case 27:
+      return SweepRequest{op, MakeBytes(random, 0, 3000), random->Chance(1, 2)};
+    case 28:
+      return SweepReply{op, MakeBytes(random, 0, kSweepKeysMax)};
+    case 29:
+      return CountRequest{op, MakeBytes(random, 1, 64)};
+    case 30:
+      return CountReply{op, random->Chance(1, 2), MakeBytes(random, 0, 3000)};
+    case 31:
+      return KeysUsed{op, std::vector<uint64_t>(random->Below(4), random->Next())};
     default: {
       CHECK(index == 11);
       SegmentReply reply{op,

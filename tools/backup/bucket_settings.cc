@@ -35,6 +35,7 @@ BucketSettings::Values BuiltInProperties() {
           {"ttl_ms", "0"},
           {"reap_minutes", "0"},
           {"siblings_max", "100"},
+          {"bytes_max", R"("0")"},
           {"closed", "false"},
           {"staleness", R"("off")"}};
 }

@@ -529,7 +529,8 @@ void AddBucketCommands(Verb app) {
       verb.Flag("--yes", &options->yes, "Confirm that all its keys are to be deleted");
     } else {
       const Option properties = verb.Take("KEY=VALUE", &options->properties,
-                                          "Properties such as r=1; r= restores the default; "
+                                          "Properties such as r=1, or bytes_max=10GiB for a cache "
+                                          "that evicts keys; r= restores the default; "
                                           "'eddyctl config describe bucket' lists them");
       if (name != "create") Option(properties).Required();
       verb.Flag("--plan", &options->plan, "Show which data would move, without changing anything");

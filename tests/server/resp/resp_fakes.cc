@@ -109,7 +109,8 @@ bool FakeFront::Step() {
 
 wire::ClientReply FakeFront::Perform(const wire::ClientRequest& request) {
   wire::ClientReply reply{.needed = 2, .answered = 2};
-  if (std::holds_alternative<wire::ListAction>(request.action)) {
+  if (const auto* list = std::get_if<wire::ListAction>(&request.action)) {
+    if (list->count) return {.error = Error{Code::kUnavailable, "this front keeps no counts"}};
     std::vector<std::string_view> keys;
     for (const auto& [place, held] : held_) {
       if (place.first == request.bucket) keys.push_back(place.second);
