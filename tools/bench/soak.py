@@ -15,6 +15,7 @@ import time
 
 sys.dont_write_bytecode = True
 
+import soak_cache
 from bench_console import check_programs, count, fail, folder_of, parser_of, run, say, show, show_json
 from bench_servers import Eddy, cpu_seconds, settle
 from soak_clients import DEPTH, DEPTH_OF_LIFE, EXPIRES_AFTER_SECONDS, Clients
@@ -83,7 +84,7 @@ class Cluster(Eddy):
 
     def __init__(self, options, folder):
         self.memory_bytes_max = {}
-        settings = {"EDDY_STORAGE_MEMORY_LIMIT": str(options.memory)}
+        settings = {"EDDY_STORAGE_MEMORY_LIMIT": str(options.memory), **(soak_cache.SETTINGS if options.cache else {})}
         if options.nodes > 3:
             # Where stand-ins count, a read may miss what they took.
             settings["EDDY_BUCKET_soak_SLOPPY"] = "false"
@@ -349,7 +350,13 @@ The exit code is 0 if every promise was kept, and 10 if not: then data and logs 
     parser.add_argument("--memory", type=bytes_of, metavar="SIZE", help="memory_limit of each node [256M]")
     parser.add_argument("--nodes", type=nodes, default=3, help="3 to 9 [3]")
     parser.add_argument("--seed", type=int, default=1, help="of values, clients and faults [1]")
+    parser.add_argument("--cache", action="store_true", help="instead, write keys that soon expire or are deleted, and check that "
+                        "disk use levels off; takes %d minutes at least" % soak_cache.MINUTES_MIN)
     options = parser.parse_args(arguments)
+    if options.cache:
+        options.minutes = options.minutes or (soak_cache.MINUTES_MIN if options.quick else 10)
+        if options.minutes < soak_cache.MINUTES_MIN:
+            parser.error("--cache needs --minutes %d or more" % soak_cache.MINUTES_MIN)
     options.minutes = options.minutes or (0.5 if options.quick else 10)
     options.memory = options.memory or (64 * MIB if options.quick else 256 * MIB)
     options.data = options.data or (160 * MIB if options.quick else DATA_TO_MEMORY * options.memory)
@@ -369,21 +376,29 @@ def check_room(options, folder):
              "disk with --dir, or take less --data" % (size(needed), folder, size(max(free, 0)), DISK_RESERVE_PERCENT))
 
 
+def run_soak(options, cluster):
+    if options.cache:
+        return soak_cache.run_cache(list(cluster.hosts().values()), [cluster.directory(k) for k in cluster.running],
+                                    int(60 * options.minutes), options.seed, lambda line: say(options, line))
+    soak = Soak(options, cluster)
+    try:
+        soak.run()
+        return soak.report()
+    finally:
+        soak.clients.close()
+
+
 def main(arguments):
     options = parse_options(arguments)
     with folder_of(options) as folder:
         check_room(options, folder)
         with Cluster(options, folder) as cluster:
-            soak = Soak(options, cluster)
-            try:
-                soak.run()
-                report = soak.report()
-            finally:
-                soak.clients.close()
+            report = run_soak(options, cluster)
         if not report["kept"]:
             report["evidence"] = folder + ".broken"
             os.rename(folder, report["evidence"])
-    show_json(report) if options.json else show_report(report)
+    show_text = soak_cache.show_cache_report if options.cache else show_report
+    show_json(report) if options.json else show_text(report)
     if not report["kept"]:
         print("soak: data and logs are in %s: remove it when you have looked at them" % report["evidence"], file=sys.stderr)
         sys.exit(BROKEN)

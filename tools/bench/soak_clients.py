@@ -56,7 +56,7 @@ class Connection:
             return [self.receive() for _ in range(int(line[1:]))]
         if kind == b"-":
             return Refused(line[1:-2].decode())
-        if kind == b"+":
+        if kind in (b"+", b":"):
             return line[1:-2]
         raise ConnectionError("the node has ended the connection")
 
