@@ -13,6 +13,7 @@
 #include "server/config/config_show.h"
 #include "server/config/cores.h"
 #include "server/config/machine_memory.h"
+#include "server/net/tls_gates.h"
 #include "server/version.h"
 
 namespace eddy::server {
@@ -89,7 +90,8 @@ void Define(CLI::App* app, Flags* flags) {
   app->add_option("--log-format", flags->log_format, "Log format: auto (default), text or json");
   app->add_flag("--enable-fault-injection", flags->fault_injection,
                 "Let clients inject network, clock and disk faults; for test clusters only");
-  app->add_flag("--check-config", flags->check, "Validate the configuration and exit");
+  app->add_flag("--check-config", flags->check,
+                "Validate the configuration and its certificates, and exit");
   app->add_flag("--describe-config", flags->describe, "List every setting as JSON and exit");
   app->set_version_flag("--version", Software());
   app->footer(std::string(kFooter));
@@ -244,6 +246,9 @@ CommandLine ReadCommandLine(int argc, const char* const* argv,
   Apply(flags, &line.config, &errors);
   if (errors.empty()) errors = CompleteConfig(&line.config, MachineMemoryBytes());
   line.check_only = flags.check;
+  if (errors.empty() && line.check_only) {
+    if (const Status ok = CheckTlsFiles(line.config); !ok) errors.push_back({"", ok.error().text});
+  }
   if (!errors.empty()) {
     line.exit = ExitCode::kConfig;
     line.text = FormatErrors(errors);

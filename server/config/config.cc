@@ -271,7 +271,8 @@ std::vector<Section> SectionsOf(Config* config) {
        {ChoiceField("clients", kTlsModes, &config->tls_clients),
         ChoiceField("peers", kTlsModes, &config->tls_peers),
         TextField("authority", &config->tls_authority),
-        TextField("certificate", &config->tls_certificate), TextField("key", &config->tls_key)}},
+        TextField("certificate", &config->tls_certificate), TextField("key", &config->tls_key),
+        TextField("peer_names", &config->tls_peer_names)}},
       {"storage",
        {ChoiceField<EngineKind>(
             "engine", {{"rocksdb", EngineKind::kRocksDb}, {"memory", EngineKind::kMemory}},

@@ -87,6 +87,7 @@ struct Config {
   std::string tls_authority;  // files
   std::string tls_certificate;
   std::string tls_key;
+  std::string tls_peer_names;  // separated by commas (wire/tls/node_identity.h)
 
   // [storage]
   EngineKind engine = EngineKind::kRocksDb;

@@ -77,6 +77,9 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
      "Whether clients may (accept) or must (require) use TLS. The ports stay the same."},
     {"tls", "peers",
      "Whether nodes may (accept) or must (require) use mutual TLS with each other."},
+    {"tls", "peer_names",
+     "DNS names, separated by commas, that make a certificate a node's. * matches within one "
+     "label. Not needed for seeds or with 'eddyctl cert node'."},
     {"tls", "authority", "File with the certificate of the certificate authority (CA)."},
     {"tls", "certificate", "File with this node's certificate. Reloaded when it changes."},
     {"tls", "key", "File with the private key of this node's certificate."},

@@ -10,7 +10,7 @@
 #include "server/config/cores.h"
 #include "server/net/handshake.h"
 #include "wire/frame.h"
-#include "wire/tls/issue.h"
+#include "wire/tls/node_identity.h"
 
 namespace eddy::server {
 
@@ -399,14 +399,16 @@ Result<PeerTransport::Link*> PeerTransport::OnHello(TcpConnection* connection, T
     // An address of our own.
     if (theirs.node == self) return nullptr;
   }
-  const auto is_of = [&](std::string_view name) {
-    return connection->peer_uri() == tls::NodeUri(theirs.cluster, name);
-  };
-  if (connection->sealed() && !is_of(theirs.node_name) && !is_of(NodeOfCore(theirs.node_name))) {
-    return Fail(Code::kDenied,
-                fmt::format("its certificate is that of '{}', and it says that it is node {}: "
-                            "'eddyctl cert node {}' makes one",
-                            connection->peer_uri(), theirs.node_name, theirs.node_name));
+  if (connection->sealed()) {
+    const Status named =
+        tls::CheckIsOfNode(connection->peer_certificate(),
+                           options_.tls->identity_of(theirs.cluster, theirs.node_name));
+    if (!named) {
+      return Fail(
+          Code::kDenied,
+          fmt::format("it says that it is node {0}, and {1}: 'eddyctl cert node {0}' makes one",
+                      NodeOfCore(theirs.node_name), named.error().text));
+    }
   }
   if (auto ok = JudgePeer(options_.hello, theirs); !ok) {
     if (server::FoundedApart(options_.hello, theirs) &&

@@ -144,8 +144,8 @@ class TcpConnection final : public Outlet {
   // Before Connect: it is one.
   void UseTls(std::unique_ptr<tls::Session> tls) { tls_ = std::move(tls); }
   bool sealed() const { return tls_ != nullptr; }
-  // Of the certificate that the other side has shown; empty: none.
-  std::string peer_uri() const { return sealed() ? tls_->PeerUri() : std::string(); }
+  // Null if the other side has shown none.
+  X509* peer_certificate() const { return sealed() ? tls_->peer_certificate() : nullptr; }
   std::string certified_name() const override {
     return sealed() ? tls_->ClientName() : std::string();
   }

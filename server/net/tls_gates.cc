@@ -1,5 +1,6 @@
 #include "server/net/tls_gates.h"
 
+#include <algorithm>
 #include <chrono>
 #include <ctime>
 #include <string>
@@ -9,6 +10,7 @@
 #include <fmt/core.h>
 
 #include "server/config/cores.h"
+#include "server/http/http_hosts.h"
 #include "wire/codec.h"
 #include "wire/tls/issue.h"
 
@@ -20,26 +22,55 @@ constexpr Duration kCheckCertificatesEvery = std::chrono::seconds(5);
 constexpr std::string_view kSpeakTls =
     "this port accepts only TLS connections (see [tls] in the configuration)";
 
+tls::NodeIdentity IdentityOfMember(const Config& config, std::string_view cluster,
+                                   std::string_view member) {
+  const std::string_view machine = NodeOfCore(member);
+  const auto seed = std::ranges::find(config.seeds, machine, &Seed::name);
+  return {.uris = {tls::NodeUri(cluster, machine), tls::NodeUri(cluster, member)},
+          .seed_host = seed == config.seeds.end() ? "" : seed->host,
+          .peer_names = SplitNames(config.tls_peer_names)};
+}
+
+tls::NodeCertificates::Options CertificateOptionsOf(const Config& config) {
+  tls::NodeIdentity node = IdentityOfMember(config, config.cluster, config.name);
+  node.host = config.host;
+  node.for_peers = config.tls_peers != TlsMode::kOff;
+  return {.files = {.authority = config.tls_authority,
+                    .certificate = config.tls_certificate,
+                    .key = config.tls_key},
+          .node = std::move(node),
+          .for_clients = config.tls_clients != TlsMode::kOff};
+}
+
+bool UsesTls(const Config& config) {
+  return config.tls_clients != TlsMode::kOff || config.tls_peers != TlsMode::kOff;
+}
+
 }  // namespace
 
+Status CheckTlsFiles(const Config& config) {
+  if (!UsesTls(config)) return {};
+  const auto options = CertificateOptionsOf(config);
+  const auto context = tls::Context::Load(
+      options.files, options.node.for_peers ? tls::Trust::kPeers : tls::Trust::kClients);
+  if (!context) return std::unexpected(context.error());
+  return tls::CheckCertificate((*context)->get(), nullptr, options.files, options.node,
+                               std::time(nullptr));
+}
+
 Status TlsGates::Load(const Config& config, LogSink* log) {
-  if (config.tls_clients != TlsMode::kOff || config.tls_peers != TlsMode::kOff) {
-    auto loaded = tls::NodeCertificates::Load(
-        {.files = {.authority = config.tls_authority,
-                   .certificate = config.tls_certificate,
-                   .key = config.tls_key},
-         .node = {.uris = {tls::NodeUri(config.cluster, NodeOfCore(config.name)),
-                           tls::NodeUri(config.cluster, config.name)},
-                  .host = config.host,
-                  .for_peers = config.tls_peers != TlsMode::kOff},
-         .for_clients = config.tls_clients != TlsMode::kOff},
-        log, std::time(nullptr));
+  if (UsesTls(config)) {
+    auto loaded =
+        tls::NodeCertificates::Load(CertificateOptionsOf(config), log, std::time(nullptr));
     if (!loaded) return std::unexpected(loaded.error());
     certificates_ = *std::move(loaded);
   }
   const tls::Context* const clients = certificates_ ? certificates_->clients() : nullptr;
   const tls::Context* const peers = certificates_ ? certificates_->peers() : nullptr;
   peer_ = {.context = peers, .required = config.tls_peers == TlsMode::kRequire};
+  peer_.identity_of = [config](std::string_view cluster, std::string_view member) {
+    return IdentityOfMember(config, cluster, member);
+  };
   const bool required = config.tls_clients == TlsMode::kRequire;
   const Error speak{Code::kDenied, std::string(kSpeakTls)};
   native_ = {.context = clients, .required = required};

@@ -13,6 +13,9 @@
 
 namespace eddy::server {
 
+// Whether clients and peers will accept the files in [tls]. The error names the file and the remedy.
+[[nodiscard]] Status CheckTlsFiles(const Config& config);
+
 class TlsGates {
  public:
   // Before any port opens. `log` outlives this.

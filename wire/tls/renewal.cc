@@ -31,10 +31,6 @@ bool Covers(X509* certificate, const std::string& host) {
          X509_check_host(certificate, host.data(), host.size(), 0, nullptr) == 1;
 }
 
-bool IsOfNode(const X509* certificate, const NodeIdentity& node) {
-  return std::ranges::find(node.uris, NamesIn(certificate).uri) != node.uris.end();
-}
-
 Status CheckDefects(const Chain& chain, const Files& files) {
   if (chain.defects().empty()) return {};
   // A defect that waiting does not cure is the one to report.
@@ -112,13 +108,13 @@ Status CheckNames(SSL_CTX* next, SSL_CTX* current, const Files& files, const Nod
   const std::string uri = NamesIn(certificate).uri;
   // Clients ignore the URI, so without peers a certificate may lack one but not have another
   // node's.
-  const bool must_match =
-      node.for_peers || (uri.starts_with("eddy://") && before != nullptr && IsOfNode(before, node));
-  if (must_match && !IsOfNode(certificate, node)) {
-    return Refuse(files.certificate,
-                  fmt::format("the certificate is for {}, but this node is {}; install this node's "
-                              "certificate ('eddyctl cert node' issues one)",
-                              uri.empty() ? "no node" : Quoted(uri), node.uris.front()));
+  const bool must_match = node.for_peers || (uri.starts_with("eddy://") && before != nullptr &&
+                                             CheckIsOfNode(before, node));
+  if (const Status named = CheckIsOfNode(certificate, node); must_match && !named) {
+    return Refuse(
+        files.certificate,
+        fmt::format("{}; install this node's certificate ('eddyctl cert node' issues one)",
+                    named.error().text));
   }
   if (before == nullptr) return {};
   // Clients that follow the ring connect to the advertised host. If the certificate never covered

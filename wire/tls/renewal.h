@@ -10,15 +10,9 @@
 
 #include "base/status.h"
 #include "wire/tls/context.h"
+#include "wire/tls/node_identity.h"
 
 namespace eddy::tls {
-
-// What a node's certificate has to prove.
-struct NodeIdentity {
-  std::vector<std::string> uris;  // peers accept any of these; not empty
-  std::string host;               // the address that the node advertises
-  bool for_peers = false;         // whether the certificate also serves between nodes
-};
 
 // Checks the dates, chain, usage and name of the certificate in `next`, which was loaded from
 // `files`. Whatever `current` offers this node's clients (a known root, the node's name, its host),

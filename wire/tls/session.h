@@ -40,6 +40,8 @@ class Session {
   // Appends what is to be sent.
   void TakeOutput(std::string* out);
 
+  // The certificate that the other side has shown, or null. Valid as long as the session.
+  X509* peer_certificate() const { return SSL_get0_peer_certificate(ssl_.get()); }
   // Of the certificate that the other side has shown: the first URI among its names; empty: none.
   std::string PeerUri() const;
   // The common name of a certificate without one, as clients have; empty: none, or none that is

@@ -80,6 +80,30 @@ class RenewalTest : public ::testing::Test, public LogSink {
   std::unique_ptr<NodeCertificates> node_;
 };
 
+TEST_F(RenewalTest, ACertificateWithoutOurUriNeedsANameFromTheConfiguration) {
+  const auto is_accepted = [&](const Subject& subject) {
+    Install(authority_.certificate, *Issue(authority_, subject, 30));
+    const auto context = Context::Load(files_, Trust::kPeers);
+    return CheckIsOfNode(SSL_CTX_get0_certificate((*context)->get()),
+                         {.uris = {NodeUri("eddy", "n1")},
+                          .seed_host = "n1.example.org",
+                          .peer_names = {"eddy-*.db.example.org"}})
+        .has_value();
+  };
+  const auto named = [](const std::string& host, const std::string& uri = "") {
+    return Subject{.name = "n1.example.org", .uri = uri, .hosts = {"other", host}, .serves = true};
+  };
+  EXPECT_TRUE(is_accepted(named("N1.example.org")));
+  EXPECT_TRUE(is_accepted(named("n1.example.org", "spiffe://example.org/eddy")));
+  EXPECT_TRUE(is_accepted(named("Eddy-7.db.example.org")));
+  for (const char* host : {"n2.example.org", "*.example.org", "*.db.example.org",
+                           "eddy-7.web.db.example.org", "eddy-7.db.example.org.test"}) {
+    EXPECT_FALSE(is_accepted(named(host))) << host;
+  }
+  EXPECT_FALSE(is_accepted(named("n1.example.org", NodeUri("test", "n1"))));
+  EXPECT_FALSE(is_accepted({.name = "n1.example.org", .uri = "", .hosts = {}}));
+}
+
 TEST_F(RenewalTest, BadFilesNeverReplaceGoodOnes) {
   const std::string& ca = authority_.certificate;
   const Issued next = *Issue(authority_, Node(), 60);
