@@ -6,6 +6,7 @@
 #include <iterator>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,6 +14,7 @@
 #include <fmt/core.h>
 #include <fmt/ranges.h>
 
+#include "ring/machine.h"
 #include "server/admin/admin_calls.h"
 #include "server/admin/replica_moves.h"
 
@@ -58,6 +60,66 @@ Result<ring::Member> FindAsker(const cluster::Cluster& cluster, const std::strin
                   name));
 }
 
+// "n1" names a whole machine, so its first core alone is written "n1.core1".
+std::string MemberNamed(const std::string& name) {
+  return name.ends_with(".core1") ? std::string(ring::MachineOf(name)) : name;
+}
+
+// What follows the machine's name in the names of its cores: "", ".core2" and so on.
+std::set<std::string> CoreSuffixes(const std::vector<ring::Member>& members,
+                                   std::string_view machine) {
+  std::set<std::string> suffixes;
+  for (const ring::Member& member : members) {
+    if (ring::MachineOf(member.name) == machine)
+      suffixes.insert(member.name.substr(machine.size()));
+  }
+  return suffixes;
+}
+
+std::vector<ring::Member> WaitingToJoin(const cluster::Cluster& cluster) {
+  std::vector<ring::Member> waiting = cluster.Askers();
+  for (LayoutChange& staged : cluster.StagedWith({})) {
+    if (staged.kind == Kind::kJoin) waiting.push_back(std::move(staged.member));
+  }
+  return waiting;
+}
+
+// One change for each core of the machine that `change` names. A change that names a core or is
+// malformed is returned as it is.
+std::vector<Json> ChangesOfCores(const cluster::Cluster& cluster, const Json& change) {
+  const auto text = [&](const char* name) {
+    return change.contains(name) && change[name].is_string() ? change[name].get<std::string>() : "";
+  };
+  const std::string kind = text("kind");
+  const std::string machine = text("node");
+  const std::string successor = text("by");
+  std::vector<ring::Member> members =
+      kind == "join" ? WaitingToJoin(cluster) : cluster.layouts()->newest().members();
+  // A new weight cancels a leave, which is not meant for a core that leaves by itself.
+  const auto stays = [&](const ring::Member& member) {
+    return ring::MachineOf(member.name) == machine && !member.leaving;
+  };
+  if ((kind == "weight" || kind == "replace") && std::ranges::any_of(members, stays)) {
+    std::erase_if(members, [](const ring::Member& member) { return member.leaving; });
+  }
+  const std::set<std::string> cores = CoreSuffixes(members, machine);
+  const bool replaces = kind == "replace" || kind == "replace_lost";
+  std::set<std::string> new_cores;
+  if (replaces) new_cores = CoreSuffixes(WaitingToJoin(cluster), successor);
+  if (cores.empty() || (replaces && new_cores.empty())) return {change};
+  std::vector<Json> changes;
+  for (const std::string& core : cores) {
+    Json& each = changes.emplace_back(change);
+    each["node"] = machine + core;
+    if (!replaces) continue;
+    each["by"] = successor + core;
+    if (new_cores.erase(core) == 0) each["kind"] = kind == "replace" ? "leave" : "remove";
+  }
+  for (const std::string& core : new_cores)
+    changes.push_back({{"kind", "join"}, {"node", successor + core}});
+  return changes;
+}
+
 Result<LayoutChange> ReadChange(const cluster::Cluster& cluster, const Json& json) {
   if (!json.is_object()) return Bad("a change must be an object");
   if (Status ok = CheckAdminNames(json, {"kind", "node", "by", "weight", "zone"}); !ok) {
@@ -73,7 +135,7 @@ Result<LayoutChange> ReadChange(const cluster::Cluster& cluster, const Json& jso
   if (kind == kKinds.end())
     return Bad("kind must be join, leave, remove, replace, replace_lost, weight or zone");
   change.kind = kind->second;
-  const std::string name = text("node");
+  const std::string name = MemberNamed(text("node"));
   if (change.kind == Kind::kJoin) {
     auto asker = FindAsker(cluster, name);
     if (!asker) return std::unexpected(asker.error());
@@ -91,7 +153,7 @@ Result<LayoutChange> ReadChange(const cluster::Cluster& cluster, const Json& jso
   }
   change.id = member->id;
   if (change.kind == Kind::kTakeOver || change.kind == Kind::kReplace) {
-    auto asker = FindAsker(cluster, text("by"));
+    auto asker = FindAsker(cluster, MemberNamed(text("by")));
     if (!asker) return std::unexpected(asker.error());
     change.member = *std::move(asker);
   }
@@ -127,9 +189,17 @@ Result<std::vector<LayoutChange>> ReadChanges(const cluster::Cluster& cluster,
   }
   std::vector<LayoutChange> changes;
   for (const Json& json : *list) {
-    auto change = ReadChange(cluster, json);
-    if (!change) return std::unexpected(change.error());
-    changes.push_back(*std::move(change));
+    for (const Json& of_core : ChangesOfCores(cluster, json)) {
+      auto change = ReadChange(cluster, of_core);
+      if (!change) return std::unexpected(change.error());
+      // The list may name a machine and its cores too.
+      if (std::ranges::find(changes, *change) == changes.end())
+        changes.push_back(*std::move(change));
+    }
+    if (changes.size() > ring::kLayoutChangesMax) {
+      return Bad(fmt::format("these nodes have more than {} cores: change fewer at once",
+                             ring::kLayoutChangesMax));
+    }
   }
   return changes;
 }

@@ -8,6 +8,7 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
+#include "ring/machine.h"
 #include "server/admin/admin.h"
 #include "server/admin/admin_looks.h"
 #include "server/admin/admin_process.h"
@@ -197,8 +198,9 @@ std::vector<ChangeTail::Member> AdminRouter::Followed() {
   std::vector<ChangeTail::Member> members;
   const node::Node& node = parts_.shard.node();
   for (const ring::Member& member : node.layout().members()) {
-    members.push_back(
-        {.id = member.id, .reachable = member.id == node.id() || node.Reachable(member.id)});
+    members.push_back({.id = member.id,
+                       .reachable = member.id == node.id() || node.Reachable(member.id),
+                       .machine = std::string(ring::MachineOf(member.name))});
   }
   return members;
 }

@@ -8,6 +8,7 @@
 
 #include "base/base64.h"
 #include "base/limits.h"
+#include "ring/machine.h"
 #include "server/json_input.h"
 
 namespace eddy::server {
@@ -72,6 +73,22 @@ size_t ChangeHub::MajorityOf(std::string_view bucket) const {
   return owners / 2 + 1;
 }
 
+size_t ChangeHub::ReplicasPerMachine(std::string_view bucket) {
+  const ring::Layout& layout = front_.layout();
+  if (std::exchange(counted_layout_, layout.version()) != layout.version())
+    replicas_per_machine_.clear();
+  const size_t n = host_.Buckets().Find(bucket).n;
+  size_t& most = replicas_per_machine_[n];
+  if (most != 0) return most;
+  for (uint32_t i = 0; i < layout.partition_count(); ++i) {
+    std::map<std::string_view, size_t> replicas;
+    for (const ring::MemberIndex index : layout.PreferenceList(ring::PartitionId{i}, n)) {
+      most = std::max(most, ++replicas[ring::MachineOf(layout.member(index).name)]);
+    }
+  }
+  return most;
+}
+
 wire::QuorumOptions ChangeHub::QuorumOf(std::string_view bucket) {
   const node::BucketProperties& properties = host_.Buckets().Find(bucket);
   // There it is always one.
@@ -96,7 +113,9 @@ void ChangeHub::MoveOn(uint64_t number, const std::vector<ChangeTail::Member>& m
   // Stays while its own look has it leave.
   const std::shared_ptr<Follower> follower = found->second;
   ChangeTail& tail = follower->tail;
-  const ChangeTail::Terms terms{.members = members, .majority = MajorityOf(tail.wanted().bucket)};
+  const ChangeTail::Terms terms{.members = members,
+                                .majority = MajorityOf(tail.wanted().bucket),
+                                .replicas_per_machine = ReplicasPerMachine(tail.wanted().bucket)};
   for (ChangeTail::Question& each : tail.Ask(terms, now.monotonic)) {
     wire::AdminRequest question = ChangeQuestionToAdmin(each.question);
     question.id = {.client = 0, .sequence = next_question_++};

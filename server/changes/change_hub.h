@@ -84,6 +84,7 @@ class ChangeHub {
   };
 
   size_t MajorityOf(std::string_view bucket) const;
+  size_t ReplicasPerMachine(std::string_view bucket);
   void MoveOn(uint64_t number, const std::vector<ChangeTail::Member>& members, Now now);
 
   ChangeHost& host_;
@@ -93,6 +94,8 @@ class ChangeHub {
   std::map<uint64_t, Asked> asked_;  // by the sequence of the question
   uint64_t next_question_ = 1;
   size_t members_ = 1;  // with the last tick
+  uint64_t counted_layout_ = 0;
+  std::map<size_t, size_t> replicas_per_machine_;  // by n, in that layout
   bool busy_ = false;
   std::optional<Error> stopped_;
 };

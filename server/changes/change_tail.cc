@@ -1,6 +1,8 @@
 #include "server/changes/change_tail.h"
 
 #include <algorithm>
+#include <map>
+#include <string_view>
 #include <utility>
 
 namespace eddy::server {
@@ -40,10 +42,12 @@ ChangeTail::ChangeTail(storage::ChangesWanted wanted, std::optional<ChangePositi
 }
 
 void ChangeTail::FollowMembers(const Terms& terms, MonotonicTime now) {
+  replicas_per_machine_ = terms.replicas_per_machine;
   for (auto& [id, source] : sources_) source.is_member = false;
   for (const Member& member : terms.members) {
     Source& source = sources_[member.id];
     source.is_member = true;
+    source.machine = member.machine;
     source.reachable = member.reachable;
     if (!member.reachable) source.asked = 0;
   }
@@ -93,10 +97,8 @@ std::vector<ChangeTail::Question> ChangeTail::Ask(const Terms& terms, MonotonicT
     begun_ = true;
     if (from_now_) CommitPlaces();
   }
-  const auto forgetful =
-      std::ranges::count_if(sources_, [](const auto& each) { return each.second.forgot; });
-  const bool lists_again =
-      begun_ && all_answered && std::cmp_greater_equal(forgetful, terms.majority);
+  const size_t forgetful = ReplicasAmong([](const Source& source) { return source.forgot; });
+  const bool lists_again = begun_ && all_answered && forgetful >= terms.majority;
   if (lists_again) BeginListing();
   return QuestionsTo(terms, now);
 }
@@ -203,16 +205,24 @@ bool ChangeTail::HasNotes(MonotonicTime now) const {
   return begun_ && !noted_.empty() && (now - noted_at_ >= kGather || noted_.size() >= kKeysMax);
 }
 
-bool ChangeTail::IsLevel(size_t majority) const {
-  size_t unheard = 0;
-  size_t forgetful = 0;
-  bool awaits = false;
+size_t ChangeTail::ReplicasAmong(bool (*chosen)(const Source&)) const {
+  std::map<std::string_view, size_t> of_machine;
+  size_t replicas = 0;
   for (const auto& [id, source] : sources_) {
-    const bool has_more = source.is_member && source.level_at == MonotonicTime();
-    unheard += has_more ? 1 : 0;
-    forgetful += source.forgot ? 1 : 0;
-    awaits = awaits || (has_more && source.reachable);
+    if (!chosen(source)) continue;
+    if (source.machine.empty() || ++of_machine[source.machine] <= replicas_per_machine_) ++replicas;
   }
+  return replicas;
+}
+
+bool ChangeTail::IsLevel(size_t majority) const {
+  const auto has_more = [](const Source& source) {
+    return source.is_member && source.level_at == MonotonicTime();
+  };
+  const size_t unheard = ReplicasAmong(has_more);
+  const size_t forgetful = ReplicasAmong([](const Source& source) { return source.forgot; });
+  const bool awaits = std::ranges::any_of(
+      sources_, [&](const auto& each) { return has_more(each.second) && each.second.reachable; });
   return begun_ && !lists() &&
          (awaits ? unheard + forgetful : std::max(unheard, forgetful)) < majority;
 }

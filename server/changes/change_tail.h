@@ -54,10 +54,12 @@ class ChangeTail {
   struct Member {
     NodeId id;
     bool reachable = false;
+    std::string machine = {};  // empty: one of its own
   };
   struct Terms {
     std::vector<Member> members;
-    size_t majority = 1;  // of a key's owners
+    size_t majority = 1;              // of a key's owners
+    size_t replicas_per_machine = 1;  // the most that one machine holds of any key
   };
   struct Question {
     NodeId to;
@@ -101,6 +103,7 @@ class ChangeTail {
     std::optional<storage::ChangePlace> place;
     bool forgot = false;
     bool is_member = false;
+    std::string machine = {};  // empty: not known
     bool reachable = false;
     bool has_answered = false;  // in this life of the tail
     uint64_t asked = 0;         // the question's number; 0: none is under way
@@ -117,6 +120,8 @@ class ChangeTail {
   void FollowMembers(const Terms& terms, MonotonicTime now);
   void Forgot(Source* source, MonotonicTime now);
   void ForgetWhatIsMended();
+  // The most replicas of one key that the chosen sources can hold.
+  size_t ReplicasAmong(bool (*chosen)(const Source&)) const;
   void Note(const std::string& key, MonotonicTime now);
   bool HasNotes(MonotonicTime now) const;
   void BeginListing();
@@ -128,6 +133,7 @@ class ChangeTail {
   const bool from_now_;
 
   std::map<NodeId, Source> sources_;
+  size_t replicas_per_machine_ = 1;  // by the last terms
   uint64_t questions_ = 0;
   std::optional<MonotonicTime> asked_first_at_;
   bool begun_ = false;

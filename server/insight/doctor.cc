@@ -9,6 +9,7 @@
 #include <fmt/ranges.h>
 
 #include "base/figures.h"
+#include "ring/machine.h"
 #include "server/insight/diagnosis.h"
 #include "server/insight/doctor_access.h"
 #include "server/insight/doctor_keys.h"
@@ -53,13 +54,28 @@ std::string Text(const std::optional<Json>& object, const char* name) {
 
 // What to do about nodes that do not answer. Who takes a lost one's place is voted on, so without a
 // majority the lost ones must be given up first.
-Advice AdviseSilent(const std::string& name, const std::vector<std::string>& silent,
-                    size_t members) {
-  if (2 * silent.size() < members) {
+Advice AdviseSilent(const std::string& name, const std::vector<NodeFacts>& nodes) {
+  std::vector<ring::Member> members;
+  std::set<NodeId> answering;
+  std::set<std::string_view> machines_answering;
+  for (const NodeFacts& node : nodes) {
+    members.push_back({.id = node.view.member.id, .name = node.view.member.name});
+    if (!node.view.status) continue;
+    answering.insert(node.view.member.id);
+    machines_answering.insert(ring::MachineOf(node.view.member.name));
+  }
+  std::set<std::string> silent;
+  for (const ring::Member& member : members) {
+    if (answering.contains(member.id)) continue;
+    const std::string machine(ring::MachineOf(member.name));
+    const std::string core = member.name == machine ? machine + ".core1" : member.name;
+    silent.insert(machines_answering.contains(machine) ? core : machine);
+  }
+  if (ring::IsMajorityOfMachines(members, answering)) {
     return {
         "restart the node and it catches up by itself; if its disk is lost, start a replacement "
         "with an empty data directory and --replace {}",
-        ShellQuoted(name)};
+        ShellQuoted(ring::MachineOf(name))};
   }
   return {
       "restart the node and it catches up by itself; if a majority of the nodes is permanently "
@@ -69,16 +85,12 @@ Advice AdviseSilent(const std::string& name, const std::vector<std::string>& sil
 }
 
 void ExamineNodes(Diagnosis* diagnosis, std::string& good) {
-  std::vector<std::string> silent;
-  for (const NodeFacts& node : diagnosis->nodes()) {
-    if (!node.view.status) silent.push_back(node.view.member.name);
-  }
   good = fmt::format("all {} nodes are up and ready", diagnosis->nodes().size());
   for (const NodeFacts& node : diagnosis->nodes()) {
     const wire::MemberStatus& member = node.view.member;
     if (!node.view.status) {
       diagnosis->Problem(fmt::format("{}: {}", member.name, node.view.status.error().text),
-                         AdviseSilent(member.name, silent, diagnosis->nodes().size()));
+                         AdviseSilent(member.name, diagnosis->nodes()));
     } else if (!node.view.status->ready) {
       diagnosis->Problem(fmt::format("{} is not ready: {}", member.name, node.view.status->reason),
                          "check the node's log for the cause");

@@ -301,5 +301,26 @@ TEST(ChangeQuestion, TravelsAsAnAdminCall) {
   EXPECT_EQ(answer->equal_ago, std::chrono::milliseconds(5));
 }
 
+TEST(ChangeTailMachines, ALostMachineCountsForTheReplicasThatItCanHold) {
+  const auto is_level = [](size_t replicas_per_machine) {
+    ChangeTail::Terms terms{
+        .members = {}, .majority = kMajority, .replicas_per_machine = replicas_per_machine};
+    for (size_t i = 0; i < 6; ++i)
+      terms.members.push_back({MemberId(i), i >= 2, "n" + std::to_string(i / 2)});
+    ChangeLog log({.bytes_max = 2000}, 1);
+    ChangeTail tail(kBucket, std::nullopt);
+    for (int step = 1; step <= 3; ++step) {
+      const MonotonicTime now = MonotonicTime() + std::chrono::seconds(step);
+      for (const ChangeTail::Question& each : tail.Ask(terms, now)) {
+        tail.Take(each.to, each.number,
+                  ChangeAnswer{.page = *log.After(kBucket, each.question.after, now)}, now);
+      }
+    }
+    return tail.IsLevel(kMajority);
+  };
+  EXPECT_TRUE(is_level(1));
+  EXPECT_FALSE(is_level(2));
+}
+
 }  // namespace
 }  // namespace eddy::server

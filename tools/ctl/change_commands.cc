@@ -344,7 +344,9 @@ void AddChangeCommands(Verb app) {
     const Verb verb = cluster.Add(name, description);
     const auto options = std::make_shared<ChangeOptions>();
     options->kind = kind;
-    verb.Take("NODE", &options->node, "The node's name").Required();
+    verb.Take("NODE", &options->node,
+              "The node's name, which includes all its cores; or one core, as n1.core2")
+        .Required();
     verb.Flag("--plan", &options->plan, "Show the effect without changing anything");
     verb.Flag("--yes", &options->yes, "Apply this change immediately instead of staging it");
     verb.Flag("--wait", &options->wait, "With --yes: wait until the data has moved");

@@ -55,6 +55,7 @@ void AddChangeCommands(Verb app);      // cluster ..
 void AddRepairCommands(Verb app);      // repair, repair status
 void AddCompactCommands(Verb app);     // compact, compact status
 void AddHintCommands(Verb app);        // hints, hints wait
+void AddWaitCommand(Verb app);         // wait --safe-to-stop
 void AddExplainCommand(Verb app);      // explain
 void AddKeysCommand(Verb app);         // keys
 void AddWatchCommand(Verb app);        // watch

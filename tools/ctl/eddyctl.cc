@@ -291,6 +291,7 @@ void AddVerbs(CommandLine* line) {
   AddRepairCommands(program);
   AddCompactCommands(program);
   AddHintCommands(program);
+  AddWaitCommand(program);
   AddTaskCommands(program);
   AddExplainCommand(program);
   AddSiblingsCommand(program);

@@ -1,5 +1,7 @@
 // hints, hints wait: what nodes keep for others that cannot be reached, and waiting until what is
 // kept now has been delivered.
+#include "tools/ctl/hint_commands.h"
+
 #include <chrono>
 #include <map>
 #include <memory>
@@ -163,29 +165,12 @@ ExitCode WaitForHints(const GlobalOptions& global) {
   const Output& output = global.output;
   const auto status = AskStatus(global);
   if (!status) return output.Fail(status.error());
-  const std::vector<AskedMember> members = MembersOf(*status);
-  // By holder; those of one that is away are taken when it is back.
-  std::vector<std::optional<std::map<NodeId, Mark>>> marks(members.size());
-  size_t total = 0;
-  const auto waited = WaitFor(output, "replicas", [&]() -> Result<HowFar> {
-    const auto said = AskHints(global, members);
-    if (const auto refusal = RefusalAmong(said)) return std::unexpected(*refusal);
-    size_t left = 0;
-    for (size_t i = 0; i < members.size(); ++i) {
-      if (!said[i]) {
-        ++left;
-        continue;
-      }
-      if (!marks[i]) {
-        marks[i].emplace();
-        for (const auto& [owner, kept] : said[i]->owners) {
-          (*marks[i])[owner] = {.life = said[i]->life, .noted = kept.noted};
-        }
-        total += marks[i]->size();
-      }
-      left += Compare(*said[i], &*marks[i]);
-    }
-    return HowFar{.done = total - std::min(left, total), .total = total, .ended = left == 0};
+  const auto look = TrackHintDelivery(global, MembersOf(*status));
+  uint64_t total = 0;
+  const auto waited = WaitFor(output, "replicas", [&] {
+    Result<HowFar> far = look();
+    if (far) total = far->total;
+    return far;
   });
   if (!waited) return output.Fail(waited.error());
   if (waited->interrupted) {
@@ -208,6 +193,32 @@ ExitCode WaitForHints(const GlobalOptions& global) {
 }
 
 }  // namespace
+
+std::function<Result<HowFar>()> TrackHintDelivery(const GlobalOptions& global,
+                                                  std::vector<AskedMember> holders) {
+  // By holder; those of one that is away are taken when it is back.
+  std::vector<std::optional<std::map<NodeId, Mark>>> marks(holders.size());
+  return [&global, holders, marks, total = size_t{0}]() mutable -> Result<HowFar> {
+    const auto said = AskHints(global, holders);
+    if (const auto refusal = RefusalAmong(said)) return std::unexpected(*refusal);
+    size_t left = 0;
+    for (size_t i = 0; i < holders.size(); ++i) {
+      if (!said[i]) {
+        ++left;
+        continue;
+      }
+      if (!marks[i]) {
+        marks[i].emplace();
+        for (const auto& [owner, kept] : said[i]->owners) {
+          (*marks[i])[owner] = {.life = said[i]->life, .noted = kept.noted};
+        }
+        total += marks[i]->size();
+      }
+      left += Compare(*said[i], &*marks[i]);
+    }
+    return HowFar{.done = total - std::min(left, total), .total = total, .ended = left == 0};
+  };
+}
 
 void AddHintCommands(Verb app) {
   const Verb hints = app.Add(

@@ -132,6 +132,25 @@ TEST(Doctor, NamesAKeyThatTakesALargePartOfABusyCluster) {
   EXPECT_THAT(Complaints(nodes, "keys"), IsEmpty()) << "few enough";
 }
 
+TEST(Doctor, CountsSilentMachinesAndNotTheirCores) {
+  std::vector<NodeFacts> nodes = GoodNodes();
+  nodes[2].view.status = Fail(Code::kUnavailable, "connection refused");
+  for (uint64_t core = 2; core <= 4; ++core) {
+    nodes.push_back(nodes[2]);
+    nodes.back().view.member.id.high = core;
+    nodes.back().view.member.name = fmt::format("n3.core{}", core);
+  }
+  const auto advice = [&] {
+    std::string all;
+    for (const Finding& finding : Diagnose(nodes, "1.2")) all += finding.advice + "\n";
+    return all;
+  };
+  EXPECT_THAT(advice(), HasSubstr("--replace n3\n"));
+  EXPECT_FALSE(advice().contains("force-layout") || advice().contains("--replace n3.core"));
+  nodes[1].view.status = nodes[2].view.status;
+  EXPECT_THAT(advice(), HasSubstr("force-layout --lost n2,n3 --yes"));
+}
+
 TEST(Doctor, SeesACertificateThatRunsOut) {
   std::vector<NodeFacts> nodes = GoodNodes();
   const auto left = [&](uint64_t days) {

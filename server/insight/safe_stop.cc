@@ -1,0 +1,54 @@
+#include "server/insight/safe_stop.h"
+
+#include <fmt/core.h>
+
+#include "base/text.h"
+#include "ring/machine.h"
+
+namespace eddy::insight {
+
+namespace {
+
+// Empty if the member can do without another one.
+std::string_view WeaknessOf(const NodeView& view) {
+  if (!view.status) return "does not answer";
+  if (!view.ready()) return "is not ready";
+  if (IsOutOfSpace(view)) return "is out of disk space";
+  if (CounterOf(view, "now_damaged_partitions") > 0U) return "is repairing corrupt records";
+  if (view.status->layout_newest > view.status->layout_version) return "is rebalancing";
+  return "";
+}
+
+}  // namespace
+
+Status CheckSafeToStop(const ring::Layout& layout, std::vector<NodeView> views,
+                       std::string_view machine) {
+  bool is_member = false;
+  for (NodeView& view : views) {
+    if (ring::MachineOf(view.member.name) != machine) continue;
+    is_member = true;
+    view.status = Fail(Code::kUnavailable, "stopped");
+  }
+  if (!is_member) {
+    return Fail(Code::kInvalidArgument,
+                fmt::format("no node is named {}: 'eddyctl members' lists them", Quoted(machine)));
+  }
+  for (const NodeView& view : views) {
+    if (ring::MachineOf(view.member.name) == machine) continue;
+    if (const std::string_view weakness = WeaknessOf(view); !weakness.empty()) {
+      return Fail(Code::kUnavailable, fmt::format("{} {}", view.member.name, weakness));
+    }
+  }
+  if (WithinReach(views).size() > 1)
+    return Fail(Code::kUnavailable, "not all other nodes reach each other");
+  if (Judge(layout, views).partitions_impaired > 0) {
+    return Fail(
+        Code::kConflict,
+        fmt::format("some keys have no quorum without {}, although all other nodes are up: add "
+                    "machines, or accept the downtime",
+                    machine));
+  }
+  return {};
+}
+
+}  // namespace eddy::insight

@@ -1,0 +1,19 @@
+// Whether a machine can be stopped now, by what the members say of themselves. A pure function.
+#pragma once
+
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "ring/layout.h"
+#include "server/insight/health.h"
+
+namespace eddy::insight {
+
+// Succeeds if all other members are in good health and keep a quorum of every key with the default
+// n. The error says why not: kUnavailable if waiting can help, kConflict if the cluster is too small
+// to spare the machine, kInvalidArgument if it has no member. `views` are all current members.
+Status CheckSafeToStop(const ring::Layout& layout, std::vector<NodeView> views,
+                       std::string_view machine);
+
+}  // namespace eddy::insight
