@@ -64,6 +64,7 @@ eddy_library(eddy_server
           net/tcp_listener.cc
           net/client_memory.cc
           net/announcement.cc
+          auth/first_user.cc
           config/cores.cc core_processes.cc monitor/event_log.cc fatal_signals.cc
           admin/admin_buckets.cc admin/admin_history.cc monitor/request_history.cc
   LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_changes eddy_tls

@@ -139,6 +139,9 @@ std::optional<Process::Problem> Process::Start() {
   if (Status ok = tls_.Load(config_, &log_); !ok) {
     return Problem{ExitCode::kConfig, ok.error().text};
   }
+  if (Status ok = first_user_.Load(config_); !ok) {
+    return Problem{ExitCode::kConfig, ok.error().text};
+  }
   if (Status ok = directory_.Open(memory_, files, &random_); !ok) {
     return Problem{ExitCode::kDataDirectory, ok.error().text};
   }
@@ -324,6 +327,7 @@ void Process::RunClusterEffects() {
 
 void Process::Tick() {
   const Now moment = now();
+  first_user_.Tick(moment, &*cluster_);
   cluster_->Tick(moment);
   shard_->Tick(moment);
   peers_->Tick(moment.monotonic);

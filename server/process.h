@@ -28,6 +28,7 @@
 #include "node/cluster/cluster.h"
 #include "server/admin/admin_router.h"
 #include "server/auth/authority.h"
+#include "server/auth/first_user.h"
 #include "server/clock.h"
 #include "server/config/command_line.h"
 #include "server/config/config.h"
@@ -133,6 +134,7 @@ class Process final : private EventLoop::Handler, private PeerHandler, private S
   InputAge input_age_;
   Authority authority_;
   Exposure exposure_{&config_, &authority_};
+  FirstUser first_user_;
   TlsGates tls_;
   DataDirectory directory_{context_};
   Shutdown shutdown_;

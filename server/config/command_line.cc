@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/nearest.h"
+#include "server/auth/first_user.h"
 #include "server/config/config_show.h"
 #include "server/config/cores.h"
 #include "server/config/machine_memory.h"
@@ -248,6 +249,8 @@ CommandLine ReadCommandLine(int argc, const char* const* argv,
   line.check_only = flags.check;
   if (errors.empty() && line.check_only) {
     if (const Status ok = CheckTlsFiles(line.config); !ok) errors.push_back({"", ok.error().text});
+    if (const Status ok = FirstUser().Load(line.config); !ok)
+      errors.push_back({"", ok.error().text});
   }
   if (!errors.empty()) {
     line.exit = ExitCode::kConfig;

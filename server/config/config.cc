@@ -267,6 +267,9 @@ std::vector<Section> SectionsOf(Config* config) {
         ChoiceField<AnnounceTo>("to",
                                 {{"all", AnnounceTo::kAll}, {"external", AnnounceTo::kExternal}},
                                 &config->announce.to)}},
+      {"first_user",
+       {TextField("name", &config->first_user),
+        TextField("password_file", &config->first_password_file)}},
       {"tls",
        {ChoiceField("clients", kTlsModes, &config->tls_clients),
         ChoiceField("peers", kTlsModes, &config->tls_peers),
@@ -336,12 +339,12 @@ std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_
              own != config->seeds.end()) {
     if (config->host.empty()) config->host = own->host;
     if (!config->peer) config->peer = own->peer_port;
-    if (!config->zone.empty() && config->zone != own->zone) {
+    if (!config->zone.empty() && !own->zone.empty() && config->zone != own->zone) {
       errors.push_back({"", fmt::format("node '{}' is configured with zone '{}', but its seed "
                                         "entry says '{}': correct one of them",
                                         config->name, config->zone, own->zone)});
     }
-    config->zone = own->zone;
+    if (config->zone.empty()) config->zone = own->zone;
   } else {
     if (config->host.empty()) {
       errors.push_back(

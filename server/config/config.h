@@ -81,6 +81,10 @@ struct Config {
   };
   Announce announce;
 
+  // [first_user]: server/auth/first_user.h
+  std::string first_user = "admin";
+  std::string first_password_file;  // empty: no user is created
+
   // [tls]
   TlsMode tls_clients = TlsMode::kOff;
   TlsMode tls_peers = TlsMode::kOff;

@@ -73,6 +73,10 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
     {"announce", "to",
      "Whether all clients get the announced addresses, or only those from outside the node's "
      "subnets or from its gateway (external)."},
+    {"first_user", "name", "Name of the user that password_file creates."},
+    {"first_user", "password_file",
+     "File with a password. If the user default was never changed, the node creates a user with "
+     "all permissions and this password, and turns default off."},
     {"tls", "clients",
      "Whether clients may (accept) or must (require) use TLS. The ports stay the same."},
     {"tls", "peers",

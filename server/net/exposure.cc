@@ -78,7 +78,8 @@ bool Exposure::open_to_peers() const {
 
 void Exposure::Warn(LogSink* log) const {
   if (config_.insecure == true) return;
-  if (config_.insecure == false && beyond_machine_ && authority_.LetsEverybodyIn()) {
+  if (config_.insecure == false && beyond_machine_ && authority_.LetsEverybodyIn() &&
+      config_.first_password_file.empty()) {
     log->Log(LogLevel::kWarning,
              fmt::format("clients of this machine alone are let in without a login (insecure = "
                          "false). Create a user for the others: '{0} {1}', and then '{0} user set "
@@ -113,7 +114,8 @@ bool Exposure::LacksUsers(storage::Engine* engine) {
 Status Exposure::CheckStart(storage::Engine* engine) {
   if (config_.insecure != false || !beyond_machine_) return {};
   const bool to_peers = open_to_peers();
-  const bool to_clients = !config_.trust_local && LacksUsers(engine);
+  const bool to_clients =
+      !config_.trust_local && config_.first_password_file.empty() && LacksUsers(engine);
   if (!to_peers && !to_clients) return {};
   std::vector<std::string> steps;
   std::vector<std::string> variables;

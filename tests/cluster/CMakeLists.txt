@@ -31,6 +31,7 @@ eddy_python_test(disk_full_long_test SCRIPT disk_full_test.py ARGS -k expiry LON
 eddy_python_test(examples_test SCRIPT examples_test.py)
 eddy_python_test(explain_test SCRIPT explain_test.py)
 eddy_python_test(faults_test SCRIPT faults_test.py COST 15)
+eddy_python_test(first_user_test SCRIPT first_user_test.py)
 eddy_python_test(follow_test SCRIPT follow_test.py COST 15)
 eddy_python_test(founding_test SCRIPT founding_test.py COST 10)
 eddy_python_test(functions_test SCRIPT functions_test.py)
