@@ -53,7 +53,6 @@ class CoreProcesses {
       while (!due_.empty() && due_.begin()->first <= Moment())
         Start(due_.extract(due_.begin()).mapped());
     }
-    if (started_ == config_.cores && !config_.pid_file.empty()) unlink(config_.pid_file.c_str());
     return exit_;
   }
 

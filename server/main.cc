@@ -12,6 +12,7 @@
 #include "server/fatal_signals.h"
 #include "server/monitor/log_sink.h"
 #include "server/process.h"
+#include "server/service_manager.h"
 
 namespace eddy::server {
 namespace {
@@ -67,15 +68,18 @@ ExitCode RunNode(const std::function<CommandLine()>& read) {
     log.Log(LogLevel::kError, *advice);
     return ExitCode::kDataDirectory;
   };
-  if (line.config.cores == 1) return run(line.config, 1, [] {});
-  LogFatalSignals(LogFormOf(line.config), line.config.name);
-  return RunCoreProcesses(line.config, &log, [&](unsigned core, const auto& started) {
+  const auto run_core = [&](unsigned core, const std::function<void()>& started) {
     // One that is started again must not undo a reload, which may have ended trust_local.
     const Result<Config> config = reread(core)();
     if (config) return run(*config, core, started);
     log.Log(LogLevel::kError, config.error().text);
     return ExitCode::kConfig;
-  });
+  };
+  LogFatalSignals(LogFormOf(line.config), line.config.name);
+  const ExitCode exit = line.config.cores == 1 ? run(line.config, 1, [] {})
+                                               : RunCoreProcesses(line.config, &log, run_core);
+  RemovePidFile(line.config.pid_file);
+  return exit;
 }
 
 }  // namespace

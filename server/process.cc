@@ -256,7 +256,6 @@ ExitCode Process::Run() {
   // The threads have ended; what they brought last still counts.
   shard_->TakeLast();
   monitor_->events().NoteStop();
-  if (!config_.pid_file.empty()) unlink(config_.pid_file.c_str());
   const bool clean = directory_.Release(*shard_, monitor_->disk().out_of_space());
   return clean ? ExitCode::kOk : ExitCode::kFailed;
 }

@@ -47,4 +47,9 @@ void WritePidFile(const std::string& path, LogSink* log) {
   }
 }
 
+void RemovePidFile(const std::string& path) {
+  pid_t named = 0;
+  if (std::ifstream(path) >> named && named == getpid()) unlink(path.c_str());
+}
+
 }  // namespace eddy::server

@@ -12,5 +12,8 @@ namespace eddy::server {
 void TellServiceManager(std::string_view state);
 // For managers that go by a file; none where the path is empty.
 void WritePidFile(const std::string& path, LogSink* log);
+// The last thing that a node does, because scripts copy or delete its data once the file is gone.
+// A file that names another process stays.
+void RemovePidFile(const std::string& path);
 
 }  // namespace eddy::server
