@@ -1,6 +1,8 @@
 """[first_user] secures a new cluster from a password file, once."""
 
+import json
 import os
+import shutil
 import unittest
 
 import harness
@@ -36,6 +38,15 @@ class FirstUserTest(unittest.TestCase):
             self.assertEqual(as_admin(second, "bucket", "create", "later").returncode, OK)
             self.assertEqual(as_admin(second, "settings", "history").stdout.count(b"[first_user]"), 1)
             self.assertEqual(as_admin(first, "user", "list").returncode, REFUSED)
+
+            # An empty node knows no user until it is a member, which must not end the wait for it.
+            n3 = cluster.nodes[2]
+            n3.stop()
+            shutil.rmtree(n3.directory)
+            n3.start()
+            harness.wait_until(lambda: json.loads(as_admin(second, "members", "--json").stdout)["askers"], "n3 to ask to join", 60)
+            replaced = as_admin(second, "cluster", "replace", "n3", "n3", "--force", "--yes", "--wait")
+            self.assertEqual(replaced.returncode, OK, replaced)
 
 
 if __name__ == "__main__":

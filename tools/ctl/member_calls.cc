@@ -33,13 +33,18 @@ Result<Moving> LookAtMoves(const GlobalOptions& global,
                            const std::vector<client::Address>& addresses) {
   Moving moving;
   std::vector<Json> answers;
-  for (const auto& said : AskAdminOfAll(global, addresses, "cluster.show", "{}")) {
-    if (IsRefusal(said)) return std::unexpected(said.error());
+  const auto replies = AskAdminOfAll(global, addresses, "cluster.show", "{}");
+  for (const auto& said : replies) {
     if (!said) continue;
     Json json = ParseNodeAnswer(*said);
     if (json.is_object() && json.value("member", false)) answers.push_back(std::move(json));
   }
-  if (answers.empty()) return Fail(Code::kUnavailable, "no member answers");
+  // A replacement refuses every login until it has the cluster's users, so the refusal of one node
+  // says nothing. The others report its progress.
+  if (answers.empty()) {
+    return std::unexpected(
+        RefusalAmong(replies).value_or(Error{Code::kUnavailable, "no member answers"}));
+  }
   const Json* newest = nullptr;
   for (const Json& answer : answers) {
     const uint64_t version = answer.at("versions").back().get<uint64_t>();

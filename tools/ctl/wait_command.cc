@@ -69,7 +69,6 @@ class SafeStopWatch {
     std::vector<client::Address> addresses;
     for (const wire::MemberStatus& member : members) addresses.push_back(AddressOf(member));
     auto answers = AskStatusOfAll(global_, addresses);
-    if (const auto refusal = RefusalAmong(answers)) return std::unexpected(*refusal);
     std::vector<insight::NodeView> views;
     for (size_t i = 0; i < members.size(); ++i) {
       if (answers[i])
