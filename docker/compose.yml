@@ -5,6 +5,9 @@
 #   docker-compose -f docker/compose.yml --profile more up -d --scale more=2      # two more nodes, which join
 #   docker-compose -f docker/compose.yml down                      # with -v the data goes, too
 #
+# This cluster is open to everybody who reaches it. secure.yml adds TLS and a login: use it to publish beyond loopback.
+# `--profile monitoring` adds Prometheus on 127.0.0.1:19090 and Grafana on 127.0.0.1:13000.
+#
 # With EDDY_USER and EDDY_PASSWORD in the environment or in .env that user is made, and everybody has to log in. eddyctl reads
 # the same variables.
 #
@@ -19,7 +22,7 @@ x-environment: &environment
   # Clients on the host are told the published ports, and clients in the Compose network the service names.
   EDDY_ANNOUNCE_HOST: ${ANNOUNCE:-127.0.0.1}
   EDDY_ANNOUNCE_TO: external
-  # Only this machine reaches the doors. Before another PUBLISH make a first user, as above.
+  # Only this machine reaches the doors. For another PUBLISH use secure.yml.
   EDDY_DOORS_INSECURE: "true"
   # The cluster as one Redis server, published at 1637k. This also opens the shard port for cluster clients, at 1738k.
   EDDY_DOORS_STANDALONE: "6379"
@@ -193,6 +196,34 @@ services:
       EDDY_PASSWORD: ${EDDY_PASSWORD:-}
     healthcheck:
       disable: true
+
+  # These two have no login, so PUBLISH does not apply to them.
+  prometheus:
+    image: prom/prometheus:v3.5.0
+    profiles: [monitoring]
+    restart: unless-stopped
+    command: [--config.file=/etc/eddy/monitoring/prometheus.yml, --storage.tsdb.path=/prometheus]
+    ports:
+      - 127.0.0.1:19090:9090
+    volumes:
+      - ./monitoring:/etc/eddy/monitoring:ro
+      - ./alerts.yml:/etc/eddy/alerts.yml:ro
+
+  grafana:
+    image: grafana/grafana:12.1.0
+    profiles: [monitoring]
+    restart: unless-stopped
+    environment:
+      GF_AUTH_ANONYMOUS_ENABLED: "true"
+      GF_SECURITY_DISABLE_INITIAL_ADMIN_CREATION: "true"
+      GF_ANALYTICS_REPORTING_ENABLED: "false"
+      GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /etc/eddy/dashboards/eddy.json
+    ports:
+      - 127.0.0.1:13000:3000
+    volumes:
+      - ./monitoring/grafana-datasource.yml:/etc/grafana/provisioning/datasources/eddy.yml:ro
+      - ./monitoring/grafana-dashboards.yml:/etc/grafana/provisioning/dashboards/eddy.yml:ro
+      - ./grafana.json:/etc/eddy/dashboards/eddy.json:ro
 
 volumes:
   n1:

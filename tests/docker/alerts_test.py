@@ -16,6 +16,10 @@ class AlertsTest(unittest.TestCase):
     def test_they_are_well_formed(self):
         self.assertRegex(self.promtool("check", "rules", "docker/alerts.yml"), "[1-9][0-9]* rules found")
 
+    def test_the_monitoring_profile_loads_them(self):
+        self.assertRegex(self.promtool("check", "config", "docker/monitoring/prometheus.yml"), "[1-9][0-9]* rules found")
+        self.promtool("check", "config", "--syntax-only", "docker/monitoring/prometheus-secure.yml")
+
     def test_each_fires_at_what_it_is_for(self):
         self.assertIn("SUCCESS", self.promtool("test", "rules", "tests/docker/alerts_test.yml"))
         with open(os.path.join(ROOT, "docker/alerts.yml"), encoding="utf-8") as rules:

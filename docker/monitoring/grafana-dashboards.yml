@@ -1,0 +1,6 @@
+apiVersion: 1
+providers:
+  - name: eddy
+    type: file
+    options:
+      path: /etc/eddy/dashboards
