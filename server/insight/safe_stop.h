@@ -11,8 +11,8 @@
 namespace eddy::insight {
 
 // Succeeds if all other members are in good health and keep a quorum of every key with the default
-// n. The error says why not: kUnavailable if waiting can help, kConflict if the cluster is too small
-// to spare the machine, kInvalidArgument if it has no member. `views` are all current members.
+// n. The error says why not: kUnavailable if waiting can help, kConflict if the cluster cannot
+// spare the machine, kInvalidArgument if it has no member. `views` are all current members.
 Status CheckSafeToStop(const ring::Layout& layout, std::vector<NodeView> views,
                        std::string_view machine);
 

@@ -13,7 +13,7 @@
 
 namespace eddy::server {
 
-// Whether clients and peers will accept the files in [tls]. The error names the file and the remedy.
+// Whether clients and peers accept the files in [tls]. The error names the file and the remedy.
 [[nodiscard]] Status CheckTlsFiles(const Config& config);
 
 class TlsGates {

@@ -78,7 +78,7 @@ class SafeStopWatch {
     }
     if (Status safe = insight::CheckSafeToStop(*layout, std::move(views), machine_); !safe)
       return safe;
-    // Hints for a machine that is down already are never delivered, and stopping it changes nothing.
+    // A machine that is down already takes no hints, and stopping it changes nothing.
     if (answering->size() < members.size()) answering->clear();
     return {};
   }

@@ -1,0 +1,7 @@
+apiVersion: v2
+name: eddy
+description: Eddy, a leaderless, replicated key-value store
+type: application
+version: 0.2.0
+appVersion: 0.2.0
+kubeVersion: ">=1.25.0-0"
