@@ -182,7 +182,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "changes-dropped"};
 
 // Too few seeds expose these, so a scenario names each after "fails with".
-inline constexpr std::array kBugsOfScenarios = {PlantedBug::kScriptUnvoted,
-                                                PlantedBug::kHolderHidden};
+inline constexpr std::array kBugsOfScenarios = {
+    PlantedBug::kScriptUnvoted, PlantedBug::kHolderHidden, PlantedBug::kReservedForEver};
 
 }  // namespace eddy::sim

@@ -7,7 +7,6 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include <fmt/core.h>
@@ -69,13 +68,8 @@ class QueueJudge final : public RedisJudge {
 
   void SendPop() {
     const std::string timeout = fmt::format("{}.5", random_.Below(5));
-    std::vector<RedisCommand> commands = {{"BLPOP", "queue", timeout}};
-    // This client is woken and then leaves the element where it is, because its move fails.
-    if (random_.Chance(1, 8)) {
-      commands = {{"SET", "wall", "1"}, {"BLMOVE", "queue", "wall", "LEFT", "LEFT", timeout}};
-    }
     Pop* const pop = &pops_.emplace_back(Pop{.asked_at = context_.now()});
-    context_.Ask(std::move(commands), [this, pop](const RedisClients::Replies& replies) {
+    context_.Ask({{"BLPOP", "queue", timeout}}, [this, pop](const RedisClients::Replies& replies) {
       pop->ended_at = context_.now();
       if (const auto texts = replies.back().value.Texts(); !texts.empty()) {
         pop->element = texts.back();
