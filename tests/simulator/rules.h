@@ -36,8 +36,6 @@ struct KnownFailure {
 inline constexpr KnownFailure kKnownFailures[] = {
     {Rule::kElements, PlantedBug::kPopUnreported},
 
-    {Rule::kBatches, PlantedBug::kBatchTorn},
-
     {Rule::kMoves, PlantedBug::kNone},
 
     {Rule::kRefusals, PlantedBug::kDoneIsBusy},
