@@ -1,8 +1,11 @@
 #include "base/glob.h"
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
+#include <cstdint>
 #include <cstring>
+#include <vector>
 
 namespace eddy {
 
@@ -32,41 +35,90 @@ bool MatchesOne(std::string_view pattern, size_t* at, char byte) {
   return found != negated;
 }
 
+// The part of a pattern up to the next star, each of whose items matches one byte.
+struct GlobSegment {
+  std::string_view pattern;
+  size_t items = 0;
+};
+
+GlobSegment SegmentAt(std::string_view pattern, size_t begin) {
+  size_t end = begin;
+  size_t items = 0;
+  for (; end < pattern.size() && pattern[end] != '*'; ++items) MatchesOne(pattern, &end, '\0');
+  return {pattern.substr(begin, end - begin), items};
+}
+
+// Requires that `text` has as many bytes as the segment has items, or more.
+bool BeginsWith(std::string_view text, const GlobSegment& segment) {
+  size_t at = 0;
+  return std::ranges::all_of(text.substr(0, segment.items),
+                             [&](char byte) { return MatchesOne(segment.pattern, &at, byte); });
+}
+
+// Shift-and (Baeza-Yates and Gonnet): tries 64 items with each step, however the text is made.
+size_t FindInParallel(std::string_view text, const GlobSegment& segment) {
+  const size_t words = (segment.items + 63) / 64;
+  std::array<std::vector<uint64_t>, 256> items_of_byte;  // filled when the byte is first seen
+  std::vector<uint64_t> matched(words);
+  for (size_t in_text = 0; in_text < text.size(); ++in_text) {
+    std::vector<uint64_t>& items = items_of_byte[static_cast<unsigned char>(text[in_text])];
+    if (items.empty()) {
+      items.resize(words);
+      for (size_t item = 0, at = 0; item < segment.items; ++item) {
+        items[item / 64] |= uint64_t{MatchesOne(segment.pattern, &at, text[in_text])} << item % 64;
+      }
+    }
+    uint64_t carry = 1;
+    for (size_t word = 0; word < words; ++word) {
+      const uint64_t before = matched[word];
+      matched[word] = (before << 1 | carry) & items[word];
+      carry = before >> 63;
+    }
+    if ((matched.back() >> (segment.items - 1) % 64 & 1) != 0) return in_text + 1 - segment.items;
+  }
+  return std::string_view::npos;
+}
+
+// Where the segment first matches; npos: nowhere.
+size_t FindSegment(std::string_view text, const GlobSegment& segment) {
+  constexpr size_t kStepsMax = 4096;
+  const std::string_view pattern = segment.pattern;
+  if (pattern.empty()) return 0;
+  if (pattern.find_first_of("?[\\") == std::string_view::npos) {
+    const void* const found = memmem(text.data(), text.size(), pattern.data(), pattern.size());
+    if (found == nullptr) return std::string_view::npos;
+    return static_cast<size_t>(static_cast<const char*>(found) - text.data());
+  }
+  // The first positions are tried directly, so that many short segments need no table each.
+  size_t at = 0;
+  for (; at + segment.items <= text.size(); ++at) {
+    if (BeginsWith(text.substr(at), segment)) return at;
+    if (at * pattern.size() > kStepsMax) {
+      const size_t found = FindInParallel(text.substr(at), segment);
+      return found == std::string_view::npos ? found : at + found;
+    }
+  }
+  return std::string_view::npos;
+}
+
 }  // namespace
 
 bool GlobMatches(std::string_view pattern, std::string_view text) {
-  size_t in_pattern = 0;
-  size_t in_text = 0;
-  // Behind the last star, and how much it takes so far: only that one is ever tried again.
-  size_t star = std::string_view::npos;
-  size_t taken = 0;
-  while (in_text < text.size()) {
-    if (in_pattern < pattern.size() && pattern[in_pattern] == '*') {
-      star = ++in_pattern;
-      // Plain text up to the next star or the end is searched for, which takes linear time.
-      const size_t end = pattern.find_first_of("*?[\\", star);
-      const std::string_view plain = pattern.substr(star, end - star);
-      const std::string_view rest = text.substr(in_text);
-      if (end == std::string_view::npos) return rest.ends_with(plain);
-      if (pattern[end] == '*') {
-        const void* const found = memmem(rest.data(), rest.size(), plain.data(), plain.size());
-        if (found == nullptr) return false;
-        in_text +=
-            static_cast<size_t>(static_cast<const char*>(found) - rest.data()) + plain.size();
-        in_pattern = end;
-      }
-      taken = in_text;
-      continue;
-    }
-    if (in_pattern < pattern.size() && MatchesOne(pattern, &in_pattern, text[in_text])) {
-      ++in_text;
-      continue;
-    }
-    if (star == std::string_view::npos) return false;
-    in_pattern = star;
-    in_text = ++taken;
+  size_t at = 0;
+  for (; at < pattern.size() && pattern[at] != '*'; text.remove_prefix(1)) {
+    if (text.empty() || !MatchesOne(pattern, &at, text.front())) return false;
   }
-  return std::ranges::all_of(pattern.substr(in_pattern), [](char left) { return left == '*'; });
+  // Between two stars the first match is the best, and after the last only the end can match.
+  while (at < pattern.size()) {
+    const GlobSegment segment = SegmentAt(pattern, at + 1);
+    at += 1 + segment.pattern.size();
+    if (segment.items > text.size()) return false;
+    if (at == pattern.size()) return BeginsWith(text.substr(text.size() - segment.items), segment);
+    const size_t found = FindSegment(text, segment);
+    if (found == std::string_view::npos) return false;
+    text.remove_prefix(found + segment.items);
+  }
+  return text.empty();
 }
 
 }  // namespace eddy

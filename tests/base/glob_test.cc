@@ -60,6 +60,17 @@ TEST(Glob, CostsNoMoreThanBothLengthsTogether) {
   const std::string plain(2'000'000, 'a');
   EXPECT_FALSE(GlobMatches("*" + plain + "b", plain + plain));
   EXPECT_FALSE(GlobMatches("*" + plain + "b*", plain + plain));
+  EXPECT_FALSE(GlobMatches("*?" + plain + "b", plain + plain));
+}
+
+TEST(Glob, FindsLongPartsWithWildcardsBetweenStars) {
+  for (const size_t length : {62U, 63U, 64U, 300U}) {
+    const std::string run(length, 'a');
+    const std::string text = std::string(5000, 'a') + "bc";
+    EXPECT_TRUE(GlobMatches("*?" + run + "[b-c]*c", text)) << length;
+    EXPECT_FALSE(GlobMatches("*?" + run + "[b-c]*bc", text)) << length;
+    EXPECT_FALSE(GlobMatches("*?" + run + "[c-d]*", text)) << length;
+  }
 }
 
 }  // namespace
