@@ -19,6 +19,7 @@ import soak_cache
 from bench_console import check_programs, count, fail, folder_of, parser_of, run, say, show, show_json
 from bench_servers import Eddy, cpu_seconds, settle
 from soak_clients import DEPTH, DEPTH_OF_LIFE, EXPIRES_AFTER_SECONDS, Clients
+from soak_queue import QueueSoak
 from soak_records import Records
 
 BROKEN = 10  # the exit code, as of `eddyctl chaos`
@@ -295,6 +296,13 @@ class Soak:
         self.complain(self.cluster.complaints())
         self.cluster.look_at_memory()
 
+    def queue(self, seconds):
+        queue = QueueSoak(list(self.cluster.hosts().values()))
+        for _ in queue.turns(seconds):
+            yield
+        self.clients.operations += queue.operations
+        self.complain(queue.complaints[:5])
+
     def run(self):
         seconds = 60 * self.options.minutes
         self.say("%s keys, %s in all, at each of %d nodes with %s of memory" % (
@@ -303,6 +311,7 @@ class Soak:
         settle(self.cluster)
         self.measure("reads", self.turns(ONLY_READS, MEASURED_SHARE * seconds))
         self.measure("reads with a write", self.turns(ONLY_WRITES, MEASURED_SHARE * seconds))
+        self.measure("a queue, with slow consumers", self.queue(MEASURED_SHARE * seconds))
         self.measure("all kinds, with restarts", self.live((1 - 2 * MEASURED_SHARE) * seconds))
         self.check()
 

@@ -29,7 +29,7 @@ class SoakTest(unittest.TestCase):
         self.assertTrue(report["kept"])
         self.assertEqual({row["what"] for row in report["restarts"]}, {"stopped", "killed", "lost"})
         self.assertEqual([row["what"] for row in report["costs"]],
-                         ["new keys", "reads", "reads with a write", "all kinds, with restarts",
+                         ["new keys", "reads", "reads with a write", "a queue, with slow consumers", "all kinds, with restarts",
                           "every key at n1", "every key at n2", "every key at n3"])
         for row in report["costs"]:
             self.assertGreater(row["ops_per_s"], 0, row)
