@@ -2,6 +2,17 @@ find_package(nlohmann_json REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
 
+# llhttp succeeds http_parser, which is no longer maintained, but Debian 12 does not have it.
+add_library(eddy_http_parser INTERFACE)
+pkg_check_modules(LLHTTP QUIET IMPORTED_TARGET GLOBAL libllhttp>=9)
+if(LLHTTP_FOUND)
+  target_link_libraries(eddy_http_parser INTERFACE PkgConfig::LLHTTP)
+  target_compile_definitions(eddy_http_parser INTERFACE EDDY_LLHTTP)
+else()
+  find_library(HTTP_PARSER_LIBRARY http_parser REQUIRED)
+  target_link_libraries(eddy_http_parser INTERFACE ${HTTP_PARSER_LIBRARY})
+endif()
+
 # Who may do what, which all doors ask.
 eddy_library(eddy_authority
   SOURCES auth/authority.cc
@@ -68,7 +79,7 @@ eddy_library(eddy_server
           config/cores.cc core_processes.cc monitor/event_log.cc fatal_signals.cc
           admin/admin_buckets.cc admin/admin_history.cc monitor/request_history.cc
   LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_changes eddy_tls
-        PkgConfig::UV http_parser Threads::Threads fmt::fmt)
+        PkgConfig::UV eddy_http_parser Threads::Threads fmt::fmt)
 target_link_libraries(eddy_server PUBLIC eddy_version)
 
 eddy_program(eddyd SOURCES main.cc

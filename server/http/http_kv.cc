@@ -43,7 +43,7 @@ struct Parameters {
   std::optional<std::string> wait;  // a version
 };
 
-std::vector<std::string> NamesFor(http_method method) {
+std::vector<std::string> NamesFor(HttpMethod method) {
   switch (method) {
     case HTTP_PUT:
       return {"w", "pw", "n", "sloppy", "timeout", "ttl"};

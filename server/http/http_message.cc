@@ -158,7 +158,7 @@ Result<std::vector<std::pair<std::string, std::string>>> ReadQueryPairs(
       const auto nearest = Nearest(std::string_view(*name).substr(0, 60), known);
       return Fail(Code::kInvalidArgument,
                   fmt::format("{} does not take the parameter {}{}: it takes {}",
-                              http_method_str(request.method), Quoted(*name),
+                              HttpMethodName(request.method), Quoted(*name),
                               nearest ? fmt::format(" (did you mean {}?)", *nearest) : "",
                               fmt::join(known, ", ")));
     }
@@ -174,67 +174,74 @@ Result<std::vector<std::pair<std::string, std::string>>> ReadQueryPairs(
 
 HttpReader::HttpReader(size_t value_bytes_max, size_t arguments_bytes_max)
     : value_bytes_max_(value_bytes_max), arguments_bytes_max_(arguments_bytes_max) {
-  // The parser has one limit for the whole process, and would refuse before this reader can say
-  // why.
-  http_parser_set_max_header_size(kHttpHeadBytesMax);
-  http_parser_init(&parser_, HTTP_REQUEST);
-  parser_.data = this;
-  http_parser_settings_init(&settings_);
-  settings_.on_url = [](http_parser* parser, const char* at, size_t size) {
+  settings_.on_url = [](HttpParser* parser, const char* at, size_t size) {
     Self(parser)->request_.target.append(at, size);
     return 0;
   };
-  settings_.on_header_field = [](http_parser* parser, const char* at, size_t size) {
+  settings_.on_header_field = [](HttpParser* parser, const char* at, size_t size) {
     return Self(parser)->OnHeaderName(at, size);
   };
-  settings_.on_header_value = [](http_parser* parser, const char* at, size_t size) {
-    Self(parser)->in_value_ = true;
-    Self(parser)->value_.append(at, size);
-    return 0;
+  settings_.on_header_value = [](HttpParser* parser, const char* at, size_t size) {
+    return Self(parser)->OnHeaderValue(at, size);
   };
-  settings_.on_headers_complete = [](http_parser* parser) {
+  settings_.on_headers_complete = [](HttpParser* parser) {
     return Self(parser)->OnHeadersComplete();
   };
-  settings_.on_body = [](http_parser* parser, const char* at, size_t size) {
+  settings_.on_body = [](HttpParser* parser, const char* at, size_t size) {
     return Self(parser)->OnBody(at, size);
   };
-  settings_.on_message_complete = [](http_parser* parser) {
+  settings_.on_message_complete = [](HttpParser* parser) {
     HttpReader* self = Self(parser);
     self->name_.clear();
     self->value_.clear();
     self->in_value_ = self->in_trailer_ = false;
     self->whole_ = true;
-    self->request_.keep_alive = http_should_keep_alive(parser) != 0;
-    // What follows is the next request's.
-    http_parser_pause(parser, 1);
-    return 0;
+    self->request_.keep_alive = HttpKeepsAlive(parser);
+    return StopHttpParser(parser);
   };
+  StartParser();
+}
+
+void HttpReader::StartParser() {
+  StartHttpParser(&parser_, &settings_);
+  parser_.data = this;
 }
 
 HttpReader::Step HttpReader::Read(std::string_view input) {
-  const std::string_view fresh = input.substr(std::min(seen_, input.size()));
-  if (fresh.empty()) return {};  // to the parser it would be the end of the stream
-  seen_ += http_parser_execute(&parser_, &settings_, fresh.data(), fresh.size());
-  if (whole_) {
-    whole_ = false;
-    expects_ = false;
-    http_parser_pause(&parser_, 0);
-    return {.state = State::kWhole, .size = std::exchange(seen_, 0)};
+  // The parser is never given nothing, which to it would be the end of the stream.
+  while (!refusal_ && seen_ < input.size()) {
+    const bool in_head = !in_trailer_;
+    if (in_head && seen_ == kHttpHeadBytesMax) {
+      Refuse(431, fmt::format("the request's line and headers are over {} KiB",
+                              kHttpHeadBytesMax / 1024));
+      break;
+    }
+    const std::string_view fresh =
+        input.substr(seen_, in_head ? kHttpHeadBytesMax - seen_ : input.size());
+    const HttpParsed parsed = RunHttpParser(&parser_, &settings_, fresh);
+    seen_ += parsed.bytes;
+    if (std::exchange(whole_, false)) {
+      expects_ = false;
+      StartParser();
+      return {.state = State::kWhole, .size = std::exchange(seen_, 0)};
+    }
+    if (parsed.error != nullptr && !refusal_) {
+      Refuse(400, fmt::format("this is not an HTTP request: {}", parsed.error));
+    }
   }
-  const http_errno error = HTTP_PARSER_ERRNO(&parser_);
-  if (error == HPE_OK && seen_ == input.size()) return {};
-  if (!refusal_ && error == HPE_HEADER_OVERFLOW) {
-    Refuse(431,
-           fmt::format("the request's line and headers are over {} KiB", kHttpHeadBytesMax / 1024));
-  }
-  if (!refusal_)
-    Refuse(400, fmt::format("this is not an HTTP request: {}", http_errno_description(error)));
+  if (!refusal_) return {};
   return {.state = State::kBroken, .refusal = *refusal_};
 }
 
 int HttpReader::OnHeaderName(const char* at, size_t size) {
   if (in_value_ && EndHeader() != 0) return -1;
-  name_.append(at, size);
+  if (!in_trailer_) name_.append(at, size);
+  return 0;
+}
+
+int HttpReader::OnHeaderValue(const char* at, size_t size) {
+  in_value_ = true;
+  if (!in_trailer_) value_.append(at, size);
   return 0;
 }
 
@@ -253,10 +260,10 @@ int HttpReader::EndHeader() {
 int HttpReader::OnHeadersComplete() {
   if (in_value_ && EndHeader() != 0) return -1;
   in_trailer_ = true;
-  request_.method = static_cast<http_method>(parser_.method);
+  request_.method = static_cast<HttpMethod>(parser_.method);
   SplitTarget(&request_);
   if (CheckTransferCodings() != 0) return -1;
-  const bool sized = (parser_.flags & F_CONTENTLENGTH) != 0;
+  const bool sized = HttpHasLength(parser_);
   std::string_view what;
   if (const size_t most = BodyBytesMax(&what); sized && parser_.content_length > most) {
     return OnBody(nullptr, most + 1);

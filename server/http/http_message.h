@@ -1,4 +1,4 @@
-// HTTP messages as values, and a reader that makes requests of bytes (http_parser does the
+// HTTP messages as values, and a reader that makes requests of bytes (http_grammar.h has the
 // grammar). A request is read whole before anything is done with it, and its bytes stay with the
 // caller until then, so the caller's limits on unfinished input hold. Loop thread only.
 #pragma once
@@ -10,10 +10,9 @@
 #include <utility>
 #include <vector>
 
-#include <http_parser.h>
-
 #include "base/status.h"
 #include "base/time.h"
+#include "server/http/http_grammar.h"
 
 namespace eddy::server {
 
@@ -24,7 +23,7 @@ inline constexpr size_t kHttpHeadersMax = 100;
 inline constexpr size_t kHttpIdleBodyBytesMax = 16 * 1024;
 
 struct HttpRequest {
-  http_method method = HTTP_GET;
+  HttpMethod method = HTTP_GET;
   std::string target;  // without scheme and host, which proxies and their clients send as well
   std::string host;    // whom it is for, with the port if there is one; empty: not said
   std::vector<std::pair<std::string, std::string>> headers;  // names in lower case
@@ -88,8 +87,10 @@ class HttpReader {
   bool TakeExpectation() { return std::exchange(expects_, false); }
 
  private:
-  static HttpReader* Self(http_parser* parser) { return static_cast<HttpReader*>(parser->data); }
+  static HttpReader* Self(HttpParser* parser) { return static_cast<HttpReader*>(parser->data); }
+  void StartParser();
   int OnHeaderName(const char* at, size_t size);
+  int OnHeaderValue(const char* at, size_t size);
   int EndHeader();
   int OnHeadersComplete();
   int CheckTransferCodings();
@@ -99,8 +100,8 @@ class HttpReader {
 
   const size_t value_bytes_max_;
   const size_t arguments_bytes_max_;
-  http_parser parser_;
-  http_parser_settings settings_;
+  HttpParser parser_{};
+  HttpCallbacks settings_{};
   HttpRequest request_;
   std::string name_;
   std::string value_;

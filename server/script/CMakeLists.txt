@@ -3,6 +3,11 @@ find_package(OpenSSL REQUIRED)
 find_path(LUA_HEADERS lua.h PATH_SUFFIXES lua5.1 REQUIRED)
 find_library(LUA_LIBRARY liblua5.1-c++.a REQUIRED)
 find_library(LUA_CJSON_LIBRARY liblua5.1-cjson.a REQUIRED)
+# lua_internals.cc depends on the layout of Lua's private structures.
+file(STRINGS ${LUA_HEADERS}/lua.h lua_release REGEX "define LUA_RELEASE")
+if(NOT lua_release MATCHES "Lua 5\\.1\\.5")
+  message(FATAL_ERROR "Eddy needs Lua 5.1.5, but ${LUA_HEADERS}/lua.h says: ${lua_release}")
+endif()
 
 eddy_library(eddy_lua
   SOURCES lua.cc lua_alarm.cc lua_bit.cc lua_guards.cc lua_header.cc lua_internals.cc lua_json.cc lua_limits.cc

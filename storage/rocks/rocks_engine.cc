@@ -17,6 +17,7 @@
 #include "storage/rocks/rocks_open.h"
 #include "storage/rocks/rocks_options.h"
 #include "storage/rocks/rocks_salvage.h"
+#include "storage/rocks/rocks_table_format.h"
 
 namespace eddy::storage {
 
@@ -125,6 +126,9 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::Open(const RocksEngineOptions&
 }
 
 Result<std::unique_ptr<RocksEngine>> RocksEngine::OpenToRead(const std::string& path) {
+  if (const Status readable = CheckTableFormats(path); !readable.has_value()) {
+    return CannotOpen(path, readable.error());
+  }
   std::error_code error;
   if (!fs::exists(fs::path(path) / "CURRENT", error)) {
     return Fail(Code::kInvalidArgument,

@@ -42,7 +42,8 @@ class RocksEngine final : public Engine {
   // Recovers what the log holds. The error's text names the directory and says what to do:
   // kConflict when another process has it open; kInvalidArgument when it is no directory, holds
   // something else, is missing and must not be made, or the memory limit is too small; kIo when it
-  // cannot be used; kCorruption when RocksDB cannot make sense of it.
+  // cannot be used; kUnsupported when a newer RocksDB wrote it; kCorruption when RocksDB cannot
+  // make sense of it.
   //
   // What has rotted does not keep it from opening: storage/rocks/rocks_open.h.
   [[nodiscard]] static Result<std::unique_ptr<RocksEngine>> Open(const RocksEngineOptions& options);

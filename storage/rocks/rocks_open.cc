@@ -20,6 +20,7 @@
 #include "storage/rocks/rocks_meta_copy.h"
 #include "storage/rocks/rocks_salvage.h"
 #include "storage/rocks/rocks_synced_mark.h"
+#include "storage/rocks/rocks_table_format.h"
 
 namespace eddy::storage {
 
@@ -135,7 +136,8 @@ Result<Mended> OpenMended(const std::string& path, bool found,
                           const std::function<RocksOptions()>& make_options) {
   std::string news;
   const std::optional<uint64_t> synced = found ? SyncedMark::Read(path) : std::nullopt;
-  Status ready = found ? MendLog(path, &news) : Status();
+  Status ready = CheckTableFormats(path);
+  if (ready.has_value() && found) ready = MendLog(path, &news);
   if (ready.has_value() && found && SalvageIsAskedFor(path)) {
     ready = RunSalvage(path, make_options(), &news);
   }

@@ -8,6 +8,8 @@
 #include <rocksdb/table.h>
 #include <rocksdb/write_buffer_manager.h>
 
+#include "storage/rocks/rocks_table_format.h"
+
 namespace eddy::storage {
 
 namespace {
@@ -84,6 +86,8 @@ rocksdb::ColumnFamilyOptions MakeSpaceOptions(size_t memtable_bytes, const FileS
   options.memtable_whole_key_filtering = true;
 
   rocksdb::BlockBasedTableOptions table;
+  table.format_version = kTableFormatVersion;
+  table.checksum = rocksdb::kXXH3;
   table.block_cache = cache;
   table.cache_index_and_filter_blocks = true;
   table.cache_index_and_filter_blocks_with_high_priority = true;

@@ -6,7 +6,7 @@ eddy_library(fuzz_parsers
           ../../server/resp/resp_parser.cc ../../storage/key.cc ../../storage/record_codec.cc ../../storage/record_patch.cc
           ../../storage/voted.cc ../../server/insight/collection_json.cc ../../server/insight/transaction_json.cc
           ../tools/rdb/writer.cc ../wire/messages.cc
-  LINKS eddy_gossip eddy_lua eddy_rdb eddy_types eddy_wire http_parser nlohmann_json::nlohmann_json)
+  LINKS eddy_gossip eddy_lua eddy_rdb eddy_types eddy_wire eddy_http_parser nlohmann_json::nlohmann_json)
 
 eddy_library(fuzz_targets
   SOURCES commands_fuzz.cc frames_fuzz.cc gossip_fuzz.cc http_fuzz.cc lua_fuzz.cc rdb_fuzz.cc record_fuzz.cc resp_fuzz.cc

@@ -1,0 +1,19 @@
+// The format of RocksDB's table files. Eddy writes the same one with every version of RocksDB, so
+// that data directories and backups move between systems in both directions.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "base/status.h"
+
+namespace eddy::storage {
+
+// The newest that RocksDB 7.8 reads. The default is 6 from RocksDB 9.0 on.
+inline constexpr uint32_t kTableFormatVersion = 5;
+
+// kUnsupported if a table in the directory is too new for the RocksDB in this program, which would
+// call it corrupt. A table that really is corrupt passes. Reads the end of each table.
+Status CheckTableFormats(const std::string& path);
+
+}  // namespace eddy::storage
