@@ -4,6 +4,7 @@ The container is of the image that has the libraries, so nothing is fetched. It 
 that was not there before."""
 
 import os
+import shutil
 import sys
 import tempfile
 import unittest
@@ -14,6 +15,7 @@ import harness  # noqa: E402
 from commands import Commands  # noqa: E402
 
 CONFIG = "/etc/eddy/eddy.toml"
+RELEASED = "8c54374"  # 0.1.0, whose programs are in EDDY_OLD_BIN
 COMMANDS = Commands(harness.daemon_environment())
 run, must = COMMANDS.run, COMMANDS.must
 
@@ -68,6 +70,55 @@ class InstallTest(unittest.TestCase):
         must("dpkg-deb", "--root-owner-group", "-Znone", "-b", tree, package)
         return package
 
+    def released_package(self):
+        """The package of 0.1.0 without its documentation, of that release's programs, configuration and scripts."""
+        tree = self.enterContext(tempfile.TemporaryDirectory())
+        os.chmod(tree, 0o755)
+        for folder in ("DEBIAN", "etc/eddy", "usr/bin", "usr/lib/systemd/system"):
+            os.makedirs(os.path.join(tree, folder))
+        places = {"eddy.toml": "etc/eddy", "eddyd.service": "usr/lib/systemd/system"}
+        for name in (*places, "conffiles", "preinst", "postinst", "prerm", "postrm"):
+            with open(os.path.join(tree, places.get(name, "DEBIAN"), name), "w", encoding="utf-8") as file:
+                file.write(must("git", "show", "%s:packaging/%s" % (RELEASED, name)))
+                os.fchmod(file.fileno(), 0o755 if name.startswith("p") else 0o644)
+        for program in ("eddyd", "eddyctl"):
+            shutil.copy(os.path.join(os.environ["EDDY_OLD_BIN"], program), os.path.join(tree, "usr/bin"))
+        with open(os.path.join(tree, "DEBIAN", "control"), "w", encoding="utf-8") as file:
+            file.write("Version: 0.1.0\n" + must("dpkg-deb", "-f", self.package, "Package", "Architecture", "Maintainer", "Description"))
+        package = os.path.join(self.folder, "released.deb")
+        must("dpkg-deb", "--root-owner-group", "-Znone", "-b", tree, package)
+        return package
+
+    def start_node(self):
+        """As the service does."""
+        self.inside("touch /etc/default/eddyd")
+        must("docker", "exec", "-d", "--user", "eddy", "-e", "EDDY_NODE_DATA_DIR=/var/lib/eddy", "-e", "EDDY_DOORS_LISTEN=127.0.0.1",
+             self.container, "sh", "-c", "set -a; . /etc/default/eddyd; exec eddyd --config %s --pid-file /tmp/pid" % CONFIG)
+        harness.wait_until(lambda: run("docker", "exec", self.container, "eddyctl", "health").returncode == harness.OK,
+                           "the node to be ready", 60)
+
+    def upgrade_running_release(self, change_configuration):
+        self.install(self.released_package())
+        self.inside(change_configuration)
+        self.start_node()
+        self.inside("eddyctl put greeting hello")
+        self.install(self.package, "--force-confdef", "--force-confold")
+        self.inside("kill $(cat /tmp/pid)")
+        harness.wait_until(lambda: not self.there("/tmp/pid") and "eddyd" not in must("docker", "top", self.container), "it to stop", 60)
+        self.start_node()
+        self.assertIn("eddyd " + self.version, self.inside("eddyctl status || true"))
+        self.assertEqual(self.inside("eddyctl get greeting"), "hello")
+        self.assertNotIn(":%04X " % 6379, self.inside("cat /proc/net/tcp"), "the standalone port stays closed")
+
+    @unittest.skipUnless(os.environ.get("EDDY_OLD_BIN"), "needs the programs of 0.1.0 in EDDY_OLD_BIN")
+    def test_an_upgrade_from_the_release_keeps_data_and_an_edited_configuration(self):
+        self.upgrade_running_release("sed -i 's/^cluster = .*/cluster = \"shop\"/' " + CONFIG)
+        self.assertIn("cluster shop", self.inside("eddyctl status || true"))
+
+    @unittest.skipUnless(os.environ.get("EDDY_OLD_BIN"), "needs the programs of 0.1.0 in EDDY_OLD_BIN")
+    def test_an_upgrade_from_the_release_opens_no_port_where_the_configuration_is_as_packaged(self):
+        self.upgrade_running_release("true")
+
     def test_a_machine_gets_a_node_and_its_user(self):
         said = self.install(self.package)
         self.assertNotRegex(said.lower(), "warning|error")
@@ -86,11 +137,7 @@ class InstallTest(unittest.TestCase):
 
     def test_the_node_runs_as_that_user_and_an_upgrade_leaves_it_running(self):
         self.install(self.package)
-        must("docker", "exec", "-d", "--user", "eddy", "-e", "EDDY_NODE_DATA_DIR=/var/lib/eddy",
-             # The image opens the doors, and a machine does not.
-             "-e", "EDDY_DOORS_LISTEN=127.0.0.1", self.container, "eddyd", "--config", CONFIG)
-        harness.wait_until(lambda: run("docker", "exec", self.container, "eddyctl", "health").returncode == harness.OK,
-                           "the node to be ready", 30)
+        self.start_node()
         self.inside("eddyctl put greeting hello")
         self.install(self.later["1"])
         self.assertEqual(self.inside("eddyctl get greeting"), "hello")

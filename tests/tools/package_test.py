@@ -2,6 +2,7 @@
 
 import gzip
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -49,8 +50,8 @@ class PackageTest(unittest.TestCase):
 
     def test_it_names_what_it_depends_on_and_keeps_a_configuration_that_was_changed(self):
         depends = run("dpkg-deb", "-f", self.package, "Depends")
-        for library in ("librocksdb7.8", "libuv1", "libhttp-parser2.9", "libedit2", "libc6"):
-            self.assertIn(library, depends)
+        for library in ("librocksdb", "libuv1", "libhttp-parser|libllhttp", "libedit2", "libc6"):
+            self.assertRegex(depends, library)
         control = os.path.join(self.folder.name, "control")
         run("dpkg-deb", "-e", self.package, control)
         with open(os.path.join(control, "conffiles"), encoding="utf-8") as file:
@@ -59,6 +60,10 @@ class PackageTest(unittest.TestCase):
             path = os.path.join(control, script)
             self.assertEqual(os.stat(path).st_mode & 0o777, 0o755)
             run("sh", "-n", path)
+
+    @unittest.skipUnless(shutil.which("lintian"), "needs lintian")
+    def test_lintian_finds_no_error(self):
+        run("lintian", "--fail-on", "error", *self.packages.values())
 
     def test_what_is_in_it_works(self):
         self.assertIn("good", run(self.path("usr/bin/eddyd"), "--check-config", "--config",

@@ -26,6 +26,17 @@ add_custom_command(OUTPUT ${package_dir}/eddyd.8.gz
   COMMAND bash -c "gzip -9n <${CMAKE_SOURCE_DIR}/tools/packaging/eddyd.8 >${package_dir}/eddyd.8.gz"
   DEPENDS ${CMAKE_SOURCE_DIR}/tools/packaging/eddyd.8 VERBATIM)
 list(APPEND package_files ${package_dir}/eddyd.8.gz)
+
+set(EDDY_PACKAGE_MAINTAINER "The Eddy maintainers <eddy@example.org>" CACHE STRING "Name and address in the Debian packages")
+# Debian requires a changelog of its own format. The date follows SOURCE_DATE_EPOCH.
+string(TIMESTAMP package_date "%a, %d %b %Y %H:%M:%S +0000" UTC)
+file(WRITE ${package_dir}/changelog "eddy (${PROJECT_VERSION}) unstable; urgency=medium
+
+  * Release ${PROJECT_VERSION}. See CHANGELOG.md in the package eddy.
+
+ -- ${EDDY_PACKAGE_MAINTAINER}  ${package_date}
+")
+execute_process(COMMAND gzip -9nf ${package_dir}/changelog COMMAND_ERROR_IS_FATAL ANY)
 add_custom_target(package_files ALL DEPENDS ${package_files})
 add_dependencies(package_files eddy)
 
@@ -40,16 +51,17 @@ install(FILES ${package_dir}/eddyd.8.gz DESTINATION share/man/man8)
 install(FILES ${package_dir}/eddyctl.bash DESTINATION share/bash-completion/completions RENAME eddyctl)
 install(FILES ${package_dir}/_eddyctl DESTINATION share/zsh/vendor-completions)
 install(FILES ${package_dir}/eddyctl.fish DESTINATION share/fish/vendor_completions.d)
-install(FILES README.md LICENSE docker/alerts.yml docker/grafana.json DESTINATION share/doc/eddy)
-install(FILES LICENSE DESTINATION share/doc/eddy RENAME copyright)
-install(FILES LICENSE DESTINATION share/doc/libeddy0 RENAME copyright COMPONENT library)
-install(FILES LICENSE DESTINATION share/doc/libeddy-dev RENAME copyright COMPONENT development)
+install(FILES README.md CHANGELOG.md docker/alerts.yml docker/grafana.json DESTINATION share/doc/eddy)
+set(legal_files tools/packaging/copyright ${package_dir}/changelog.gz)
+install(FILES ${legal_files} DESTINATION share/doc/eddy)
+install(FILES ${legal_files} DESTINATION share/doc/libeddy0 COMPONENT library)
+install(FILES ${legal_files} DESTINATION share/doc/libeddy-dev COMPONENT development)
 install(DIRECTORY docs DESTINATION share/doc/eddy FILES_MATCHING PATTERN "*.md" PATTERN "*.svg" PATTERN "*.webp")
 
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME eddy)
 set(CPACK_PACKAGE_VERSION ${PROJECT_VERSION})
-set(CPACK_PACKAGE_CONTACT "The Eddy maintainers")
+set(CPACK_PACKAGE_CONTACT "${EDDY_PACKAGE_MAINTAINER}")
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION TRUE)
@@ -60,8 +72,9 @@ set(CPACK_COMPONENTS_ALL node library development)
 set(CPACK_DEBIAN_NODE_PACKAGE_NAME eddy)
 set(CPACK_DEBIAN_NODE_PACKAGE_SECTION database)
 set(CPACK_COMPONENT_NODE_DESCRIPTION "leaderless, always-writable key-value store
-Every key lives on several nodes, any node takes any request, and concurrent writes are
-kept as siblings. It speaks the Redis protocol, HTTP and one of its own.")
+Every key lives on several nodes, any node takes any request, and concurrent
+writes are kept as siblings. It speaks the Redis protocol, HTTP and one of
+its own.")
 # For useradd, in postinst.
 set(CPACK_DEBIAN_NODE_PACKAGE_DEPENDS passwd)
 # For backups on S3.
@@ -74,6 +87,7 @@ set(CPACK_DEBIAN_LIBRARY_PACKAGE_NAME libeddy0)
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_SECTION libs)
 set(CPACK_COMPONENT_LIBRARY_DESCRIPTION "client library of Eddy, a leaderless key-value store
 For programs that merge concurrent writes, and go on when a node dies.")
+set(CPACK_DEBIAN_LIBRARY_PACKAGE_CONTROL_EXTRA ${CMAKE_SOURCE_DIR}/tools/packaging/triggers)
 set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
 set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS_POLICY ">=")
 
