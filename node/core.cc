@@ -73,7 +73,7 @@ bool Node::Core::Ready(std::string_view* reason) const {
 // --- Requests
 // -------------------------------------------------------------------------------------------------
 
-void Node::Core::Coordinate(Now now, const Origin& origin, wire::ClientRequest&& request) {
+void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Routing&& routing) {
   OpContext context = Context(now);
   const auto refuse = [&](Error error) { AnswerError(context, origin, std::move(error), 0, 0); };
   if (std::string_view reason; !Ready(&reason)) {
@@ -108,39 +108,31 @@ void Node::Core::Coordinate(Now now, const Origin& origin, wire::ClientRequest&&
   }
   RecentWrite* const known = request.IsWrite() ? operations_.recent().Find(request.id) : nullptr;
   const bool handed_on = known != nullptr && known->state == RecentWrite::State::kHandedOn;
-  const bool is_edit = std::holds_alternative<wire::EditAction>(request.action) ||
-                       (bucket.one_order() && request.IsWrite());
-  std::optional<PeerIndex> rather;
-  if (handed_on) {
-    rather = known->to;
-  } else if (is_edit) {
-    rather = LeaderOf(placement);
-  }
-  const auto forward = [&] {
+  const bool sloppy = placed->quorum.sloppy;
+  const bool damaged = background.mender().Holds(token.value);
+  const auto forward = [&](PeerIndex to) {
     auto& made = operations_.Make<ForwardOp>(op, origin, std::move(request), deadline, placement,
-                                             placed->quorum.sloppy, rather.value_or(kSelf));
+                                             sloppy, to, std::move(routing));
     operations_.Settle(op, made, made.Begin(context));
   };
-  if (placement.PlaceOf(kSelf) >= placement.readers) {
-    const bool may_stand_in = placed->quorum.sloppy && placement.IsStandIn(kSelf);
-    const bool alone = std::ranges::none_of(placement.replicas,
-                                            [&](PeerIndex peer) { return peers.Reachable(peer); });
-    if (origin.forwarder && !may_stand_in) {
-      return refuse({Code::kUnavailable, "nothing done: not a replica of this key"});
+  if (request.IsWrite()) {
+    const WriteRouter::Target target{.placement = placement,
+                                     .token = token.value,
+                                     .sloppy = sloppy,
+                                     .linearizable = bucket.one_order(),
+                                     .damaged = damaged,
+                                     .no_room = no_room,
+                                     .known = known};
+    const auto to = router.Route(context, target, &origin, &request, deadline, &routing);
+    if (!to) return;
+    if (*to != kSelf) {
+      operations_.recent().HandedOn(request.id, *to);
+      return forward(*to);
     }
-    if (!origin.forwarder && !(may_stand_in && alone)) return forward();
-  }
-  // Another owner has not lost what it would have to join this with, or has room for it.
-  const bool needs_room = std::holds_alternative<wire::PutAction>(request.action) ||
-                          std::holds_alternative<wire::RestoreAction>(request.action);
-  const bool rather_another = background.mender().Holds(token.value) || (no_room && needs_room) ||
-                              rather.value_or(kSelf) != kSelf ||
-                              (request.IsWrite() && known == nullptr && !is_edit &&
-                               OwnStoreIsSlow(now.monotonic, placement));
-  if (rather_another && !origin.forwarder &&
-      std::ranges::any_of(placement.replicas,
-                          [&](PeerIndex peer) { return peer != kSelf && peers.Reachable(peer); })) {
-    return forward();
+  } else if (const auto here = ReadsHere(context, origin, placement, sloppy, damaged); !here) {
+    return refuse(here.error());
+  } else if (!*here) {
+    return forward(kSelf);
   }
   if ((known == nullptr || handed_on) && commands_.pause().Stops(now.monotonic, origin, request)) {
     if (commands_.pause().size() >= options_.operations_max) return refuse(TooManyOperations());
@@ -212,32 +204,23 @@ bool Node::Core::RecogniseRetry(OpContext& context, Coordination* retry, RecentW
   return true;
 }
 
-std::optional<PeerIndex> Node::Core::LeaderOf(const Placement& placement) const {
-  for (size_t place = 0; place < placement.readers; ++place) {
-    const PeerIndex owner = placement.replicas[place];
-    // Not who is only slow: nodes do not agree on that, and two of them would act at once.
-    if (peers.Reachable(owner)) return owner;
+void Node::Core::Resume(OpContext& context) {
+  commands_.GoOn(context);
+  while (router.has_work()) {
+    std::vector<ParkedWrite> due = router.TakeDue(context, topology.others());
+    for (ParkedWrite& write : due) {
+      Route(context.now, write.origin, std::move(write.request), std::move(write.routing));
+    }
+    commands_.GoOn(context);
+    if (due.empty()) return;
   }
-  return std::nullopt;
 }
 
-bool Node::Core::OwnStoreIsSlow(MonotonicTime now, const Placement& placement) {
-  const AnswerTime& own = peers.TimeOf(kSelf, Work::kWrite);
-  // What is not even slow beside an answer in no time.
-  if (own.usual() <= AnswerTime::SlowFrom({}, options_.slack) && !peers.Silent(kSelf)) return false;
-  Duration quickest = Duration::max();
-  for (size_t place = 0; place < placement.readers; ++place) {
-    const PeerIndex peer = placement.replicas[place];
-    const Duration usual = peers.TimeOf(peer, Work::kWrite).usual();
-    if (peer == kSelf || usual == Duration{} || !peers.Reachable(peer) || peers.Silent(peer)) {
-      continue;
-    }
-    quickest = std::min(quickest, usual);
-  }
-  if (quickest == Duration::max()) return false;
-  if (own.usual() <= AnswerTime::SlowFrom(quickest, options_.slack) && !peers.Silent(kSelf))
-    return false;
-  return !peers.TakeTest(kSelf, Work::kWrite, now, std::chrono::seconds(1));
+void Node::Core::UpdateStanding() {
+  wire::Fitness fitness = no_room ? wire::Fitness::kFull : wire::Fitness::kFit;
+  if (std::string_view reason; stops_ || !Ready(&reason)) fitness = wire::Fitness::kAbsent;
+  router.leadership().Want(
+      {.fitness = fitness, .layout = reading_, .all_upgraded = view_.all_upgraded});
 }
 
 // --- Messages
@@ -259,7 +242,7 @@ void Node::Core::Receive(Now now, NodeId from, wire::PeerMessage&& message) {
         }
       },
       message);
-  commands_.GoOn(context);
+  Resume(context);
 }
 
 // Hints are kept for members alone, so there are no more owners of hints than members.
@@ -359,7 +342,21 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ForwardRequest
                       .waits_since = request.waited
                                          ? std::optional(context.now.monotonic - *request.waited)
                                          : std::nullopt};
-  Coordinate(context.now, origin, std::move(request.request));
+  Route(context.now, origin, std::move(request.request),
+        {.passed_over = request.passed_over, .round = request.round});
+}
+
+void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::LeaderNotice& notice) {
+  Leadership& leadership = router.leadership();
+  const wire::Fitness before = leadership.FitnessOf(from);
+  leadership.Receive(from, notice);
+  if (leadership.FitnessOf(from) != before) commands_.blocking().NoteNewLeaders();
+  // The sender takes over keys by that layout when this node acknowledges, which may be before
+  // gossip has brought the news.
+  if (notice.layout > reading_) {
+    read_elsewhere_ = std::max(read_elsewhere_, notice.layout);
+    FollowLayouts(context);
+  }
 }
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ForwardReply&& reply) {
@@ -395,6 +392,7 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::LeaseAns
   const bool was_confirmed = leases_.confirmed();
   leases_.Receive(context, from, answer);
   if (leases_.confirmed() && !was_confirmed) background.Begin();
+  UpdateStanding();
 }
 
 // --- Storage
@@ -441,7 +439,7 @@ void Node::Core::Complete(Now now, storage::StoreResult&& result) {
     operations_.OnStore(context, operation, std::move(result));
     if (to && operations_.Find(id) == nullptr) background.handover().NoteWritten(*to);
   }
-  commands_.GoOn(context);
+  Resume(context);
   if (lost_actor) leases_.LoseActor(context);
 }
 
@@ -451,21 +449,26 @@ void Node::Core::Complete(Now now, storage::StoreResult&& result) {
 void Node::Core::PeerUp(Now now, PeerIndex peer) {
   OpContext context = Context(now);
   peers.Up(peer);
+  router.Reset(peer);
   commands_.blocking().NoteNewLeaders();
   if (topology.IsMember(peer)) leases_.Announce(context, peer);
   background.PeerUp(context, peer);
+  Resume(context);
 }
 
 void Node::Core::PeerDown(Now now, PeerIndex peer) {
   OpContext context = Context(now);
   peers.Down(peer);
+  router.Reset(peer);
   background.PeerDown(context, peer);
   operations_.OnPeerDown(context, peer);
   commands_.blocking().PeerDown(context, peer);
-  commands_.GoOn(context);
+  Resume(context);
 }
 
 void Node::Core::BeginStop() {
+  stops_ = true;
+  UpdateStanding();
   commands_.blocking().BeginStop();
   background.BeginStop();
 }
@@ -484,6 +487,9 @@ void Node::Core::Tick(Now now) {
   background.Run(context);
   TickReaping(context);
   if (leases_.confirmed() && !was_confirmed) background.Begin();
+  UpdateStanding();
+  router.Tick(context, topology.others());
+  Resume(context);
 }
 
 std::array<TableSize, Node::kTables> Node::Core::Tables() const {

@@ -20,6 +20,7 @@
 #include "node/operation.h"
 #include "node/requests/inbox.h"
 #include "node/requests/operations.h"
+#include "node/requests/write_router.h"
 #include "node/requests/writes.h"
 #include "node/services.h"
 #include "node/staleness.h"
@@ -36,8 +37,12 @@ class Node::Core final : public Router {
   Core(NodeOptions options, BucketTable buckets, ring::Member self, cluster::View view,
        storage::Identity identity, Random random);
 
-  void Coordinate(Now now, const Origin& origin, wire::ClientRequest&& request) override;
-  std::optional<PeerIndex> LeaderOf(const Placement& placement) const override;
+  void Coordinate(Now now, const Origin& origin, wire::ClientRequest&& request) override {
+    Route(now, origin, std::move(request), {});
+  }
+  std::optional<PeerIndex> LeaderOf(const Placement& placement) const override {
+    return router.leadership().LeaderOf(placement);
+  }
   void Receive(Now now, NodeId from, wire::PeerMessage&& message);
   void Complete(Now now, storage::StoreResult&& result);
   void StoreFailed(const Error& error);
@@ -47,6 +52,10 @@ class Node::Core final : public Router {
   void PeerDown(Now now, PeerIndex peer);
   void Tick(Now now);
   void BeginStop();
+  // Tells the leadership how fit this node is now.
+  void UpdateStanding();
+  // Continues the commands and writes that the last event has unblocked.
+  void Resume(OpContext& context);
 
   // Whether the time of one who waits is over before the next of two idle ticks.
   bool EndsSoon() const {
@@ -64,19 +73,20 @@ class Node::Core final : public Router {
   HedgeBudget hedges;
   Staleness staleness;
   ActorLease lease;
+  WriteRouter router{&peers, lease.lease().boot};
   BucketTable buckets;
   Background background;
   bool no_room = false;  // the store refuses puts
 
   OpContext Context(Now now) {
     return OpContext{now,    options_, peers,     counters, clock_, hints,
-                     budget, hedges,   staleness, effects,  inbox_};
+                     budget, hedges,   staleness, effects,  inbox_, router};
   }
   Commands& commands() { return commands_; }
   void Expect(uint64_t op) const { operations_.table().Fetch(op); }
   size_t operations() const {
     return operations_.size() + commands_.size() + commands_.pause().size() +
-           inbox_.unsettled.size();
+           inbox_.unsettled.size() + router.parked() + (router.leadership().handing_over() ? 1 : 0);
   }
   std::array<TableSize, kTables> Tables() const;
   NodeId id() const { return peers.IdOf(kSelf); }
@@ -96,6 +106,7 @@ class Node::Core final : public Router {
   void Handle(OpContext& context, PeerIndex from, const wire::WaitNotice& notice);
   void Handle(OpContext& context, PeerIndex from, const wire::LeaseAnnouncement& announced);
   void Handle(OpContext& context, PeerIndex from, const wire::LeaseAnswer& answer);
+  void Handle(OpContext& context, PeerIndex from, const wire::LeaderNotice& notice);
   // What is about forgetting the dead.
   void Handle(OpContext& context, PeerIndex from, const wire::QuietRequest& request);
   void Handle(OpContext& context, PeerIndex from, const wire::QuietReply& reply);
@@ -107,13 +118,11 @@ class Node::Core final : public Router {
     background.Receive(context, from, std::move(message));
   }
 
+  void Route(Now now, Origin origin, wire::ClientRequest&& request, Routing&& routing);
   void CoordinateWrite(OpContext& context, const BucketProperties& bucket,
                        Coordination&& coordination, wire::ClientRequest&& request);
   // A retry of a write that is known: true if it was dealt with.
   bool RecogniseRetry(OpContext& context, Coordination* retry, RecentWrite* recent);
-  // Whether a write had better be handed to another owner, since this node's store takes longer to
-  // begin with it than that one's to end.
-  bool OwnStoreIsSlow(MonotonicTime now, const Placement& placement);
   // Runs a handler on an operation of type Op; one that is gone or another kind makes the message
   // late.
   template <class Op, class Handler>
@@ -154,11 +163,13 @@ class Node::Core final : public Router {
   Writes writes_{services_};
   Commands commands_{services_};
   MonotonicTime ticked_at_;
+  bool stops_ = false;
 
   cluster::Report report_;
   // Something that was placed by an older topology may be under way still.
   bool draining_ = false;
   uint64_t reading_ = 0;
+  uint64_t read_elsewhere_ = 0;  // the newest version that a leader notice has named
   // What the topology goes by: the oldest and newest live versions, which of them reads go by, and
   // whether this node is a member.
   std::optional<std::tuple<uint64_t, uint64_t, uint64_t, bool>> going_by_;

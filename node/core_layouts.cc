@@ -23,6 +23,7 @@ void Node::Core::Follow(Now now, cluster::View view) {
   view_ = std::move(view);
   background.FollowUpgrade(view_.all_upgraded);
   if (view_.layouts) FollowLayouts(context);
+  UpdateStanding();
 }
 
 void Node::Core::Believe(const cluster::View& view) {
@@ -40,7 +41,7 @@ uint64_t Node::Core::ReadingNow() const {
   const ring::LayoutHistory& history = *view_.layouts;
   // What this node read by once it reads by for ever; it may be ahead of those that it has not
   // heard of yet.
-  const uint64_t before = std::min(reading_, history.newest().version());
+  const uint64_t before = std::min(std::max(reading_, read_elsewhere_), history.newest().version());
   return std::max({history.SyncedByAll(), history.ReadBySome(), before});
 }
 
@@ -52,6 +53,7 @@ void Node::Core::FollowLayouts(OpContext& context) {
   if (going_by_ == going_by) return;
   going_by_ = going_by;
   reading_ = reading;
+  UpdateStanding();
   topology.Follow(history, reading);
   draining_ = true;
   commands_.blocking().NoteNewLeaders();

@@ -17,19 +17,19 @@ void Node::Submit(Now now, uint64_t ticket, wire::ClientRequest&& request) {
       .forwarder = std::nullopt, .id = ticket, .request = request.id, .since = now.monotonic};
   core_->Coordinate(now, origin, std::move(request));
   OpContext context = core_->Context(now);
-  core_->commands().GoOn(context);
+  core_->Resume(context);
 }
 
 void Node::Block(Now now, uint64_t ticket, wire::ClientRequest request, Duration wait_max) {
   OpContext context = core_->Context(now);
   core_->commands().blocking().Block(context, ticket, std::move(request), wait_max);
-  core_->commands().GoOn(context);
+  core_->Resume(context);
 }
 
 void Node::Unblock(Now now, uint64_t ticket) {
   OpContext context = core_->Context(now);
   core_->commands().blocking().Unblock(context, ticket);
-  core_->commands().GoOn(context);
+  core_->Resume(context);
 }
 
 void Node::Receive(Now now, NodeId from, wire::PeerMessage&& message) {
@@ -66,6 +66,7 @@ PauseState Node::pause_state(Now now) const {
 }
 void Node::NoRoom(bool refused) {
   core_->no_room = refused;
+  core_->UpdateStanding();
   core_->background.evictor().NoRoom(refused);
 }
 
@@ -102,6 +103,8 @@ Duration Node::TickPeriod() const {
 }
 
 void Node::BeginStop() { core_->BeginStop(); }
+
+bool Node::hands_over() const { return core_->router.leadership().handing_over(); }
 
 void Node::TakeEffects(Effects* effects) {
   effects->clear();

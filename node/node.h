@@ -175,7 +175,7 @@ class Node {
   void PeerUp(Now now, NodeId peer);
   void PeerDown(Now now, NodeId peer);
   // Whether the store refuses what needs room (storage/store.h): clients' puts then go to another
-  // owner, which finds a stand-in for this one.
+  // owner, which finds a stand-in for this one, and this node resigns as a key leader.
   void NoRoom(bool refused);
   // Replaces the expired values that this node holds by tombstones now, so that their disk space
   // can be freed (Reaper::ReleaseExpired); and whether that is still going on.
@@ -200,6 +200,9 @@ class Node {
   // Begins no more of what nobody waits for, so that what is under way can come to an end; clients
   // who wait for a key are answered, and those of others go elsewhere.
   void BeginStop();
+  // Whether key leadership is passing from or to this node (node/leadership.h). After BeginStop it
+  // should keep its connections until that is over.
+  bool hands_over() const;
 
   // Moves the effects out; `*effects` is cleared first, and its capacity reused.
   void TakeEffects(Effects* effects);

@@ -1,11 +1,13 @@
 #include "node/operation.h"
 
 #include "node/requests/inbox.h"
+#include "node/requests/write_router.h"
 
 namespace eddy::node {
 
 void Answer(OpContext& context, const Origin& origin, wire::ClientReply&& reply) {
   reply.id = origin.request;
+  context.router.Answered(origin, reply);
   if (origin.program != 0) {
     context.inbox.parts.push_back({origin.program, std::move(reply)});
     return;
@@ -13,7 +15,10 @@ void Answer(OpContext& context, const Origin& origin, wire::ClientReply&& reply)
   if (origin.waits_since && !origin.forwarder) {
     context.inbox.parts.push_back({0, std::move(reply)});
   } else if (origin.forwarder) {
-    context.Send(*origin.forwarder, wire::ForwardReply{.op = origin.id, .reply = std::move(reply)});
+    const bool redirected = context.router.Redirects(origin, reply);
+    context.Send(
+        *origin.forwarder,
+        wire::ForwardReply{.op = origin.id, .reply = std::move(reply), .redirected = redirected});
   } else {
     context.budget.OnForeground(context.now.monotonic - origin.since);
     AwaitedLast awaited;

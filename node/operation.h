@@ -67,6 +67,13 @@ struct EndedPart {
   wire::ClientReply reply;
 };
 
+// Where a write stands among those of its connection (node/requests/write_lanes.h).
+struct LanePosition {
+  uint64_t lane = 0;
+  uint64_t serial = 0;  // 0: it has none yet
+  bool entered = false;
+};
+
 // Who asked: a client of this node, or a node that forwarded a client's request.
 struct Origin {
   std::optional<PeerIndex> forwarder;
@@ -80,6 +87,8 @@ struct Origin {
   // Set: its program may wait for its keys, and its client has waited since then. The answer to
   // this node's own clients goes to Inbox::parts too (node/commands/blocked_clients.h).
   std::optional<MonotonicTime> waits_since = {};
+  LanePosition position = {};
+  uint64_t ticket = 0;  // of a command that this node runs as the key leader (node/leadership.h)
 };
 
 // A read of a linearizable bucket that has met a change which may or may not come to be, or a key
@@ -94,6 +103,7 @@ struct Unsettled {
   wire::ClientRequest request;
 };
 struct Inbox;
+class WriteRouter;
 
 // What handlers may look at and act through; lives for one call.
 struct OpContext {
@@ -108,6 +118,7 @@ struct OpContext {
   Staleness& staleness;
   Effects& effects;
   Inbox& inbox;
+  WriteRouter& router;
   // Whose answer this call is about, and when that one was asked.
   struct Heard {
     PeerIndex peer = kSelf;

@@ -71,6 +71,12 @@ class Peers {
     return state.connected && !state.shunned && state.liveness <= gossip::Liveness::kSuspect;
   }
 
+  // It has said goodbye, and is still connected or connected again.
+  bool ConnectedButLeft(PeerIndex peer) const {
+    const Peer& state = peers_[peer.value];
+    return state.connected && !state.shunned && state.liveness == gossip::Liveness::kLeft;
+  }
+
   // What a read reply on this connection has said (wire::ReadReply).
   void NoteTakesBrief(PeerIndex peer) { peers_[peer.value].takes_brief = true; }
   bool TakesBrief(PeerIndex peer) const { return peers_[peer.value].takes_brief; }

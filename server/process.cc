@@ -436,6 +436,7 @@ void Process::BeginStop(Shutdown::Then then) {
 void Process::AdvanceStop() {
   if (shutdown_.stage() == Shutdown::Stage::kLeaving) listeners_->CheckTimes(clock());
   const Shutdown::Progress progress{.requests_answered = shard_->AllAnswered(),
+                                    .hands_over = shard_->node().hands_over(),
                                     .requests_ended = shard_->AllEnded(),
                                     .clients_gone = listeners_->empty(),
                                     .store_idle = shard_->store().turns().idle()};

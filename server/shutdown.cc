@@ -13,9 +13,10 @@ void Shutdown::Begin(MonotonicTime now, Then then) {
 
 bool Shutdown::Advance(MonotonicTime now, const Progress& progress) {
   const Duration elapsed = now - stage_since_;
-  const bool drained = progress.requests_ended ||
-                       (progress.requests_answered && elapsed > kStragglersMax) ||
-                       elapsed > kDrainMax;
+  const bool drained =
+      progress.requests_ended ||
+      (progress.requests_answered && !progress.hands_over && elapsed > kStragglersMax) ||
+      elapsed > kDrainMax;
   const bool left = (progress.clients_gone && progress.store_idle) || elapsed > kLeaveMax;
   if (stage_ == Stage::kDraining && drained) {
     stage_ = Stage::kLeaving;

@@ -3,8 +3,9 @@
 //
 //   serving ──Begin──▶ draining ──▶ leaving ──▶ closed
 //
-// While draining, the node takes no requests and answers those that it has. While leaving, clients
-// read their last replies and the store finishes its writes.
+// While draining, the node takes no requests, answers those that it has, and hands its keys over
+// to other leaders. While leaving, clients read their last replies and the store finishes its
+// writes.
 #pragma once
 
 #include <chrono>
@@ -28,6 +29,7 @@ class Shutdown {
 
   struct Progress {
     bool requests_answered = false;
+    bool hands_over = false;      // the other nodes do not lead this node's keys yet
     bool requests_ended = false;  // also on the slower replicas
     bool clients_gone = false;
     bool store_idle = false;

@@ -55,7 +55,7 @@ struct PutAction {
   std::string value;
   // A token from an earlier reply (wire/context_token.h): this write replaces what that reply
   // showed. Empty: a write that has seen nothing, so it becomes a sibling of whatever is there; in
-  // an `lww` bucket it replaces all that the coordinating replica holds.
+  // an `lww` bucket it replaces all that was acknowledged before (node/requests/overwrite.h).
   std::string context;
   WallTime expires_at = lattice::Sibling::kNever;
 
@@ -63,7 +63,8 @@ struct PutAction {
 };
 
 struct DeleteAction {
-  // As in PutAction; empty deletes all that the coordinating replica holds.
+  // As in PutAction; empty deletes all that the coordinating replica holds, and in an `lww` bucket
+  // all that was acknowledged before.
   std::string context;
 
   friend bool operator==(const DeleteAction&, const DeleteAction&) = default;
@@ -129,6 +130,9 @@ struct ClientRequest {
   // Of a client in a session: what it has seen of the key (model/record/seen.h, encoded). A read
   // shows no less. Empty: it is in none.
   std::string seen = {};
+  // Not 0: writes to one key with the same number take effect in the order of their submission, as
+  // long as only edits or only other writes are in flight together. It stays on the client's node.
+  uint64_t connection = 0;
 
   bool IsWrite() const {
     return !std::holds_alternative<GetAction>(action) &&

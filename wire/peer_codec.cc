@@ -44,6 +44,7 @@ Status CheckBody(const WriteRequest& request) {
   }
   return CheckRecord(request.key, request.record);
 }
+Status CheckBody(const WriteReply& reply) { return CheckRecord({}, reply.held); }
 Status CheckBody(const ForwardRequest& forward) { return CheckRequest(forward.request); }
 Status CheckBody(const SegmentRequest& request) { return CheckRecord(request.from, {}); }
 Status CheckBody(const SegmentReply& reply) {
@@ -59,6 +60,7 @@ Status CheckBody(const SegmentReply& reply) {
 // The bytes of records, all that make a message larger than any node takes.
 size_t RecordBytes(const ReadReply& reply) { return reply.record.size(); }
 size_t RecordBytes(const WriteRequest& request) { return request.record.size(); }
+size_t RecordBytes(const WriteReply& reply) { return reply.held.size(); }
 size_t RecordBytes(const ReapRequest& reap) { return reap.tombstone.size(); }
 size_t RecordBytes(const Publication& publication) { return publication.message.size(); }
 size_t RecordBytes(const SegmentReply& reply) {
@@ -149,22 +151,31 @@ Offset<flat::WriteRequest> ToBody(FlatBufferBuilder* builder, const WriteRequest
   return flat::CreateWriteRequest(
       *builder, key, record, static_cast<flat::Durability>(request.durability),
       ToMicroseconds(request.budget), request.hint_for.IsNone() ? nullptr : &hint_for,
-      request.background, more, request.uses_reserve);
+      request.background, more, request.uses_reserve, request.overwrites);
 }
 Offset<flat::WriteReply> ToBody(FlatBufferBuilder* builder, const WriteReply& reply) {
   const auto error = ToError(builder, reply.error);
-  return flat::CreateWriteReply(*builder, error);
+  const auto held = ToBytes(builder, reply.held);
+  return flat::CreateWriteReply(*builder, error, reply.overwrites, held);
 }
 Offset<flat::ForwardRequest> ToBody(FlatBufferBuilder* builder, const ForwardRequest& forward) {
   const auto request = ToClientRequest(builder, forward.request);
   return flat::CreateForwardRequest(
       *builder, request,
       forward.waited ? flatbuffers::Optional<uint64_t>(ToMicroseconds(*forward.waited))
-                     : flatbuffers::nullopt);
+                     : flatbuffers::nullopt,
+      forward.passed_over ? flatbuffers::Optional<uint64_t>(*forward.passed_over)
+                          : flatbuffers::nullopt,
+      forward.round);
 }
 Offset<flat::ForwardReply> ToBody(FlatBufferBuilder* builder, const ForwardReply& forward) {
   const auto reply = ToClientReply(builder, forward.reply);
-  return flat::CreateForwardReply(*builder, reply);
+  return flat::CreateForwardReply(*builder, reply, forward.redirected);
+}
+Offset<flat::LeaderNotice> ToBody(FlatBufferBuilder* builder, const LeaderNotice& notice) {
+  return flat::CreateLeaderNotice(*builder, notice.life, static_cast<uint8_t>(notice.fitness),
+                                  notice.layout, notice.all_upgraded, notice.acknowledged,
+                                  notice.wants_reply);
 }
 Offset<flat::LeaseAnnouncement> ToBody(FlatBufferBuilder* builder, const LeaseAnnouncement& lease) {
   const flat::Id actor = ToId(lease.actor);
@@ -378,10 +389,14 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::WriteRequest& flat) {
                       .hint_for = FromId<NodeId>(flat.hint_for()),
                       .background = flat.background(),
                       .more = std::move(more),
-                      .uses_reserve = flat.uses_reserve()};
+                      .uses_reserve = flat.uses_reserve(),
+                      .overwrites = flat.overwrites()};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::WriteReply& flat) {
-  WriteReply reply{.op = op, .error = std::nullopt};
+  WriteReply reply{.op = op,
+                   .error = std::nullopt,
+                   .overwrites = flat.overwrites(),
+                   .held = std::string(FromBytes(flat.held()))};
   if (Status status = FromError(flat.error(), &reply.error); !status) {
     return std::unexpected(status.error());
   }
@@ -392,12 +407,26 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::ForwardRequest& flat) {
   if (!request) return std::unexpected(request.error());
   ForwardRequest forward{.op = op, .request = std::move(*request)};
   if (flat.waited_us()) forward.waited = FromMicroseconds(*flat.waited_us());
+  if (flat.passed_over()) forward.passed_over = *flat.passed_over();
+  forward.round = flat.round();
   return forward;
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::ForwardReply& flat, size_t payload_bytes) {
   auto reply = FromClientReply(flat.reply(), payload_bytes);
   if (!reply) return std::unexpected(reply.error());
-  return ForwardReply{.op = op, .reply = std::move(*reply)};
+  return ForwardReply{.op = op, .reply = std::move(*reply), .redirected = flat.redirected()};
+}
+Result<PeerMessage> FromBody(uint64_t op, const flat::LeaderNotice& flat) {
+  if (flat.fitness() > static_cast<uint8_t>(Fitness::kFit)) {
+    return Fail(Code::kUnsupported, "a leader notice of a newer version");
+  }
+  return LeaderNotice{.op = op,
+                      .life = flat.life(),
+                      .fitness = static_cast<Fitness>(flat.fitness()),
+                      .layout = flat.layout(),
+                      .all_upgraded = flat.all_upgraded(),
+                      .acknowledged = flat.acknowledged(),
+                      .wants_reply = flat.wants_reply()};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::LeaseAnnouncement& flat) {
   if (flat.actor() == nullptr || flat.begin() > flat.end()) return Malformed("lease");
@@ -698,6 +727,8 @@ Result<PeerMessage> DecodePeerMessage(std::string_view payload) {
       return FromBody(op, *message.body_as_DigestRequest());
     case flat::PeerBody::DigestReply:
       return FromBody(op, *message.body_as_DigestReply());
+    case flat::PeerBody::LeaderNotice:
+      return FromBody(op, *message.body_as_LeaderNotice());
     case flat::PeerBody::NONE:
       break;
   }

@@ -87,6 +87,8 @@ struct WriteRequest {
   // share its hash slot. Version 0.1 ignores these records.
   std::vector<KeyedRecord> more = {};
   bool uses_reserve = false;  // as in storage::StoreVerb
+  // It is meant to replace everything (node/requests/overwrite.h). Version 0.1 ignores this.
+  bool overwrites = false;
 
   friend bool operator==(const WriteRequest&, const WriteRequest&) = default;
 };
@@ -94,6 +96,9 @@ struct WriteRequest {
 struct WriteReply {
   uint64_t op = 0;
   std::optional<Error> error;
+  bool overwrites = false;  // as in the request
+  // Of such a request: the record that was there, if it may hold siblings that the writer lacked.
+  std::string held = {};
 
   friend bool operator==(const WriteReply&, const WriteReply&) = default;
 };
@@ -106,6 +111,11 @@ struct ForwardRequest {
   // Set: its program waits for its keys (node/commands/waiting_room.h), and its client has waited
   // so long.
   std::optional<Duration> waited = {};
+  // Set: the request is meant for the key leader, and the sender has chosen that without these
+  // places of the preference list, one bit each, which are unreachable or have refused.
+  std::optional<uint64_t> passed_over = {};
+  // Not 0: once a request is redirected, so are all that follow with the same or a lesser round.
+  uint64_t round = 0;
 
   friend bool operator==(const ForwardRequest&, const ForwardRequest&) = default;
 };
@@ -113,6 +123,8 @@ struct ForwardRequest {
 struct ForwardReply {
   uint64_t op = 0;
   ClientReply reply;
+  // Nothing was done, because the sender does not lead the key at this moment.
+  bool redirected = false;
 
   friend bool operator==(const ForwardReply&, const ForwardReply&) = default;
 };
@@ -396,12 +408,35 @@ struct WaitNotice {
 };
 inline constexpr size_t kWaitNoticeMax = 256 * 1024;
 
+// How well a node can lead keys. Numbers travel; never renumber.
+enum class Fitness : uint8_t {
+  kAbsent = 0,  // starting or stopping
+  kFull = 1,    // its disk takes only removals
+  kFit = 2,
+};
+
+// The sender's part in choosing key leaders (node/leadership.h). `op` is its term, which grows
+// within one life whenever the next three fields change.
+struct LeaderNotice {
+  uint64_t op = 0;
+  uint64_t life = 0;
+  Fitness fitness = Fitness::kAbsent;
+  uint64_t layout = 0;        // the version that its reads use
+  bool all_upgraded = false;  // it knows that every member understands this message
+  // The sum of a life and a term of the receiver: all commands that the sender had begun before it
+  // heard of that term have ended.
+  uint64_t acknowledged = 0;
+  bool wants_reply = false;
+
+  friend bool operator==(const LeaderNotice&, const LeaderNotice&) = default;
+};
+
 using PeerMessage =
     std::variant<ReadRequest, ReadReply, WriteRequest, WriteReply, ForwardRequest, ForwardReply,
                  LeaseAnnouncement, LeaseAnswer, TreeRequest, TreeReply, SegmentRequest,
                  SegmentReply, JoinRequest, JoinReply, LayoutNews, LayoutBallot, LayoutVote,
                  GossipPacket, GossipState, QuietRequest, QuietReply, FencePassed, ReapRequest,
                  Publication, WaitNotice, DigestRequest, DigestReply, SweepRequest, SweepReply,
-                 CountRequest, CountReply, KeysUsed>;
+                 CountRequest, CountReply, KeysUsed, LeaderNotice>;
 
 }  // namespace eddy::wire

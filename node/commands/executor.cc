@@ -10,6 +10,7 @@
 #include "model/types/overlay.h"
 #include "model/types/reply.h"
 #include "node/commands/large_command.h"
+#include "node/requests/write_router.h"
 #include "ring/token.h"
 #include "storage/intent.h"
 #include "storage/key.h"
@@ -194,6 +195,8 @@ bool Executor::HoldUp(OpContext& context, const OpenedKey& opened, EditQueue::Ed
     edit->Answer(context, {.error = NothingWritten(HeldTooLong())});
   } else {
     held_.push_back({opened.key, std::string(holder)});
+    // A handover must not wait for it, because the transaction may be waiting for that handover.
+    context.router.leadership().End(edit->coordination.origin.ticket);
     queue_.SetAside(opened.key, std::move(*edit));
   }
   return true;
@@ -206,6 +209,7 @@ bool Executor::HoldUp(OpContext& context, OpenedKey* opened, const Run& run) {
     opened->error = HeldTooLong();
     return false;
   }
+  context.router.leadership().End(run.coordination().origin.ticket);
   // In a linearizable bucket a run has one key.
   queue_.SetAside(opened->key,
                   {.coordination = run.For(run.keys().front()), .words = {}, .program = run.id()});

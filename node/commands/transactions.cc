@@ -8,6 +8,7 @@
 #include "model/types/command.h"
 #include "model/types/key_steps.h"
 #include "model/types/overlay.h"
+#include "node/requests/write_router.h"
 #include "ring/token.h"
 #include "storage/intent.h"
 #include "storage/key.h"
@@ -73,6 +74,8 @@ void Transactions::Begin(OpContext& context, EditQueue::Edit&& edit,
     context.counters.Add(Count::kRefusedBusy);
     return edit.Answer(context, {.error = NothingWritten(TooManyOperations())});
   }
+  // A handover must not wait for it, because its steps may be waiting for that handover.
+  context.router.leadership().End(edit.coordination.origin.ticket);
   edit.coordination.op = running_.NextId();
   std::vector<Origin> origins = edit.more;
   origins.insert(origins.begin(), edit.coordination.origin);

@@ -1,111 +1,116 @@
 #include "node/requests/forward_op.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
+
+#include "node/requests/write_router.h"
 
 namespace eddy::node {
 
-ForwardOp::ForwardOp(uint64_t op, const Origin& origin, wire::ClientRequest&& request,
-                     MonotonicTime deadline, const Placement& placement, bool sloppy,
-                     PeerIndex coordinator)
-    : op_(op),
-      origin_(origin),
-      request_(std::move(request)),
-      deadline_(deadline),
-      coordinator_(coordinator) {
-  for (size_t place = 0; place < placement.replicas.size(); ++place) {
-    const PeerIndex peer = placement.replicas[place];
-    if (peer == kSelf) continue;
-    candidates_.push_back(peer);
-    if (place < placement.readers) ++readers_;
-  }
-  if (!sloppy) return;
-  for (const PeerIndex peer : placement.stand_ins) {
-    if (peer != kSelf) candidates_.push_back(peer);
-  }
-}
+namespace {
 
-bool ForwardOp::Begin(OpContext& context) {
-  if (!request_.IsWrite()) context.hedges.Earn();
-  return TryNext(context);
-}
-
-bool ForwardOp::MayTry(const OpContext& context, PeerIndex member) const {
-  return context.peers.Reachable(member) &&
-         std::ranges::find(tries_, member, &Try::peer) == tries_.end();
-}
-
-std::optional<PeerIndex> ForwardOp::TakeNewCoordinator() {
-  if (std::exchange(told_, coordinator_) == coordinator_) return std::nullopt;
-  return coordinator_;
-}
-
-std::optional<PeerIndex> ForwardOp::Choose(OpContext& context) {
-  const auto sound = [&](PeerIndex member) {
-    return MayTry(context, member) && !context.peers.Silent(member);
-  };
-  const auto usual = [&](PeerIndex member) { return context.peers.TimeOf(member, work()).usual(); };
-  // An edit is for one node, also where that is slow (node/commands/edit_queue.h). So is a read
-  // that names one: another would count a large collection anew, and then the first one again.
-  const bool bound =
-      std::holds_alternative<wire::EditAction>(request_.action) || !request_.IsWrite();
-  if (coordinator_ != kSelf && (bound ? MayTry(context, coordinator_) : sound(coordinator_))) {
-    return coordinator_;
-  }
-  const std::span readers(candidates_.begin(), readers_);
-  Duration quickest = Duration::max();
-  for (const PeerIndex member : readers) {
-    if (sound(member)) quickest = std::min(quickest, usual(member));
-  }
-  const Duration slow_from = AnswerTime::SlowFrom(quickest, context.options.slack);
-  const auto chosen = std::ranges::find_if(
-      readers, [&](PeerIndex member) { return sound(member) && usual(member) <= slow_from; });
-  // Those that were passed over may be well again, and where nobody is quick, any other one may be.
-  const Duration quick = AnswerTime::SlowFrom({}, context.options.slack);
-  const bool could_be_quicker = chosen != readers.end() && usual(*chosen) > quick;
-  for (const PeerIndex member : readers) {
-    if (chosen == readers.end() || member == *chosen || !MayTry(context, member)) continue;
-    if (!could_be_quicker && usual(member) <= quick && sound(member)) continue;
-    if (!TakeTest(context, member)) continue;
-    if (request_.IsWrite()) return member;
-    Hand(context, member);
-  }
-  if (chosen != readers.end()) return *chosen;
-  if (const auto next = std::ranges::find_if(candidates_, sound); next != candidates_.end()) {
-    return *next;
-  }
-  const auto next =
-      std::ranges::find_if(candidates_, [&](PeerIndex member) { return MayTry(context, member); });
-  return next == candidates_.end() ? std::nullopt : std::optional(*next);
-}
-
-bool ForwardOp::TakeTest(OpContext& context, PeerIndex member) const {
+bool TakeForwardTest(OpContext& context, PeerIndex member, Work work) {
   // A client waits for a write that is a test, and of a read for whoever answers first.
   constexpr Duration kWritePeriod = std::chrono::seconds(1);
   constexpr Duration kReadPeriod = std::chrono::milliseconds(100);
   const MonotonicTime now = context.now.monotonic;
   if (context.peers.Suspect(member)) return false;
-  if (request_.IsWrite()) return context.peers.TakeTest(member, work(), now, kWritePeriod);
-  return context.peers.TakeTest(member, work(), now, kReadPeriod) && context.hedges.Take();
+  if (work == Work::kForwardedWrite) return context.peers.TakeTest(member, work, now, kWritePeriod);
+  return context.peers.TakeTest(member, work, now, kReadPeriod) && context.hedges.Take();
+}
+
+}  // namespace
+
+Error NoReplicaReachable() {
+  return {Code::kUnavailable,
+          "nothing done: no replica of this key can be reached from this node; try another node"};
+}
+
+bool MayTry(const OpContext& context, PeerIndex member, std::span<const PeerIndex> excluded) {
+  return context.peers.Reachable(member) && std::ranges::find(excluded, member) == excluded.end();
+}
+
+Candidates::Candidates(const Placement& placement, bool sloppy) {
+  for (size_t place = 0; place < placement.replicas.size(); ++place) {
+    const PeerIndex peer = placement.replicas[place];
+    if (peer == kSelf) continue;
+    members_.push_back(peer);
+    if (place < placement.readers) ++readers_;
+  }
+  if (!sloppy) return;
+  for (const PeerIndex peer : placement.stand_ins) {
+    if (peer != kSelf) members_.push_back(peer);
+  }
+}
+
+Candidates::Choice Candidates::Choose(OpContext& context, Work work,
+                                      std::span<const PeerIndex> excluded) const {
+  const auto may_try = [&](PeerIndex member) { return MayTry(context, member, excluded); };
+  const auto sound = [&](PeerIndex member) {
+    return may_try(member) && !context.peers.Silent(member);
+  };
+  const auto usual = [&](PeerIndex member) { return context.peers.TimeOf(member, work).usual(); };
+  const std::span replicas = readers();
+  Duration quickest = Duration::max();
+  for (const PeerIndex member : replicas) {
+    if (sound(member)) quickest = std::min(quickest, usual(member));
+  }
+  const Duration slow_from = AnswerTime::SlowFrom(quickest, context.options.slack);
+  const auto chosen = std::ranges::find_if(
+      replicas, [&](PeerIndex member) { return sound(member) && usual(member) <= slow_from; });
+  if (chosen == replicas.end()) {
+    auto next = std::ranges::find_if(members_, sound);
+    if (next == members_.end()) next = std::ranges::find_if(members_, may_try);
+    return {next == members_.end() ? std::nullopt : std::optional(*next)};
+  }
+  // Those that were passed over may be well again, and where nobody is quick, any other one may be.
+  const Duration quick = AnswerTime::SlowFrom({}, context.options.slack);
+  for (const PeerIndex member : replicas) {
+    if (member == *chosen || !may_try(member)) continue;
+    if (usual(*chosen) <= quick && usual(member) <= quick && sound(member)) continue;
+    if (TakeForwardTest(context, member, work)) return {*chosen, member};
+  }
+  return {*chosen};
+}
+
+ForwardOp::ForwardOp(uint64_t op, const Origin& origin, wire::ClientRequest&& request,
+                     MonotonicTime deadline, const Placement& placement, bool sloppy,
+                     PeerIndex coordinator, Routing&& routing)
+    : op_(op),
+      origin_(origin),
+      request_(std::move(request)),
+      deadline_(deadline),
+      candidates_(placement, sloppy),
+      coordinator_(coordinator),
+      routing_(std::move(routing)) {}
+
+bool ForwardOp::Begin(OpContext& context) {
+  if (!request_.IsWrite()) context.hedges.Earn();
+  // A read stays with the node that it names, also where that is slow: another would count a large
+  // collection anew, and then the first one again.
+  if (!request_.IsWrite() && (coordinator_ == kSelf || !context.peers.Reachable(coordinator_))) {
+    return TryNext(context);
+  }
+  Hand(context, coordinator_);
+  return false;
 }
 
 bool ForwardOp::TryNext(OpContext& context) {
-  const auto next = Choose(context);
-  if (!next) {
-    return GiveUp(context, Error{Code::kUnavailable,
-                                 "nothing done: no replica of this key can be reached from this "
-                                 "node; try another node"});
-  }
-  Hand(context, *next);
+  const Candidates::Choice choice = candidates_.Choose(context, work(), tried_);
+  if (!choice.best) return GiveUp(context, NoReplicaReachable());
+  if (choice.test) Hand(context, *choice.test);
+  Hand(context, *choice.best);
   return false;
 }
 
 void ForwardOp::Hand(OpContext& context, PeerIndex to) {
-  tries_.push_back({to, context.now.monotonic});
+  tried_.push_back(to);
+  tries_.push_back({context.now.monotonic});
   patient_ = true;
-  if (request_.IsWrite()) coordinator_ = to;
   context.counters.Add(Count::kForwards);
-  wire::ForwardRequest forward{.op = op_, .request = request_};
+  wire::ForwardRequest forward{
+      .op = op_, .request = request_, .passed_over = routing_.passed_over, .round = routing_.round};
   wire::ClientRequest& request = forward.request;
   request.deadline = context.Left(deadline_);
   if (request.sent_ago > Duration{}) request.sent_ago += context.now.monotonic - origin_.since;
@@ -113,9 +118,14 @@ void ForwardOp::Hand(OpContext& context, PeerIndex to) {
   context.Send(to, std::move(forward));
 }
 
+ForwardOp::Try* ForwardOp::TryAt(PeerIndex peer) {
+  const auto index = static_cast<size_t>(std::ranges::find(tried_, peer) - tried_.begin());
+  return index < tries_.size() ? &tries_[index] : nullptr;
+}
+
 bool ForwardOp::OnForwardReply(OpContext& context, PeerIndex from, wire::ForwardReply&& reply) {
-  const auto tried = std::ranges::find(tries_, from, &Try::peer);
-  if (tried == tries_.end()) return false;
+  Try* const tried = TryAt(from);
+  if (tried == nullptr) return false;
   tried->answered = true;
   context.peers.Answered(from);
   context.heard = {from, tried->at};
@@ -126,9 +136,13 @@ bool ForwardOp::OnForwardReply(OpContext& context, PeerIndex from, wire::Forward
     context.peers.Took(from, work(), now - tried->at, now);
   }
   if (over_) return Over();
-  const bool last = from == tries_.back().peer;
-  // Of a read, one that was asked after it may do better.
-  if (!last && (not_done || request_.IsWrite())) return false;
+  if (not_done && request_.IsWrite()) {
+    context.router.Refused(context, {origin_, std::move(request_), deadline_, std::move(routing_)},
+                           from, std::move(reply));
+    return true;
+  }
+  // One that was asked after it may do better.
+  if (not_done && tried != &tries_.back()) return false;
   if (not_done && OthersAreLeft(context)) return TryNext(context);
   Answer(context, origin_, std::move(reply.reply));
   return Over();
@@ -140,14 +154,14 @@ bool ForwardOp::Over() {
 }
 
 bool ForwardOp::OthersAreLeft(const OpContext& context) const {
-  return std::ranges::any_of(candidates_,
-                             [&](PeerIndex member) { return MayTry(context, member); });
+  return std::ranges::any_of(candidates_.all(),
+                             [&](PeerIndex member) { return MayTry(context, member, tried_); });
 }
 
 bool ForwardOp::OnPeerDown(OpContext& context, PeerIndex peer) {
-  const auto tried = std::ranges::find(tries_, peer, &Try::peer);
-  if (tried == tries_.end()) return false;
-  const bool last = peer == tries_.back().peer && !tried->answered;
+  Try* const tried = TryAt(peer);
+  if (tried == nullptr) return false;
+  const bool last = tried == &tries_.back() && !tried->answered;
   tried->answered = true;
   if (over_) return Over();
   if (!last) return false;
@@ -165,9 +179,10 @@ Duration ForwardOp::LeastPatience(const OpContext& context) {
 Duration ForwardOp::Patience(const OpContext& context) const {
   const Duration most = 2 * context.options.hedge_max;
   Duration patience = most;
-  for (const PeerIndex member : std::span(candidates_.begin(), readers_)) {
+  for (const PeerIndex member : candidates_.readers()) {
     const Duration slow = context.peers.TimeOf(member, work()).slow();
-    if (slow > Duration{} && MayTry(context, member)) patience = std::min(patience, 2 * slow);
+    if (slow > Duration{} && MayTry(context, member, tried_))
+      patience = std::min(patience, 2 * slow);
   }
   return std::clamp(patience, LeastPatience(context), most);
 }
@@ -176,20 +191,21 @@ bool ForwardOp::OnTick(OpContext& context) {
   const MonotonicTime now = context.now.monotonic;
   if (over_) return now >= deadline_;
   const Try& last = tries_.back();
+  const PeerIndex asked = tried_[tried_.size() - 1];
   if (now < deadline_) {
     // Nearly all are answered before it matters how long that is.
     if (now < last.at + LeastPatience(context) || now < last.at + Patience(context)) return false;
-    if (patient_) context.peers.LeftUnanswered(last.peer);
+    if (patient_) context.peers.LeftUnanswered(asked);
     patient_ = false;
     if (coordinator_ != kSelf || !OthersAreLeft(context)) return false;
     // Who has answered nobody since is not busy but gone: that is no matter of load.
     const bool gone = now >= last.at + 2 * context.options.hedge_max &&
-                      context.peers.TimeOf(last.peer, work()).last_at() < last.at;
+                      context.peers.TimeOf(asked, work()).last_at() < last.at;
     if (!gone && !context.hedges.Take()) return false;
     context.counters.Add(Count::kHedges);
     return TryNext(context);
   }
-  if (patient_) context.peers.LeftUnanswered(last.peer);
+  if (patient_) context.peers.LeftUnanswered(asked);
   if (request_.IsWrite()) {
     return GiveUp(context,
                   Error{Code::kUnknownOutcome,

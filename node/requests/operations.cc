@@ -47,10 +47,6 @@ bool Operations::AnyPlacedBefore(uint64_t epoch) {
   return any;
 }
 
-void Operations::Remember(ForwardOp& op) {
-  if (const auto to = op.TakeNewCoordinator()) recent_.HandedOn(op.request(), *to);
-}
-
 void Operations::Remember(PutOp& op) {
   if (!op.TakeOutcomeNews()) return;
   if (op.outcome() != PutOp::Outcome::kNotDone) on_write_(op.key());

@@ -89,7 +89,6 @@ class Operations {
  private:
   // Keeps the table of recent requests up to date.
   void Remember(PutOp& op);
-  void Remember(ForwardOp& op);
   template <class Op>
   void Remember(Op& /*op*/) {}
 

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "model/types/reply.h"
+#include "server/resp/resp_clients.h"
 #include "server/resp/resp_error.h"
 #include "server/resp/resp_reply.h"
 #include "server/resp/resp_statistics.h"
@@ -226,6 +227,7 @@ void RespPipeline::Add(wire::ClientRequest&& request) {
                  : std::holds_alternative<wire::EditAction>(request.action) ? Access::kEdit
                                                                             : Access::kWrite;
   added.request = std::move(request);
+  added.request.connection = client_ == nullptr ? 0 : client_->id;
   EnterLane(index);
 }
 

@@ -3,8 +3,8 @@
 //   - replies leave in the order of the commands;
 //   - on any one key, the commands of the connection act one after another, as they would in Redis:
 //     a pipeline of SET, APPEND, GET finds its own writes. Reads of a key may be under way
-//     together, and so may plain writes, and edits: whoever coordinates them keeps their order. One
-//     kind waits for the other in the lane of its key.
+//     together, and so may plain writes, and edits: the node keeps their order
+//     (node/requests/write_lanes.h). One kind waits for the other in the lane of its key.
 // A command is one place in the reply order; it has one operation per key. Bounded by its limits.
 // Loop thread only.
 #pragma once
@@ -123,7 +123,8 @@ class RespPipeline {
   // Sends what is under way nowhere, and closes now.
   void Close();
 
-  // How long commands take is told to `times`, as commands of `client`; both outlive this.
+  // How long commands take is told to `times`, as commands of `client`; both outlive this. The
+  // client's id also names the connection to the node.
   void TellTimes(RespTimes* times, const RespClient* client) {
     times_ = times;
     client_ = client;

@@ -137,6 +137,10 @@ class DataSet:
         default = "siblings" if database_of(bucket) is None else "lww"
         return self.buckets[bucket].get("conflict", default) == "siblings" and not self.is_linearizable(bucket)
 
+    def needs_every_replica(self, bucket):
+        properties = self.buckets[bucket]
+        return properties.get("w", 0) == properties.get("n")
+
     def with_expiry(self, value, expiry):
         if expiry == "expiring":
             value.expires_at_ms = YEAR_2100_MS + len(value.key)

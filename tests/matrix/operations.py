@@ -203,6 +203,14 @@ def all_disks_full(deployment, data):
 
 
 @operation
+def one_disk_full(deployment, data):
+    set_disks_full(deployment, deployment.nodes[:1], True)
+    verify(deployment, data, degraded=True)
+    set_disks_full(deployment, deployment.nodes[:1], False)
+    verify(deployment, data)
+
+
+@operation
 def two_cores(deployment, data):
     deployment.cores = 2
     for node in deployment.nodes:

@@ -19,11 +19,15 @@ class Damage(AssertionError):
         self.problems = problems
 
 
-def verify(deployment, data):
-    """Reads everything, changes every key in the cluster and in `data`, and reads it again. Raises Damage."""
+def verify(deployment, data, degraded=False):
+    """Reads everything, changes every key in the cluster and in `data`, and reads it again. Raises Damage.
+
+    `degraded`: one node takes no writes, so buckets that write to all replicas are only read.
+    """
     verify_reads(deployment, data)
     first, second = rotated_nodes(deployment, data)[1:]
-    require_none(change_keys(deployment, data, data.values, first))
+    values = [value for value in data.values if not (degraded and data.needs_every_replica(value.bucket))]
+    require_none(change_keys(deployment, data, values, first))
     require_none(read_by_resp(deployment, data, second))
 
 

@@ -6,6 +6,7 @@
 #include <gmock/gmock.h>
 
 #include "node/requests/inbox.h"
+#include "node/requests/write_router.h"
 #include "ring/partition.h"
 #include "storage/key.h"
 #include "tests/node/bench.h"
@@ -47,7 +48,8 @@ class HandoverTest : public ::testing::Test {
                       .hedges = hedges_,
                       .staleness = staleness_,
                       .effects = effects_,
-                      .inbox = inbox_};
+                      .inbox = inbox_,
+                      .router = router_};
     for (int step = 0; step < 1'000 && !handover_.done(); ++step) {
       const auto verb = handover_.NextScan(context);
       if (!verb) continue;
@@ -71,6 +73,7 @@ class HandoverTest : public ::testing::Test {
   BackgroundBudget budget_{{}};
   Effects effects_;
   Inbox inbox_;
+  WriteRouter router_{&peers_, 1};
   Staleness staleness_;
   Topology topology_;
   const BucketTable buckets_;

@@ -141,6 +141,8 @@ void Trace::Mix(const wire::PeerMessage& message) {
           hash_ = Chain<2>(hash_, {kind, body.op}, body.keys);
         } else if constexpr (std::is_same_v<Body, wire::DigestReply>) {
           hash_ = Chain<3>(hash_, {kind, body.op, body.digests.size()});
+        } else if constexpr (std::is_same_v<Body, wire::LeaderNotice>) {
+          hash_ = Chain<4>(hash_, {kind, body.op, body.layout, body.acknowledged});
         } else {
           static_assert(std::is_same_v<Body, wire::LeaseAnswer>);
           hash_ = Chain<3>(hash_, {kind, body.op, body.granted});
@@ -289,6 +291,10 @@ std::string Describe(const wire::PeerMessage& message) {
           return text;
         } else if constexpr (std::is_same_v<Body, wire::DigestReply>) {
           return fmt::format("digests reply {:x} of {} keys", body.op, body.digests.size());
+        } else if constexpr (std::is_same_v<Body, wire::LeaderNotice>) {
+          return fmt::format("leader notice {:x}, fitness {}, layout {}, acknowledges {:x}",
+                             body.life + body.op, static_cast<int>(body.fitness), body.layout,
+                             body.acknowledged);
         } else {
           return body.granted ? "lease granted" : "lease refused";
         }

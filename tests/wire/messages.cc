@@ -231,13 +231,16 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                                                                       MakeBytes(random, 0, 300)}),
                           random->Chance(1, 2)};
     case 3:
-      return WriteReply{op, MakeOptionalError(random)};
+      return WriteReply{op, MakeOptionalError(random), random->Chance(1, 2),
+                        MakeBytes(random, 0, 300)};
     case 4:
       return ForwardRequest{
           op, MakeRequest(random),
-          random->Chance(1, 2) ? std::nullopt : std::optional(MakeDuration(random))};
+          random->Chance(1, 2) ? std::nullopt : std::optional(MakeDuration(random)),
+          random->Chance(1, 2) ? std::nullopt : std::optional(MakeNumber(random)),
+          MakeNumber(random)};
     case 5:
-      return ForwardReply{op, MakeReply(random)};
+      return ForwardReply{op, MakeReply(random), random->Chance(1, 2)};
     case 6: {
       const uint64_t begin = random->Next() >> 1;
       return LeaseAnnouncement{op, random->NextId<ActorId>(), begin, begin + random->Below(1000),
@@ -340,6 +343,14 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
       return CountReply{op, random->Chance(1, 2), MakeBytes(random, 0, 3000)};
     case 31:
       return KeysUsed{op, std::vector<uint64_t>(random->Below(4), random->Next())};
+    case 32:
+      return LeaderNotice{op,
+                          MakeNumber(random),
+                          static_cast<Fitness>(random->Below(3)),
+                          MakeNumber(random),
+                          random->Chance(1, 2),
+                          MakeNumber(random),
+                          random->Chance(1, 2)};
     default: {
       CHECK(index == 11);
       SegmentReply reply{op,

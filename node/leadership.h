@@ -1,0 +1,123 @@
+// Decides which replica leads a key, and hands leadership over without an overlap
+// (docs/internals/decisions/key-leader.md). The leader is the first replica in the preference list
+// among those with the best fitness. Each node announces its own fitness, so all nodes that see
+// each other choose the same leader.
+//
+//   fitness falls:         stop taking commands, finish the running ones, then announce
+//   fitness rises,
+//   or the layout changes: announce, and take commands when the other replicas have acknowledged
+//   a notice arrives:      route by it at once, finish the running commands, then acknowledge
+//
+// Every wait ends after kHandoverMax, because a hung node must not block a key. A peer of version
+// 0.1 announces nothing and counts as fit. Part of the node, on its thread.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "base/time.h"
+#include "node/peers.h"
+#include "node/placement.h"
+#include "wire/peer_message.h"
+#include "wire/send.h"
+
+namespace eddy::node {
+
+class Leadership {
+ public:
+  static constexpr Duration kHandoverMax = std::chrono::milliseconds(1500);
+
+  // What this node wants the others to know.
+  struct Standing {
+    wire::Fitness fitness = wire::Fitness::kAbsent;
+    uint64_t layout = 0;        // the version that its reads use
+    bool all_upgraded = false;  // as in cluster::View
+
+    friend bool operator==(const Standing&, const Standing&) = default;
+  };
+
+  // `peers` outlives this. `life` differs with each start of the process.
+  Leadership(const Peers* peers, uint64_t life) : peers_(*peers), life_(life) {}
+
+  // nullopt: no replica is connected, apart from the places in `passed_over`.
+  std::optional<PeerIndex> LeaderOf(const Placement& placement, PlaceMask passed_over = 0) const;
+  // The places of the replicas that this node cannot send a command to.
+  PlaceMask Unreachable(const Placement& placement) const;
+  wire::Fitness FitnessOf(PeerIndex peer) const;
+  // Whether the peer takes part in handovers.
+  bool Announces(PeerIndex peer) const { return StateOf(peer).heard.has_value(); }
+
+  // Whether this node may begin a command on a key that it leads. False during a handover.
+  bool MayLead(const Placement& placement) const;
+  bool resigning() const { return wanted_.fitness < announced_.fitness; }
+  // A handover waits for a command from Begin until End or its deadline. End ignores 0, and a
+  // ticket that has ended.
+  uint64_t Begin(MonotonicTime deadline);
+  void End(uint64_t ticket);
+
+  // These take effect on the others with the next Advance.
+  void Want(const Standing& standing) { wanted_ = standing; }
+  void Receive(PeerIndex from, const wire::LeaderNotice& notice);
+  // The connection to the peer was made or lost.
+  void Reset(PeerIndex peer);
+
+  // Sends the notices that are due to `members`. Call it at every tick, and after any other event
+  // while handing_over(). Returns whether LeaderOf or MayLead may answer differently than before.
+  bool Advance(MonotonicTime now, std::span<const PeerIndex> members,
+               std::vector<wire::Send>* sends);
+  bool handing_over() const { return news_ || waits_ || wanted_ != announced_; }
+
+ private:
+  // Commands with a ticket below `ticket` have to end first, but not for longer than `until`.
+  struct Barrier {
+    uint64_t ticket = 0;
+    std::optional<MonotonicTime> until = {};  // set by the first Advance
+  };
+  struct PeerState {
+    std::optional<wire::LeaderNotice> heard;      // the latest on this connection
+    wire::Fitness assumed = wire::Fitness::kFit;  // until then
+    std::optional<Barrier> owed;                  // before `heard` is acknowledged
+    uint64_t acknowledged = 0;                    // the peer's term, by this node
+    bool wants_reply = false;
+    std::optional<MonotonicTime> sent_at;  // of the current term
+  };
+  struct Command {
+    MonotonicTime deadline;
+    bool ended = false;
+  };
+
+  const PeerState& StateOf(PeerIndex peer) const;
+  PeerState& MutableStateOf(PeerIndex peer);
+  bool IsPresent(PeerIndex peer) const;
+  bool Understands(PeerIndex peer) const { return enabled_ || Announces(peer); }
+  bool AwaitsAcknowledgement(PeerIndex peer) const;
+  uint64_t next_ticket() const { return first_ticket_ + commands_.size(); }
+  bool Passed(MonotonicTime now, Barrier* barrier) const;
+  void Announce(MonotonicTime now, bool enabled);
+  void Notify(MonotonicTime now, PeerIndex peer, std::vector<wire::Send>* sends);
+
+  const Peers& peers_;
+  const uint64_t life_;
+
+  Standing wanted_;
+  Standing announced_;
+  uint64_t term_ = 1;     // numbers what was announced
+  bool enabled_ = false;  // this node or a peer knows that all members understand notices
+  std::optional<Barrier> resignation_;
+  // Until then this node waits for acknowledgements of the term; nullopt: it no longer does.
+  std::optional<MonotonicTime> patient_until_;
+  bool takes_over_ = false;        // it may have gained keys that another replica still works on
+  std::vector<PeerState> states_;  // by peer index
+
+  std::deque<Command> commands_;  // from the oldest one that is running
+  uint64_t first_ticket_ = 1;
+
+  bool news_ = false;   // since the last Advance
+  bool waits_ = false;  // for a command or an acknowledgement, as of the last Advance
+};
+
+}  // namespace eddy::node

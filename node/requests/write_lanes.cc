@@ -1,0 +1,83 @@
+#include "node/requests/write_lanes.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace eddy::node {
+
+std::optional<uint64_t> WriteLanes::Enter(LanePosition* position, PeerIndex coordinator) {
+  if (position->lane == 0 || position->entered) return 0;
+  if (parked_.contains(position->lane)) return std::nullopt;
+  const auto [found, is_new] = lanes_.try_emplace(position->lane);
+  Lane& lane = found->second;
+  if (is_new) lane = {.coordinator = coordinator, .round = ++serial_};
+  if (lane.coordinator != coordinator) return std::nullopt;
+  ++lane.in_flight;
+  position->entered = true;
+  return lane.round;
+}
+
+void WriteLanes::Leave(const LanePosition& position, bool took_effect) {
+  if (!position.entered) return;
+  const auto found = lanes_.find(position.lane);
+  if (found == lanes_.end()) return;
+  Lane& lane = found->second;
+  if (took_effect) lane.last_effective = std::max(lane.last_effective, position.serial);
+  if (--lane.in_flight > 0) return;
+  if (const auto parked = parked_.find(position.lane); parked != parked_.end()) {
+    parked->second.last_effective = lane.last_effective;
+    due_.insert(position.lane);
+  }
+  lanes_.erase(found);
+}
+
+void WriteLanes::Park(ParkedWrite&& write, MonotonicTime not_before) {
+  const LanePosition position = write.origin.position;
+  write.origin.position.entered = false;
+  // Lanes are hashes, so a serial is as good as any other name for a lane of one write.
+  const uint64_t lane = position.lane != 0 ? position.lane : position.serial;
+  Parked& parked = parked_[lane];
+  parked.writes.emplace(position.serial, std::move(write));
+  parked.not_before = std::max(parked.not_before, not_before);
+  ++parked_count_;
+  due_.insert(lane);
+  Leave(position, false);
+}
+
+void WriteLanes::Wake() {
+  for (auto& [lane, parked] : parked_) {
+    parked.not_before = MonotonicTime::min();
+    due_.insert(lane);
+  }
+}
+
+std::vector<ParkedWrite> WriteLanes::Tick(MonotonicTime now) {
+  std::vector<ParkedWrite> expired;
+  for (auto& [lane, parked] : parked_) {
+    for (auto each = parked.writes.begin(); each != parked.writes.end();) {
+      const auto write = each++;
+      if (now < write->second.deadline) continue;
+      expired.push_back(std::move(parked.writes.extract(write).mapped()));
+    }
+    if (now >= parked.not_before) due_.insert(lane);
+  }
+  parked_count_ -= expired.size();
+  return expired;
+}
+
+std::vector<ParkedWrite> WriteLanes::TakeDue(MonotonicTime now) {
+  std::vector<ParkedWrite> due;
+  for (const uint64_t lane : std::exchange(due_, {})) {
+    const auto found = parked_.find(lane);
+    if (now < found->second.not_before || lanes_.contains(lane)) continue;
+    for (auto& [serial, write] : found->second.writes) {
+      write.overtaken = serial < found->second.last_effective;
+      due.push_back(std::move(write));
+    }
+    parked_.erase(found);
+  }
+  parked_count_ -= due.size();
+  return due;
+}
+
+}  // namespace eddy::node

@@ -1,0 +1,267 @@
+#include "node/requests/write_router.h"
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <utility>
+#include <variant>
+
+#include "base/hash.h"
+#include "node/requests/forward_op.h"
+
+namespace eddy::node {
+
+namespace {
+
+// Whether this node's store takes longer to begin a write than another replica takes to end it.
+bool OwnStoreIsSlow(OpContext& context, const Placement& placement) {
+  Peers& peers = context.peers;
+  const Duration own = peers.TimeOf(kSelf, Work::kWrite).usual();
+  if (own <= AnswerTime::SlowFrom({}, context.options.slack) && !peers.Silent(kSelf)) return false;
+  Duration quickest = Duration::max();
+  for (size_t place = 0; place < placement.readers; ++place) {
+    const PeerIndex peer = placement.replicas[place];
+    const Duration usual = peers.TimeOf(peer, Work::kWrite).usual();
+    if (peer == kSelf || usual == Duration{} || !peers.Reachable(peer) || peers.Silent(peer)) {
+      continue;
+    }
+    quickest = std::min(quickest, usual);
+  }
+  if (quickest == Duration::max()) return false;
+  if (own <= AnswerTime::SlowFrom(quickest, context.options.slack) && !peers.Silent(kSelf)) {
+    return false;
+  }
+  return !peers.TakeTest(kSelf, Work::kWrite, context.now.monotonic, std::chrono::seconds(1));
+}
+
+bool IsReader(const Placement& placement) { return placement.PlaceOf(kSelf) < placement.readers; }
+
+bool MayStandIn(const WriteRouter::Target& target) {
+  return target.sloppy && target.placement.IsStandIn(kSelf);
+}
+
+bool WasTakenHere(const WriteRouter::Target& target) {
+  return target.known != nullptr && target.known->state != RecentWrite::State::kHandedOn;
+}
+
+// How long a write rests before it asks for the leader again. It grows so that a long handover
+// does not flood the new leader.
+Duration RestOf(const OpContext& context, const Origin& origin) {
+  return std::max<Duration>((context.now.monotonic - origin.since) / 4,
+                            std::chrono::milliseconds(1));
+}
+
+void GiveUpRouting(OpContext& context, const Origin& origin, Routing* routing, Error otherwise) {
+  if (routing->refusal) return Answer(context, origin, *std::move(routing->refusal));
+  AnswerError(context, origin, std::move(otherwise), 0, 0);
+}
+
+bool IsAlone(const OpContext& context, const Placement& placement) {
+  return std::ranges::none_of(placement.replicas, [&](PeerIndex peer) {
+    return peer != kSelf && context.peers.Reachable(peer);
+  });
+}
+
+Error NotAReplica() { return {Code::kUnavailable, "nothing done: not a replica of this key"}; }
+
+Error LeaderIsChanging() {
+  return {Code::kBusy, "nothing done: the key's leader is changing; try again"};
+}
+
+}  // namespace
+
+Result<bool> ReadsHere(const OpContext& context, const Origin& origin, const Placement& placement,
+                       bool sloppy, bool damaged) {
+  if (IsReader(placement)) return !damaged || origin.forwarder || IsAlone(context, placement);
+  const bool may_stand_in = sloppy && placement.IsStandIn(kSelf);
+  if (origin.forwarder && !may_stand_in) return std::unexpected(NotAReplica());
+  return origin.forwarder || (may_stand_in && IsAlone(context, placement));
+}
+
+std::optional<PeerIndex> WriteRouter::Route(OpContext& context, const Target& target,
+                                            Origin* origin, wire::ClientRequest* request,
+                                            MonotonicTime deadline, Routing* routing) {
+  const bool needs_leader =
+      target.linearizable || std::holds_alternative<wire::EditAction>(request->action);
+  std::optional<PeerIndex> to;
+  if (origin->forwarder) {
+    to = AcceptForwarded(context, target, *origin, *routing, needs_leader);
+    if (!to) return std::nullopt;
+  } else {
+    to = Choose(context, target, *request, needs_leader, routing);
+    if (!to) {
+      GiveUpRouting(context, *origin, routing, NoReplicaReachable());
+      return std::nullopt;
+    }
+    if (origin->position.serial == 0) {
+      const bool is_ordered =
+          request->connection != 0 && origin->program == 0 && !origin->waits_since;
+      lanes_.Number(is_ordered ? Hash64(request->key, target.token ^ request->connection) : 0,
+                    &origin->position);
+    }
+    const bool hands_over = needs_leader && *to == kSelf && !leadership_.MayLead(target.placement);
+    const auto round = hands_over ? std::nullopt : lanes_.Enter(&origin->position, *to);
+    if (!round) {
+      Park(context, {*origin, std::move(*request), deadline, std::move(*routing)},
+           hands_over ? RestOf(context, *origin) : Duration{});
+      return std::nullopt;
+    }
+    routing->round = *round;
+  }
+  if (needs_leader && *to == kSelf) {
+    leadership_.End(origin->ticket);
+    origin->ticket = leadership_.Begin(deadline);
+  }
+  return to;
+}
+
+std::optional<PeerIndex> WriteRouter::AcceptForwarded(OpContext& context, const Target& target,
+                                                      const Origin& origin, const Routing& routing,
+                                                      bool needs_leader) {
+  const PeerIndex from = *origin.forwarder;
+  if (needs_leader && routing.passed_over && leadership_.Announces(from) && !WasTakenHere(target)) {
+    uint64_t& redirected = redirected_[from];
+    const auto leader = leadership_.LeaderOf(target.placement, *routing.passed_over);
+    const bool leads = leader.value_or(kSelf) == kSelf && leadership_.MayLead(target.placement);
+    if (!leads || (routing.round != 0 && routing.round <= redirected)) {
+      redirected = std::max(redirected, routing.round);
+      context.Send(from,
+                   wire::ForwardReply{.op = origin.id,
+                                      .reply = {.id = origin.request, .error = LeaderIsChanging()},
+                                      .redirected = true});
+      return std::nullopt;
+    }
+  }
+  if (IsReader(target.placement) || MayStandIn(target)) return kSelf;
+  AnswerError(context, origin, NotAReplica(), 0, 0);
+  return std::nullopt;
+}
+
+std::optional<PeerIndex> WriteRouter::Choose(OpContext& context, const Target& target,
+                                             const wire::ClientRequest& request, bool needs_leader,
+                                             Routing* routing) const {
+  if (WasTakenHere(target) && IsReader(target.placement)) return kSelf;
+  const auto leader = needs_leader ? ChooseLeader(target, routing) : std::nullopt;
+  if (target.known != nullptr && !WasTakenHere(target) && !routing->redirected) {
+    // That node recognises the retry.
+    const PeerIndex before = target.known->to;
+    if (context.peers.Reachable(before) && (needs_leader || !context.peers.Silent(before)) &&
+        std::ranges::count(routing->refused_by, before) == 0) {
+      return before;
+    }
+  }
+  return leader ? leader : ChooseReplica(context, target, request, *routing);
+}
+
+std::optional<PeerIndex> WriteRouter::ChooseLeader(const Target& target, Routing* routing) const {
+  const Placement& placement = target.placement;
+  PlaceMask passed_over = leadership_.Unreachable(placement);
+  for (const PeerIndex peer : routing->refused_by) {
+    if (placement.IsReplica(peer)) passed_over |= PlaceBit(placement.PlaceOf(peer));
+  }
+  // A damaged replica may have forgotten its promises, so it does not vote.
+  if (target.damaged && target.linearizable && IsReader(placement)) {
+    passed_over |= PlaceBit(placement.PlaceOf(kSelf));
+  }
+  routing->passed_over = passed_over;
+  return leadership_.LeaderOf(placement, passed_over);
+}
+
+std::optional<PeerIndex> WriteRouter::ChooseReplica(OpContext& context, const Target& target,
+                                                    const wire::ClientRequest& request,
+                                                    const Routing& routing) const {
+  const Placement& placement = target.placement;
+  const bool is_reader = IsReader(placement);
+  const bool needs_room = std::holds_alternative<wire::PutAction>(request.action) ||
+                          std::holds_alternative<wire::RestoreAction>(request.action);
+  if (is_reader && !target.damaged && !(target.no_room && needs_room) && target.known == nullptr &&
+      routing.refused_by.empty() && !OwnStoreIsSlow(context, placement)) {
+    return kSelf;
+  }
+  if ((is_reader || MayStandIn(target)) && IsAlone(context, placement)) return kSelf;
+
+  const Candidates candidates(placement, target.sloppy);
+  std::vector<PeerIndex> excluded = routing.refused_by;
+  const auto is_unfit = [&](PeerIndex peer) {
+    return leadership_.FitnessOf(peer) != wire::Fitness::kFit;
+  };
+  if (std::ranges::any_of(candidates.readers(), [&](PeerIndex peer) {
+        return !is_unfit(peer) && MayTry(context, peer, excluded);
+      })) {
+    std::ranges::copy_if(candidates.readers(), std::back_inserter(excluded), is_unfit);
+  }
+  const Candidates::Choice choice = candidates.Choose(context, Work::kForwardedWrite, excluded);
+  return choice.test ? choice.test : choice.best;
+}
+
+void WriteRouter::Park(OpContext& context, ParkedWrite&& write, Duration rest) {
+  if (lanes_.parked() < context.options.operations_max) {
+    return lanes_.Park(std::move(write), context.now.monotonic + rest);
+  }
+  context.counters.Add(Count::kRefusedBusy);
+  AnswerError(context, write.origin,
+              {Code::kBusy, "nothing done: too many writes wait on this node; slow down"}, 0, 0);
+}
+
+void WriteRouter::Refused(OpContext& context, ParkedWrite&& write, PeerIndex by,
+                          wire::ForwardReply&& reply) {
+  Routing& routing = write.routing;
+  if (reply.redirected) {
+    routing.redirected = true;
+    const Duration rest = RestOf(context, write.origin);
+    return Park(context, std::move(write), rest);
+  }
+  // An overloaded leader remains the leader, or the key would have two. Without handovers a
+  // stopping leader says the same.
+  if (routing.passed_over && leadership_.Announces(by) && reply.reply.error->code == Code::kBusy) {
+    return Answer(context, write.origin, std::move(reply.reply));
+  }
+  routing.refused_by.push_back(by);
+  routing.refusal = std::move(reply.reply);
+  Park(context, std::move(write), {});
+}
+
+void WriteRouter::Answered(const Origin& origin, const wire::ClientReply& reply) {
+  leadership_.End(origin.ticket);
+  lanes_.Leave(origin.position, !reply.error || reply.error->code == Code::kUnknownOutcome);
+}
+
+bool WriteRouter::Redirects(const Origin& origin, const wire::ClientReply& reply) const {
+  return origin.ticket != 0 && leadership_.resigning() && reply.error &&
+         reply.error->code == Code::kUnavailable;
+}
+
+void WriteRouter::Reset(PeerIndex peer) {
+  leadership_.Reset(peer);
+  redirected_.erase(peer);
+}
+
+void WriteRouter::Tick(OpContext& context, std::span<const PeerIndex> members) {
+  if (leadership_.Advance(context.now.monotonic, members, &context.effects.sends)) lanes_.Wake();
+  for (ParkedWrite& write : lanes_.Tick(context.now.monotonic)) {
+    GiveUpRouting(context, write.origin, &write.routing,
+                  {Code::kBusy,
+                   "nothing done: the deadline passed while the write waited for a new key leader "
+                   "or for earlier writes; try again"});
+  }
+}
+
+std::vector<ParkedWrite> WriteRouter::TakeDue(OpContext& context,
+                                              std::span<const PeerIndex> members) {
+  const MonotonicTime now = context.now.monotonic;
+  if (leadership_.handing_over() && leadership_.Advance(now, members, &context.effects.sends)) {
+    lanes_.Wake();
+  }
+  std::vector<ParkedWrite> due;
+  for (ParkedWrite& write : lanes_.TakeDue(now)) {
+    if (write.overtaken || now >= write.deadline) {
+      GiveUpRouting(context, write.origin, &write.routing, LeaderIsChanging());
+      continue;
+    }
+    write.request.deadline = write.deadline - now;
+    due.push_back(std::move(write));
+  }
+  return due;
+}
+
+}  // namespace eddy::node

@@ -1,0 +1,87 @@
+// Chooses the node that coordinates a write. A command that depends on the key's value goes to the
+// key leader (node/leadership.h). A plain write stays here if this node is a healthy replica, and
+// goes to a quick replica otherwise. A write waits here during a handover, and when sending it
+// would reorder its connection's writes (node/requests/write_lanes.h). Part of the node, on its
+// thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "base/status.h"
+#include "node/leadership.h"
+#include "node/operation.h"
+#include "node/requests/recent_requests.h"
+#include "node/requests/write_lanes.h"
+
+namespace eddy::node {
+
+// Whether this node coordinates a read, or else forwards it. `damaged`: as in WriteRouter::Target.
+// kUnavailable for a read that was forwarded to the wrong node.
+Result<bool> ReadsHere(const OpContext& context, const Origin& origin, const Placement& placement,
+                       bool sloppy, bool damaged);
+
+class WriteRouter {
+ public:
+  // What the node knows of a write's key and bucket.
+  struct Target {
+    const Placement& placement;
+    uint64_t token = 0;
+    bool sloppy = false;
+    bool linearizable = false;
+    bool damaged = false;                // this replica has lost records near the key
+    bool no_room = false;                // this node's disk is full
+    const RecentWrite* known = nullptr;  // an earlier try of the same request
+  };
+
+  WriteRouter(const Peers* peers, uint64_t life) : leadership_(peers, life) {}
+
+  Leadership& leadership() { return leadership_; }
+  const Leadership& leadership() const { return leadership_; }
+
+  // Returns the coordinator, which may be kSelf. nullopt: the write was answered, or it was moved
+  // away and comes back from TakeDue.
+  std::optional<PeerIndex> Route(OpContext& context, const Target& target, Origin* origin,
+                                 wire::ClientRequest* request, MonotonicTime deadline,
+                                 Routing* routing);
+  // The node that the write was forwarded to has not done it.
+  void Refused(OpContext& context, ParkedWrite&& write, PeerIndex by, wire::ForwardReply&& reply);
+  // Every answer has to be reported here.
+  void Answered(const Origin& origin, const wire::ClientReply& reply);
+  // Whether the forwarder should ask again for the leader, instead of passing this node over.
+  bool Redirects(const Origin& origin, const wire::ClientReply& reply) const;
+
+  // The connection to the peer was made or lost.
+  void Reset(PeerIndex peer);
+  // Answers the parked writes whose deadline has passed, and sends the notices that are due.
+  void Tick(OpContext& context, std::span<const PeerIndex> members);
+  // The writes to route again, in this order. Call it after every event, while has_work().
+  std::vector<ParkedWrite> TakeDue(OpContext& context, std::span<const PeerIndex> members);
+  bool has_work() const { return lanes_.has_due() || leadership_.handing_over(); }
+  size_t parked() const { return lanes_.parked(); }
+
+ private:
+  std::optional<PeerIndex> AcceptForwarded(OpContext& context, const Target& target,
+                                           const Origin& origin, const Routing& routing,
+                                           bool needs_leader);
+  std::optional<PeerIndex> ChooseLeader(const Target& target, Routing* routing) const;
+  std::optional<PeerIndex> ChooseReplica(OpContext& context, const Target& target,
+                                         const wire::ClientRequest& request,
+                                         const Routing& routing) const;
+  std::optional<PeerIndex> Choose(OpContext& context, const Target& target,
+                                  const wire::ClientRequest& request, bool needs_leader,
+                                  Routing* routing) const;
+  void Park(OpContext& context, ParkedWrite&& write, Duration rest);
+
+  Leadership leadership_;
+  WriteLanes lanes_;
+  // By forwarder, the greatest round of which a command was redirected. The rest of that round is
+  // redirected too, so that no command overtakes the first one.
+  std::map<PeerIndex, uint64_t> redirected_;
+};
+
+}  // namespace eddy::node

@@ -1,0 +1,218 @@
+#include "node/leadership.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <deque>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "base/random.h"
+
+namespace eddy::node {
+namespace {
+
+using std::chrono::milliseconds;
+using wire::Fitness;
+
+// Three replicas of one key, numbered in the order of its preference list.
+class LeadershipOfAKey : public ::testing::Test {
+ protected:
+  static constexpr size_t kReplicas = 3;
+
+  struct Replica {
+    explicit Replica(size_t number) : peers(IdOf(number)), leadership(&peers, 1000 * (number + 1)) {
+      for (size_t other = 0; other < kReplicas; ++other) {
+        const PeerIndex peer = *peers.Meet(IdOf(other));
+        peers.Up(peer);
+        placement.replicas.push_back(peer);
+        if (other != number) others.push_back(peer);
+      }
+      placement.readers = kReplicas;
+    }
+    Peers peers;
+    Leadership leadership;
+    Placement placement;
+    std::vector<PeerIndex> others;
+    std::array<std::deque<wire::LeaderNotice>, kReplicas> inbox;  // by sender
+  };
+
+  LeadershipOfAKey() {
+    for (size_t i = 0; i < kReplicas; ++i) replicas_.push_back(std::make_unique<Replica>(i));
+    for (size_t i = 0; i < kReplicas; ++i) Become(i, Fitness::kFit);
+    DeliverAll();
+  }
+
+  static NodeId IdOf(size_t number) { return NodeId{1, number + 1}; }
+  Leadership& At(size_t number) { return replicas_[number]->leadership; }
+  PeerIndex IndexAt(size_t at, size_t other) { return replicas_[at]->placement.replicas[other]; }
+
+  void Advance(size_t number) {
+    std::vector<wire::Send> sends;
+    At(number).Advance(now_, replicas_[number]->others, &sends);
+    for (const wire::Send& send : sends) {
+      replicas_[send.to.low - 1]->inbox[number].push_back(
+          std::get<wire::LeaderNotice>(send.message));
+    }
+  }
+  void Become(size_t number, Fitness fitness, uint64_t layout = 1) {
+    At(number).Want({.fitness = fitness, .layout = layout, .all_upgraded = true});
+    Advance(number);
+  }
+  bool Deliver(size_t from, size_t to) {
+    auto& inbox = replicas_[to]->inbox[from];
+    if (inbox.empty()) return false;
+    At(to).Receive(IndexAt(to, from), inbox.front());
+    inbox.pop_front();
+    Advance(to);
+    return true;
+  }
+  void DeliverAll() {
+    for (bool any = true; std::exchange(any, false);) {
+      for (size_t link = 0; link < kReplicas * kReplicas; ++link) {
+        any |= Deliver(link / kReplicas, link % kReplicas);
+      }
+    }
+  }
+  uint64_t BeginCommand(size_t number) { return At(number).Begin(now_ + std::chrono::minutes(1)); }
+  void EndCommand(size_t number, uint64_t ticket) {
+    At(number).End(ticket);
+    Advance(number);
+    DeliverAll();
+  }
+
+  size_t LeaderSeenBy(size_t number) {
+    const Placement& placement = replicas_[number]->placement;
+    return placement.PlaceOf(*At(number).LeaderOf(placement));
+  }
+  // The replicas that would begin a command now.
+  std::vector<size_t> Acting() {
+    std::vector<size_t> acting;
+    for (size_t i = 0; i < kReplicas; ++i) {
+      if (LeaderSeenBy(i) == i && At(i).MayLead(replicas_[i]->placement)) acting.push_back(i);
+    }
+    return acting;
+  }
+  static std::vector<size_t> Only(size_t number) { return {number}; }
+
+  std::vector<std::unique_ptr<Replica>> replicas_;
+  MonotonicTime now_{std::chrono::seconds(1)};
+};
+
+TEST_F(LeadershipOfAKey, PassesToTheNextReplicaOnlyAfterTheRunningCommands) {
+  EXPECT_EQ(Acting(), Only(0));
+  const uint64_t command = BeginCommand(0);
+  Become(0, Fitness::kFull);
+  DeliverAll();
+  EXPECT_TRUE(Acting().empty());
+  EndCommand(0, command);
+  EXPECT_EQ(Acting(), Only(1));
+  for (size_t i = 0; i < kReplicas; ++i) {
+    EXPECT_EQ(LeaderSeenBy(i), 1u);
+    EXPECT_FALSE(At(i).handing_over());
+  }
+}
+
+TEST_F(LeadershipOfAKey, ReturnsOnlyAfterTheSuccessorsCommands) {
+  Become(0, Fitness::kAbsent);
+  DeliverAll();
+  const uint64_t command = BeginCommand(1);
+  Become(0, Fitness::kFit);
+  DeliverAll();
+  EXPECT_TRUE(Acting().empty());
+  EndCommand(1, command);
+  EXPECT_EQ(Acting(), Only(0));
+}
+
+TEST_F(LeadershipOfAKey, StaysWithTheFirstReplicaWhenAllDisksAreFull) {
+  for (size_t i = 0; i < kReplicas; ++i) Become(i, Fitness::kFull);
+  DeliverAll();
+  EXPECT_EQ(Acting(), Only(0));
+}
+
+TEST_F(LeadershipOfAKey, WaitsForCommandsOfTheOlderLayout) {
+  const uint64_t command = BeginCommand(2);
+  Become(0, Fitness::kFit, 2);
+  DeliverAll();
+  EXPECT_TRUE(Acting().empty());
+  EndCommand(2, command);
+  EXPECT_EQ(Acting(), Only(0));
+}
+
+TEST_F(LeadershipOfAKey, DoesNotWaitForEverForAHungReplica) {
+  Become(0, Fitness::kFit, 2);
+  now_ += Leadership::kHandoverMax - milliseconds(1);
+  Advance(0);
+  EXPECT_TRUE(Acting().empty());
+  now_ += milliseconds(1);
+  Advance(0);
+  EXPECT_EQ(Acting(), Only(0));
+  EXPECT_FALSE(At(0).handing_over());
+}
+
+TEST_F(LeadershipOfAKey, RepeatsALostNoticeAndIgnoresALateOne) {
+  Become(0, Fitness::kAbsent);
+  const wire::LeaderNotice late = replicas_[1]->inbox[0].back();
+  replicas_[1]->inbox[0].clear();
+  now_ += milliseconds(100);
+  Advance(0);
+  DeliverAll();
+  EXPECT_EQ(Acting(), Only(1));
+  Become(0, Fitness::kFit);
+  DeliverAll();
+  replicas_[1]->inbox[0].push_back(late);
+  DeliverAll();
+  EXPECT_EQ(Acting(), Only(0));
+}
+
+TEST_F(LeadershipOfAKey, StaysWithAStoppingReplicaUntilThatResigns) {
+  replicas_[1]->peers.Believe(IndexAt(1, 0), gossip::Liveness::kLeft);
+  EXPECT_EQ(LeaderSeenBy(1), 0u);
+}
+
+TEST_F(LeadershipOfAKey, DoesNotGoToAReplicaThatHasOnlyConnected) {
+  At(1).Reset(IndexAt(1, 0));
+  EXPECT_EQ(LeaderSeenBy(1), 1u);
+}
+
+TEST_F(LeadershipOfAKey, SendsNothingAndWaitsForNobodyAmongOlderVersions) {
+  Replica replica(1);
+  for (const PeerIndex peer : replica.others) replica.leadership.Reset(peer);
+  replica.leadership.Want({.fitness = Fitness::kFit, .layout = 1, .all_upgraded = false});
+  std::vector<wire::Send> sends;
+  replica.leadership.Advance(now_, replica.others, &sends);
+  EXPECT_TRUE(sends.empty());
+  EXPECT_EQ(replica.leadership.LeaderOf(replica.placement), replica.placement.replicas[0]);
+  EXPECT_TRUE(replica.leadership.MayLead(replica.placement));
+}
+
+TEST_F(LeadershipOfAKey, NeverOverlapsInAnyOrderOfEvents) {
+  Random random(1);
+  std::array<std::deque<uint64_t>, kReplicas> running;
+  size_t begun = 0;
+  for (int step = 0; step < 50'000; ++step) {
+    const size_t i = random.Below(kReplicas);
+    if (random.Chance(1, 40)) {
+      Become(i, static_cast<Fitness>(random.Below(3)));
+    } else if (!running[i].empty() && random.Chance(1, 3)) {
+      At(i).End(running[i].front());
+      running[i].pop_front();
+      Advance(i);
+    } else if (random.Chance(1, 5) && std::ranges::count(Acting(), i) > 0) {
+      for (size_t other = 0; other < kReplicas; ++other) {
+        ASSERT_TRUE(other == i || running[other].empty()) << "at step " << step;
+      }
+      running[i].push_back(BeginCommand(i));
+      ++begun;
+    } else {
+      Deliver(random.Below(kReplicas), i);
+    }
+  }
+  EXPECT_GT(begun, 500u);
+}
+
+}  // namespace
+}  // namespace eddy::node
