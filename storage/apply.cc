@@ -346,9 +346,8 @@ std::string ApplyRemove(const RemoveVerb& remove, std::string_view stored) {
   return RecordDigest(stored) == remove.digest ? std::string() : std::string(stored);
 }
 
-}  // namespace
-
-Result<std::string> ApplyJoin(JoinVerb* join, std::string_view stored, const Dot& newest) {
+Result<std::string> JoinRecords(JoinVerb* join, std::string_view stored, const Dot& newest,
+                                Applied* applied) {
   if (IsPatch(join->record)) {
     Result<std::string> whole = ApplyPatch(join->record, stored);
     if (!whole.has_value()) return whole;
@@ -357,7 +356,13 @@ Result<std::string> ApplyJoin(JoinVerb* join, std::string_view stored, const Dot
   // One record has one encoding, so equal bytes need no decoding.
   if (join->record == stored) return std::move(join->record);
   if (IsVoted(join->record) || IsVoted(stored)) return JoinVoted(join->record, stored);
-  if (join->record.empty()) return std::string(stored);
+  const auto note_held = [&] {
+    if (join->overwrites && SiblingsIn(stored) > 0) applied->held = stored;
+  };
+  if (join->record.empty()) {
+    note_held();
+    return std::string(stored);
+  }
   const Result<Succession> theirs = CompareRecords(join->record, stored);
   if (!theirs.has_value()) return Fail(Code::kInvalidArgument, theirs.error().text);
   if (theirs->context.LastOf(newest.actor).last > newest.counter) {
@@ -370,8 +375,16 @@ Result<std::string> ApplyJoin(JoinVerb* join, std::string_view stored, const Dot
   const Result<Record> other = DecodeRecord(join->record);
   if (!joined.has_value()) return std::unexpected(joined.error());
   if (!other.has_value()) return Fail(Code::kInvalidArgument, other.error().text);
+  note_held();
   joined->Join(*other);
   return EncodeRecord(*joined);
+}
+
+}  // namespace
+
+Result<std::string> ApplyJoin(JoinVerb* join, std::string_view stored, const Dot& newest) {
+  Applied ignored;
+  return JoinRecords(join, stored, newest, &ignored);
 }
 
 bool ReplacesAll(const StoreVerb& verb, const Record& stored) {
@@ -399,7 +412,7 @@ Result<std::string> Apply(StoreVerb* verb, std::string_view stored, uint64_t rem
   if (auto* remove = std::get_if<DeleteVerb>(&verb->action)) return ApplyDelete(*remove, stored);
   if (auto* remove = std::get_if<RemoveVerb>(&verb->action)) return ApplyRemove(*remove, stored);
   auto& join = std::get<JoinVerb>(verb->action);
-  if (!IsVoted(join.record) || verb->background) return ApplyJoin(&join, stored, newest);
+  if (!IsVoted(join.record) || verb->background) return JoinRecords(&join, stored, newest, applied);
   // Somebody counts the votes.
   Result<std::string> joined = JoinVoted(join.record, stored);
   if (joined.has_value() && !HasVotedFor(*DecodeVoted(join.record), *DecodeVoted(*joined))) {

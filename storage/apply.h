@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -24,6 +25,7 @@ struct Applied {
   std::string reply;      // of an edit
   std::string patch;      // likewise, if there is one (storage/record_patch.h)
   bool unseen = false;    // with kConflict: there is no twin, but something that was not seen
+  std::optional<std::string> held;  // see JoinVerb::overwrites
 };
 
 // The record after a put, delete, edit, join or remove; empty: none. `stored`: encoded, empty where

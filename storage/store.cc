@@ -340,8 +340,9 @@ void Store::StageWrite(const Call& call, Found* found) {
     result.patch = std::move(applied.patch);
     result.remembered_since = found->remembered_since;
   }
-  Await(verb, found->damage,
-        removes ? std::optional(EndRemoval(verb, stored.record, &record)) : std::nullopt);
+  Await(
+      verb, found->damage,
+      removes ? std::optional(EndRemoval(verb, stored.record, &record)) : std::move(applied.held));
   const Logging logging =
       verb.durability == Durability::kMemory ? Logging::kUnlogged : Logging::kLogged;
   // What is stored unchanged is covered by the next sync only if it is in the log.

@@ -144,7 +144,7 @@ class Store {
     Durability durability;
     std::optional<uint64_t> token;    // of the record written
     std::optional<std::string> read;  // what a reader that waits will be shown
-    std::optional<std::string> left;  // what a removal left
+    std::optional<std::string> left;  // what a removal left, or an overwrite found
     std::optional<NodeId> hint_owner;
     std::optional<FoundDamage> damage = {};
     uint64_t commit = 0;                            // set when committed
@@ -205,7 +205,7 @@ class Store {
   // False: it has to be fetched first.
   Result<bool> LoadToWrite(const StoreVerb& verb, const Place& place, Fetch* fetch, Found* found);
   // The verb ends when what it has written, or found to be there already, is as durable as it asks
-  // for. `left`: what a removal has left.
+  // for. `left`: the record that its result carries.
   void Await(const StoreVerb& verb, const std::optional<FoundDamage>& damage,
              std::optional<std::string> left);
 

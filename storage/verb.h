@@ -131,6 +131,8 @@ inline constexpr std::string_view kJoinCommand = "EDDY.JOIN";
 // sent again it is as good as any. kBusy for a patch of another record than is here.
 struct JoinVerb {
   std::string record;  // encoded, or a patch (storage/record_patch.h)
+  // The result then has the record that was stored before, unless `record` plainly includes that.
+  bool overwrites = false;
 };
 
 // Removes the record if it is still the one with this digest. Result: kDurable, with the record

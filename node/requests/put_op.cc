@@ -8,6 +8,7 @@
 #include "base/inline_vector.h"
 #include "base/words.h"
 #include "node/requests/inbox.h"
+#include "node/requests/overwrite.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/voted.h"
@@ -31,12 +32,14 @@ PutOp::PutOp(Coordination&& coordination)
 bool PutOp::BeginPut(OpContext& context, storage::PutVerb&& verb, std::string shown_context) {
   context.counters.Add(Count::kPuts);
   shown_context_ = std::move(shown_context);
+  if (!verb.seen) overwrite_ = verb.sibling.dot;
   return Begin(context, storage::StoreVerb{.action = std::move(verb)});
 }
 
-bool PutOp::BeginDelete(OpContext& context, storage::DeleteVerb verb) {
+bool PutOp::BeginDelete(OpContext& context, storage::DeleteVerb verb, lattice::Dot newest) {
   context.counters.Add(Count::kDeletes);
   is_delete_ = true;
+  if (!verb.seen && coordination_.conflict == Conflict::kLastWriter) overwrite_ = newest;
   return Begin(context, storage::StoreVerb{.action = std::move(verb)});
 }
 
@@ -129,6 +132,11 @@ bool PutOp::Begin(OpContext& context, storage::StoreVerb&& verb) {
                               : " (fallback nodes are off)")});
   }
   begun_at_ = context.now.monotonic;
+  StoreHere(context, std::move(verb));
+  return false;
+}
+
+void PutOp::StoreHere(OpContext& context, storage::StoreVerb&& verb) {
   verb.id = coordination_.op;
   verb.key = coordination_.key;
   verb.durability = coordination_.durability;
@@ -141,7 +149,6 @@ bool PutOp::Begin(OpContext& context, storage::StoreVerb&& verb) {
     owners_.asked |= PlaceBit(own_place_);
   }
   Store(context, std::move(verb));
-  return false;
 }
 
 void PutOp::Store(OpContext& context, storage::StoreVerb&& verb) {
@@ -174,6 +181,7 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
   context.peers.Answered(kSelf);
   context.heard = {kSelf, begun_at_};
   if (AwaitsStore()) return OnStoreLate(result);
+  if (std::exchange(own_first_round_open_, false)) return false;
   if (!result.record) {
     if (!replicated_) {
       Error error = std::move(result.record.error());
@@ -220,9 +228,7 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
     return true;
   }
   if (is_delete_ && storage::HasChunks(record_)) {
-    // What lies beside this record is to go as well, and then it is answered.
-    context.inbox.large.push_back(
-        {.coordination = coordination_, .words = PackWords({&kDeleteCommand, 1})});
+    DeleteChunks(context);
     return true;
   }
   if (result.siblings >= kSiblingsMany) {
@@ -232,6 +238,11 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
   }
   Replicate(context, result.patch);
   return Progress(context);
+}
+
+void PutOp::DeleteChunks(OpContext& context) const {
+  context.inbox.large.push_back(
+      {.coordination = coordination_, .words = PackWords({&kDeleteCommand, 1})});
 }
 
 bool PutOp::OnStoreLate(const storage::StoreResult& result) {
@@ -279,7 +290,8 @@ void PutOp::Ask(OpContext& context, std::span<const PeerIndex> peers, std::strin
       .durability = static_cast<uint8_t>(coordination_.durability),
       .budget = op == 0 ? context.options.deadline_max : context.Left(coordination_.deadline),
       .hint_for = hint_for,
-      .uses_reserve = uses_reserve_};
+      .uses_reserve = uses_reserve_,
+      .overwrites = overwrite_.has_value()};
   if (!batch_ || peers.empty()) return context.SendAll(peers, std::move(request));
   const bool patches =
       hint_for.IsNone() && (patched_ & PlaceBit(placement().PlaceOf(peers[0]))) != 0;
@@ -330,6 +342,8 @@ void PutOp::StandIn(OpContext& context, size_t place, bool count) {
 bool PutOp::OnWriteReply(OpContext& context, PeerIndex from, const wire::WriteReply& reply) {
   context.peers.Answered(from);
   context.heard = {from, sent_at_};
+  if (writes_again_ && reply.overwrites) return false;
+  if (overwrite_ && !reply.held.empty() && outcome_ == Outcome::kOpen) held_.push_back(reply.held);
   if (!reply.error) {
     if (batch_ && !batch_->Acknowledged(from)) return false;
     const MonotonicTime now = context.now.monotonic;
@@ -415,6 +429,11 @@ bool PutOp::OnTick(OpContext& context) {
 
 bool PutOp::Progress(OpContext& context) {
   if (outcome_ == Outcome::kOpen && Suffices(owners_.acked, stand_ins_.acked)) {
+    if (!held_.empty()) {
+      const Overwrite overwrite{record_, *overwrite_, context.now.monotonic - begun_at_};
+      auto again = CompleteOverwrite(overwrite, std::exchange(held_, {}));
+      if (again) return WriteAgain(context, *std::move(again));
+    }
     outcome_ = Outcome::kDone;
     done_at_ = context.now.monotonic;
     known_.owners = static_cast<uint8_t>(placement().replicas.size());
@@ -434,6 +453,25 @@ bool PutOp::Progress(OpContext& context) {
   if (outcome_ == Outcome::kOpen || (owners_.asked | stand_ins_.asked) != 0) return false;
   TellStaleness(context);
   return true;
+}
+
+bool PutOp::WriteAgain(OpContext& context, std::string record) {
+  if (is_delete_ && storage::HasChunks(record)) {
+    DeleteChunks(context);
+    return true;
+  }
+  record_ = std::move(record);
+  overwrite_.reset();
+  writes_again_ = true;
+  own_first_round_open_ =
+      ((own_stands_in_ ? stand_ins_ : owners_).asked & PlaceBit(own_place_)) != 0;
+  owners_ = stand_ins_ = {};
+  kept_here_ = 0;
+  next_stand_in_ = 0;
+  patient_ = true;
+  StoreHere(context, {.action = storage::JoinVerb{record_}});
+  Replicate(context);
+  return Progress(context);
 }
 
 void PutOp::NoteOwner(MonotonicTime now) {

@@ -14,6 +14,9 @@
 // coordinator keeps the hint: that brings the owner up to date later and counts for nothing now,
 // since it is the same disk again.
 //
+// An overwrite that has missed something at a replica goes to all of them a second time before it
+// is answered (node/requests/overwrite.h).
+//
 // A write whose store has not answered by the deadline goes on until it has: only then is it known
 // whether there is anything that a retry could complete.
 //
@@ -48,7 +51,8 @@ class PutOp {
   // One of these starts the operation; true: it has ended already.
   // `shown_context` is the token that the reply carries.
   bool BeginPut(OpContext& context, storage::PutVerb&& verb, std::string shown_context);
-  bool BeginDelete(OpContext& context, storage::DeleteVerb verb);
+  // `newest`: this node's last dot.
+  bool BeginDelete(OpContext& context, storage::DeleteVerb verb, lattice::Dot newest);
   // Nothing is sent to others where the key is absent, and stays so.
   // `uses_reserve`: as in storage::StoreVerb, at every replica.
   bool BeginEdit(OpContext& context, storage::EditVerb verb, bool uses_reserve);
@@ -102,6 +106,8 @@ class PutOp {
   bool CanSuffice(const OpContext& context) const;
 
   bool Begin(OpContext& context, storage::StoreVerb&& verb);
+  // Asks this node's store for its place.
+  void StoreHere(OpContext& context, storage::StoreVerb&& verb);
   // `verb` is for this node's store. Of a batch it is the pattern for all verbs.
   void Store(OpContext& context, storage::StoreVerb&& verb);
   // Ends the operation before anything was sent: not done, or, when it was a retry, as unknown as
@@ -122,6 +128,10 @@ class PutOp {
   bool OwnerSettled(OpContext& context, size_t place, bool acked);
   bool StandInSettled(OpContext& context, size_t place, bool acked);
   bool Progress(OpContext& context);
+  // Begins the second round of an overwrite; true: the operation has ended.
+  bool WriteAgain(OpContext& context, std::string record);
+  // Hands a delete to the key leader, which removes the chunks too and then answers.
+  void DeleteChunks(OpContext& context) const;
   // A write that has not looked at the key was about a collection that lies in several records.
   void TellOfLarge(OpContext& context) const;
   void AnswerAll(OpContext& context, const std::optional<Error>& error);
@@ -137,6 +147,11 @@ class PutOp {
   bool uses_reserve_ = false;
   bool is_edit_ = false;               // then `shown_context_` is what its command answers
   std::optional<lattice::Dot> again_;  // the dot of the earlier try
+  // Of an overwrite in its first round: this node's last dot, and what replicas have reported.
+  std::optional<lattice::Dot> overwrite_;
+  std::vector<std::string> held_;
+  bool writes_again_ = false;
+  bool own_first_round_open_ = false;  // the next result of the store belongs to the first round
   // Where this node stands: as an owner, or in the first owner's stead. Always the first one's,
   // whoever can be reached: all that a stand-in writes of a key under its own name must be in one
   // row, or a write to another row would claim to have seen it (model/record/record.h, History).

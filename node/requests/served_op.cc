@@ -72,14 +72,18 @@ bool ServedDigests::OnStore(OpContext& context, storage::StoreResult&& result) {
 
 ServedWrite::ServedWrite(OpContext& context, uint64_t op, PeerIndex from,
                          wire::WriteRequest&& request, std::optional<WrittenTo> to)
-    : from_(from), their_op_(request.op), to_(to), records_left_(1 + request.more.size()) {
+    : from_(from),
+      their_op_(request.op),
+      overwrites_(request.overwrites),
+      to_(to),
+      records_left_(1 + request.more.size()) {
   context.counters.Add(Count::kReplicaWrites, records_left_);
   const auto join = [&](std::string&& key, std::string&& record) {
     storage::StoreVerb& verb = context.effects.verbs.emplace_back(
         storage::StoreVerb{.id = op,
                            .key = std::move(key),
                            .durability = static_cast<storage::Durability>(request.durability),
-                           .action = storage::JoinVerb{std::move(record)},
+                           .action = storage::JoinVerb{std::move(record), request.overwrites},
                            .background = request.background,
                            .uses_reserve = request.uses_reserve});
     if (request.hint_for.IsNone()) return;
@@ -97,8 +101,12 @@ ServedWrite::ServedWrite(OpContext& context, uint64_t op, PeerIndex from,
 bool ServedWrite::OnStore(OpContext& context, const storage::StoreResult& result) {
   if (result.record && --records_left_ > 0) return false;
   if (their_op_ == 0) return true;  // a repair that nobody waits for
-  wire::WriteReply reply{.op = their_op_};
-  if (!result.record) reply.error = result.record.error();
+  wire::WriteReply reply{.op = their_op_, .overwrites = overwrites_};
+  if (result.record) {
+    reply.held = *result.record;
+  } else {
+    reply.error = result.record.error();
+  }
   context.Send(from_, std::move(reply));
   return true;
 }

@@ -55,6 +55,7 @@ class ServedWrite {
  private:
   PeerIndex from_;
   uint64_t their_op_;
+  bool overwrites_;
   std::optional<WrittenTo> to_;
   size_t records_left_;  // that are not durable yet
 };

@@ -201,7 +201,9 @@ void Writes::BeginDelete(OpContext& context, Coordination&& coordination,
   }
   node_.operations.recent().Begin(coordination.origin.request, coordination.op, {});
   auto& made = node_.operations.Make<PutOp>(std::move(coordination));
-  node_.operations.Settle(made.id(), made, made.BeginDelete(context, std::move(verb)));
+  node_.operations.Settle(
+      made.id(), made,
+      made.BeginDelete(context, std::move(verb), {node_.lease.actor(), node_.lease.last_minted()}));
 }
 
 std::optional<Error> Writes::CannotRestore(std::string_view encoded) const {

@@ -204,6 +204,7 @@ class SimNode {
              std::vector<storage::StoreResult>* results) override;
 
     SimNode* const node_;
+    std::set<uint64_t> blind_deletes_;  // by operation
   };
   // So small that a simulated cluster reaches them.
   static constexpr storage::TurnLimits kTurnLimits = {.reads_waiting_max = 16,

@@ -66,6 +66,16 @@ bool SimNode::WatchedTurns::Run(storage::StoreVerb* verb, storage::Fetch* fetch,
   } else if (const auto* remove = std::get_if<storage::DeleteVerb>(&verb->action)) {
     coordinated = true;
     saw_all = !remove->seen.has_value();
+    if (saw_all) blind_deletes_.insert(verb->id);
+  }
+  const auto* const join = std::get_if<storage::JoinVerb>(&verb->action);
+  if (join != nullptr && blind_deletes_.erase(verb->id) > 0) {
+    // The second round of a delete (node/requests/overwrite.h).
+    node_->setting_.listener->Applied(node_->setting_.index,
+                                      AppliedWrite{.key = verb->key,
+                                                   .stands_in = verb->hint_owner.has_value(),
+                                                   .saw_all = true,
+                                                   .record = join->record});
   }
   const bool reads = std::holds_alternative<storage::ReadVerb>(verb->action);
   const bool stands_in = verb->hint_owner.has_value();

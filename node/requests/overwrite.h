@@ -1,0 +1,31 @@
+// Completes a put or delete without a context in a last-writer-wins bucket. Such a write replaces
+// what its coordinator holds, and a coordinator that lags behind does not hold everything that was
+// acknowledged. With 2w > n one of the replicas that acknowledge the write holds each earlier one,
+// and reports it. The coordinator then writes a second time
+// (docs/internals/decisions/key-leader.md). Pure.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "base/time.h"
+#include "model/record/dot.h"
+
+namespace eddy::node {
+
+struct Overwrite {
+  std::string_view written;  // the coordinator's record after the write, encoded
+  // The coordinator's last dot at that moment. Its later writes follow the overwrite.
+  lattice::Dot newest;
+  Duration age{};  // since the request arrived
+};
+
+// `held`: the records that replicas held when the write reached them. Returns the record to write
+// in the second round; nullopt: none is needed. The second round mints no dot, so it cannot undo a
+// write that has replaced this one in the meantime.
+std::optional<std::string> CompleteOverwrite(const Overwrite& overwrite,
+                                             std::span<const std::string> held);
+
+}  // namespace eddy::node
