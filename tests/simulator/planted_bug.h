@@ -94,6 +94,9 @@ enum class PlantedBug : uint8_t {
   kSetKeepsOld,      // a SET does not replace what is there
   kLeaderUnsynced,   // a key leader ignores what it has read from the other replicas
   kChangesDropped,   // a member tells a subscriber's node of no changed key
+  kLanesIgnored,     // a node does not know which writes come from one connection
+  kResignationUntold,  // a node that has resigned announces that it is fit
+  kHeldUntold,         // a replica does not tell a SET what that has missed
   kCount
 };
 
@@ -179,7 +182,10 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "write-behind",
                         "set-keeps-old",
                         "leader-unsynced",
-                        "changes-dropped"};
+                        "changes-dropped",
+                        "lanes-ignored",
+                        "resignation-untold",
+                        "held-untold"};
 
 // Too few seeds expose these, so a scenario names each after "fails with".
 inline constexpr std::array kBugsOfScenarios = {

@@ -39,14 +39,6 @@ inline constexpr KnownFailure kKnownFailures[] = {
     {Rule::kMoves, PlantedBug::kNone},
 
     {Rule::kRefusals, PlantedBug::kDoneIsBusy},
-
-    {Rule::kOrder, PlantedBug::kWriteBehind},
-
-    {Rule::kOverwrites, PlantedBug::kSetKeepsOld},
-
-    {Rule::kLinearizable, PlantedBug::kNone},
-
-    {Rule::kHandover, PlantedBug::kLeaderUnsynced},
 };
 
 }  // namespace eddy::sim

@@ -252,6 +252,13 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
       std::holds_alternative<wire::WaitNotice>(*message)) {
     return false;
   }
+  if (setting_.bug == PlantedBug::kResignationUntold) {
+    if (auto* notice = std::get_if<wire::LeaderNotice>(message))
+      notice->fitness = wire::Fitness::kFit;
+  }
+  if (setting_.bug == PlantedBug::kHeldUntold) {
+    if (auto* reply = std::get_if<wire::WriteReply>(message)) reply->held.clear();
+  }
   if (setting_.bug == PlantedBug::kStageMute) {
     if (auto* news = std::get_if<wire::LayoutNews>(message)) news->stage.clear();
   }
