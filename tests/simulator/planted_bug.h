@@ -87,6 +87,7 @@ enum class PlantedBug : uint8_t {
   kAbsentIsBlind,  // the context of an absent key is no condition in a linearizable bucket
   kDeleteUnnoticed,  // nor does a write with the context of a value notice that the value has gone
   kPauseIgnored,     // a node says that it pauses transactions for a backup, and runs them
+  kBatchSplit,       // a store accepts or refuses each record of a batch by itself
   kPopUnreported,    // a blocking pop takes an element and answers that its time is over
   kBatchTorn,        // now and then a transaction loses its last command
   kDoneIsBusy,       // now and then a write that was done is answered with TRYAGAIN
@@ -176,6 +177,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "absent-is-blind",
                         "delete-unnoticed",
                         "pause-ignored",
+                        "batch-split",
                         "pop-unreported",
                         "batch-torn",
                         "done-is-busy",

@@ -202,6 +202,8 @@ class SimNode {
    private:
     bool Run(storage::StoreVerb* verb, storage::Fetch* fetch,
              std::vector<storage::StoreResult>* results) override;
+    bool RunBatch(std::span<storage::StoreVerb> verbs, std::span<storage::Fetch> fetches,
+                  std::vector<storage::StoreResult>* results) override;
 
     SimNode* const node_;
     std::set<uint64_t> blind_deletes_;  // by operation

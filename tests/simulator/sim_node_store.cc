@@ -21,6 +21,7 @@ void SimNode::TellReaped(const storage::StoreVerb& verb) {
 }
 
 void SimNode::TakeVerb(storage::StoreVerb verb) {
+  verb.continues_batch &= setting_.bug != PlantedBug::kBatchSplit;
   verbs_.push_back(std::move(verb));
   ScheduleTurn();
 }
@@ -96,6 +97,14 @@ bool SimNode::WatchedTurns::Run(storage::StoreVerb* verb, storage::Fetch* fetch,
                                                           .record = *result.record});
   }
   return true;
+}
+
+bool SimNode::WatchedTurns::RunBatch(std::span<storage::StoreVerb> verbs,
+                                     std::span<storage::Fetch> fetches,
+                                     std::vector<storage::StoreResult>* results) {
+  // Only a promise is ever answered by its planted bug, and no batch has one.
+  for (storage::StoreVerb& verb : verbs) CHECK(node_->PlantInVerb(&verb));
+  return Turns::RunBatch(verbs, fetches, results);
 }
 
 // Read at one moment, taken at a later one, as by a thread of its own.
