@@ -69,6 +69,23 @@ struct ChaosTransaction {
   ChaosOperation::Outcome outcome = ChaosOperation::Outcome::kDone;
 };
 
+// A Redis command on a queue or a lock.
+struct ChaosQueueCommand {
+  enum class Kind : uint8_t {
+    kPush,
+    kPop,
+    kMove,
+    kLock,
+    kLeft,  // no command: the job is still in a list at the end
+  };
+
+  Kind kind = Kind::kPush;
+  bool linearizable = false;  // which of the two databases
+  // A null reply counts as not done.
+  ChaosOperation::Outcome outcome = ChaosOperation::Outcome::kDone;
+  std::string name = {};  // of the job or lock
+};
+
 struct ChaosHistory {
   std::vector<ChaosKey> keys;
   std::vector<ChaosOperation> operations;
@@ -77,6 +94,9 @@ struct ChaosHistory {
   // How far the nodes' clocks were apart, and the timestamps of writes with them.
   Duration clock_skew{};
   std::vector<ChaosTransaction> transactions = {};
+  std::vector<ChaosQueueCommand> queue_commands = {};
+  // Why the lists could not be read at the end; empty: they were.
+  std::string queues_unread = {};
 };
 
 }  // namespace eddy::tools

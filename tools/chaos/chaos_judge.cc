@@ -13,6 +13,7 @@
 #include <fmt/format.h>
 
 #include "tools/chaos/chaos_order.h"
+#include "tools/chaos/chaos_queue_judge.h"
 
 namespace eddy::tools {
 
@@ -527,6 +528,17 @@ ChaosVerdict JudgeChaos(const ChaosHistory& history, bool converged) {
   verdict.transactions = static_cast<uint64_t>(std::ranges::count(
       history.transactions, ChaosOperation::Outcome::kDone, &ChaosTransaction::outcome));
   verdict.violations = JudgeOrder(history.transactions);
+  for (const ChaosQueueCommand& command : history.queue_commands) {
+    const bool done = command.outcome == ChaosOperation::Outcome::kDone;
+    if (done && command.kind != ChaosQueueCommand::Kind::kLeft) ++verdict.queue_commands;
+  }
+  const bool complete = converged && history.queues_unread.empty();
+  for (ChaosViolation& violation : JudgeQueues(history.queue_commands, complete)) {
+    verdict.violations.push_back(std::move(violation));
+  }
+  if (converged && !complete) {
+    verdict.violations.push_back({"queues can be read", history.queues_unread, {}});
+  }
   for (const ChaosViolation& violation : verdict.violations) ++verdict.broken[violation.promise];
   std::vector<Operations> by_key(history.keys.size());
   std::unordered_map<uint64_t, const ChaosOperation*> by_number;  // lookup only

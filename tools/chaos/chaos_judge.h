@@ -48,7 +48,8 @@ struct ChaosVerdict {
   uint64_t writes_unknown = 0;
   uint64_t not_done = 0;
   uint64_t final_reads = 0;
-  uint64_t transactions = 0;  // that were done; tools/chaos/chaos_order.h judges them
+  uint64_t transactions = 0;    // that were done; tools/chaos/chaos_order.h judges them
+  uint64_t queue_commands = 0;  // likewise, by tools/chaos/chaos_queue_judge.h
   // Acknowledged writes that are neither there in the end nor replaced by one that had seen them.
   uint64_t lost = 0;
   std::map<std::string, uint64_t> broken;  // how often, by promise

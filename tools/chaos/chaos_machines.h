@@ -14,6 +14,7 @@ namespace eddy::tools {
 
 inline constexpr size_t kChaosNodesMax = 9;
 inline constexpr const char* kChaosCluster = "chaos";
+inline constexpr uint16_t kChaosRedisPort = 7379;
 inline constexpr uint16_t kChaosNativePort = 7400;
 inline constexpr uint16_t kChaosPeerPort = 7401;
 

@@ -117,7 +117,7 @@ Status ChaosProcesses::StartOne(const ChaosStart& start) {
                                     "--memory-limit",
                                     "80MiB",
                                     "--resp-port",
-                                    "0",
+                                    std::to_string(kChaosRedisPort),
                                     "--http-port",
                                     "0",
                                     "--log-format",

@@ -115,6 +115,7 @@ Json ChaosReportJson(const ChaosReport& report) {
       {"not_done", verdict.not_done},
       {"final_reads", verdict.final_reads},
       {"transactions", verdict.transactions},
+      {"queue_commands", verdict.queue_commands},
       {"lost", verdict.lost},
       {"disks_lost", outcome.history.disk_losses.size()},
       {"converged_in_seconds",

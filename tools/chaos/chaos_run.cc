@@ -11,6 +11,7 @@
 
 #include "tools/chaos/chaos_cluster.h"
 #include "tools/chaos/chaos_plan.h"
+#include "tools/chaos/chaos_queues.h"
 #include "tools/chaos/chaos_transactions.h"
 #include "tools/chaos/chaos_workload.h"
 #include "tools/ctl/interrupt.h"
@@ -43,7 +44,8 @@ class Director {
     progress_(fmt::format("starting {} nodes", options_.nodes));
     if (Status ok = cluster_.StartAll(); !ok) return std::unexpected(ok.error());
     // An older eddyd has no such buckets.
-    const Status ordered = cluster_.MakeLinearizable(ChaosTransactions::kBucket);
+    Status ordered = cluster_.MakeLinearizable(ChaosTransactions::kBucket);
+    if (ordered) ordered = cluster_.MakeLinearizable(ChaosQueues::kLinearizableBucket);
     if (!ordered) outcome_.notes.push_back("no linearizable bucket: " + ordered.error().text);
     began_ = ChaosClock::now();
     ChaosWorkloadOptions load{.nodes = cluster_.AddressesOfMembers(),
@@ -55,7 +57,9 @@ class Director {
     ChaosWorkload workload(load);
     workload.Start();
     std::optional<ChaosTransactions> transactions;
+    std::optional<ChaosQueues> queues;
     if (ordered) transactions.emplace(load);
+    if (ordered) queues.emplace(load);
     outcome_.history.keys = workload.keys();
     ScheduleNode();
     ScheduleNetwork();
@@ -66,6 +70,7 @@ class Director {
       std::this_thread::sleep_for(kStep);
     }
     if (ordered) outcome_.history.transactions = transactions->Stop();
+    if (ordered) outcome_.history.queue_commands = queues->Stop();
     workload.Stop();
     outcome_.history.operations = workload.TakeOperations();
     outcome_.faults_ended = Elapsed();
@@ -80,6 +85,7 @@ class Director {
     }
     load.nodes = cluster_.AddressesOfMembers();
     if (ordered) outcome_.history.transactions.push_back(ChaosTransactions::ReadAll(load));
+    if (ordered) ReadQueues(load);
     NoteCrashes();
     return std::move(outcome_);
   }
@@ -96,6 +102,15 @@ class Director {
     std::optional<size_t> node;
     size_t band = 0;
   };
+
+  void ReadQueues(const ChaosWorkloadOptions& load) {
+    auto left = ChaosQueues::ReadAll(load);
+    if (left) {
+      std::ranges::move(*left, std::back_inserter(outcome_.history.queue_commands));
+    } else {
+      outcome_.history.queues_unread = left.error().text;
+    }
+  }
 
   Duration Elapsed() const {
     return std::chrono::duration_cast<Duration>(ChaosClock::now() - began_);

@@ -1,0 +1,35 @@
+// The Redis clients of `eddyctl chaos`. They push, move and pop jobs in an eventual and in a
+// linearizable database, and race for locks in the linearizable one
+// (tools/chaos/chaos_queue_judge.h). Each runs in a thread of its own, from construction on.
+#pragma once
+
+#include <array>
+#include <thread>
+#include <vector>
+
+#include "base/status.h"
+#include "tools/chaos/chaos_history.h"
+#include "tools/chaos/chaos_workload.h"
+
+namespace eddy::tools {
+
+class ChaosQueues {
+ public:
+  // Must be linearizable before the clients begin.
+  static constexpr const char* kLinearizableBucket = "redis:2";
+
+  explicit ChaosQueues(const ChaosWorkloadOptions& options);
+  // Waits for the commands in flight, and returns all that were sent. Call it once.
+  std::vector<ChaosQueueCommand> Stop();
+
+  // One kLeft entry for each job that is still in a list.
+  static Result<std::vector<ChaosQueueCommand>> ReadAll(const ChaosWorkloadOptions& options);
+
+ private:
+  static constexpr size_t kClients = 6;
+
+  std::array<std::vector<ChaosQueueCommand>, kClients> sent_;
+  std::vector<std::jthread> threads_;
+};
+
+}  // namespace eddy::tools
