@@ -6,7 +6,10 @@ namespace eddy {
 
 Status CheckKey(std::string_view bucket, std::string_view key) {
   if (bucket.empty()) return Fail(Code::kInvalidArgument, "the bucket is empty; name one");
-  if (key.empty()) return Fail(Code::kInvalidArgument, "the key is empty; give at least one byte");
+  // Redis has the empty key. Elsewhere it is a mistake, and over HTTP it would name the bucket.
+  const bool is_redis_database = bucket == "redis" || bucket.starts_with("redis:");
+  if (key.empty() && !is_redis_database)
+    return Fail(Code::kInvalidArgument, "the key is empty; give at least one byte");
   if (bucket.size() > kBucketBytesMax) {
     return Fail(Code::kTooLarge, fmt::format("the bucket has {} bytes; at most {} are allowed",
                                              bucket.size(), kBucketBytesMax));

@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "base/words.h"
 #include "node/cluster/messages.h"
+#include "node/empty_key.h"
 #include "ring/planner.h"
 #include "ring/token.h"
 #include "storage/key.h"
@@ -82,6 +83,7 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
                                                    reason)});
   }
   if (auto ok = CheckKey(request.bucket, request.key); !ok) return refuse(ok.error());
+  if (auto ok = CheckEmptyKey(view_, request.key); !ok) return refuse(ok.error());
   if (const auto* list = std::get_if<wire::ListAction>(&request.action)) {
     const Duration wait = std::max<Duration>(request.deadline, options_.deadline_default);
     return background.ListKeys(context, origin, std::move(request.bucket), request.quorum, *list,

@@ -39,6 +39,8 @@ inline constexpr uint32_t kFormatFounded = 1;
 // With the row `settings`; and where that is of a later format than the first.
 inline constexpr uint32_t kFormatOfSettings = 2;
 inline constexpr uint32_t kFormatOfLaterSettings = 6;
+// Older versions would take a record with the empty key for corruption.
+inline constexpr uint32_t kFormatOfEmptyKey = 9;
 // With records of chunks.
 inline constexpr uint32_t kFormatOfChunks = 5;
 // Older versions would not show these entries.

@@ -467,12 +467,20 @@ void Store::NeedFormat(uint32_t format) {
   if (format_ != said) StageMeta(FormatRowKey(), FormatRowValue(format_));
 }
 
+static bool HasEmptyKey(Space space, std::string_view row_key) {
+  if (space == Space::kHints) row_key = DecodeHintKey(row_key).value_or(HintKey()).record_key;
+  const auto key = DecodeKey(row_key);
+  return key.has_value() && key->key.empty();
+}
+
 void Store::StageRecord(const Place& place, std::string record, uint64_t remembered_since,
                         Logging logging, size_t bytes_before, bool background,
                         std::optional<WallTime> died_at) {
   if (damage_.any() && place.space == Space::kData) damage_.Replaced(place.key);
   wrote_unlogged_ = wrote_unlogged_ || logging == Logging::kUnlogged;
   NeedFormat(died_at ? kFormatOfDeathTimes : FormatNeeded(record));
+  if (format_ < kFormatOfEmptyKey && HasEmptyKey(place.space, place.key))
+    NeedFormat(kFormatOfEmptyKey);
   // Its key, too, is one that older versions cannot read.
   const std::string_view chunk = place.space == Space::kData ? ChunkIn(place.key) : "";
   if (!chunk.empty())

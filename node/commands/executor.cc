@@ -11,6 +11,7 @@
 #include "model/types/reply.h"
 #include "node/commands/large_command.h"
 #include "node/requests/write_router.h"
+#include "node/empty_key.h"
 #include "ring/token.h"
 #include "storage/intent.h"
 #include "storage/key.h"
@@ -99,6 +100,7 @@ void Executor::BeginProgram(OpContext& context, Coordination&& coordination, std
   Run run(Run::Kind::kProgram, std::move(coordination));
   for (const std::string& key : keys) {
     if (Status ok = run.AddKey(key); !ok) return refuse(ok.error());
+    if (Status ok = CheckEmptyKey(node_.view, key); !ok) return refuse(ok.error());
   }
   if (run.may_wait() && !EnterRoom(context, run)) return;
   node_.operations.recent().Begin(edit.coordination.origin.request, run.id(), {}, true);
@@ -401,6 +403,7 @@ void Executor::AddKeys(OpContext& context, Run& run, const std::vector<std::stri
   bool are_free = true;
   for (size_t i = 0; i < keys.size(); ++i) {
     if (Status ok = run.AddKey(keys[i]); !ok) return fail(ok.error());
+    if (Status ok = CheckEmptyKey(node_.view, keys[i]); !ok) return fail(ok.error());
     run.keys().back().guessed = guesses[i];
     are_free &= queue_.IsFree(run.keys().back().key);
   }

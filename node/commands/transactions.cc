@@ -9,6 +9,7 @@
 #include "model/types/key_steps.h"
 #include "model/types/overlay.h"
 #include "node/requests/write_router.h"
+#include "node/empty_key.h"
 #include "ring/token.h"
 #include "storage/intent.h"
 #include "storage/key.h"
@@ -98,6 +99,7 @@ bool Transactions::AddOrigin(uint64_t id, const Origin& origin) {
 
 Status Transactions::AddKey(TransactionOp& transaction, std::string_view name) const {
   if (Status ok = transaction.AddKey(name); !ok) return ok;
+  if (Status ok = CheckEmptyKey(node_.view, transaction.keys().back().client_key); !ok) return ok;
   const std::string& bucket = transaction.keys().back().bucket;
   if (node_.buckets.Find(bucket).one_order()) return {};
   return Fail(Code::kInvalidArgument,

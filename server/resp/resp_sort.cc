@@ -59,7 +59,7 @@ class PatternValues {
         pattern.substr(star + 1, has_field ? arrow - star - 1 : pattern.npos);
     const std::string key = std::string(pattern.substr(0, star)) + element + std::string(rest);
     // No such key can be.
-    if (key.empty() || key.size() > kKeyBytesMax) return;
+    if (key.size() > kKeyBytesMax) return;
     places_.push_back(values_.size() - 1);
     // What is no string, or no hash, has no value here.
     questions_.push_back(has_field

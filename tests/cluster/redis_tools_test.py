@@ -93,6 +93,23 @@ class RedisTools(unittest.TestCase):
         self.client.ask("ACL", "SETUSER", "some", "on", "nopass", "+@all", "~some:*")
         self.assertIn(b"key", self.client.ask("ACL", "DRYRUN", "some", "SYNC"))
 
+    def test_the_empty_key_is_a_key(self):
+        for port in (RESP, STANDALONE):
+            with self.subTest(port=port), self.node.resp(port) as client:
+                client.ask("FLUSHDB")
+                self.assertEqual(client.ask("EVAL", "return redis.call('rpush', KEYS[1], 'a')", 1, ""), 1)
+                self.assertEqual((client.ask("KEYS", "*"), client.ask("LRANGE", "", 0, -1)), ([b""], [b"a"]))
+                client.ask("SET", "", "v")
+                self.assertEqual([client.ask("GET", ""), client.ask("DEL", ""), client.ask("DBSIZE")], [b"v", 1, 0])
+        self.assertRaisesRegex(RespError, "key is empty", self.client.ask, "EDDY.PUT", "default", "", "v")
+
+    def test_the_empty_key_is_exported_and_imported(self):
+        self.client.ask("SET", "", "v")
+        exported = self.node.ctl("export", "--bucket", "redis:0").stdout
+        self.client.ask("FLUSHDB")
+        self.assertEqual(self.node.ctl("import", "-", stdin=exported).returncode, harness.OK)
+        self.assertEqual(self.client.ask("GET", ""), b"v")
+
     def test_info_counts_what_clients_did(self):
         self.client.ask("SET", "there", 1)
         self.client.ask("CONFIG", "RESETSTAT")

@@ -106,6 +106,11 @@ def write(cluster):
         client.ask("SET", "user:7", "Ada")
         client.ask("SET", "user:7", "Grace", "PXAT", NEVER_MS)
         records.append({"bucket": "redis", "key": "user:7", "values": ["Grace"]})
+        try:
+            client.ask("SET", "", "the empty key")
+            records.append({"bucket": "redis", "key": "", "values": ["the empty key"]})
+        except harness.RespError:
+            pass  # 0.1 has none
     records += collect(n1, n2) + log(n1)
     for number in range(100):
         records += put(n1 if number % 2 else n2, "item:%d" % number, "value of %d" % number)
