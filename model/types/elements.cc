@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "model/types/registers.h"
+#include "model/types/renewal.h"
 #include "model/types/stream.h"
 
 namespace eddy::types {
@@ -105,6 +106,14 @@ uint64_t Elements::state() const {
     AppendU64(&dots, sibling.dot.counter);
   }
   return Hash64(dots, beyond_.state);
+}
+
+uint64_t Elements::fingerprint() const {
+  uint64_t sum = beyond_.state;
+  for (const Sibling& sibling : record_.siblings()) {
+    if (!sibling.ExpiredAt(now_)) sum += FingerprintOf(sibling);
+  }
+  return sum;
 }
 
 std::string_view Elements::Keep(std::string_view text) {
@@ -223,7 +232,7 @@ bool Elements::Resolve(Element* element) {
   if (base != nullptr && base->ExpiredAt(now_)) return false;
   if (base != nullptr) {
     element->expires_at = base->expires_at;
-    element->value = base->value;
+    element->value = PlainValueOf(*base);
   }
   if (type_ == Type::kSortedSet) {
     const long double more = static_cast<long double>(sum.whole) + sum.fraction;
@@ -428,6 +437,17 @@ void Elements::Set(Type type, std::string_view name, std::string value, WallTime
   element.value = Keep(value);
   if (type == Type::kSortedSet) element.score = DecodeScore(value);
   sibling.value = std::move(value);
+}
+
+void Elements::Renew(const Element* element) {
+  if (element->added != kNone) return;  // this edit has written it already
+  uint64_t sum = 0;
+  for (size_t place = element->place; place != kNone; place = next_[place]) {
+    sum += FingerprintOf(record_.siblings()[place]);
+  }
+  const bool incremented = element->sum != kNone;
+  Set(type_, element->name, type_ == Type::kSortedSet ? EncodeScore(element->score) : "");
+  if (!incremented) AppendU64(&added_.back().value, sum);
 }
 
 void Elements::Add(Type type, std::string_view name, const Amount& amount) {

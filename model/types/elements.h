@@ -108,6 +108,8 @@ class Elements {
   const Element* End(bool left) const;
   // Another one after each change, by whomever.
   uint64_t state() const;
+  // Likewise, but Renew leaves it the same.
+  uint64_t fingerprint() const;
   const lattice::Record& record() const { return record_; }
   // Of an edit.
   const EditTerms& terms() const { return *terms_; }
@@ -122,6 +124,8 @@ class Elements {
   // Of a collection of this type, which the key has, or which it becomes.
   void Set(Type type, std::string_view name, std::string value,
            WallTime expires_at = lattice::Sibling::kNever);
+  // Writes a member of a set or sorted set again, unchanged (model/types/renewal.h).
+  void Renew(const Element* element);
   // Adds to a number: the string, or an element.
   void Add(Type type, std::string_view name, const Amount& amount);
   void Remove(const Element* element);

@@ -1,6 +1,7 @@
 // A key as a whole, of whatever type, to be put under another name: EDDY.DUMP shows it, and
-// EDDY.LOAD makes one of what that has shown. EDDY.STATE tells whether it has changed. Not for
-// clients: doors make RENAME, COPY, WATCH and the like of them.
+// EDDY.LOAD makes one of what that has shown. EDDY.FINGERPRINT tells whether it has changed, and
+// EDDY.STATE, which version 0.1 uses, whether it has been written. Not for clients: doors make
+// RENAME, COPY, WATCH and the like of them.
 #include <algorithm>
 #include <array>
 #include <string>
@@ -89,6 +90,7 @@ void RunLoad(const Call& call) {
 }
 
 void RunState(const Call& call) { call.reply.Bulk(std::to_string(call.key.state())); }
+void RunFingerprint(const Call& call) { call.reply.Bulk(std::to_string(call.key.fingerprint())); }
 
 }  // namespace
 
@@ -97,6 +99,7 @@ std::span<const Command> WholeCommands() {
   using enum Event::When;
   static constexpr auto kCommands = std::to_array<Command>({
       Step("EDDY.DUMP", 1, kReadOnly, Scope::kWhole, kNoGrowth, kNoEvent, RunDump),
+      Step("EDDY.FINGERPRINT", 1, kReadOnly, Scope::kSize, kNoGrowth, kNoEvent, RunFingerprint),
       Step("EDDY.LOAD", 3, kStore, Scope::kSize, kAddsElements, Event('g', "restore", kAlways),
            RunLoad),
       Step("EDDY.STATE", 1, kReadOnly, Scope::kSize, kNoGrowth, kNoEvent, RunState),

@@ -17,7 +17,7 @@
 
 namespace eddy::server {
 
-// A key that must be as it was when its client looked: by EDDY.STATE.
+// A key that must be as it was when its client looked: by EDDY.FINGERPRINT or EDDY.STATE.
 struct RespWatched {
   std::string key;
   std::string state;

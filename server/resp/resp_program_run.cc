@@ -147,8 +147,10 @@ class ProgramRun final : LuaHost {
   // Whether the keys that were watched are as they were.
   bool IsAsWatched() {
     return std::ranges::all_of(program_.watched, [&](const RespWatched& watched) {
-      const std::string_view words[] = {"EDDY.STATE"};
-      return keys_.Run(watched.key, PackWords(words)) == watched.state;
+      const auto agrees = [&](std::string_view command) {
+        return keys_.Run(watched.key, PackWords({&command, 1})) == watched.state;
+      };
+      return agrees("EDDY.FINGERPRINT") || agrees("EDDY.STATE");
     });
   }
 

@@ -36,9 +36,10 @@ RespTransaction& TransactionOf(RespClient* client) {
 
 // The connection may be gone before the keys are read, so it holds the transaction itself.
 RespSteps Watch(RespSteps::Way way, std::shared_ptr<RespTransaction> transaction,
-                std::vector<std::string> keys) {
+                std::vector<std::string> keys, bool all_upgraded) {
+  const std::string_view command = all_upgraded ? "EDDY.FINGERPRINT" : "EDDY.STATE";
   std::vector<wire::ClientRequest> looks;
-  for (const std::string& key : keys) looks.push_back(way.Command(key, {"EDDY.STATE"}));
+  for (const std::string& key : keys) looks.push_back(way.Command(key, {command}));
   const auto states = co_await way.Ask(std::move(looks));
   if (way.Failed(states)) co_return;
   for (size_t i = 0; i < keys.size(); ++i) {
@@ -137,8 +138,8 @@ static void RespRunWatch(const RespCall& call) {
   if (IsOpen(call.client)) return call.Error("ERR WATCH inside MULTI is not allowed");
   const auto keys = call.arguments.subspan(1);
   TransactionOf(&call.client).watched_in.insert(call.client.database);
-  RunSteps(call, Watch, call.client.transaction,
-           std::vector<std::string>(keys.begin(), keys.end()));
+  RunSteps(call, Watch, call.client.transaction, std::vector<std::string>(keys.begin(), keys.end()),
+           call.clients.all_upgraded);
 }
 
 static void RespRunUnwatch(const RespCall& call) {

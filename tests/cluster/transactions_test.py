@@ -191,6 +191,20 @@ class TransactionsTest(unittest.TestCase):
                     client.ask(*words)
                 self.assertEqual(client.ask("EXEC"), [] if number == 3 else [0, b"OK"])
 
+    def test_adding_an_existing_member_does_not_abort_a_watch(self):
+        def is_aborted(client, key, *words):
+            client.ask("WATCH", key)
+            client.ask(*words)
+            client.ask("MULTI")
+            client.ask("TYPE", key)
+            return client.ask("EXEC") != [b"set"]
+
+        with self.cluster.nodes[0].resp() as client:
+            for key, size in (("small set", 3), ("large set", 500)):
+                client.ask("SADD", key, *range(size))
+                harness.wait_until(lambda: not is_aborted(client, key, "SADD", key, *range(size)), "WATCH to ignore the addition")
+                self.assertTrue(is_aborted(client, key, "SADD", key, "new"))
+
     def test_a_key_is_not_watched_from_another_database(self):
         with self.cluster.nodes[0].resp() as client:
             for words in (("WATCH", "here"), ("SET", "here", 1), ("SELECT", 3), ("MULTI",), ("SET", "there", 1)):

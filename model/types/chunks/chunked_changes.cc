@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "model/types/chunks/chunked_fields.h"
 #include "model/types/chunks/chunked_key.h"
+#include "model/types/renewal.h"
 #include "model/types/scores.h"
 
 namespace eddy::types {
@@ -28,14 +29,21 @@ void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
   auto& [excerpt, contents, dropped] = row->second;
   Record& record = excerpt.record();
   std::vector<size_t> places;
+  uint64_t difference = 0;  // zero if members are only renewed
+  for (const Sibling& sibling : changes.added) difference += FingerprintOf(sibling);
   for (const Dot& dot : changes.dropped) {
     const auto place = std::ranges::lower_bound(record.siblings(), dot, {}, &Sibling::dot);
     places.push_back(static_cast<size_t>(place - record.siblings().begin()));
+    difference -= FingerprintOf(*place);
     if (dot.actor != terms_.author.actor) dropped.push_back(dot);
   }
   const Record before = excerpt.whole() ? Record() : record;
   record.Edit(terms_.author, places, std::move(changes.added));
-  row == own_row() ? root_index_.reset() : book_->NoteChange();
+  if (row == own_row()) {
+    root_index_.reset();
+  } else if (difference != 0) {
+    book_->NoteChange();
+  }
   if (excerpt.whole()) return Recount(row);
 
   // What was not read counts as it did.

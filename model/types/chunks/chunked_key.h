@@ -132,6 +132,7 @@ class ChunkedKey {
     std::vector<Seen> others;     // that are no elements
     std::vector<uint64_t> names;  // the hashes of those that have one, by place
     std::vector<Seen> ends;       // of a list: the first and the last
+    uint64_t renewals = 0;  // by how much the fingerprints of its elements exceed their states
   };
   struct Changes {
     std::vector<lattice::Dot> dropped = {};

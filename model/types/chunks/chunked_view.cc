@@ -13,6 +13,7 @@
 #include "model/types/chunks/chunked_fields.h"
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/reach.h"
+#include "model/types/renewal.h"
 
 namespace eddy::types {
 
@@ -63,13 +64,14 @@ bool ChunkedKey::GatherAll(std::vector<Seen>* seen) {
 
 const ChunkedKey::RootIndex& ChunkedKey::root_index() {
   if (root_index_) return *root_index_;
-  RootIndex& index = root_index_.emplace();
+  RootIndex& index = root_index_.emplace(RootIndex{});
   index.names.reserve(root().record().siblings().size());
   for (const Sibling& sibling : root().record().siblings()) {
     const Seen one{&sibling, own_row()};
     index.names.push_back(HasName(sibling) ? Hash64(NameIn(sibling)) : 0);
     if (!IsElement(sibling) && !IsOfBook(sibling)) index.others.push_back(one);
     if (HasPosition(sibling)) index.ends.push_back(one);
+    index.renewals += FingerprintOf(sibling) - StateOf(sibling.dot);
   }
   KeepEnds(1, 1, &index.ends);
   return index;
@@ -259,6 +261,7 @@ void ChunkedKey::View(std::vector<Seen> seen) {
   CHECK(view.has_value());
   view_ = *std::move(view);
   beyond_ = Total();
+  if (levels_ > 0) beyond_.state += root_index().renewals;
   beyond_.Subtract(ContentsOf(view_.siblings(), terms_.now));
 }
 

@@ -17,9 +17,12 @@ void RunSAdd(const Call& call) {
   if (!call.Is(Type::kSet)) return;
   int64_t added = 0;
   for (const std::string_view member : call.arguments()) {
-    if (call.key.Find(member) != nullptr) continue;
-    call.key.Set(Type::kSet, member, {});
-    ++added;
+    if (const Element* const element = call.key.Find(member)) {
+      call.key.Renew(element);
+    } else {
+      call.key.Set(Type::kSet, member, {});
+      ++added;
+    }
   }
   call.reply.Integer(added);
 }

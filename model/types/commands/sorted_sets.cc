@@ -101,7 +101,10 @@ void RunZAdd(const Call& call) {
     const std::string_view member = pairs[2 * i + 1];
     const Element* const element = call.key.Find(member);
     if (!options.Allow(element, scores[i])) continue;
-    if (element != nullptr && element->score == scores[i]) continue;
+    if (element != nullptr && element->score == scores[i]) {
+      call.key.Renew(element);
+      continue;
+    }
     ++(element == nullptr ? added : changed);
     call.key.Set(Type::kSortedSet, member, EncodeScore(scores[i]));
   }

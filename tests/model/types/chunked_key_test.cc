@@ -379,6 +379,66 @@ TEST(ChunkedKey, WhoWatchesIsToldOfChangesAndNotOfLooks) {
   }
 }
 
+// The model is an observed-remove set: each addition has a number, and a removal takes the numbers
+// that its replica knows.
+TEST(ChunkedKey, EveryAdditionSurvivesTheRemovalsThatHaveNotSeenIt) {
+  struct Side {
+    ChunkedReplica replica;
+    std::map<int, std::string> added = {};
+    std::set<int> removed = {};
+  };
+  for (uint64_t seed = 0; seed < 40; ++seed) {
+    Random random(seed);
+    const bool sorted = seed % 2 == 0;
+    const ChunkLimits limits = seed % 4 < 2 ? kFew : ChunkLimits();
+    std::array<Side, 2> sides = {Side{ChunkedReplica(1, limits)}, Side{ChunkedReplica(2, limits)}};
+    const auto members_of = [](const Side& side) {
+      std::set<std::string> members;
+      for (const auto& [number, member] : side.added) {
+        if (!side.removed.contains(number)) members.insert(member);
+      }
+      return members;
+    };
+    for (int step = 0; step < 80; ++step) {
+      const uint64_t chosen = random.Below(2);
+      Side& side = sides[chosen];
+      const std::string member = std::to_string(random.Below(10));
+      if (random.Chance(1, 6)) {
+        const Side& other = sides[1 - chosen];
+        side.replica.Join(other.replica, nullptr);
+        side.added.insert(other.added.begin(), other.added.end());
+        side.removed.insert(other.removed.begin(), other.removed.end());
+        const Words all = sorted ? Words{"ZRANGE", "0", "-1"} : Words{"SMEMBERS"};
+        ASSERT_EQ(SetOf(side.replica.Run(all)), members_of(side)) << "seed " << seed;
+      } else if (random.Chance(1, 3)) {
+        side.replica.Run({sorted ? "ZREM" : "SREM", member});
+        for (const auto& [number, added] : side.added) {
+          if (added == member) side.removed.insert(number);
+        }
+      } else {
+        const bool is_new = !members_of(side).contains(member);
+        const Words add = sorted ? Words{"ZADD", "CH", "1", member} : Words{"SADD", member};
+        ASSERT_EQ(IntegerIn(side.replica.Run(add)), is_new ? 1 : 0) << "seed " << seed;
+        side.added[step] = member;
+      }
+    }
+  }
+}
+
+TEST(ChunkedKey, AddingAnExistingMemberDoesNotAbortAWatch) {
+  ChunkedReplica replica(1);
+  std::set<std::string> fingerprints;
+  for (uint64_t size = 1; size < 30; ++size) {
+    replica.Run({"SADD", std::to_string(size)});
+    const std::string watched = replica.Run({"EDDY.FINGERPRINT"});
+    EXPECT_TRUE(fingerprints.insert(watched).second);
+    for (uint64_t member = 1; member <= size; ++member) {
+      replica.Run({"SADD", std::to_string(member)});
+      ASSERT_EQ(replica.Run({"EDDY.FINGERPRINT"}), watched) << member << " of " << size;
+    }
+  }
+}
+
 TEST(ChunkedKey, RanksWhatOneRecordWould) {
   for (uint64_t seed = 0; seed < 60; ++seed) {
     Random random(seed);

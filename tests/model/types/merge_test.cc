@@ -219,13 +219,39 @@ TEST(Merge, BothSidesAddsStayAndARemovalTakesWhatItHasSeen) {
   a.Run({"SADD", "left"});
   b.Run({"SADD", "right", "gone"});
   b.Run({"SREM", "again"});
-  // One that is there already is not added anew, so the removal has seen it.
   Record joined = a.record;
   joined.Join(b.record);
-  EXPECT_EQ(MembersOf(joined), (std::set<std::string>{"old", "left", "right"}));
+  EXPECT_EQ(MembersOf(joined), (std::set<std::string>{"old", "gone", "left", "right"}));
   Record other = b.record;
   other.Join(a.record);
   EXPECT_EQ(joined, other);
+}
+
+TEST(Merge, WritingTheSameScoreAgainWinsOverAnEarlierConcurrentScore) {
+  Replica a(1);
+  Replica b(2);
+  a.Run({"ZADD", "1", "member"});
+  b.record = a.record;
+  a.Run({"ZADD", "2", "member"});
+  b.Run({"ZADD", "1", "member"});
+  a.record.Join(b.record);
+  EXPECT_EQ(Elements(a.record, kNow).Find("member")->score, 1);
+}
+
+TEST(Merge, TheFingerprintShowsChangesButNotRenewals) {
+  Replica a(1);
+  Replica b(2);
+  a.Run({"ZADD", "1", "one", "2", "two"});
+  b.Run({"ZINCRBY", "1", "two"});
+  a.record.Join(b.record);
+  const std::string watched = Show(a.record, {"EDDY.FINGERPRINT"});
+  for (int i = 0; i < 2; ++i) {
+    a.Run({"ZADD", "1", "one", "3", "two", "1", "one"});
+    EXPECT_EQ(Show(a.record, {"EDDY.FINGERPRINT"}), watched);
+  }
+  a.Run({"ZREM", "one"});
+  a.Run({"ZADD", "1", "one"});
+  EXPECT_NE(Show(a.record, {"EDDY.FINGERPRINT"}), watched);
 }
 
 TEST(Merge, AListThatAllSidesHavePushedToTakesAnElementWhereItIsTold) {
