@@ -28,6 +28,7 @@ eddy_library(eddy_process_figures SOURCES monitor/process_figures.cc)
 # The RESP door knows no socket, so it is tested, and fuzzed, without libuv.
 eddy_library(eddy_resp
   SOURCES resp/resp_access.cc resp/resp_acl.cc resp/resp_call.cc resp/resp_channels.cc resp/resp_clients.cc resp/resp_cluster.cc resp/resp_command.cc resp/resp_connection.cc resp/resp_data.cc
+          resp/resp_atomic.cc resp/resp_list_move.cc
           resp/resp_eddy.cc resp/resp_error.cc resp/resp_info.cc resp/resp_introspection.cc resp/resp_keyspace.cc resp/resp_many.cc
           resp/resp_parser.cc resp/resp_pipeline.cc resp/resp_pubsub.cc resp/resp_program.cc resp/resp_reply.cc resp/resp_scripts.cc resp/resp_session.cc resp/resp_steps.cc resp/resp_transaction.cc resp/resp_users.cc resp/resp_walk.cc
           resp/resp_secrets.cc

@@ -32,7 +32,7 @@ Collection CollectionOf(const Elements& key) {
     } else {
       shown.value = element->value;
     }
-    shown.expires_at = element->expires_at;
+    if (key.type() == Type::kHash) shown.expires_at = element->expires_at;
   }
   if (key.type() == Type::kSortedSet) {
     std::ranges::sort(collection.elements, {}, [](const Collection::Element& element) {

@@ -64,7 +64,8 @@ std::vector<const Command*> Commands() {
         SetCommands(),         SortedSetCommands(),   BitCommands(),         BitFieldCommands(),
         GeoCommands(),         GeoSearchCommands(),   HyperLogLogCommands(), StreamCommands(),
         StreamGroupCommands(), StreamInfoCommands(),  TraitCommands(),       TransferCommands(),
-        WholeCommands(),       ConditionalCommands(), LockCommands(),        VerdictCommands()}) {
+        WholeCommands(),       ConditionalCommands(), LockCommands(),        VerdictCommands(),
+        ListClaimCommands()}) {
     for (const Command& command : commands) all.push_back(&command);
   }
   return all;

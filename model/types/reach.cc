@@ -16,6 +16,8 @@ using Words = std::span<const std::string_view>;
 
 // Up to so many elements Redis could keep them in one of its smaller encodings.
 constexpr size_t kPackedMax = 512;
+// So many moves from one end of a large list to other hash slots can be in flight.
+constexpr size_t kClaimedMax = 512;
 // So many are a page where nobody says.
 constexpr size_t kPageUsual = 10;
 
@@ -99,6 +101,10 @@ Reach ReachBy(Scope scope, Words words, size_t size) {
       return EndsOf(popped, 0);
     case Scope::kPopRight:
       return EndsOf(0, popped);
+    case Scope::kNearLeft:
+      return EndsOf(kClaimedMax, 0);
+    case Scope::kNearRight:
+      return EndsOf(0, kClaimedMax);
     case Scope::kBothEnds:
       return EndsOf(1, 1);
     case Scope::kIndex:

@@ -29,6 +29,8 @@ enum class Scope : uint8_t {
   kPopLeft,
   kPopRight,
   kBothEnds,
+  kNearLeft,  // as many elements as moves may have claimed
+  kNearRight,
   kIndex,
   kReplace,  // an index and its neighbours
   kRange,

@@ -116,6 +116,7 @@ std::span<const Command> GeoSearchCommands();
 std::span<const Command> HashCommands();
 std::span<const Command> HyperLogLogCommands();
 std::span<const Command> KeyCommands();
+std::span<const Command> ListClaimCommands();
 std::span<const Command> ListCommands();
 std::span<const Command> LockCommands();
 std::span<const Command> SetCommands();

@@ -10,8 +10,8 @@
 #include "base/base64.h"
 #include "base/text.h"
 #include "base/words.h"
-#include "model/types/command.h"
 #include "model/types/key_steps.h"
+#include "model/types/run.h"
 #include "node/bucket.h"
 #include "server/admin/admin_calls.h"
 #include "server/admin/admin_table.h"
@@ -55,7 +55,8 @@ Asked OfWords(std::string_view packed, std::string_view key) {
     if (manner == types::Manner::kUnknown) return {kRestore, access::Touch::kBoth};
     if (manner == types::Manner::kLooks) return {kGet, access::Touch::kReads};
     const bool deletes = manner == types::Manner::kShrinks;
-    return {deletes ? kDelete : kPut, access::Touch::kWrites};
+    const bool shows = (types::FindCommand(words->front())->flags & RespCommand::kShows) != 0;
+    return {deletes ? kDelete : kPut, shows ? access::Touch::kBoth : access::Touch::kWrites};
   }
   return {AccessOf(*command), RespPermissionOf(*command, *words)};
 }

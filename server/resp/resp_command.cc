@@ -33,11 +33,11 @@ std::vector<RespCommand> CollectRespCommands() {
         RespClusterCommands(),       RespConnectionCommands(),  RespDataCommands(),
         RespEddyCommands(),          RespEvalCommands(),        RespFunctionCommands(),
         RespGeoCommands(),           RespHyperLogLogCommands(), RespInfoCommands(),
-        RespIntrospectionCommands(), RespLcsCommands(),         RespMultiKeyCommands(),
-        RespMonitorCommands(),       RespMoveCommands(),        RespPubSubCommands(),
-        RespSentinelCommands(),      RespSlowLogCommands(),     RespSnapshotCommands(),
-        RespSortCommands(),          RespStreamCommands(),      RespTransactionCommands(),
-        RespUsersCommands(),         RespWalkCommands()}) {
+        RespIntrospectionCommands(), RespLcsCommands(),         RespListMoveCommands(),
+        RespMultiKeyCommands(),      RespMonitorCommands(),     RespMoveCommands(),
+        RespPubSubCommands(),        RespSentinelCommands(),    RespSlowLogCommands(),
+        RespSnapshotCommands(),      RespSortCommands(),        RespStreamCommands(),
+        RespTransactionCommands(),   RespUsersCommands(),       RespWalkCommands()}) {
     all.insert(all.end(), table.begin(), table.end());
   }
   for (const types::Command* command : types::Commands()) {

@@ -8,6 +8,7 @@
 
 #include "base/words.h"
 #include "model/types/expiry.h"
+#include "server/resp/resp_atomic.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_handlers.h"
 
@@ -40,6 +41,11 @@ wire::ClientRequest Put(const RespCall& call, std::string_view key, std::string_
   request.action =
       wire::PutAction{.value = std::string(value), .context = {}, .expires_at = expires_at};
   return request;
+}
+
+RespSteps PutAll(RespSteps::Way way, std::vector<wire::ClientRequest> puts) {
+  const auto replies = co_await way.Ask(std::move(puts));
+  if (!way.SomeFailed(replies)) way.Ok();
 }
 
 void RunOnEach(const RespCall& call, RespGather gather, std::string_view name) {
@@ -85,10 +91,16 @@ static void RespRunSetEx(const RespCall& call) {
 static void RespRunMSet(const RespCall& call) {
   const auto pairs = call.arguments.subspan(1);
   if (pairs.size() % 2 != 0) return call.WrongArity();
-  call.pipeline.Open(RespGather::kAll, pairs.size() / 2);
-  for (size_t at = 0; at < pairs.size(); at += 2) {
-    call.pipeline.Add(Put(call, pairs[at], pairs[at + 1]));
+  std::vector<wire::ClientRequest> puts;
+  puts.reserve(pairs.size() / 2);
+  for (size_t at = 0; at < pairs.size(); at += 2)
+    puts.push_back(Put(call, pairs[at], pairs[at + 1]));
+  if (RespCanRunAtomically(call)) {
+    return RunAtomically(call, PutAll, std::move(puts));
   }
+  // These overlap with the connection's other commands, which steps do not.
+  call.pipeline.Open(RespGather::kAll, puts.size());
+  for (wire::ClientRequest& put : puts) call.pipeline.Add(std::move(put));
 }
 
 static void RespRunMGet(const RespCall& call) { RunOnEach(call, RespGather::kValues, "MGET"); }
@@ -105,7 +117,7 @@ std::span<const RespCommand> RespDataCommands() {
       {"MGET", -2, kRead, kAllKeys, RespRunMGet, "string", "1.0.0",
        "Returns the values of several keys."},
       {"MSET", -3, kStore, KeyPlaces(1, -1, 2, 0), RespRunMSet, "string", "1.0.1",
-       "Sets several keys. Not atomic."},
+       "Sets several keys."},
       {"PSETEX", 4, kStore, kOneKey, RespRunSetEx, "string", "2.6.0",
        "Sets a key with a time to live in milliseconds."},
       {"SET", -3, kStore, kOneKey, RespRunSet, "string", "1.0.0", "Sets a key."},

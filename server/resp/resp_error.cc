@@ -50,4 +50,11 @@ std::string RespErrorText(const wire::ClientReply& reply, bool starting) {
   return text;
 }
 
+std::string RespHalfDoneText(std::string_view error) {
+  // Clients do not retry these.
+  if (error.starts_with("EDDYUNKNOWN") || error.starts_with("ERR")) return std::string(error);
+  return fmt::format("EDDYUNKNOWN the command is partly done; one of its steps failed with:{}",
+                     error.substr(error.find(' ')));
+}
+
 }  // namespace eddy::server

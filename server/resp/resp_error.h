@@ -25,4 +25,7 @@ inline bool RespIsUnknownOutcome(std::string_view reply) {
   return reply.starts_with("-EDDYUNKNOWN ");
 }
 
+// The error of a command that has changed some keys, and then got this error for another one.
+std::string RespHalfDoneText(std::string_view error);
+
 }  // namespace eddy::server

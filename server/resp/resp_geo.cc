@@ -7,6 +7,7 @@
 
 #include "model/types/reply.h"
 #include "server/resp/resp_access.h"
+#include "server/resp/resp_atomic.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_steps.h"
 
@@ -51,11 +52,11 @@ void RespRunGeoRadius(const RespCall& call) {
   wire::ClientRequest search = Search(call, 1);
   const auto to = RespStoredKey(call.command, call.arguments);
   if (!to) return call.pipeline.Run(std::move(search));
-  RunSteps(call, StoreMembers, std::move(search), std::string(*to));
+  RunAtomically(call, StoreMembers, std::move(search), std::string(*to));
 }
 
 void RespRunStoreFound(const RespCall& call) {
-  RunSteps(call, StoreMembers, Search(call, 2), std::string(call.arguments[1]));
+  RunAtomically(call, StoreMembers, Search(call, 2), std::string(call.arguments[1]));
 }
 
 }  // namespace

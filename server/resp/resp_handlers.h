@@ -22,6 +22,7 @@ std::span<const RespCommand> RespHyperLogLogCommands();
 std::span<const RespCommand> RespInfoCommands();
 std::span<const RespCommand> RespIntrospectionCommands();
 std::span<const RespCommand> RespLcsCommands();
+std::span<const RespCommand> RespListMoveCommands();
 std::span<const RespCommand> RespMultiKeyCommands();
 std::span<const RespCommand> RespMonitorCommands();
 std::span<const RespCommand> RespMoveCommands();

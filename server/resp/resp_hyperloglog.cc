@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "model/types/registers.h"
+#include "server/resp/resp_atomic.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_steps.h"
 
@@ -62,7 +63,9 @@ void RespRunPfCount(const RespCall& call) {
   RunSteps(call, CountTogether, KeysAfterName(call));
 }
 
-void RespRunPfMerge(const RespCall& call) { RunSteps(call, MergeCounted, KeysAfterName(call)); }
+void RespRunPfMerge(const RespCall& call) {
+  RunAtomically(call, MergeCounted, KeysAfterName(call));
+}
 
 }  // namespace
 

@@ -1,5 +1,5 @@
-// Commands on several keys. Each key is read and written for itself, where it lives; what a command
-// writes at last is one write.
+// Commands on several keys, as steps on one key each. Those that write run atomically where they
+// can (server/resp/resp_atomic.h).
 #include <algorithm>
 #include <array>
 #include <cmath>
@@ -12,6 +12,7 @@
 #include "base/limits.h"
 #include "model/types/reply.h"
 #include "node/bucket.h"
+#include "server/resp/resp_atomic.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_reply.h"
 #include "server/resp/resp_steps.h"
@@ -55,7 +56,7 @@ RespSteps Rename(Way way, std::string from, std::string to, bool if_absent) {
     if (way.Failed(loaded)) co_return;
     wire::ClientRequest remove = way.Command(from, {"DEL"});
     const auto deleted = co_await way.Ask(std::move(remove));
-    if (way.Failed(deleted)) co_return;
+    if (way.FailedMidway(deleted)) co_return;
   }
   if_absent ? way.Integer(1) : way.Ok();
 }
@@ -94,7 +95,7 @@ RespSteps SetAllIfNone(Way way, Keys pairs) {
     sets.push_back(way.Command(pairs[i], {"SET", pairs[i + 1]}));
   }
   const auto set = co_await way.Ask(std::move(sets));
-  if (!way.Failed(set)) way.Integer(1);
+  if (!way.SomeFailed(set)) way.Integer(1);
 }
 
 // --- From one to another
@@ -116,37 +117,9 @@ RespSteps MoveMember(Way way, std::string from, std::string to, std::string memb
     if (way.Failed(added)) co_return;
     wire::ClientRequest remove = way.Command(from, {"SREM", member});
     const auto removed = co_await way.Ask(std::move(remove));
-    if (way.Failed(removed)) co_return;
+    if (way.FailedMidway(removed)) co_return;
   }
   way.Integer(NumberIn(found[0]));
-}
-
-RespSteps MoveElement(Way way, std::string from, std::string to, bool from_left, bool to_left) {
-  std::vector<wire::ClientRequest> looks;
-  looks.push_back(way.Command(from, {"EXISTS"}));
-  looks.push_back(way.Command(from, {"LLEN"}));
-  looks.push_back(way.Command(to, {"LLEN"}));
-  const auto found = co_await way.Ask(std::move(looks));
-  if (!found[0].error && NumberIn(found[0]) == 0) {
-    way.Finish([](RespWriter* writer) { writer->Null(); });
-    co_return;
-  }
-  if (way.Failed(found)) co_return;
-  wire::ClientRequest pop = way.Command(from, {from_left ? "LPOP" : "RPOP"});
-  const auto popped = co_await way.Ask(std::move(pop));
-  if (way.Failed(popped)) co_return;
-  const auto element = types::ReplyReader(popped[0].result).Next();
-  if (element && element->kind == types::ReplyKind::kBulk) {
-    wire::ClientRequest push = way.Command(to, {to_left ? "LPUSH" : "RPUSH", element->text});
-    const auto pushed = co_await way.Ask(std::move(push));
-    if (pushed[0].error && pushed[0].error->code != Code::kUnknownOutcome) {
-      // Back to where it came from: better there than nowhere.
-      wire::ClientRequest back = way.Command(from, {from_left ? "LPUSH" : "RPUSH", element->text});
-      co_await way.Ask(std::move(back));
-    }
-    if (way.Failed(pushed)) co_return;
-  }
-  way.Answer(popped[0]);
 }
 
 // --- Sets and sorted sets together
@@ -273,6 +246,11 @@ RespSteps CombineSets(Way way, Keys keys, Combination how) {
   wire::ClientRequest load = LoadWhole(way.database(), *how.store_at, stored);
   const auto loaded = co_await way.Ask(std::move(load));
   if (!way.Failed(loaded)) way.Integer(size);
+}
+
+void RunCombination(const RespCall& call, Keys keys, Combination how) {
+  if (how.store_at) return RunAtomically(call, CombineSets, std::move(keys), std::move(how));
+  RunSteps(call, CombineSets, std::move(keys), std::move(how));
 }
 
 Algebra AlgebraOf(std::string_view command) {
@@ -420,15 +398,9 @@ RespSteps PopFromFirst(Way way, Keys keys, std::string command, std::string coun
   way.Finish([](RespWriter* writer) { writer->NoArray(); });
 }
 
-std::optional<bool> IsLeft(std::string_view word) {
-  if (WordIs(word, "LEFT")) return true;
-  if (WordIs(word, "RIGHT")) return false;
-  return std::nullopt;
-}
-
 void RespRunRename(const RespCall& call) {
-  RunSteps(call, Rename, std::string(call.arguments[1]), std::string(call.arguments[2]),
-           call.command.name == "RENAMENX");
+  RunAtomically(call, Rename, std::string(call.arguments[1]), std::string(call.arguments[2]),
+                call.command.name == "RENAMENX");
 }
 
 void RespRunCopy(const RespCall& call) {
@@ -450,31 +422,22 @@ void RespRunCopy(const RespCall& call) {
   if (call.arguments[1] == call.arguments[2] && options.database == call.client.database) {
     return call.Error("ERR source and destination objects are the same");
   }
-  RunSteps(call, Copy, std::string(call.arguments[1]), std::string(call.arguments[2]), options);
+  auto steps =
+      StepsOf(call, Copy, std::string(call.arguments[1]), std::string(call.arguments[2]), options);
+  // A program stays in one database.
+  if (options.database != call.client.database) return call.pipeline.RunAlone(std::move(steps));
+  RespRunAtomically(call, std::move(steps));
 }
 
 void RespRunMSetNx(const RespCall& call) {
   const auto pairs = call.arguments.subspan(1);
   if (pairs.size() % 2 != 0) return call.WrongArity();
-  RunSteps(call, SetAllIfNone, KeysOf(pairs));
+  RunAtomically(call, SetAllIfNone, KeysOf(pairs));
 }
 
 void RespRunSMove(const RespCall& call) {
-  RunSteps(call, MoveMember, std::string(call.arguments[1]), std::string(call.arguments[2]),
-           std::string(call.arguments[3]));
-}
-
-void RespRunLMove(const RespCall& call) {
-  const bool turns = call.command.name == "RPOPLPUSH";
-  const auto from_left = turns ? false : IsLeft(call.arguments[3]);
-  const auto to_left = turns ? true : IsLeft(call.arguments[4]);
-  if (!from_left || !to_left) return call.SyntaxError();
-  const std::string from(call.arguments[1]);
-  const std::string to(call.arguments[2]);
-  if (from != to) return RunSteps(call, MoveElement, from, to, *from_left, *to_left);
-  call.pipeline.Run(RespSteps::Way::Command(
-      call.client.database, from,
-      {"LMOVE", *from_left ? "LEFT" : "RIGHT", *to_left ? "LEFT" : "RIGHT"}));
+  RunAtomically(call, MoveMember, std::string(call.arguments[1]), std::string(call.arguments[2]),
+                std::string(call.arguments[3]));
 }
 
 // SINTER, SINTERSTORE and their kin.
@@ -482,7 +445,7 @@ void RespRunSetAlgebra(const RespCall& call) {
   Combination how{.algebra = AlgebraOf(call.command.name)};
   const bool stores = call.command.name.ends_with("STORE");
   if (stores) how.store_at = call.arguments[1];
-  RunSteps(call, CombineSets, KeysOf(call.arguments.subspan(stores ? 2 : 1)), std::move(how));
+  RunCombination(call, KeysOf(call.arguments.subspan(stores ? 2 : 1)), std::move(how));
 }
 
 // ZUNION, ZUNIONSTORE, SINTERCARD and their kin, which say how many keys they have.
@@ -497,7 +460,7 @@ void RespRunCountedAlgebra(const RespCall& call) {
   if (!keys) return;
   const auto options = call.arguments.subspan(at + 1 + keys->size());
   if (ReadCombination(call, options, keys->size(), &how)) {
-    RunSteps(call, CombineSets, KeysOf(*keys), std::move(how));
+    RunCombination(call, KeysOf(*keys), std::move(how));
   }
 }
 
@@ -514,7 +477,7 @@ void RespRunBitOp(const RespCall& call) {
   if (operation->second == BitOperation::kNot && from.size() != 1) {
     return call.Error("ERR BITOP NOT must be called with a single source key.");
   }
-  RunSteps(call, StoreBits, operation->second, std::string(call.arguments[2]), KeysOf(from));
+  RunAtomically(call, StoreBits, operation->second, std::string(call.arguments[2]), KeysOf(from));
 }
 
 // LMPOP and ZMPOP: numkeys key ... LEFT | RIGHT | MIN | MAX [COUNT n]
@@ -549,18 +512,14 @@ std::span<const RespCommand> RespMultiKeyCommands() {
       {"BITOP", -4, kStore | kCombines, KeyPlaces(2, -1, 1, 0), RespRunBitOp, "bitmap", "2.6.0",
        "Stores the result of a bitwise operation on strings."},
       {"COPY", -3, kStore | kHandsOn, kTwoKeys, RespRunCopy, "generic", "6.2.0", "Copies a key."},
-      {"LMOVE", 5, kStore | kHandsOn | kShows, kTwoKeys, RespRunLMove, "list", "6.2.0",
-       "Moves an element from one list to another."},
       {"LMPOP", -4, kWrite | kShows, KeyPlaces(0, 0, 0, 1), RespRunMPop, "list", "7.0.0",
        "Pops elements from the first non-empty list."},
       {"MSETNX", -3, kStore, KeyPlaces(1, -1, 2, 0), RespRunMSetNx, "string", "1.0.1",
-       "Sets several keys if none of them exists. Not atomic."},
+       "Sets several keys if none of them exists."},
       {"RENAME", 3, kWrite | kHandsOn | kShows, kTwoKeys, RespRunRename, "generic", "1.0.0",
-       "Renames a key. Not atomic."},
+       "Renames a key."},
       {"RENAMENX", 3, kWrite | kFast | kHandsOn | kShows, kTwoKeys, RespRunRename, "generic",
-       "1.0.0", "Renames a key if the new name is unused. Not atomic."},
-      {"RPOPLPUSH", 3, kStore | kHandsOn | kShows, kTwoKeys, RespRunLMove, "list", "1.2.0",
-       "Moves the last element of a list to the beginning of another."},
+       "1.0.0", "Renames a key if the new name is unused."},
       {"SDIFF", -2, kReadOnly, kAllKeys, RespRunSetAlgebra, "set", "1.0.0",
        "Returns the difference of sets."},
       {"SDIFFSTORE", -3, kStore | kCombines, kAllKeys, RespRunSetAlgebra, "set", "1.0.0",

@@ -29,7 +29,7 @@ RespSteps MoveKey(RespSteps::Way way, std::string key, uint32_t database) {
   if (way.Failed(loaded)) co_return;
   wire::ClientRequest remove = way.Command(key, {"DEL"});
   const auto deleted = co_await way.Ask(std::move(remove));
-  if (!way.Failed(deleted)) way.Integer(1);
+  if (!way.FailedMidway(deleted)) way.Integer(1);
 }
 
 void RespRunMove(const RespCall& call) {

@@ -412,8 +412,10 @@ void RespPipeline::Complete(Place* place) {
 
 void RespPipeline::RenderError(const Place& place, RespWriter* writer) {
   if (place.operations == 1) return writer->Error(place.error);
-  writer->Error(fmt::format("{}; so it went for {} of {} keys, the others are done", place.error,
-                            place.failed, place.operations));
+  const bool has_written = place.answered && place.failed < place.operations;
+  writer->Error(fmt::format("{}; so it went for {} of {} keys, the others are done",
+                            has_written ? RespHalfDoneText(place.error) : place.error, place.failed,
+                            place.operations));
 }
 
 void RespPipeline::Render(Place* place) {

@@ -1,5 +1,5 @@
 // SORT: the elements of a key in order, by themselves or by what other keys say of them, and what
-// other keys say of those that are left. Each of these keys is read for itself.
+// other keys say of those that are left. With STORE it runs atomically where it can.
 #include <algorithm>
 #include <array>
 #include <cerrno>
@@ -13,6 +13,7 @@
 #include "base/limits.h"
 #include "model/types/reply.h"
 #include "server/resp/resp_access.h"
+#include "server/resp/resp_atomic.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_steps.h"
 
@@ -253,7 +254,7 @@ std::optional<SortOptions> ReadSortOptions(const RespCall& call) {
 
 void RespRunSort(const RespCall& call) {
   auto options = ReadSortOptions(call);
-  if (options) RunSteps(call, Sort, std::string(call.arguments[1]), *std::move(options));
+  if (options) RunAtomically(call, Sort, std::string(call.arguments[1]), *std::move(options));
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "server/resp/resp_steps.h"
 
+#include <algorithm>
 #include <memory>
 
 #include "base/words.h"
@@ -71,6 +72,22 @@ bool RespSteps::Way::Failed(const std::vector<wire::ClientReply>& replies) {
     }
   }
   return false;
+}
+
+bool RespSteps::Way::FailedMidway(const std::vector<wire::ClientReply>& replies) {
+  for (const wire::ClientReply& reply : replies) {
+    if (!reply.error) continue;
+    Error(RespHalfDoneText(RespErrorText(reply, false)));
+    return true;
+  }
+  return Failed(replies);
+}
+
+bool RespSteps::Way::SomeFailed(const std::vector<wire::ClientReply>& replies) {
+  const bool all_refused = std::ranges::all_of(replies, [](const wire::ClientReply& reply) {
+    return reply.error && reply.error->code != Code::kUnknownOutcome;
+  });
+  return all_refused ? Failed(replies) : FailedMidway(replies);
 }
 
 int64_t NumberIn(const wire::ClientReply& reply) {

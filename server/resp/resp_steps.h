@@ -93,6 +93,11 @@ class RespSteps {
     void Answer(const wire::ClientReply& reply);
     // Whether one of them failed, or is an error of its command: then that was the answer.
     bool Failed(const std::vector<wire::ClientReply>& replies);
+    // The same for a command that has already changed something. Its error is EDDYUNKNOWN, because
+    // clients take TRYAGAIN and CLUSTERDOWN to mean that nothing changed, and retry.
+    bool FailedMidway(const std::vector<wire::ClientReply>& replies);
+    // For writes that were sent together: FailedMidway, unless all of them were refused.
+    bool SomeFailed(const std::vector<wire::ClientReply>& replies);
 
    private:
     Front* front_;

@@ -102,12 +102,13 @@ RespSteps WalkKeys(Way way, Wanted wanted, AnswerWalk answer) {
 }
 
 RespSteps Flush(Way way, uint32_t first, uint32_t last) {
+  bool has_deleted = false;
   for (uint32_t database = first; database <= last; ++database) {
     KeyWalk walk({.bucket = node::BucketTable::RedisBucket(database)},
                  KeyWalk::Partitions{.bits = way.front().layout().partition_bits()});
     while (!walk.done()) {
       auto pages = co_await way.Ask(walk.Next());
-      if (way.Failed(pages)) co_return;
+      if (has_deleted ? way.FailedMidway(pages) : way.Failed(pages)) co_return;
       walk.Take(std::move(pages));
       for (std::vector<KeyWalk::Found> found = walk.TakeFound(); !found.empty();) {
         std::vector<wire::ClientRequest> deletes;
@@ -115,7 +116,8 @@ RespSteps Flush(Way way, uint32_t first, uint32_t last) {
           deletes.push_back(Way::Command(database, found.back().key.key, {"DEL"}));
         }
         const auto deleted = co_await way.Ask(std::move(deletes));
-        if (way.Failed(deleted)) co_return;
+        if (has_deleted ? way.FailedMidway(deleted) : way.SomeFailed(deleted)) co_return;
+        has_deleted = true;
       }
     }
   }

@@ -139,6 +139,37 @@ class QueuesTest(unittest.TestCase):
             self.assertEqual(waiting.result(), b"job")
             self.assertEqual((client.llen("todo"), client.lrange("doing", 0, -1)), (0, [b"job"]))
 
+    def test_concurrent_moves_take_each_element_once(self):
+        for database, size in ((0, 300), (DATABASE, 300), (LINEARIZABLE, 20)):
+            def move_all(node, database=database):
+                client = self.client(node % 3, database)
+                return list(iter(lambda: client.lmove("source", "target"), None))
+
+            with self.subTest(database=database), concurrent.futures.ThreadPoolExecutor(4) as pool:
+                jobs = [b"%03d" % number for number in range(size)]
+                self.client(0, database).rpush("source", *jobs)
+                workers = 1 if database == LINEARIZABLE else 4  # conflicting transactions may time out on a busy machine
+                self.assertEqual(sorted(itertools.chain(*pool.map(move_all, range(workers)))), jobs)
+                self.assertEqual(sorted(self.client(1, database).lrange("target", 0, -1)), jobs)
+
+    def test_one_of_two_overlapping_msetnx_wins(self):
+        for database in (DATABASE, LINEARIZABLE):
+            clients = [self.client(node, database) for node in range(2)]
+            with self.subTest(database=database), concurrent.futures.ThreadPoolExecutor(2) as pool:
+                for number in range(10):
+                    keys = ["left%d" % number, "right%d" % number]
+                    won = [pool.submit(client.msetnx, dict.fromkeys(keys, node)) for node, client in enumerate(clients)]
+                    self.assertEqual(sorted(future.result() for future in won), [False, True])
+
+    def test_large_collections_are_renamed_and_combined_within_a_slot(self):
+        client = self.client()
+        client.sadd("many", *range(1000))
+        client.sadd("more", *range(500, 1500))
+        self.assertEqual(client.sunionstore("more", "many", "more"), 1500)
+        self.assertTrue(client.rename("more", "many"))
+        self.assertTrue(client.smove("many", "more", 7))
+        self.assertEqual((client.scard("many"), client.smembers("more")), (1499, {b"7"}))
+
     def assert_served_in_order(self, keys, database):
         """A client shows as waiting a moment before it stands in line, so on a busy machine neighbours can change places. The
         round is then repeated. Without a line, one round in 362,880 would pass."""

@@ -76,7 +76,7 @@ Inputs CommandSeeds() {
   AddCommandNames(kSortedSet,
                   {types::SortedSetCommands(), types::GeoCommands(), types::GeoSearchCommands()},
                   &seeds);
-  AddCommandNames(kList, {types::ListCommands()}, &seeds);
+  AddCommandNames(kList, {types::ListCommands(), types::ListClaimCommands()}, &seeds);
   AddCommandNames(kStream, {types::StreamCommands(), types::StreamGroupCommands()}, &seeds);
   for (const std::string_view script : SampleScripts()) {
     seeds.emplace_back(script);

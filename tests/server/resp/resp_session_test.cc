@@ -21,6 +21,8 @@ using Words = std::vector<std::string>;
 
 class RespSessionTest : public testing::Test {
  protected:
+  RespSessionTest() { clients_.eventual_databases = {0}; }
+
   // Sends and lets everything complete.
   std::string Send(const std::string& bytes) {
     connection_.Receive(bytes);

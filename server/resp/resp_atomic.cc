@@ -1,0 +1,59 @@
+#include "server/resp/resp_atomic.h"
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/limits.h"
+#include "base/words.h"
+#include "server/resp/resp_access.h"
+#include "server/resp/resp_program.h"
+
+namespace eddy::server {
+
+namespace {
+
+// The node refuses a program with more keys.
+constexpr size_t kAtomicKeysMax = 10'000;
+
+std::vector<std::string> KeysOfCall(const RespCall& call) {
+  std::vector<std::string> keys;
+  for (const RespKey& key : RespKeysOf(call.command, call.arguments)) keys.emplace_back(key.key);
+  return keys;
+}
+
+RespSteps SendAsProgram(RespSteps::Way way, wire::ClientRequest program,
+                        RespPipeline::Steps stepwise) {
+  const auto replies = co_await way.Ask(std::move(program));
+  const wire::ClientReply& reply = replies[0];
+  if (!reply.error) {
+    way.Finish([&](RespWriter* writer) { writer->Raw(reply.result); });
+  } else if (reply.error->code == Code::kTooLarge || reply.error->text.contains("CROSSSLOT")) {
+    // Nothing was written. The patterns of SORT can name keys of other slots.
+    stepwise(
+        [own = std::move(way)](const RespPipeline::Write& write) mutable { own.Finish(write); });
+  } else {
+    way.Failed(replies);
+  }
+}
+
+}  // namespace
+
+bool RespCanRunAtomically(const RespCall& call) {
+  if (call.client.is_forwarded) return false;
+  size_t bytes = 0;
+  for (const std::string_view word : call.arguments) bytes += word.size();
+  if (bytes > kValueBytesMax) return false;
+  const std::vector<std::string> keys = KeysOfCall(call);
+  if (keys.size() < 2 || keys.size() > kAtomicKeysMax) return false;
+  const bool is_eventual = call.clients.eventual_databases.contains(call.client.database);
+  return !is_eventual || RespLieTogether(call.client.database, keys);
+}
+
+void RespRunAtomically(const RespCall& call, RespPipeline::Steps stepwise) {
+  if (!RespCanRunAtomically(call)) return call.pipeline.RunAlone(std::move(stepwise));
+  const RespProgram program = RespProgramOf(call, {.commands = {PackWords(call.arguments)}});
+  RunSteps(call, SendAsProgram, RespRequestOf(program, KeysOfCall(call)), std::move(stepwise));
+}
+
+}  // namespace eddy::server

@@ -1,0 +1,26 @@
+// Commands that write several keys, or write one key with data from others. Their steps
+// (server/resp/resp_steps.h) run as one program at the key leader, as inside EXEC, if the keys
+// share a hash slot or the database is linearizable. Otherwise, and if the command is too large
+// for a program, this node sends the steps one by one. Loop thread only.
+#pragma once
+
+#include <utility>
+
+#include "server/resp/resp_call.h"
+#include "server/resp/resp_steps.h"
+
+namespace eddy::server {
+
+// False also for a call that is part of a program already, and for one with a single key.
+bool RespCanRunAtomically(const RespCall& call);
+// Sends the call as a program, which calls its handler again at the leader. Runs `stepwise`
+// instead if that is not possible.
+void RespRunAtomically(const RespCall& call, RespPipeline::Steps stepwise);
+
+// As RunSteps.
+template <class Steps, class... Arguments>
+void RunAtomically(const RespCall& call, Steps steps, Arguments... arguments) {
+  RespRunAtomically(call, StepsOf(call, std::move(steps), std::move(arguments)...));
+}
+
+}  // namespace eddy::server
