@@ -98,6 +98,7 @@ enum class PlantedBug : uint8_t {
   kLanesIgnored,     // a node does not know which writes come from one connection
   kResignationUntold,  // a node that has resigned announces that it is fit
   kHeldUntold,         // a replica does not tell a SET what that has missed
+  kAddSkipsPresent,  // ZADD writes nothing for a member that is present
   kCount
 };
 
@@ -187,7 +188,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "changes-dropped",
                         "lanes-ignored",
                         "resignation-untold",
-                        "held-untold"};
+                        "held-untold",
+                        "add-skips-present"};
 
 // Too few seeds expose these, so a scenario names each after "fails with".
 inline constexpr std::array kBugsOfScenarios = {

@@ -55,6 +55,7 @@ std::unique_ptr<RedisJudge> MakeJobJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeBatchJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeCounterJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeFeedJudge(RedisContext* context);
+std::unique_ptr<RedisJudge> MakeMemberJudge(RedisContext* context);
 // These two require context->ordered().
 std::unique_ptr<RedisJudge> MakePipelineJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeOverwriteJudge(RedisContext* context);

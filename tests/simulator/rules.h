@@ -13,7 +13,7 @@ namespace eddy::sim {
 enum class Rule : uint8_t {
   kElements,      // an element leaves a list only into a reply or another list
   kBatches,       // a transaction or script is stored whole or not at all
-  kMoves,         // so are SMOVE and MSET within one slot
+  kMoves,         // so are SMOVE and MSET within one slot; LMOVE across slots loses nothing
   kRefusals,      // a retriable error means that nothing changed
   kOrder,         // a connection's commands on one key take effect in order
   kOverwrites,    // SET replaces all that was acknowledged before it
@@ -21,11 +21,12 @@ enum class Rule : uint8_t {
   kHandover,      // the same through orderly stops and changes of members
   kWaiting,       // blocked clients are served soon, and in the order of their arrival
   kFeed,          // a change feed covers every change
+  kAdditions,     // adding an existing member wins over a concurrent removal
 };
-inline constexpr size_t kRules = 10;
+inline constexpr size_t kRules = 11;
 inline constexpr std::array<std::string_view, kRules> kRuleNames = {
-    "elements",   "batches",      "moves",    "refusals", "order",
-    "overwrites", "linearizable", "handover", "waiting",  "feed"};
+    "elements",     "batches",  "moves",   "refusals", "order",    "overwrites",
+    "linearizable", "handover", "waiting", "feed",     "additions"};
 
 // A violation of these rules is counted but does not fail the run, unless `eddy-sim --check` names
 // the rule or the bug that tests its checker is injected.

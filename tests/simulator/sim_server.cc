@@ -69,6 +69,7 @@ SimServer::SimServer(Setting setting, Random random)
       clients_([this] { return script_clock_ += kScriptClockStep; }),
       change_desk_(setting_.changes, [this] { return node_.equal_since(); }),
       change_hub_(this, this) {
+  clients_.all_upgraded = true;
   for (uint32_t database = 0; database < node::BucketTable::kRedisDatabases; ++database) {
     if (!Buckets().Find(node::BucketTable::RedisBucket(database)).one_order()) {
       clients_.eventual_databases.insert(database);
@@ -178,6 +179,12 @@ bool SimServer::PlantInRequest(wire::ClientRequest* request, Done* done) {
       request->key.starts_with("overwritten")) {
     request->action =
         wire::EditAction{.words = PackWords(std::vector<std::string_view>{"SETNX", put->value})};
+  }
+  auto* const edit = std::get_if<wire::EditAction>(&request->action);
+  if (setting_.bug == PlantedBug::kAddSkipsPresent && edit != nullptr) {
+    auto words = *UnpackWords(edit->words);
+    if (words.front() == "ZADD") words.insert(words.begin() + 1, "NX");
+    edit->words = PackWords(words);
   }
   if (setting_.bug == PlantedBug::kDoneIsBusy && request->IsWrite() && random_.Chance(1, 10)) {
     *done = [told = std::move(*done)](wire::ClientReply&& reply) mutable {
