@@ -95,7 +95,7 @@ Field BytesField(std::string_view key, uint64_t least, uint64_t most, Target* ta
           }};
 }
 
-Field PartitionsField(std::string_view key, unsigned* bits) {
+Field PartitionsField(std::string_view key, unsigned* bits, bool* given) {
   return {key, "a power of two within 1 to 16384",
           [=](const toml::node& node) {
             const auto number = node.value_exact<int64_t>();
@@ -104,6 +104,7 @@ Field PartitionsField(std::string_view key, unsigned* bits) {
               return false;
             }
             *bits = static_cast<unsigned>(std::countr_zero(static_cast<uint64_t>(*number)));
+            *given = true;
             return true;
           },
           [bits] { return 1U << *bits; }};
@@ -244,7 +245,7 @@ std::vector<Section> SectionsOf(Config* config) {
   return {
       {"",
        {TextField("cluster", &config->cluster), SwitchField("auto_join", &config->auto_join),
-        PartitionsField("partitions", &config->partition_bits)}},
+        PartitionsField("partitions", &config->partition_bits, &config->partitions_given)}},
       {"node",
        {TextField("name", &config->name), TextField("zone", &config->zone),
         TextField("host", &config->host), TextField("data_dir", &config->data_dir),
@@ -398,6 +399,7 @@ std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_
   if (!config->memory_limit_bytes) {
     config->memory_limit_bytes = MemoryLimitFor(machine_memory_bytes);
   }
+  if (!config->partitions_given) config->partition_bits = PartitionBitsForCores(*config);
   if (const auto plan = PlanMemory(NeedsOf(*config)); !plan) {
     errors.push_back({"", plan.error().text});
   }

@@ -36,6 +36,7 @@ struct Config {
   std::vector<Seed> seeds;  // where other nodes may be found; empty: a cluster of one
   bool auto_join = true;    // whether nodes that ask are let in without an order
   unsigned partition_bits = ring::kPartitionBitsDefault;  // of a cluster that is founded here
+  bool partitions_given = false;                          // otherwise CompleteConfig chooses
 
   // [node]
   std::string name;  // required with seeds; "n1" without

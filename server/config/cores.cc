@@ -8,6 +8,7 @@
 #include <fmt/core.h>
 
 #include "ring/machine.h"
+#include "storage/hash_tree.h"
 
 namespace eddy::server {
 
@@ -49,6 +50,23 @@ Config ConfigOfCore(Config node, unsigned core) {
     if (port->value_or(0) != 0) *port = static_cast<uint16_t>(**port + (core - 1) * step);
   }
   return node;
+}
+
+unsigned PartitionBitsForCores(const Config& node) {
+  // Leaves eight for each member when the cluster has grown to four times its size.
+  constexpr size_t kPartitionsPerMember = 32;
+  // Of a core's memory, what the hash trees may take.
+  constexpr uint64_t kTreesPart = 16;
+  if (node.cores == 1) return ring::kPartitionBitsDefault;
+  const size_t members = node.cores * node.seeds.size();
+  const uint64_t affordable = *node.memory_limit_bytes / node.cores / kTreesPart /
+                              (sizeof(storage::HashTree) * node.buckets.ReplicaCounts().size());
+  unsigned bits = ring::kPartitionBitsDefault;
+  while (bits < ring::kPartitionBitsMax && (size_t{1} << bits) < kPartitionsPerMember * members &&
+         (uint64_t{2} << bits) <= affordable) {
+    ++bits;
+  }
+  return bits;
 }
 
 std::vector<ConfigError> CheckCores(const Config& node) {

@@ -23,6 +23,9 @@ inline constexpr unsigned kPortsPerCore = 100;
 
 // `core`: from 1 on. `node` is complete. Limits of the whole node are shared out.
 Config ConfigOfCore(Config node, unsigned core);
+// The default size of the ring: more partitions for more cores, as far as each core's memory
+// allows. Requires memory_limit.
+unsigned PartitionBitsForCores(const Config& node);
 // What speaks against its number of cores.
 std::vector<ConfigError> CheckCores(const Config& node);
 // "n1" of "n1.core2", and of "n1".

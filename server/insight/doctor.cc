@@ -1,6 +1,7 @@
 #include "server/insight/doctor.h"
 
 #include <algorithm>
+#include <bit>
 #include <map>
 #include <set>
 #include <utility>
@@ -10,6 +11,7 @@
 
 #include "base/figures.h"
 #include "ring/machine.h"
+#include "ring/partition.h"
 #include "server/insight/diagnosis.h"
 #include "server/insight/doctor_access.h"
 #include "server/insight/doctor_keys.h"
@@ -37,6 +39,10 @@ constexpr uint64_t kSlowTimes = 4;
 // Of a node that does not say for how many clients its files are enough: it has those of the engine
 // and of the peers as well.
 constexpr uint64_t kOtherFiles = 1000;
+
+// With fewer, one partition more or less is over a quarter of what a member leads.
+constexpr uint64_t kPartitionsPerMemberMin = 4;
+constexpr uint64_t kPartitionsPerMemberAdvised = 32;
 
 // A figure that a node gave, or nothing.
 std::optional<uint64_t> Figure(const std::optional<Json>& object, const char* name) {
@@ -253,12 +259,14 @@ void ExamineLayout(Diagnosis* diagnosis, std::string& good) {
   std::map<std::string, uint64_t> weight_of_zone;
   std::vector<std::string> without_zone;
   uint64_t members = 0;
+  uint64_t partitions = 0;
   for (const NodeFacts& node : diagnosis->nodes()) {
     ++members;
     const wire::MemberStatus& member = node.view.member;
     if (member.zone.empty()) without_zone.push_back(member.name);
     weight_of_zone[member.zone] += member.weight;
     if (!node.view.status) continue;
+    partitions = std::max<uint64_t>(partitions, node.view.status->partitions);
     reading.insert(node.view.status->layout_version);
     newest.insert(node.view.status->layout_newest);
     for (const char* list : {"orders", "askers"}) {
@@ -284,6 +292,15 @@ void ExamineLayout(Diagnosis* diagnosis, std::string& good) {
             *newest.rbegin(), fmt::join(reading, " and ")),
         {"'{}' shows which nodes are not done yet; '{}' waits until all are",
          Command("eddyctl members"), Command("eddyctl cluster wait")});
+  }
+  if (partitions > 0 && partitions < kPartitionsPerMemberMin * members) {
+    diagnosis->Warning(
+        fmt::format("{} partitions are too few to spread the load evenly over {} members",
+                    partitions, members),
+        fmt::format("the number is fixed: bootstrap a new cluster with partitions = {} and restore "
+                    "a backup into it, or use fewer cores per node",
+                    std::min(std::bit_ceil(kPartitionsPerMemberAdvised * members),
+                             uint64_t{1} << ring::kPartitionBitsMax)));
   }
   if (members < 3) {
     diagnosis->Warning(

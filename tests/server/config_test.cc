@@ -414,5 +414,22 @@ ttl_ms = 1000
   EXPECT_EQ(shown.at("seeds"), (std::vector<std::string>{"n1@127.0.0.1:7401/z1", "n2@[::1]:7401"}));
 }
 
+TEST(ConfigOfCores, ChoosesMorePartitionsForMoreCores) {
+  const auto partitions = [](unsigned cores, std::string_view memory, std::string toml = "") {
+    toml += "seeds = ['n1@a:7401/z1', 'n2@b:7401/z2', 'n3@c:7401/z3']\nnode.name = 'n1'\n";
+    toml += "node.cores = " + std::to_string(cores);
+    toml += "\nstorage.memory_limit = '" + std::string(memory) + "'\n";
+    Config config;
+    EXPECT_EQ(FormatErrors(ReadConfig(toml, "eddy.toml", &config)), "");
+    EXPECT_EQ(FormatErrors(CompleteConfig(&config)), "");
+    return 1U << config.partition_bits;
+  };
+  EXPECT_EQ(partitions(1, "16GiB"), 256U);
+  EXPECT_EQ(partitions(2, "16GiB"), 256U);
+  EXPECT_EQ(partitions(16, "16GiB"), 2048U);
+  EXPECT_EQ(partitions(16, "4GiB"), 512U) << "more would not fit";
+  EXPECT_EQ(partitions(16, "16GiB", "partitions = 256\n"), 256U);
+}
+
 }  // namespace
 }  // namespace eddy::server

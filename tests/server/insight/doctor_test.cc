@@ -369,5 +369,13 @@ TEST(Doctor, NamesTheNodeThatIsSlowAndTheWayThatIs) {
   }));
 }
 
+TEST(Doctor, WarnsOfTooFewPartitions) {
+  std::vector<NodeFacts> nodes = GoodNodes();
+  for (NodeFacts& node : nodes) node.view.status->partitions = 16;
+  EXPECT_EQ(Complaints(nodes, "layout"), "");
+  for (NodeFacts& node : nodes) node.view.status->partitions = 8;
+  EXPECT_THAT(Complaints(nodes, "layout"), HasSubstr("8 partitions are too few"));
+}
+
 }  // namespace
 }  // namespace eddy::insight
