@@ -76,7 +76,8 @@ class Node::Core final : public Router {
   WriteRouter router{&peers, lease.lease().boot};
   BucketTable buckets;
   Background background;
-  bool no_room = false;  // the store refuses puts
+  bool no_room = false;         // the store refuses puts
+  uint32_t read_bytes_max = 0;  // Node::LimitReads
 
   OpContext Context(Now now) {
     return OpContext{now,    options_, peers,     counters, clock_, hints,

@@ -2,6 +2,8 @@
 // does the same on virtual time.
 #pragma once
 
+#include <compare>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -36,16 +38,34 @@ struct Crowded {
   uint32_t siblings = 0;
 };
 
+// Who is to get the answer to a request.
+struct Requester {
+  NodeId forwarder;  // none: a client of this node
+  uint64_t id = 0;   // the client's ticket, or the forwarder's operation
+
+  friend auto operator<=>(const Requester&, const Requester&) = default;
+};
+
+// A read that was stopped without an answer, because it needs more than Node::LimitReads allowed.
+// The shell submits it again, or refuses it.
+struct OversizedRead {
+  Requester requester;
+  wire::ClientRequest request;
+  MonotonicTime deadline;
+  size_t bytes = 0;  // that it needs
+};
+
 struct Effects {
   std::vector<wire::Send> sends;
   std::vector<Crowded> crowded;  // for people
   std::vector<storage::StoreVerb> verbs;
   std::vector<ClientAnswer> answers;
   std::vector<wire::Publication> published;  // for the subscribers at all nodes
+  std::vector<OversizedRead> oversized;
 
   bool empty() const {
     return sends.empty() && crowded.empty() && verbs.empty() && answers.empty() &&
-           published.empty();
+           published.empty() && oversized.empty();
   }
   // Member by member: a third of what std::swap does.
   void swap(Effects& other) noexcept {
@@ -54,6 +74,7 @@ struct Effects {
     verbs.swap(other.verbs);
     answers.swap(other.answers);
     published.swap(other.published);
+    oversized.swap(other.oversized);
   }
   void clear() {
     sends.clear();
@@ -61,6 +82,7 @@ struct Effects {
     verbs.clear();
     answers.clear();
     published.clear();
+    oversized.clear();
   }
 };
 

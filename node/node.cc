@@ -13,12 +13,17 @@ Node::Node(NodeOptions options, BucketTable buckets, ring::Member self, cluster:
 Node::~Node() = default;
 
 void Node::Submit(Now now, uint64_t ticket, wire::ClientRequest&& request) {
-  const Origin origin{
-      .forwarder = std::nullopt, .id = ticket, .request = request.id, .since = now.monotonic};
+  const Origin origin{.forwarder = std::nullopt,
+                      .id = ticket,
+                      .request = request.id,
+                      .since = now.monotonic,
+                      .read_bytes_max = core_->read_bytes_max};
   core_->Coordinate(now, origin, std::move(request));
   OpContext context = core_->Context(now);
   core_->Resume(context);
 }
+
+void Node::LimitReads(uint32_t bytes_max) { core_->read_bytes_max = bytes_max; }
 
 void Node::Block(Now now, uint64_t ticket, wire::ClientRequest request, Duration wait_max) {
   OpContext context = core_->Context(now);

@@ -148,6 +148,9 @@ class Node {
   // A client's request. Answered under `ticket` in some later effects: done, not done, or outcome
   // unknown.
   void Submit(Now now, uint64_t ticket, wire::ClientRequest&& request);
+  // For the requests that are submitted or forwarded here from now on: a read that would load more
+  // bytes is not answered, but comes back in Effects::oversized. Zero, as at first: no limit.
+  void LimitReads(uint32_t bytes_max);
   // A program (node/program.h) that may wait until there is something in its keys: so long at most;
   // zero: for ever. Answered likewise; with wire::Waiting::kOver where it has done nothing, since
   // its time is over or after Unblock. `ticket` is never used again.

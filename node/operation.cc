@@ -54,6 +54,21 @@ void AnswerAndCount(OpContext& context, const Origin& origin, wire::ClientReply&
   AnswerError(context, origin, *std::move(reply.error), reply.needed, reply.answered);
 }
 
+void HandBackRead(OpContext& context, const Coordination& coordination, wire::GetAction action,
+                  size_t bytes) {
+  const Origin& origin = coordination.origin;
+  OversizedRead& read = context.effects.oversized.emplace_back();
+  read.requester = {origin.forwarder ? context.peers.IdOf(*origin.forwarder) : NodeId(), origin.id};
+  read.request.id = origin.request;
+  read.request.bucket = coordination.bucket;
+  read.request.key = coordination.client_key;
+  read.request.quorum = coordination.asked;
+  if (coordination.seen) read.request.seen = coordination.seen->Encode();
+  read.request.action = std::move(action);
+  read.deadline = coordination.deadline;
+  read.bytes = bytes;
+}
+
 std::string Coordination::SeenWith(const lattice::Seen& more) const {
   if (!seen) return {};
   lattice::Seen both = *seen;

@@ -82,6 +82,8 @@ struct Origin {
   MonotonicTime since = {};
   // This node itself, whose edits wait for the key: the answer goes to Inbox::opened.
   bool opens_edits = false;
+  // A read that would load more is handed back (Node::LimitReads). Zero: no limit.
+  uint32_t read_bytes_max = 0;
   // A program of this node, of which this is a part: the answer goes to Inbox::parts.
   uint64_t program = 0;
   // Set: its program may wait for its keys, and its client has waited since then. The answer to
@@ -210,5 +212,9 @@ struct Coordination {
   // For the reply to one who now has seen `more` as well; empty: its client is in no session.
   std::string SeenWith(const lattice::Seen& more) const;
 };
+
+// Instead of an answer to a read that needs `bytes`, which is more than its origin allows.
+void HandBackRead(OpContext& context, const Coordination& coordination, wire::GetAction action,
+                  size_t bytes);
 
 }  // namespace eddy::node

@@ -29,6 +29,7 @@ eddy_library(eddy_process_figures SOURCES monitor/process_figures.cc)
 eddy_library(eddy_resp
   SOURCES resp/resp_access.cc resp/resp_acl.cc resp/resp_call.cc resp/resp_channels.cc resp/resp_clients.cc resp/resp_cluster.cc resp/resp_command.cc resp/resp_connection.cc resp/resp_data.cc
           resp/resp_atomic.cc resp/resp_list_move.cc
+          resp/shard_interest.cc
           resp/resp_eddy.cc resp/resp_error.cc resp/resp_info.cc resp/resp_introspection.cc resp/resp_keyspace.cc resp/resp_many.cc
           resp/resp_parser.cc resp/resp_pipeline.cc resp/resp_pubsub.cc resp/resp_program.cc resp/resp_reply.cc resp/resp_scripts.cc resp/resp_session.cc resp/resp_steps.cc resp/resp_transaction.cc resp/resp_users.cc resp/resp_walk.cc
           resp/resp_secrets.cc
@@ -62,6 +63,7 @@ eddy_library(eddy_server
           reader_pool.cc service_manager.cc shard.cc monitor/slow_operations.cc store_runner.cc sync_thread.cc watchdog.cc
           data_directory.cc event_loop.cc listeners.cc reload.cc shutdown.cc admin/admin_router.cc net/exposure.cc net/peer_network.cc net/tls_gates.cc
           admin/admin_compact.cc monitor/space_reclaimer.cc
+          large_reads.cc
           monitor/disk_monitor.cc monitor/monitor.cc monitor/node_events.cc monitor/node_metrics.cc monitor/readiness_log.cc
           admin/admin.cc admin/admin_changes.cc admin/admin_cluster.cc admin/admin_faults.cc admin/admin_hints.cc admin/admin_keys.cc
           admin/admin_looks.cc admin/admin_process.cc admin/admin_settings.cc admin/admin_slow.cc admin/admin_table.cc admin/admin_tasks.cc admin/cluster_answers.cc admin/member_rounds.cc admin/replica_moves.cc admin/settings_waits.cc

@@ -65,7 +65,12 @@ class Listeners::PortFront final : public Front {
     backend_.admin->Run(std::move(request), std::move(answered));
   }
   void Publish(wire::Publication publication) override {
-    backend_.peers->Publish(layout(), std::move(publication));
+    const ShardInterest& interest = listeners_.shard_interest();
+    const bool sharded = publication.sharded;
+    const uint16_t slot = sharded ? ring::SlotOf(publication.channel) : uint16_t{0};
+    backend_.peers->Publish(layout(), std::move(publication), [&](NodeId peer) {
+      return !sharded || interest.Wants(peer, slot, now().monotonic);
+    });
   }
   wire::NodeStatus Status() override { return backend_.monitor->Status(); }
   wire::NodeStatus StatusFor(std::string_view client_address) override {
@@ -96,6 +101,7 @@ Listeners::Listeners(const ProcessContext& context, Options options)
       resp_front_(std::make_unique<PortFront>(this, Door::kRedis)),
       own_front_(std::make_unique<PortFront>(this, std::nullopt)),
       client_memory_(ClientMemory::LimitFor(*context.config.memory_limit_bytes)),
+      state_memory_(ClientMemory::StateLimitFor(*context.config.memory_limit_bytes)),
       native_(native_front_.get(), {.hello = options_.hello,
                                     .pipeline_max = context.config.pipeline_max,
                                     .authority = options_.authority}),
@@ -174,6 +180,7 @@ std::unique_ptr<Session> Listeners::MakeRedisSession(RespPort port, TcpConnectio
   options.authority = options_.authority;
   options.replicas = backend_.shard->buckets().Find(node::BucketTable::kRedisBucket).n;
   options.clients = &resp_clients_;
+  options.state_memory = &state_memory_;
   return MakeRespSession(resp_front_.get(), connection, std::move(options));
 }
 
@@ -245,6 +252,23 @@ void Listeners::ReviewConnections(const RevokedUsers& revoked) {
 
 void Listeners::Deliver(const wire::Publication& publication) {
   resp_clients_.Deliver(publication);
+}
+
+void Listeners::Receive(NodeId from, const wire::Publication& publication) {
+  if (publication.kind != wire::Publication::Kind::kMessage) {
+    return shard_interest().Receive(from, publication, context_.monotonic());
+  }
+  Deliver(publication);
+  if (publication.sharded && resp_clients_.all_upgraded) {
+    shard_interest().NoteMessage(from, publication.channel, context_.monotonic());
+  }
+}
+
+void Listeners::RunWoken() {
+  tcp_.RunWoken();
+  for (const wire::Send& send : shard_interest().Review(context_.monotonic())) {
+    backend_.peers->transport().Send(send.to, send.message, send.also_to);
+  }
 }
 
 void Listeners::Broadcast(wire::Publication publication) {

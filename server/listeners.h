@@ -79,9 +79,12 @@ class Listeners {
   // To the subscribers of this node; and to those of all nodes.
   void Deliver(const wire::Publication& publication);
   void Broadcast(wire::Publication publication);
+  // From another node.
+  void Receive(NodeId from, const wire::Publication& publication);
+  ShardInterest& shard_interest() { return resp_clients_.channels().interest(); }
 
   // A turn lets the sessions continue that have woken, and ends with one write per connection.
-  void RunWoken() { tcp_.RunWoken(); }
+  void RunWoken();
   void Flush() { tcp_.Flush(); }
   bool has_woken() const { return !tcp_.woken.empty(); }
   void Tick(Now now);
@@ -123,6 +126,7 @@ class Listeners {
   const std::unique_ptr<PortFront> own_front_;  // for scripts, transactions and expiry checks
 
   ClientMemory client_memory_;
+  MemoryAccount state_memory_;  // transactions and subscriptions
   TcpShared tcp_;
   NativeDoor native_;
   std::optional<HttpDoor> http_;  // from Serve on

@@ -361,19 +361,27 @@ Duration Process::InputWaited() {
   return input_age_.Most(moment);
 }
 
+bool Process::HasRoomForReply(NodeId forwarder) {
+  constexpr size_t kUnsentBytesMax = 1024 * 1024;
+  return forwarder.IsNone() ? listeners_->tcp().HasRoomForReply()
+                            : peers_->transport().UnsentBytesTo(forwarder) < kUnsentBytesMax;
+}
+
 void Process::OnPeerUp(NodeId peer) {
+  listeners_->shard_interest().Forget(peer);
   cluster_->PeerUp(now(), peer);
   shard_->node().PeerUp(now(), peer);
 }
 
 void Process::OnPeerDown(NodeId peer) {
+  listeners_->shard_interest().Forget(peer);
   cluster_->PeerDown(peer);
   shard_->node().PeerDown(now(), peer);
 }
 
 void Process::OnPeerMessage(NodeId from, wire::PeerMessage&& message) {
   if (const auto* publication = std::get_if<wire::Publication>(&message)) {
-    listeners_->Deliver(*publication);
+    listeners_->Receive(from, *publication);
   } else if (cluster::IsOfCluster(message)) {
     cluster_->Receive(now(), from, std::move(message));
     // At once: a command of the same turn would go by settings that the cluster has left behind.

@@ -104,6 +104,7 @@ class Process final : private EventLoop::Handler, private PeerHandler, private S
   void Evicted(std::string_view bucket, std::string_view key) override {
     listeners_->key_watch().TellEvicted(bucket, key);
   }
+  bool HasRoomForReply(NodeId forwarder) override;
   void Tell(wire::Publication publication) override {
     listeners_->Broadcast(std::move(publication));
   }

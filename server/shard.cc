@@ -73,7 +73,8 @@ Shard::Shard(const Setting& setting, const ring::Member& self, cluster::View vie
       plan_(*setting.memory),
       log_(*setting.log),
       buckets_(std::move(buckets)),
-      admission_(plan_.requests),
+      admission_(plan_.requests, config_.deadline / 4),
+      large_reads_(plan_.requests / 2),
       trees_(TreesOf(buckets_, partition_bits)),
       changes_({.bytes_max = plan_.changes}, random.Next()),
       store_(setting.loop, setting.engine, MakeStore(setting, &trees_, &changes_, identity),
@@ -94,6 +95,7 @@ Shard::Shard(const Setting& setting, const ring::Member& self, cluster::View vie
 
 void Shard::BeginTurn() {
   BeginWaiting();
+  BeginLargeReads();
   AnswerRefused();
   if (std::exchange(arrived_, false)) {
     store_.TakeArrived(&results_);
@@ -106,7 +108,13 @@ bool Shard::RunEffects() {
   node_.ReadSingly(tracer_.on());
   node_.TakeEffects(&effects_);
   if (effects_.empty()) return false;
-  for (const wire::Send& send : effects_.sends) host_.Send(send);
+  for (const wire::Send& send : effects_.sends) {
+    host_.Send(send);
+    if (const auto* forwarded = std::get_if<wire::ForwardReply>(&send.message)) {
+      EndLargeRead({send.to, forwarded->op});
+    }
+  }
+  for (node::OversizedRead& read : effects_.oversized) ParkLargeRead(std::move(read));
   for (const node::Crowded& crowded : effects_.crowded) ShowCrowded(crowded);
   for (wire::Publication& published : effects_.published) host_.Tell(std::move(published));
   for (node::ClientAnswer& answer : effects_.answers) Answer(std::move(answer));
@@ -187,6 +195,7 @@ void Shard::Receive(NodeId from, wire::PeerMessage&& message) {
   // Of what others ask for a client, the node does nothing once no time is left.
   if (auto* forward = std::get_if<wire::ForwardRequest>(&message)) {
     forward->request.deadline -= host_.InputWaited();
+    node_.LimitReads(admission_.read_bytes_max());
   }
   if (tracer_.on()) tracer_.Before(node_.effects(), Moment(), from, message);
   node_.Receive(host_.now(), from, std::move(message));
@@ -219,6 +228,7 @@ void Shard::AnswerRefused() {
 }
 
 void Shard::Submit(wire::ClientRequest&& request, Front::Done done, Door door) {
+  const bool patient = request.deadline == Duration::zero();
   if (const Duration waited = host_.InputWaited(); waited > Duration::zero()) {
     const Duration wait =
         request.deadline == Duration::zero() ? Duration(config_.deadline) : request.deadline;
@@ -239,32 +249,91 @@ void Shard::Submit(wire::ClientRequest&& request, Front::Done done, Door door) {
   const MonotonicTime since = clock();
   const Duration wait =
       request.deadline == Duration::zero() ? Duration(config_.deadline) : request.deadline;
-  Admission::Request asked{std::move(request), std::move(done), since, since + wait, door};
+  Admission::Request asked{std::move(request), std::move(done), since, since + wait, door, patient};
   if (admission_.Admit(&asked)) Begin(std::move(asked));
 }
 
 void Shard::BeginWaiting() {
-  while (auto next = admission_.Next()) {
-    // One whose time has just run out is the node's to refuse.
-    next->request.deadline =
-        std::max<Duration>(next->until - clock(), std::chrono::milliseconds(1));
+  while (auto next = admission_.Next(clock())) {
+    const Duration left = next->until - clock();
+    // A write that begins with little time left would end with an unknown outcome.
+    const bool is_risky =
+        !next->patient && next->request.IsWrite() && 3 * left < clock() - next->since;
+    if (left <= Duration::zero() || is_risky) {
+      RefuseForMemory(*std::move(next));
+      continue;
+    }
+    next->request.deadline = next->patient ? Duration::zero() : left;
     Begin(*std::move(next));
   }
 }
 
 void Shard::RefuseWaitedTooLong(MonotonicTime now) {
-  for (Admission::Request& waited : admission_.TakeExpired(now)) {
-    ++crowded_out_;
-    log_.Log(now, "no memory", LogLevel::kWarning,
-             fmt::format("clients' requests hold the {} MiB that they may, and more were "
-                         "not done: let clients ask for less at once, raise memory_limit, "
-                         "or add nodes",
-                         plan_.requests >> 20));
-    Refuse(waited.request, std::move(waited.done), waited.door, waited.since,
-           Error{Code::kBusy,
-                 "not done: requests hold all the memory that they may here (memory_limit); try "
-                 "again, with less at once"});
+  for (Admission::Request& waited : admission_.TakeExpired(now)) RefuseForMemory(std::move(waited));
+  for (const node::OversizedRead& read : large_reads_.TakeExpired(now)) {
+    wire::ClientReply reply{.id = read.request.id, .error = NoteNoMemory()};
+    const auto [forwarder, id] = read.requester;
+    if (forwarder.IsNone()) {
+      Answer({id, std::move(reply)});
+    } else {
+      host_.Send({forwarder, wire::ForwardReply{.op = id, .reply = std::move(reply)}});
+    }
   }
+}
+
+void Shard::RefuseForMemory(Admission::Request&& waited) {
+  Refuse(waited.request, std::move(waited.done), waited.door, waited.since, NoteNoMemory());
+}
+
+Error Shard::NoteNoMemory() {
+  ++crowded_out_;
+  log_.Log(clock(), "no memory", LogLevel::kWarning,
+           fmt::format("requests were refused after waiting too long for earlier ones, which hold "
+                       "their {} MiB or wait for a disk: let clients ask for less at once, raise "
+                       "memory_limit, or add nodes",
+                       plan_.requests >> 20));
+  return {Code::kBusy,
+          "not done: it waited too long for earlier requests, which hold their share of "
+          "memory_limit or wait for a disk; try again, with less at once"};
+}
+
+void Shard::ParkLargeRead(node::OversizedRead&& read) {
+  admission_.Found(read.bytes);
+  if (read.requester.forwarder.IsNone()) {
+    Ticket& ticket = tickets_[read.requester.id];
+    admission_.Ended(std::exchange(ticket.charge, {}));
+    if (ticket.patient) read.deadline = clock() + Admission::kPatience * config_.deadline;
+  }
+  large_reads_.Add(std::move(read));
+  large_read_ended_ = true;
+}
+
+void Shard::BeginLargeReads() {
+  large_read_ended_ = false;
+  if (large_reads_.waiting() == 0) return;
+  const auto has_room = [this](NodeId forwarder) { return host_.HasRoomForReply(forwarder); };
+  while (auto read = large_reads_.Next(has_room)) {
+    // It is handed back again only if it turns out to be far larger still.
+    node_.LimitReads(static_cast<uint32_t>(std::min<size_t>(2 * read->bytes, UINT32_MAX)));
+    // One whose time has just run out is the node's to refuse.
+    read->request.deadline =
+        std::max<Duration>(read->deadline - clock(), std::chrono::milliseconds(1));
+    const auto [forwarder, id] = read->requester;
+    if (forwarder.IsNone()) {
+      if (tickets_[id].patient) read->request.deadline = Duration::zero();
+      node_.Submit(host_.now(), id, std::move(read->request));
+    } else {
+      node_.Receive(host_.now(), forwarder,
+                    wire::ForwardRequest{.op = id, .request = std::move(read->request)});
+    }
+    LookAtBegun();
+  }
+}
+
+void Shard::EndLargeRead(const node::Requester& requester) {
+  if (!large_reads_.any_running()) return;
+  large_reads_.Ended(requester);
+  large_read_ended_ = true;
 }
 
 void Shard::Refuse(const wire::ClientRequest& request, Front::Done done, Door door,
@@ -288,13 +357,15 @@ void Shard::Begin(Admission::Request&& begun) {
   tickets_[ticket] = {.done = std::move(begun.done),
                       .operation = OperationOf(begun.request),
                       .since = begun.since,
-                      .held_bytes = admission_.Began(begun.request),
+                      .charge = admission_.Began(begun.request),
+                      .patient = begun.patient,
                       .queued = clock() - begun.since,
                       .sample = keys_.Begin(begun.request, clock()),
                       .sketch = OperationSketch(begun.request, begun.door)};
   ++tickets_out_;
   if (!reads_.choices().empty()) reads_.Apply(&begun.request);
   if (tracer_.on()) TraceBegun(ticket, begun.request);
+  node_.LimitReads(admission_.read_bytes_max());
   node_.Submit(host_.now(), ticket, std::move(begun.request));
   LookAtBegun();
 }
@@ -328,8 +399,13 @@ void Shard::Answer(node::ClientAnswer&& answer) {
   Ticket asked = std::move(tickets_[ticket]);
   free_tickets_.push_back(ticket);
   --tickets_out_;
-  admission_.Ended(asked.held_bytes);
-  if (asked.operation == Operation::kGet && !answer.reply.error) admission_.Found(answer.reply);
+  admission_.Ended(asked.charge);
+  EndLargeRead({.forwarder = {}, .id = ticket});
+  if (!answer.reply.error && asked.charge.is_write) {
+    admission_.Wrote(asked.charge, asked.since + asked.queued, clock());
+  } else if (!answer.reply.error && asked.operation == Operation::kGet) {
+    admission_.Found(BytesOf(answer.reply));
+  }
   latencies_.Ended(asked.operation, EndingOf(answer.reply.error), asked.since);
   LookAtEnded(asked, answer.reply, answer.awaited);
   if (asked.sample != KeySamples::kNone) {

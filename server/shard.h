@@ -30,6 +30,7 @@
 #include "server/config/config.h"
 #include "server/config/memory_plan.h"
 #include "server/front.h"
+#include "server/large_reads.h"
 #include "server/monitor/key_samples.h"
 #include "server/monitor/key_tracer.h"
 #include "server/monitor/latencies.h"
@@ -52,6 +53,9 @@ class ShardHost {
   // How long what has arrived in this turn may have waited, at most.
   virtual Duration InputWaited() = 0;
   virtual void Send(const wire::Send& send) = 0;
+  // Whether earlier replies have left, so that a large one can follow: to the node that has
+  // forwarded the request, or, if that is none, to a client.
+  virtual bool HasRoomForReply(NodeId forwarder) = 0;
   // To the subscribers at all nodes.
   virtual void Tell(wire::Publication publication) = 0;
   // The key was deleted to keep its bucket within its size limit.
@@ -94,8 +98,11 @@ class Shard {
   bool Commit();
   void EndTurn();
   // Something is left to do at once; and: nothing waits here but the node's own timers.
-  bool HasMore() const { return admission_.HasNext() || store_.turns().has_background(); }
-  bool IsIdle() const { return admission_.waiting() == 0 && store_.turns().idle(); }
+  bool HasMore() const {
+    return admission_.HasNext() || store_.turns().has_background() ||
+           (large_read_ended_ && large_reads_.waiting() > 0);
+  }
+  bool IsIdle() const { return requests_waiting() == 0 && store_.turns().idle(); }
   void Tick(Now now);
 
   const node::BucketTable& buckets() const { return buckets_; }
@@ -106,7 +113,7 @@ class Shard {
   // Of those that clients wait for; and of all that the node has begun.
   bool AllAnswered() const { return tickets_out_ == 0 && blocked_.empty(); }
   bool AllEnded() const {
-    return node_.operations_in_flight() == 0 && admission_.waiting() == 0 && blocked_.empty();
+    return node_.operations_in_flight() == 0 && requests_waiting() == 0 && blocked_.empty();
   }
   // Stops the threads; what they have brought last still counts, once the loop has ended.
   void Close() { store_.Close(); }
@@ -123,7 +130,7 @@ class Shard {
   const KeySamples& keys() const { return keys_; }
   const node::ReadChoice& reads() const { return reads_; }
   KeyTracer& tracer() { return tracer_; }
-  size_t requests_waiting() const { return admission_.waiting(); }
+  size_t requests_waiting() const { return admission_.waiting() + large_reads_.waiting(); }
   // Which the sessions of the doors share.
   RequestMemory& memory() { return admission_.memory(); }
   uint64_t too_late() const { return too_late_; }
@@ -135,7 +142,8 @@ class Shard {
     Front::Done done;
     Operation operation{};
     MonotonicTime since;
-    size_t held_bytes = 0;
+    Admission::Charge charge = {};
+    bool patient = false;
     Duration queued{};
     uint64_t sample = KeySamples::kNone;
     OperationSketch sketch;
@@ -155,6 +163,11 @@ class Shard {
               Error error);
   void BeginWaiting();
   void RefuseWaitedTooLong(MonotonicTime now);
+  void RefuseForMemory(Admission::Request&& waited);
+  Error NoteNoMemory();
+  void ParkLargeRead(node::OversizedRead&& read);
+  void BeginLargeReads();
+  void EndLargeRead(const node::Requester& requester);
   void Answer(node::ClientAnswer&& answer);
   // Notes what took long.
   void LookAtEnded(const Ticket& ticket, const wire::ClientReply& reply,
@@ -175,6 +188,8 @@ class Shard {
 
   node::BucketTable buckets_;
   Admission admission_;
+  LargeReads large_reads_;
+  bool large_read_ended_ = false;  // in this turn
   storage::TreeKeeper trees_;
   storage::ChangeLog changes_;
   bool arrived_ = false;

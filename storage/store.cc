@@ -143,6 +143,12 @@ bool Store::Execute(const Call& call, const ReadVerb* read) {
   }
   if (!loaded->has_value()) return false;
   const std::string_view stored = (*loaded)->record;
+  if (read->bytes_max > 0 && stored.size() > read->bytes_max) {
+    return call.Answer(
+        {.id = verb.id,
+         .record = Fail(Code::kTooLarge, "the record is larger than the read allows"),
+         .oversized_bytes = stored.size()});
+  }
   // Where hints are joined in, one of them may still have to be fetched.
   std::string record =
       read->hint_owners.empty() ? Take(stored, &row, call.fetch) : std::string(stored);

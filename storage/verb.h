@@ -49,6 +49,8 @@ struct ReadVerb {
   // A stand-in's read: the hints that it keeps for these owners are joined in.
   std::vector<NodeId> hint_owners = {};
   bool despite_damage = false;
+  // A larger record is not returned: kTooLarge, with its size. Zero: no limit.
+  uint32_t bytes_max = 0;
 };
 
 // Reads several records as far as that takes no waiting. Result: kApplied, with a hash for each
@@ -271,6 +273,8 @@ struct StoreResult {
   // Of a promise: the least of our counters from which on nothing that became of the record here
   // can have been forgotten.
   uint64_t remembered_since = 0;
+  // With kTooLarge for a read: the size of the record.
+  size_t oversized_bytes = 0;
 };
 
 // Whether the verb needs room on the disk that it does not soon give back: what is refused first

@@ -285,7 +285,8 @@ Offset<flat::KeysUsed> ToBody(FlatBufferBuilder* builder, const KeysUsed& used) 
 Offset<flat::Publication> ToBody(FlatBufferBuilder* builder, const Publication& publication) {
   const auto channel = ToBytes(builder, publication.channel);
   const auto message = ToBytes(builder, publication.message);
-  return flat::CreatePublication(*builder, channel, message, publication.sharded);
+  return flat::CreatePublication(*builder, channel, message, publication.sharded,
+                                 static_cast<uint8_t>(publication.kind));
 }
 Offset<flat::WaitNotice> ToBody(FlatBufferBuilder* builder, const WaitNotice& notice) {
   const auto requests = builder->CreateVectorOfStructs<flat::RequestId>(
@@ -600,7 +601,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::Publication& flat) {
   return Publication{.op = op,
                      .channel = std::string(FromBytes(flat.channel())),
                      .message = std::string(FromBytes(flat.message())),
-                     .sharded = flat.sharded()};
+                     .sharded = flat.sharded(),
+                     .kind = static_cast<Publication::Kind>(flat.kind())};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::WaitNotice& flat) {
   WaitNotice notice{.op = op, .requests = {}, .leave = flat.leave()};

@@ -49,6 +49,21 @@ Error WaitsForSeveralVoted() {
       "or use one key"};
 }
 
+// Node::LimitReads, for a read of a large collection that needs `bytes`.
+bool HandBackIfOversized(OpContext& context, Run::Request* request, size_t bytes) {
+  // A few elements may lie in many chunks, and a second turn costs more than they do.
+  constexpr size_t kAllowedBytesMin = 1024 * 1024;
+  Origin& origin = request->edit.coordination.origin;
+  const bool is_limited = request->edit.look && origin.read_bytes_max > 0 && origin.program == 0;
+  if (!is_limited || bytes <= std::max<size_t>(origin.read_bytes_max, kAllowedBytesMin)) {
+    return false;
+  }
+  HandBackRead(context, request->edit.coordination, *request->edit.look, bytes);
+  origin = {.since = origin.since, .program = kNobodyAsks};
+  request->reply = wire::ClientReply();
+  return true;
+}
+
 }  // namespace
 
 Executor::Executor(const Services& services, WaitingRoom* room)
@@ -440,7 +455,14 @@ void Executor::RunCommands(OpContext& context, Run& run) {
   if (!key.large) chunks_.Open(context, run, &key);
   types::ChunkedKey& chunked = *key.large->chunked;
   for (Run::Request& request : run.requests) {
-    if (!request.reply) request.reply = RunOnLargeKey(context.now.wall, key, request);
+    if (!request.reply) {
+      const size_t reached = chunked.reached().bytes;
+      request.reply = RunOnLargeKey(context.now.wall, key, request);
+      const bool lacks = !request.reply;
+      const size_t bytes = lacks ? chunked.reached().bytes - reached : request.reply->result.size();
+      // The run ends then, so that the chunks which that read lacks are not fetched.
+      if (HandBackIfOversized(context, &request, bytes) && lacks) break;
+    }
     if (request.reply) {
       run.outcome.grows |= !request.edit.look && request.edit.grows;
       continue;

@@ -69,6 +69,10 @@ bool GetOp::OnStore(OpContext& context, storage::StoreResult&& result) {
     AnswerWith(context, std::move(result.record.error()));
     return true;
   }
+  if (result.oversized_bytes > 0 && phase_ == Phase::kReading) {
+    HandBackRead(context, coordination_, std::move(action_), result.oversized_bytes);
+    return true;
+  }
   // An error here is never "not found": the others are asked instead.
   Answered(context, self, result.record && Take(self, std::move(*result.record)));
   said_ = replica.holds;
@@ -80,6 +84,11 @@ bool GetOp::OnReadReply(OpContext& context, PeerIndex from, wire::ReadReply&& re
   if (place == candidates_.size()) return false;
   Replica& replica = replicas_[place];
   if (!Is(place, State::kAsked)) return false;
+  if (const size_t most = ReadBytesMax(); most > 0 && reply.record.size() > most) {
+    context.peers.Answered(from);
+    HandBackRead(context, coordination_, std::move(action_), reply.record.size());
+    return true;
+  }
   // Before anything has been read there is nothing that it could be the same as.
   bool taken = !reply.error && (!reply.same || read_any_);
   if (taken && reply.same) {
@@ -440,7 +449,8 @@ void GetOp::Ask(OpContext& context, size_t place) {
         .id = coordination_.op,
         .key = coordination_.key,
         .durability = coordination_.durability,
-        .action = storage::ReadVerb{.hint_owners = context.HintOwners(coordination_.placement)}});
+        .action = storage::ReadVerb{.hint_owners = context.HintOwners(coordination_.placement),
+                                    .bytes_max = ReadBytesMax()}});
     return;
   }
   std::optional<Digest> have;

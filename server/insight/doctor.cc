@@ -297,10 +297,10 @@ void ExamineLayout(Diagnosis* diagnosis, std::string& good) {
     diagnosis->Warning(
         fmt::format("{} partitions are too few to spread the load evenly over {} members",
                     partitions, members),
-        fmt::format("the number is fixed: bootstrap a new cluster with partitions = {} and restore "
-                    "a backup into it, or use fewer cores per node",
-                    std::min(std::bit_ceil(kPartitionsPerMemberAdvised * members),
-                             uint64_t{1} << ring::kPartitionBitsMax)));
+        {"the number is fixed: bootstrap a new cluster with partitions = {} and restore a backup "
+         "into it, or use fewer cores per node",
+         std::min(std::bit_ceil(kPartitionsPerMemberAdvised * members),
+                  uint64_t{1} << ring::kPartitionBitsMax)});
   }
   if (members < 3) {
     diagnosis->Warning(

@@ -99,10 +99,11 @@ void PeerNetwork::OnDatagram(const gossip::Address& from, std::string_view bytes
   cluster_->ReceivePacket(clock_.Read(), from, *opened);
 }
 
-void PeerNetwork::Publish(const ring::Layout& layout, wire::Publication publication) {
+void PeerNetwork::Publish(const ring::Layout& layout, wire::Publication publication,
+                          const std::function<bool(NodeId)>& wants) {
   std::vector<NodeId> others;
   for (const ring::Member& member : layout.members()) {
-    if (member.id != self_) others.push_back(member.id);
+    if (member.id != self_ && wants(member.id)) others.push_back(member.id);
   }
   if (others.empty()) return;
   const NodeId first = others.back();

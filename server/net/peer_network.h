@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string_view>
 #include <vector>
 
@@ -47,8 +48,9 @@ class PeerNetwork {
   void Follow(const gossip::Event& sighting);
 
   void SendDatagram(const gossip::SendPacket& packet);
-  // To all other members of `layout`.
-  void Publish(const ring::Layout& layout, wire::Publication publication);
+  // To the other members of `layout` for which `wants` is true.
+  void Publish(const ring::Layout& layout, wire::Publication publication,
+               const std::function<bool(NodeId)>& wants);
 
   PeerTransport& transport() { return transport_; }
   const PeerTransport& transport() const { return transport_; }

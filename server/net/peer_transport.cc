@@ -255,6 +255,12 @@ size_t PeerTransport::unsent_bytes() const {
   return bytes;
 }
 
+size_t PeerTransport::UnsentBytesTo(NodeId peer) const {
+  const auto link = links_.find(peer);
+  if (link == links_.end() || link->second.connection == nullptr) return 0;
+  return link->second.connection->unsent_bytes();
+}
+
 bool PeerTransport::TooMuchWaits(const Link& link) const {
   const auto waiting = [](const Link& each) {
     return each.connection == nullptr ? 0 : each.largest.Besides(each.connection->unsent_bytes());

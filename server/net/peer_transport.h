@@ -113,6 +113,7 @@ class PeerTransport {
   void Learn(NodeId node, const std::string& host, uint16_t port);
   // Queues a message; it leaves with Flush, or is dropped where there is no way to the receiver.
   void Send(NodeId to, const wire::PeerMessage& message, std::span<const NodeId> also_to = {});
+  size_t UnsentBytesTo(NodeId peer) const;
   // Queues an admin call for a node, or the answer to one of its own. Asking fails where there is
   // no connection with it, or it is of a version that takes none; the answer may never come.
   [[nodiscard]] Status Ask(NodeId to, const wire::AdminRequest& request);

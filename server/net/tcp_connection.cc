@@ -55,6 +55,14 @@ void ConnectionQueue::Remove(TcpConnection* connection) {
   std::ranges::replace(draining_, connection, nullptr);
 }
 
+bool TcpShared::HasRoomForReply() const {
+  size_t bytes = 0;
+  for (const TcpConnection* consumer : consumers) {
+    if (consumer->pace() == ClientMemory::Pace::kPrompt) bytes += consumer->client_bytes();
+  }
+  return client_memory == nullptr || bytes < client_memory->bytes_max() / 2;
+}
+
 void TcpShared::RunWoken() {
   woken.Drain([](TcpConnection* connection) {
     connection->in_woken_ = false;

@@ -111,6 +111,9 @@ struct TcpShared {
   uint64_t evicted = 0;
 
   bool crowded() const { return memory != nullptr && memory->crowded(); }
+  // False while clients that read promptly have much output left. Slow clients do not count, so
+  // that nobody waits for them.
+  bool HasRoomForReply() const;
   // Lets sessions that woke go on, and those be read that were held back.
   void RunWoken();
   // Writes what this turn has appended: one write a connection. Then evicts clients if what is

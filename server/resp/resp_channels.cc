@@ -17,6 +17,12 @@ namespace {
 // Below this size a copy costs less than a reference.
 constexpr size_t kSharedMessageBytesMin = 512;
 
+// The name is kept by channel and by client.
+size_t SubscriptionBytes(std::string_view name) {
+  constexpr size_t kBytesOfEntries = 256;
+  return 2 * name.size() + kBytesOfEntries;
+}
+
 // Sends what `write` writes to all of them; a larger message is encoded once per RESP version.
 // Returns how many were in the audience.
 int64_t PushToSubscribers(const std::set<RespClient*>& clients,
@@ -71,7 +77,10 @@ struct EventChannel {
 bool RespChannels::Subscribe(RespClient* client, Kind kind, std::string_view name) {
   const auto at = static_cast<size_t>(kind);
   names_[at][std::string(name)].insert(client);
-  return of_[at][client].emplace(name).second;
+  if (!of_[at][client].emplace(name).second) return false;
+  if (kind == Kind::kSharded) interest_.Add(name);
+  bytes_of_[client] += SubscriptionBytes(name);
+  return true;
 }
 
 bool RespChannels::Unsubscribe(RespClient* client, Kind kind, std::string_view name) {
@@ -79,6 +88,8 @@ bool RespChannels::Unsubscribe(RespClient* client, Kind kind, std::string_view n
   const auto mine = of_[at].find(client);
   if (mine == of_[at].end() || mine->second.erase(std::string(name)) == 0) return false;
   if (mine->second.empty()) of_[at].erase(mine);
+  if (kind == Kind::kSharded) interest_.Remove(name);
+  if ((bytes_of_[client] -= SubscriptionBytes(name)) == 0) bytes_of_.erase(client);
   const auto channel = names_[at].find(name);
   channel->second.erase(client);
   if (channel->second.empty()) names_[at].erase(channel);
@@ -95,6 +106,11 @@ size_t RespChannels::CountOf(const RespClient* client, Kind kind) const {
   const auto& of = of_[static_cast<size_t>(kind)];
   const auto mine = of.find(client);
   return mine == of.end() ? 0 : mine->second.size();
+}
+
+size_t RespChannels::BytesOf(const RespClient* client) const {
+  const auto mine = bytes_of_.find(client);
+  return mine == bytes_of_.end() ? 0 : mine->second;
 }
 
 std::vector<std::string> RespChannels::Of(const RespClient* client, Kind kind) const {

@@ -1,5 +1,5 @@
 // Who has subscribed to what at the RESP door of this node. What is published anywhere is told to
-// every node (wire::Publication), and there to these. Loop thread only.
+// the nodes that may need it (wire::Publication), and there to these. Loop thread only.
 #pragma once
 
 #include <cstdint>
@@ -9,6 +9,8 @@
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "server/resp/shard_interest.h"
 
 namespace eddy::server {
 
@@ -40,6 +42,8 @@ class RespChannels {
     return CountOf(client, Kind::kChannel) + CountOf(client, Kind::kPattern) +
            CountOf(client, Kind::kSharded);
   }
+  // The memory that its subscriptions take, about.
+  size_t BytesOf(const RespClient* client) const;
   std::vector<std::string> Of(const RespClient* client, Kind kind) const;
 
   // How many Deliver would tell.
@@ -57,12 +61,15 @@ class RespChannels {
   size_t Subscribers(std::string_view name, Kind kind) const;
   size_t channels() const { return names_[static_cast<size_t>(Kind::kChannel)].size(); }
   size_t patterns() const { return names_[static_cast<size_t>(Kind::kPattern)].size(); }
+  ShardInterest& interest() { return interest_; }
 
  private:
   using Names = std::map<std::string, std::set<RespClient*>, std::less<>>;
 
   Names names_[kKinds];
   std::map<const RespClient*, std::set<std::string>> of_[kKinds];
+  std::map<const RespClient*, size_t> bytes_of_;
+  ShardInterest interest_;
 };
 
 }  // namespace eddy::server

@@ -24,6 +24,8 @@ namespace {
 constexpr size_t kKeptBytesMax = 1024;
 // Of what is pushed to a client.
 constexpr size_t kUnsentMax = 32 * 1024 * 1024;
+// A larger array of values is sent as they arrive.
+constexpr size_t kGatheredBytesMax = 4 * 1024 * 1024;
 
 size_t BytesOf(const wire::ClientReply& reply) {
   size_t bytes = reply.context.size() + reply.result.size();
@@ -176,12 +178,14 @@ bool RespPipeline::MayPush(size_t unread_bytes) {
 }
 
 void RespPipeline::Push(const std::shared_ptr<SharedOutput>& message) {
+  if (streams()) return Push([&](RespWriter* writer) { writer->Raw(message->bytes); });
   if (!MayPush(outlet_->unsent_bytes())) return;
   outlet_->AppendShared(message);
   outlet_->Wake();
 }
 
 void RespPipeline::Push(const Write& write) {
+  if (streams() && !closed_) return PushBehind(first_place_ + 1, write);
   if (!MayPush(outlet_->unsent_bytes())) return;
   RespWriter writer(outlet_->out(), version_);
   write(&writer);
@@ -347,9 +351,16 @@ void RespPipeline::End(uint32_t index, wire::ClientReply&& reply) {
     place.answered = std::min(place.answered.value_or(UINT8_MAX), reply.answered);
   }
   if (place.open == 0) Complete(&place);
+  if (place.gather == RespGather::kValues && place.held_bytes > limits_.held_bytes_max) {
+    reply.error =
+        Error{Code::kTooLarge, "too many values wait for an earlier one; read fewer keys at once"};
+  }
   size_t bytes = 0;
   if (reply.error) {
     Fail(&place, reply);
+    if (place.streamed) types::ReplyWriter(&place.results[operation.part]).Error(place.error);
+  } else if (place.gather == RespGather::kValues && place.failed > 0 && !place.streamed) {
+    // The reply is the error.
   } else if (place.render != nullptr) {
     bytes = BytesOf(reply);
     place.reply = std::move(reply);
@@ -418,7 +429,24 @@ void RespPipeline::RenderError(const Place& place, RespWriter* writer) {
                             place.operations));
 }
 
+void RespPipeline::StreamValues(Place* place) {
+  RespWriter writer(outlet_->out(), place->version);
+  if (!place->streamed) {
+    writer.Array(place->results.size());
+    place->streamed = 0;
+  }
+  for (size_t& next = *place->streamed;
+       next < place->results.size() && !place->results[next].empty(); ++next) {
+    const std::string result = std::move(place->results[next]);
+    RespWriteReply(result, &writer);
+    const size_t bytes = std::min(result.size(), place->held_bytes);
+    place->held_bytes -= bytes;
+    held_bytes_ -= bytes;
+  }
+}
+
 void RespPipeline::Render(Place* place) {
+  if (place->streamed) return StreamValues(place);
   RespWriter writer(outlet_->out(), place->version);
   if (place->answered) last_answered_ = *place->answered;
   if (place->tells_replicas) return writer.Integer(std::max<int>(last_answered_, 1) - 1);
@@ -474,6 +502,12 @@ bool RespPipeline::Flush() {
     }
     if (sketch.capacity() <= kKeptBytesMax) place.sketch = std::move(sketch);
     if (closes) Close();
+  }
+  if (!closed_ && Awaits()) {
+    Place& first = PlaceAt(first_place_);
+    const bool is_large = first.gather == RespGather::kValues && first.failed == 0 &&
+                          first.held_bytes > kGatheredBytesMax;
+    if (is_large || first.streamed) StreamValues(&first);
   }
   if (alone_ && is_alone_ && !closed_ && first_place_ == alone_place_) BeginAlone();
   return !closed_;

@@ -165,7 +165,10 @@ class RespPipeline {
     wire::ClientReply reply;           // of one operation
     std::string bytes;                 // or the reply as it will be sent
     std::vector<std::string> results;  // of several, by part
-    std::optional<uint8_t> answered;   // the fewest replicas that acknowledged one of its writes
+    // How many of them have been sent, once the reply has begun. From then on, a failure is an
+    // element of the array.
+    std::optional<size_t> streamed;
+    std::optional<uint8_t> answered;  // the fewest replicas that acknowledged one of its writes
     size_t held_bytes = 0;
     const RespCommand* reply_of = nullptr;
     const RespCommand* command = nullptr;  // that takes since then; null: nobody asks how long
@@ -217,6 +220,9 @@ class RespPipeline {
   // It has all that its reply is made of.
   void Complete(Place* place);
   void Render(Place* place);
+  // Sends the values of the first place that have arrived in order, before its reply is complete.
+  void StreamValues(Place* place);
+  bool streams() { return Awaits() && PlaceAt(first_place_).streamed; }
   void RenderError(const Place& place, RespWriter* writer);
   // Counts the reply that the output holds from `start` on, and withdraws it if it is not to leave.
   void Review(Place* place, size_t start);

@@ -1,12 +1,16 @@
 // Publish and subscribe. A message goes to the subscribers at all nodes that can be reached now;
 // who is away misses it, as in Redis.
+#include <algorithm>
 #include <array>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
+#include "server/resp/resp_access.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_channels.h"
 #include "server/resp/resp_handlers.h"
@@ -43,8 +47,45 @@ void Tell(const RespCall& call, Kind kind, std::optional<std::string_view> name)
   writer.Integer(CountAll(call, kind));
 }
 
+// SSUBSCRIBE of channels that other nodes do not send here yet: it takes effect once they do.
+void SubscribeWhenAnnounced(const RespCall& call) {
+  // The client is touched only while its pipeline is there to take the reply.
+  const auto subscribe = [client = &call.client, channels = &call.clients.channels(),
+                          command = &call.command, authority = call.options.authority](
+                             const std::vector<std::string>& words, RespWriter* writer) {
+    const std::vector<std::string_view> views(words.begin(), words.end());
+    const std::string denied = RespDenial(authority, RespAskerOf(*client), *command, views);
+    if (!denied.empty()) return writer->Error(denied);
+    for (const std::string& name : std::span(words).subspan(1)) {
+      channels->Subscribe(client, Kind::kSharded, name);
+      writer->Push(3);
+      writer->Bulk("ssubscribe");
+      writer->Bulk(name);
+      writer->Integer(static_cast<int64_t>(channels->CountOf(client, Kind::kSharded)));
+    }
+  };
+  call.pipeline.RunAlone(
+      [subscribe, front = &call.front, interest = &call.clients.channels().interest(),
+       words = std::vector<std::string>(call.arguments.begin(), call.arguments.end())](
+          RespPipeline::Finish finish) {
+        for (const std::string& name : std::span(words).subspan(1)) interest->Add(name);
+        interest->WhenAnnounced(front->now().monotonic,
+                                [subscribe, interest, words, reply = std::move(finish)] mutable {
+                                  reply([&](RespWriter* writer) { subscribe(words, writer); });
+                                  for (const std::string& name : std::span(words).subspan(1))
+                                    interest->Remove(name);
+                                });
+      });
+}
+
 void RespRunSubscribe(const RespCall& call) {
   const Kind kind = KindOf(call.command);
+  const auto arrives = [&](std::string_view name) {
+    return call.clients.channels().interest().Receives(name);
+  };
+  if (kind == Kind::kSharded && !std::ranges::all_of(call.arguments.subspan(1), arrives)) {
+    return SubscribeWhenAnnounced(call);
+  }
   for (const std::string_view name : call.arguments.subspan(1)) {
     call.clients.channels().Subscribe(&call.client, kind, name);
     call.clients.sentinel().NoteSubscription(&call.front, name);

@@ -33,7 +33,8 @@ class RespSession final : public Session {
         options_(std::move(options)),
         clients_(options_.clients == nullptr ? &alone_ : options_.clients),
         parser_(options_.parser),
-        pipeline_(front, outlet, options_.pipeline) {
+        pipeline_(front, outlet, options_.pipeline),
+        state_share_(options_.state_memory) {
     client_.peer_address = options_.peer_address;
     client_.local_address = options_.local_address;
     client_.connected_at = client_.active_at = front->now().monotonic;
@@ -160,6 +161,13 @@ class RespSession final : public Session {
                       "context",
                       command->LowerName()));
     }
+    if (!HasMemoryFor(*command, words)) {
+      RespDropQueued(&client_);
+      state_share_.Set(StateBytes());
+      return call.Error(
+          "OOM the transactions and subscriptions of this node's clients have reached their "
+          "memory limit; send smaller ones, or raise memory_limit");
+    }
     if (!clients_->monitors().empty()) {
       clients_->monitors().Show(client_, *command, words, front_->now().wall);
     }
@@ -169,6 +177,24 @@ class RespSession final : public Session {
       pipeline_.TakeTime(*command, words, places);
     }
     if (!clients_->tracking().empty()) clients_->tracking().Note(call);
+    state_share_.Set(StateBytes());
+  }
+
+  size_t StateBytes() const {
+    return RespTransactionBytes(client_) + clients_->channels().BytesOf(&client_);
+  }
+
+  // At the limit only connections that hold much are refused, and all of them at twice the limit.
+  bool HasMemoryFor(const RespCommand& command, std::span<const std::string_view> words) const {
+    constexpr size_t kSmallStateBytes = 64 * 1024;
+    const MemoryAccount* const account = options_.state_memory;
+    if (account == nullptr || !account->full()) return true;
+    const bool subscribes =
+        command.name.ends_with("SUBSCRIBE") && !command.name.ends_with("UNSUBSCRIBE");
+    if (!subscribes && command.name != "WATCH" && !RespIsQueued(client_, command)) return true;
+    size_t bytes = state_share_.bytes();
+    for (const std::string_view word : words) bytes += word.size();
+    return bytes < kSmallStateBytes && account->bytes() < 2 * account->bytes_max();
   }
 
   // A client of RESP2 could not tell replies from messages.
@@ -207,7 +233,8 @@ class RespSession final : public Session {
   RespClient client_;
   RespParser parser_;
   RespPipeline pipeline_;
-  bool is_held_ = false;   // the next command, by CLIENT PAUSE
+  bool is_held_ = false;  // the next command, by CLIENT PAUSE
+  MemoryShare state_share_;
   size_t left_bytes_ = 0;  // of the input, by the last Consume
 };
 

@@ -30,6 +30,8 @@ struct RespOptions {
   RespClients* clients = nullptr;
   // Who may do what; borrowed. Null: everybody everything.
   Authority* authority = nullptr;
+  // For the transactions and subscriptions of all connections; borrowed. Null: no limit.
+  MemoryAccount* state_memory = nullptr;
   // The largest command is what the connection must be able to buffer.
   RespParserLimits parser;
   RespPipelineLimits pipeline;

@@ -62,14 +62,29 @@ std::string DenialOfQueued(const RespCall& call, const RespTransaction& transact
 
 }  // namespace
 
-bool RespQueue(const RespCall& call) {
+bool RespIsQueued(const RespClient& client, const RespCommand& command) {
   static constexpr auto kEnds =
       std::to_array<std::string_view>({"DISCARD", "EXEC", "MULTI", "QUIT", "RESET", "WATCH"});
-  if (!IsOpen(call.client) || std::ranges::find(kEnds, call.command.name) != kEnds.end())
-    return false;
+  return IsOpen(client) && std::ranges::find(kEnds, command.name) == kEnds.end();
+}
+
+size_t RespTransactionBytes(const RespClient& client) {
+  constexpr size_t kBytesOfEntry = 64;
+  const RespTransaction* const held = client.transaction.get();
+  if (held == nullptr) return 0;
+  return held->bytes + held->watched_bytes +
+         kBytesOfEntry * (held->commands.size() + held->keys.size() + 2 * held->watched.size());
+}
+
+void RespDropQueued(RespClient* client) {
+  if (IsOpen(*client)) *client->transaction = {.open = true, .spoilt = true};
+}
+
+bool RespQueue(const RespCall& call) {
+  if (!RespIsQueued(call.client, call.command)) return false;
   RespTransaction& transaction = *call.client.transaction;
   const auto refuse = [&](std::string_view error) {
-    transaction.spoilt = true;
+    RespDropQueued(&call.client);
     call.Error(error);
     return true;
   };
@@ -90,6 +105,7 @@ bool RespQueue(const RespCall& call) {
   for (const RespKey& key : keys) transaction.keys.emplace_back(key.key);
   transaction.commands.push_back(*std::move(packed));
   transaction.sent_as.push_back(&call.command);
+  if (transaction.spoilt) RespDropQueued(&call.client);
   call.pipeline.Answer().Simple("QUEUED");
   return true;
 }
@@ -138,6 +154,7 @@ static void RespRunWatch(const RespCall& call) {
   if (IsOpen(call.client)) return call.Error("ERR WATCH inside MULTI is not allowed");
   const auto keys = call.arguments.subspan(1);
   TransactionOf(&call.client).watched_in.insert(call.client.database);
+  for (const std::string_view key : keys) call.client.transaction->watched_bytes += key.size();
   RunSteps(call, Watch, call.client.transaction, std::vector<std::string>(keys.begin(), keys.end()),
            call.clients.all_upgraded);
 }

@@ -20,8 +20,15 @@ struct RespTransaction {
   std::vector<RespWatched> watched;
   std::set<uint32_t> watched_in;  // databases
   size_t bytes = 0;               // of commands and keys
+  size_t watched_bytes = 0;
 };
 
+// Whether RespQueue would take the command.
+bool RespIsQueued(const RespClient& client, const RespCommand& command);
+// The memory that the client's queued commands and watched keys take, about.
+size_t RespTransactionBytes(const RespClient& client);
+// If a transaction is open: frees what it holds, and makes EXEC fail.
+void RespDropQueued(RespClient* client);
 // While a transaction is open: queues the command, or refuses it. False: it is to run now.
 bool RespQueue(const RespCall& call);
 // A command was refused before that.

@@ -27,6 +27,7 @@ namespace fs = std::filesystem;
 
 // Of a directory that is only looked at: a restore has those of all nodes open at once.
 constexpr int kOpenFilesToReadMax = 64;
+constexpr size_t kKeptBatchBytesMax = 4 * 1024 * 1024;
 
 rocksdb::Slice ToSlice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
 // RocksDB counts, for each thread by itself, every comparison of two keys. Nobody reads that, and
@@ -206,6 +207,10 @@ Status RocksEngine::Write(const WriteBatch& batch, Logging logging) {
   memtables_->Expect(data_keys_);
   Status written = ToStatus(db_->Write(options, &batch_));
   pacer_->Wrote();
+  // Clear would keep the memory of the largest batch for ever.
+  if (batch_.GetDataSize() > kKeptBatchBytesMax) {
+    const rocksdb::WriteBatch freed(std::exchange(batch_, rocksdb::WriteBatch()));
+  }
   if (written.has_value() && logging == Logging::kLogged) logged_ = db_->GetLatestSequenceNumber();
   return written;
 }

@@ -8,6 +8,7 @@ eddy_test(server_test
           readiness_log_test.cc refusals_test.cc reload_test.cc request_history_test.cc shutdown_test.cc space_reclaimer_test.cc
           store_runner_test.cc sync_thread_test.cc tcp_test.cc watchdog_test.cc
           announcement_test.cc
+          large_reads_test.cc
           http_reader_test.cc
   LINKS eddy_server)
 add_subdirectory(auth)

@@ -9,6 +9,7 @@
 namespace eddy::server {
 namespace {
 
+using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr size_t kMax = 2'000'000;  // a million under way
@@ -26,11 +27,6 @@ class AdmissionTest : public testing::Test {
             now_,
             now_ + seconds(2)};
   }
-  static wire::ClientReply Reply(size_t bytes) {
-    wire::ClientReply reply;
-    reply.siblings.push_back({.value = std::string(bytes, 'v')});
-    return reply;
-  }
 
   MonotonicTime now_{seconds(1000)};
   // The request back where it may begin now.
@@ -38,11 +34,11 @@ class AdmissionTest : public testing::Test {
     return admission_.Admit(&request) ? std::optional(std::move(request)) : std::nullopt;
   }
 
-  Admission admission_{kMax};
+  Admission admission_{kMax, milliseconds(500)};
 };
 
 TEST_F(AdmissionTest, BeginsUntilMemoryIsShortAndThenInOrderAsOthersEnd) {
-  std::vector<size_t> held;
+  std::vector<Admission::Charge> held;
   size_t begun = 0;
   for (int i = 0; i < 10; ++i) {
     const auto now = Admit(Put("k" + std::to_string(i), 100'000));
@@ -55,18 +51,18 @@ TEST_F(AdmissionTest, BeginsUntilMemoryIsShortAndThenInOrderAsOthersEnd) {
   EXPECT_EQ(admission_.waiting(), 6u);
   EXPECT_EQ(admission_.memory().parked, 6u);
   EXPECT_TRUE(admission_.memory().crowded());
-  EXPECT_FALSE(admission_.Next().has_value());
+  EXPECT_FALSE(admission_.Next(now_).has_value());
 
   for (int i = 4; i < 10; ++i) {
     admission_.Ended(held.back());
     held.pop_back();
-    auto next = admission_.Next();
+    auto next = admission_.Next(now_);
     ASSERT_TRUE(next.has_value());
     EXPECT_EQ(next->request.key, "k" + std::to_string(i));
     held.push_back(admission_.Began(next->request));
     EXPECT_FALSE(admission_.HasNext());
   }
-  for (const size_t bytes : held) admission_.Ended(bytes);
+  for (const auto charge : held) admission_.Ended(charge);
   EXPECT_EQ(admission_.memory().taken.bytes() + admission_.memory().under_way.bytes(), 0u);
   EXPECT_FALSE(admission_.memory().crowded());
 }
@@ -74,16 +70,16 @@ TEST_F(AdmissionTest, BeginsUntilMemoryIsShortAndThenInOrderAsOthersEnd) {
 TEST_F(AdmissionTest, NobodyOvertakesThoseWhoWait) {
   const auto large = Admit(Put("large", kMax));
   ASSERT_TRUE(large.has_value()) << "one of any size goes through";
-  const size_t held = admission_.Began(large->request);
+  const auto held = admission_.Began(large->request);
   EXPECT_FALSE(Admit(Put("first", 1)).has_value());
   admission_.Ended(held);
   EXPECT_FALSE(Admit(Put("second", 1)).has_value());
-  EXPECT_EQ(admission_.Next()->request.key, "first");
-  EXPECT_EQ(admission_.Next()->request.key, "second");
+  EXPECT_EQ(admission_.Next(now_)->request.key, "first");
+  EXPECT_EQ(admission_.Next(now_)->request.key, "second");
 }
 
 TEST_F(AdmissionTest, GivesBackWhoHasWaitedTooLong) {
-  const size_t held = admission_.Began(Put("large", kMax).request);
+  const auto held = admission_.Began(Put("large", kMax).request);
   EXPECT_FALSE(Admit(Put("patient", 10, seconds(5))).has_value());
   EXPECT_FALSE(Admit(Put("hasty", 10, seconds(1))).has_value());
   EXPECT_TRUE(admission_.TakeExpired(now_ + seconds(1) - Duration(1)).empty());
@@ -92,21 +88,72 @@ TEST_F(AdmissionTest, GivesBackWhoHasWaitedTooLong) {
   EXPECT_EQ(expired[0].request.key, "hasty");
   EXPECT_EQ(admission_.waiting(), 1u);
   admission_.Ended(held);
-  EXPECT_EQ(admission_.Next()->request.key, "patient");
+  EXPECT_EQ(admission_.Next(now_)->request.key, "patient");
   EXPECT_EQ(admission_.memory().taken.bytes(), 0u);
 }
 
 TEST_F(AdmissionTest, ReckonsAGetAtWhatOthersFound) {
   const auto now_usual = [this] {
-    const size_t held = admission_.Began(Get().request);
+    const auto held = admission_.Began(Get().request);
     admission_.Ended(held);
-    return held;
+    return held.bytes;
   };
-  EXPECT_GT(now_usual(), 2'000'000u) << "large, while nobody knows";
-  for (int i = 0; i < 500; ++i) admission_.Found(Reply(100));
+  EXPECT_GT(now_usual(), 1'000'000u) << "large, while nobody knows";
+  for (int i = 0; i < 500; ++i) admission_.Found(100);
   EXPECT_LT(now_usual(), 2'000u);
-  admission_.Found(Reply(50'000));
+  admission_.Found(50'000);
   EXPECT_GT(now_usual(), 100'000u) << "one large one tells";
+}
+
+TEST_F(AdmissionTest, ReadsDoNotWaitForWrites) {
+  const auto held = admission_.Began(Put("large", kMax).request);
+  EXPECT_FALSE(Admit(Put("next", 1)).has_value());
+  EXPECT_TRUE(Admit(Get()).has_value());
+  admission_.Ended(held);
+}
+
+TEST_F(AdmissionTest, FewerWritesRunWhileTheyAreSlow) {
+  // Runs as many as may begin, all of which take so long.
+  const auto round = [this](Duration took) {
+    std::vector<Admission::Charge> running;
+    while (const auto begun = Admit(Put("k", 10'000))) {
+      running.push_back(admission_.Began(begun->request));
+    }
+    for (const auto charge : running) {
+      admission_.Ended(charge);
+      admission_.Wrote(charge, now_, now_ + took);
+    }
+    now_ += took;
+    EXPECT_TRUE(admission_.Next(now_).has_value());
+    return running.size();
+  };
+  EXPECT_EQ(round(seconds(1)), 33u);
+  EXPECT_EQ(round(seconds(1)), 17u) << "halved once, however many were slow";
+  EXPECT_EQ(round(seconds(1)), 9u);
+  EXPECT_EQ(round(milliseconds(1)), 9u) << "the least";
+  for (int i = 0; i < 6; ++i) round(milliseconds(1));
+  EXPECT_EQ(round(milliseconds(1)), 33u);
+}
+
+TEST_F(AdmissionTest, APatientRequestWaitsLongerOnlyWhileItsQueueMoves) {
+  auto held = admission_.Began(Put("large", kMax).request);
+  for (int i = 0; i < 20; ++i) {
+    Admission::Request request = Put("k", kMax);
+    request.patient = true;
+    EXPECT_FALSE(Admit(std::move(request)).has_value());
+  }
+  for (int second = 1; second < 5; ++second) {
+    now_ += seconds(1);
+    EXPECT_TRUE(admission_.TakeExpired(now_).empty());
+    admission_.Ended(held);
+    const auto next = admission_.Next(now_);
+    EXPECT_GT(next->until, now_);
+    held = admission_.Began(next->request);
+  }
+  now_ += seconds(2);
+  admission_.Ended(held);
+  EXPECT_LE(admission_.Next(now_)->until, now_) << "as after a pause of the process";
+  EXPECT_EQ(admission_.TakeExpired(now_).size(), 15u);
 }
 
 }  // namespace

@@ -318,7 +318,7 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
       return ReapRequest{op, MakeBytes(random, 1, 300), MakeBytes(random, 1, 300)};
     case 23:
       return Publication{op, MakeBytes(random, 0, 300), MakeBytes(random, 0, 3000),
-                         random->Chance(1, 2)};
+                         random->Chance(1, 2), static_cast<Publication::Kind>(random->Below(3))};
     case 24: {
       WaitNotice notice{op, {}, random->Chance(1, 2)};
       for (uint64_t i = random->Below(4); i > 0; --i) {

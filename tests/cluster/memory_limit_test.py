@@ -1,0 +1,98 @@
+"""Requests that together need several times memory_limit. All are answered, and no node's peak memory passes 1.25 times the limit.
+The kernel also caps each node's heap, so a node that tried to hold everything at once would end."""
+
+import concurrent.futures
+import contextlib
+import os
+import unittest
+
+import harness
+from memory_test import figures, peak_mib
+
+LIMIT_MIB = 192
+# Counts memory that is mapped but never touched too, such as the stacks of threads.
+HEAP_CAP = ("prlimit", "--data=%d" % (4 * LIMIT_MIB << 20))
+VALUE = os.urandom(1_000_000)
+
+
+class MemoryLimitTest(unittest.TestCase):
+    @contextlib.contextmanager
+    def nodes(self, count):
+        flags = ("--memory-limit", "%dMiB" % LIMIT_MIB, "--durability", "os")
+        with harness.Cluster(count, flags=flags, start=False, environment={"EDDY_LIMITS_DEADLINE_MS": "25000"}) as cluster:
+            for node in cluster.nodes:
+                node.wrapper = HEAP_CAP
+            cluster.start()
+            yield cluster.nodes
+            for node in cluster.nodes:
+                self.assertLess(peak_mib(node), 1.25 * LIMIT_MIB, node.name)
+                self.assertEqual(figures(node)["eddy_requests_parked"], 0)
+
+    def assert_all_read(self, nodes, command, is_right, clients=24):
+        """After small reads, so that the nodes expect small ones."""
+        for node in nodes:
+            with node.resp() as client:
+                for _ in range(100):
+                    client.ask("GET", "small")
+
+        def read(number):
+            # A busy machine can keep a reader from reading for so long that the node closes it.
+            with contextlib.suppress(ConnectionError), nodes[number % len(nodes)].resp() as client:
+                return client.ask(*command)
+
+        def reads_right(number):
+            return is_right(harness.wait_until(lambda: read(number), "a reply", 120))
+
+        with concurrent.futures.ThreadPoolExecutor(clients) as pool:
+            self.assertTrue(all(pool.map(reads_right, range(clients))))
+
+    def test_many_clients_read_a_large_list(self):
+        with self.nodes(1) as nodes, nodes[0].resp() as client:
+            elements = [b"%d" % number + VALUE[:20_000] for number in range(500)]
+            for first in range(0, len(elements), 50):
+                client.ask("RPUSH", "list", *elements[first:first + 50])
+            self.assert_all_read(nodes, ("LRANGE", "list", 0, -1), lambda reply: reply == elements)
+
+    def test_many_clients_read_large_siblings_through_replicas_and_through_another_node(self):
+        with self.nodes(4) as nodes, nodes[0].resp() as client:
+            for _ in range(2):
+                client.ask("EDDY.PUT", "default", "photo", VALUE * 4, "W", 3)
+            self.assert_all_read(nodes, ("EDDY.GET", "default", "photo"), lambda reply: reply[1] == [VALUE * 4] * 2, clients=32)
+
+    def test_a_huge_mget_is_streamed_and_no_message_lands_inside_it(self):
+        with self.nodes(1) as nodes, nodes[0].resp() as client, nodes[0].resp() as other:
+            client.ask("SET", "key", VALUE)
+            client.socket.sendall(b"HELLO 3\r\nSUBSCRIBE news\r\n")
+            while client.file.readline() != b"news\r\n":
+                pass
+            client.file.readline()
+            client.send("MGET", *["key", "none"] * 300)
+            self.assertEqual(client.file.readline(), b"*600\r\n")
+            self.assertEqual(other.ask("PUBLISH", "news", "meanwhile"), 1)
+            for _ in range(300):
+                self.assertTrue(client.receive() == VALUE)
+                self.assertEqual(client.file.readline(), b"_\r\n")
+            self.assertEqual(client.file.readline(), b">3\r\n")
+
+    def test_open_transactions_and_subscriptions_are_refused_before_they_fill_the_node(self):
+        with self.nodes(1) as nodes, contextlib.ExitStack() as stack:
+            first, second, listener, small = (stack.enter_context(nodes[0].resp()) for _ in range(4))
+
+            def queue(client):
+                client.ask("MULTI")
+                for _ in range(30):
+                    client.ask("SET", "key", VALUE)
+
+            queue(first)
+            self.assertRaisesRegex(harness.RespError, "^OOM", queue, second)
+            self.assertRaisesRegex(harness.RespError, "^EXECABORT", second.ask, "EXEC")
+            with self.assertRaisesRegex(harness.RespError, "^OOM"):
+                for number in range(1000):
+                    listener.ask("SUBSCRIBE", b"%d" % number + VALUE[:50_000])
+            self.assertEqual([small.ask("MULTI"), small.ask("INCR", "n"), small.ask("EXEC")], [b"OK", b"QUEUED", [1]])
+            first.ask("DISCARD")
+            queue(second)
+
+
+if __name__ == "__main__":
+    unittest.main()
