@@ -112,6 +112,7 @@ void ForwardOp::Hand(OpContext& context, PeerIndex to) {
   wire::ForwardRequest forward{
       .op = op_, .request = request_, .passed_over = routing_.passed_over, .round = routing_.round};
   wire::ClientRequest& request = forward.request;
+  request.connection = 0;
   request.deadline = context.Left(deadline_);
   if (request.sent_ago > Duration{}) request.sent_ago += context.now.monotonic - origin_.since;
   if (origin_.waits_since) forward.waited = context.now.monotonic - *origin_.waits_since;
