@@ -7,6 +7,7 @@
 #include <fmt/core.h>
 
 #include "base/bytes.h"
+#include "storage/chunk_summaries.h"
 #include "storage/hint_key.h"
 #include "storage/record_codec.h"
 
@@ -236,6 +237,10 @@ Result<Identity> OpenIdentity(Engine* engine, const Owner& owner, Random* random
     Result<std::vector<TokenRange>> damaged = ReadDamage(engine);
     if (!damaged.has_value()) return std::unexpected(damaged.error());
     identity.damaged = *std::move(damaged);
+    // A summary may have been lost without its chunk, or the reverse.
+    if (!identity.damaged.empty()) {
+      batch.push_back(Write{Space::kMeta, std::string(kSummariesRow), std::nullopt});
+    }
     for (const auto& [row, value] :
          {std::pair(kLayoutsRow, &identity.layouts), std::pair(kVotesRow, &identity.votes),
           std::pair(kSettingsRow, &identity.settings),

@@ -15,6 +15,7 @@
 //   layout-log        who has ordered the layouts (node/cluster/layout_log.h); may be missing
 //   witness/<actor>   a lease that another node announced (node/actor_lease.h)
 //   damaged/<range>   tokens for which this replica does not answer (storage/damage.h)
+//   summaries         every chunk has its summary (storage/chunk_summaries.h)
 #pragma once
 
 #include <cstdint>
@@ -45,6 +46,9 @@ inline constexpr uint32_t kFormatOfEmptyKey = 9;
 inline constexpr uint32_t kFormatOfChunks = 5;
 // Older versions would not show these entries.
 inline constexpr uint32_t kFormatOfStreamChunks = 8;
+// Nor these pending entries, and they would let summaries of chunks become outdated.
+inline constexpr uint32_t kFormatOfPendingChunks = 9;
+inline constexpr uint32_t kFormatOfSummaries = 9;
 // With tombstones that say when they were written (storage/record_codec.h).
 inline constexpr uint32_t kFormatOfDeathTimes = 9;
 

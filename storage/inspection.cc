@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "storage/chunk_summaries.h"
 #include "storage/hint_key.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
@@ -42,6 +43,7 @@ class Inspector {
       ++found_.meta_rows;
       return UnsealRow(key, &stored);
     }
+    if (space == Space::kData && IsSummaryKey(key)) return UnsealRow(key, &stored);
     std::string_view record_key = key;
     NodeId owner;
     if (space == Space::kHints) {

@@ -20,7 +20,8 @@
 
 namespace eddy::storage {
 
-enum class RecordKind : uint8_t { kWhole = 0, kChunk = 1 };
+// A summary (storage/chunk_summaries.h) is no record, and DecodeKey refuses its key.
+enum class RecordKind : uint8_t { kWhole = 0, kChunk = 1, kSummary = 2 };
 
 struct RecordKey {
   uint64_t token;

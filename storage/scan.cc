@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/chunk_summaries.h"
 #include "storage/hint_key.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
@@ -21,11 +22,26 @@ StoreResult ScanPage(Engine* engine, const StoreVerb& verb) {
   const size_t prefix = hints ? kHintOwnerBytes : 0;
 
   StoreResult page{verb.id, Stage::kApplied, std::string()};
+  using Summaries = ScanVerb::Summaries;
+  const bool instead =
+      scan.summaries == Summaries::kInstead && HasAllSummaries(engine).value_or(false);
+  if (instead) {
+    from = KeyOfSummary(from);
+    to = KeyOfSummary(to);
+  }
   size_t bytes = 0;
   const auto visit = [&](std::string_view key, std::string_view stored) {
+    const bool is_summary = !hints && IsSummaryKey(key);
+    if (is_summary && !instead && scan.summaries != Summaries::kToo) return true;
     if (page.rows.size() >= scan.rows_max || bytes >= scan.bytes_max) {
-      page.next = key.substr(prefix);
+      page.next = instead ? KeyOfSummarized(key) : key.substr(prefix);
       return false;
+    }
+    if (is_summary) {
+      ScannedRow& row = page.rows.emplace_back(ReadSummaryRow(key, stored));
+      if (row.record && scan.digests_only) row.record->clear();
+      bytes += key.size() + stored.size();
+      return true;
     }
     ScannedRow row{.key = std::string(key.substr(prefix)), .record = {}, .digest = {}};
     std::string record(stored);

@@ -489,6 +489,7 @@ void Store::StageRecord(const Place& place, std::string record, uint64_t remembe
     NeedFormat(kFormatOfEmptyKey);
   // Its key, too, is one that older versions cannot read.
   const std::string_view chunk = place.space == Space::kData ? ChunkIn(place.key) : "";
+  if (types::IsOfPending(chunk)) NeedFormat(kFormatOfPendingChunks);
   if (!chunk.empty())
     NeedFormat(types::IsOfStream(chunk) ? kFormatOfStreamChunks : kFormatOfChunks);
   std::optional<std::string> value;
@@ -521,6 +522,7 @@ void Store::ExpectWrites(size_t first) const {
 }
 
 Status Store::WriteTurn() {
+  StageSummaries();
   for (auto& records : turn_records_) records.clear();
   for (size_t i = 0; i < turn_.size(); ++i) {
     StagedWrite& staged = turn_[i];

@@ -33,6 +33,7 @@
 #include "storage/apply.h"
 #include "storage/census.h"
 #include "storage/change_log.h"
+#include "storage/chunk_summaries.h"
 #include "storage/damage.h"
 #include "storage/engine.h"
 #include "storage/fetch.h"
@@ -186,6 +187,7 @@ class Store {
   bool Execute(const Call& call, const CensusVerb* census);
   bool Execute(const Call& call, const MendVerb* mend);
   bool Execute(const Call& call, const CheckVerb* check);
+  bool Execute(const Call& call, const SummaryVerb* summary);
   bool Execute(const Call& call, const ReadVerb* read);
   bool Execute(const Call& call, const GlanceVerb* glance);
   bool Execute(const Call& call, const ScanVerb* scan);
@@ -247,6 +249,7 @@ class Store {
   std::optional<Error> Refuses(const StoreVerb& verb) const;
   // As Expect, of what this turn writes from there on.
   void ExpectWrites(size_t first) const;
+  void StageSummaries();
   Status WriteTurn();
   void CacheWrite(const StagedWrite& staged);
   // Of a record that is too large for the cache it keeps the outline.
@@ -266,6 +269,7 @@ class Store {
   HintLedger hints_;
   Damage damage_;
   Census census_;
+  ChunkSummaries summaries_{engine_};
   std::optional<Error> refuse_new_values_;
 
   // The turn under way: what it writes, one write a record, and which write is whose, for verbs

@@ -1,4 +1,5 @@
 // What a store does so that replicas can be compared and mended: hash trees, and rows that are bad.
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -111,6 +112,42 @@ bool Store::Execute(const Call& call, const CheckVerb* /*check*/) {
   std::optional<Digest> sound;
   if (!LookAgain(call.verb->key, call.fetch, &sound, &result.damage)) return false;
   return call.Answer(std::move(result));
+}
+
+bool Store::Execute(const Call& call, const SummaryVerb* summary) {
+  const StoreVerb& verb = *call.verb;
+  if (summary->step == SummaryVerb::Step::kBegin) {
+    const Result<uint32_t> stored = FormatOf(engine_);
+    if (!stored.has_value()) return call.Refuse(stored.error());
+    const Result<bool> missing = summaries_.Begin(std::max(*stored, format_));
+    if (!missing.has_value()) return call.Refuse(missing.error());
+    return call.Answer({.id = verb.id, .record = std::string(), .summaries_missing = *missing});
+  }
+  if (summary->step == SummaryVerb::Step::kFinish) {
+    NeedFormat(kFormatOfSummaries);
+    turn_.push_back({ChunkSummaries::Finish(), Logging::kLogged});
+  } else {
+    const Place place{Space::kData, verb.key};
+    std::string row;
+    const auto loaded = Load(place, call.fetch, &row);
+    // A corrupt chunk holds the build up until it is repaired.
+    if (!loaded.has_value()) return call.Refuse(loaded.error());
+    if (!loaded->has_value()) return false;
+    const Stored& stored = **loaded;
+    const auto died_at = CountWrite(verb, stored, stored.record);
+    StageRecord(place, std::string(stored.record), stored.remembered_since, Logging::kLogged, 0,
+                true, died_at);
+  }
+  staged_.push_back(Waiting{verb.id, Durability::kOs, {}, {}, {}, {}});
+  return true;
+}
+
+void Store::StageSummaries() {
+  // NeedFormat may append to the turn.
+  for (size_t i = 0, staged = turn_.size(); i < staged; ++i) {
+    WriteBatch& batch = turn_[i].logging == Logging::kLogged ? logged_batch_ : unlogged_batch_;
+    if (summaries_.Derive(turn_[i].write, &batch)) NeedFormat(kFormatOfSummaries);
+  }
 }
 
 void Store::DropIfBad(const std::string& key) {

@@ -158,6 +158,11 @@ struct ScanVerb {
   size_t bytes_max = size_t{1} << 20;  // of keys and records read; exceeded by one row at most
   bool digests_only = false;           // and no records
   std::vector<TokenSpan> spans = {};   // not empty: only records with these tokens, ascending
+  // What becomes of the summaries of chunks (storage/chunk_summaries.h), which have their chunk's
+  // key and digest in a page. kInstead is for a range of one key's chunks, and shows their records
+  // where the store may lack a summary.
+  enum class Summaries : uint8_t { kLeftOut, kToo, kInstead };
+  Summaries summaries = Summaries::kLeftOut;
 };
 
 // The hashes of a tree (storage/hash_tree.h), if the partition's are known. Result: kApplied, with
@@ -208,6 +213,14 @@ struct MendVerb {
   bool drop_bad = false;
 };
 
+// A step towards a summary for every chunk (storage/chunk_summaries.h). After kBegin the store
+// writes one with each chunk. Where its result says that some are missing, kRewrite each chunk and
+// summary that a later scan finds, and then kFinish. One result each.
+struct SummaryVerb {
+  enum class Step : uint8_t { kBegin, kRewrite, kFinish };
+  Step step = Step::kBegin;
+};
+
 // A row of Space::kMeta, always synced. Result: kDurable only.
 struct PutMetaVerb {
   std::string value;
@@ -223,7 +236,8 @@ struct StoreVerb {
   std::string key;  // encoded record key (storage/key.h), or a meta row's name
   Durability durability = Durability::kSync;
   std::variant<ReadVerb, PutVerb, DeleteVerb, EditVerb, JoinVerb, RemoveVerb, ScanVerb, TreeVerb,
-               BuildVerb, CheckVerb, MendVerb, PutMetaVerb, PromiseVerb, GlanceVerb, CensusVerb>
+               BuildVerb, CheckVerb, MendVerb, PutMetaVerb, PromiseVerb, GlanceVerb, CensusVerb,
+               SummaryVerb>
       action;
   // Set: the verb is about the hint that is kept for this owner, not about the record itself.
   std::optional<NodeId> hint_owner = {};
@@ -256,6 +270,8 @@ struct StoreResult {
   uint32_t siblings = 0;
   // Of a join: it has changed a chunk of a collection, and `reply` is its key.
   bool chunk_changed = false;
+  // Of SummaryVerb::Step::kBegin.
+  bool summaries_missing = false;
   // Of an edit, with its record: what the command answers (model/types/reply.h).
   std::string reply = {};
   // Likewise: the record as a patch of what was stored (storage/record_patch.h); empty: none.

@@ -203,7 +203,7 @@ Offset<flat::SegmentRequest> ToBody(FlatBufferBuilder* builder, const SegmentReq
   const auto bucket = ToBytes(builder, request.bucket);
   return flat::CreateSegmentRequest(*builder, request.partition, request.n, request.first_leaf,
                                     request.last_leaf, from, request.records, request.durable,
-                                    request.rows_max, bucket);
+                                    request.rows_max, bucket, request.chunks);
 }
 Offset<flat::SegmentReply> ToBody(FlatBufferBuilder* builder, const SegmentReply& reply) {
   const auto rows =
@@ -477,7 +477,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::SegmentRequest& flat) {
                         .records = flat.records(),
                         .durable = flat.durable(),
                         .rows_max = flat.rows_max(),
-                        .bucket = std::string(bucket)};
+                        .bucket = std::string(bucket),
+                        .chunks = flat.chunks()};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::SegmentReply& flat) {
   SegmentReply reply{.op = op,

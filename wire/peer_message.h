@@ -185,6 +185,8 @@ struct SegmentRequest {
   bool durable = false;
   uint32_t rows_max = 0;    // 0: kSegmentRowsMax
   std::string bucket = {};  // only its keys, whatever n is; empty: those with n replicas
+  // Only digests, of the chunks of the key that `from` is a chunk of. Older nodes list more.
+  bool chunks = false;
 
   friend bool operator==(const SegmentRequest&, const SegmentRequest&) = default;
 };

@@ -10,13 +10,11 @@ namespace eddy::types {
 
 namespace {
 
-using lattice::Sibling;
-
-Type TypeOfElement(const Sibling& sibling) {
-  return IsStreamEntry(sibling) ? Type::kStream : CollectionOf(sibling.field);
-}
+// Its dot, its timestamp and the lengths of its parts.
+constexpr size_t kBytesAroundSibling = 16;
 
 // What the siblings of one field say: as Elements shows it, without its value.
+template <class Sibling>
 struct Field {
   const Sibling* first = nullptr;
   const Sibling* base = nullptr;  // the last that was set
@@ -28,7 +26,8 @@ struct Field {
   }
 };
 
-// The siblings by field; those of lists and streams each for itself.
+// The siblings by field; those of lists and the entries of streams each for itself.
+template <class Sibling>
 class Fields {
  public:
   explicit Fields(size_t siblings) : slots_(std::bit_ceil(4 * siblings + 4)) {
@@ -48,14 +47,90 @@ class Fields {
       return fields_[found - 1].Take(sibling);
     }
   }
-  const std::vector<Field>& all() const { return fields_; }
+  const std::vector<Field<Sibling>>& all() const { return fields_; }
 
  private:
-  std::vector<Field> fields_;
+  std::vector<Field<Sibling>> fields_;
   std::vector<uint32_t> slots_;  // counted from 1
 };
 
+template <class Sibling>
+Contents CountContents(std::span<const Sibling> siblings, WallTime now) {
+  Contents contents;
+  const auto is_element = [](const Sibling& sibling) { return IsElementField(sibling.field); };
+  if (std::ranges::none_of(siblings, is_element)) return contents;
+  Fields<Sibling> fields(siblings.size());
+  for (const Sibling& sibling : siblings) {
+    if (!is_element(sibling)) continue;
+    const Type type = CollectionOf(sibling.field);
+    if (type == Type::kNone) {
+      contents.last_entry = std::max(contents.last_entry, IdOfEntry(sibling.field));
+    }
+    fields.Take(sibling, type == Type::kList || IsStreamEntry(sibling.field));
+    ++contents.siblings;
+    contents.bytes += kBytesAroundSibling + sibling.field.size() + sibling.value.size();
+    contents.state += StateOf(sibling.dot);
+    contents.written_at = std::max(contents.written_at, sibling.timestamp);
+  }
+  for (const auto& [first, base] : fields.all()) {
+    if (base != nullptr && base->expires_at <= now) continue;
+    if (base != nullptr) contents.until = std::min(contents.until, base->expires_at);
+    if (IsPendingEntry(first->field)) {
+      const std::string_view consumer = ConsumerOfPending((base != nullptr ? base : first)->value);
+      contents.pending.Add(GroupOfPending(first->field), consumer, 1);
+    } else {
+      ++contents.counts[IsStreamEntry(first->field) ? Type::kStream : CollectionOf(first->field)];
+    }
+  }
+  return contents;
+}
+
 }  // namespace
+
+size_t PendingCounts::Of(std::string_view group, const std::optional<std::string>& consumer) const {
+  const auto consumers = groups_.find(group);
+  if (consumers == groups_.end()) return 0;
+  if (!consumer) return SumOf(consumers->second);
+  const auto found = consumers->second.find(*consumer);
+  return found == consumers->second.end() ? 0 : found->second;
+}
+
+size_t SumOf(const PendingCounts::ByConsumer& counts) {
+  size_t sum = 0;
+  for (const auto& [consumer, count] : counts) sum += count;
+  return sum;
+}
+
+void PendingCounts::Add(std::string_view group, std::string_view consumer, size_t count) {
+  auto consumers = groups_.find(group);
+  if (consumers == groups_.end()) consumers = groups_.emplace(group, ByConsumer()).first;
+  auto found = consumers->second.find(consumer);
+  if (found == consumers->second.end()) found = consumers->second.emplace(consumer, 0).first;
+  found->second += count;
+  total_ += count;
+}
+
+void PendingCounts::Add(const PendingCounts& more) {
+  for (const auto& [group, consumers] : more.groups_) {
+    for (const auto& [consumer, count] : consumers) Add(group, consumer, count);
+  }
+}
+
+void PendingCounts::Subtract(const PendingCounts& less) {
+  for (const auto& [group, consumers] : less.groups_) {
+    const auto ours = groups_.find(group);
+    if (ours == groups_.end()) continue;
+    for (const auto& [consumer, count] : consumers) {
+      const auto found = ours->second.find(consumer);
+      if (found == ours->second.end()) continue;
+      const size_t taken = std::min(found->second, count);
+      total_ -= taken;
+      found->second -= taken;
+      if (found->second == 0) ours->second.erase(found);
+    }
+    if (ours->second.empty()) groups_.erase(ours);
+  }
+}
 
 // Mixed, or the dots 1 and 4 would add up to the same as 2 and 3.
 uint64_t StateOf(const lattice::Dot& dot) {
@@ -76,10 +151,8 @@ bool Contents::AreOf(const lattice::Excerpt& record, WallTime now) const {
   return count == siblings && theirs == state && now < until;
 }
 
-size_t BytesOf(const Sibling& sibling) {
-  // Its dot, its timestamp and the lengths of its parts.
-  constexpr size_t kAroundSibling = 16;
-  return kAroundSibling + sibling.field.size() + sibling.value.size();
+size_t BytesOf(const lattice::Sibling& sibling) {
+  return kBytesAroundSibling + sibling.field.size() + sibling.value.size();
 }
 
 void Contents::Add(const Contents& more) {
@@ -87,6 +160,7 @@ void Contents::Add(const Contents& more) {
   siblings += more.siblings;
   bytes += more.bytes;
   state += more.state;
+  pending.Add(more.pending);
 }
 
 void Contents::Subtract(const Contents& less) {
@@ -96,29 +170,15 @@ void Contents::Subtract(const Contents& less) {
   siblings -= std::min(siblings, less.siblings);
   bytes -= std::min(bytes, less.bytes);
   state -= less.state;
+  pending.Subtract(less.pending);
 }
 
-Contents ContentsOf(std::span<const Sibling> siblings, WallTime now) {
-  Contents contents;
-  if (std::ranges::none_of(siblings, IsElement)) return contents;
-  Fields fields(siblings.size());
-  for (const Sibling& sibling : siblings) {
-    const Type type = TypeOfElement(sibling);
-    if (type == Type::kNone) continue;
-    if (type == Type::kStream)
-      contents.last_entry = std::max(contents.last_entry, IdOfEntry(sibling));
-    fields.Take(sibling, type == Type::kList || type == Type::kStream);
-    ++contents.siblings;
-    contents.bytes += BytesOf(sibling);
-    contents.state += StateOf(sibling.dot);
-    contents.written_at = std::max(contents.written_at, sibling.timestamp);
-  }
-  for (const Field& field : fields.all()) {
-    if (field.base != nullptr && field.base->ExpiredAt(now)) continue;
-    ++contents.counts[TypeOfElement(*field.first)];
-    if (field.base != nullptr) contents.until = std::min(contents.until, field.base->expires_at);
-  }
-  return contents;
+Contents ContentsOf(std::span<const lattice::Sibling> siblings, WallTime now) {
+  return CountContents(siblings, now);
+}
+
+Contents ContentsOfViews(std::span<const lattice::SiblingView> siblings, WallTime now) {
+  return CountContents(siblings, now);
 }
 
 }  // namespace eddy::types

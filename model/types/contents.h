@@ -7,7 +7,10 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "base/hybrid_clock.h"
@@ -34,6 +37,32 @@ struct TypeCounts {
   friend bool operator==(const TypeCounts&, const TypeCounts&) = default;
 };
 
+// Numbers of a stream's pending entries, by group and consumer. None is zero.
+class PendingCounts {
+ public:
+  using ByConsumer = std::map<std::string, size_t, std::less<>>;
+  using ByGroup = std::map<std::string, ByConsumer, std::less<>>;
+
+  const ByGroup& groups() const { return groups_; }
+  bool empty() const { return groups_.empty(); }
+  size_t total() const { return total_; }
+  // `consumer`: nullopt for all consumers.
+  size_t Of(std::string_view group, const std::optional<std::string>& consumer) const;
+
+  // Requires count > 0.
+  void Add(std::string_view group, std::string_view consumer, size_t count);
+  void Add(const PendingCounts& more);
+  void Subtract(const PendingCounts& less);
+
+  friend bool operator==(const PendingCounts&, const PendingCounts&) = default;
+
+ private:
+  ByGroup groups_;
+  size_t total_ = 0;
+};
+
+size_t SumOf(const PendingCounts::ByConsumer& counts);
+
 struct Contents {
   TypeCounts counts;
   size_t siblings = 0;
@@ -42,7 +71,8 @@ struct Contents {
   Timestamp written_at;  // of the last of them, or later
   // When an element expires first, and the counts are wrong.
   WallTime until = lattice::Sibling::kNever;
-  StreamId last_entry = {};  // of a stream
+  StreamId last_entry = {};  // the greatest id among a stream's entries and pending entries
+  PendingCounts pending = {};
 
   bool empty() const { return siblings == 0; }
   // Whether ContentsOf its siblings would come to the same, by their dots.
@@ -54,8 +84,10 @@ struct Contents {
   friend bool operator==(const Contents&, const Contents&) = default;
 };
 
-// Of the elements of hashes, sets, sorted sets and lists, and the entries of streams, among them.
+// Of the elements of hashes, sets, sorted sets and lists, and the entries and pending entries of
+// streams, among them.
 Contents ContentsOf(std::span<const lattice::Sibling> siblings, WallTime now);
+Contents ContentsOfViews(std::span<const lattice::SiblingView> siblings, WallTime now);
 
 // What a sibling adds to `state`.
 uint64_t StateOf(const lattice::Dot& dot);
@@ -76,9 +108,10 @@ inline Type CollectionOf(std::string_view field) {
   }
 }
 // Whether it is an element, which may lie in a chunk.
-inline bool IsElement(const lattice::Sibling& sibling) {
-  return CollectionOf(sibling.field) != Type::kNone || IsStreamEntry(sibling);
+inline bool IsElementField(std::string_view field) {
+  return CollectionOf(field) != Type::kNone || IsStreamEntry(field) || IsPendingEntry(field);
 }
+inline bool IsElement(const lattice::Sibling& sibling) { return IsElementField(sibling.field); }
 // About what it takes.
 size_t BytesOf(const lattice::Sibling& sibling);
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <bit>
-#include <cmath>
 #include <tuple>
 #include <utility>
 
@@ -235,10 +234,7 @@ bool Elements::Resolve(Element* element) {
     element->value = PlainValueOf(*base);
   }
   if (type_ == Type::kSortedSet) {
-    const long double more = static_cast<long double>(sum.whole) + sum.fraction;
-    const auto score = static_cast<double>(DecodeScore(element->value) + more);
-    // Concurrent writes can add opposite infinities, and NaN has no place in a sort order.
-    element->score = std::isnan(score) ? 0 : score;
+    element->score = ScoreAfter(element->value, sum);
   } else if (type_ == Type::kHyperLogLog && next_[element->place] != kNone) {
     Registers registers;
     for (size_t place = element->place; place != kNone; place = next_[place]) {

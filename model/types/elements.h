@@ -27,6 +27,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/hybrid_clock.h"
@@ -95,6 +96,12 @@ class Elements {
     if (has_more()) asked_for_.push_back(range);
   }
   std::span<const StreamRange> asked_for() const { return asked_for_; }
+  // The same for pending entries, which `unseen` does not count.
+  const PendingCounts& unseen_pending() const { return beyond_.pending; }
+  void AskForPending(PendingRange range) {
+    if (!beyond_.pending.empty()) asked_for_pending_.push_back(std::move(range));
+  }
+  std::span<const PendingRange> asked_for_pending() const { return asked_for_pending_; }
   uint64_t next_page() const { return next_page_; }
   // When any of what the record holds was written last.
   WallTime written_at() const;
@@ -184,6 +191,7 @@ class Elements {
   std::pmr::vector<size_t> hidden_{&arena_};   // places
   std::pmr::vector<size_t> expiries_{&arena_};  // places
   std::pmr::vector<StreamRange> asked_for_{&arena_};
+  std::vector<PendingRange> asked_for_pending_;
 
   std::pmr::vector<uint8_t> dropped_{&arena_};  // by place: whether it is; empty: none yet
   std::vector<lattice::Sibling> added_;

@@ -105,6 +105,13 @@ double DecodeScore(std::string_view encoded) {
   return std::bit_cast<double>(ByteReader(encoded).U64());
 }
 
+double ScoreAfter(std::string_view encoded, const Amount& increments) {
+  const long double more = static_cast<long double>(increments.whole) + increments.fraction;
+  const auto score = static_cast<double>(DecodeScore(encoded) + more);
+  // Concurrent writes can add opposite infinities, and NaN has no place in a sort order.
+  return std::isnan(score) ? 0 : score;
+}
+
 std::string FormatScore(double score) {
   if (std::isinf(score)) return score > 0 ? "inf" : "-inf";
   constexpr double kUsualMin = 1e-5;

@@ -39,6 +39,8 @@ std::optional<double> ParseScore(std::string_view text);
 // As it is kept.
 std::string EncodeScore(double score);
 double DecodeScore(std::string_view encoded);
+// The encoded score, or 0 for none, with these increments. Never NaN.
+double ScoreAfter(std::string_view encoded, const Amount& increments);
 // The shortest text that means this number, without an exponent where it has a usual size.
 std::string FormatScore(double score);
 // With 17 digits behind the point, and no zeros at their end.

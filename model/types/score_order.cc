@@ -1,9 +1,12 @@
 #include "model/types/score_order.h"
 
 #include <algorithm>
+#include <cmath>
 #include <cstdint>
 #include <functional>
 #include <iterator>
+#include <limits>
+#include <map>
 #include <optional>
 #include <ranges>
 #include <unordered_map>
@@ -22,7 +25,7 @@ struct ScoreOrder::Tree {
 
     Ranked ranked() const { return {score, name}; }
     // With its node, and its place in a row.
-    size_t bytes() const { return 104 + name.size(); }
+    size_t bytes() const { return kBytesPerMember + name.size(); }
     friend auto operator<=>(const Entry&, const Entry&) = default;
   };
   // libstdc++'s red-black tree whose nodes count what is below them.
@@ -39,6 +42,33 @@ struct ScoreOrder::Tree {
     double score = 0;
     std::string name = {};
   };
+
+  struct Deferred {
+    size_t members;
+    ScoreBounds bounds;
+  };
+  // With its three nodes.
+  static constexpr size_t kDeferredBytes = 240;
+  using ChunksByScore = std::set<std::pair<double, std::string>>;
+
+  void Defer(const std::string& chunk, const Deferred& known) {
+    deferred.emplace(chunk, known);
+    by_lowest.emplace(known.bounds.lowest, chunk);
+    by_highest.emplace(-known.bounds.highest, chunk);
+    deferred_members += known.members;
+  }
+
+  void EndDeferral(const std::string& chunk) {
+    const auto node = deferred.extract(chunk);
+    if (node.empty()) return;
+    const Deferred& known = node.mapped();
+    by_lowest.erase({known.bounds.lowest, chunk});
+    by_highest.erase({-known.bounds.highest, chunk});
+    deferred_members -= known.members;
+    were_deferred.emplace_back(chunk, known);
+  }
+
+  size_t CountBelow(double score) const { return entries.order_of_key({score, {}, 0}); }
 
   static Ranked RankedOf(const Entries::iterator& entry) { return entry->ranked(); }
 
@@ -65,6 +95,11 @@ struct ScoreOrder::Tree {
   Entries entries;
   std::unordered_map<std::string, Row> rows;  // lookup only
   std::vector<Change> changes;                // since the last Keep
+  std::map<std::string, Deferred> deferred;
+  ChunksByScore by_lowest;
+  ChunksByScore by_highest;  // negated
+  size_t deferred_members = 0;
+  std::vector<std::pair<std::string, Deferred>> were_deferred;  // at the last Keep
   size_t bytes = 0;
   uint64_t made = 0;
 };
@@ -72,11 +107,55 @@ struct ScoreOrder::Tree {
 ScoreOrder::ScoreOrder() = default;
 ScoreOrder::~ScoreOrder() = default;
 
-size_t ScoreOrder::size() const { return tree_ == nullptr ? 0 : tree_->entries.size(); }
-size_t ScoreOrder::bytes() const { return tree_ == nullptr ? 0 : tree_->bytes; }
-Ranked ScoreOrder::At(size_t rank) const { return tree_->entries.find_by_order(rank)->ranked(); }
+size_t ScoreOrder::size() const {
+  return tree_ == nullptr ? 0 : tree_->entries.size() + tree_->deferred_members;
+}
+
+size_t ScoreOrder::bytes() const {
+  return tree_ == nullptr ? 0 : tree_->bytes + tree_->deferred.size() * Tree::kDeferredBytes;
+}
+
+AtEnds ScoreOrder::Known() const {
+  if (tree_ == nullptr || tree_->deferred.empty()) return {size(), size()};
+  constexpr double kInfinity = std::numeric_limits<double>::infinity();
+  const double highest = -tree_->by_highest.begin()->first;
+  AtEnds known{.low = tree_->CountBelow(tree_->by_lowest.begin()->first)};
+  if (highest < kInfinity) {
+    known.high = tree_->entries.size() - tree_->CountBelow(std::nextafter(highest, kInfinity));
+  }
+  return known;
+}
+
+Ranked ScoreOrder::FromLow(size_t place) const {
+  return tree_->entries.find_by_order(place)->ranked();
+}
+
+Ranked ScoreOrder::FromHigh(size_t place) const {
+  return FromLow(tree_->entries.size() - 1 - place);
+}
+
+void ScoreOrder::Defer(const std::string& chunk, size_t members, const ScoreBounds& bounds) {
+  if (tree_ == nullptr) tree_ = std::make_unique<Tree>();
+  tree_->Defer(chunk, {members, bounds});
+}
+
+bool ScoreOrder::IsDeferred(const std::string& chunk) const {
+  return tree_ != nullptr && tree_->deferred.contains(chunk);
+}
+
+std::optional<std::set<std::string>> ScoreOrder::NextDeferred(AtEnds chunks) const {
+  std::set<std::string> names;
+  const auto take = [&](const Tree::ChunksByScore& from, size_t count) {
+    auto next = from.begin();
+    for (; count > 0 && next != from.end(); --count, ++next) names.insert(next->second);
+    return next == from.begin() || next == from.end() || next->first > from.begin()->first;
+  };
+  const bool helps = take(tree_->by_lowest, chunks.low) && take(tree_->by_highest, chunks.high);
+  return helps ? std::optional(std::move(names)) : std::nullopt;
+}
 
 void ScoreOrder::Set(const std::string& chunk, const std::vector<Ranked>& members) {
+  if (tree_ != nullptr) tree_->EndDeferral(chunk);
   std::vector<Ranked> before;
   if (tree_ != nullptr && tree_->rows.contains(chunk)) {
     std::ranges::transform(tree_->rows[chunk], std::back_inserter(before), Tree::RankedOf);
@@ -120,11 +199,16 @@ void ScoreOrder::TakeBack() {
     while (change.kind == kBegun && !row.empty()) tree_->Remove(&row, row.back()->ranked());
     if (row.empty()) tree_->rows.erase(change.chunk);
   }
+  for (const auto& [chunk, known] : tree_->were_deferred) tree_->Defer(chunk, known);
   Keep();
 }
 
+void ScoreOrder::Clear() { tree_.reset(); }
+
 void ScoreOrder::Keep() {
-  if (tree_ != nullptr) tree_->changes = std::vector<Tree::Change>();
+  if (tree_ == nullptr) return;
+  tree_->changes = std::vector<Tree::Change>();
+  tree_->were_deferred.clear();
 }
 
 }  // namespace eddy::types

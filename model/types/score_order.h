@@ -1,11 +1,16 @@
 // The members of a sorted set that lies in many records (model/types/chunks/chunks.h), by score and
 // name. Chunks go by the hash of a name, so without this each range would read all of them. A part
 // of the key's book (model/types/chunks/chunk_book.h), and like that a memory only.
+//
+// A chunk may be deferred: only its lowest and its highest score are known. The members beyond all
+// those bounds have their final ranks, so the ends of a set are known after reading a few chunks.
 #pragma once
 
 #include <compare>
 #include <cstddef>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,6 +24,19 @@ struct Ranked {
   friend auto operator<=>(const Ranked&, const Ranked&) = default;
 };
 
+struct ScoreBounds {
+  double lowest = 0;
+  double highest = 0;
+
+  friend bool operator==(const ScoreBounds&, const ScoreBounds&) = default;
+};
+
+// Numbers of members, or of chunks, at the two ends of a sorted set.
+struct AtEnds {
+  size_t low = 0;
+  size_t high = 0;
+};
+
 class ScoreOrder {
  public:
   ScoreOrder();
@@ -27,17 +45,32 @@ class ScoreOrder {
   size_t size() const;
   // About what it takes.
   size_t bytes() const;
-  // In logarithmic time; good until the next change. Requires rank < size().
-  Ranked At(size_t rank) const;
+  static constexpr size_t kBytesPerMember = 104;  // and its name
+  // How many members have a known rank. All of them, at both ends, if no chunk is deferred.
+  AtEnds Known() const;
+  // In logarithmic time; good until the next change. Each counts from its end, and requires a
+  // member that is known.
+  Ranked FromLow(size_t place) const;
+  Ranked FromHigh(size_t place) const;
+
+  // Requires a chunk of which nothing is known yet. Only Clear undoes it, and Set ends it.
+  void Defer(const std::string& chunk, size_t members, const ScoreBounds& bounds);
+  bool IsDeferred(const std::string& chunk) const;
+  // The deferred chunks that come next from each end. Nullopt: they begin at one score, so they
+  // would make no more members known.
+  std::optional<std::set<std::string>> NextDeferred(AtEnds chunks) const;
 
   // This record holds just these members, which are in order.
   void Set(const std::string& chunk, const std::vector<Ranked>& members);
-  // Of its members it has `after` in place of `before`; both are in order.
+  // Of its members it has `after` in place of `before`; both are in order. Requires that it is
+  // not deferred.
   void Replace(const std::string& chunk, const std::vector<Ranked>& before,
                const std::vector<Ranked>& after);
   // What was set since the last Keep is as it was; or it stays.
   void TakeBack();
   void Keep();
+  // Frees all members, for good.
+  void Clear();
 
  private:
   struct Tree;
@@ -48,6 +81,8 @@ class ScoreOrder {
 struct OrderedKey {
   const ScoreOrder& order;
   std::vector<std::string> removed = {};  // which whoever has run the command removes
+  // Not zero: the reply is void, because the command needs so many more members to be known.
+  AtEnds missing = {};
 };
 
 }  // namespace eddy::types

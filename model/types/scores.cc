@@ -7,6 +7,8 @@ namespace eddy::types {
 
 namespace {
 
+constexpr size_t kMembersNearAnEnd = 16;
+
 // Two sides of a partition may have added both infinities.
 Ranked RankedOf(const Elements::Element& member) {
   return {std::isnan(member.score) ? 0 : member.score, member.name};
@@ -40,6 +42,7 @@ std::vector<Ranked> ByScore(const Elements& key) {
 Ranking::Ranking(Elements* key, OrderedKey* ordered)
     : key_(*key), ordered_(key->type() == Type::kSortedSet ? ordered : nullptr) {
   if (ordered_ == nullptr) all_ = ByScore(key_);
+  if (ordered_ != nullptr) known_ = ordered_->order.Known();
 }
 
 int64_t Ranking::size() const {
@@ -48,13 +51,40 @@ int64_t Ranking::size() const {
 
 Ranked Ranking::At(int64_t rank) const {
   const auto place = static_cast<size_t>(rank);
-  return ordered_ == nullptr ? all_[place] : ordered_->order.At(place);
+  if (ordered_ == nullptr) return all_[place];
+  const size_t from_high = ordered_->order.size() - 1 - place;
+  if (place < known_.low) return ordered_->order.FromLow(place);
+  if (from_high < known_.high) return ordered_->order.FromHigh(from_high);
+  AtEnds& missing = ordered_->missing;
+  if (place <= from_high) {
+    missing.low = std::max(missing.low, place + 1 - known_.low);
+  } else {
+    missing.high = std::max(missing.high, from_high + 1 - known_.high);
+  }
+  return {};
 }
 
 template <class Holds>
 int64_t Ranking::CountWhile(Holds holds) const {
   int64_t least = 0;
-  for (int64_t most = size(); least < most;) {
+  int64_t most = size();
+  if (ordered_ != nullptr && known_.low < ordered_->order.size()) {
+    const auto low = static_cast<int64_t>(known_.low);
+    const auto high = static_cast<int64_t>(known_.high);
+    if (low > 0 && !holds(At(low - 1))) {
+      most = low;
+    } else if (high > 0 && holds(At(most - high))) {
+      least = most - high;
+    } else {
+      // The place may be near an end. Once it is known not to be, all members are needed.
+      const bool has_tried = std::min(known_.low, known_.high) >= kMembersNearAnEnd;
+      const size_t wanted = has_tried ? ordered_->order.size() : kMembersNearAnEnd;
+      ordered_->missing = {wanted - std::min(wanted, known_.low),
+                           wanted - std::min(wanted, known_.high)};
+      return 0;
+    }
+  }
+  while (least < most) {
     const int64_t middle = least + (most - least) / 2;
     if (holds(At(middle))) {
       least = middle + 1;

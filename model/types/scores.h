@@ -36,6 +36,7 @@ class Ranking {
   Ranking(Elements* key, OrderedKey* ordered);
 
   int64_t size() const;
+  // What these cannot tell yet is noted in OrderedKey::missing, and the result is then anything.
   Ranked At(int64_t rank) const;
   int64_t RankOf(const Elements::Element& member) const;
   Range Between(const ScoreBound& low, const ScoreBound& high) const;
@@ -52,6 +53,7 @@ class Ranking {
   Elements& key_;
   OrderedKey* const ordered_;
   std::vector<Ranked> all_;
+  AtEnds known_;  // of `ordered_`
 };
 
 }  // namespace eddy::types

@@ -71,6 +71,12 @@ std::optional<StreamId> Before(StreamId id) {
   return id.sequence == 0 ? StreamId{id.ms - 1, UINT64_MAX} : StreamId{id.ms, id.sequence - 1};
 }
 
+std::string NameOfPending(std::string_view group, StreamId id) {
+  std::string name = NameWith(kPendingTag, group);
+  AppendId(&name, id);
+  return name;
+}
+
 std::string JoinStreamValues(std::string_view name, std::span<const std::string_view> values) {
   const char tag = name.empty() ? '\0' : name[0];
   std::string joined(values.back());
@@ -99,6 +105,7 @@ Stream::Stream(Elements* key, Part part) : key_(*key) {
     return;
   }
   for (const Element* element : key_.All()) Read(element);
+  for (const auto& [group, counts] : key_.unseen_pending().groups()) groups_.try_emplace(group);
   const auto order = [](const Entry& entry) { return std::pair(entry.id, entry.element->name); };
   if (!std::ranges::is_sorted(entries_, {}, order)) std::ranges::sort(entries_, {}, order);
   last_ = std::max(last_, IdOf(kLastEntry));
@@ -153,6 +160,15 @@ Stream::Group* Stream::FindGroup(std::string_view name) {
   // What is left of one that was destroyed on one side of a partition, and used on the other.
   const bool is_there = found != groups_.end() && found->second.element != nullptr;
   return is_there ? &found->second : nullptr;
+}
+
+PendingCounts::ByConsumer Stream::CountPending(std::string_view group) const {
+  const PendingCounts::ByGroup& unseen = key_.unseen_pending().groups();
+  const auto more = unseen.find(group);
+  PendingCounts::ByConsumer counts;
+  if (more != unseen.end()) counts = more->second;
+  for (const auto& [id, pending] : groups_.find(group)->second.pending) ++counts[pending.consumer];
+  return counts;
 }
 
 std::span<const Stream::Entry> Stream::Range(const StreamRange& range) const {
@@ -244,16 +260,16 @@ void Stream::Save(std::string_view group, std::string_view name, const Consumer&
 }
 
 void Stream::Save(std::string_view group, StreamId id, const Pending& pending) {
-  std::string name = NameWith(kPendingTag, group);
-  AppendId(&name, id);
+  AskFor({std::string(group), {id, id}});
   std::string value;
   AppendBytes(&value, pending.consumer);
   AppendU64(&value, static_cast<uint64_t>(pending.delivered_ms));
   AppendU64(&value, pending.deliveries);
-  key_.Set(Type::kStream, name, std::move(value));
+  key_.Set(Type::kStream, NameOfPending(group, id), std::move(value));
 }
 
 void Stream::RemoveGroup(std::string_view name) {
+  AskFor({std::string(name)});
   const Group& group = groups_.find(name)->second;
   if (group.element != nullptr) key_.Remove(group.element);
   for (const auto& [consumer, known] : group.consumers) {

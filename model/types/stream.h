@@ -18,6 +18,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/random.h"
@@ -33,12 +34,16 @@ std::optional<StreamId> ParseStreamId(std::string_view text, uint64_t missing);
 std::optional<StreamId> NextOf(StreamId id);
 std::optional<StreamId> Before(StreamId id);
 
+// Of the element.
+std::string NameOfPending(std::string_view group, StreamId id);
+
 // What concurrent siblings of one element of a stream come to; `values`: at least one, the latest
 // last.
 std::string JoinStreamValues(std::string_view name, std::span<const std::string_view> values);
 
 // A stream; what is changed is written to the elements at once. Borrows them. They may lack entries
-// (model/types/chunks/chunked_key.h): then they are told which ranges were asked for.
+// and pending entries (model/types/chunks/chunked_key.h): then they are told which ranges were
+// asked for.
 class Stream {
  public:
   using Element = Elements::Element;
@@ -63,7 +68,7 @@ class Stream {
     std::optional<uint64_t> read;  // nullopt: nobody knows
     const Element* element = nullptr;
     std::map<std::string, Consumer, std::less<>> consumers = {};
-    std::map<StreamId, Pending> pending = {};
+    std::map<StreamId, Pending> pending = {};  // has only what AskFor was told for sure
   };
 
   enum class Part : uint8_t { kAll, kEnd };  // at its end one can only Add
@@ -83,6 +88,10 @@ class Stream {
   const std::map<std::string, Group, std::less<>>& groups() const { return groups_; }
   // Null: there is none.
   Group* FindGroup(std::string_view name);
+  // The command depends on these pending entries, and must say so before it reads a group's.
+  void AskFor(PendingRange range) const { key_.AskForPending(std::move(range)); }
+  // Of all pending entries of a group that is in groups(), asked for or not.
+  PendingCounts::ByConsumer CountPending(std::string_view group) const;
 
   // Requires an id greater than last().
   void Add(StreamId id, std::span<const std::string_view> fields, Random* random);

@@ -4,10 +4,11 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
+#include <string>
 #include <string_view>
 
 #include "base/bytes.h"
-#include "model/record/record.h"
 
 namespace eddy::types {
 
@@ -32,12 +33,30 @@ struct StreamRange {
 inline constexpr StreamRange kFirstEntry = {.count = 1};
 inline constexpr StreamRange kLastEntry = {.count = 1, .backwards = true};
 
-inline bool IsStreamEntry(const lattice::Sibling& sibling) {
-  return sibling.field[0] == 'x' && sibling.field[1] == 'e';
+// A range of the entries that a group has delivered and that are not acknowledged yet.
+struct PendingRange {
+  std::string group;
+  StreamRange ids = {};
+  std::optional<std::string> consumer = {};  // nullopt: of all consumers
+
+  friend auto operator<=>(const PendingRange&, const PendingRange&) = default;
+};
+
+// These take the field of a sibling.
+inline bool IsStreamEntry(std::string_view field) { return field.starts_with("xe"); }
+inline bool IsPendingEntry(std::string_view field) { return field.starts_with("xp"); }
+inline std::string_view GroupOfPending(std::string_view field) {
+  return ByteReader(field.substr(2)).Bytes();
 }
-inline StreamId IdOfEntry(const lattice::Sibling& entry) {
-  ByteReader reader(std::string_view(entry.field).substr(2));
+// Of an entry or a pending entry.
+inline StreamId IdOfEntry(std::string_view field) {
+  ByteReader reader(field.substr(2));
+  if (IsPendingEntry(field)) reader.Bytes();
   return {.ms = reader.BigEndian64(), .sequence = reader.BigEndian64()};
+}
+
+inline std::string_view ConsumerOfPending(std::string_view value) {
+  return ByteReader(value).Bytes();
 }
 
 }  // namespace eddy::types

@@ -1,5 +1,6 @@
 #include "node/commands/chunk_books.h"
 
+#include <algorithm>
 #include <iterator>
 #include <utility>
 
@@ -33,14 +34,39 @@ types::ChunkBook* ChunkBooks::Take(const std::string& key, const lattice::Record
 void ChunkBooks::GiveBack(const std::string& key, MonotonicTime now) {
   Entry& entry = entries_.at(key);
   entry.taken = false;
-  bytes_ += entry.book->bytes();
-  bytes_ -= std::exchange(entry.bytes, entry.book->bytes());
+  Weigh(key, &entry);
   entry.used_at = now;
   by_use_.splice(by_use_.end(), by_use_, entry.place);
-  for (auto oldest = by_use_.begin(); bytes_ > bytes_max_ && oldest != std::prev(by_use_.end());) {
+  for (auto oldest = orders_by_use_.begin();
+       order_bytes_ > order_bytes_max_ && oldest != std::prev(orders_by_use_.end());) {
+    const auto known = entries_.find(*oldest++);
+    if (known->second.taken) continue;
+    known->second.book->DropOrder();
+    Weigh(known->first, &known->second);
+  }
+  // One order may be larger than all are meant to be.
+  const auto is_full = [&] {
+    return bytes_ > kCountsBytesMax + std::max(order_bytes_max_, order_bytes_);
+  };
+  for (auto oldest = by_use_.begin(); is_full() && oldest != std::prev(by_use_.end());) {
     const auto known = entries_.find(*oldest++);
     if (!known->second.taken) Erase(known);
   }
+}
+
+void ChunkBooks::Weigh(const std::string& key, Entry* entry) {
+  const size_t order_bytes = entry->book->order().bytes();
+  if (entry->order_bytes > 0 && order_bytes > 0) {
+    orders_by_use_.splice(orders_by_use_.end(), orders_by_use_, entry->order_place);
+  } else if (entry->order_bytes > 0) {
+    orders_by_use_.erase(entry->order_place);
+  } else if (order_bytes > 0) {
+    entry->order_place = orders_by_use_.insert(orders_by_use_.end(), key);
+  }
+  order_bytes_ += order_bytes;
+  order_bytes_ -= std::exchange(entry->order_bytes, order_bytes);
+  bytes_ += entry->book->bytes();
+  bytes_ -= std::exchange(entry->bytes, entry->book->bytes());
 }
 
 void ChunkBooks::Doubt(const std::string& key) {
@@ -49,6 +75,8 @@ void ChunkBooks::Doubt(const std::string& key) {
 
 void ChunkBooks::Erase(std::map<std::string, Entry>::iterator entry) {
   bytes_ -= entry->second.bytes;
+  order_bytes_ -= entry->second.order_bytes;
+  if (entry->second.order_bytes > 0) orders_by_use_.erase(entry->second.order_place);
   by_use_.erase(entry->second.place);
   entries_.erase(entry);
 }

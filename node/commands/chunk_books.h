@@ -1,5 +1,7 @@
 // The books (model/types/chunks/chunk_book.h) that this node keeps of large collections whose
-// commands it runs: those used last, up to a number of bytes. Part of the node, on its thread.
+// commands it runs: those used last, up to a number of bytes. The score order of a sorted set goes
+// before its book does, because it takes far more and few commands need it. Part of the node, on
+// its thread.
 #pragma once
 
 #include <cstddef>
@@ -18,8 +20,7 @@ namespace eddy::node {
 
 class ChunkBooks {
  public:
-  explicit ChunkBooks(const types::ChunkLimits& limits)
-      : bytes_max_(kCountsBytesMax + limits.order_bytes) {}
+  explicit ChunkBooks(const types::ChunkLimits& limits) : order_bytes_max_(limits.order_bytes) {}
 
   // The book of this key; one that begins anew where somebody else has edited the key since, by
   // what its own record says. Whoever holds the key's queue has it alone until he gives it back.
@@ -39,17 +40,24 @@ class ChunkBooks {
     std::unique_ptr<types::ChunkBook> book;
     bool taken = false;
     bool doubted = false;
-    size_t bytes = 0;  // when it was given back
+    size_t bytes = 0;        // when it was given back
+    size_t order_bytes = 0;  // of those
     MonotonicTime used_at;
     std::list<std::string>::iterator place = {};
+    std::list<std::string>::iterator order_place = {};  // while order_bytes > 0
   };
 
   void Erase(std::map<std::string, Entry>::iterator entry);
 
-  const size_t bytes_max_;
+  // Counts the entry as it is now, and as the one that was used last among those with an order.
+  void Weigh(const std::string& key, Entry* entry);
+
+  const size_t order_bytes_max_;
   std::map<std::string, Entry> entries_;
   std::list<std::string> by_use_;  // the oldest first
+  std::list<std::string> orders_by_use_;
   size_t bytes_ = 0;
+  size_t order_bytes_ = 0;
 };
 
 }  // namespace eddy::node

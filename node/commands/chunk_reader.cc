@@ -97,7 +97,9 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
                                .now = context.now.wall,
                                .ttl = node_.buckets.Find(run.coordination().bucket).ttl,
                                .random = node_.random.Next()};
-  large.chunked.emplace(*std::move(root), large.book, node_.options.chunks, terms);
+  types::ChunkLimits limits = node_.options.chunks;
+  limits.chunks_pending = node_.view.all_upgraded;
+  large.chunked.emplace(*std::move(root), large.book, limits, terms);
   for (const auto& [chunk, record] : large.records) {
     large.chunked->Add(chunk, *storage::DecodeExcerpt(record));
   }
@@ -180,7 +182,10 @@ void ChunkReader::BeginScan(OpContext& context, Run& run, const std::string& key
   Coordination scan = ChunkReadOf(context, run, run.KeyOf(key));
   const uint64_t id = scan.op = operations.NextId();
   const ReplicaCount n = node_.buckets.Find(scan.bucket).replicas();
-  auto& made = operations.Make<ChunkScan>(std::move(scan), from, n,
+  const auto wants = run.reads.counts && !run.KeyOf(key).large->chunked->lacking().records
+                         ? ChunkScan::Wants::kSummaries
+                         : ChunkScan::Wants::kRecords;
+  auto& made = operations.Make<ChunkScan>(std::move(scan), from, wants, n,
                                           node_.topology.layout().partition_bits());
   operations.Settle(id, made, made.Begin(context));
 }
@@ -238,7 +243,11 @@ bool ChunkReader::EndReads(OpContext& context, Run& run) {
   types::ChunkedKey& chunked = *run.KeyOf(page.key).large->chunked;
   if (run.reads.counts) {
     for (const auto& [chunk, record] : page.records) {
-      chunked.Count(chunk, *storage::DecodeRecord(*record));
+      if (types::IsSummary(*record)) {
+        chunked.Count(chunk, *types::DecodeSummary(*record));
+      } else {
+        chunked.Count(chunk, *storage::DecodeRecord(*record));
+      }
     }
     if (page.next.empty()) chunked.Counted();
   } else {

@@ -9,9 +9,9 @@
 
 namespace eddy::node {
 
-ChunkScan::ChunkScan(Coordination coordination, std::string from, ReplicaCount n,
+ChunkScan::ChunkScan(Coordination coordination, std::string from, Wants wants, ReplicaCount n,
                      unsigned partition_bits)
-    : coordination_(std::move(coordination)) {
+    : coordination_(std::move(coordination)), wants_(wants) {
   const uint64_t token = storage::TokenOfKey(coordination_.key);
   const auto partition =
       partition_bits == 0 ? 0 : static_cast<uint32_t>(token >> (64 - partition_bits));
@@ -38,14 +38,19 @@ bool ChunkScan::AskEnough(OpContext& context) {
     owner.asked = true;
     ++under_way;
     if (owner.peer == kSelf) {
+      using Summaries = storage::ScanVerb::Summaries;
       context.effects.verbs.push_back(storage::StoreVerb{
           .id = coordination_.op,
           .key = segment_.from,
-          .action = storage::ScanVerb{.end = storage::KeyBehindChunks(coordination_.key),
-                                      .rows_max = kRowsMax}});
+          .action =
+              storage::ScanVerb{.end = storage::KeyBehindChunks(coordination_.key),
+                                .rows_max = kRowsMax,
+                                .summaries = wants_ == Wants::kSummaries ? Summaries::kInstead
+                                                                         : Summaries::kLeftOut}});
     } else {
       wire::SegmentRequest request = segment_.Request(coordination_.op);
       request.rows_max = kRowsMax;
+      request.chunks = true;
       context.Send(owner.peer, std::move(request));
     }
   }

@@ -19,7 +19,8 @@ namespace eddy::node {
 struct ChunkPage {
   uint64_t program = 0;  // that has asked
   std::string key;       // encoded: that of the collection
-  // By chunk; nullopt: the owners differ.
+  // By chunk; nullopt: the owners differ. Where summaries were wanted, some or all are such
+  // (model/types/chunks/chunk_summary.h).
   std::map<std::string, std::optional<std::string>> records = {};
   std::string next = {};  // the first chunk behind it; empty: that was the last page
   std::optional<Error> error = {};
@@ -27,8 +28,11 @@ struct ChunkPage {
 
 class ChunkScan {
  public:
+  enum class Wants : uint8_t { kRecords, kSummaries };
+
   // `from`: the first chunk. `n`: how many replicas the bucket has.
-  ChunkScan(Coordination coordination, std::string from, ReplicaCount n, unsigned partition_bits);
+  ChunkScan(Coordination coordination, std::string from, Wants wants, ReplicaCount n,
+            unsigned partition_bits);
 
   // True from any of these: it has ended.
   bool Begin(OpContext& context);
@@ -38,7 +42,7 @@ class ChunkScan {
   bool OnTick(OpContext& context);
 
  private:
-  static constexpr uint32_t kRowsMax = 512;
+  static constexpr uint32_t kRowsMax = wire::kSegmentRowsMax;
 
   struct Owner {
     PeerIndex peer;
@@ -62,6 +66,7 @@ class ChunkScan {
   bool Fail(OpContext& context, Error error);
 
   Coordination coordination_;
+  Wants wants_;
   Segment segment_;
   std::vector<Owner> owners_;
   std::map<std::string, Row> rows_;  // by encoded key

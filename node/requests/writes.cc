@@ -8,6 +8,7 @@
 
 #include "base/words.h"
 #include "model/types/chunks/chunked_key.h"
+#include "model/types/chunks/chunks.h"
 #include "node/requests/inbox.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
@@ -225,6 +226,13 @@ void Writes::BeginRestore(OpContext& context, Coordination&& coordination,
                           wire::RestoreAction&& action) {
   if (const auto error = CannotRestore(action.record)) {
     return AnswerError(context, coordination.origin, *error, 0, 0);
+  }
+  if (types::IsOfPending(action.chunk) && !node_.view.all_upgraded) {
+    return AnswerError(context, coordination.origin,
+                       {Code::kUnavailable,
+                        "version 0.1 cannot read this stream's pending entries: upgrade and start "
+                        "all nodes, and restore again"},
+                       0, 0);
   }
   if (!action.chunk.empty()) {
     coordination.key = storage::KeyOfChunk(coordination.key, action.chunk);

@@ -20,6 +20,7 @@
 #include "node/upkeep/mender.h"
 #include "node/upkeep/reaper.h"
 #include "node/upkeep/scrubber.h"
+#include "node/upkeep/summary_build.h"
 #include "node/upkeep/sync_server.h"
 #include "node/upkeep/syncing.h"
 #include "node/upkeep/tree_build.h"
@@ -36,7 +37,10 @@ class Background {
 
   // The topology has changed; what is under way by the old one is given up.
   void Follow(OpContext& context);
-  void FollowUpgrade(bool all_upgraded) { all_upgraded_ = all_upgraded; }
+  void FollowUpgrade(bool all_upgraded) {
+    all_upgraded_ = all_upgraded;
+    if (all_upgraded) summaries_.Allow();
+  }
   // Some bucket has another number of replicas.
   void FollowBuckets(OpContext& context);
   // See AntiEntropy. Not while records are being removed that might be ours again.
@@ -125,9 +129,11 @@ class Background {
   Reaper reaper_;
   Evictor evictor_;
   SyncServer server_;
+  SummaryBuild summaries_{setting_};
   // What brings a replica up to date comes before what looks for more of it.
-  const std::array<Activity*, 8> activities_{&hints_,    &mender_,   &syncing_, &trees_,
-                                             &handover_, &scrubber_, &reaper_,  &evictor_};
+  const std::array<Activity*, 9> activities_{&hints_,  &mender_,   &syncing_,
+                                             &trees_,  &handover_, &scrubber_,
+                                             &reaper_, &evictor_,  &summaries_};
   bool running_ = false;
 };
 

@@ -60,14 +60,18 @@ class SyncServer::Segment final : public Errand {
     const uint32_t rows_max = request_.rows_max == 0
                                   ? wire::kSegmentRowsMax
                                   : std::min<uint32_t>(request_.rows_max, wire::kSegmentRowsMax);
-    context.effects.verbs.push_back(storage::StoreVerb{
-        .id = id(),
-        .key = request_.from.empty() ? segment.from : request_.from,
-        .action =
-            storage::ScanVerb{.end = segment.end,
-                              .rows_max = rows_max,
-                              .bytes_max = request_.records ? wire::kSegmentPageBytes : kPageBytes,
-                              .digests_only = !request_.records}});
+    storage::ScanVerb scan{.end = segment.end,
+                           .rows_max = rows_max,
+                           .bytes_max = request_.records ? wire::kSegmentPageBytes : kPageBytes,
+                           .digests_only = !request_.records};
+    if (request_.chunks) {
+      scan.end = storage::KeyBehindChunks(storage::KeyWithoutChunk(request_.from));
+      scan.summaries = storage::ScanVerb::Summaries::kInstead;
+    }
+    context.effects.verbs.push_back(
+        storage::StoreVerb{.id = id(),
+                           .key = request_.from.empty() ? segment.from : request_.from,
+                           .action = std::move(scan)});
   }
   Progress OnStore(OpContext& context, storage::StoreResult result) override {
     if (!result.record) {
@@ -142,6 +146,7 @@ bool SyncServer::IsValid(const wire::SegmentRequest& request) const {
       request.last_leaf >= storage::HashTree::kLeaves) {
     return false;
   }
+  if (request.chunks && (request.records || storage::ChunkIn(request.from).empty())) return false;
   if (request.from.empty()) return true;
   const auto key = storage::DecodeKey(request.from);
   const auto tokens_of = [&](uint32_t leaf) {

@@ -155,6 +155,28 @@ class LargeCollectionsTest(unittest.TestCase):
                 self.assertEqual([client.ask("XTRIM", "log", "MAXLEN", "~", 1, "LIMIT", step) for _ in range(9)], [step] * 8 + [step - 1])
                 self.assertEqual(waiting.ask("XRANGE", "log", "-", "+"), [[last, [b"text", b"last"]]])
 
+    def test_pending_entries_outlive_a_restart_and_a_copy(self):
+        with Cluster(3) as cluster:
+            with cluster.nodes[0].resp() as client:
+                pipelined(client, [("XADD", "jobs", i, "job", i) for i in range(1, 1_001)])
+                client.ask("XGROUP", "CREATE", "jobs", "workers", 0)
+                for consumer in ("ann", "bob"):
+                    client.ask("XREADGROUP", "GROUP", "workers", consumer, "COUNT", 500, "STREAMS", "jobs", ">")
+                self.assertEqual(client.ask("XACK", "jobs", "workers", 1, 400, 1_000, 1_001), 3)
+            for node in cluster.nodes:
+                node.kill()
+                node.restart()
+            with cluster.nodes[1].resp() as client:
+                def summary(key):
+                    with contextlib.suppress(RespError):
+                        return client.ask("XPENDING", key, "workers")
+                expected = [997, b"2-0", b"999-0", [[b"ann", b"498"], [b"bob", b"499"]]]
+                self.assertEqual(harness.wait_until(lambda: summary("jobs"), "the stream to have a leader"), expected)
+                client.ask("RESTORE", "copy", 0, client.ask("DUMP", "jobs"))
+                self.assertEqual(summary("copy"), expected)
+                self.assertEqual(client.ask("XGROUP", "DELCONSUMER", "jobs", "workers", "ann"), 498)
+                self.assertEqual(client.ask("XPENDING", "jobs", "workers", "-", "+", 1)[0][:2], [b"501-0", b"bob"])
+
     def test_a_node_holds_only_so_much_of_a_collection_at_a_time(self):
         fields, value = [name(i) for i in range(1_500)], b"v" * 50_000
         with Cluster(1, flags=("--memory-limit", "256MiB")) as cluster, cluster.nodes[0].resp() as client:

@@ -15,6 +15,7 @@ add_custom_command(
 
 eddy_library(eddy_sim
   SOURCES checker.cc checker_replies.cc claim_judge.cc cluster.cc cluster_end.cc cluster_judges.cc cluster_machines.cc edit_judge.cc event_queue.cc faults.cc lock_judge.cc machines.cc minimize.cc mutants.cc network.cc next_version.cc plan.cc queue_judge.cc register_judge.cc replica_changes.cc scenario.cc scenario_conditions.cc scenario_finding.cc scenario_run.cc scenario_steps.cc session_judge.cc settings_judge.cc sim_node.cc sim_node_bugs.cc sim_node_disk.cc sim_node_store.cc trace.cc transaction_judge.cc
+          pending_judge.cc
           backup_judge.cc
           batch_judge.cc counter_judge.cc feed_judge.cc job_judge.cc overwrite_judge.cc pipeline_judge.cc
           member_judge.cc

@@ -37,6 +37,9 @@ void Cluster::EnterPhase(Phase phase, Duration at_most) {
     if (!node->HintsAreCounted()) {
       checker_.Fail(fmt::format("{} keeps other hints than it counts", node->name()));
     }
+    if (!node->ChunksAreSummarized()) {
+      checker_.Fail(fmt::format("{} keeps a chunk without its summary", node->name()));
+    }
   }
   phase_ = phase;
   phase_ends_by_ = world_.now + at_most;

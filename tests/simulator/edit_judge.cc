@@ -127,7 +127,12 @@ std::vector<EditJudge::Ask> EditJudge::Draw(VirtualTime now) {
       if (type_ == kSet) command(kNames[1], {"SADD", edit.member});
       break;
     case 2:
-      if (known != nullptr && type_ != kStream) {
+      if (type_ == kStream) {
+        const std::vector<std::string> words = pending_.Draw(ticket, kNames[1], &random_);
+        command(kNames[1], {words.begin(), words.end()});
+        break;
+      }
+      if (known != nullptr) {
         edit.member = *known;
         edit.removes = true;
         command(kNames[1], {type_ == kSortedSet ? "ZREM" : "SREM", edit.member});
@@ -185,6 +190,7 @@ std::string_view EditJudge::Answered(uint64_t ticket, const wire::ClientReply& r
                                      VirtualTime now) {
   if (ticket == count_ticket_ && !reply.error)
     counted_ = types::ReplyReader(reply.result).Next()->number;
+  if (!reply.error) pending_.Answered(ticket & ~kAgain, reply.result);
   const auto edit = edits_.find(ticket & ~kAgain);
   if (edit == edits_.end()) return {};
   if (!reply.error) {
@@ -311,6 +317,8 @@ std::string EditJudge::Check(const std::array<std::string, kKeys>& records, bool
         CheckSum(records[2], &Edit::paid, -1, kept), CheckSum(records[3], &Edit::paid, 1, kept)}) {
     if (!broken.empty()) return broken;
   }
+  if (std::string broken = pending_.Check(records[1], calm_); kept && !broken.empty())
+    return broken;
   const std::string wrong = strict_ && kept ? CheckStrict() : std::string();
   return wrong.empty() && calm_ ? CheckOrder() : wrong;
 }

@@ -19,6 +19,7 @@
 #include "model/record/record.h"
 #include "model/types/contents.h"
 #include "tests/simulator/clock.h"
+#include "tests/simulator/pending_judge.h"
 #include "tests/simulator/plan.h"
 #include "wire/client_message.h"
 #include "wire/peer_message.h"
@@ -105,6 +106,7 @@ class EditJudge {
   uint64_t count_ticket_ = 0;
   std::optional<int64_t> counted_;
   std::optional<int64_t> counted_before_late_;
+  PendingJudge pending_;  // of that stream
   Random random_;
   uint64_t next_ = kTickets;
   std::map<uint64_t, Edit> edits_;  // by ticket

@@ -77,6 +77,7 @@ enum class PlantedBug : uint8_t {
   kOutcomesUnread,     // a request that was done is not looked for among those that a key names
   kSessionForgotten,   // a node does not heed what a session has seen through others
   kChunksUnnoticed,    // a first owner keeps its counts when a hint or a repair brings it a chunk
+  kSummarySkipped,     // a page of chunk summaries lacks its last
   kReservedForEver,   // nobody is woken for an element that a client was told of and has left there
   kDigestsUnheard,    // the others' digests are taken to be this node's own
   kMisfitAcked,       // a patch of another record than is here is acknowledged
@@ -168,6 +169,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "outcomes-unread",
                         "session-forgotten",
                         "chunks-unnoticed",
+                        "summary-skipped",
                         "reserved-for-ever",
                         "digests-unheard",
                         "misfit-acked",

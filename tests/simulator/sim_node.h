@@ -185,6 +185,8 @@ class SimNode {
   bool HoldsHintOf(std::string_view key);
   // Whether the store's ledger says of its hints what is there; true while it is not running.
   bool HintsAreCounted();
+  // Whether each chunk has the summary of what it holds, if the store says that all have one.
+  bool ChunksAreSummarized();
   bool HoldsTombstones();
   // Since when, in the world's time, this node has known all it shares to be equal; see
   // Node::equal_since.

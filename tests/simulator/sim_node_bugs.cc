@@ -225,6 +225,11 @@ void SimNode::PlantInPage(const storage::StoreVerb& scan, storage::StoreResult* 
     page->rows.clear();
     page->next.clear();
   }
+  if (setting_.bug == PlantedBug::kSummarySkipped && !page->rows.empty() &&
+      std::get<storage::ScanVerb>(scan.action).summaries ==
+          storage::ScanVerb::Summaries::kInstead) {
+    page->rows.pop_back();
+  }
   if (setting_.bug != PlantedBug::kScanEndsEarly) return;
   const auto bad = std::ranges::find_if(
       page->rows, [](const storage::ScannedRow& row) { return !row.record.has_value(); });

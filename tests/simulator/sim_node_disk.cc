@@ -9,6 +9,7 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
+#include "storage/chunk_summaries.h"
 #include "storage/hint_key.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
@@ -50,6 +51,7 @@ std::optional<std::string> SimNode::RotOne(const std::function<bool(const std::s
   ScanAll(
       storage::Space::kData, [&] { rows.clear(); },
       [&](std::string_view key, std::string_view) {
+        if (storage::IsSummaryKey(key)) return true;
         rows.push_back({storage::Space::kData, std::string(key), std::string(key)});
         return true;
       });
@@ -193,11 +195,30 @@ bool SimNode::HintsAreCounted() {
   return turns_->hints().usage() == Hints();
 }
 
+bool SimNode::ChunksAreSummarized() {
+  if (engine_.Peek(storage::Space::kMeta, storage::kSummariesRow) == nullptr) return true;
+  bool all = true;
+  ScanAll(
+      storage::Space::kData, [&] { all = true; },
+      [&](std::string_view key, std::string_view stored) {
+        if (storage::ChunkIn(key).empty() || storage::IsSummaryKey(key)) return true;
+        std::string record(stored);
+        if (!storage::UnsealRecord(key, &record).has_value()) return true;
+        const std::string name = storage::KeyOfSummary(key);
+        const std::string* const summary = engine_.Peek(storage::Space::kData, name);
+        all = summary != nullptr &&
+              storage::ReadSummaryRow(name, *summary).digest == storage::RecordDigest(record);
+        return all;
+      });
+  return all;
+}
+
 bool SimNode::HoldsTombstones() {
   bool any = false;
   ScanAll(
       storage::Space::kData, [&] { any = false; },
       [&](std::string_view key, std::string_view stored) {
+        if (storage::IsSummaryKey(key)) return true;
         std::string record(stored);
         // What has rotted may be one, until it is mended.
         any = !storage::UnsealRecord(key, &record).has_value() ||

@@ -7,6 +7,14 @@
 
 namespace eddy::types {
 
+namespace {
+
+std::string LastChunkReachedBy(const ChunkBook::Chunks::value_type& chunk) {
+  return ChunkFrom(SeriesOf(chunk.first), chunk.second.last_entry);
+}
+
+}  // namespace
+
 void ChunkBook::Set(const std::string& chunk, const Contents& contents) {
   const auto known = chunks_.find(chunk);
   const Contents before = known == chunks_.end() ? Contents() : known->second;
@@ -35,37 +43,72 @@ void ChunkBook::NoteOverlap(Chunks::const_iterator chunk) {
   if (!IsOfStream(chunk->first)) return;
   overlapping_.erase(chunk->first);
   const auto next = std::next(chunk);
-  if (next != chunks_.end() && next->first <= ChunkFrom(chunk->second.last_entry)) {
+  if (next != chunks_.end() && next->first <= LastChunkReachedBy(*chunk)) {
     overlapping_.insert(chunk->first);
   }
 }
 
-std::set<std::string> ChunkBook::ChunksOf(const StreamRange& range) const {
-  const std::string low = ChunkFrom(range.first);
+template <class Count>
+std::set<std::string> ChunkBook::ChunksOf(std::string_view series, const StreamRange& range,
+                                          Count count) const {
+  if (range.first > range.last) return {};
+  const std::string low = ChunkFrom(series, range.first);
   auto begin = chunks_.upper_bound(low);
-  if (begin != chunks_.begin() && IsOfStream(std::prev(begin)->first)) --begin;
-  auto end = chunks_.upper_bound(ChunkFrom(range.last));
+  if (begin != chunks_.begin() && std::prev(begin)->first.starts_with(series)) --begin;
+  auto end = chunks_.upper_bound(ChunkFrom(series, range.last));
   std::set<std::string> names;
   size_t sure = 0;
   while (begin != end && sure < range.count) {
     const auto& [name, contents] = range.backwards ? *--end : *begin++;
-    if (contents.last_entry < range.first) continue;
+    const size_t wanted = count(contents);
+    if (contents.last_entry < range.first || wanted == 0) continue;
     names.insert(name);
-    const bool is_within = name > low && contents.last_entry <= range.last;
-    if (is_within && !overlapping_.contains(name)) sure += contents.counts[Type::kStream];
+    const bool is_within =
+        (name > low || range.first.IsZero()) && contents.last_entry <= range.last;
+    if (is_within && !overlapping_.contains(name)) sure += wanted;
   }
   // Where it has stopped on its way back, the answer lies behind the chunks that it has not taken.
   const std::string from = range.backwards && begin != end ? end->first : low;
+  auto name = overlapping_.lower_bound(std::string(series));
+  for (; name != overlapping_.end() && *name < from; ++name) {
+    if (LastChunkReachedBy(*chunks_.find(*name)) >= from) names.insert(*name);
+  }
+  return names;
+}
+
+std::set<std::string> ChunkBook::ChunksOf(const StreamRange& range) const {
+  return ChunksOf(kEntrySeries, range, [](const Contents& in) { return in.counts[Type::kStream]; });
+}
+
+std::set<std::string> ChunkBook::ChunksOf(const PendingRange& range) const {
+  const std::string series = PendingSeries(range.group);
+  const auto count = [&](const Contents& in) { return in.pending.Of(range.group, range.consumer); };
+  std::set<std::string> names;
+  if (count(totals_) > 0) names = ChunksOf(series, range.ids, count);
+  if (range.ids.first != range.ids.last) return names;
+  const auto next = chunks_.upper_bound(ChunkFrom(series, range.ids.first));
+  if (next != chunks_.begin() && std::prev(next)->first.starts_with(series)) {
+    names.insert(std::prev(next)->first);
+  }
+  return names;
+}
+
+std::set<std::string> ChunkBook::OverlappingPending() const {
+  std::set<std::string> names;
   for (const std::string& name : overlapping_) {
-    if (name >= from) break;
-    if (ChunkFrom(chunks_.find(name)->second.last_entry) >= from) names.insert(name);
+    if (!IsOfPending(name)) continue;
+    auto chunk = chunks_.find(name);
+    const auto end = chunks_.upper_bound(LastChunkReachedBy(*chunk));
+    for (; chunk != end; ++chunk) names.insert(chunk->first);
   }
   return names;
 }
 
 void ChunkBook::TakeBack() {
-  order_.TakeBack();
+  // A count that has not ended may have deferred some chunks.
+  ordered_ ? order_.TakeBack() : order_.Clear();
   state_ = kept_state_;
+  pending_settled_ = kept_pending_settled_;
   for (; !before_.empty(); before_.pop_back()) {
     Replace(before_.back().first, before_.back().second);
   }

@@ -41,16 +41,39 @@ class ChunkBook {
   const Chunks& chunks() const { return chunks_; }
   const Contents& totals() const { return totals_; }
   // Of a sorted set. What the key's own record holds is set by whoever is about to look at it.
+  // Knows the chunks only while `ordered`.
   ScoreOrder& order() { return order_; }
+  bool ordered() const { return ordered_; }
+  // The order holds or defers all stored chunks now. That cannot be taken back.
+  void BecomeOrdered() {
+    ordered_ = true;
+    order_.Keep();
+  }
+  void DropOrder() {
+    ordered_ = false;
+    order_.Clear();
+  }
+  // Commands that have run before it was whole.
+  size_t uncounted_commands() const { return uncounted_commands_; }
+  void NoteUncountedCommand() { ++uncounted_commands_; }
   // About what it takes.
-  size_t bytes() const { return 200 * (chunks_.size() + 1) + order_.bytes(); }
+  size_t bytes() const { return 270 * (chunks_.size() + 1) + order_.bytes(); }
   // Names of elements that lie in several chunks, as replicas that were apart have made them.
   std::set<std::string>& doubled() { return doubled_; }
+  // More of them whose names are not known yet: their fingerprints, by chunk.
+  std::map<std::string, std::vector<uint32_t>>& suspects() { return suspects_; }
   // Those in which elements have expired since they were counted.
   std::vector<std::string> Outdated(WallTime now) const;
 
   // Chunks of a stream that hold all its entries of that range, and few others.
   std::set<std::string> ChunksOf(const StreamRange& range) const;
+  // Likewise. For a range of one id also the chunk to which that pending entry would be added.
+  std::set<std::string> ChunksOf(const PendingRange& range) const;
+  // Chunks whose pending entries may lie in another chunk too.
+  std::set<std::string> OverlappingPending() const;
+  // No pending entry lies in two records.
+  bool pending_settled() const { return pending_settled_; }
+  void SettlePending() { pending_settled_ = true; }
 
   void Set(const std::string& chunk, const Contents& contents);
   // What was set since the last Keep is as it was; or it stays.
@@ -58,6 +81,7 @@ class ChunkBook {
   void Keep() {
     before_.clear();
     kept_state_ = state_;
+    kept_pending_settled_ = pending_settled_;
     order_.Keep();
   }
 
@@ -65,16 +89,25 @@ class ChunkBook {
   void Replace(const std::string& chunk, const Contents& contents);
   // Whether it reaches into the next one is noted anew.
   void NoteOverlap(Chunks::const_iterator chunk);
+  // `count(Contents)`: how many of the wanted entries a chunk of the series holds.
+  template <class Count>
+  std::set<std::string> ChunksOf(std::string_view series, const StreamRange& range,
+                                 Count count) const;
 
   const std::string id_;
   bool whole_ = false;
+  bool ordered_ = false;
+  size_t uncounted_commands_ = 0;
   uint64_t state_ = 0;
   uint64_t kept_state_ = 0;
+  bool pending_settled_ = false;
+  bool kept_pending_settled_ = false;
   Chunks chunks_;
   Contents totals_;
   ScoreOrder order_;
   std::set<std::string> expiring_;  // those with elements that do
   std::set<std::string> doubled_;
+  std::map<std::string, std::vector<uint32_t>> suspects_;
   // Of a stream: those with entries that belong to a later chunk, which another replica began.
   std::set<std::string> overlapping_;
   std::vector<std::pair<std::string, Contents>> before_;

@@ -44,7 +44,8 @@ void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
   } else if (difference != 0) {
     book_->NoteChange();
   }
-  if (excerpt.whole()) return Recount(row);
+  changed_uncounted_ |= row != own_row() && !book_->whole();
+  if (excerpt.whole() || book_->order().IsDeferred(row->first)) return Recount(row);
 
   // What was not read counts as it did.
   const Contents after = ContentsOf(record.siblings(), terms_.now);
@@ -54,6 +55,7 @@ void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
   contents.written_at = std::max(contents.written_at, after.written_at);
   if (HasSeveralTypes(contents.counts)) return Recount(row);
   book_->Set(row->first, contents);
+  if (!book_->ordered()) return;
   if (book_->order().size() == 0 && after.counts[Type::kSortedSet] == 0) return;
   book_->order().Replace(row->first, ByScore(Elements(before, terms_.now)),
                          ByScore(Elements(record, terms_.now)));
@@ -90,14 +92,26 @@ void ChunkedKey::Scatter(bool cleared) {
       if (left == view_.siblings().end() || left->dot != dot) changes[row].dropped.push_back(dot);
     }
   }
+  std::vector<const Sibling*> added;
   for (const Sibling& sibling : view_.siblings()) {
     const Dot& dot = sibling.dot;
-    if (dot.actor != terms_.author.actor || dot.counter < terms_.first_counter) continue;
-    Changes& place = changes[PlaceOf(sibling, cleared, changes)];
-    place.added.push_back(sibling);
-    place.bytes += BytesOf(sibling);
+    if (dot.actor == terms_.author.actor && dot.counter >= terms_.first_counter) {
+      added.push_back(&sibling);
+    }
   }
-  for (auto& [row, change] : changes) Change(row, std::move(change));
+  // Chunks of pending entries fill in the order of ids, which RESTORE does not keep.
+  const auto pending = std::ranges::stable_partition(
+      added, [](const Sibling* sibling) { return !IsPendingEntry(sibling->field); });
+  std::ranges::sort(pending, {}, &Sibling::field);
+  for (const Sibling* sibling : added) {
+    Changes& place = changes[PlaceOf(*sibling, cleared, changes)];
+    place.added.push_back(*sibling);
+    place.bytes += BytesOf(*sibling);
+  }
+  for (auto& [row, change] : changes) {
+    if (!pending.empty()) std::ranges::sort(change.added, {}, &Sibling::dot);
+    Change(row, std::move(change));
+  }
 }
 
 bool ChunkedKey::HasRoom(const Rows::value_type& row, size_t elements,
@@ -113,7 +127,8 @@ ChunkedKey::Rows::value_type* ChunkedKey::PlaceOf(const Sibling& added, bool cle
                                                   const ChangesOf& changes) {
   Rows::value_type* const own = own_row();
   if (!IsElement(added) || limits_.elements == 0) return own;
-  if (IsStreamEntry(added)) return PlaceOfEntry(IdOfEntry(added), changes);
+  if (IsStreamEntry(added.field)) return PlaceOfEntry(IdOfEntry(added.field), changes);
+  if (IsPendingEntry(added.field)) return PlaceOfPending(added.field, changes);
   if (!HasName(added)) {
     if (HasRoom(*own, limits_.elements, changes)) return own;
     levels_ = std::max(levels_, 1U);
@@ -143,11 +158,15 @@ void ChunkedKey::Mark() {
   if (levels_ == 0 || book_ == nullptr) return;
   Rows::value_type* const own = own_row();
   const std::vector<Sibling>& siblings = own->second.record().siblings();
+  // Without counts only commands have run that leave the key's type as it is, and some element.
   const bool is_there =
-      !book_->chunks().empty() ||
+      !book_->chunks().empty() || (!book_->whole() && book_->uncounted_commands() > 0) ||
       std::ranges::any_of(siblings, [](const Sibling& s) { return !IsOfBook(s); });
+  std::string value = book_->id();
+  const bool is_unknown = !book_->whole() && book_->uncounted_commands() == 0;
+  if (is_unknown || HasSeveralTypes(Total().counts)) value.push_back(kSeveralTypesMark);
   const auto right = std::ranges::count_if(siblings, [&](const Sibling& sibling) {
-    return IsOfBook(sibling) && sibling.value == book_->id();
+    return IsOfBook(sibling) && sibling.value == value;
   });
   const auto all = std::ranges::count_if(siblings, IsOfBook);
   if (all == right && all == (is_there ? 1 : 0)) return;
@@ -159,7 +178,7 @@ void ChunkedKey::Mark() {
     Sibling& mark = changes.added.emplace_back();
     mark.dot = {terms_.author.actor, terms_.first_counter++};
     mark.timestamp = terms_.timestamp;
-    mark.value = book_->id();
+    mark.value = value;
     mark.field = kBookField;
   }
   Change(own, std::move(changes));
@@ -184,7 +203,7 @@ std::vector<ChunkedKey::Edit> ChunkedKey::Edits() {
 }
 
 void ChunkedKey::Minted(std::string_view chunk, const EditTerms& terms) {
-  if (chunk.empty()) return;
+  if (chunk.empty() || !book_->whole()) return;
   auto& [name, row] = *rows_.find(chunk);
   Dot real{terms.author.actor, terms.first_counter};
   for (const Sibling& sibling : row.record().siblings()) {

@@ -13,6 +13,9 @@ namespace eddy::types {
 // Of the sibling that names the book by which the key was edited last.
 inline constexpr std::string_view kBookField = "c";
 
+// Follows the book's id in that sibling while the key may have elements of several types.
+inline constexpr char kSeveralTypesMark = '*';
+
 inline bool IsOfBook(const lattice::Sibling& sibling) { return sibling.field == kBookField; }
 
 inline bool HasPosition(const lattice::Sibling& sibling) {

@@ -2,10 +2,11 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
+#include <ranges>
 
 #include <fmt/format.h>
 
-#include "base/hash.h"
 #include "base/random.h"
 #include "base/text.h"
 #include "model/types/chunks/chunked_fields.h"
@@ -30,6 +31,15 @@ std::string TooLargeText(const Contents& total) {
       "a command that looks at all of a collection takes up to {} MB, and this one has {}: use "
       "HSCAN, SSCAN, ZSCAN or XRANGE with a COUNT, or name its elements",
       ChunkedKey::kWholeBytesMax >> kBytesPerMegabyteBits, total.bytes >> kBytesPerMegabyteBits);
+}
+
+// About what the order of a sorted set takes, whether it is in memory or not.
+size_t OrderBytesOf(const Contents& total) {
+  // Besides the name: what BytesOf adds, the tag and the score.
+  constexpr size_t kAroundName = 16 + 1 + 8;
+  const size_t sibling_bytes = total.bytes / std::max<size_t>(total.siblings, 1);
+  const size_t name_bytes = sibling_bytes - std::min(sibling_bytes, kAroundName);
+  return total.counts[Type::kSortedSet] * (ScoreOrder::kBytesPerMember + name_bytes);
 }
 
 std::string RefusalOf(const std::string& why) {
@@ -57,7 +67,8 @@ ChunkedKey::ChunkedKey(Record root, ChunkBook* book, const ChunkLimits& limits,
 
 bool ChunkedKey::IsCurrent(const ChunkBook& book, const Record& root) {
   const auto is_other = [&](const Sibling& sibling) {
-    return IsOfBook(sibling) && sibling.value != book.id();
+    return IsOfBook(sibling) && sibling.value != book.id() &&
+           sibling.value != book.id() + kSeveralTypesMark;
   };
   return std::ranges::any_of(root.siblings(), IsOfBook) &&
          std::ranges::none_of(root.siblings(), is_other);
@@ -78,6 +89,10 @@ bool ChunkedKey::ShowsChunks(const Record& root, WallTime now) {
 Contents ChunkedKey::Total() const {
   Contents total = root().contents;
   if (book_ == nullptr) return total;
+  if (!book_->whole()) {
+    for (const auto& [chunk, row] : rows_ | std::views::drop(1)) total.Add(row.contents);
+    return total;
+  }
   total.Add(book_->totals());
   total.state = root().contents.state + book_->state();
   total.written_at = std::max(total.written_at, book_->totals().written_at);
@@ -101,7 +116,7 @@ size_t ChunkedKey::BytesIn(const std::string& chunk) const {
 }
 
 bool ChunkedKey::LacksDensely() const {
-  if (book_ == nullptr || lacking_.chunks.empty()) return false;
+  if (book_ == nullptr || !book_->whole() || lacking_.chunks.empty()) return false;
   // A chunk in a page is cheaper than one that is asked for by name: half of a page may be waste.
   auto next = book_->chunks().lower_bound(*lacking_.chunks.begin());
   std::ranges::advance(next, std::ssize(lacking_.chunks) * 2, book_->chunks().end());
@@ -114,7 +129,10 @@ bool ChunkedKey::HasAll(const std::set<std::string>& chunks) {
 
 bool ChunkedKey::HasCounts() {
   if (book_ == nullptr) return true;
-  if (levels_ == 0) book_->BecomeWhole();
+  if (levels_ == 0 && !book_->whole()) {
+    book_->BecomeWhole();
+    book_->BecomeOrdered();
+  }
   if (!book_->whole()) {
     lacking_.count = true;
     return false;
@@ -126,13 +144,14 @@ bool ChunkedKey::HasCounts() {
     if (row != nullptr) Recount(row);
     has = has && row != nullptr;
   }
-  has = has && Settle();
+  has = has && NameSuspects() && Settle() && SettlePending();
   reached_ = by_commands;
   return has;
 }
 
 void ChunkedKey::Book(const std::string& chunk, const Record& record, const Contents& contents) {
   book_->Set(chunk, contents);
+  if (!book_->ordered()) return;
   if (contents.counts[Type::kSortedSet] == 0) return book_->order().Set(chunk, {});
   book_->order().Set(chunk, ByScore(Elements(record, terms_.now)));
 }
@@ -160,32 +179,6 @@ void ChunkedKey::Add(const std::string& chunk, lattice::Excerpt record) {
   }
 }
 
-void ChunkedKey::Count(const std::string& chunk, const Record& record) {
-  Book(chunk, record, ContentsOf(record.siblings(), terms_.now));
-  if (counted_.empty()) {
-    for (const Sibling& sibling : root().record().siblings()) {
-      if (HasName(sibling)) counted_.insert(Hash64(sibling.field));
-    }
-  }
-  const bool is_last_level = !chunk.empty() && static_cast<uint8_t>(chunk[0]) >= kChunkLevelsMax;
-  std::vector<uint64_t> own;
-  for (const Sibling& sibling : record.siblings()) {
-    if (!HasName(sibling)) continue;
-    const uint64_t hash = Hash64(sibling.field);
-    if (counted_.contains(hash)) book_->doubled().emplace(NameIn(sibling));
-    if (!is_last_level) own.push_back(hash);
-  }
-  counted_.insert(own.begin(), own.end());
-}
-
-void ChunkedKey::Counted() {
-  lacking_.count = false;
-  counted_.clear();
-  book_->BecomeWhole();
-  book_->Keep();
-  if (std::exchange(suspects_, false) && book_->chunks().empty()) levels_ = levels_before_;
-}
-
 // --- Commands
 
 bool ChunkedKey::Grows(std::string_view command) {
@@ -200,8 +193,9 @@ void ChunkedKey::Suspect() {
 }
 
 void ChunkedKey::Foresee(std::span<const std::string_view> words) {
-  if (levels_ == 0 || !HasCounts()) return;
+  if (levels_ == 0) return;
   const Reach reach = ReachOf(words, 0);
+  if (!MayRunUncounted(reach) && !HasCounts()) return;
   for (const std::string_view name : reach.names) {
     for (unsigned level = 1; level <= levels_; ++level) {
       const std::string chunk = ChunkOf(name, level);
@@ -217,7 +211,8 @@ bool ChunkedKey::Tend() {
   const Elements key(view_, terms_, beyond_);
   if (key.type() == Type::kNone) {
     ClearAll();
-  } else if (!beyond_.counts[key.type()]) {
+  } else if (!beyond_.counts[key.type()] &&
+             (key.type() != Type::kStream || beyond_.pending.empty())) {
     ClearChunks();
   }
   return true;
@@ -226,7 +221,19 @@ bool ChunkedKey::Tend() {
 std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> words,
                                            uint64_t random) {
   if (words.front() == kTend) return Tend() ? std::optional<std::string>("") : std::nullopt;
+  if (book_ != nullptr && !book_->whole() && levels_ > 0) {
+    const Reach named = ReachOf(words, 0);
+    lacking_.order |= named.kind == Reach::Kind::kRanks;
+    if (MayRunUncounted(named)) {
+      std::vector<Seen> seen;
+      if (!GatherNames(named.names, &seen)) return std::nullopt;
+      if (auto reply = RunUncounted(words, random, std::move(seen))) return reply;
+    }
+  }
   if (!HasCounts()) return std::nullopt;
+  // A move needs disk space, so commands that free some do without it.
+  const bool adds = Grows(words.front()) || StreamDotsFor(words) > 0;
+  if (adds && !MovePending()) return std::nullopt;
   const Contents total = Total();
   const Reach reach = levels_ == 0 ? Reach() : ReachOf(words, total.counts[ShownOf(total.counts)]);
   if (book_ == nullptr && reach.kind != Reach::Kind::kNames) return std::nullopt;
@@ -234,6 +241,7 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
     return RefusalOf(TooLargeText(total));
   }
   if (reach.kind == Reach::Kind::kEntries) return RunOnEntries(words, random);
+  if (reach.kind == Reach::Kind::kRanks && !HasOrder()) return std::nullopt;
   std::vector<Seen> seen;
   if (!Gather(reach, random, &seen)) return std::nullopt;
   // What is not here may be all that there is, or of another type.
@@ -266,7 +274,7 @@ std::optional<std::string> ChunkedKey::WhyNoMore(const Elements& key) const {
         "spread them over several keys",
         limits_.named_max);
   }
-  if (type == Type::kSortedSet && book_->order().bytes() > limits_.order_bytes) {
+  if (type == Type::kSortedSet && OrderBytesOf(Total()) > limits_.order_bytes) {
     return fmt::format(
         "the order of this sorted set takes {} MiB, a quarter of its key leader's memory_limit: "
         "remove members, spread them over several keys, or raise the limit",
@@ -285,8 +293,14 @@ std::optional<std::string> ChunkedKey::RunByRanks(std::span<const std::string_vi
                                                   uint64_t random) {
   book_->order().Set("", ByScore(Elements(root().record(), terms_.now)));
   OrderedKey ordered{book_->order()};
-  Elements key(view_, terms_, beyond_);
-  std::string reply = RunOn(words, &key, random, &ordered);
+  std::string reply;
+  for (;;) {
+    Elements key(view_, terms_, beyond_);
+    reply = RunOn(words, &key, random, &ordered);
+    if (ordered.missing.low == 0 && ordered.missing.high == 0) break;
+    ordered.removed.clear();
+    if (!ExtendOrder(std::exchange(ordered.missing, {}))) return std::nullopt;
+  }
   if (reply.size() > kWholeBytesMax) return RefusalOf(TooLargeText(Total()));
   if (ordered.removed.empty()) return reply;
   std::vector<std::string_view> removal = {"ZREM"};
@@ -321,12 +335,15 @@ bool ChunkedKey::Settle() {
   const std::vector<std::string_view> names(doubled.begin(), doubled.end());
   std::vector<Seen> seen;
   if (!GatherNames(names, &seen)) return false;
+  // Fingerprints can be equal by chance.
+  std::map<std::string_view, std::set<const Rows::value_type*>> rows_of;
+  for (const Seen& one : seen) rows_of[NameIn(*one.sibling)].insert(one.row);
   View(std::move(seen));
   terms_.dots = names.size() + 1;
   Elements key(view_, terms_, beyond_);
   for (const std::string_view name : names) {
     const Elements::Element* const element = key.Find(name);
-    if (element == nullptr || key.type() == Type::kString) continue;
+    if (element == nullptr || key.type() == Type::kString || rows_of[name].size() < 2) continue;
     const std::string value =
         key.type() == Type::kSortedSet ? EncodeScore(element->score) : std::string(element->value);
     key.Set(key.type(), name, value, element->expires_at);

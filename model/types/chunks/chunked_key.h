@@ -16,7 +16,6 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -26,6 +25,7 @@
 #include "model/record/record.h"
 #include "model/types/chunks/chunk_book.h"
 #include "model/types/chunks/chunk_edit.h"
+#include "model/types/chunks/chunk_summary.h"
 #include "model/types/chunks/chunks.h"
 #include "model/types/elements.h"
 
@@ -79,7 +79,9 @@ class ChunkedKey {
 
   struct Lacking {
     std::set<std::string> chunks;
-    bool count = false;  // all that there are are to be counted
+    bool count = false;    // all that there are are to be counted
+    bool order = false;    // and the order of a sorted set is to be made of them
+    bool records = false;  // and for that their summaries do not suffice
 
     bool any() const { return count || !chunks.empty(); }
   };
@@ -97,6 +99,7 @@ class ChunkedKey {
   void Add(const std::string& chunk, lattice::Excerpt record);
   // Of a chunk, in the order of their names; then that these were all.
   void Count(const std::string& chunk, const lattice::Record& record);
+  void Count(const std::string& chunk, const ChunkSummary& summary);
   void Counted();
 
   // Chunks with what was removed that was never read.
@@ -142,7 +145,7 @@ class ChunkedKey {
   using ChangesOf = std::map<Rows::value_type*, Changes>;
 
   const Row& root() const { return rows_.begin()->second; }
-  // What there is, wherever it lies.
+  // What there is, wherever it lies. Until the book is whole, what is here.
   Contents Total() const;
   // Null: it is not here, and is noted as lacking.
   Rows::value_type* Need(const std::string& chunk);
@@ -154,6 +157,20 @@ class ChunkedKey {
   void Book(const std::string& chunk, const lattice::Record& record, const Contents& contents);
   // Reads all of it for that.
   void Recount(Rows::value_type* row);
+
+  // --- Without the index or the order (chunked_counting.cc).
+
+  bool MayRunUncounted(const Reach& reach) const;
+  // On the elements that it names; nullopt: it needs the index after all.
+  std::optional<std::string> RunUncounted(std::span<const std::string_view> words, uint64_t random,
+                                          std::vector<Seen> seen);
+  void CountElements(const std::string& chunk, const ChunkSummary& summary);
+  // False from any of these: something is lacking.
+  bool HasOrder();
+  // Makes more members at the ends of the order known.
+  bool ExtendOrder(AtEnds missing);
+  // Finds the names of the book's suspects.
+  bool NameSuspects();
 
   // --- What a command sees (chunked_view.cc).
 
@@ -184,6 +201,18 @@ class ChunkedKey {
   // Requires that its chunks are here.
   void GatherEntries(const StreamRange& range, std::vector<Seen>* seen);
   Rows::value_type* PlaceOfEntry(StreamId id, const ChangesOf& changes);
+  // Of its pending entries (chunked_pending.cc). The siblings that these chunks, which are here,
+  // and the key's own record hold, by field and dot.
+  std::vector<Seen> PendingIn(const std::set<std::string>& chunks);
+  // Requires that their chunks are here.
+  void GatherPending(const std::set<PendingRange>& ranges, std::vector<Seen>* seen);
+  bool ChunksPending() const;
+  Rows::value_type* PlaceOfPending(std::string_view field, const ChangesOf& changes);
+  // Of a pending entry that lies in several records only the latest delivery stays. False from
+  // either: something is lacking.
+  bool SettlePending();
+  // Moves some to chunks if the key's own record has far too many, as version 0.1 leaves it.
+  bool MovePending();
   // Of a view that a command has enlarged: the limit that refuses it, for people; nullopt: none.
   std::optional<std::string> WhyNoMore(const Elements& key) const;
   // Makes the changes of a command that has run on the view.
@@ -215,8 +244,10 @@ class ChunkedKey {
   Lacking lacking_;
   Reached reached_;
   std::set<std::string> cleared_;
-  std::unordered_set<uint64_t> counted_;  // lookup only: hashes of the first rows' fields
+  std::optional<DuplicateFinder> duplicates_;  // while chunks are counted
+  bool changed_uncounted_ = false;
   bool settled_ = false;
+  bool moved_pending_ = false;
 
   lattice::Record view_;
   std::vector<std::pair<lattice::Dot, Rows::value_type*>> origins_;  // of its siblings

@@ -17,7 +17,8 @@ std::string TooManyEntries(size_t bytes) {
   std::string reply;
   ReplyWriter(&reply).Error(fmt::format(
       "ERR a command takes up to {} MB of a stream, and this one asks for {}: read with "
-      "a smaller COUNT, or trim in steps with ~ and LIMIT",
+      "a smaller COUNT, or trim in steps with ~ and LIMIT; before you remove a group or a "
+      "consumer, XACK some of its pending entries",
       ChunkedKey::kWholeBytesMax >> 20, bytes >> 20));
   return reply;
 }
@@ -28,15 +29,18 @@ std::optional<std::string> ChunkedKey::RunOnEntries(std::span<const std::string_
                                                     uint64_t random) {
   terms_.random = random;
   terms_.dots = DotsFor(words);
+  std::set<PendingRange> pending;
   // Every command asks for that one.
   for (std::set<StreamRange> ranges = {kLastEntry};;) {
     std::set<std::string> chunks;
     for (const StreamRange& range : ranges) chunks.merge(book_->ChunksOf(range));
+    for (const PendingRange& range : pending) chunks.merge(book_->ChunksOf(range));
     size_t bytes = 0;
     for (const std::string& chunk : chunks) bytes += book_->chunks().at(chunk).bytes;
     if (bytes > kWholeBytesMax) return TooManyEntries(bytes);
     if (!HasAll(chunks)) return std::nullopt;
     std::vector<Seen> seen;
+    GatherPending(pending, &seen);
     for (const StreamRange& range : ranges) GatherEntries(range, &seen);
     std::ranges::sort(seen, {}, &Seen::sibling);
     seen.erase(std::ranges::unique(seen, {}, &Seen::sibling).begin(), seen.end());
@@ -44,9 +48,10 @@ std::optional<std::string> ChunkedKey::RunOnEntries(std::span<const std::string_
 
     Elements key(view_, terms_, beyond_);
     std::string reply = RunOn(words, &key, random);
-    const size_t gathered = ranges.size();
+    const size_t gathered = ranges.size() + pending.size();
     ranges.insert(key.asked_for().begin(), key.asked_for().end());
-    if (ranges.size() > gathered) continue;
+    pending.insert(key.asked_for_pending().begin(), key.asked_for_pending().end());
+    if (ranges.size() + pending.size() > gathered) continue;
     if (MannerOf(words) != Manner::kLooks) Finish(&key);
     return reply;
   }
@@ -56,8 +61,8 @@ void ChunkedKey::GatherEntries(const StreamRange& range, std::vector<Seen>* seen
   std::vector<Seen> within;
   const auto take = [&](Rows::value_type* row) {
     for (const lattice::Sibling& sibling : row->second.record().siblings()) {
-      if (!IsStreamEntry(sibling)) continue;
-      const StreamId id = IdOfEntry(sibling);
+      if (!IsStreamEntry(sibling.field)) continue;
+      const StreamId id = IdOfEntry(sibling.field);
       if (id >= range.first && id <= range.last) within.push_back({&sibling, row});
     }
   };
@@ -75,9 +80,9 @@ void ChunkedKey::GatherEntries(const StreamRange& range, std::vector<Seen>* seen
 ChunkedKey::Rows::value_type* ChunkedKey::PlaceOfEntry(StreamId id, const ChangesOf& changes) {
   // The last record that may hold it, which the command has read. That is the key's own until there
   // are chunks: it is written with each command, so it stays empty once it was trimmed.
-  const std::string fresh = ChunkFrom(id);
+  const std::string fresh = ChunkFrom(kEntrySeries, id);
   auto last = std::prev(rows_.upper_bound(fresh));
-  if (!IsOfStream(last->first)) last = rows_.begin();
+  if (!last->first.starts_with(kEntrySeries)) last = rows_.begin();
   if (HasRoom(*last, limits_.elements, changes)) return &*last;
   levels_ = std::max(levels_, 1U);
   return RowOf(fresh);

@@ -5,6 +5,7 @@
 #include <map>
 #include <ranges>
 #include <tuple>
+#include <unordered_set>
 
 #include "base/check.h"
 #include "base/hash.h"

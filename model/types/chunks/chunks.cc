@@ -2,16 +2,20 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 
 #include "base/bytes.h"
 #include "base/hash.h"
+#include "base/limits.h"
 
 namespace eddy::types {
 
 namespace {
 
 constexpr std::array<unsigned, kChunkLevelsMax> kBitsOfLevel = {9, 13};
-constexpr uint8_t kStreamChunk = 'e';
+// Before those of lists, which are the last.
+constexpr char kPendingChunk = 'd';
+constexpr size_t kPendingSeriesBytes = 4;
 constexpr uint8_t kListChunk = 'l';
 constexpr unsigned kPositionBits = 6;
 constexpr unsigned kChunkNumberBits = 32;
@@ -21,6 +25,13 @@ std::string NameOfChunk(uint8_t level, uint32_t number) {
   AppendU8(&chunk, level);
   AppendBigEndian32(&chunk, number);
   return chunk;
+}
+
+// Its length and its bytes without leading zeros, which sort as the numbers do.
+void AppendShortNumber(std::string* out, uint64_t number) {
+  const int bytes = (64 - std::countl_zero(number) + 7) / 8;
+  AppendU8(out, static_cast<uint8_t>(bytes));
+  for (int i = bytes - 1; i >= 0; --i) AppendU8(out, static_cast<uint8_t>(number >> (8 * i)));
 }
 
 }  // namespace
@@ -36,6 +47,13 @@ std::string ChunkOf(std::string_view element, unsigned level) {
                      static_cast<uint32_t>(Hash64(element) >> (64 - kBitsOfLevel[level - 1])));
 }
 
+uint32_t BranchOf(std::string_view chunk) {
+  static_assert(kChunkBranches == 1U << kBitsOfLevel[0]);
+  ByteReader reader(chunk);
+  const unsigned level = std::clamp<unsigned>(reader.U8(), 1, kChunkLevelsMax);
+  return (reader.BigEndian32() >> (kBitsOfLevel[level - 1] - kBitsOfLevel[0])) % kChunkBranches;
+}
+
 std::string ChunkOfPosition(std::string_view position) {
   std::string chunk;
   AppendU8(&chunk, kListChunk);
@@ -47,17 +65,33 @@ bool IsOfList(std::string_view chunk) {
   return !chunk.empty() && static_cast<uint8_t>(chunk.front()) == kListChunk;
 }
 
-std::string ChunkFrom(StreamId id) {
-  std::string chunk;
-  AppendU8(&chunk, kStreamChunk);
-  AppendBigEndian64(&chunk, id.ms);
-  // A name has room for seven bytes more.
-  AppendBigEndian64(&chunk, std::min(id.sequence, UINT64_MAX >> 8) << 8);
-  chunk.pop_back();
+std::string PendingSeries(std::string_view group) {
+  std::string series(1, kPendingChunk);
+  AppendBigEndian64(&series, Hash64(group));
+  series.resize(kPendingSeriesBytes);
+  return series;
+}
+
+std::string_view SeriesOf(std::string_view chunk) {
+  if (IsOfPending(chunk)) return chunk.substr(0, kPendingSeriesBytes);
+  return chunk.starts_with(kEntrySeries) ? kEntrySeries : std::string_view();
+}
+
+std::string ChunkFrom(std::string_view series, StreamId id) {
+  std::string chunk(series);
+  if (series == kEntrySeries) {
+    AppendBigEndian64(&chunk, id.ms);
+    // A name has room for seven bytes more.
+    AppendBigEndian64(&chunk, std::min(id.sequence, UINT64_MAX >> 8) << 8);
+  } else {
+    AppendShortNumber(&chunk, id.ms);
+    AppendShortNumber(&chunk, id.sequence);
+  }
+  if (chunk.size() > kChunkNameBytesMax) chunk.resize(kChunkNameBytesMax);
   return chunk;
 }
 
-bool IsOfStream(std::string_view chunk) { return chunk.starts_with(kStreamChunk); }
+bool IsOfPending(std::string_view chunk) { return chunk.starts_with(kPendingChunk); }
 
 uint64_t CursorAt(std::string_view chunk) {
   ByteReader reader(chunk);

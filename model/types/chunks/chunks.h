@@ -5,6 +5,7 @@
 //   and sets             of 2^13. A new one goes to the first level that has room for it
 //   of lists             64 neighbours share a chunk
 //   of streams           entries fill one chunk after the other, each named by its first id
+//   pending entries      likewise, in a series of chunks for each group
 //
 // Sorted sets lie as sets do, and have their order in memory (model/types/score_order.h).
 //
@@ -37,6 +38,8 @@ struct ChunkLimits {
   size_t order_bytes = size_t{64} << 20;
   // Of chunks that a node reads for one command or program, which it holds until that is written.
   size_t reach_bytes = size_t{64} << 20;
+  // Pending entries may go to chunks, where version 0.1 would not see them.
+  bool chunks_pending = true;
 
   // Either counts as full with so many bytes, too.
   size_t bytes() const { return size_t{512} * elements; }
@@ -54,12 +57,23 @@ lattice::CausalContext ContextOfLevels(unsigned levels);
 
 // The names of chunks: the rest of a record key, behind its kind. `level`: from 1 on.
 std::string ChunkOf(std::string_view element, unsigned level);
+// The number of the first level's chunk that has the same elements as this one, or more.
+inline constexpr uint32_t kChunkBranches = 512;
+uint32_t BranchOf(std::string_view chunk);
 std::string ChunkOfPosition(std::string_view position);
 // In the order of these names lists have theirs.
 bool IsOfList(std::string_view chunk);
+
+// The chunks of a stream form series, whose names start with the same bytes: one for the entries,
+// and one for each group's pending entries. Two groups may share a series.
+inline constexpr std::string_view kEntrySeries = "e";
+std::string PendingSeries(std::string_view group);
+// Empty: the chunk is no stream's.
+std::string_view SeriesOf(std::string_view chunk);
 // Of a chunk that begins with this entry; in the order of ids. No entry lies in a chunk behind it.
-std::string ChunkFrom(StreamId id);
-bool IsOfStream(std::string_view chunk);
+std::string ChunkFrom(std::string_view series, StreamId id);
+inline bool IsOfStream(std::string_view chunk) { return !SeriesOf(chunk).empty(); }
+bool IsOfPending(std::string_view chunk);
 
 // Where a walk over a collection (HSCAN) goes on with this chunk, which is of a level; and the
 // first chunk at or behind it. 0 is the beginning.

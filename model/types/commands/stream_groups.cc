@@ -30,6 +30,12 @@ constexpr std::string_view kNoStream =
     "ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use "
     "the MKSTREAM option to create an empty stream automatically.";
 
+// Of the group that the command names.
+void AskForPending(const Call& call, const StreamRange& ids,
+                   std::optional<std::string_view> consumer = std::nullopt) {
+  call.key.AskForPending({std::string(call.words[2]), ids, std::optional<std::string>(consumer)});
+}
+
 // As it is when it has asked just now, new or not.
 Stream::Consumer& SeeConsumer(const Call& call, Group* group, std::string_view name) {
   Stream::Consumer& consumer = group->consumers[std::string(name)];
@@ -144,6 +150,7 @@ void RunXGroupDelConsumer(const Call& call) {
   Stream stream(&call.key);
   Group* const group = FindOwnGroup(call, &stream);
   if (group == nullptr) return;
+  AskForPending(call, {}, call.words[3]);
   int64_t pending = 0;
   for (const auto& [id, entry] : group->pending) {
     if (entry.consumer != call.words[3]) continue;
@@ -165,6 +172,7 @@ size_t MostOf(int64_t count) {
 // What the consumer has and has not acknowledged, from behind `after` on.
 void ShowHistory(const Call& call, Stream* stream, Group* group, StreamId after, size_t most) {
   const std::string_view consumer = call.words[3];
+  AskForPending(call, {.first = NextOf(after).value_or(after), .count = most}, consumer);
   std::vector<std::pair<const StreamId, Pending>*> shown;
   for (auto entry = group->pending.upper_bound(after);
        entry != group->pending.end() && shown.size() < most; ++entry) {
@@ -247,6 +255,7 @@ void RunXAck(const Call& call) {
   if (group == nullptr) return call.reply.Integer(0);
   int64_t acknowledged = 0;
   for (const StreamId id : ids) {
+    AskForPending(call, {id, id});
     const auto entry = group->pending.find(id);
     if (entry == group->pending.end()) continue;
     stream.Remove(entry->second.element);
@@ -258,16 +267,17 @@ void RunXAck(const Call& call) {
 
 // --- XPENDING
 
-void ShowPendingSummary(const Call& call, const Group& group) {
+void ShowPendingSummary(const Call& call, const Stream& stream, const Group& group) {
+  AskForPending(call, kFirstEntry);
+  AskForPending(call, kLastEntry);
+  const PendingCounts::ByConsumer by_consumer = stream.CountPending(call.words[2]);
   call.reply.Array(4);
-  call.reply.Integer(static_cast<int64_t>(group.pending.size()));
+  call.reply.Integer(static_cast<int64_t>(SumOf(by_consumer)));
   if (group.pending.empty()) {
     call.reply.Null();
     call.reply.Null();
     return call.reply.NoArray();
   }
-  std::map<std::string_view, int64_t> by_consumer;
-  for (const auto& [id, entry] : group.pending) ++by_consumer[entry.consumer];
   call.reply.Bulk(TextOf(group.pending.begin()->first));
   call.reply.Bulk(TextOf(group.pending.rbegin()->first));
   call.reply.Array(by_consumer.size());
@@ -299,16 +309,23 @@ void RunXPending(const Call& call) {
   Stream stream(&call.key);
   const Group* const group = FindStreamGroup(call, &stream, call.words[2]);
   if (group == nullptr) return;
-  if (words.empty()) return ShowPendingSummary(call, *group);
+  if (words.empty()) return ShowPendingSummary(call, stream, *group);
+  const auto consumer = words.size() == 4 ? std::optional(words[3]) : std::nullopt;
+  const auto most = static_cast<size_t>(std::max<int64_t>(*count, 0));
   std::vector<const std::pair<const StreamId, Pending>*> shown;
+  size_t skipped = 0;
   const int64_t now_ms = StreamNowMs(call);
   for (auto entry = group->pending.lower_bound(*first);
-       entry != group->pending.end() && entry->first <= *last &&
-       std::cmp_less(shown.size(), std::max<int64_t>(*count, 0));
-       ++entry) {
-    if (words.size() == 4 && entry->second.consumer != words[3]) continue;
-    if (now_ms - entry->second.delivered_ms >= idle_min) shown.push_back(&*entry);
+       entry != group->pending.end() && entry->first <= *last && shown.size() < most; ++entry) {
+    if (consumer && entry->second.consumer != *consumer) continue;
+    if (now_ms - entry->second.delivered_ms >= idle_min) {
+      shown.push_back(&*entry);
+    } else {
+      ++skipped;
+    }
   }
+  // Twice the skipped ones, so that a long search for idle entries takes few runs of the command.
+  AskForPending(call, {*first, *last, most + 2 * skipped}, consumer);
   call.reply.Array(shown.size());
   for (const auto* const entry : shown) {
     call.reply.Array(4);
@@ -423,6 +440,7 @@ void RunXClaim(const Call& call) {
   if (group == nullptr) return;
   std::vector<StreamId> claimed;
   for (const StreamId id : ids) {
+    AskForPending(call, {id, id});
     auto pending = group->pending.find(id);
     const bool is_pending = pending != group->pending.end();
     if (stream.Range({id, id}).empty()) {
@@ -473,6 +491,8 @@ void RunXAutoClaim(const Call& call) {
   std::vector<StreamId> claimed;
   std::vector<StreamId> deleted;
   int64_t looks = count * 10;
+  // The one after the last is the cursor.
+  AskForPending(call, {.first = *start, .count = static_cast<size_t>(looks) + 1});
   auto pending = group->pending.lower_bound(*start);
   // An entry that is not at hand counts as deleted, so it would ask for them a few at a time.
   auto ahead = pending;

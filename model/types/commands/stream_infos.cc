@@ -60,7 +60,7 @@ void ShowProgress(const Call& call, const Stream& stream, const Stream::Group& g
 }
 
 void ShowFullConsumer(const Call& call, const Stream::Group& group, const std::string& name,
-                      const Stream::Consumer& consumer, size_t most) {
+                      const Stream::Consumer& consumer, size_t count, size_t most) {
   std::vector<const std::pair<const StreamId, Stream::Pending>*> pending;
   for (const auto& entry : group.pending) {
     if (entry.second.consumer == name) pending.push_back(&entry);
@@ -70,7 +70,7 @@ void ShowFullConsumer(const Call& call, const Stream::Group& group, const std::s
   call.reply.Bulk(name);
   ShowFigure(call, "seen-time", consumer.seen_ms);
   ShowFigure(call, "active-time", consumer.active_ms);
-  ShowFigure(call, "pel-count", static_cast<int64_t>(pending.size()));
+  ShowFigure(call, "pel-count", static_cast<int64_t>(count));
   call.reply.Bulk("pending");
   call.reply.Array(std::min(most, pending.size()));
   for (size_t i = 0; i < std::min(most, pending.size()); ++i) {
@@ -83,12 +83,14 @@ void ShowFullConsumer(const Call& call, const Stream::Group& group, const std::s
 
 void ShowFullGroup(const Call& call, const Stream& stream, const std::string& name,
                    const Stream::Group& group, size_t most) {
+  stream.AskFor({name, {.count = most}});
+  PendingCounts::ByConsumer counts = stream.CountPending(name);
   call.reply.Map(7);
   call.reply.Bulk("name");
   call.reply.Bulk(name);
   ShowId(call, "last-delivered-id", group.last);
   ShowProgress(call, stream, group);
-  ShowFigure(call, "pel-count", static_cast<int64_t>(group.pending.size()));
+  ShowFigure(call, "pel-count", static_cast<int64_t>(SumOf(counts)));
   call.reply.Bulk("pending");
   call.reply.Array(std::min(most, group.pending.size()));
   size_t left = most;
@@ -103,7 +105,8 @@ void ShowFullGroup(const Call& call, const Stream& stream, const std::string& na
   call.reply.Bulk("consumers");
   call.reply.Array(group.consumers.size());
   for (const auto& [consumer, known] : group.consumers) {
-    ShowFullConsumer(call, group, consumer, known, most);
+    stream.AskFor({name, {.count = most}, consumer});
+    ShowFullConsumer(call, group, consumer, known, counts[consumer], most);
   }
 }
 
@@ -161,7 +164,7 @@ void RunXInfoGroups(const Call& call) {
     call.reply.Bulk("name");
     call.reply.Bulk(entry->first);
     ShowFigure(call, "consumers", static_cast<int64_t>(group.consumers.size()));
-    ShowFigure(call, "pending", static_cast<int64_t>(group.pending.size()));
+    ShowFigure(call, "pending", static_cast<int64_t>(SumOf(stream.CountPending(entry->first))));
     ShowId(call, "last-delivered-id", group.last);
     ShowProgress(call, stream, group);
   }
@@ -177,14 +180,13 @@ void RunXInfoConsumers(const Call& call) {
                             "' for key name '" + std::string(call.words[1]) + "'");
   }
   const int64_t now_ms = StreamNowMs(call);
+  PendingCounts::ByConsumer counts = stream.CountPending(call.words[2]);
   call.reply.Array(group->consumers.size());
   for (const auto& [name, consumer] : group->consumers) {
-    const auto pending = std::ranges::count_if(
-        group->pending, [&](const auto& entry) { return entry.second.consumer == name; });
     call.reply.Map(4);
     call.reply.Bulk("name");
     call.reply.Bulk(name);
-    ShowFigure(call, "pending", pending);
+    ShowFigure(call, "pending", static_cast<int64_t>(counts[name]));
     ShowFigure(call, "idle", std::max<int64_t>(now_ms - consumer.seen_ms, 0));
     ShowFigure(call, "inactive",
                consumer.active_ms < 0 ? -1 : std::max<int64_t>(now_ms - consumer.active_ms, 0));

@@ -17,6 +17,7 @@
 #include "base/words.h"
 #include "model/types/command.h"
 #include "model/types/reply.h"
+#include "model/types/scores.h"
 #include "storage/record_codec.h"
 
 namespace eddy::types {
@@ -33,8 +34,8 @@ std::vector<std::string_view> Views(const Words& words) { return {words.begin(),
 // What one replica holds of the key, and the node that runs commands there.
 class ChunkedReplica {
  public:
-  explicit ChunkedReplica(uint64_t number, const ChunkLimits& limits = kFew)
-      : limits_(limits), actor_{.high = 0, .low = number} {}
+  explicit ChunkedReplica(uint64_t number, const ChunkLimits& chunk_limits = kFew)
+      : limits(chunk_limits), actor_{.high = 0, .low = number} {}
 
   std::string Run(const Words& words, bool is_written = true) {
     return RunTurn({words}, is_written).front();
@@ -45,7 +46,7 @@ class ChunkedReplica {
       book_ =
           std::make_unique<ChunkBook>(std::to_string(actor_.low) + "." + std::to_string(++books_));
     }
-    ChunkedKey key(rows[""], book_.get(), limits_, Terms(0));
+    ChunkedKey key(rows[""], book_.get(), limits, Terms(0));
     std::vector<std::string> replies;
     for (const Words& words : commands) {
       const uint64_t random = ++randoms_;
@@ -88,9 +89,19 @@ class ChunkedReplica {
     }
   }
 
+  // As after a failover, and as when memory is short.
+  void ForgetBook() { book_.reset(); }
+  void ForgetOrder() {
+    if (book_) book_->DropOrder();
+  }
+
+  ChunkLimits limits;
   std::map<std::string, Record> rows = {{"", Record()}};
   size_t reads = 0;
   size_t edits = 0;
+  size_t bytes = 0;  // of the records that were read or written
+  size_t counts = 0;
+  size_t full_scans = 0;
 
  private:
   EditTerms Terms(uint64_t dots) {
@@ -102,12 +113,20 @@ class ChunkedReplica {
             .random = ++randoms_};
   }
   lattice::Excerpt ExcerptOf(const std::string& chunk) {
-    return *storage::DecodeExcerpt(encoded_[chunk] = storage::EncodeRecord(rows[chunk]));
+    const std::string& encoded = encoded_[chunk] = storage::EncodeRecord(rows[chunk]);
+    bytes += encoded.size();
+    return *storage::DecodeExcerpt(encoded);
   }
   void Bring(ChunkedKey* key) {
     if (key->lacking().count) {
+      ++(key->lacking().records ? full_scans : counts);
       for (const auto& [chunk, record] : rows) {
-        if (!chunk.empty()) key->Count(chunk, record);
+        if (chunk.empty()) continue;
+        if (key->lacking().records) {
+          key->Count(chunk, record);
+        } else {
+          key->Count(chunk, *DecodeSummary(EncodeSummary(SummaryOfRecord(record))));
+        }
       }
       key->Counted();
     }
@@ -117,7 +136,6 @@ class ChunkedReplica {
     }
   }
 
-  const ChunkLimits limits_;
   const ActorId actor_;
   uint64_t counter_ = 0;
   uint64_t books_ = 0;
@@ -245,6 +263,8 @@ TEST(ChunkedKey, AnswersTheSameWithManyCommandsInATurnAndTurnsThatAreTakenBack) 
       std::vector<Words> turn(1 + random.Below(12));
       std::ranges::generate(turn, [&] { return RandomCommand(&random); });
       const bool is_written = random.Chance(7, 8);
+      if (random.Chance(seed % 3, 4)) chunked.ForgetBook();
+      if (random.Chance(1, 4)) chunked.ForgetOrder();
       const auto replies = chunked.RunTurn(turn, is_written);
       const auto expected = whole.RunTurn(turn, is_written);
       for (size_t i = 0; i < turn.size(); ++i) {
@@ -297,6 +317,7 @@ TEST(ChunkedKey, WhatWasMergedGoesOnAsIfOneClientHadMadeIt) {
     for (int step = 0; step < 60; ++step) {
       const Words words = draw();
       const bool ordered = words[0][0] != 'S' && words[0][0] != 'H';
+      if (seed % 3 == 0) merged.ForgetBook();
       ASSERT_EQ(ValuesOf(merged.Run(words), ordered), ValuesOf(clean.Run(words), ordered))
           << "seed " << seed << ", step " << step << ": " << testing::PrintToString(words);
     }
@@ -338,14 +359,218 @@ TEST(ChunkedKey, AStreamAnswersWhatOneRecordWouldAlsoAfterReplicasWereApart) {
                               ChunkedReplica(2, {.elements = 0})};
     for (uint64_t step = 1; step < 400; ++step) {
       const size_t side = random.Chance(seed % 3, 5) ? 1 : 0;
+      // Both ways, because one record keeps an earlier delivery of a pending entry beside the
+      // later.
       if (random.Chance(1, 40)) {
-        chunked[side].Join(chunked[1 - side], nullptr);
-        whole[side].Join(whole[1 - side], nullptr);
+        for (const size_t to : {side, 1 - side}) {
+          chunked[to].Join(chunked[1 - to], nullptr);
+          whole[to].Join(whole[1 - to], nullptr);
+        }
       }
       if (random.Chance(1, 10)) chunked[side].Run(RandomStreamCommand(&random, step), false);
       const Words words = RandomStreamCommand(&random, step);
       ASSERT_EQ(chunked[side].Run(words), whole[side].Run(words))
           << "seed " << seed << ", step " << step << ": " << testing::PrintToString(words);
+    }
+  }
+}
+
+Words RandomGroupCommand(Random* random, uint64_t newest) {
+  const auto id = [&] { return std::to_string(random->Below(newest + 2)); };
+  const auto few = [&] { return std::to_string(1 + random->Below(12)); };
+  const std::string group = random->Chance(2, 3) ? "g" : "h";
+  const std::string consumer = std::array{"ann", "bob", "cy"}[random->Below(3)];
+  if (random->Chance(1, 3)) return {"XADD", "s", std::to_string(newest), "f", "v"};
+  if (random->Chance(1, 60)) return {"XGROUP|DESTROY", "s", group};
+  if (random->Chance(1, 30)) return {"XGROUP|DELCONSUMER", "s", group, consumer};
+  if (random->Chance(1, 30)) return {"XGROUP|SETID", "s", group, id()};
+  if (random->Chance(1, 60)) return {"XTRIM", "s", "MINID", id()};
+  const std::vector<Words> commands = {
+      {"XGROUP|CREATE", "s", group, "0"},
+      {"XREADGROUP", "s", group, consumer, ">", few(), "ACK"},
+      {"XREADGROUP", "s", group, consumer, ">", few(), "ACK"},
+      {"XREADGROUP", "s", group, consumer, id(), few(), "ACK"},
+      {"XACK", "s", group, id(), id(), id()},
+      {"XCLAIM", "s", group, consumer, "0", id(), id(), "FORCE", "IDLE", few()},
+      {"XAUTOCLAIM", "s", group, consumer, std::to_string(random->Below(2)), id(), "COUNT", "2"},
+      {"XPENDING", "s", group},
+      {"XPENDING", "s", group, id(), id(), few()},
+      {"XPENDING", "s", group, "-", "+", few(), consumer},
+      {"XPENDING", "s", group, "IDLE", few(), id(), "+", "2"},
+      {"XINFO|GROUPS", "s"},
+      {"XINFO|CONSUMERS", "s", group},
+      {"XINFO|STREAM", "s", "FULL", "COUNT", few()}};
+  return commands[random->Below(commands.size())];
+}
+
+size_t PendingEntriesIn(const Record& record) {
+  return ContentsOf(record.siblings(), kChunkedNow).pending.total();
+}
+
+TEST(ChunkedKey, PendingEntriesAnswerWhatOneRecordWould) {
+  size_t pending_chunks = 0;
+  for (uint64_t seed = 0; seed < 60; ++seed) {
+    Random random(seed);
+    // Some streams start as version 0.1 stores them.
+    const ChunkLimits limits{.elements = 4, .chunks_pending = seed % 4 != 0};
+    ChunkedReplica chunked[] = {ChunkedReplica(1, limits), ChunkedReplica(2, limits)};
+    ChunkedReplica whole[] = {ChunkedReplica(1, {.elements = 0}),
+                              ChunkedReplica(2, {.elements = 0})};
+    const bool is_ever_apart = seed % 2 == 1;
+    for (uint64_t step = 1; step < 400; ++step) {
+      const size_t side = is_ever_apart ? random.Below(2) : 0;
+      if (step == 200) chunked[0].limits.chunks_pending = true;
+      if (is_ever_apart && random.Chance(1, 30)) {
+        for (const size_t to : {side, 1 - side}) {
+          chunked[to].Join(chunked[1 - to], nullptr);
+          whole[to].Join(whole[1 - to], nullptr);
+        }
+      }
+      if (random.Chance(1, 20)) chunked[side].ForgetBook();
+      if (random.Chance(1, 10)) chunked[side].Run(RandomGroupCommand(&random, step), false);
+      std::vector<Words> turn(1 + random.Below(2));
+      std::ranges::generate(turn, [&] { return RandomGroupCommand(&random, step); });
+      ASSERT_EQ(chunked[side].RunTurn(turn), whole[side].RunTurn(turn))
+          << "seed " << seed << ", step " << step << ": " << testing::PrintToString(turn);
+    }
+    const Words full = {"XINFO|STREAM", "s", "FULL", "COUNT", "0"};
+    ChunkedReplica copy(3);
+    copy.Run(LoadOf(&chunked[0]));
+    ASSERT_EQ(copy.Run(full), whole[0].Run(full)) << "seed " << seed;
+    for (const auto& [chunk, record] : chunked[0].rows) pending_chunks += IsOfPending(chunk);
+  }
+  EXPECT_GT(pending_chunks, 300U);
+}
+
+// With so many entries that the consumer "stuck" has read and not acknowledged.
+ChunkedReplica StreamWithPending(int count, const ChunkLimits& limits = {}) {
+  ChunkedReplica stream(1, limits);
+  std::vector<Words> adds;
+  for (int i = 1; i <= count; ++i) {
+    adds.push_back({"XADD", "s", std::to_string(i), "f", "v"});
+    if (adds.size() == 100) stream.RunTurn(std::exchange(adds, {}));
+  }
+  stream.Run({"XGROUP|CREATE", "s", "g", "0"});
+  for (int i = 0; i < count; i += 1000) {
+    stream.Run({"XREADGROUP", "s", "g", "stuck", ">", "1000", "ACK"});
+  }
+  return stream;
+}
+
+void RunStreamJobs(ChunkedReplica* stream, int first, int count) {
+  for (int i = first; i < first + count; ++i) {
+    const std::string id = std::to_string(i);
+    stream->Run({"XADD", "s", id, "f", "v"});
+    stream->Run({"XREADGROUP", "s", "g", "worker", ">", "1", "ACK"});
+    ASSERT_EQ(IntegerIn(stream->Run({"XACK", "s", "g", id})), 1);
+    stream->Run({"XLEN", "s"});
+  }
+}
+
+TEST(ChunkedKey, AJobCostsTheSameHoweverManyEntriesArePending) {
+  std::map<int, size_t> bytes;
+  for (const int pending : {100, 5'120}) {
+    ChunkedReplica stream = StreamWithPending(pending);
+    const size_t records = stream.rows.size();
+    stream.bytes = 0;
+    RunStreamJobs(&stream, 10'000, 128);
+    bytes[pending] = stream.bytes;
+    EXPECT_LE(stream.rows.size(), records + 3) << "a job leaves no tombstone";
+    for (const Words& words :
+         std::vector<Words>{{"XPENDING", "s", "g"},
+                            {"XINFO|GROUPS", "s"},
+                            {"XINFO|CONSUMERS", "s", "g"},
+                            {"XREADGROUP", "s", "g", "worker", "0", "9", "ACK"},
+                            {"XCLAIM", "s", "g", "worker", "0", "3000"}}) {
+      stream.reads = 0;
+      stream.Run(words);
+      EXPECT_LE(stream.reads, 3U) << words[0];
+    }
+  }
+  EXPECT_LE(bytes[5'120], 2 * bytes[100]);
+}
+
+TEST(ChunkedKey, PendingEntriesLeaveTheKeysOwnRecordOnlyAfterTheUpgrade) {
+  ChunkedReplica stream = StreamWithPending(1'000, {.elements = 4, .chunks_pending = false});
+  EXPECT_EQ(PendingEntriesIn(stream.rows[""]), 1'000U);
+  const Words all = {"XPENDING", "s", "g", "-", "+", "2000"};
+  const std::string before = stream.Run(all);
+  stream.limits.chunks_pending = true;
+  RunStreamJobs(&stream, 10'000, 3);
+  EXPECT_LE(PendingEntriesIn(stream.rows[""]), 12U);
+  EXPECT_EQ(stream.Run(all), before);
+}
+
+TEST(ChunkedKey, TendingKeepsThePendingEntriesOfAStreamThatWasTrimmed) {
+  ChunkedReplica stream = StreamWithPending(100, kFew);
+  stream.Run({"XTRIM", "s", "MAXLEN", "0"});
+  stream.Run({std::string(kTend)});
+  EXPECT_EQ(IntegerIn(stream.Run({"XPENDING", "s", "g", "-", "+", "200"})), 100);
+}
+
+TEST(ChunkedKey, ANewLeaderReadsOnlyTheChunksThatACommandTouches) {
+  ChunkedReplica set(1, ChunkLimits());
+  Words add = {"ZADD"};
+  for (int i = 0; i < 5'000; ++i) add.insert(add.end(), 2, std::to_string(i));
+  set.Run(add);
+  set.ForgetBook();
+  set.reads = 0;
+  set.Run({"ZINCRBY", "1", "4000"});
+  EXPECT_EQ(IntegerIn(set.Run({"ZREM", "3000"})), 1);
+  EXPECT_EQ(set.counts, 0U);
+  EXPECT_EQ(IntegerIn(set.Run({"ZCARD"})), 4'999);
+  EXPECT_EQ(set.counts, 1U);
+  EXPECT_EQ(set.reads, 2U);
+  EXPECT_EQ(IntegerIn(set.Run({"ZRANK", "4999"})), 4'998);
+  EXPECT_EQ(set.full_scans, 0U);
+  EXPECT_EQ(IntegerIn(set.Run({"ZRANK", "3500"})), 3'499);
+  EXPECT_EQ(IntegerIn(set.Run({"ZRANK", "2500"})), 2'500);
+  EXPECT_EQ(set.full_scans, 1U);
+}
+
+TEST(ChunkedKey, TheEndsOfASortedSetNeedFewOfItsChunks) {
+  ChunkedReplica set(1, ChunkLimits());
+  Words add = {"ZADD"};
+  for (int i = 0; i < 5'000; ++i) add.insert(add.end(), 2, std::to_string(i));
+  set.Run(add);
+  set.Run({"ZINCRBY", "9000", "2000"});
+  set.Run({"ZINCRBY", "-9000", "3000"});
+  const std::vector<std::pair<Words, std::set<std::string>>> cases = {
+      {{"ZREVRANGE", "0", "1"}, {"2000", "4999"}},
+      {{"ZRANGEBYSCORE", "-inf", "1"}, {"3000", "0", "1"}},
+      {{"ZRANGE", "-1", "-1"}, {"2000"}}};
+  for (const auto& [words, members] : cases) {
+    set.ForgetBook();
+    set.reads = 0;
+    EXPECT_EQ(SetOf(set.Run(words)), members);
+    EXPECT_LE(set.reads, 40U);
+    set.reads = 0;
+    EXPECT_EQ(SetOf(set.Run(words)), members);
+    EXPECT_EQ(set.reads, 0U);
+  }
+  set.Run({"ZPOPMIN"});
+  for (int i = 0; i < 300; ++i)
+    ASSERT_TRUE(SetOf(set.Run({"ZPOPMIN"})).contains(std::to_string(i)));
+  EXPECT_EQ(set.full_scans, 0U);
+}
+
+TEST(ChunkedKey, ASummaryHasTheScoresThatItsChunkShows) {
+  for (uint64_t seed = 0; seed < 20; ++seed) {
+    Random random(seed);
+    ChunkedReplica sides[] = {ChunkedReplica(1, {.elements = 0}),
+                              ChunkedReplica(2, {.elements = 0})};
+    for (int step = 0; step < 100; ++step) {
+      const size_t side = random.Below(2);
+      const std::string score =
+          std::array{"0.1", "-2.7", "1e17", "3", "inf", "-inf"}[random.Below(4 + seed % 3)];
+      sides[side].Run(
+          {random.Chance(1, 3) ? "ZADD" : "ZINCRBY", score, std::to_string(random.Below(2))});
+      if (random.Chance(1, 5)) sides[side].Join(sides[1 - side], nullptr);
+      const Record& record = sides[side].rows[""];
+      const Elements key(record, kChunkedNow);
+      const std::vector<Ranked> members = ByScore(key);
+      ASSERT_EQ(SummaryOfRecord(record).scores,
+                (ScoreBounds{members.front().score, members.back().score}));
     }
   }
 }
@@ -464,6 +689,8 @@ TEST(ChunkedKey, RanksWhatOneRecordWould) {
       Words words = commands[random.Below(commands.size())];
       if (random.Chance(1, 2)) words = {"ZADD", score(), name(), score(), name()};
       if (random.Chance(1, 150)) words = {"DEL"};
+      if (random.Chance(1, 20)) chunked.ForgetOrder();
+      if (random.Chance(1, 20)) chunked.ForgetBook();
       if (random.Chance(1, 10)) chunked.Run(commands[random.Below(commands.size())], false);
       ASSERT_EQ(chunked.Run(words), whole.Run(words))
           << "seed " << seed << ", step " << step << ": " << words[0];

@@ -65,6 +65,9 @@ def log(node):
         with node.resp() as client:
             for number in range(1, 151):
                 client.ask("XADD", "stream", number, "n", number)
+            # More pending entries than lie in one record, too.
+            client.ask("XGROUP", "CREATE", "stream", "group", 0)
+            client.ask("XREADGROUP", "GROUP", "group", "consumer", "STREAMS", "stream", ">")
     except harness.RespError:
         return []
     shown = json.loads(node.ctl("get", "--all", "--json", "--bucket", "redis", "stream").stdout)

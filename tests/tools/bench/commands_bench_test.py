@@ -37,6 +37,13 @@ class Commands(unittest.TestCase):
         self.assertEqual(measured - {("etcd", "SET")},
                          {(store, name) for store in ("eventual", "linearizable") for name in ("SET", "INCR", "EVAL")})
 
+    def test_large_collections_stand_beside_small_ones(self):
+        done = commands("--json", "--quick", kind="--large")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        result = json.loads(done.stdout)
+        self.assertEqual([row["times"] > 0 for row in result["rows"]], [True] * 5)
+        self.assertIn("HLEN", [row["command"] for row in result["first_commands"]])
+
     def test_one_build_stands_beside_another(self):
         done = commands(os.environ["EDDY_BIN"], "--json", "--quick", "--depth", "4", "--keys", "50", "--requests", "2000", kind="--against")
         self.assertEqual(done.returncode, 0, done.stderr)

@@ -1,0 +1,143 @@
+// How a large collection gets its index and its score order, and which commands do without them.
+#include <algorithm>
+#include <limits>
+#include <ranges>
+#include <utility>
+
+#include "model/types/chunks/chunked_fields.h"
+#include "model/types/chunks/chunked_key.h"
+#include "model/types/command.h"
+#include "model/types/reach.h"
+#include "model/types/scores.h"
+
+namespace eddy::types {
+
+namespace {
+
+// Without an index nobody knows how large chunks are, so a turn reads only this many.
+constexpr size_t kUncountedChunksMax = 64;
+// After this many commands the index has paid for itself. It also enforces the limits on size.
+constexpr size_t kUncountedCommandsMax = 256;
+// Where a command needs more deferred chunks than this, a scan of all is quicker.
+constexpr size_t kDeferredChunksMax = 512;
+// Read along with those that a command needs, so that not every pop waits for one.
+constexpr size_t kDeferredChunksAhead = 4;
+
+}  // namespace
+
+bool ChunkedKey::MayRunUncounted(const Reach& reach) const {
+  if (book_ == nullptr || book_->whole() || levels_ == 0 || lacking_.count) return false;
+  if (reach.kind != Reach::Kind::kNames || book_->uncounted_commands() >= kUncountedCommandsMax) {
+    return false;
+  }
+  if (rows_.size() + lacking_.chunks.size() + reach.names.size() * levels_ > kUncountedChunksMax) {
+    return false;
+  }
+  // After two nodes have edited the key, or given it two types, any chunk may decide its type.
+  const std::vector<lattice::Sibling>& own = root().record().siblings();
+  return std::ranges::count_if(own, IsOfBook) == 1 &&
+         !std::ranges::find_if(own, IsOfBook)->value.ends_with(kSeveralTypesMark);
+}
+
+std::optional<std::string> ChunkedKey::RunUncounted(std::span<const std::string_view> words,
+                                                    uint64_t random, std::vector<Seen> seen) {
+  View(std::move(seen));
+  terms_.random = random;
+  terms_.dots = DotsFor(words);
+  Elements key(view_, terms_, beyond_);
+  // Another element in the records at hand proves the type, and that the key cannot become empty.
+  if (!key.has_more() || beyond_.siblings == 0) return std::nullopt;
+  std::string reply = RunOn(words, &key, random);
+  book_->NoteUncountedCommand();
+  if (MannerOf(words) != Manner::kLooks) Finish(&key);
+  return reply;
+}
+
+bool ChunkedKey::HasOrder() {
+  if (book_->ordered() || book_->totals().counts[Type::kSortedSet] == 0) return true;
+  lacking_.count = lacking_.order = true;
+  return false;
+}
+
+bool ChunkedKey::ExtendOrder(AtEnds missing) {
+  // Each deferred chunk makes at least its first member known.
+  const auto ahead = [](size_t members) {
+    return members == 0 ? 0 : members + kDeferredChunksAhead;
+  };
+  const auto chunks = missing.low + missing.high > kDeferredChunksMax
+                          ? std::nullopt
+                          : book_->order().NextDeferred({ahead(missing.low), ahead(missing.high)});
+  if (!chunks) {
+    book_->DropOrder();
+    lacking_.count = lacking_.order = lacking_.records = true;
+    return false;
+  }
+  const Reached by_commands = reached_;
+  const bool has_all = HasAll(*chunks);
+  reached_ = by_commands;
+  if (!has_all) return false;
+  for (const std::string& chunk : *chunks) Recount(RowOf(chunk));
+  return true;
+}
+
+void ChunkedKey::Count(const std::string& chunk, const ChunkSummary& summary) {
+  CountElements(chunk, summary);
+  const Contents& contents = summary.contents;
+  if (!lacking_.order || contents.counts[Type::kSortedSet] == 0) return;
+  // Where not all members may show, no rank is known before the chunk is read.
+  constexpr double kInfinity = std::numeric_limits<double>::infinity();
+  const bool all_show = !HasSeveralTypes(contents.counts) && contents.until > terms_.now;
+  book_->order().Defer(chunk, contents.counts[Type::kSortedSet],
+                       all_show ? summary.scores : ScoreBounds{-kInfinity, kInfinity});
+}
+
+void ChunkedKey::CountElements(const std::string& chunk, const ChunkSummary& summary) {
+  if (book_->whole()) return;
+  book_->Set(chunk, summary.contents);
+  if (summary.fingerprints.empty()) return;
+  if (!duplicates_) duplicates_.emplace(root().record());
+  std::vector<uint32_t> known = duplicates_->Add(chunk, summary.fingerprints);
+  if (!known.empty()) book_->suspects()[chunk] = std::move(known);
+}
+
+void ChunkedKey::Count(const std::string& chunk, const lattice::Record& record) {
+  if (!book_->whole()) {
+    ChunkSummary summary = SummaryOfRecord(record);
+    if (summary.contents.until <= terms_.now) {
+      summary.contents = ContentsOf(record.siblings(), terms_.now);
+    }
+    CountElements(chunk, summary);
+  }
+  if (lacking_.order) book_->order().Set(chunk, ByScore(Elements(record, terms_.now)));
+}
+
+void ChunkedKey::Counted() {
+  duplicates_.reset();
+  if (!book_->whole()) {
+    book_->BecomeWhole();
+    book_->Keep();
+    if (changed_uncounted_) book_->NoteChange();
+  }
+  if (lacking_.order) book_->BecomeOrdered();
+  lacking_.count = lacking_.order = lacking_.records = false;
+  // What was counted is stored. Earlier commands of this turn may have changed it since.
+  for (const std::string& chunk : cleared_) book_->order().Set(chunk, {});
+  for (Rows::value_type& row : rows_ | std::views::drop(1)) Recount(&row);
+  if (std::exchange(suspects_, false) && book_->chunks().empty()) levels_ = levels_before_;
+}
+
+bool ChunkedKey::NameSuspects() {
+  if (book_->suspects().empty()) return true;
+  const auto chunks = std::views::keys(book_->suspects());
+  if (!HasAll({chunks.begin(), chunks.end()})) return false;
+  for (const auto& [chunk, fingerprints] : std::exchange(book_->suspects(), {})) {
+    for (const lattice::Sibling& sibling : RowOf(chunk)->second.excerpt.ReadAll().siblings()) {
+      if (std::ranges::count(fingerprints, FingerprintOf(sibling.field)) > 0) {
+        book_->doubled().emplace(NameIn(sibling));
+      }
+    }
+  }
+  return true;
+}
+
+}  // namespace eddy::types
