@@ -36,6 +36,11 @@ void AskForPending(const Call& call, const StreamRange& ids,
   call.key.AskForPending({std::string(call.words[2]), ids, std::optional<std::string>(consumer)});
 }
 
+// A delivery may lie in this node's future, by the clock of the node that made it.
+bool IsIdleFor(const Call& call, const Pending& pending, int64_t idle_min_ms) {
+  return idle_min_ms <= 0 || StreamNowMs(call) - pending.delivered_ms >= idle_min_ms;
+}
+
 // As it is when it has asked just now, new or not.
 Stream::Consumer& SeeConsumer(const Call& call, Group* group, std::string_view name) {
   Stream::Consumer& consumer = group->consumers[std::string(name)];
@@ -318,7 +323,7 @@ void RunXPending(const Call& call) {
   for (auto entry = group->pending.lower_bound(*first);
        entry != group->pending.end() && entry->first <= *last && shown.size() < most; ++entry) {
     if (consumer && entry->second.consumer != *consumer) continue;
-    if (now_ms - entry->second.delivered_ms >= idle_min) {
+    if (IsIdleFor(call, entry->second, idle_min)) {
       shown.push_back(&*entry);
     } else {
       ++skipped;
@@ -398,7 +403,7 @@ bool ReadClaiming(const Call& call, size_t at, Claiming* claiming) {
 bool Claim(const Call& call, Stream* stream, Pending* pending, StreamId id,
            const Claiming& claiming) {
   const bool is_new = pending->element == nullptr;
-  if (!is_new && StreamNowMs(call) - pending->delivered_ms < claiming.idle_min) return false;
+  if (!is_new && !IsIdleFor(call, *pending, claiming.idle_min)) return false;
   pending->consumer = call.words[3];
   pending->delivered_ms = claiming.delivered_ms;
   if (claiming.deliveries) {
