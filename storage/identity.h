@@ -46,11 +46,11 @@ inline constexpr uint32_t kFormatOfEmptyKey = 9;
 inline constexpr uint32_t kFormatOfChunks = 5;
 // Older versions would not show these entries.
 inline constexpr uint32_t kFormatOfStreamChunks = 8;
+// With tombstones that say when they were written (storage/record_codec.h).
+inline constexpr uint32_t kFormatOfDeathTimes = 9;
 // Nor these pending entries, and they would let summaries of chunks become outdated.
 inline constexpr uint32_t kFormatOfPendingChunks = 9;
 inline constexpr uint32_t kFormatOfSummaries = 9;
-// With tombstones that say when they were written (storage/record_codec.h).
-inline constexpr uint32_t kFormatOfDeathTimes = 9;
 
 // Counters are leased in blocks of this size: one durable write per so many dots, and as many
 // numbers lost per crash.

@@ -99,7 +99,7 @@ enum class PlantedBug : uint8_t {
   kLanesIgnored,     // a node does not know which writes come from one connection
   kResignationUntold,  // a node that has resigned announces that it is fit
   kHeldUntold,         // a replica does not tell a SET what that has missed
-  kAddSkipsPresent,  // ZADD writes nothing for a member that is present
+  kAddSkipsPresent,    // ZADD writes nothing for a member that is present
   kCount
 };
 

@@ -16,6 +16,10 @@ BATCH = 1000  # elements that one command adds
 SMALL = 100
 
 
+def settings_with(memory_limit: str) -> dict[str, str]:
+    return {"EDDY_STORAGE_MEMORY_LIMIT": memory_limit, "EDDY_LIMITS_DEADLINE_MS": "30000"}
+
+
 def fill(servers: Eddy, commands: Iterable[list[str]]) -> None:
     play(servers, scripts_of(((words[1], words) for words in commands), masters_of((servers.host(1), RESP_PORT)), 1, 1))
 
@@ -119,13 +123,13 @@ def main(arguments: list[str]) -> None:
                               ("requests", 200, 2000)):
         setattr(options, name, getattr(options, name) or (quick if options.quick else full))
     check_programs(options, "eddyd", "eddyctl")
-    with folder_of(options) as folder, Eddy(options, folder, settings={"EDDY_STORAGE_MEMORY_LIMIT": "256MiB"}) as servers:
+    with folder_of(options) as folder, Eddy(options, folder, settings=settings_with("256MiB")) as servers:
         say(options, "pending entries and sorted sets")
         rows = [*pending_entries(options, servers), sorted_sets(options, servers)]
     with folder_of(options) as folder, Eddy(options, folder) as servers:
         say(options, "a linearizable queue")
         rows.append(linearizable_queue(options, servers))
-    with folder_of(options) as folder, Eddy(options, folder, settings={"EDDY_STORAGE_MEMORY_LIMIT": "1GiB"}) as servers:
+    with folder_of(options) as folder, Eddy(options, folder, settings=settings_with("1GiB")) as servers:
         say(options, "first commands after a restart")
         firsts = first_commands(options, servers)
     if options.json:
