@@ -27,9 +27,9 @@ class ChunkSummariesTest : public StoreTest {
 
   void AddMember(uint64_t chunk, Durability durability = Durability::kSync) {
     Record record;
-    record.Edit(
-        {.actor = {.high = 2, .low = ++members_}}, {},
-        {{.dot = {{.high = 2, .low = members_}, 1}, .field = "s" + std::to_string(members_)}});
+    const ActorId actor{.high = 2, .low = ++members_};
+    record.Edit({.actor = actor}, {},
+                {{.dot = {actor, 1}, .field = "s" + std::to_string(members_)}});
     Execute(1, JoinVerb{EncodeRecord(record)}, durability, ChunkKey(chunk));
   }
 

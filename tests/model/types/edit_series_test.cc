@@ -135,9 +135,13 @@ TEST_F(EditSeriesTest, AnswersAndLeavesWhatTheCommandsDoAlone) {
       ASSERT_EQ(InOrder(series.Run(words, 7)), InOrder(expected)) << asked;
     }
     series.Finish();
-    for (const std::string_view look : {"EDDY.DUMP", "PTTL", "TYPE"}) {
-      const std::vector words = {look};
-      ASSERT_EQ(Look(words, together, kSeriesTime, 0), Look(words, one_by_one, kSeriesTime, 0))
+    // A dump lists members in the order of their last addition, which means nothing.
+    const Type type = Elements(together, kSeriesTime).type();
+    std::vector<std::string_view> contents = {type == Type::kSet ? "SMEMBERS" : "EDDY.DUMP"};
+    if (type == Type::kSortedSet) contents = {"ZRANGE", "0", "-1", "WITHSCORES"};
+    for (const std::vector<std::string_view>& words : {contents, {"PTTL"}, {"TYPE"}}) {
+      ASSERT_EQ(InOrder(Look(words, together, kSeriesTime, 0)),
+                InOrder(Look(words, one_by_one, kSeriesTime, 0)))
           << asked;
     }
   }
