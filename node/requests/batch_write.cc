@@ -34,7 +34,7 @@ bool BatchWrite::TakeResult(storage::StoreResult* result) {
 
 bool BatchWrite::SendsPatches() const {
   // With several messages, a refusal would not say which records to send again.
-  return peers_take_batches_ && bytes_ <= kMessageBytesMax &&
+  return IsOneMessage() &&
          std::ranges::any_of(rows_, [](const Row& row) { return !row.patch.empty(); });
 }
 

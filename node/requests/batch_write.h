@@ -35,6 +35,7 @@ class BatchWrite {
   // Takes a successful result of the edits. True: it is the last one of its stage.
   bool TakeResult(storage::StoreResult* result);
 
+  bool IsOneMessage() const { return peers_take_batches_ && bytes_ <= kMessageBytesMax; }
   // Whether patches make the batch smaller. A replica that refuses them gets the records instead.
   bool SendsPatches() const;
   // The messages for these peers, otherwise like `pattern`.

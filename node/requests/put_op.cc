@@ -344,16 +344,29 @@ bool PutOp::OnWriteReply(OpContext& context, PeerIndex from, const wire::WriteRe
   context.heard = {from, sent_at_};
   if (writes_again_ && reply.overwrites) return false;
   if (overwrite_ && !reply.held.empty() && outcome_ == Outcome::kOpen) held_.push_back(reply.held);
+  const size_t place = placement().PlaceOf(from);
   if (!reply.error) {
     if (batch_ && !batch_->Acknowledged(from)) return false;
     const MonotonicTime now = context.now.monotonic;
     context.peers.Took(from, Work::kWrite, now - sent_at_, now);
-  } else if (const size_t place = placement().PlaceOf(from);
-             place < placement().replicas.size() && (patched_ & PlaceBit(place)) != 0) {
+  } else if (place < placement().replicas.size() && (patched_ & PlaceBit(place)) != 0) {
     patched_ &= ~PlaceBit(place);
     context.counters.Add(Count::kPatchesRefused);
     Ask(context, std::span(&from, 1), record_, coordination_.op);
     return false;
+  }
+  if (reply.error && place < placement().replicas.size()) {
+    // In a linearizable bucket it means that another node has taken over.
+    const bool is_overloaded = reply.error->code == Code::kBusy && !coordination_.one_order;
+    if (is_overloaded && patient_ && outcome_ == Outcome::kOpen &&
+        (!batch_ || batch_->IsOneMessage())) {
+      // The pause grows with the time that has passed.
+      if (busy_ == 0)
+        ask_again_at_ = context.now.monotonic + (context.now.monotonic - sent_at_) / 2;
+      busy_ |= PlaceBit(place);
+      return false;
+    }
+    refused_ |= PlaceBit(place);
   }
   return PeerSettled(context, from, !reply.error);
 }
@@ -395,7 +408,23 @@ bool PutOp::StandInSettled(OpContext& context, size_t place, bool acked) {
   return Progress(context);
 }
 
+void PutOp::AskBusyAgain(OpContext& context) {
+  const PlaceMask again = std::exchange(busy_, 0) & owners_.asked;
+  for (size_t place = 0; place < placement().replicas.size(); ++place) {
+    if ((again & PlaceBit(place)) == 0) continue;
+    Ask(context, std::span(&placement().replicas[place], 1), record_, coordination_.op);
+  }
+}
+
+PlaceMask PutOp::CountedStandIns() const {
+  if (refused_ == 0 || !patient_) return stand_ins_.acked;
+  const PlaceMask others = (stand_ins_.acked | stand_ins_.asked) & ~refused_;
+  const bool can_wait = Suffices(owners_.acked | owners_.asked, others);
+  return can_wait ? stand_ins_.acked & ~refused_ : stand_ins_.acked;
+}
+
 bool PutOp::OnTick(OpContext& context) {
+  if (busy_ != 0 && context.now.monotonic >= ask_again_at_) AskBusyAgain(context);
   const bool over = context.now.monotonic >= coordination_.deadline;
   const bool tired = replicated_ && patient_ && outcome_ == Outcome::kOpen &&
                      context.now.monotonic >= sent_at_ + context.options.stand_in_after;
@@ -428,7 +457,7 @@ bool PutOp::OnTick(OpContext& context) {
 }
 
 bool PutOp::Progress(OpContext& context) {
-  if (outcome_ == Outcome::kOpen && Suffices(owners_.acked, stand_ins_.acked)) {
+  if (outcome_ == Outcome::kOpen && Suffices(owners_.acked, CountedStandIns())) {
     if (!held_.empty()) {
       const Overwrite overwrite{record_, *overwrite_, context.now.monotonic - begun_at_};
       auto again = CompleteOverwrite(overwrite, std::exchange(held_, {}));
@@ -466,7 +495,7 @@ bool PutOp::WriteAgain(OpContext& context, std::string record) {
   own_first_round_open_ =
       ((own_stands_in_ ? stand_ins_ : owners_).asked & PlaceBit(own_place_)) != 0;
   owners_ = stand_ins_ = {};
-  kept_here_ = 0;
+  kept_here_ = busy_ = refused_ = 0;
   next_stand_in_ = 0;
   patient_ = true;
   StoreHere(context, {.action = storage::JoinVerb{record_}});

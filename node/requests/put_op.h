@@ -17,6 +17,10 @@
 // An overwrite that has missed something at a replica goes to all of them a second time before it
 // is answered (node/requests/overwrite.h).
 //
+// Reads do not ask the fallback node of a replica that is reachable, so they could miss a write that
+// rests on one. An overloaded replica is therefore asked again, like a slow one is waited for; and
+// the fallback node of one that refuses counts only if the other replicas cannot make the quorum.
+//
 // A write whose store has not answered by the deadline goes on until it has: only then is it known
 // whether there is anything that a retry could complete.
 //
@@ -127,6 +131,9 @@ class PutOp {
   bool PeerSettled(OpContext& context, PeerIndex peer, bool acked);
   bool OwnerSettled(OpContext& context, size_t place, bool acked);
   bool StandInSettled(OpContext& context, size_t place, bool acked);
+  void AskBusyAgain(OpContext& context);
+  // The fallback nodes that count so far.
+  PlaceMask CountedStandIns() const;
   bool Progress(OpContext& context);
   // Begins the second round of an overwrite; true: the operation has ended.
   bool WriteAgain(OpContext& context, std::string record);
@@ -172,7 +179,10 @@ class PutOp {
   Places stand_ins_;
   PlaceMask kept_here_ = 0;  // this node keeps a hint for them, uncounted
   PlaceMask patched_ = 0;    // were sent a patch, and get the record if they refuse it
-  bool patient_ = true;      // owners that say nothing have no stand-ins yet
+  PlaceMask busy_ = 0;       // have refused it for now, and are asked again at `ask_again_at_`
+  PlaceMask refused_ = 0;    // are reachable, and have refused it for good
+  MonotonicTime ask_again_at_;
+  bool patient_ = true;  // owners that say nothing have no stand-ins yet
   size_t next_stand_in_ = 0;
   std::array<PeerIndex, Placement::kPlacesMax> stand_in_at_{};  // by place, where one was asked
 };

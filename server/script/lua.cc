@@ -200,8 +200,9 @@ MonotonicTime LuaInterpreter::SteadyNow() {
       std::chrono::duration_cast<Duration>(std::chrono::steady_clock::now().time_since_epoch()));
 }
 
-LuaInterpreter::LuaInterpreter() : clock_(SteadyNow), has_alarm_(true) {}
-LuaInterpreter::LuaInterpreter(Clock clock) : clock_(std::move(clock)) {}
+LuaInterpreter::LuaInterpreter() : LuaInterpreter(SteadyNow, true) {}
+LuaInterpreter::LuaInterpreter(Clock clock, bool has_alarm)
+    : clock_(std::move(clock)), has_alarm_(has_alarm) {}
 LuaInterpreter::~LuaInterpreter() = default;
 
 LuaResult LuaInterpreter::Run(const LuaScript& script, RespVersion version, LuaHost* host) {

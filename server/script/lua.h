@@ -63,8 +63,8 @@ class LuaInterpreter {
   static MonotonicTime SteadyNow();
 
   LuaInterpreter();
-  // No timer interrupts this one, so the time limit depends on nothing but `clock`.
-  explicit LuaInterpreter(Clock clock);
+  // Without `has_alarm` no timer interrupts a script, so the limit depends on nothing but `clock`.
+  explicit LuaInterpreter(Clock clock, bool has_alarm = false);
   ~LuaInterpreter();
 
   LuaResult Run(const LuaScript& script, RespVersion version, LuaHost* host);
@@ -79,7 +79,7 @@ class LuaInterpreter {
   class Lease;
   struct State;
   const Clock clock_;
-  const bool has_alarm_ = false;
+  const bool has_alarm_;
   std::unique_ptr<State> state_;  // null: the next run makes one
 };
 

@@ -116,7 +116,9 @@ class DataSet:
         self.defaults = dict(BUCKET_DEFAULTS)
         self.buckets = copy.deepcopy(BUCKETS)
         if not standalone:
+            # Version 0.1 has neither.
             del self.buckets["redis:0"]
+            del self.buckets["sessions"]["bytes_max"]
         self.values = []
         self.absent = []  # (bucket, key) of other keys that were written once and must not exist
         self.transactions = 0

@@ -22,7 +22,8 @@ class ShutdownTest : public testing::Test {
 };
 
 TEST_F(ShutdownTest, AnIdleNodePassesEachStageWithoutWaiting) {
-  const Shutdown::Progress idle{true, true, true, true};
+  const Shutdown::Progress idle{
+      .requests_answered = true, .requests_ended = true, .clients_gone = true, .store_idle = true};
   EXPECT_EQ(After({}, idle), Shutdown::Stage::kLeaving);
   EXPECT_EQ(After({}, idle), Shutdown::Stage::kClosed);
   EXPECT_EQ(After({}, idle), Shutdown::Stage::kClosed);

@@ -47,17 +47,6 @@ bool IsOfAnotherBucket(std::string_view key) {
          bucket.starts_with(node::BucketTable::kRedisBucket);
 }
 
-std::array<bool, kRules> CheckedRules(const RunOptions& options) {
-  std::array<bool, kRules> checked{};
-  checked.fill(true);
-  for (const KnownFailure& known : kKnownFailures) {
-    const auto rule = static_cast<size_t>(known.rule);
-    checked[rule] =
-        options.check[rule] || (options.bug != PlantedBug::kNone && options.bug == known.bug);
-  }
-  return checked;
-}
-
 }  // namespace
 
 void Cluster::PutOnRing(SimKey* key, const ring::Layout& layout) {
@@ -95,12 +84,9 @@ Cluster::Cluster(const RunOptions& options)
   const auto fail = [this](std::string what) {
     if (KeptAllDisks()) checker_.Fail(std::move(what));
   };
-  redis_ = std::make_unique<RedisWorkload>(RedisWorkload::Setting{.world = &world_,
-                                                                  .plan = &plan_,
-                                                                  .nodes = &nodes_,
-                                                                  .checked = CheckedRules(options),
-                                                                  .fail = fail},
-                                           random_.Fork());
+  redis_ = std::make_unique<RedisWorkload>(
+      RedisWorkload::Setting{.world = &world_, .plan = &plan_, .nodes = &nodes_, .fail = fail},
+      random_.Fork());
 }
 
 Report Cluster::Run() {

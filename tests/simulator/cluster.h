@@ -22,8 +22,7 @@ struct RunOptions {
   PlanOptions plan;
   Duration length = std::chrono::seconds(20);  // of the part with faults
   PlantedBug bug = PlantedBug::kNone;
-  Trace::Listener listener;          // may be empty
-  std::array<bool, kRules> check{};  // rules that are checked although they are known failures
+  Trace::Listener listener;  // may be empty
 };
 
 struct Report {

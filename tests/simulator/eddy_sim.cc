@@ -44,7 +44,6 @@ struct Options {
   std::string plant;
   std::vector<std::string> without;
   std::string focus;
-  std::vector<std::string> check;
   std::vector<std::string> scenarios;
   uint64_t minutes = 0;
   unsigned jobs = 0;  // 0: one a core
@@ -84,10 +83,6 @@ RunOptions RunOptionsOf(const Options& options, uint64_t seed) {
         std::ranges::find(options.without, kFaultNames[kind]) != options.without.end();
   }
   run.plan.focus = options.focus;
-  for (size_t rule = 0; rule < kRules; ++rule) {
-    run.check[rule] = std::ranges::count(options.check, kRuleNames[rule]) > 0 ||
-                      std::ranges::count(options.check, "all") > 0;
-  }
   run.bug = PlantedOf(options);
   run.listener = ListenerOf(options);
   return run;
@@ -148,9 +143,6 @@ void PrintSummary(const Report& report) {
     if (report.faults[kind] > 0) fmt::print(" {} {}", kFaultNames[kind], report.faults[kind]);
   }
   fmt::print("{}\n", faults == 0 ? " none" : "");
-  for (const auto& [name, runs] : report.counters) {
-    if (name.starts_with("known_failure")) fmt::print("{} in {} seeds\n", name, runs);
-  }
 }
 
 std::string Reproduction(const RunOptions& run) {
@@ -168,9 +160,6 @@ std::string Reproduction(const RunOptions& run) {
   }
   if (!without.empty()) command += " --without " + without;
   if (!run.plan.focus.empty()) command += " --focus " + run.plan.focus;
-  for (size_t rule = 0; rule < kRules; ++rule) {
-    if (run.check[rule]) command += fmt::format(" --check {}", kRuleNames[rule]);
-  }
   if (run.bug != PlantedBug::kNone) {
     command += fmt::format(" --plant {}", kPlantedBugNames[static_cast<size_t>(run.bug)]);
   }
@@ -384,11 +373,6 @@ void AddRedisOptions(CLI::App* app, Options* options) {
   app->add_option("--focus", options->focus,
                   "Give every seed Redis clients and this single kind of fault")
       ->check(CLI::IsMember(focuses));
-  std::vector<std::string> rules(kRuleNames.begin(), kRuleNames.end());
-  rules.emplace_back("all");
-  app->add_option("--check", options->check, "Check these rules although they are known to fail")
-      ->delimiter(',')
-      ->check(CLI::IsMember(rules));
 }
 
 int Main(int argc, char** argv) {

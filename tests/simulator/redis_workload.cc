@@ -73,18 +73,9 @@ void RedisWorkload::SendFinalRead() {
 }
 
 void RedisWorkload::Violated(Rule rule, const std::string& what) {
-  const std::string_view name = kRuleNames[static_cast<size_t>(rule)];
-  if (setting_.checked[static_cast<size_t>(rule)]) {
-    return setting_.fail(fmt::format("{}: {}", name, what));
-  }
-  setting_.world->trace.Tell(now(), "known failure of {}: {}", name, what);
-  unchecked_[fmt::format("known_failure_{}", name)] = 1;
+  setting_.fail(fmt::format("{}: {}", kRuleNames[static_cast<size_t>(rule)], what));
 }
 
-std::map<std::string, uint64_t> RedisWorkload::Counters() const {
-  std::map<std::string, uint64_t> counters = clients_.counters();
-  counters.insert(unchecked_.begin(), unchecked_.end());
-  return counters;
-}
+std::map<std::string, uint64_t> RedisWorkload::Counters() const { return clients_.counters(); }
 
 }  // namespace eddy::sim

@@ -23,7 +23,6 @@ class RedisWorkload final : RedisContext {
     World* world = nullptr;
     const Plan* plan = nullptr;  // with Redis clients
     const std::vector<std::unique_ptr<SimNode>>* nodes = nullptr;
-    std::array<bool, kRules> checked{};
     std::function<void(std::string)> fail;
   };
 
@@ -39,7 +38,7 @@ class RedisWorkload final : RedisContext {
   // kRedisStep, kRedisReplied.
   void OnEvent(const Event& event);
 
-  // Replies by outcome, and violations of the rules that are not checked.
+  // Replies by outcome.
   std::map<std::string, uint64_t> Counters() const;
 
  private:
@@ -68,7 +67,6 @@ class RedisWorkload final : RedisContext {
   Stage stage_ = Stage::kWaiting;
   std::deque<FinalRead> final_reads_;
   std::optional<VirtualTime> catch_up_by_;
-  std::map<std::string, uint64_t> unchecked_;
 };
 
 }  // namespace eddy::sim

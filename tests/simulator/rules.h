@@ -1,12 +1,10 @@
-// The invariants of Redis commands, by name, and those that the product is known to violate.
+// The invariants of Redis commands, by name.
 #pragma once
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
-
-#include "tests/simulator/planted_bug.h"
 
 namespace eddy::sim {
 
@@ -27,19 +25,5 @@ inline constexpr size_t kRules = 11;
 inline constexpr std::array<std::string_view, kRules> kRuleNames = {
     "elements",     "batches",  "moves",   "refusals", "order",    "overwrites",
     "linearizable", "handover", "waiting", "feed",     "additions"};
-
-// A violation of these rules is counted but does not fail the run, unless `eddy-sim --check` names
-// the rule or the bug that tests its checker is injected.
-struct KnownFailure {
-  Rule rule;
-  PlantedBug bug;
-};
-inline constexpr KnownFailure kKnownFailures[] = {
-    {Rule::kElements, PlantedBug::kPopUnreported},
-
-    {Rule::kMoves, PlantedBug::kNone},
-
-    {Rule::kRefusals, PlantedBug::kDoneIsBusy},
-};
 
 }  // namespace eddy::sim

@@ -279,6 +279,8 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
       request.member.zone = MakeText(random);
       request.member.weight = static_cast<uint32_t>(random->Below(1000));
       request.member.doors = MakeDoors(random);
+      // A member does not record these.
+      request.member.doors.standalone = request.member.doors.shard = 0;
       return request;
     }
     case 13:

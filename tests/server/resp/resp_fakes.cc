@@ -8,6 +8,8 @@
 #include "base/words.h"
 #include "model/types/command.h"
 #include "model/types/reply.h"
+#include "server/resp/resp_clients.h"
+#include "server/resp/resp_program.h"
 #include "wire/context_token.h"
 
 namespace eddy::server {
@@ -107,6 +109,28 @@ bool FakeFront::Step() {
   return true;
 }
 
+std::string FakeFront::PerformProgram(const std::string& bucket, std::string_view program) {
+  types::EditTerms terms{
+      .author = {.actor = {.high = 1, .low = 1}, .history = {}},
+      .timestamp = {static_cast<uint64_t>(now_.wall.time_since_epoch().count()) << 16},
+      .now = now_.wall};
+  types::Overlay keys({}, terms, dots_);
+  keys.GuessWith([&](std::string_view key) { return held_[{bucket, std::string(key)}]; });
+  RespClients clients;
+  node::ProgramOutput output = RunRespProgram(
+      {this, &clients, nullptr}, {.program = program, .keys = &keys, .now = now_.wall});
+  for (const auto& [key, edit] : keys.Changes()) {
+    lattice::Record& record = held_[{bucket, std::string(key)}];
+    terms.first_counter = dots_ + 1;
+    dots_ += terms.dots = edit.added.size();
+    lattice::Excerpt changed(std::move(record));
+    const std::string words = types::PackChunkEdit(edit);
+    types::EditChunk(*UnpackWords(words), terms, &changed);
+    record = std::move(changed.ReadAll());
+  }
+  return std::move(output.reply);
+}
+
 wire::ClientReply FakeFront::Perform(const wire::ClientRequest& request) {
   wire::ClientReply reply{.needed = 2, .answered = 2};
   if (const auto* list = std::get_if<wire::ListAction>(&request.action)) {
@@ -120,6 +144,13 @@ wire::ClientReply FakeFront::Perform(const wire::ClientRequest& request) {
     writer.Integer(0);
     for (const std::string_view key : keys) writer.Bulk(key);
     return reply;
+  }
+  if (const auto* edit = std::get_if<wire::EditAction>(&request.action)) {
+    const auto words = *UnpackWords(edit->words);
+    if (words[0] == node::kProgramCommand) {
+      reply.result = PerformProgram(request.bucket, words[1]);
+      return reply;
+    }
   }
   lattice::Record& record = held_[{request.bucket, request.key}];
   const lattice::Author author{.actor = {.high = 1, .low = 1}, .history = {}};

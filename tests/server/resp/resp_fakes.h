@@ -79,6 +79,7 @@ class FakeFront final : public Front {
   };
 
   wire::ClientReply Perform(const wire::ClientRequest& request);
+  std::string PerformProgram(const std::string& bucket, std::string_view program);
   bool IsBlocked(size_t index) const;
 
   Random random_;

@@ -90,7 +90,11 @@ Command DrawCommand() {
 RC_GTEST_PROP(RespPipeline, AnswersAsRedisWouldWhateverTheOrderOfCompletion, ()) {
   FakeFront front(*rc::gen::arbitrary<uint64_t>());
   Random random(*rc::gen::arbitrary<uint64_t>());
+  RespClients clients;
+  // Commands across slots run as several operations, whose order is what this tests.
+  clients.eventual_databases = {0};
   RespOptions options;
+  options.clients = &clients;
   options.pipeline.operations_max = *rc::gen::inRange<size_t>(1, 20);
   options.pipeline.commands_max = *rc::gen::inRange<size_t>(1, 40);
   options.output_bytes_max = *rc::gen::inRange<size_t>(1, 200);

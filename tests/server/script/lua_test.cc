@@ -179,7 +179,7 @@ TEST(LuaAlarmTest, StopsAtTheFirstInstructionAfterTheDeadline) {
   for (const char* source : {"local call = redis.call call('') call('')",
                              "coroutine.wrap(function(call) call('') call('') end)(redis.call)"}) {
     SlowHost host;
-    LuaInterpreter lua([&] { return host.now; });
+    LuaInterpreter lua([&] { return host.now; }, true);
     EXPECT_EQ(
         lua.Run({.source = source, .time_spent = milliseconds(499)}, RespVersion::k2, &host).reply,
         kTooLong);
