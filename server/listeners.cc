@@ -66,7 +66,8 @@ class Listeners::PortFront final : public Front {
   }
   void Publish(wire::Publication publication) override {
     const ShardInterest& interest = listeners_.shard_interest();
-    const bool sharded = publication.sharded;
+    // Loaded scripts travel like sharded messages, but every node needs them.
+    const bool sharded = publication.sharded && publication.channel != RespScripts::kLoadChannel;
     const uint16_t slot = sharded ? ring::SlotOf(publication.channel) : uint16_t{0};
     backend_.peers->Publish(layout(), std::move(publication), [&](NodeId peer) {
       return !sharded || interest.Wants(peer, slot, now().monotonic);
@@ -259,7 +260,8 @@ void Listeners::Receive(NodeId from, const wire::Publication& publication) {
     return shard_interest().Receive(from, publication, context_.monotonic());
   }
   Deliver(publication);
-  if (publication.sharded && resp_clients_.all_upgraded) {
+  if (publication.sharded && publication.channel != RespScripts::kLoadChannel &&
+      resp_clients_.all_upgraded) {
     shard_interest().NoteMessage(from, publication.channel, context_.monotonic());
   }
 }

@@ -154,7 +154,7 @@ class TransactionsTest(unittest.TestCase):
         self.assertEqual(client.exists(*names), 20)
 
     def test_a_pipeline_of_scripts_keeps_its_order_on_keys_that_they_do_not_name(self):
-        failing = {100: ("EVALSHA", "0" * 40, 0), 200: ("EVAL", "return 1", 1, ""), 300: ("EVAL", "error('mine')", 0),
+        failing = {100: ("EVALSHA", "0" * 40, 0), 200: ("EVAL", "return 1", 1, "k" * 70_000), 300: ("EVAL", "error('mine')", 0),
                    400: ("EVAL", "redis.call('INCR', KEYS[1]) while true do end", 1, "{0}count")}
         for database in (0, 7):
             batch = self.client(database=database).pipeline(transaction=False)

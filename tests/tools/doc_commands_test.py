@@ -168,7 +168,9 @@ class DocCommandsTest(unittest.TestCase):
         ran = 0
         for page, command in self.each("eddyctl"):
             words = without(command[1:], "--node")
-            if not words or words[0] in NOT_RUN or words[0].startswith("-") or "--watch" in words or is_mention(page, command):
+            if not words or words[0] in NOT_RUN or words[0].startswith("-") or is_mention(page, command):
+                continue
+            if "--watch" in words or "--safe-to-stop" in words:  # they wait for the node
                 continue
             with self.subTest(page=page, command=shlex.join(command)):
                 ended = say(os.path.join(BIN, "eddyctl"), "--node", NOWHERE, "--timeout", "1s", *without(words, "--timeout"))
@@ -200,7 +202,8 @@ class DocCommandsTest(unittest.TestCase):
                 elif verb == "fuzz":
                     options |= set(re.findall(r"--[a-z][-a-z]*", say(str(ROOT / "dev"), "fuzz", "--help").stdout))
                 elif verb == "bench":
-                    kind = [word for word in command if word in ("--scaling", "--fault", "--moves", "--cores", "--commands", "--against")]
+                    kinds = ("--scaling", "--fault", "--moves", "--cores", "--commands", "--large", "--against")
+                    kind = [word for word in command if word in kinds]
                     text = say(sys.executable, str(ROOT / "tools/bench/bench.py"), BIN, *kind, "--help").stdout
                     options |= set(re.findall(r"--[a-z][-a-z]*", text))
                 for word in command[2:]:
