@@ -17,7 +17,7 @@
 // An overwrite that has missed something at a replica goes to all of them a second time before it
 // is answered (node/requests/overwrite.h).
 //
-// Reads do not ask the fallback node of a replica that is reachable, so they could miss a write that
+// Reads do not ask the fallback node of a reachable replica, so they could miss a write that
 // rests on one. An overloaded replica is therefore asked again, like a slow one is waited for; and
 // the fallback node of one that refuses counts only if the other replicas cannot make the quorum.
 //

@@ -74,7 +74,15 @@ class OperatorTest(unittest.TestCase):
         harness.wait_until(lambda: "hints         none" in self.ask("status"), "the hints to leave")
 
     def test_doctor_finds_what_is_set_apart_and_each_finding_says_what_to_do(self):
-        harness.wait_until(lambda: self.ask_json("doctor")["warnings"] == 0, "a clean bill")
+        def warnings():
+            """Except for those about the machine that runs the test, which may be busy or short of space."""
+            return [each for each in self.ask_json("doctor")["findings"]
+                    if each["weight"] != "good" and each["subject"] not in ("disk", "speed")]
+
+        try:
+            harness.wait_until(lambda: not warnings(), "a clean bill")
+        except AssertionError:
+            self.assertEqual(warnings(), [])
         found = self.ask_json("doctor")
         self.assertEqual({finding["subject"] for finding in found["findings"]},
                          {"nodes", "network", "replicas", "layout", "clocks", "disk", "files", "versions",

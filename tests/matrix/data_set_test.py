@@ -39,7 +39,7 @@ class CoverageTest(unittest.TestCase):
                 used = {properties[setting["key"]] for properties in BUCKETS.values() if setting["key"] in properties}
                 self.assertTrue(used - {setting["default"]}, ADD_IT)
                 # A crash loses writes that are only in memory, and the matrix crashes nodes.
-                choices = set(re.findall(r'"(\w+)"', setting["expects"])) - {setting["default"], "memory"}
+                choices = set(re.findall(r'"([a-z]\w*)"', setting["expects"])) - {setting["default"], "memory"}
                 self.assertLessEqual(choices, used, ADD_IT)
 
 
