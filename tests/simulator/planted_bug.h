@@ -195,6 +195,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
 
 // Too few seeds expose these, so a scenario names each after "fails with".
 inline constexpr std::array kBugsOfScenarios = {
-    PlantedBug::kScriptUnvoted, PlantedBug::kHolderHidden, PlantedBug::kReservedForEver};
+    PlantedBug::kScriptUnvoted, PlantedBug::kHolderHidden, PlantedBug::kReservedForEver,
+    PlantedBug::kResignationUntold, PlantedBug::kAddSkipsPresent};
 
 }  // namespace eddy::sim

@@ -318,7 +318,6 @@ void SimNode::Submit(uint64_t ticket, wire::ClientRequest request) {
   CHECK(running() && !stopping_);
   // The reply still names the request, but no two attempts are alike.
   if (setting_.bug == PlantedBug::kNoRequestIds) request.id.client = ticket << 8;
-  if (setting_.bug == PlantedBug::kLanesIgnored) request.connection = 0;
   if (setting_.bug == PlantedBug::kSessionForgotten) request.seen.clear();
   node_->Submit(ProcessNow(), ticket, std::move(request));
   Perform();

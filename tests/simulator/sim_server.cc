@@ -171,6 +171,7 @@ node::ProgramOutput SimServer::RunProgram(const node::ProgramInput& input) {
 
 bool SimServer::PlantInRequest(wire::ClientRequest* request, Done* done) {
   const auto* put = std::get_if<wire::PutAction>(&request->action);
+  if (setting_.bug == PlantedBug::kLanesIgnored) request->connection = 0;
   if (setting_.bug == PlantedBug::kWriteBehind && put != nullptr && random_.Chance(1, 4)) {
     held_back_.emplace_back(std::move(*request), std::move(*done));
     return false;
