@@ -7,16 +7,16 @@ namespace eddy::server {
 void Shutdown::Begin(MonotonicTime now, Then then) {
   CHECK(serving());
   stage_ = Stage::kDraining;
-  stage_since_ = now;
+  stage_since_ = handed_over_at_ = now;
   then_ = then;
 }
 
 bool Shutdown::Advance(MonotonicTime now, const Progress& progress) {
   const Duration elapsed = now - stage_since_;
-  const bool drained =
-      progress.requests_ended ||
-      (progress.requests_answered && !progress.hands_over && elapsed > kStragglersMax) ||
-      elapsed > kDrainMax;
+  if (progress.hands_over) handed_over_at_ = now;
+  const bool is_idle =
+      progress.requests_ended || (progress.requests_answered && elapsed > kStragglersMax);
+  const bool drained = (is_idle && now >= handed_over_at_ + kLinger) || elapsed > kDrainMax;
   const bool left = (progress.clients_gone && progress.store_idle) || elapsed > kLeaveMax;
   if (stage_ == Stage::kDraining && drained) {
     stage_ = Stage::kLeaving;

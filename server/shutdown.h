@@ -25,6 +25,9 @@ class Shutdown {
   static constexpr Duration kDrainMax = std::chrono::seconds(3);
   // For writes that were answered but are still on their way to a slower replica.
   static constexpr Duration kStragglersMax = std::chrono::milliseconds(500);
+  // Commands that were forwarded during a handover are redirected. If the connection closed before
+  // that reply arrives, their clients would get an unknown outcome.
+  static constexpr Duration kLinger = std::chrono::milliseconds(100);
   static constexpr Duration kLeaveMax = std::chrono::milliseconds(500);
 
   struct Progress {
@@ -49,6 +52,7 @@ class Shutdown {
  private:
   Stage stage_ = Stage::kServing;
   MonotonicTime stage_since_;
+  MonotonicTime handed_over_at_;
   Then then_ = Then::kExit;
 };
 

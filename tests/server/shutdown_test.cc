@@ -21,10 +21,12 @@ class ShutdownTest : public testing::Test {
   Shutdown shutdown_;
 };
 
-TEST_F(ShutdownTest, AnIdleNodePassesEachStageWithoutWaiting) {
+TEST_F(ShutdownTest, AnIdleNodeOnlyLingersAfterItsHandover) {
   const Shutdown::Progress idle{
       .requests_answered = true, .requests_ended = true, .clients_gone = true, .store_idle = true};
-  EXPECT_EQ(After({}, idle), Shutdown::Stage::kLeaving);
+  EXPECT_EQ(After(Shutdown::kLinger, {.hands_over = true}), Shutdown::Stage::kDraining);
+  EXPECT_EQ(After(Shutdown::kLinger / 2, idle), Shutdown::Stage::kDraining);
+  EXPECT_EQ(After(Shutdown::kLinger / 2, idle), Shutdown::Stage::kLeaving);
   EXPECT_EQ(After({}, idle), Shutdown::Stage::kClosed);
   EXPECT_EQ(After({}, idle), Shutdown::Stage::kClosed);
 }
