@@ -81,6 +81,9 @@ RespSteps BringBatch(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch)
 }  // namespace
 
 void RespRunScript(const RespCall& call, std::string packed, std::vector<std::string> keys) {
+  // Libraries pass the empty key as a placeholder, which must not choose the hash slot. A script
+  // that does use it gets it like any undeclared key.
+  std::erase(keys, "");
   const RespProgramHost host{&call.front, &call.clients, call.options.authority};
   const bool has_slot =
       !keys.empty() && call.clients.eventual_databases.contains(call.client.database);
