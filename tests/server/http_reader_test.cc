@@ -27,7 +27,7 @@ std::string ReadInPieces(std::string_view input, size_t step) {
     const HttpRequest request = reader.Take();
     lines += std::string(HttpMethodName(request.method)) + " " + request.target;
     for (const auto& [name, value] : request.headers) {
-      if (name.starts_with("x-")) lines += " " + name + "=" + value;
+      if (name.starts_with("x-")) lines.append(" ").append(name).append("=").append(value);
     }
     lines += " [" + request.body + (request.keep_alive ? "]\n" : "] close\n");
   }

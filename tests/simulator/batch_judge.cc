@@ -101,7 +101,7 @@ class BatchJudge final : public RedisJudge {
     std::vector<RedisCommand> commands = DrawBatch(mark);
     Batch* const batch = &batches_[mark];
     batch->command = commands[0][0];
-    context_.Ask(std::move(commands), [batch](const RedisClients::Replies& replies) {
+    context_.Ask(commands, [batch](const RedisClients::Replies& replies) {
       const std::vector<std::string> results = replies.back().value.Texts();
       batch->outcome = replies.back().outcome;
       batch->removed = !results.empty() && results[0] == "1";

@@ -51,7 +51,7 @@ RedisClients::ConnectionId RedisClients::Open(NodeIndex node, uint32_t database)
   return id;
 }
 
-void RedisClients::Send(ConnectionId id, std::vector<RedisCommand> commands, Then then) {
+void RedisClients::Send(ConnectionId id, const std::vector<RedisCommand>& commands, Then then) {
   Connection& connection = connections_.at(id);
   CHECK(!commands.empty() && connection.expected == 0);
   connection.expected = commands.size();
@@ -78,10 +78,10 @@ void RedisClients::Close(ConnectionId id) {
   nodes_[connection.node.value]->NotifySockets();
 }
 
-void RedisClients::Ask(NodeIndex node, uint32_t database, std::vector<RedisCommand> commands,
+void RedisClients::Ask(NodeIndex node, uint32_t database, const std::vector<RedisCommand>& commands,
                        Then then) {
   const ConnectionId id = Open(node, database);
-  Send(id, std::move(commands), [this, id, then = std::move(then)](const Replies& replies) {
+  Send(id, commands, [this, id, then = std::move(then)](const Replies& replies) {
     Close(id);
     then(replies);
   });

@@ -46,10 +46,10 @@ class RedisClients {
 
   ConnectionId Open(NodeIndex node, uint32_t database);
   // One pipeline at a time. If the node does not listen, all its commands are refused.
-  void Send(ConnectionId id, std::vector<RedisCommand> commands, Then then);
+  void Send(ConnectionId id, const std::vector<RedisCommand>& commands, Then then);
   void Close(ConnectionId id);
   // Sends one pipeline on a connection of its own.
-  void Ask(NodeIndex node, uint32_t database, std::vector<RedisCommand> commands, Then then);
+  void Ask(NodeIndex node, uint32_t database, const std::vector<RedisCommand>& commands, Then then);
 
   // kRedisReplied.
   void OnEvent(const Event& event);

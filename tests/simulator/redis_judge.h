@@ -29,8 +29,8 @@ class RedisContext {
 
   NodeIndex DrawNode() { return NodeIndex{static_cast<uint8_t>(random().Below(plan().nodes))}; }
   // Sends a pipeline to any node.
-  void Ask(std::vector<RedisCommand> commands, RedisClients::Then then) {
-    clients().Ask(DrawNode(), plan().redis->database, std::move(commands), std::move(then));
+  void Ask(const std::vector<RedisCommand>& commands, RedisClients::Then then) {
+    clients().Ask(DrawNode(), plan().redis->database, commands, std::move(then));
   }
   // Whether commands on one key must behave as on a single server in this run.
   bool ordered() const { return plan().redis->linearizable() || plan().AllConnected(); }

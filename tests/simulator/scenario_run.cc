@@ -286,7 +286,7 @@ void ScenarioRun::Do(const RedisStep& step) {
   Attempt* const attempt = &attempts_[ticket];
   attempt->node = IndexOfName(step.node);
   attempt->over_at = world_.now + kRedisPatience;
-  redis_.Ask(attempt->node, 0, std::move(commands), [attempt](const RedisClients::Replies& all) {
+  redis_.Ask(attempt->node, 0, commands, [attempt](const RedisClients::Replies& all) {
     const RedisReply& last = all.back();
     Outcome& outcome = attempt->outcome.emplace(Outcome{});
     for (std::string& value : last.value.Texts()) {
