@@ -68,11 +68,9 @@ void ChangeTail::Forgot(Source* source, MonotonicTime now) {
 void ChangeTail::ForgetWhatIsMended() {
   for (auto& [id, source] : sources_) {
     if (!source.forgot || !source.equal_at) continue;
-    const bool all_told =
-        std::ranges::all_of(sources_, [&, &id = id, &source = source](auto& each) {
-          return each.first == id || !each.second.is_member ||
-                 each.second.level_at > *source.equal_at;
-        });
+    const bool all_told = std::ranges::all_of(sources_, [&](auto& each) {
+      return each.first == id || !each.second.is_member || each.second.level_at > *source.equal_at;
+    });
     if (all_told) source.forgot = false;
   }
 }

@@ -166,14 +166,13 @@ int64_t RespChannels::DeliverTo(const Audience& audience, std::string_view chann
   if (sharded) return receivers;
   for (const auto& [pattern, clients] : names_[static_cast<size_t>(Kind::kPattern)]) {
     if (!GlobMatches(pattern, channel)) continue;
-    receivers += PushToSubscribers(clients, audience, message.size(),
-                                   [&, &pattern = pattern](RespWriter* writer) {
-                                     writer->Push(4);
-                                     writer->Bulk("pmessage");
-                                     writer->Bulk(pattern);
-                                     writer->Bulk(channel);
-                                     writer->Bulk(message);
-                                   });
+    receivers += PushToSubscribers(clients, audience, message.size(), [&](RespWriter* writer) {
+      writer->Push(4);
+      writer->Bulk("pmessage");
+      writer->Bulk(pattern);
+      writer->Bulk(channel);
+      writer->Bulk(message);
+    });
   }
   return receivers;
 }

@@ -114,8 +114,8 @@ void RespTracking::LookForExpiry(Front* front, uint32_t database, const std::str
   };
   front->Submit(RespSteps::Way::Command(database, key, {"PEXPIRETIME"}),
                 [=](const wire::ClientReply& reply) {
-                  constexpr int64_t kNoSuchKey = -2;
-                  if (NumberIn(reply) != kNoSuchKey) return take(reply);
+                  constexpr int64_t kTimeOfAbsentKey = -2;
+                  if (NumberIn(reply) != kTimeOfAbsentKey) return take(reply);
                   // It may have expired between the client's read and this one.
                   front->Submit(RespSteps::Way::Command(database, key, {"EDDY.EXPIRED"}), take);
                 });
