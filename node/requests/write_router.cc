@@ -212,8 +212,9 @@ void WriteRouter::Refused(OpContext& context, ParkedWrite&& write, PeerIndex by,
     return Park(context, std::move(write), rest);
   }
   // An overloaded leader remains the leader, or the key would have two. Without handovers a
-  // stopping leader says the same.
-  if (routing.passed_over && leadership_.Announces(by) && reply.reply.error->code == Code::kBusy) {
+  // stopping leader says the same to a blocking command.
+  const bool may_be_stopping = !leadership_.Announces(by) && write.origin.waits_since;
+  if (routing.passed_over && !may_be_stopping && reply.reply.error->code == Code::kBusy) {
     return Answer(context, write.origin, std::move(reply.reply));
   }
   routing.refused_by.push_back(by);
