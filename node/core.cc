@@ -83,7 +83,10 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
                                                    reason)});
   }
   if (auto ok = CheckKey(request.bucket, request.key); !ok) return refuse(ok.error());
-  if (auto ok = CheckEmptyKey(view_, request.key); !ok) return refuse(ok.error());
+  // A stored key stays readable when a restarted node cannot ask every member for its version.
+  if (auto ok = CheckEmptyKey(view_, request.key); !ok && request.IsWrite()) {
+    return refuse(ok.error());
+  }
   if (const auto* list = std::get_if<wire::ListAction>(&request.action)) {
     const Duration wait = std::max<Duration>(request.deadline, options_.deadline_default);
     return background.ListKeys(context, origin, std::move(request.bucket), request.quorum, *list,
