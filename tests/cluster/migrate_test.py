@@ -134,6 +134,7 @@ class RedisTest(Importing):
         server = RedisServer()
         with server as theirs:
             redis_data.fill(theirs)
+            theirs.ask("MSET", *(word for number in range(0, 3000, 2) for word in ("k%d" % number, number)))
             theirs.ask("CONFIG", "SET", "requirepass", "sesame:@")
             url = "redis://:%s@127.0.0.1:%d" % (urllib.parse.quote("sesame:@", safe=""), server.port)
             self.assertIn(b"NOAUTH", self.node.ctl("import", "redis://127.0.0.1:%d" % server.port).stderr)
@@ -156,7 +157,7 @@ class RedisTest(Importing):
             application = threading.Thread(target=write)
             application.start()
             try:
-                harness.wait_until(lambda: theirs.ask("DBSIZE") > 1000, "some thousand keys")
+                harness.wait_until(lambda: theirs.ask("EXISTS", "hits"), "the application to write")
                 for _ in range(3):
                     self.import_from(url)
             finally:
