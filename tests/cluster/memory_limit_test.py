@@ -26,7 +26,8 @@ class MemoryLimitTest(unittest.TestCase):
             yield cluster.nodes
             for node in cluster.nodes:
                 self.assertLess(peak_mib(node), 1.25 * LIMIT_MIB, node.name)
-                self.assertEqual(figures(node)["eddy_requests_parked"], 0)
+                # A hedged read may still wait after its client has been answered.
+                harness.wait_until(lambda: figures(node)["eddy_requests_parked"] == 0, "no request to wait", 60)
 
     def assert_all_read(self, nodes, command, is_right, clients=24):
         """After small reads, so that the nodes expect small ones."""
