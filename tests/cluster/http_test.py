@@ -105,7 +105,7 @@ class HttpTest(unittest.TestCase):
         def walk(query, bucket="listed"):
             found, after, pages = [], "", 0
             while after is not None:
-                page = self.curl(self.cluster.nodes[pages % 3], "/kv/%s/?%s%s" % (bucket, query, after))
+                page = self.curl(self.cluster.nodes[pages % 3], "/kv/%s/?%s" % (bucket, (query + after).lstrip("&")))
                 self.assertEqual(page.status, 200, page.body)
                 found += page.json()["keys"]
                 after = "&after=" + page.json()["next"] if "next" in page.json() else None
