@@ -22,7 +22,7 @@ x-environment: &environment
   # Clients on the host are told the published ports, and clients in the Compose network the service names.
   EDDY_ANNOUNCE_HOST: ${ANNOUNCE:-127.0.0.1}
   EDDY_ANNOUNCE_TO: external
-  # Only this machine reaches the doors. For another PUBLISH use secure.yml.
+  # Only this machine reaches the ports. For another PUBLISH use secure.yml.
   EDDY_DOORS_INSECURE: "true"
   # The cluster as one Redis server, published at 1637k. This also opens the shard port for cluster clients, at 1738k.
   EDDY_DOORS_STANDALONE: "6379"
