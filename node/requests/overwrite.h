@@ -5,12 +5,12 @@
 // (docs/internals/decisions/key-leader.md). Pure.
 #pragma once
 
+#include <cstddef>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 
-#include "base/time.h"
 #include "model/record/dot.h"
 
 namespace eddy::node {
@@ -19,13 +19,21 @@ struct Overwrite {
   std::string_view written;  // the coordinator's record after the write, encoded
   // The coordinator's last dot at that moment. Its later writes follow the overwrite.
   lattice::Dot newest;
-  Duration age{};  // since the request arrived
+  size_t majority = 0;    // of the key's replicas
+  size_t unanswered = 0;  // replicas, other than the coordinator, that have not acknowledged it
 };
 
-// `held`: the records that replicas held when the write reached them. Returns the record to write
-// in the second round; nullopt: none is needed. The second round mints no dot, so it cannot undo a
-// write that has replaced this one in the meantime.
-std::optional<std::string> CompleteOverwrite(const Overwrite& overwrite,
+struct SecondRound {
+  // It mints no dot, so it cannot undo a write that has replaced this one in the meantime.
+  std::string record;
+  // It assumes that the unanswered replicas hold a string that the others have reported. Their
+  // replies would tell.
+  bool is_guess = false;
+};
+
+// `held`: the records that replicas held when the write reached them. nullopt: no second round is
+// needed.
+std::optional<SecondRound> CompleteOverwrite(const Overwrite& overwrite,
                                              std::span<const std::string> held);
 
 }  // namespace eddy::node

@@ -8,7 +8,6 @@
 #include "base/inline_vector.h"
 #include "base/words.h"
 #include "node/requests/inbox.h"
-#include "node/requests/overwrite.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/voted.h"
@@ -428,7 +427,7 @@ bool PutOp::OnTick(OpContext& context) {
   const bool over = context.now.monotonic >= coordination_.deadline;
   const bool tired = replicated_ && patient_ && outcome_ == Outcome::kOpen &&
                      context.now.monotonic >= sent_at_ + context.options.stand_in_after;
-  if (!over && !tired) return false;
+  if (!over && !tired) return guess_at_ && context.now.monotonic >= *guess_at_ && Progress(context);
   patient_ = false;
   // A hint that is kept here brings no quorum nearer, and most of those who are slow answer yet:
   // with large values under way it would double the work that they are slow with.
@@ -458,10 +457,9 @@ bool PutOp::OnTick(OpContext& context) {
 
 bool PutOp::Progress(OpContext& context) {
   if (outcome_ == Outcome::kOpen && Suffices(owners_.acked, CountedStandIns())) {
-    if (!held_.empty()) {
-      const Overwrite overwrite{record_, *overwrite_, context.now.monotonic - begun_at_};
-      auto again = CompleteOverwrite(overwrite, std::exchange(held_, {}));
-      if (again) return WriteAgain(context, *std::move(again));
+    if (auto again = held_.empty() ? std::nullopt : PlanSecondRound()) {
+      if (again->is_guess && AwaitsOtherReplicas(context)) return false;
+      return WriteAgain(context, std::move(again->record));
     }
     outcome_ = Outcome::kDone;
     done_at_ = context.now.monotonic;
@@ -484,6 +482,24 @@ bool PutOp::Progress(OpContext& context) {
   return true;
 }
 
+std::optional<SecondRound> PutOp::PlanSecondRound() const {
+  const PlaceMask answered = owners_.acked | (own_stands_in_ ? 0 : PlaceBit(own_place_));
+  const auto replicas = static_cast<size_t>(std::popcount(placement().write_sets[0].places));
+  return CompleteOverwrite(
+      {.written = record_,
+       .newest = *overwrite_,
+       .majority = replicas / 2 + 1,
+       .unanswered = placement().replicas.size() - static_cast<size_t>(std::popcount(answered))},
+      held_);
+}
+
+bool PutOp::AwaitsOtherReplicas(const OpContext& context) {
+  const MonotonicTime now = context.now.monotonic;
+  // A slow replica may about double the time that the write has taken.
+  if (!guess_at_) guess_at_ = now + std::max(now - sent_at_, context.options.hedge_min);
+  return owners_.asked != 0 && patient_ && now < *guess_at_;
+}
+
 bool PutOp::WriteAgain(OpContext& context, std::string record) {
   if (is_delete_ && storage::HasChunks(record)) {
     DeleteChunks(context);
@@ -491,6 +507,8 @@ bool PutOp::WriteAgain(OpContext& context, std::string record) {
   }
   record_ = std::move(record);
   overwrite_.reset();
+  held_.clear();
+  guess_at_.reset();
   writes_again_ = true;
   own_first_round_open_ =
       ((own_stands_in_ ? stand_ins_ : owners_).asked & PlaceBit(own_place_)) != 0;

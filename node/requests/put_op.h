@@ -32,6 +32,7 @@
 #include <array>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -40,6 +41,7 @@
 
 #include "node/operation.h"
 #include "node/requests/batch_write.h"
+#include "node/requests/overwrite.h"
 #include "storage/store.h"
 
 namespace eddy::node {
@@ -135,6 +137,9 @@ class PutOp {
   // The fallback nodes that count so far.
   PlaceMask CountedStandIns() const;
   bool Progress(OpContext& context);
+  std::optional<SecondRound> PlanSecondRound() const;
+  // Whether a second round that rests on a guess still waits for replies that would settle it.
+  bool AwaitsOtherReplicas(const OpContext& context);
   // Begins the second round of an overwrite; true: the operation has ended.
   bool WriteAgain(OpContext& context, std::string record);
   // Hands a delete to the key leader, which removes the chunks too and then answers.
@@ -157,6 +162,7 @@ class PutOp {
   // Of an overwrite in its first round: this node's last dot, and what replicas have reported.
   std::optional<lattice::Dot> overwrite_;
   std::vector<std::string> held_;
+  std::optional<MonotonicTime> guess_at_;
   bool writes_again_ = false;
   bool own_first_round_open_ = false;  // the next result of the store belongs to the first round
   // Where this node stands: as an owner, or in the first owner's stead. Always the first one's,

@@ -35,14 +35,22 @@ lattice::Record NewValue() {
   return With({}, {.dot = {kOverwriter, 5}, .timestamp = AtMillisecond(100), .value = "new"});
 }
 
-// What the replica holds after the second round; nullopt: there is none.
-std::optional<lattice::Record> Completed(const lattice::Record& written, lattice::Record held) {
+// Of a key with three replicas, of which `unanswered` have not replied.
+std::optional<SecondRound> Planned(const lattice::Record& written,
+                                   const std::vector<lattice::Record>& held, size_t unanswered) {
+  std::vector<std::string> reports;
+  for (const lattice::Record& record : held) reports.push_back(storage::EncodeRecord(record));
   const std::string encoded = storage::EncodeRecord(written);
-  const auto second = CompleteOverwrite(
-      {.written = encoded, .newest = {kOverwriter, 5}, .age = std::chrono::milliseconds(10)},
-      std::vector{storage::EncodeRecord(held)});
+  return CompleteOverwrite(
+      {.written = encoded, .newest = {kOverwriter, 5}, .majority = 2, .unanswered = unanswered},
+      reports);
+}
+
+// What the only replica that has replied holds after the second round; nullopt: there is none.
+std::optional<lattice::Record> Completed(const lattice::Record& written, lattice::Record held) {
+  const auto second = Planned(written, {held}, 1);
   if (!second) return std::nullopt;
-  held.Join(*storage::DecodeRecord(*second));
+  held.Join(*storage::DecodeRecord(second->record));
   return held;
 }
 
@@ -65,13 +73,20 @@ TEST(CompleteOverwrite, KeepsWhatMayHaveBeenBuiltOnTheNewValue) {
   EXPECT_TRUE(Completed(NewValue(), HashAt(99, NewValue())));
 }
 
-TEST(CompleteOverwrite, LeavesStringsToTheirTimestampsWhileClocksAgree) {
+TEST(CompleteOverwrite, LeavesAStringThatLosesAnyway) {
   EXPECT_FALSE(Completed(NewValue(), StringAt(50)));
-  EXPECT_FALSE(Completed(NewValue(), StringAt(110)));
 }
 
-TEST(CompleteOverwrite, OutranksAStringFromAClockThatIsAhead) {
-  EXPECT_EQ(Completed(NewValue(), StringAt(5000))->LastWriter({})->value, "new");
+TEST(CompleteOverwrite, OutranksAStringThatAMajorityHadFirst) {
+  for (const uint64_t ms : {100U, 101U, 5000U}) {
+    EXPECT_EQ(Completed(NewValue(), StringAt(ms))->LastWriter({})->value, "new");
+    EXPECT_TRUE(Planned(NewValue(), {StringAt(ms)}, 1)->is_guess);
+    EXPECT_FALSE(Planned(NewValue(), {StringAt(ms), StringAt(ms)}, 0)->is_guess);
+  }
+}
+
+TEST(CompleteOverwrite, LeavesAConcurrentStringToItsTimestamp) {
+  EXPECT_FALSE(Planned(NewValue(), {StringAt(101)}, 0));
 }
 
 TEST(CompleteOverwrite, DeletesAllButTheCoordinatorsLaterWrites) {
@@ -87,6 +102,18 @@ class OverwriteAtANode : public ::testing::Test {
   uint64_t Set() {
     return bench_.Submit(
         {.bucket = "redis", .key = "k", .action = wire::PutAction{.value = "new"}});
+  }
+
+  // One replica reports a string that would win. Returns the operation's id.
+  uint64_t ReportLaterString() {
+    const uint64_t op = bench_.Sent<wire::WriteRequest>(Bench::Peer(2)).at(0).op;
+    const auto now_ms = static_cast<uint64_t>(bench_.now().wall.time_since_epoch().count());
+    bench_.Receive(
+        Bench::Peer(2),
+        wire::WriteReply{
+            .op = op, .overwrites = true, .held = storage::EncodeRecord(StringAt(now_ms + 1))});
+    bench_.Sync();
+    return op;
   }
 
   Bench bench_{3};
@@ -119,6 +146,24 @@ TEST_F(OverwriteAtANode, IsAnsweredOnlyWhenTheSecondRoundHasItsQuorum) {
       *storage::DecodeRecord(bench_.Sent<wire::WriteRequest>(Bench::Peer(2)).at(0).record));
   EXPECT_EQ(replica, bench_.Stored(write.key));
   EXPECT_EQ(replica.siblings().size(), 1u);
+}
+
+TEST_F(OverwriteAtANode, LearnsFromTheLastReplicaThatAStringIsConcurrent) {
+  const uint64_t ticket = Set();
+  const uint64_t op = ReportLaterString();
+  EXPECT_EQ(bench_.Reply(ticket), nullptr);
+  bench_.Receive(Bench::Peer(3), wire::WriteReply{.op = op, .overwrites = true});
+  EXPECT_NE(bench_.Reply(ticket), nullptr);
+  EXPECT_FALSE(bench_.HasSent<wire::WriteRequest>(Bench::Peer(2)));
+}
+
+TEST_F(OverwriteAtANode, OutranksAStringIfTheLastReplicaIsSlow) {
+  Set();
+  ReportLaterString();
+  EXPECT_FALSE(bench_.HasSent<wire::WriteRequest>(Bench::Peer(2)));
+  bench_.Advance(NodeOptions().hedge_min);
+  const auto again = bench_.Sent<wire::WriteRequest>(Bench::Peer(2)).at(0);
+  EXPECT_EQ(storage::DecodeRecord(again.record)->LastWriter({})->value, "new");
 }
 
 TEST_F(OverwriteAtANode, IsToldOnlyWhatItHasNotSeen) {
