@@ -25,6 +25,7 @@ constexpr std::string_view kLayoutsRow = "layouts";
 constexpr std::string_view kVotesRow = "votes";
 constexpr std::string_view kSettingsRow = "settings";
 constexpr std::string_view kLayoutLogRow = "layout-log";
+constexpr std::string_view kUpgradedRow = "upgraded";
 constexpr std::string_view kWitnessRows = "witness/";
 constexpr std::string_view kWitnessRowsEnd = "witness0";  // '0' follows '/'
 
@@ -244,7 +245,8 @@ Result<Identity> OpenIdentity(Engine* engine, const Owner& owner, Random* random
     for (const auto& [row, value] :
          {std::pair(kLayoutsRow, &identity.layouts), std::pair(kVotesRow, &identity.votes),
           std::pair(kSettingsRow, &identity.settings),
-          std::pair(kLayoutLogRow, &identity.layout_log)}) {
+          std::pair(kLayoutLogRow, &identity.layout_log),
+          std::pair(kUpgradedRow, &identity.upgraded)}) {
       Result<std::optional<std::string>> stored = ReadRow(engine, row);
       if (!stored.has_value()) return std::unexpected(stored.error());
       *value = std::move(*stored).value_or("");
@@ -356,6 +358,8 @@ std::string ActorRowValue(const Lease& lease) {
 
 std::string LayoutsRowKey() { return std::string(kLayoutsRow); }
 std::string LayoutsRowValue(std::string layouts) { return Sealed(kLayoutsRow, std::move(layouts)); }
+std::string UpgradedRowKey() { return std::string(kUpgradedRow); }
+std::string UpgradedRowValue(std::string peers) { return Sealed(kUpgradedRow, std::move(peers)); }
 std::string LayoutLogRowKey() { return std::string(kLayoutLogRow); }
 std::string LayoutLogRowValue(std::string log) { return Sealed(kLayoutLogRow, std::move(log)); }
 std::string FormatRowKey() { return std::string(kFormatRow); }

@@ -13,6 +13,7 @@
 //   votes             what this node has promised as an acceptor (node/cluster/acceptor.h)
 //   settings          what was decided beside the layouts (node/cluster/settings_book.h)
 //   layout-log        who has ordered the layouts (node/cluster/layout_log.h); may be missing
+//   upgraded          peers that run 0.2 or later (node/cluster/upgraded_peers.h); may be missing
 //   witness/<actor>   a lease that another node announced (node/actor_lease.h)
 //   damaged/<range>   tokens for which this replica does not answer (storage/damage.h)
 //   summaries         every chunk has its summary (storage/chunk_summaries.h)
@@ -80,6 +81,7 @@ struct Identity {
   std::string votes;
   std::string settings = {};
   std::string layout_log = {};
+  std::string upgraded = {};
   std::vector<TokenRange> damaged = {};
   // Partitions whose hash trees the store knows from the start: whoever restores them
   // (storage/kept_trees.h) says so here.
@@ -129,6 +131,8 @@ std::string LayoutsRowKey();
 std::string LayoutsRowValue(std::string layouts);
 std::string LayoutLogRowKey();
 std::string LayoutLogRowValue(std::string log);
+std::string UpgradedRowKey();
+std::string UpgradedRowValue(std::string peers);
 std::string FormatRowKey();
 std::string FormatRowValue(uint32_t format);
 std::string SettingsRowKey();

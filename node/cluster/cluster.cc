@@ -56,10 +56,11 @@ void Cluster::Complete(Now now, const storage::StoreResult& result) {
   const bool written = result.record.has_value();
   const bool refused = !written && result.record.error().code == Code::kBusy;
   if (!written && !refused) counters_.Add(Count::kStoreErrors);
-  const auto row = result.id == kLayoutsVerb ? Membership::Row::kLayouts
-                   : result.id == kVotesVerb ? Membership::Row::kVotes
-                   : result.id == kLogVerb   ? Membership::Row::kLog
-                                             : Membership::Row::kSettings;
+  const auto row = result.id == kLayoutsVerb    ? Membership::Row::kLayouts
+                   : result.id == kVotesVerb    ? Membership::Row::kVotes
+                   : result.id == kLogVerb      ? Membership::Row::kLog
+                   : result.id == kUpgradedVerb ? Membership::Row::kUpgraded
+                                                : Membership::Row::kSettings;
   membership_.RowWritten(context, row, written);
   // A store that refuses would refuse again at once: the next tick tries it.
   if (written) WriteRows();
@@ -171,6 +172,9 @@ void Cluster::WriteRows() {
   }
   if (auto log = membership_.NextRow(Membership::Row::kLog)) {
     write(kLogVerb, storage::LayoutLogRowKey(), storage::LayoutLogRowValue(*std::move(log)));
+  }
+  if (auto peers = membership_.NextRow(Membership::Row::kUpgraded)) {
+    write(kUpgradedVerb, storage::UpgradedRowKey(), storage::UpgradedRowValue(*std::move(peers)));
   }
   if (auto votes = membership_.NextRow(Membership::Row::kVotes)) {
     write(kVotesVerb, storage::VotesRowKey(), storage::VotesRowValue(*std::move(votes)));

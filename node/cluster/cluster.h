@@ -41,7 +41,7 @@ class Cluster {
   // A datagram from any address; likewise.
   void ReceivePacket(Now now, const gossip::Address& from, std::string_view packet);
   // Whether a store verb of this id is one of the cluster's; and its result.
-  static bool IsMine(uint64_t verb) { return verb >= kLayoutsVerb && verb <= kLogVerb; }
+  static bool IsMine(uint64_t verb) { return verb >= kLayoutsVerb && verb <= kUpgradedVerb; }
   void Complete(Now now, const storage::StoreResult& result);
   // What the transport knows: whether messages to `peer` have a way now.
   void PeerUp(Now now, NodeId peer);
@@ -121,6 +121,7 @@ class Cluster {
   static constexpr uint64_t kVotesVerb = kLayoutsVerb + 1;
   static constexpr uint64_t kSettingsVerb = kLayoutsVerb + 2;
   static constexpr uint64_t kLogVerb = kLayoutsVerb + 3;
+  static constexpr uint64_t kUpgradedVerb = kLayoutsVerb + 4;
 
   Context ContextAt(Now now) { return {now, connected_, counters_, effects_}; }
   bool IsStranger(NodeId peer) const;

@@ -32,6 +32,7 @@ Membership::Membership(const Options& options, ring::Member self, const storage:
   settings_.Restore(identity.settings, &history_);
   if (auto log = LayoutLog::Decode(identity.layout_log)) log_ = *std::move(log);
   log_told_ = log_.Encode();
+  upgraded_.Restore(identity.upgraded, history());
   if (history_) reached_ = history_->ProgressOf(self_.id);
   // It may be somewhere else than it was.
   if (IsMember() && history_->newest().Find(self_.id)->doors != self_.doors) {
@@ -426,7 +427,7 @@ wire::LayoutNews Membership::News(Detail detail) const {
           .counts_machines = true};
 }
 
-bool Membership::AllReadOutcomes() const { return AllAreAmong(outcome_readers_); }
+bool Membership::AllReadOutcomes() const { return AllUpgraded() || AllAreAmong(outcome_readers_); }
 
 bool Membership::AllAreAmong(const std::set<NodeId>& some) const {
   return history_ && std::ranges::all_of(history_->newest().members(), [&](const auto& member) {
@@ -460,13 +461,12 @@ void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& 
   }
   // Only together with all that the sender knows to be decided: it may have decided some of that
   // by a majority of the members, before its upgrade.
-  const bool were_upgraded = AllUpgraded();
   if (!news.counts_machines) {
     machine_counters_.erase(from);
   } else if (news.settings_next <= settings_.now().version() + 1 || !news.settings.empty()) {
     machine_counters_.insert(from);
   }
-  if (AllUpgraded() != were_upgraded) Changed();
+  if (upgraded_.Note(from, news.counts_machines) && history_) Changed();
   // Most news is none, and looking into it costs more than all else that a quiet node does.
   if (history_ && news.history == history_->Encode() && news.stage == stage_.Encode() &&
       news.settings_next == settings_.now().version() + 1 &&
