@@ -183,6 +183,7 @@ void Handover::Follow(const std::vector<ReplicaCount>& counts) {
   reading_.reset();
   scanning_ = false;
   failed_ = false;
+  progressed_ = false;
   at_end_ = false;
   page_.clear();
   unchecked_ = false;
@@ -221,10 +222,10 @@ std::optional<storage::StoreVerb> Handover::NextScan(OpContext& context) {
     // This one is through.
     if (failed_) {
       todo_.insert(*reading_);
-      not_before_ = context.now.monotonic + kPause;
+      if (!progressed_) not_before_ = context.now.monotonic + kPause;
     }
     reading_.reset();
-    failed_ = at_end_ = false;
+    failed_ = progressed_ = at_end_ = false;
     return std::nullopt;
   }
   if (!reading_) {
@@ -335,9 +336,9 @@ bool Handover::StartRow(OpContext& context) {
 
 void Handover::RowEnded(OpContext& context, bool gone) {
   --in_flight_;
-  if (gone) return;
-  failed_ = true;
-  not_before_ = context.now.monotonic + kPause;
+  (gone ? progressed_ : failed_) = true;
+  // A busy store takes some rows and refuses the rest. Pausing then would leave it idle.
+  not_before_ = progressed_ ? MonotonicTime() : context.now.monotonic + kPause;
 }
 
 }  // namespace eddy::node

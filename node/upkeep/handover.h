@@ -11,7 +11,7 @@
 //        │                    │                               │         │ one lacks some of it:
 //        │                    │                               │         │ send it, wait for durable
 //        └── after a pause, ──┘                               └─────────┴ all hold it
-//            if a row failed
+//            if all rows failed
 #pragma once
 
 #include <cstdint>
@@ -149,9 +149,10 @@ class Handover final : public Activity {
   // meanwhile puts it down to be looked at again.
   std::optional<uint32_t> reading_;
   bool scanning_ = false;
-  bool failed_ = false;  // something of it
-  std::string from_;     // where its next page begins
-  bool at_end_ = false;  // its last page was read
+  bool failed_ = false;      // something of it
+  bool progressed_ = false;  // a row of it is gone
+  std::string from_;         // where its next page begins
+  bool at_end_ = false;      // its last page was read
   std::deque<Row> page_;
   bool unchecked_ = false;  // its owners are still to be asked
   Segment segment_;         // what they are asked for

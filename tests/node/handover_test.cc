@@ -38,18 +38,7 @@ class HandoverTest : public ::testing::Test {
   template <class WhileReading>
   std::multiset<uint32_t> Run(WhileReading while_reading) {
     std::multiset<uint32_t> read;
-    OpContext context{.now = {},
-                      .options = options_,
-                      .peers = peers_,
-                      .counters = counters_,
-                      .clock = clock_,
-                      .hints = hints_,
-                      .budget = budget_,
-                      .hedges = hedges_,
-                      .staleness = staleness_,
-                      .effects = effects_,
-                      .inbox = inbox_,
-                      .router = router_};
+    OpContext context = Context();
     for (int step = 0; step < 1'000 && !handover_.done(); ++step) {
       const auto verb = handover_.NextScan(context);
       if (!verb) continue;
@@ -63,6 +52,52 @@ class HandoverTest : public ::testing::Test {
     return read;
   }
 
+  OpContext Context() {
+    return {.now = {},
+            .options = options_,
+            .peers = peers_,
+            .counters = counters_,
+            .clock = clock_,
+            .hints = hints_,
+            .budget = budget_,
+            .hedges = hedges_,
+            .staleness = staleness_,
+            .effects = effects_,
+            .inbox = inbox_,
+            .router = router_};
+  }
+
+  // Hands over a partition of two rows, which their replicas hold. The store removes so many and
+  // refuses the others. Returns whether the partition is scanned again without a pause.
+  bool ScansAgainAfterRemoving(size_t rows) {
+    OpContext context = Context();
+    for (const PeerIndex peer : topology_.others()) peers_.Up(peer);
+    handover_.NoteForeign(foreign_[0]);
+    const auto scan = handover_.NextScan(context);
+    storage::StoreResult page{.id = scan->id, .record = std::string()};
+    for (const std::string_view key : {"a", "b"}) {
+      page.rows.push_back({.key = storage::EncodeKey({storage::TokenOfKey(scan->key), "b", key}),
+                           .record = std::string()});
+    }
+    handover_.OnScanned(context, std::move(page));
+    handover_.Start(context);
+    errands_.ForEach(context, [](Errand&) { return Progress::kFailed; });  // the check of the page
+    effects_.clear();
+    handover_.Start(context);
+    for (const wire::Send& send : std::exchange(effects_.sends, {})) {
+      Errand& row = *errands_.Find(std::get<wire::ReadRequest>(send.message).op);
+      row.OnReadReply(context, *peers_.Find(send.to), {.same = true});
+    }
+    EXPECT_EQ(effects_.verbs.size(), 2u);
+    for (size_t i = 0; i < effects_.verbs.size(); ++i) {
+      Errand& row = *errands_.Find(effects_.verbs[i].id);
+      storage::StoreResult result{.id = effects_.verbs[i].id, .record = std::string()};
+      if (i >= rows) result.record = Fail(Code::kBusy, "too many writes");
+      errands_.Settle(context, row, row.OnStore(context, std::move(result)));
+    }
+    return handover_.NextScan(context).has_value() || handover_.NextScan(context).has_value();
+  }
+
   const ring::Layout layout_;
   const NodeOptions options_;
   Peers peers_;
@@ -70,7 +105,7 @@ class HandoverTest : public ::testing::Test {
   HybridClock clock_;
   HintBook hints_;
   HedgeBudget hedges_;
-  BackgroundBudget budget_{{}};
+  BackgroundBudget budget_{{.bytes_per_second = 0}};
   Effects effects_;
   Inbox inbox_;
   WriteRouter router_{&peers_, 1};
@@ -82,6 +117,12 @@ class HandoverTest : public ::testing::Test {
   Handover handover_;
   std::vector<uint32_t> foreign_;  // two of them, ascending
 };
+
+TEST_F(HandoverTest, DoesNotPauseWhileABusyStoreRemovesSomeRows) {
+  EXPECT_TRUE(ScansAgainAfterRemoving(1));
+}
+
+TEST_F(HandoverTest, PausesWhenNoRowCanBeRemoved) { EXPECT_FALSE(ScansAgainAfterRemoving(0)); }
 
 TEST_F(HandoverTest, WhatIsNotedIsLookedAt) {
   EXPECT_THAT(Run([](uint32_t) {}), IsEmpty());
