@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 
@@ -22,9 +21,7 @@ void TreeKeeper::Toggle(Trees* trees, std::string_view key, const Digest& bound)
 }
 
 uint8_t TreeKeeper::ReplicasOf(std::string_view key) const {
-  const auto parts = DecodeKey(key);
-  CHECK(parts.has_value());
-  return options_.replicas_of(parts->bucket);
+  return options_.replicas_of(BucketIn(key));
 }
 
 void TreeKeeper::Fetch(std::span<const std::string_view> keys) const {

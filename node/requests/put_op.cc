@@ -126,9 +126,8 @@ bool PutOp::Begin(OpContext& context, storage::StoreVerb&& verb) {
                           std::popcount(fewest.places),
                           placement().write_sets.size() > 1 ? " by one of the live layouts" : "",
                           placement().MachinesNote(),
-                          coordination_.quorum.sloppy
-                              ? ", and too few nodes that could stand in for the others"
-                              : " (fallback nodes are off)")});
+                          coordination_.quorum.sloppy ? ", and too few fallback nodes"
+                                                      : " (fallback nodes are off)")});
   }
   begun_at_ = context.now.monotonic;
   StoreHere(context, std::move(verb));

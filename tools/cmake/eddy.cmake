@@ -45,7 +45,7 @@ function(eddy_library name)
   target_link_libraries(${name} PUBLIC eddy_options ${ARG_LINKS})
 
   # g++ lets a unit grow by 40 % for inlining. A large unit has used that up before a string's move is inlined.
-  if(EDDY_UNITS AND name MATCHES "^eddy_(lattice|node|resp|server|storage|types|wire)$")
+  if(EDDY_UNITS AND name MATCHES "^eddy_(lattice|node|resp|rocks_engine|server|storage|types|wire)$")
     target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=150>)
   endif()
 endfunction()
