@@ -7,6 +7,8 @@
 #include <cstring>
 #include <vector>
 
+#include <fmt/core.h>
+
 namespace eddy {
 
 namespace {
@@ -41,10 +43,13 @@ struct GlobSegment {
   size_t items = 0;
 };
 
-GlobSegment SegmentAt(std::string_view pattern, size_t begin) {
+// It is cut off after one item more than `items_max`.
+GlobSegment SegmentAt(std::string_view pattern, size_t begin, size_t items_max) {
   size_t end = begin;
   size_t items = 0;
-  for (; end < pattern.size() && pattern[end] != '*'; ++items) MatchesOne(pattern, &end, '\0');
+  for (; end < pattern.size() && pattern[end] != '*' && items <= items_max; ++items) {
+    MatchesOne(pattern, &end, '\0');
+  }
   return {pattern.substr(begin, end - begin), items};
 }
 
@@ -103,6 +108,38 @@ size_t FindSegment(std::string_view text, const GlobSegment& segment) {
 
 }  // namespace
 
+Status CheckGlob(std::string_view pattern) {
+  size_t set_bytes = 0;
+  size_t items = 0;  // since the last star
+  bool is_plain = true;
+  bool follows_star = false;
+  for (size_t at = 0; at < pattern.size();) {
+    const char first = pattern[at];
+    if (first != '*') {
+      const size_t begin = at;
+      MatchesOne(pattern, &at, '\0');
+      if (first == '[') set_bytes += at - begin;
+      is_plain &= first != '[' && first != '?' && first != '\\';
+      ++items;
+      continue;
+    }
+    if (follows_star && !is_plain && items > kGlobPartItemsMax) {
+      return Fail(Code::kTooLarge,
+                  fmt::format("the pattern has a part of {} characters between two stars; with ?, "
+                              "[...] or \\ in it, such a part may have {}",
+                              items, kGlobPartItemsMax));
+    }
+    if (follows_star && items == 0) ++set_bytes;
+    follows_star = is_plain = true;
+    items = 0;
+    ++at;
+  }
+  if (set_bytes <= kGlobSetBytesMax) return {};
+  return Fail(Code::kTooLarge,
+              fmt::format("the pattern has {} bytes of [...] and repeated stars, and may have {}",
+                          set_bytes, kGlobSetBytesMax));
+}
+
 bool GlobMatches(std::string_view pattern, std::string_view text) {
   size_t at = 0;
   for (; at < pattern.size() && pattern[at] != '*'; text.remove_prefix(1)) {
@@ -110,7 +147,7 @@ bool GlobMatches(std::string_view pattern, std::string_view text) {
   }
   // Between two stars the first match is the best, and after the last only the end can match.
   while (at < pattern.size()) {
-    const GlobSegment segment = SegmentAt(pattern, at + 1);
+    const GlobSegment segment = SegmentAt(pattern, at + 1, text.size());
     at += 1 + segment.pattern.size();
     if (segment.items > text.size()) return false;
     if (at == pattern.size()) return BeginsWith(text.substr(text.size() - segment.items), segment);

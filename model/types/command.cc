@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "base/glob.h"
 #include "base/text.h"
 #include "base/words.h"
 #include "model/types/chunks/chunk_edit.h"
@@ -176,6 +177,7 @@ std::optional<ScanOptions> ReadScanOptions(const Call& call) {
     const bool more = at + 1 < call.words.size();
     if (WordIs(call.words[at], "MATCH") && more) {
       options.pattern = call.words[++at];
+      if (const Status ok = CheckGlob(options.pattern); !ok) return fail("ERR " + ok.error().text);
     } else if (WordIs(call.words[at], "COUNT") && more) {
       const auto count = ParseInteger(call.words[++at]);
       if (!count) return fail(kNotAnInteger);

@@ -11,6 +11,7 @@
 
 #include <fmt/format.h>
 
+#include "base/glob.h"
 #include "base/limits.h"
 #include "base/text.h"
 #include "ring/token.h"
@@ -281,30 +282,6 @@ std::string RespInfoText(const RespInfoFacts& facts, std::span<const std::string
   return text;
 }
 
-bool RespGlobMatches(std::string_view pattern, std::string_view text) {
-  size_t at = 0;
-  size_t seen = 0;
-  // Where to go on when the characters after the last '*' do not match after all.
-  size_t star = pattern.npos;
-  size_t star_seen = 0;
-  while (seen < text.size()) {
-    if (at < pattern.size() && pattern[at] == '*') {
-      star = at++;
-      star_seen = seen;
-    } else if (at < pattern.size() &&
-               (pattern[at] == '?' || ToLower(pattern[at]) == ToLower(text[seen]))) {
-      ++at;
-      ++seen;
-    } else if (star != pattern.npos) {
-      at = star + 1;
-      seen = ++star_seen;
-    } else {
-      return false;
-    }
-  }
-  return std::ranges::all_of(pattern.substr(at), [](char c) { return c == '*'; });
-}
-
 static void RespRunInfo(const RespCall& call) {
   const auto sections = call.arguments.subspan(1);
   const wire::NodeStatus status = call.front.Status();
@@ -350,10 +327,12 @@ static void RespRunConfigGet(const RespCall& call) {
   settings.emplace_back("latency-monitor-threshold", latency);
   settings.emplace_back("slowlog-log-slower-than", slower_than);
   settings.emplace_back("slowlog-max-len", slow_max);
+  if (!call.CheckPatterns(call.arguments.subspan(2))) return;
+  std::vector<std::string> patterns;
+  for (const std::string_view each : call.arguments.subspan(2)) patterns.push_back(LowerCase(each));
   std::erase_if(settings, [&](const auto& setting) {
-    return std::ranges::none_of(call.arguments.subspan(2), [&](std::string_view pattern) {
-      return RespGlobMatches(pattern, setting.first);
-    });
+    return std::ranges::none_of(
+        patterns, [&](std::string_view pattern) { return GlobMatches(pattern, setting.first); });
   });
   RespWriter writer = call.pipeline.Answer();
   writer.Map(settings.size());

@@ -26,8 +26,4 @@ struct RespInfoFacts {
 // with a line for each command.
 std::string RespInfoText(const RespInfoFacts& facts, std::span<const std::string_view> sections);
 
-// Whether `text` matches the pattern, in which '*' stands for any characters and '?' for one;
-// without regard to case.
-bool RespGlobMatches(std::string_view pattern, std::string_view text);
-
 }  // namespace eddy::server

@@ -9,11 +9,11 @@
 
 #include <fmt/format.h>
 
+#include "base/glob.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_command.h"
 #include "server/resp/resp_handlers.h"
-#include "server/resp/resp_info.h"
 
 namespace eddy::server {
 
@@ -160,8 +160,10 @@ void RespRunCommandList(const RespCall& call) {
         !WordIs(call.arguments[3], "PATTERN")) {
       return call.SyntaxError();
     }
+    if (!call.CheckPattern(call.arguments[4])) return;
+    const std::string pattern = LowerCase(call.arguments[4]);
     std::erase_if(commands, [&](const RespCommand* command) {
-      return !RespGlobMatches(call.arguments[4], command->name);
+      return !GlobMatches(pattern, command->LowerName());
     });
   }
   RespWriter writer = call.pipeline.Answer();

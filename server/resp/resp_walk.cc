@@ -275,6 +275,7 @@ std::optional<RespScan> RespReadScan(const RespCall& call) {
     if (at + 1 == call.arguments.size()) return refuse(types::kSyntaxError);
     const std::string_view value = call.arguments[at + 1];
     if (WordIs(call.arguments[at], "MATCH")) {
+      if (!call.CheckPattern(value)) return std::nullopt;
       scan.pattern = value;
     } else if (WordIs(call.arguments[at], "TYPE")) {
       scan.type = LowerCase(value);
@@ -304,6 +305,7 @@ static void RespRunScan(const RespCall& call) {
 }
 
 static void RespRunKeys(const RespCall& call) {
+  if (!call.CheckPattern(call.arguments[1])) return;
   RunSteps(call, WalkKeys,
            Wanted{.pattern = std::string(call.arguments[1]),
                   .visible = RespVisible(call),

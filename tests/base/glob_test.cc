@@ -63,6 +63,24 @@ TEST(Glob, CostsNoMoreThanBothLengthsTogether) {
   EXPECT_FALSE(GlobMatches("*?" + plain + "b", plain + plain));
 }
 
+TEST(Glob, RefusesThePatternsThatWouldCostMoreThanTheText) {
+  const std::string marks(kGlobPartItemsMax, '?');
+  EXPECT_TRUE(CheckGlob("*" + marks + "*"));
+  EXPECT_FALSE(CheckGlob("*" + marks + "a*"));
+  EXPECT_TRUE(CheckGlob(marks + marks + "*" + marks + marks)) << "those match at one place only";
+  EXPECT_TRUE(CheckGlob("*" + std::string(100'000, 'a') + "*"));
+  EXPECT_TRUE(CheckGlob("[" + std::string(kGlobSetBytesMax - 2, '*') + "]"));
+  EXPECT_FALSE(CheckGlob("[" + std::string(kGlobSetBytesMax, 'a') + "]"));
+  EXPECT_FALSE(CheckGlob(std::string(kGlobSetBytesMax + 2, '*')));
+}
+
+TEST(Glob, ReadsNoMoreOfAPatternThanTheTextCanMatch) {
+  // Reading all of it for each text would take hours.
+  const std::string pattern = "*" + std::string(10'000'000, '?');
+  ASSERT_TRUE(CheckGlob(pattern));
+  for (int i = 0; i < 100'000; ++i) ASSERT_FALSE(GlobMatches(pattern, "key"));
+}
+
 TEST(Glob, FindsLongPartsWithWildcardsBetweenStars) {
   for (const size_t length : {62U, 63U, 64U, 300U}) {
     const std::string run(length, 'a');
