@@ -21,6 +21,7 @@ import bench_commands
 import bench_cores
 import bench_fault
 import bench_large
+import bench_limits
 import bench_moves
 import bench_order
 import bench_scaling
@@ -31,7 +32,8 @@ from bench_servers import Eddy, Floor, Redis, settle
 # Measurements of another kind, each with options of its own.
 OTHERS = {"--commands": bench_commands.main, "--scaling": bench_scaling.main, "--fault": bench_fault.main,
           "--moves": bench_moves.main, "--cores": bench_cores.main, "--one-order": bench_order.main,
-          "--against": bench_against.main, "--backup": bench_backup.main, "--large": bench_large.main}
+          "--against": bench_against.main, "--backup": bench_backup.main, "--large": bench_large.main,
+          "--limits": bench_limits.main}
 
 
 def kinds_of(options, durability):
@@ -97,8 +99,8 @@ def parse_options(arguments):
 
 --commands measures instead what Redis's commands cost beside a SET, --one-order what a linearizable bucket costs, --scaling how the cost
 of an operation grows, --fault what clients notice when a node is slow, dies, comes back, or joins, --moves how fast a node that joins is
-filled, --backup how fast import, backup and restore are, --large what large collections cost, and
---cores what more cores give; each has its own --help.""")
+filled, --backup how fast import, backup and restore are, --large what large collections cost, --limits whether memory, disk and
+time stay bounded, and --cores what more cores give; each has its own --help.""")
     parser.add_argument("--rounds", type=positive, help="how often each cell is measured [3]")
     parser.add_argument("--durability", type=list_of(str, ("os", "sync")), help="os and sync [both]")
     parser.add_argument("--op", type=list_of(str, ("set", "get")), default=["set", "get"], help="set and get [both]")

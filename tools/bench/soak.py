@@ -367,7 +367,7 @@ The exit code is 0 if every promise was kept, and 10 if not: then data and logs 
         if options.minutes < soak_cache.MINUTES_MIN:
             parser.error("--cache needs --minutes %d or more" % soak_cache.MINUTES_MIN)
     options.minutes = options.minutes or (0.5 if options.quick else 10)
-    options.memory = options.memory or (64 * MIB if options.quick else 256 * MIB)
+    options.memory = options.memory or (80 * MIB if options.quick else 256 * MIB)
     options.data = options.data or (160 * MIB if options.quick else DATA_TO_MEMORY * options.memory)
     if not DATA_BYTES_MIN <= options.data <= DATA_BYTES_MAX:
         parser.error("--data must be %s to %s" % (size(DATA_BYTES_MIN), size(DATA_BYTES_MAX)))

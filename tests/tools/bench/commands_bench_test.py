@@ -44,6 +44,11 @@ class Commands(unittest.TestCase):
         self.assertEqual([row["times"] > 0 for row in result["rows"]], [True] * 5)
         self.assertIn("HLEN", [row["command"] for row in result["first_commands"]])
 
+    def test_limits_are_measured(self):
+        done = commands("--json", "--quick", "--cases", "counting,slow-reader", kind="--limits")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual([result > 0 for result in json.loads(done.stdout).values()], [True] * 5)
+
     def test_one_build_stands_beside_another(self):
         done = commands(os.environ["EDDY_BIN"], "--json", "--quick", "--depth", "4", "--keys", "50", "--requests", "2000", kind="--against")
         self.assertEqual(done.returncode, 0, done.stderr)
