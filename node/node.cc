@@ -1,5 +1,6 @@
 #include "node/node.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "node/core.h"
@@ -69,10 +70,17 @@ void Node::PauseTransactions(Now now, Duration length) {
 PauseState Node::pause_state(Now now) const {
   return core_->commands().PauseStateAt(now.monotonic);
 }
-void Node::NoRoom(bool refused) {
+void Node::NoRoom(bool refused, bool caches_too) {
   core_->no_room = refused;
   core_->UpdateStanding();
-  core_->background.evictor().NoRoom(refused);
+  core_->background.evictor().NoRoom(refused, caches_too);
+}
+
+bool Node::OthersHaveRoom() const {
+  const auto& others = core_->topology.others();
+  return !others.empty() && std::ranges::none_of(others, [&](PeerIndex other) {
+    return core_->router.leadership().FitnessOf(other) == wire::Fitness::kFull;
+  });
 }
 
 std::vector<wire::ListedKey> Node::TakeEvictions() {

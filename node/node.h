@@ -62,6 +62,11 @@ struct NodeOptions {
   size_t recent_requests_max = 64 * 1024;  // remembered for retries
   size_t value_bytes_max = 16 * 1024 * 1024;
   types::ChunkLimits chunks;  // of collections
+  // Of what running scripts write beyond the size of their keys (node/commands/growth_gate.h).
+  size_t script_growth_bytes_max = size_t{4} << 20;
+  // Of the records of answered writes that still wait for a slow replica, besides the largest.
+  // Beyond, that replica gets hints.
+  size_t lingering_bytes_max = size_t{32} << 20;
   // Of a record with so many bytes an edit sends only what has changed (storage/record_patch.h).
   size_t patch_bytes_min = 384;
   // So many reads for edits in a turn go each by itself, and the others together
@@ -179,7 +184,10 @@ class Node {
   void PeerDown(Now now, NodeId peer);
   // Whether the store refuses what needs room (storage/store.h): clients' puts then go to another
   // owner, which finds a stand-in for this one, and this node resigns as a key leader.
-  void NoRoom(bool refused);
+  // Caches stop growing then; they shrink if the store refuses `caches_too`.
+  void NoRoom(bool refused, bool caches_too = false);
+  // False if there is no other member, or one of them has said that its disk is full.
+  bool OthersHaveRoom() const;
   // Replaces the expired values that this node holds by tombstones now, so that their disk space
   // can be freed (Reaper::ReleaseExpired); and whether that is still going on.
   void ReleaseExpired();

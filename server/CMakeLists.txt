@@ -81,6 +81,7 @@ eddy_library(eddy_server
           auth/first_user.cc
           config/cores.cc core_processes.cc monitor/event_log.cc fatal_signals.cc
           admin/admin_buckets.cc admin/admin_history.cc monitor/request_history.cc
+          forwarded_writes.cc memory_governor.cc write_cost.cc
   LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_changes eddy_tls
         PkgConfig::UV eddy_http_parser Threads::Threads fmt::fmt)
 target_link_libraries(eddy_server PUBLIC eddy_version)

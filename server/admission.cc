@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/hash.h"
+
 namespace eddy::server {
 
 namespace {
@@ -11,6 +13,8 @@ namespace {
 constexpr size_t kHeldByAny = 1024;
 // A value that is written: here, and in the messages to two others.
 constexpr size_t kCopiesOfWritten = 3;
+// The record that a write finds: as it was read, as it becomes, and in the same two messages.
+constexpr size_t kCopiesOfRecord = 4;
 // A value that is read: as it came from a replica, and as the reply that is made of it.
 constexpr size_t kCopiesOfRead = 2;
 // What is usual is the largest of the last finds, about: what is over it by now goes down by this
@@ -25,100 +29,181 @@ constexpr size_t kWriteWindowBytesMin = 256 * 1024;
 // The window of writes grows by this part with each round of quick writes.
 constexpr size_t kWindowGrowthPart = 4;
 
-size_t ValueBytesOf(const wire::ClientRequest& request) {
-  if (const auto* put = std::get_if<wire::PutAction>(&request.action)) return put->value.size();
-  if (const auto* edit = std::get_if<wire::EditAction>(&request.action)) return edit->words.size();
-  const auto* restore = std::get_if<wire::RestoreAction>(&request.action);
-  return restore == nullptr ? 0 : restore->record.size();
-}
-
 size_t WaitingBytesOf(const wire::ClientRequest& request) {
   return kHeldByAny + ValueBytesOf(request);
 }
 
 }  // namespace
 
-Admission::Admission(size_t bytes_max, Duration write_time_max)
+Admission::Admission(size_t bytes_max, Duration write_time_max, const storage::RecordSizes* sizes)
     : write_time_max_(write_time_max),
       memory_(bytes_max),
       waiting_share_(&memory_.taken),
-      under_way_share_(&memory_.under_way) {
-  writes_.window_bytes = memory_.under_way.bytes_max();
+      under_way_share_(&memory_.under_way),
+      costs_(sizes) {
+  QueueOf(Line::kWrites).window_bytes = memory_.under_way.bytes_max();
+  QueueOf(Line::kLargeWrites).window_bytes = memory_.under_way.bytes_max();
 }
 
-bool Admission::MayBegin(const Queue& queue) const {
+bool Admission::MayBegin(Line line) const {
+  const Queue& queue = QueueOf(line);
+  if (line == Line::kForSpace || queue.running_bytes >= queue.window_bytes) return false;
+  if (line == Line::kLargeWrites) return large_writes_allowed_;
   const MemoryAccount& account = memory_.under_way;
-  return queue.running_bytes < queue.window_bytes &&
-         (!account.full() || queue.running_bytes < account.bytes_max() / kReservedPart);
+  return !account.full() || queue.running_bytes < account.bytes_max() / kReservedPart;
+}
+
+bool Admission::HasNext() const {
+  return waiting() > 0 &&
+         (HasNext(Line::kReads) || HasNext(Line::kWrites) || HasNext(Line::kLargeWrites));
+}
+
+Admission::Line Admission::LineOf(const wire::ClientRequest& request,
+                                  const WriteCosts::Cost& cost) const {
+  const auto has_key = [&](Line line) {
+    return memory_.parked_apart > 0 && QueueOf(line).keys.contains(Hash64(request.key));
+  };
+  // Only the writes of a connection have an order to keep, and an eviction must not wait for space.
+  if (needs_space_ &&
+      (needs_space_(request) || (request.connection != 0 && has_key(Line::kForSpace)))) {
+    return Line::kForSpace;
+  }
+  const bool is_large = cost.bytes() >= kLargeRecordBytes;
+  return is_large || has_key(Line::kLargeWrites) ? Line::kLargeWrites : Line::kWrites;
+}
+
+Admission::Charge Admission::ChargeOf(const wire::ClientRequest& request, Line line,
+                                      const WriteCosts::Cost& cost) const {
+  const size_t copies = line == Line::kReads ? kCopiesOfRead * found_usual_
+                                             : kCopiesOfWritten * cost.value_bytes +
+                                                   kCopiesOfRecord * cost.record_bytes;
+  return {kHeldByAny + request.bucket.size() + request.key.size() + copies, line, cost};
 }
 
 bool Admission::Admit(Request* request) {
-  Queue& queue = request->request.IsWrite() ? writes_ : reads_;
-  if (queue.waiting.empty() && MayBegin(queue)) return true;
-  waiting_share_.Add(WaitingBytesOf(request->request));
-  ++memory_.parked;
-  queue.waiting.push_back(std::move(*request));
-  return false;
+  Line line = request->request.IsWrite() ? Line::kWrites : Line::kReads;
+  WriteCosts::Cost cost;
+  if (line == Line::kWrites && QueueOf(line).waiting.empty()) {
+    cost = costs_.Of(request->request);
+    line = LineOf(request->request, cost);
+  }
+  if (!QueueOf(line).waiting.empty() || !MayBegin(line)) {
+    Park(line, std::move(*request));
+    return false;
+  }
+  request->charge = ChargeOf(request->request, line, cost);
+  return true;
 }
 
-void Admission::Unpark(const Request& request) {
-  waiting_share_.Take(WaitingBytesOf(request.request));
-  --memory_.parked;
+void Admission::Park(Line line, Request&& request) {
+  Queue& queue = QueueOf(line);
+  waiting_share_.Add(WaitingBytesOf(request.request));
+  ++(IsApart(line) ? memory_.parked_apart : memory_.parked);
+  if (IsApart(line)) ++queue.keys[Hash64(request.request.key)];
+  queue.waiting.push_back(std::move(request));
+}
+
+Admission::Request Admission::TakeFirst(Line line) {
+  Queue& queue = QueueOf(line);
+  Request first = std::move(queue.waiting.front());
+  queue.waiting.pop_front();
+  waiting_share_.Take(WaitingBytesOf(first.request));
+  --(IsApart(line) ? memory_.parked_apart : memory_.parked);
+  if (IsApart(line)) {
+    const auto key = queue.keys.find(Hash64(first.request.key));
+    if (--key->second == 0) queue.keys.erase(key);
+  }
+  return first;
 }
 
 // A queue that stands still gives no more time: its clients may have turned to another node, and a
-// late write would pass for the latest.
-MonotonicTime Admission::ExpiryOf(const Request& request, const Queue& queue) {
+// late write would pass for the latest. In a cache that does no harm.
+MonotonicTime Admission::ExpiryOf(const Request& request, Line line) const {
   if (!request.patient) return request.until;
   const Duration wait = request.until - request.since;
-  return std::min(request.since + kPatience * wait, std::max(request.since, queue.moved_at) + wait);
+  const MonotonicTime latest = request.since + kPatience * wait;
+  if (line == Line::kForSpace) return latest;
+  return std::min(latest, std::max(request.since, QueueOf(line).moved_at) + wait);
 }
 
 std::optional<Admission::Request> Admission::Next(MonotonicTime now) {
-  if (!HasNext()) return std::nullopt;
-  Queue& queue = HasNext(reads_) ? reads_ : writes_;
-  Request next = std::move(queue.waiting.front());
-  queue.waiting.pop_front();
-  Unpark(next);
-  next.until = ExpiryOf(next, queue);
-  if (next.until > now) queue.moved_at = now;
-  return next;
+  while (HasNext()) {
+    const Line line = HasNext(Line::kReads)         ? Line::kReads
+                      : HasNext(Line::kLargeWrites) ? Line::kLargeWrites
+                                                    : Line::kWrites;
+    Request next = TakeFirst(line);
+    // The record may have changed its size meanwhile.
+    const auto cost = line == Line::kReads ? WriteCosts::Cost() : costs_.Of(next.request);
+    if (const Line other = line == Line::kWrites ? LineOf(next.request, cost) : line;
+        other != line) {
+      // Its time in the main line counts as it did there.
+      if (QueueOf(other).waiting.empty()) QueueOf(other).moved_at = QueueOf(line).moved_at;
+      Park(other, std::move(next));
+      continue;
+    }
+    next.charge = ChargeOf(next.request, line, cost);
+    next.until = ExpiryOf(next, line);
+    if (next.until > now) QueueOf(line).moved_at = now;
+    return next;
+  }
+  return std::nullopt;
+}
+
+std::vector<Admission::Request> Admission::TakeIf(
+    const std::function<bool(const Request&, Line)>& is_taken) {
+  std::vector<Request> taken;
+  for (const Line line : {Line::kReads, Line::kWrites, Line::kLargeWrites, Line::kForSpace}) {
+    const std::deque<Request>& waiting = QueueOf(line).waiting;
+    if (std::ranges::none_of(waiting, [&](const Request& each) { return is_taken(each, line); })) {
+      continue;
+    }
+    for (size_t left = waiting.size(); left > 0; --left) {
+      Request request = TakeFirst(line);
+      is_taken(request, line) ? taken.push_back(std::move(request))
+                              : Park(line, std::move(request));
+    }
+  }
+  return taken;
 }
 
 std::vector<Admission::Request> Admission::TakeExpired(MonotonicTime now) {
-  std::vector<Request> expired;
-  for (Queue* queue : {&reads_, &writes_}) {
-    if (queue->waiting.empty()) continue;
-    for (Request& request : std::exchange(queue->waiting, {})) {
-      if (ExpiryOf(request, *queue) > now) {
-        queue->waiting.push_back(std::move(request));
-        continue;
-      }
-      Unpark(request);
-      expired.push_back(std::move(request));
-    }
-  }
-  return expired;
+  return TakeIf([&](const Request& request, Line line) { return ExpiryOf(request, line) <= now; });
 }
 
-Admission::Charge Admission::Began(const wire::ClientRequest& request) {
-  const bool is_write = request.IsWrite();
-  const size_t bytes =
-      kHeldByAny + request.bucket.size() + request.key.size() +
-      (is_write ? kCopiesOfWritten * ValueBytesOf(request) : kCopiesOfRead * found_usual_);
-  Queue& queue = is_write ? writes_ : reads_;
+void Admission::Drop(NodeId forwarder) {
+  TakeIf([&](const Request& request, Line /*line*/) {
+    return request.envelope != nullptr && request.envelope->from == forwarder;
+  });
+}
+
+void Admission::WaitForSpace(NeedsSpace needs_space, MonotonicTime now) {
+  needs_space_ = std::move(needs_space);
+  if (needs_space_ || QueueOf(Line::kForSpace).waiting.empty()) return;
+  // They come before the writes that wait in the main line.
+  const size_t later = QueueOf(Line::kWrites).waiting.size();
+  while (!QueueOf(Line::kForSpace).waiting.empty()) Park(Line::kWrites, TakeFirst(Line::kForSpace));
+  std::deque<Request>& writes = QueueOf(Line::kWrites).waiting;
+  std::ranges::rotate(writes, writes.begin() + static_cast<std::ptrdiff_t>(later));
+  QueueOf(Line::kWrites).moved_at = QueueOf(Line::kLargeWrites).moved_at = now;
+}
+
+Admission::Charge Admission::Began(const Request& request) {
+  const Charge& charge = request.charge;
+  Queue& queue = QueueOf(charge.line);
   ++queue.running;
-  queue.running_bytes += bytes;
-  under_way_share_.Add(bytes);
-  return {bytes, is_write};
+  queue.running_bytes += charge.bytes;
+  if (!IsApart(charge.line)) under_way_share_.Add(charge.bytes);
+  costs_.Began(charge.cost);
+  return charge;
 }
 
-void Admission::Ended(Charge charge) {
+void Admission::Ended(const Charge& charge) {
   if (charge.bytes == 0) return;
-  Queue& queue = charge.is_write ? writes_ : reads_;
+  Queue& queue = QueueOf(charge.line);
   --queue.running;
   queue.running_bytes -= charge.bytes;
-  under_way_share_.Take(charge.bytes);
+  if (!IsApart(charge.line)) under_way_share_.Take(charge.bytes);
+  costs_.Ended(charge.cost);
 }
 
 void Admission::Found(size_t bytes) {
@@ -126,8 +211,8 @@ void Admission::Found(size_t bytes) {
       std::max(found_usual_ - found_usual_ / kUsualDecay, std::min(bytes, kUsualBytesMax));
 }
 
-void Admission::Wrote(Charge charge, MonotonicTime began, MonotonicTime now) {
-  size_t& window = writes_.window_bytes;
+void Admission::Wrote(const Charge& charge, MonotonicTime began, MonotonicTime now) {
+  size_t& window = QueueOf(charge.line).window_bytes;
   if (now - began < write_time_max_ / 2) {
     window = std::min(window + charge.bytes / kWindowGrowthPart, memory_.under_way.bytes_max());
   } else if (now - began > write_time_max_ && began >= shrunk_at_) {
@@ -138,7 +223,7 @@ void Admission::Wrote(Charge charge, MonotonicTime began, MonotonicTime now) {
 }
 
 uint32_t Admission::read_bytes_max() const {
-  const size_t usual = reads_.running <= kFewReads ? kUsualBytesMax : found_usual_;
+  const size_t usual = QueueOf(Line::kReads).running <= kFewReads ? kUsualBytesMax : found_usual_;
   return static_cast<uint32_t>(std::max(kCopiesOfRead * usual, kReadBytesMin));
 }
 

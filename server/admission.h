@@ -1,6 +1,6 @@
-// Which of the clients' requests the node may begin, by the memory that they hold
-// (server/request_memory.h) and by how long writes take. The others wait here in order, reads and
-// writes apart, so that a disk that is behind does not delay reads.
+// Which requests the node may begin, by the memory that they hold (server/request_memory.h,
+// server/write_cost.h) and by how long writes take. The others wait here in order, reads and writes
+// apart, so that a disk that is behind does not delay reads.
 //
 //   Admit ─▶ begin it now: Began … Ended
 //     └────▶ it waits ─▶ Next: begin it now, unless its time is over
@@ -10,20 +10,31 @@
 // behind on any replica. The excess then waits here and in the clients' sockets, where it is safe
 // to wait, instead of passing its deadline half done.
 //
+// Two kinds of writes step out of that line, so that the others need not wait for them: writes of
+// large records, which have a window of their own, and writes that wait for disk space. Later
+// writes to the same key follow them, which keeps the order of a pipeline.
+//
 // Values, no clock: time is passed in. Loop thread only.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
+#include <map>
+#include <memory>
 #include <optional>
 #include <vector>
 
+#include "base/ids.h"
 #include "base/time.h"
 #include "server/front.h"
 #include "server/monitor/slow_operations.h"
 #include "server/request_memory.h"
+#include "server/write_cost.h"
 #include "wire/client_message.h"
+#include "wire/peer_message.h"
 
 namespace eddy::server {
 
@@ -31,46 +42,67 @@ class Admission {
  public:
   // A request without a timeout of its own waits this many times its deadline, if its queue moves.
   static constexpr int kPatience = 5;
+  // From this size on a record is large.
+  static constexpr size_t kLargeRecordBytes = size_t{1} << 20;
 
+  enum class Line : uint8_t { kReads, kWrites, kLargeWrites, kForSpace };
+  // What a running request is charged.
+  struct Charge {
+    size_t bytes = 0;
+    Line line = Line::kReads;
+    WriteCosts::Cost cost = {};
+
+    bool is_write() const { return line != Line::kReads; }
+  };
+  // The message that another node has sent a request in.
+  struct Envelope {
+    NodeId from;
+    wire::ForwardRequest message;  // without its request
+  };
   struct Request {
     wire::ClientRequest request;
     Front::Done done;
     MonotonicTime since;
     MonotonicTime until;  // its deadline
     Door door = Door::kNative;
-    bool patient = false;  // its client named no timeout
+    bool patient = false;                          // its client named no timeout
+    std::unique_ptr<Envelope> envelope = nullptr;  // null: of a client of this node
+    Charge charge = {};                            // set when it may begin
   };
-  // What a running request is charged, in bytes.
-  struct Charge {
-    size_t bytes = 0;
-    bool is_write = false;
-  };
+  using NeedsSpace = std::function<bool(const wire::ClientRequest&)>;
 
-  // `write_time_max`: the window of writes shrinks while they take longer.
-  Admission(size_t bytes_max, Duration write_time_max);
+  // `write_time_max`: the window of writes shrinks while they take longer. `sizes` outlives it.
+  Admission(size_t bytes_max, Duration write_time_max, const storage::RecordSizes* sizes);
 
   // Whether it may begin now. If not it is taken, and waits.
   [[nodiscard]] bool Admit(Request* request);
   // The next of those that wait, if there is memory for it. `until` says whether it is too late.
   [[nodiscard]] std::optional<Request> Next(MonotonicTime now);
-  // Whether Next would give one.
-  bool HasNext() const { return HasNext(reads_) || HasNext(writes_); }
+  // Whether a call of Next would get anywhere.
+  bool HasNext() const;
   // Those that have waited too long.
   [[nodiscard]] std::vector<Request> TakeExpired(MonotonicTime now);
+  // Forgets the requests of this node that wait.
+  void Drop(NodeId forwarder);
 
-  // Charges the coordinator's own copy of a value, and those on their way to other replicas; for a
-  // read, as much as recent reads have found.
-  [[nodiscard]] Charge Began(const wire::ClientRequest& request);
+  // Requires a request that Admit or Next has just let through.
+  [[nodiscard]] Charge Began(const Request& request);
   // Ignores an empty charge.
-  void Ended(Charge charge);
+  void Ended(const Charge& charge);
   // The size of what a read has found.
   void Found(size_t bytes);
   // A write that began at `began` has succeeded.
-  void Wrote(Charge charge, MonotonicTime began, MonotonicTime now);
+  void Wrote(const Charge& charge, MonotonicTime began, MonotonicTime now);
   // The most that a read which begins now may load. Beyond, see server/large_reads.h.
   uint32_t read_bytes_max() const;
 
-  size_t waiting() const { return memory_.parked; }
+  // Writes for which this is true wait, until it is called with null.
+  void WaitForSpace(NeedsSpace needs_space, MonotonicTime now);
+  // While this is false, large writes do not begin.
+  void AllowLargeWrites(bool allowed) { large_writes_allowed_ = allowed; }
+
+  size_t waiting() const { return memory_.parked + memory_.parked_apart; }
+  const WriteCosts& costs() const { return costs_; }
   // For whatever else holds some of it.
   RequestMemory& memory() { return memory_; }
   const RequestMemory& memory() const { return memory_; }
@@ -84,19 +116,31 @@ class Admission {
     size_t running = 0;
     size_t running_bytes = 0;
     size_t window_bytes = SIZE_MAX;
+    std::map<uint64_t, size_t> keys;  // of a line apart: how many wait, by a hash of their key
   };
 
-  bool MayBegin(const Queue& queue) const;
-  bool HasNext(const Queue& queue) const { return !queue.waiting.empty() && MayBegin(queue); }
-  static MonotonicTime ExpiryOf(const Request& request, const Queue& queue);
-  void Unpark(const Request& request);
+  static bool IsApart(Line line) { return line > Line::kWrites; }
+  Queue& QueueOf(Line line) { return queues_[static_cast<size_t>(line)]; }
+  const Queue& QueueOf(Line line) const { return queues_[static_cast<size_t>(line)]; }
+  // For a write that no earlier one of the main line waits before.
+  Line LineOf(const wire::ClientRequest& request, const WriteCosts::Cost& cost) const;
+  Charge ChargeOf(const wire::ClientRequest& request, Line line,
+                  const WriteCosts::Cost& cost) const;
+  bool MayBegin(Line line) const;
+  bool HasNext(Line line) const { return !QueueOf(line).waiting.empty() && MayBegin(line); }
+  MonotonicTime ExpiryOf(const Request& request, Line line) const;
+  void Park(Line line, Request&& request);
+  Request TakeFirst(Line line);
+  std::vector<Request> TakeIf(const std::function<bool(const Request&, Line)>& is_taken);
 
   const Duration write_time_max_;
   RequestMemory memory_;
   MemoryShare waiting_share_;
-  MemoryShare under_way_share_;
-  Queue reads_;
-  Queue writes_;
+  MemoryShare under_way_share_;  // without large writes
+  WriteCosts costs_;
+  std::array<Queue, 4> queues_;  // by Line
+  NeedsSpace needs_space_;
+  bool large_writes_allowed_ = true;
   MonotonicTime shrunk_at_;  // the window of writes
   // Large at first, because a start is when all clients come at once.
   size_t found_usual_ = kUsualBytesMax;

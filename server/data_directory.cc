@@ -37,6 +37,7 @@ Status DataDirectory::Open(const MemoryPlan& memory, const FilePlan& files, Rand
     return rocks->Checkpoint(directory);
   };
   compactor_ = (*engine)->compactor();
+  shrink_cache_ = std::bind_front(&storage::RocksEngine::ShrinkCache, &*(*engine));
   engine_ = *std::move(engine);
   return {};
 }

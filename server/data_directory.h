@@ -3,6 +3,8 @@
 // for example on a port that is in use, leaves the node's identity as it was. Loop thread only.
 #pragma once
 
+#include <cstddef>
+#include <functional>
 #include <memory>
 
 #include "base/random.h"
@@ -42,12 +44,15 @@ class DataDirectory {
   // Null for the engine in memory.
   const BackupKeeper::Make& checkpoint() const { return checkpoint_; }
   storage::Compactor* compactor() const { return compactor_; }
+  // As RocksEngine::ShrinkCache.
+  const std::function<void(size_t)>& shrink_cache() const { return shrink_cache_; }
 
  private:
   const ProcessContext context_;
   std::unique_ptr<storage::Engine> engine_;
   BackupKeeper::Make checkpoint_;
   storage::Compactor* compactor_ = nullptr;
+  std::function<void(size_t)> shrink_cache_ = [](size_t /*bytes*/) {};
 };
 
 }  // namespace eddy::server

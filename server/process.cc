@@ -211,7 +211,8 @@ void Process::MakeNode(DataDirectory::Claimed claimed, MonotonicTime started_at)
                      .config = &config_,
                      .memory = &memory_,
                      .log = &limited_log_,
-                     .slow = listeners_->slow_limits()},
+                     .slow = listeners_->slow_limits(),
+                     .shrink_cache = directory_.shrink_cache()},
       self, cluster_->View(), BucketsOfSettings(context_, cluster_->settings(), config_.buckets),
       std::move(claimed.identity), claimed.trees_are_kept, claimed.partition_bits, random_.Fork());
   monitor_.emplace(
@@ -376,7 +377,7 @@ void Process::OnPeerUp(NodeId peer) {
 void Process::OnPeerDown(NodeId peer) {
   listeners_->shard_interest().Forget(peer);
   cluster_->PeerDown(peer);
-  shard_->node().PeerDown(now(), peer);
+  shard_->PeerDown(peer);
 }
 
 void Process::OnPeerMessage(NodeId from, wire::PeerMessage&& message) {

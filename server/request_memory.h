@@ -65,6 +65,8 @@ struct RequestMemory {
   MemoryAccount under_way;
   // Requests that wait for memory.
   size_t parked = 0;
+  // Likewise, but those that wait apart, so that the others need not: large writes.
+  size_t parked_apart = 0;
 
   // Also while those that wait could be begun: they come first.
   bool crowded() const { return taken.full() || under_way.full() || parked > 0; }

@@ -1,15 +1,15 @@
 #include "server/shard.h"
 
 #include <algorithm>
-#include <array>
 #include <chrono>
+#include <functional>
 #include <utility>
 
 #include <fmt/core.h>
 
-#include "base/words.h"
-#include "model/types/reply.h"
 #include "node/cluster/cluster.h"
+#include "server/evictions.h"
+#include "server/monitor/process_figures.h"
 #include "storage/kept_trees.h"
 
 namespace eddy::server {
@@ -26,16 +26,18 @@ storage::TreeKeeper::Options TreesOf(const node::BucketTable& buckets, unsigned 
 }
 
 std::unique_ptr<storage::Store> MakeStore(const Shard::Setting& setting, storage::TreeKeeper* trees,
-                                          storage::ChangeLog* changes,
+                                          storage::ChangeLog* changes, storage::RecordSizes* sizes,
                                           const storage::Identity& identity) {
   const Config& config = *setting.config;
   const size_t record_bytes = config.engine == EngineKind::kMemory ? 0 : setting.memory->records;
-  return std::make_unique<storage::Store>(
+  auto store = std::make_unique<storage::Store>(
       setting.engine, identity.lease, trees, record_bytes,
       storage::HintLedger(config.hint_bytes_max, identity.hints), identity.damaged, changes);
+  store->ReportSizesTo(sizes);
+  return store;
 }
 
-node::NodeOptions OptionsOf(const Config& config, unsigned partition_bits) {
+node::NodeOptions OptionsOf(const Config& config, const MemoryPlan& plan, unsigned partition_bits) {
   node::NodeOptions options;
   options.partition_bits = partition_bits;
   options.deadline_default = config.deadline;
@@ -45,6 +47,8 @@ node::NodeOptions OptionsOf(const Config& config, unsigned partition_bits) {
   options.chunks.order_bytes = *config.memory_limit_bytes / 4;
   options.chunks.reach_bytes =
       std::max<size_t>(options.chunks.reach_bytes, *config.memory_limit_bytes / 8);
+  options.script_growth_bytes_max = plan.requests / 8;
+  options.lingering_bytes_max = plan.peers;
   options.durability = config.durability;
   options.background.bytes_per_second = config.background_bytes_per_second;
   options.background.foreground_p99_max = config.foreground_p99_max;
@@ -73,15 +77,22 @@ Shard::Shard(const Setting& setting, const ring::Member& self, cluster::View vie
       plan_(*setting.memory),
       log_(*setting.log),
       buckets_(std::move(buckets)),
-      admission_(plan_.requests, config_.deadline / 4),
+      sizes_(*config_.memory_limit_bytes / 128),
+      admission_(plan_.requests, config_.deadline / 4, &sizes_),
+      forwarded_(plan_.requests, &sizes_),
       large_reads_(plan_.requests / 2),
+      governor_(*config_.memory_limit_bytes + *config_.memory_limit_bytes / 8,
+                {.resident_bytes = [] { return ResidentBytes().value_or(0); },
+                 .return_freed = ReturnFreedMemory,
+                 .shrink_cache = setting.shrink_cache}),
       trees_(TreesOf(buckets_, partition_bits)),
       changes_({.bytes_max = plan_.changes}, random.Next()),
-      store_(setting.loop, setting.engine, MakeStore(setting, &trees_, &changes_, identity),
+      store_(setting.loop, setting.engine,
+             MakeStore(setting, &trees_, &changes_, &sizes_, identity),
              StoreRunnerOptions{.limits = {.bytes_waiting_max = plan_.peers / 2},
                                 .bytes_read_max = plan_.peers / 4},
              [this] { arrived_ = true; }),
-      node_(OptionsOf(config_, partition_bits), buckets_, self, std::move(view),
+      node_(OptionsOf(config_, plan_, partition_bits), buckets_, self, std::move(view),
             trees_are_kept ? WithTrees(std::move(identity), setting.engine, &trees_)
                            : std::move(identity),
             random),
@@ -112,6 +123,7 @@ bool Shard::RunEffects() {
     host_.Send(send);
     if (const auto* forwarded = std::get_if<wire::ForwardReply>(&send.message)) {
       EndLargeRead({send.to, forwarded->op});
+      NoteSize(forwarded_.Ended({send.to, forwarded->op}));
     }
   }
   for (node::OversizedRead& read : effects_.oversized) ParkLargeRead(std::move(read));
@@ -166,24 +178,31 @@ void Shard::Tick(Now now) {
   LookAtBegun();
   tracer_.Tick(now.monotonic);
   keys_.Tick(now.monotonic);
+  Govern();
   Evict();
   RefuseWaitedTooLong(now.monotonic);
   if (now.monotonic - reads_chosen_at_ >= node::ReadChoice::kLookEvery) ChooseReads();
 }
 
+void Shard::NoteSize(size_t record_bytes) {
+  if (record_bytes < Admission::kLargeRecordBytes) return;
+  governor_.NoteRequest(record_bytes, clock());
+  Govern();
+}
+
+void Shard::Govern() {
+  allows_large_ = governor_.Tick(clock());
+  admission_.AllowLargeWrites(allows_large_);
+  forwarded_.AllowLargeWrites(allows_large_);
+}
+
 void Shard::Evict() {
-  for (wire::ListedKey& key : node_.TakeEvictions()) {
-    wire::ClientRequest request{
-        .bucket = key.bucket,
-        .key = key.key,
-        .action = wire::EditAction{PackWords(std::array<std::string_view, 1>{"DEL"})}};
-    Submit(std::move(request), [this, key = std::move(key)](const wire::ClientReply& reply) {
-      const auto deleted = types::ReplyReader(reply.result).Next();
-      const bool evicted = !reply.error && deleted && deleted->number == 1;
-      node_.EvictionEnded(evicted);
-      if (evicted) host_.Evicted(key.bucket, key.key);
-    });
-  }
+  SubmitEvictions(
+      &node_,
+      [this](wire::ClientRequest&& request, Front::Done done) {
+        Submit(std::move(request), std::move(done));
+      },
+      [this](const wire::ListedKey& key) { host_.Evicted(key.bucket, key.key); });
 }
 
 void Shard::ChooseReads() {
@@ -195,8 +214,24 @@ void Shard::Receive(NodeId from, wire::PeerMessage&& message) {
   // Of what others ask for a client, the node does nothing once no time is left.
   if (auto* forward = std::get_if<wire::ForwardRequest>(&message)) {
     forward->request.deadline -= host_.InputWaited();
+    const bool waits = forward->request.IsWrite()
+                           ? !forwarded_.Admit(from, forward, clock())
+                           : ParkIfLarge({from, forward->op}, &forward->request);
+    if (waits) return;
     node_.LimitReads(admission_.read_bytes_max());
+  } else if (const auto* write = std::get_if<wire::WriteRequest>(&message)) {
+    const size_t bytes = write->record.size();
+    if (bytes >= Admission::kLargeRecordBytes) governor_.NoteRecord(bytes, clock());
   }
+  Deliver(from, std::move(message));
+}
+
+void Shard::PeerDown(NodeId peer) {
+  forwarded_.PeerDown(peer);
+  node_.PeerDown(host_.now(), peer);
+}
+
+void Shard::Deliver(NodeId from, wire::PeerMessage&& message) {
   if (tracer_.on()) tracer_.Before(node_.effects(), Moment(), from, message);
   node_.Receive(host_.now(), from, std::move(message));
   LookAtBegun();
@@ -210,9 +245,17 @@ void Shard::Follow(node::BucketTable buckets) {
   ChooseReads();
 }
 
-void Shard::RefuseWrites(std::optional<Error> why) {
-  node_.NoRoom(why.has_value());
-  store_.RefuseForRoom(std::move(why));
+void Shard::RefuseWrites(std::optional<Error> why, bool spares_caches) {
+  Admission::NeedsSpace needs_space;
+  if (why && !spares_caches) needs_space = std::bind_front(&Shard::NeedsSpace, this);
+  admission_.WaitForSpace(std::move(needs_space), clock());
+  node_.NoRoom(why.has_value(), !spares_caches);
+  store_.RefuseForRoom(std::move(why), spares_caches);
+}
+
+// While the others have room, the write goes to one of them.
+bool Shard::NeedsSpace(const wire::ClientRequest& request) const {
+  return buckets_.Find(request.bucket).is_cache() && !node_.OthersHaveRoom() && MayGrow(request);
 }
 
 // --- The way of a client's request: not at all where it has come too late, begun when there is
@@ -266,10 +309,15 @@ void Shard::BeginWaiting() {
     next->request.deadline = next->patient ? Duration::zero() : left;
     Begin(*std::move(next));
   }
+  while (auto next = forwarded_.Next(clock())) Deliver(next->from, std::move(next->message));
 }
 
 void Shard::RefuseWaitedTooLong(MonotonicTime now) {
   for (Admission::Request& waited : admission_.TakeExpired(now)) RefuseForMemory(std::move(waited));
+  for (const auto& [forwarder, write] : forwarded_.TakeExpired(now)) {
+    wire::ClientReply reply{.id = write.request.id, .error = NoteNoMemory()};
+    host_.Send({forwarder, wire::ForwardReply{.op = write.op, .reply = std::move(reply)}});
+  }
   for (const node::OversizedRead& read : large_reads_.TakeExpired(now)) {
     wire::ClientReply reply{.id = read.request.id, .error = NoteNoMemory()};
     const auto [forwarder, id] = read.requester;
@@ -308,11 +356,23 @@ void Shard::ParkLargeRead(node::OversizedRead&& read) {
   large_read_ended_ = true;
 }
 
+bool Shard::ParkIfLarge(const node::Requester& requester, wire::ClientRequest* request) {
+  if (!std::holds_alternative<wire::GetAction>(request->action)) return false;
+  const size_t bytes = admission_.costs().StoredBytesOf(request->bucket, request->key);
+  if (bytes < Admission::kLargeRecordBytes) return false;
+  const bool has_default = request->deadline == Duration::zero() && requester.forwarder.IsNone();
+  const MonotonicTime deadline =
+      clock() + (has_default ? Duration(config_.deadline) : request->deadline);
+  ParkLargeRead({requester, std::move(*request), deadline, bytes});
+  return true;
+}
+
 void Shard::BeginLargeReads() {
   large_read_ended_ = false;
-  if (large_reads_.waiting() == 0) return;
+  if (large_reads_.waiting() == 0 || !allows_large_) return;
   const auto has_room = [this](NodeId forwarder) { return host_.HasRoomForReply(forwarder); };
   while (auto read = large_reads_.Next(has_room)) {
+    governor_.NoteRequest(read->bytes, clock());
     // It is handed back again only if it turns out to be far larger still.
     node_.LimitReads(static_cast<uint32_t>(std::min<size_t>(2 * read->bytes, UINT32_MAX)));
     // One whose time has just run out is the node's to refuse.
@@ -357,14 +417,16 @@ void Shard::Begin(Admission::Request&& begun) {
   tickets_[ticket] = {.done = std::move(begun.done),
                       .operation = OperationOf(begun.request),
                       .since = begun.since,
-                      .charge = admission_.Began(begun.request),
+                      .charge = admission_.Began(begun),
                       .patient = begun.patient,
                       .queued = clock() - begun.since,
                       .sample = keys_.Begin(begun.request, clock()),
                       .sketch = OperationSketch(begun.request, begun.door)};
   ++tickets_out_;
+  NoteSize(begun.charge.cost.bytes());
   if (!reads_.choices().empty()) reads_.Apply(&begun.request);
   if (tracer_.on()) TraceBegun(ticket, begun.request);
+  if (ParkIfLarge({.forwarder = {}, .id = ticket}, &begun.request)) return;
   node_.LimitReads(admission_.read_bytes_max());
   node_.Submit(host_.now(), ticket, std::move(begun.request));
   LookAtBegun();
@@ -400,8 +462,9 @@ void Shard::Answer(node::ClientAnswer&& answer) {
   free_tickets_.push_back(ticket);
   --tickets_out_;
   admission_.Ended(asked.charge);
+  NoteSize(asked.charge.cost.bytes());
   EndLargeRead({.forwarder = {}, .id = ticket});
-  if (!answer.reply.error && asked.charge.is_write) {
+  if (!answer.reply.error && asked.charge.is_write()) {
     admission_.Wrote(asked.charge, asked.since + asked.queued, clock());
   } else if (!answer.reply.error && asked.operation == Operation::kGet) {
     admission_.Found(BytesOf(answer.reply));

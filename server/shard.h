@@ -12,6 +12,7 @@
 #include <uv.h>
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -29,8 +30,10 @@
 #include "server/clock.h"
 #include "server/config/config.h"
 #include "server/config/memory_plan.h"
+#include "server/forwarded_writes.h"
 #include "server/front.h"
 #include "server/large_reads.h"
+#include "server/memory_governor.h"
 #include "server/monitor/key_samples.h"
 #include "server/monitor/key_tracer.h"
 #include "server/monitor/latencies.h"
@@ -40,6 +43,7 @@
 #include "storage/change_log.h"
 #include "storage/engine.h"
 #include "storage/identity.h"
+#include "storage/record_sizes.h"
 #include "storage/tree_keeper.h"
 #include "wire/send.h"
 
@@ -75,6 +79,7 @@ class Shard {
     const MemoryPlan* memory;
     LimitedLog* log;
     const SlowLimits* slow;
+    std::function<void(size_t bytes)> shrink_cache;  // as for MemoryGovernor
   };
   // `trees_are_kept`: those of the last stop are good.
   Shard(const Setting& setting, const ring::Member& self, cluster::View view,
@@ -87,6 +92,7 @@ class Shard {
   void Unblock(uint64_t ticket) { node_.Unblock(host_.now(), ticket); }
   // From another node, for this shard's.
   void Receive(NodeId from, wire::PeerMessage&& message);
+  void PeerDown(NodeId peer);
   // Verbs of the cluster's, whose results go to the host.
   void Execute(std::vector<storage::StoreVerb>* verbs);
 
@@ -99,7 +105,7 @@ class Shard {
   void EndTurn();
   // Something is left to do at once; and: nothing waits here but the node's own timers.
   bool HasMore() const {
-    return admission_.HasNext() || store_.turns().has_background() ||
+    return admission_.HasNext() || forwarded_.HasNext() || store_.turns().has_background() ||
            (large_read_ended_ && large_reads_.waiting() > 0);
   }
   bool IsIdle() const { return requests_waiting() == 0 && store_.turns().idle(); }
@@ -108,8 +114,9 @@ class Shard {
   const node::BucketTable& buckets() const { return buckets_; }
   void Follow(node::BucketTable buckets);
 
-  // Has what writes refused, or taken again.
-  void RefuseWrites(std::optional<Error> why);
+  // Has what writes refused, or taken again. Writes to caches are stored if it `spares_caches`, and
+  // otherwise wait for the space that eviction frees.
+  void RefuseWrites(std::optional<Error> why, bool spares_caches);
   // Of those that clients wait for; and of all that the node has begun.
   bool AllAnswered() const { return tickets_out_ == 0 && blocked_.empty(); }
   bool AllEnded() const {
@@ -130,7 +137,9 @@ class Shard {
   const KeySamples& keys() const { return keys_; }
   const node::ReadChoice& reads() const { return reads_; }
   KeyTracer& tracer() { return tracer_; }
-  size_t requests_waiting() const { return admission_.waiting() + large_reads_.waiting(); }
+  size_t requests_waiting() const {
+    return admission_.waiting() + forwarded_.waiting() + large_reads_.waiting();
+  }
   // Which the sessions of the doors share.
   RequestMemory& memory() { return admission_.memory(); }
   uint64_t too_late() const { return too_late_; }
@@ -157,6 +166,7 @@ class Shard {
 
   MonotonicTime clock() { return host_.now().monotonic; }
   bool CompleteResults();
+  void Deliver(NodeId from, wire::PeerMessage&& message);
   void AnswerRefused();
   void Begin(Admission::Request&& begun);
   void Refuse(const wire::ClientRequest& request, Front::Done done, Door door, MonotonicTime since,
@@ -165,13 +175,19 @@ class Shard {
   void RefuseWaitedTooLong(MonotonicTime now);
   void RefuseForMemory(Admission::Request&& waited);
   Error NoteNoMemory();
+  bool NeedsSpace(const wire::ClientRequest& request) const;
   void ParkLargeRead(node::OversizedRead&& read);
   void BeginLargeReads();
+  // True: it is a read of a record that is known to be large, and has been taken.
+  bool ParkIfLarge(const node::Requester& requester, wire::ClientRequest* request);
   void EndLargeRead(const node::Requester& requester);
   void Answer(node::ClientAnswer&& answer);
   // Notes what took long.
   void LookAtEnded(const Ticket& ticket, const wire::ClientReply& reply,
                    const node::AwaitedLast& awaited);
+  // Of a request that begins or ends.
+  void NoteSize(size_t record_bytes);
+  void Govern();
   void Evict();
   void ChooseReads();
   void ShowCrowded(const node::Crowded& crowded);
@@ -187,8 +203,12 @@ class Shard {
   LimitedLog& log_;
 
   node::BucketTable buckets_;
+  storage::RecordSizes sizes_;
   Admission admission_;
+  ForwardedWrites forwarded_;
   LargeReads large_reads_;
+  MemoryGovernor governor_;
+  bool allows_large_ = true;
   bool large_read_ended_ = false;  // in this turn
   storage::TreeKeeper trees_;
   storage::ChangeLog changes_;

@@ -52,7 +52,9 @@ class StoreRunner {
   void Execute(std::vector<storage::StoreVerb>* verbs, std::vector<storage::StoreResult>* results);
   void ExecuteBackground(std::vector<storage::StoreResult>* results);
   void Commit(std::vector<storage::StoreResult>* results);
-  void RefuseForRoom(std::optional<Error> error) { turns_.RefuseForRoom(std::move(error)); }
+  void RefuseForRoom(std::optional<Error> error, bool spares_caches) {
+    turns_.RefuseForRoom(std::move(error), spares_caches);
+  }
   std::string Peek(std::string_view key, storage::Tier tier) { return turns_.Peek(key, tier); }
   // What readers and syncs have brought: executes verbs that waited, appends results. Commit ends
   // this turn as any other: the next sync waits for it. Of large rows it takes a few, and is called

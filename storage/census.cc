@@ -58,6 +58,11 @@ std::optional<size_t> Census::BucketOf(std::string_view key) const {
   return static_cast<size_t>(found - buckets.begin());
 }
 
+bool Census::IsInCache(std::string_view key) const {
+  const std::optional<size_t> bucket = BucketOf(key);
+  return bucket && settings_.buckets[*bucket].is_cache;
+}
+
 std::optional<WallTime> Census::Change(std::string_view key, Before before,
                                        std::string_view after) {
   const BucketTally::Row row = CensusRowOf(key, after);

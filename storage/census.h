@@ -51,6 +51,9 @@ class Census {
   void Forget(std::string_view key);
   void ForgetAll();
 
+  // Whether the encoded key is in a bucket with a size limit, as of the last settings.
+  bool IsInCache(std::string_view key) const;
+
   // Returns the verb's reply; kBusy for a page that has to be read again from Begin on.
   Result<std::string> Execute(const CensusVerb& verb, const std::vector<Staged>& staged);
 

@@ -315,7 +315,7 @@ Store::Step Store::PrepareWrite(const Call& call, Found* found) {
     if (twin_of == actor_) actor_ = {};
     return refuse(record.error(), twin_of);
   }
-  if (refuse_new_values_ && !verb.uses_reserve && std::holds_alternative<JoinVerb>(verb.action) &&
+  if (refuse_new_values_ && !IsSpared(verb) && std::holds_alternative<JoinVerb>(verb.action) &&
       HasNewValues(*record, stored.record)) {
     return refuse(*refuse_new_values_);
   }
@@ -581,6 +581,9 @@ void Store::CacheWrite(const StagedWrite& staged) {
 }
 
 void Store::Cache(std::string_view key, std::string_view record, uint64_t remembered_since) {
+  if (sizes_ != nullptr && record.size() >= RecordSizes::kListedBytesMin) {
+    sizes_->Note(key, record.size());
+  }
   if (cache_.Takes(key, record.size())) return cache_.Put(key, record, remembered_since);
   // An outline has no place for votes.
   if (!cache_.Takes(key, 0) || IsVoted(record)) return cache_.Erase(key);

@@ -40,6 +40,7 @@
 #include "storage/hint_ledger.h"
 #include "storage/identity.h"
 #include "storage/record_cache.h"
+#include "storage/record_sizes.h"
 #include "storage/tree_keeper.h"
 #include "storage/verb.h"
 
@@ -101,7 +102,17 @@ class Store {
   // From now on a join that brings a value which this replica has not seen fails with `error`;
   // nullopt: none does. Other joins remove values or only vote, and a key of a linearizable bucket
   // cannot be read without those votes.
-  void RefuseNewValues(std::optional<Error> error) { refuse_new_values_ = std::move(error); }
+  void RefuseNewValues(std::optional<Error> error, bool spares_caches = false) {
+    refuse_new_values_ = std::move(error);
+    spares_caches_ = spares_caches;
+  }
+  // Whether the verb is stored although new values are refused.
+  bool IsSpared(const StoreVerb& verb) const {
+    return verb.uses_reserve || (spares_caches_ && census_.IsInCache(verb.key));
+  }
+
+  // Keeps `sizes` current from now on, which must outlive the store.
+  void ReportSizesTo(RecordSizes* sizes) { sizes_ = sizes; }
 
   // Verbs executed and not yet known durable: what a bound on memory is set on.
   size_t waiting() const { return staged_.size() + unsynced_.size(); }
@@ -271,6 +282,8 @@ class Store {
   Census census_;
   ChunkSummaries summaries_{engine_};
   std::optional<Error> refuse_new_values_;
+  bool spares_caches_ = false;
+  RecordSizes* sizes_ = nullptr;  // null: nobody asks
 
   // The turn under way: what it writes, one write a record, and which write is whose, for verbs
   // that follow on the same key; and the verbs that wait for it.

@@ -80,6 +80,7 @@ std::optional<WallTime> Store::CountWrite(const StoreVerb& verb, const Stored& b
   const bool is_repair = verb.background && std::holds_alternative<JoinVerb>(verb.action);
   if (is_repair && !ChunkIn(verb.key).empty()) census_.NoteLateChunk(verb.key);
   const size_t bytes = before.outlined ? before.outlined_bytes : before.record.size();
+  if (sizes_ != nullptr) sizes_->Note(verb.key, after.size());
   return census_.Change(verb.key, {before.record, bytes}, after);
 }
 
@@ -89,6 +90,13 @@ bool Store::Execute(const Call& call, const CensusVerb* census) {
     const Write& write = each.write;
     if (write.space != Space::kData) continue;
     staged.push_back({write.key, write.value ? *write.value : std::string_view()});
+  }
+  if (const auto* feed = std::get_if<CensusFeed>(&census->step);
+      feed != nullptr && sizes_ != nullptr) {
+    // A row may have changed since it was read, so a page adds to the sizes and takes nothing away.
+    for (const ScannedRow& row : feed->rows) {
+      if (row.bytes >= RecordSizes::kListedBytesMin) sizes_->Note(row.key, row.bytes);
+    }
   }
   Result<std::string> reply = census_.Execute(*census, staged);
   if (!reply) return call.Refuse(reply.error());

@@ -183,7 +183,7 @@ void Turns::Wait(Line* line, Waiter waiter, size_t bytes) {
 
 std::optional<Error> Turns::Refuses(const StoreVerb& verb) {
   if (failure_) return failure_;
-  if (no_room_ && NeedsRoom(verb)) {
+  if (no_room_ && NeedsRoom(verb) && !store_->IsSpared(verb)) {
     ++counters_.refused_no_room;
     return no_room_;
   }

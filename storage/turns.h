@@ -106,9 +106,10 @@ class Turns {
   void Synced(uint64_t commit, const Status& status, std::vector<StoreResult>* results);
 
   // From now on what needs room is refused with this error; nullopt: nothing is. Reads, deletes and
-  // what keeps the node going are done all the same.
-  void RefuseForRoom(std::optional<Error> error) {
-    store_->RefuseNewValues(error);
+  // what keeps the node going are done all the same; with `spares_caches` also writes to buckets
+  // with a size limit, which make their own room.
+  void RefuseForRoom(std::optional<Error> error, bool spares_caches = false) {
+    store_->RefuseNewValues(error, spares_caches);
     no_room_ = std::move(error);
   }
 

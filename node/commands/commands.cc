@@ -72,6 +72,7 @@ void Commands::TakeInbox(OpContext& context) {
         executor_.Take(context, std::move(part));
       }
     }
+    executor_.ResumeGated(context);
     for (LargeRequest& large : std::exchange(inbox.large, {})) {
       executor_.Take(context, std::move(large));
     }

@@ -64,6 +64,18 @@ bool HandBackIfOversized(OpContext& context, Run::Request* request, size_t bytes
   return true;
 }
 
+// What a script adds beyond its own bytes and those of the records that it has read.
+size_t UnexpectedBytes(const Run& run, const std::vector<RecordChange>& changes) {
+  if (run.kind != Run::Kind::kProgram) return 0;
+  size_t expected = run.requests.front().edit.words.size() + 1024;
+  size_t added = 0;
+  for (const RecordChange& change : changes) {
+    expected += change.base.record.size();
+    for (const types::ChunkEdit::Added& each : change.edit.added) added += each.value.size();
+  }
+  return added - std::min(added, expected);
+}
+
 }  // namespace
 
 Executor::Executor(const Services& services, WaitingRoom* room)
@@ -321,7 +333,23 @@ void Executor::Proceed(OpContext& context, Run& run) {
   if (run.reads.error) return End(context, run, {.error = run.reads.error});
   if (run.stage == Run::Stage::kClearing) return Write(context, run);
   if (chunks_.Fetch(context, run)) return;
-  run.kind == Run::Kind::kProgram ? RunProgram(context, run) : RunCommands(context, run);
+  if (run.kind != Run::Kind::kProgram) return RunCommands(context, run);
+  if (growth_.Pass(run.id())) RunProgram(context, run);
+}
+
+void Executor::ResumeGated(OpContext& context) {
+  while (const auto id = growth_.Next()) {
+    Run* const found = runs_.Find(*id);
+    if (found == nullptr) continue;
+    Run& run = *found;
+    // A write that begins with little time left would end with an unknown outcome.
+    const Coordination& asked = run.coordination();
+    if (3 * context.Left(asked.deadline) < context.now.monotonic - asked.origin.since) {
+      End(context, run, {.error = TooManyQueued()});
+    } else {
+      RunProgram(context, run);
+    }
+  }
 }
 
 void Executor::RunProgram(OpContext& context, Run& run) {
@@ -537,7 +565,8 @@ void Executor::Write(OpContext& context, Run& run) {
   run.stage = Run::Stage::kClearing;
   std::vector<RecordChange> changes;
   // If the disk is going to refuse the run, nothing may be removed beforehand.
-  const bool is_refused = node_.no_room && run.outcome.grows;
+  const bool is_refused = node_.no_room && run.outcome.grows &&
+                          !node_.buckets.Find(run.coordination().bucket).is_cache();
   if (!is_refused && run.reads.cleared_bytes > kClearedBytesMax) {
     chunks_.AppendTombstones(run, &changes);
     return Store(context, run, std::move(changes));
@@ -574,11 +603,13 @@ void Executor::Store(OpContext& context, Run& run, std::vector<RecordChange> cha
                      usual * (changes.size() / kRecordsPerDeadline);
     write.origin.since = context.now.monotonic;
   }
+  if (const size_t bytes = UnexpectedBytes(run, changes)) growth_.Began(run.id(), bytes);
   node_.fences.Succeed(run.id(), node_.operations.NextId());
   writer_.Store(context, std::move(write), std::move(changes), run.outcome.grows);
 }
 
 void Executor::Take(OpContext& context, EndedPart&& part) {
+  growth_.Ended(part.program);
   Run* const run = runs_.Find(part.program);
   if (run == nullptr) return;
   const std::optional<Error>& error = part.reply.error;

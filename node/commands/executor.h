@@ -19,6 +19,7 @@
 
 #include "node/commands/chunk_reader.h"
 #include "node/commands/edit_queue.h"
+#include "node/commands/growth_gate.h"
 #include "node/commands/key_reader.h"
 #include "node/commands/key_writer.h"
 #include "node/commands/run.h"
@@ -69,6 +70,9 @@ class Executor {
   void Take(OpContext& context, EndedPart&& part);
   // Prefetches what Take needs for this key.
   void Expect(const OpenedKey& opened) const { queue_.Expect(opened.key); }
+
+  // Runs the scripts that have waited for the writes of others, as far as those have ended.
+  void ResumeGated(OpContext& context);
 
   // For node/commands/transactions.h.
   bool HasHandovers() const { return !spread_.empty() || !held_.empty(); }
@@ -132,6 +136,7 @@ class Executor {
   KeyReader reader_;
   KeyWriter writer_;
   ChunkReader chunks_;
+  GrowthGate growth_{node_.options.script_growth_bytes_max};
   std::vector<Spread> spread_;
   std::vector<Held> held_;
 };

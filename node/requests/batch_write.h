@@ -28,6 +28,8 @@ class BatchWrite {
   // Requires ascending keys.
   void Add(std::string key, storage::EditVerb edit);
   size_t size() const { return rows_.size(); }
+  // Of the records, once they are made.
+  size_t bytes() const { return bytes_; }
 
   // Appends one verb for each record, otherwise like `pattern`: the edits the first time, and joins
   // of their results after that.

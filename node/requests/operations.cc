@@ -1,5 +1,6 @@
 #include "node/requests/operations.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace eddy::node {
@@ -28,8 +29,19 @@ void Operations::OnPeerDown(OpContext& context, PeerIndex peer) {
 }
 
 void Operations::OnTick(OpContext& context) {
+  size_t lingering = 0;
+  size_t largest = 0;
   const auto tell = [&](auto& op) {
     bool ended = false;
+    if constexpr (requires { op.lingering_bytes(); }) {
+      const size_t bytes = op.lingering_bytes();
+      if (bytes > 0 && lingering + std::min(bytes, largest) > context.options.lingering_bytes_max) {
+        op.StopLingering(context.now.monotonic);
+      } else {
+        lingering += std::min(bytes, largest);
+        largest = std::max(bytes, largest);
+      }
+    }
     if constexpr (requires { op.OnTick(context); }) ended = op.OnTick(context);
     Remember(op);
     return ended;

@@ -83,6 +83,14 @@ class PutOp {
   bool OnPeerDown(OpContext& context, PeerIndex peer);
   bool OnTick(OpContext& context);
 
+  // Of the records that it keeps after its answer, for replicas that have not stored them yet.
+  size_t lingering_bytes() const {
+    if (outcome_ != Outcome::kDone) return 0;
+    return batch_ ? batch_->bytes() : record_.size();
+  }
+  // The next tick hands those replicas over to hints, and ends the operation.
+  void StopLingering(MonotonicTime now) { coordination_.deadline = now; }
+
   Outcome outcome() const { return outcome_; }
   // Whether the outcome is another one than when this was asked last, or the operation reopened.
   bool TakeOutcomeNews() { return std::exchange(told_, outcome_) != outcome_; }

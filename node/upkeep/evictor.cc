@@ -25,6 +25,12 @@ void Evictor::Receive(OpContext& context, const wire::KeysUsed& used) {
   for (const uint64_t token : used.tokens) uses_.Note(token, context.now.wall);
 }
 
+void Evictor::NoRoom(bool no_room, bool shrink) {
+  no_room_ = no_room;
+  shrinks_ = no_room && shrink;
+  if (!no_room_ || shrinks_) full_disk_limits_.clear();
+}
+
 void Evictor::Tick(OpContext& context) {
   for (auto& [peer, tokens] : used_elsewhere_) {
     context.Send(peer, wire::KeysUsed{.op = 0, .tokens = std::move(tokens)});
@@ -48,11 +54,14 @@ void Evictor::CountNext(OpContext& context) {
     // Each member asks all others, so large clusters count less often.
     const auto members = static_cast<Duration::rep>(setting_.topology.others().size());
     count_at_ = now + kCountEvery * (1 + members / 8);
-    shrinking_ = no_room_ && now >= shrink_at_;
+    shrinking_ = shrinks_ && now >= shrink_at_;
     if (shrinking_) shrink_at_ = now + kShrinkEvery;
     caches_ = setting_.buckets.Caches();
-    std::erase_if(resume_at_,
-                  [&](const auto& each) { return std::ranges::count(caches_, each.first) == 0; });
+    const auto is_gone = [&](const auto& each) {
+      return std::ranges::count(caches_, each.first) == 0;
+    };
+    std::erase_if(resume_at_, is_gone);
+    std::erase_if(full_disk_limits_, is_gone);
     if (caches_.empty()) return;
   }
   const std::string bucket = std::move(caches_.back());
@@ -74,14 +83,25 @@ bool Evictor::Leads(const OpContext& context, uint32_t partition,
   return false;
 }
 
+uint64_t Evictor::LimitOf(const std::string& bucket, const CountedBucket& counted) {
+  if (no_room_ && !shrinks_ && !counted.incomplete) {
+    full_disk_limits_.emplace(bucket, counted.Totals().bytes + kFullDiskGrowthBytes);
+  }
+  const uint64_t limit = setting_.buckets.Find(bucket).bytes_max;
+  const auto lower = full_disk_limits_.find(bucket);
+  return lower == full_disk_limits_.end() ? limit : std::min(limit, lower->second);
+}
+
 // A count that is incomplete is too low, so it evicts too little and never too much.
 void Evictor::OnCounted(OpContext& context, const std::string& bucket,
                         const CountedBucket& counted) {
   awaits_ = false;
   const BucketProperties& properties = setting_.buckets.Find(bucket);
   const uint64_t bytes = counted.Totals().bytes;
-  if (!properties.is_cache() || (bytes <= properties.bytes_max && !shrinking_)) return;
-  const uint64_t excess = bytes - std::min(bytes, properties.bytes_max) * kTargetPercent / 100;
+  if (!properties.is_cache()) return;
+  const uint64_t limit = LimitOf(bucket, counted);
+  if (bytes <= limit && !shrinking_) return;
+  const uint64_t excess = bytes - std::min(bytes, limit) * kTargetPercent / 100;
   Round round{.bucket = bucket};
   uint64_t led_bytes = 0;
   for (const storage::PartitionCount& count : counted.partitions) {

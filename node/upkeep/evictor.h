@@ -39,8 +39,9 @@ class Evictor final : public Activity {
   // A client has asked for the key with this token, which has these replicas.
   void NoteUse(OpContext& context, ring::Token token, const Placement& placement);
   void Receive(OpContext& context, const wire::KeysUsed& used);
-  // While the disk is full, caches shrink below their limits.
-  void NoRoom(bool no_room) { no_room_ = no_room; }
+  // While the disk is full, each cache keeps the size that it had then, so that it pays for its own
+  // writes. `shrink`: the disk takes no writes at all, and caches shrink until it does.
+  void NoRoom(bool no_room, bool shrink);
 
   // Keys to delete. Each needs a call of Ended, whether it was deleted or not.
   std::vector<wire::ListedKey> TakeVictims();
@@ -48,7 +49,9 @@ class Evictor final : public Activity {
 
  private:
   static constexpr Duration kCountEvery = std::chrono::milliseconds(100);
-  static constexpr Duration kShrinkEvery = std::chrono::seconds(5);
+  static constexpr Duration kShrinkEvery = std::chrono::seconds(2);
+  // By so much a cache may still grow on a full disk, so that a few writes evict nothing.
+  static constexpr uint64_t kFullDiskGrowthBytes = uint64_t{1} << 20;
   // A cache that is too large shrinks to so much of its limit, so that the next write fits.
   static constexpr uint64_t kTargetPercent = 95;
   // A sample ends at either limit. One part in kSampleParts of it is evicted at most.
@@ -78,6 +81,7 @@ class Evictor final : public Activity {
 
   void CountNext(OpContext& context);
   void OnCounted(OpContext& context, const std::string& bucket, const CountedBucket& counted);
+  uint64_t LimitOf(const std::string& bucket, const CountedBucket& counted);
   bool Leads(const OpContext& context, uint32_t partition, const BucketProperties& bucket) const;
   void ScanPage(OpContext& context);
   void OnScanned(OpContext& context, storage::StoreResult page);
@@ -88,6 +92,8 @@ class Evictor final : public Activity {
   KeyUses uses_;
   std::map<PeerIndex, std::vector<uint64_t>> used_elsewhere_;
   bool no_room_ = false;
+  bool shrinks_ = false;
+  std::map<std::string, uint64_t> full_disk_limits_;  // by bucket
 
   MonotonicTime count_at_;
   MonotonicTime shrink_at_;

@@ -57,7 +57,9 @@ bool DiskMonitor::UpdateRefusal(const storage::EngineHealth& health) {
   } else if (out_of_space()) {
     reason = fmt::format("{}; free some disk space, delete keys, or add nodes", DescribeShortage());
   }
-  if (reason == refusal_reason_) return false;
+  const bool spared =
+      std::exchange(spares_caches_, below_reserve_ && !exhausted_ && !health.refuses_writes);
+  if (reason == refusal_reason_) return spared != spares_caches_;
   if (refusal_reason_.empty()) events_.Note("unwritable", "refuses writes: " + reason);
   if (reason.empty()) events_.Note("writable", "takes writes again");
   refusal_reason_ = std::move(reason);

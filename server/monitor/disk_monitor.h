@@ -34,7 +34,7 @@ class DiskMonitor {
   // Compares the free space with `disk_reserve_percent`. `exhausted`: the engine needs all of it
   // (Compactor::NeedsRemainingSpace), whatever the reserve is.
   void NoteFreeSpace(uint64_t percent, bool exhausted = false);
-  // Returns whether refusal() has changed, because of the engine or the free space.
+  // Returns whether the refusal has changed, because of the engine or the free space.
   bool UpdateRefusal(const storage::EngineHealth& health);
   // How many token ranges, in how many partitions, have corrupt records that await repair.
   void NoteCorruptRecords(size_t ranges, size_t partitions);
@@ -47,6 +47,8 @@ class DiskMonitor {
   bool out_of_space() const { return below_reserve_ || exhausted_; }
   // The error for writes other than deletes; nullopt: they are accepted.
   std::optional<Error> refusal() const;
+  // Whether that error spares caches, which may use the reserve because they evict as much.
+  bool spares_caches() const { return spares_caches_; }
 
  private:
   std::string DescribeShortage() const;
@@ -59,6 +61,7 @@ class DiskMonitor {
   bool below_reserve_ = false;
   bool exhausted_ = false;
   std::string refusal_reason_;  // empty: writes are accepted
+  bool spares_caches_ = false;
   size_t corrupt_ranges_ = 0;
   bool reported_corrupt_files_ = false;
 };

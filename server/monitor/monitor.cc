@@ -134,7 +134,8 @@ void Monitor::MeasureDisk() {
 }
 
 void Monitor::UpdateWriteRefusal() {
-  if (disk_.UpdateRefusal(parts_.engine.Health())) parts_.shard.RefuseWrites(disk_.refusal());
+  if (!disk_.UpdateRefusal(parts_.engine.Health())) return;
+  parts_.shard.RefuseWrites(disk_.refusal(), disk_.spares_caches());
 }
 
 std::optional<std::string> Monitor::WhyNotReady() const {

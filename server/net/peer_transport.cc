@@ -274,18 +274,44 @@ bool PeerTransport::TooMuchWaits(const Link& link) const {
 
 void PeerTransport::Send(NodeId to, const wire::PeerMessage& message,
                          std::span<const NodeId> also_to) {
+  if (!also_to.empty() && SendShared(to, message, also_to)) return;
   std::string_view frame;
   SendTo(to, message, &frame);
   for (const NodeId other : also_to) SendTo(other, message, &frame);
 }
 
-void PeerTransport::SendTo(NodeId to, const wire::PeerMessage& message, std::string_view* frame) {
+bool PeerTransport::SendShared(NodeId to, const wire::PeerMessage& message,
+                               std::span<const NodeId> also_to) {
+  constexpr size_t kSharedBytesMin = 1024 * 1024;
+  const auto* const write = std::get_if<wire::WriteRequest>(&message);
+  if (write == nullptr || write->record.size() < kSharedBytesMin || options_.faults != nullptr)
+    return false;
+  // Within the size that every node takes.
+  const auto frame = std::make_shared<SharedOutput>();
+  if (!encoder_.AppendPeerMessage(message, &frame->bytes)) return false;
+  std::vector<NodeId> receivers = {to};
+  receivers.insert(receivers.end(), also_to.begin(), also_to.end());
+  for (const NodeId receiver : receivers) {
+    Link* const link = LinkWithRoom(receiver);
+    if (link == nullptr) continue;
+    const size_t waiting = link->connection->unsent_bytes();
+    link->connection->AppendShared(frame);
+    NoteQueued(link, message, waiting, frame->bytes.size());
+  }
+  return true;
+}
+
+PeerTransport::Link* PeerTransport::LinkWithRoom(NodeId to) {
   const auto found = links_.find(to);
   Link* link = found == links_.end() ? nullptr : &found->second;
-  if (link == nullptr || link->connection == nullptr || TooMuchWaits(*link)) {
-    ++counters_.messages_dropped;
-    return;
-  }
+  if (link != nullptr && link->connection != nullptr && !TooMuchWaits(*link)) return link;
+  ++counters_.messages_dropped;
+  return nullptr;
+}
+
+void PeerTransport::SendTo(NodeId to, const wire::PeerMessage& message, std::string_view* frame) {
+  Link* const link = LinkWithRoom(to);
+  if (link == nullptr) return;
   if (options_.faults != nullptr) {
     wire::PeerMessage copy = message;
     if (WantsAnswer(message)) link->asked = true;
@@ -306,7 +332,12 @@ void PeerTransport::SendNow(Link* link, const wire::PeerMessage& message, std::s
     ++counters_.messages_dropped;
     return;
   }
-  link->largest.Note(waiting, frame->size());
+  NoteQueued(link, message, waiting, frame->size());
+}
+
+void PeerTransport::NoteQueued(Link* link, const wire::PeerMessage& message, size_t waiting,
+                               size_t bytes) {
+  link->largest.Note(waiting, bytes);
   ++counters_.messages_sent;
   if (WantsAnswer(message)) link->asked = true;
   link->connection->EndMessage();

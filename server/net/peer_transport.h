@@ -196,6 +196,12 @@ class PeerTransport {
   const Link* Find(NodeId node) const;
   bool TooMuchWaits(const Link& link) const;
   bool Smaller(NodeId other) const { return options_.hello.node < other; }
+  // Null: the message that was meant for it is dropped, and counted.
+  Link* LinkWithRoom(NodeId to);
+  // Queues one copy of a large record for all receivers. False: it is no such message.
+  bool SendShared(NodeId to, const wire::PeerMessage& message, std::span<const NodeId> also_to);
+  // `waiting`: the bytes that were queued before it.
+  void NoteQueued(Link* link, const wire::PeerMessage& message, size_t waiting, size_t bytes);
   // `*frame`: the message as it lies encoded in the output of another connection; empty: in none.
   void SendTo(NodeId to, const wire::PeerMessage& message, std::string_view* frame);
   // The part of SendTo and OnMessage that no fault keeps from its work.

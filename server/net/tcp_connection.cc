@@ -220,9 +220,10 @@ bool TcpConnection::MayStart(size_t running) {
 
 bool TcpConnection::HeldBack() const {
   if (!shared_->crowded() || lagging_) return false;
-  const bool others_wait = shared_->memory->parked > 0;
+  const RequestMemory& memory = *shared_->memory;
+  const bool others_wait = memory.parked > 0 || (memory.parked_apart > 0 && in_large_);
   if (in_large_) return others_wait || shared_->large.front() != this;
-  return others_wait && shared_->memory->overrun();
+  return others_wait && memory.overrun();
 }
 
 void TcpConnection::LeaveLarge() {

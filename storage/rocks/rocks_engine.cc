@@ -8,8 +8,10 @@
 #include <utility>
 
 #include <fmt/core.h>
+#include <rocksdb/cache.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/perf_level.h>
+#include <rocksdb/table.h>
 #include <rocksdb/utilities/checkpoint.h>
 
 #include "storage/rocks/rocks_compactor.h"
@@ -290,6 +292,13 @@ EngineUsage RocksEngine::Usage() {
           .compaction_bytes = sum(Properties::kEstimatePendingCompactionBytes),
           .compactions = one(Properties::kNumRunningCompactions),
           .flushes = one(Properties::kNumRunningFlushes)};
+}
+
+void RocksEngine::ShrinkCache(size_t bytes) {
+  const auto tables = db_->GetOptions(HandleOf(Space::kData)).table_factory;
+  rocksdb::Cache& cache = *tables->GetOptions<rocksdb::BlockBasedTableOptions>()->block_cache;
+  if (cache_bytes_ == 0) cache_bytes_ = cache.GetCapacity();
+  cache.SetCapacity(cache_bytes_ - std::min(bytes, cache_bytes_ / 2));
 }
 
 EngineHealth RocksEngine::Health() {

@@ -74,6 +74,9 @@ class RocksEngine final : public Engine {
   // call at a time.
   [[nodiscard]] Status Checkpoint(const std::string& directory);
 
+  // The block cache gives up so much of its size, but keeps half, which the memtables may take.
+  void ShrinkCache(size_t bytes);
+
   // Null unless it was opened with one.
   Compactor* compactor() const { return compactor_.get(); }
 
@@ -101,6 +104,8 @@ class RocksEngine final : public Engine {
   const std::unique_ptr<RocksPacer> pacer_;  // null where nothing is written
   const std::string news_;
   std::atomic<uint64_t> logged_{0};  // the last row that went to the log
+
+  size_t cache_bytes_ = 0;  // its full size, once it has been shrunk
 
   rocksdb::WriteBatch batch_;  // scratch
   std::vector<rocksdb::Slice> data_keys_;

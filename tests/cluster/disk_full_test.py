@@ -215,6 +215,41 @@ class DiskFullTest(unittest.TestCase):
             self.assertEqual(dropped.returncode, harness.OK, dropped)
             self.await_writes(cluster, table_mib=0)
 
+    def create_cache(self, node):
+        """Its limit is larger than the disk."""
+        harness.wait_until(lambda: node.ctl("bucket", "create", "redis:1", "bytes_max=1GiB", "--wait").returncode == harness.OK,
+                           "the limit to be accepted", SECONDS)
+
+    def test_a_cache_takes_writes_on_full_disks_and_evicts_only_to_pay_for_them(self):
+        with harness.Cluster(3, start=False) as cluster:
+            self.start_on_small_disks(cluster, reserve_percent=60)
+            first = cluster.nodes[0]
+            self.create_cache(first)
+            with first.resp() as client:
+                client.ask("SELECT", 1)
+                for i in range(10):
+                    client.ask("SET", "old%d" % i, os.urandom(100_000))
+                self.fill_and_await_refusal(cluster, 50)
+                self.assertEqual([client.ask("INCR", "n"), client.ask("DBSIZE")], [1, 11])
+                for i in range(60):
+                    client.ask("SET", "new%d" % i, os.urandom(100_000))
+                harness.wait_until(lambda: client.ask("DBSIZE") < 40, "the cache to make room", SECONDS)
+                self.assertIsNotNone(client.ask("GET", "new59"))
+
+    def test_a_write_to_a_cache_waits_for_eviction_on_a_disk_without_one_free_byte(self):
+        with harness.Cluster(1, start=False, environment={"EDDY_LIMITS_DEADLINE_MS": "20000"}) as cluster:
+            self.start_on_small_disks(cluster, reserve_percent=0)
+            alone = cluster.nodes[0]
+            self.create_cache(alone)
+            with alone.resp() as client:
+                client.socket.settimeout(150)
+                client.ask("SELECT", 1)
+                for i in range(64):
+                    client.ask("SET", "k%d" % i, os.urandom(1 << 18))
+                self.fill_and_await_refusal(cluster, 0)
+                self.assertEqual(client.ask("SET", "more", "x"), b"OK")
+                self.assertLess(client.ask("DBSIZE"), 65)
+
     @unittest.skipUnless(harness.LONG, "values are released ten seconds after they expire: set EDDY_LONG")
     def test_expiry_frees_full_disks(self):
         with harness.Cluster(3, start=False) as cluster:

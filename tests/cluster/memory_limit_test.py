@@ -60,6 +60,28 @@ class MemoryLimitTest(unittest.TestCase):
                 client.ask("EDDY.PUT", "default", "photo", VALUE * 4, "W", 3)
             self.assert_all_read(nodes, ("EDDY.GET", "default", "photo"), lambda reply: reply[1] == [VALUE * 4] * 2, clients=32)
 
+    def assert_all_change(self, nodes, command_of, clients=24):
+        """Returns the replies."""
+        def change(number):
+            with nodes[number % len(nodes)].resp() as client:
+                client.socket.settimeout(150)
+                return client.ask(*command_of(number))
+
+        with concurrent.futures.ThreadPoolExecutor(clients) as pool:
+            return list(pool.map(change, range(clients)))
+
+    def test_many_clients_change_large_values_with_short_commands(self):
+        with self.nodes(3) as nodes, nodes[0].resp() as client:
+            client.ask("SET", "hot", VALUE * 3)
+            lengths = self.assert_all_change(nodes, lambda number: ("APPEND", "hot", "x"))
+            self.assertEqual(sorted(lengths), list(range(3_000_001, 3_000_025)))
+            self.assert_all_change(nodes, lambda number: ("SETRANGE", number, 3_000_000, "x"))
+
+    def test_many_short_scripts_make_large_values(self):
+        script = "return redis.call('SETRANGE', KEYS[1], 4000000, 'x')"
+        with self.nodes(1) as nodes:
+            self.assertEqual(self.assert_all_change(nodes, lambda number: ("EVAL", script, 1, number), clients=32), [4_000_001] * 32)
+
     def test_a_huge_mget_is_streamed_and_no_message_lands_inside_it(self):
         with self.nodes(1) as nodes, nodes[0].resp() as client, nodes[0].resp() as other:
             client.ask("SET", "key", VALUE)

@@ -8,7 +8,7 @@ import os
 import shutil
 import tempfile
 
-from data_set import BUCKETS, log_in, run_steps, wait_for_settings
+from data_set import log_in, run_steps, wait_for_settings
 from deployment import Deployment, RespError, harness, quoted, wait_until
 from values import Hash, List, Set, SortedSet, Step, Stream, String
 from verifier import require_none, verify, verify_reads
@@ -173,30 +173,16 @@ def single_replica(deployment, data):
     set_default_n(deployment, data, 3)
 
 
-def limit_cache(deployment, data, limited):
-    """A bucket with a size limit evicts keys on a full disk, so it has none while the data set must stay whole."""
-    properties = data.buckets["sessions"]
-    properties.pop("bytes_max", None)
-    if limited:
-        properties["bytes_max"] = BUCKETS["sessions"]["bytes_max"]
-    deployment.ctl("bucket", "set", "sessions", f"bytes_max={properties.get('bytes_max', '')}", "--yes")
-    wait_for_settings(deployment)
-
-
-def set_disks_full(deployment, data, nodes, full):
+def set_disks_full(deployment, nodes, full):
     def refuses_writes(member):
         with deployment.http_of_member(member) as client:
             metrics = client.request("GET", "/metrics")[1].splitlines()
         return any(line.startswith(b"eddy_out_of_room") and line.endswith(b" 1") for line in metrics)
 
     members = [member for node in nodes for member in deployment.members_of(node)]
-    if full:
-        limit_cache(deployment, data, False)
     for member in members:
         deployment.set_faults(member, disk_full=full)
     wait_until(lambda: all(refuses_writes(member) == full for member in members), "the nodes to notice their disks", every=0.1)
-    if not full:
-        limit_cache(deployment, data, True)
 
 
 def refuse_additions(deployment, data):
@@ -209,18 +195,18 @@ def refuse_additions(deployment, data):
 @operation
 def all_disks_full(deployment, data):
     """Everything stays readable, and a refused write changes nothing."""
-    set_disks_full(deployment, data, deployment.nodes, True)
+    set_disks_full(deployment, deployment.nodes, True)
     refuse_additions(deployment, data)
     verify_reads(deployment, data)
-    set_disks_full(deployment, data, deployment.nodes, False)
+    set_disks_full(deployment, deployment.nodes, False)
     verify(deployment, data)
 
 
 @operation
 def one_disk_full(deployment, data):
-    set_disks_full(deployment, data, deployment.nodes[:1], True)
+    set_disks_full(deployment, deployment.nodes[:1], True)
     verify(deployment, data, degraded=True)
-    set_disks_full(deployment, data, deployment.nodes[:1], False)
+    set_disks_full(deployment, deployment.nodes[:1], False)
     verify(deployment, data)
 
 

@@ -9,6 +9,7 @@ eddy_test(server_test
           store_runner_test.cc sync_thread_test.cc tcp_test.cc watchdog_test.cc
           announcement_test.cc
           large_reads_test.cc
+          memory_governor_test.cc
           http_reader_test.cc
   LINKS eddy_server)
 add_subdirectory(auth)

@@ -6,13 +6,20 @@
 
 #include <gtest/gtest.h>
 
+#include "base/words.h"
+#include "node/program.h"
+#include "ring/token.h"
+#include "server/forwarded_writes.h"
+#include "storage/key.h"
+
 namespace eddy::server {
 namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-constexpr size_t kMax = 2'000'000;  // a million under way
+constexpr size_t kMax = 2'000'000;    // a million under way
+constexpr size_t kFilling = 500'000;  // a value that takes all of that, and is not large
 
 class AdmissionTest : public testing::Test {
  protected:
@@ -34,7 +41,20 @@ class AdmissionTest : public testing::Test {
     return admission_.Admit(&request) ? std::optional(std::move(request)) : std::nullopt;
   }
 
-  Admission admission_{kMax, milliseconds(500)};
+  Admission::Charge Begin(Admission::Request request) {
+    return admission_.Began(Admit(std::move(request)).value());
+  }
+  Admission::Request Edit(std::string key, const std::vector<std::string_view>& words) {
+    Admission::Request edit = Put(std::move(key), 0);
+    edit.request.action = wire::EditAction{PackWords(words)};
+    return edit;
+  }
+  void Store(std::string_view key, size_t bytes) {
+    sizes_.Note(storage::EncodeKey({ring::TokenOf("b", key).value, "b", key}), bytes);
+  }
+
+  storage::RecordSizes sizes_{4096};
+  Admission admission_{kMax, milliseconds(500), &sizes_};
 };
 
 TEST_F(AdmissionTest, BeginsUntilMemoryIsShortAndThenInOrderAsOthersEnd) {
@@ -44,7 +64,7 @@ TEST_F(AdmissionTest, BeginsUntilMemoryIsShortAndThenInOrderAsOthersEnd) {
     const auto now = Admit(Put("k" + std::to_string(i), 100'000));
     if (!now) continue;
     EXPECT_EQ(admission_.waiting(), 0u);
-    held.push_back(admission_.Began(now->request));
+    held.push_back(admission_.Began(*now));
     ++begun;
   }
   EXPECT_EQ(begun, 4u) << "three copies of each";
@@ -59,7 +79,7 @@ TEST_F(AdmissionTest, BeginsUntilMemoryIsShortAndThenInOrderAsOthersEnd) {
     auto next = admission_.Next(now_);
     ASSERT_TRUE(next.has_value());
     EXPECT_EQ(next->request.key, "k" + std::to_string(i));
-    held.push_back(admission_.Began(next->request));
+    held.push_back(admission_.Began(*next));
     EXPECT_FALSE(admission_.HasNext());
   }
   for (const auto charge : held) admission_.Ended(charge);
@@ -68,9 +88,9 @@ TEST_F(AdmissionTest, BeginsUntilMemoryIsShortAndThenInOrderAsOthersEnd) {
 }
 
 TEST_F(AdmissionTest, NobodyOvertakesThoseWhoWait) {
-  const auto large = Admit(Put("large", kMax));
+  const auto large = Admit(Put("filling", kFilling));
   ASSERT_TRUE(large.has_value()) << "one of any size goes through";
-  const auto held = admission_.Began(large->request);
+  const auto held = admission_.Began(*large);
   EXPECT_FALSE(Admit(Put("first", 1)).has_value());
   admission_.Ended(held);
   EXPECT_FALSE(Admit(Put("second", 1)).has_value());
@@ -79,7 +99,7 @@ TEST_F(AdmissionTest, NobodyOvertakesThoseWhoWait) {
 }
 
 TEST_F(AdmissionTest, GivesBackWhoHasWaitedTooLong) {
-  const auto held = admission_.Began(Put("large", kMax).request);
+  const auto held = Begin(Put("filling", kFilling));
   EXPECT_FALSE(Admit(Put("patient", 10, seconds(5))).has_value());
   EXPECT_FALSE(Admit(Put("hasty", 10, seconds(1))).has_value());
   EXPECT_TRUE(admission_.TakeExpired(now_ + seconds(1) - Duration(1)).empty());
@@ -94,7 +114,7 @@ TEST_F(AdmissionTest, GivesBackWhoHasWaitedTooLong) {
 
 TEST_F(AdmissionTest, ReckonsAGetAtWhatOthersFound) {
   const auto now_usual = [this] {
-    const auto held = admission_.Began(Get().request);
+    const auto held = Begin(Get());
     admission_.Ended(held);
     return held.bytes;
   };
@@ -106,7 +126,7 @@ TEST_F(AdmissionTest, ReckonsAGetAtWhatOthersFound) {
 }
 
 TEST_F(AdmissionTest, ReadsDoNotWaitForWrites) {
-  const auto held = admission_.Began(Put("large", kMax).request);
+  const auto held = Begin(Put("filling", kFilling));
   EXPECT_FALSE(Admit(Put("next", 1)).has_value());
   EXPECT_TRUE(Admit(Get()).has_value());
   admission_.Ended(held);
@@ -116,8 +136,8 @@ TEST_F(AdmissionTest, FewerWritesRunWhileTheyAreSlow) {
   // Runs as many as may begin, all of which take so long.
   const auto round = [this](Duration took) {
     std::vector<Admission::Charge> running;
-    while (const auto begun = Admit(Put("k", 10'000))) {
-      running.push_back(admission_.Began(begun->request));
+    while (const auto begun = Admit(Edit("k", {"SET", std::string(9'300, 'v')}))) {
+      running.push_back(admission_.Began(*begun));
     }
     for (const auto charge : running) {
       admission_.Ended(charge);
@@ -136,9 +156,9 @@ TEST_F(AdmissionTest, FewerWritesRunWhileTheyAreSlow) {
 }
 
 TEST_F(AdmissionTest, APatientRequestWaitsLongerOnlyWhileItsQueueMoves) {
-  auto held = admission_.Began(Put("large", kMax).request);
+  auto held = Begin(Put("filling", kFilling));
   for (int i = 0; i < 20; ++i) {
-    Admission::Request request = Put("k", kMax);
+    Admission::Request request = Put("k", kFilling);
     request.patient = true;
     EXPECT_FALSE(Admit(std::move(request)).has_value());
   }
@@ -148,12 +168,110 @@ TEST_F(AdmissionTest, APatientRequestWaitsLongerOnlyWhileItsQueueMoves) {
     admission_.Ended(held);
     const auto next = admission_.Next(now_);
     EXPECT_GT(next->until, now_);
-    held = admission_.Began(next->request);
+    held = admission_.Began(*next);
   }
   now_ += seconds(2);
   admission_.Ended(held);
   EXPECT_LE(admission_.Next(now_)->until, now_) << "as after a pause of the process";
   EXPECT_EQ(admission_.TakeExpired(now_).size(), 15u);
+}
+
+TEST_F(AdmissionTest, ASmallWriteIsChargedForTheRecordsThatItMakes) {
+  Store("large", 5'000'000);
+  const auto charged = [this](Admission::Request request) {
+    const auto charge = Begin(std::move(request));
+    admission_.Ended(charge);
+    return charge.bytes;
+  };
+  EXPECT_LT(charged(Edit("small", {"INCR"})), 5'000u);
+  EXPECT_GT(charged(Edit("large", {"EXPIRE", "1"})), 20'000'000u);
+  EXPECT_GT(charged(Put("large", 1)), 20'000'000u) << "it may become a sibling";
+  EXPECT_GT(charged(Edit("small", {node::kProgramCommand, "script", "small", "large"})),
+            20'000'000u);
+  EXPECT_GT(charged(Edit("new", {"SETRANGE", "5000000", "x"})), 20'000'000u);
+  EXPECT_GT(charged(Edit("new", {"SETBIT", "40000000", "1"})), 20'000'000u);
+  EXPECT_GT(charged(Edit("new", {"BITFIELD", "GET", "u8", "0", "SET", "i64", "#625000", "1"})),
+            20'000'000u);
+}
+
+TEST_F(AdmissionTest, AnAppendIsChargedForThoseThatRunBeforeIt) {
+  const std::string piece(10'000, 'v');
+  size_t begun = 0;
+  for (; const auto append = Admit(Edit("log", {"APPEND", piece})); ++begun) {
+    static_cast<void>(admission_.Began(*append));
+  }
+  EXPECT_EQ(begun, 7u);
+}
+
+TEST_F(AdmissionTest, LargeWritesWaitForEachOtherAndHoldUpOnlyTheirKeys) {
+  Store("first", 5'000'000);
+  const auto running = Begin(Edit("first", {"APPEND", "x"}));
+  EXPECT_FALSE(Admit(Put("second", 2'000'000)).has_value());
+  EXPECT_FALSE(Admit(Put("second", 1)).has_value()) << "it would overtake the other one";
+  EXPECT_TRUE(Admit(Put("third", 1)).has_value());
+  EXPECT_TRUE(Admit(Get()).has_value());
+  EXPECT_FALSE(admission_.HasNext());
+  admission_.Ended(running);
+  EXPECT_EQ(ValueBytesOf(admission_.Next(now_)->request), 2'000'000u);
+  EXPECT_EQ(ValueBytesOf(admission_.Next(now_)->request), 1u);
+  EXPECT_EQ(admission_.waiting(), 0u);
+}
+
+TEST_F(AdmissionTest, ALargeWriteDoesNotOvertakeASmallOneToItsKey) {
+  const auto running = Begin(Put("filling", kFilling));
+  EXPECT_FALSE(Admit(Put("k", 1)).has_value());
+  EXPECT_FALSE(Admit(Put("k", 2'000'000)).has_value());
+  EXPECT_FALSE(admission_.HasNext());
+  admission_.Ended(running);
+  EXPECT_EQ(ValueBytesOf(admission_.Next(now_)->request), 1u);
+  EXPECT_EQ(admission_.Next(now_)->charge.line, Admission::Line::kLargeWrites);
+}
+
+TEST_F(AdmissionTest, WritesWaitForSpaceInOrderWhileEvictionsPass) {
+  admission_.WaitForSpace(MayGrow, now_);
+  for (const bool deletes : {false, true}) {
+    Admission::Request write = deletes ? Edit("k", {"DEL"}) : Put("k", 1);
+    write.request.connection = 7;
+    write.patient = true;
+    EXPECT_FALSE(Admit(std::move(write)).has_value());
+  }
+  EXPECT_TRUE(Admit(Edit("k", {"DEL"})).has_value());
+  now_ += seconds(9);
+  EXPECT_TRUE(admission_.TakeExpired(now_).empty());
+  admission_.WaitForSpace(nullptr, now_);
+  const auto first = admission_.Next(now_);
+  EXPECT_TRUE(MayGrow(first->request));
+  EXPECT_GT(first->until, now_);
+  EXPECT_FALSE(MayGrow(admission_.Next(now_)->request));
+}
+
+TEST_F(AdmissionTest, ForwardedWritesToALargeKeyRunOneAtATime) {
+  Store("large", 5'000'000);
+  ForwardedWrites forwarded(kMax, &sizes_);
+  const NodeId peer{.high = 1, .low = 1};
+  const auto admit = [&](uint64_t op, std::string key, const std::vector<std::string_view>& words) {
+    wire::ForwardRequest write{
+        .op = op, .request = Edit(std::move(key), words).request, .round = 9};
+    write.request.deadline = seconds(4);
+    return forwarded.Admit(peer, &write, now_);
+  };
+  EXPECT_TRUE(admit(1, "large", {"APPEND", "x"}));
+  for (const uint64_t op : {2u, 3u}) EXPECT_FALSE(admit(op, "large", {"APPEND", "x"}));
+  EXPECT_TRUE(admit(4, "small", {"INCR"}));
+  EXPECT_TRUE(admit(5, "large", {"EDDY.SETTLE", "transaction", "1"}))
+      << "the first may wait for it";
+  forwarded.Ended({peer, 1});
+  const auto second = forwarded.Next(now_ + seconds(1));
+  ASSERT_TRUE(second.has_value());
+  EXPECT_EQ(second->message.op, 2u);
+  EXPECT_EQ(second->message.round, 9u);
+  EXPECT_EQ(second->message.request.deadline, seconds(3));
+  EXPECT_EQ(forwarded.TakeExpired(now_ + seconds(3)).size(), 1u) << "before its sender gives up";
+  EXPECT_FALSE(admit(6, "large", {"APPEND", "x"}));
+  forwarded.PeerDown(peer);
+  EXPECT_EQ(forwarded.waiting(), 0u);
+  EXPECT_TRUE(forwarded.TakeExpired(now_ + seconds(4)).empty());
+  EXPECT_TRUE(admit(7, "large", {"APPEND", "x"})) << "the second was never answered";
 }
 
 }  // namespace

@@ -65,6 +65,14 @@ TEST_F(DiskMonitorTest, RefusesWritesBelowTheReserveAndResumesAboveIt) {
               testing::ElementsAre(testing::StartsWith("error: "), testing::StartsWith("info: ")));
 }
 
+TEST_F(DiskMonitorTest, SparesCachesUntilTheEngineNeedsTheRemainingSpace) {
+  EXPECT_FALSE(AcceptsWritesAt(3));
+  EXPECT_TRUE(disk_.spares_caches());
+  disk_.NoteFreeSpace(3, /*exhausted=*/true);
+  EXPECT_TRUE(disk_.UpdateRefusal({}));
+  EXPECT_FALSE(disk_.spares_caches());
+}
+
 TEST_F(DiskMonitorTest, ResumesWritesWhenAReloadRemovesTheReserve) {
   EXPECT_FALSE(AcceptsWritesAt(0));
   process_.config.disk_reserve_percent = 0;

@@ -1,0 +1,58 @@
+// Admission for the writes that other nodes forward to this one. Their coordinators have admitted
+// them already, but may not know how large the records are, and many coordinators can turn to one
+// key leader. These writes never wait for those of this node's own clients: two nodes that
+// forward writes to each other would then wait for ever.
+//
+// Values, no clock: time is passed in. Loop thread only.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "node/effects.h"
+#include "server/admission.h"
+#include "storage/record_sizes.h"
+#include "wire/peer_message.h"
+
+namespace eddy::server {
+
+class ForwardedWrites {
+ public:
+  // As for Admission.
+  ForwardedWrites(size_t bytes_max, const storage::RecordSizes* sizes)
+      : admission_(bytes_max, Duration::max(), sizes) {}
+
+  // Whether the node may have the write now. If not it is taken, and waits.
+  [[nodiscard]] bool Admit(NodeId from, wire::ForwardRequest* write, MonotonicTime now);
+  // The next write that the node may have, with the time that is left as its deadline.
+  [[nodiscard]] std::optional<Admission::Envelope> Next(MonotonicTime now);
+  bool HasNext() const { return admission_.HasNext(); }
+  // For any request; those that are not charged here are ignored. Returns the size of its records.
+  size_t Ended(const node::Requester& requester);
+  // The writes that have waited too long, early enough for their senders to hear that nothing was
+  // done. Also ends the charges that are past their deadline, which the node may never answer.
+  [[nodiscard]] std::vector<Admission::Envelope> TakeExpired(MonotonicTime now);
+  // Its clients have been told of a broken connection, and may have written again since.
+  void PeerDown(NodeId peer) { admission_.Drop(peer); }
+  void AllowLargeWrites(bool allowed) { admission_.AllowLargeWrites(allowed); }
+
+  size_t waiting() const { return admission_.waiting(); }
+
+ private:
+  struct Running {
+    Admission::Charge charge;
+    MonotonicTime until;
+  };
+
+  Admission::Envelope Begin(Admission::Request write, MonotonicTime now);
+
+  Admission admission_;
+  std::multimap<node::Requester, Running> running_;
+  std::vector<Admission::Envelope> expired_;  // that Next has met
+};
+
+}  // namespace eddy::server

@@ -1,0 +1,59 @@
+#include "server/memory_governor.h"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+
+#include <gtest/gtest.h>
+
+namespace eddy::server {
+namespace {
+
+class MemoryGovernorTest : public testing::Test {
+ protected:
+  static constexpr size_t kMegabyte = 1'000'000;
+
+  bool AllowsAfter(int ms) {
+    now_ += std::chrono::milliseconds(ms);
+    return governor_.Tick(now_);
+  }
+
+  MonotonicTime now_{std::chrono::seconds(1000)};
+  uint64_t used_ = 100 * kMegabyte;
+  uint64_t freed_ = 0;
+  size_t shrunk_by_ = 0;
+  MemoryGovernor governor_{200 * kMegabyte,
+                           {.resident_bytes = [this] { return used_ + freed_; },
+                            .return_freed = [this] { freed_ = 0; },
+                            .shrink_cache = [this](size_t bytes) { shrunk_by_ = bytes; }}};
+};
+
+TEST_F(MemoryGovernorTest, DoesNothingWithoutLargeRecordsOrWhileTheyFit) {
+  freed_ = 500 * kMegabyte;
+  EXPECT_TRUE(AllowsAfter(1));
+  EXPECT_GT(std::exchange(freed_, kMegabyte), 0U);
+  governor_.NoteRequest(10 * kMegabyte, now_);
+  EXPECT_TRUE(AllowsAfter(1));
+  EXPECT_EQ(freed_, kMegabyte);
+}
+
+TEST_F(MemoryGovernorTest, ReturnsFreedMemoryBeforeItShrinksTheCache) {
+  freed_ = 80 * kMegabyte;
+  governor_.NoteRequest(10 * kMegabyte, now_);
+  EXPECT_TRUE(AllowsAfter(1));
+  EXPECT_EQ(freed_ + shrunk_by_, 0U);
+}
+
+TEST_F(MemoryGovernorTest, ARequestWaitsForMemoryButNotForEver) {
+  governor_.NoteRequest(30 * kMegabyte, now_);
+  EXPECT_FALSE(AllowsAfter(1));
+  EXPECT_EQ(shrunk_by_, 50 * kMegabyte);
+  governor_.NoteRecord(30 * kMegabyte, now_ + std::chrono::milliseconds(290));
+  EXPECT_TRUE(AllowsAfter(300)) << "however much the other nodes write";
+  EXPECT_TRUE(AllowsAfter(5'000));
+  EXPECT_EQ(shrunk_by_, 0U);
+}
+
+}  // namespace
+}  // namespace eddy::server
