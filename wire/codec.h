@@ -19,11 +19,9 @@
 #include "wire/key_list.h"
 #include "wire/peer_message.h"
 
-namespace flatbuffers {
-class FlatBufferBuilder;
-}
-
 namespace eddy::wire {
+
+class MessageBuilder;
 
 // A reply holds no more siblings than this. A key cannot come near it but by the joins of replicas
 // that were long apart.
@@ -71,7 +69,7 @@ class Encoder {
   // Ends the message at `root`, appends its frame and clears the builder.
   void Finish(FrameKind kind, uint32_t root, std::string* out);
 
-  std::unique_ptr<flatbuffers::FlatBufferBuilder> builder_;
+  std::unique_ptr<MessageBuilder> builder_;
 };
 
 // From the payload of a frame, which must be 8-byte aligned.

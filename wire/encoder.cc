@@ -12,7 +12,7 @@ constexpr size_t kScratchBytesKept = 256 * 1024;
 
 }  // namespace
 
-Encoder::Encoder() : builder_(std::make_unique<flatbuffers::FlatBufferBuilder>()) {}
+Encoder::Encoder() : builder_(std::make_unique<MessageBuilder>()) {}
 Encoder::~Encoder() = default;
 Encoder::Encoder(Encoder&&) noexcept = default;
 Encoder& Encoder::operator=(Encoder&&) noexcept = default;
@@ -22,7 +22,7 @@ void Encoder::Finish(FrameKind kind, uint32_t root, std::string* out) {
   const size_t size = builder_->GetSize();
   AppendFrame(kind, {reinterpret_cast<const char*>(builder_->GetBufferPointer()), size}, out);
   if (size > kScratchBytesKept) {
-    builder_ = std::make_unique<flatbuffers::FlatBufferBuilder>();
+    builder_ = std::make_unique<MessageBuilder>();
   } else {
     builder_->Clear();
   }

@@ -29,6 +29,12 @@ using flatbuffers::FlatBufferBuilder;
 using flatbuffers::Offset;
 using FlatBytes = flatbuffers::Vector<uint8_t>;
 
+// For codec.h, which cannot declare FlatBufferBuilder: it is an alias in newer FlatBuffers.
+class MessageBuilder : public FlatBufferBuilder {
+ public:
+  using FlatBufferBuilder::FlatBufferBuilder;
+};
+
 inline std::unexpected<Error> Malformed(std::string_view what) {
   return Fail(Code::kCorruption, "a malformed " + std::string(what));
 }
@@ -49,10 +55,10 @@ Result<const Table*> Root(std::string_view payload, std::string_view what) {
 }
 
 // A builder that grows for large bytes copies them: it has room for all of a large message first.
-inline void MakeRoom(std::unique_ptr<FlatBufferBuilder>* builder, size_t bytes) {
+inline void MakeRoom(std::unique_ptr<MessageBuilder>* builder, size_t bytes) {
   constexpr size_t kLargeBytes = 1024 * 1024;
   constexpr size_t kRestBytes = 256 * 1024;
-  if (bytes >= kLargeBytes) *builder = std::make_unique<FlatBufferBuilder>(bytes + kRestBytes);
+  if (bytes >= kLargeBytes) *builder = std::make_unique<MessageBuilder>(bytes + kRestBytes);
 }
 
 // ---- Bytes and texts
