@@ -528,8 +528,8 @@ void AddBucketCommands(Verb app) {
     if (name == "drop") {
       verb.Flag("--yes", &options->yes, "Confirm that all its keys are to be deleted");
     } else {
-      const Option properties = verb.Take("KEY=VALUE", &options->properties,
-                                          "Properties such as r=1, or bytes_max=10GiB for a cache "
+      const Option properties = verb.Take("PROPERTY", &options->properties,
+                                          "KEY=VALUE such as r=1, or bytes_max=10GiB for a cache "
                                           "that evicts keys; r= restores the default; "
                                           "'eddyctl config describe bucket' lists them");
       if (name != "create") Option(properties).Required();
