@@ -5,6 +5,7 @@ import unittest
 
 import harness
 from harness import Cluster, RespClient, RespError
+from redis_servers import needs_redis_7_0
 
 USERS = (
     "", "~* +@all", "~* &* +@fast", "~* &* +@slow", "~* &* +@all -@keyspace", "~* &* +@all -@dangerous", "~* &* +@all -@slow",
@@ -65,6 +66,7 @@ class AclTest(unittest.TestCase):
         cls.ours, cls.theirs = commands_of(cls.eddy), commands_of(cls.redis)
         cls.common = sorted(name for name in cls.ours if name in cls.theirs and (not cls.ours[name][9] or name == "command"))
 
+    @needs_redis_7_0
     def test_every_command_has_the_categories_that_it_has_in_redis(self):
         self.assertGreater(len(self.common), 250)
         for name in self.common:

@@ -130,7 +130,7 @@ class QueuesTest(unittest.TestCase):
             self.assertIsNone(waiting.result())
 
     def test_an_element_moves_between_any_lists_where_that_is_atomic(self):
-        with self.assertRaisesRegex(redis.ResponseError, "CROSSSLOT"):
+        with self.assertRaisesRegex(redis.ResponseError, "don't hash to the same slot"):
             self.client(0, 0).brpoplpush("todo", "doing", 1)
         with concurrent.futures.ThreadPoolExecutor() as pool:
             waiting = self.pop_later(pool, 1, "BRPOPLPUSH", "todo", "doing", 20, database=LINEARIZABLE)

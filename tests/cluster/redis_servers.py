@@ -4,11 +4,18 @@ import os
 import shutil
 import subprocess
 import tempfile
+import unittest
 
 import harness
 
 PORT = 6379
 SLOTS = 16384
+
+
+def needs_redis_7_0(test):
+    """For a test that takes the installed Redis as its model, in details that later versions have changed."""
+    said = subprocess.run(["redis-server", "--version"], capture_output=True, text=True).stdout if shutil.which("redis-server") else ""
+    return unittest.skipUnless(" v=7.0." in said, "compares with Redis 7.0, which is not the installed version")(test)
 
 
 class Server:

@@ -127,12 +127,14 @@ class RedisTools(unittest.TestCase):
             self.assertGreater(info[name], 0, name)
         self.assertNotIn(b"cmdstat_", self.client.ask("INFO"))
 
+    @redis_servers.needs_redis_7_0
     def test_client_info_has_the_fields_of_redis(self):
         def names(server):
             return [field.split(b"=")[0] for field in server.ask("CLIENT", "INFO").split()]
 
         self.assertEqual(names(self.client)[:len(names(self.source))], names(self.source))
 
+    @redis_servers.needs_redis_7_0
     def test_every_command_of_redis_is_known_or_has_advice(self):
         with self.node.resp(RESP) as client:
             for name in [*self.source.ask("COMMAND", "LIST"), b"waitaof", b"cluster|myshardid", b"client|no-touch", b"client|setinfo"]:

@@ -43,7 +43,7 @@ class Writer(threading.Thread):
                     continue
                 except redis.ResponseError as error:
                     # A node that is starting says so, and a client goes to another one.
-                    if str(error).startswith("CLUSTERDOWN"):
+                    if isinstance(error, redis.exceptions.ClusterDownError) or str(error).startswith("CLUSTERDOWN"):
                         continue
                     self.refused.append(str(error))
                     break

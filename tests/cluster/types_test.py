@@ -10,6 +10,7 @@ import unittest
 
 import harness
 from harness import Cluster, RespClient, RespError
+from redis_servers import needs_redis_7_0
 
 COMMANDS = 6000
 KEYS = ["k%d" % number for number in range(6)]
@@ -276,6 +277,7 @@ class TypesTest(unittest.TestCase):
             client.close()
         cls.cluster.close()
 
+    @needs_redis_7_0
     def test_answers_as_redis_does(self):
         seed = int(os.environ.get("EDDY_SEED", "1"))
         draw = random.Random(seed)
@@ -305,6 +307,7 @@ class TypesTest(unittest.TestCase):
                     self.fail("seed %d: %r\n   wanted %r\n      got %r\nbefore: %s" % (
                         seed, words[:20], wanted, found, "\n        ".join(map(repr, same_key))))
 
+    @needs_redis_7_0
     def test_types_of_replies_are_those_of_redis_in_resp3(self):
         places = [word for name, place in PLACES.items() for word in (*place, name)]
         commands = [

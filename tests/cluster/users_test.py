@@ -15,6 +15,9 @@ import redis
 import harness
 from harness import OK, REFUSED, USAGE, Cluster
 
+# The text after WRONGPASS, since newer versions of redis-py turn that code into an exception class.
+WRONG_PASSWORD = "invalid username-password pair"
+
 
 class UsersTest(unittest.TestCase):
     @classmethod
@@ -57,7 +60,7 @@ class UsersTest(unittest.TestCase):
     def test_redis_clients_log_in_and_are_held_to_their_keys(self):
         with self.assertRaises(redis.AuthenticationError):
             self.client(self.n1).get("cart:1")
-        with self.assertRaisesRegex(redis.ResponseError, "WRONGPASS"):
+        with self.assertRaisesRegex(redis.RedisError, WRONG_PASSWORD):
             self.client(self.n1, username="ann", password="guess").ping()
         for node in self.cluster.nodes:
             ann = self.client(node, username="ann", password="secret")
@@ -80,7 +83,7 @@ class UsersTest(unittest.TestCase):
                                "all to know bob")
         self.assertTrue(self.client(self.n3, username="bob", password="second").set("bob:1", "x"))
         root.execute_command("ACL SETUSER", "bob", "<second")
-        with self.assertRaisesRegex(redis.ResponseError, "WRONGPASS"):
+        with self.assertRaisesRegex(redis.RedisError, WRONG_PASSWORD):
             self.client(self.n1, username="bob", password="second").ping()
         self.assertEqual(self.client(self.n1, username="bob", password="first").get("bob:1"), b"x")
         with self.assertRaisesRegex(redis.ResponseError, "no command 'nosuch'"):
@@ -98,7 +101,7 @@ class UsersTest(unittest.TestCase):
                 self.assertEqual(list(told), [True] * 3)
             # It has the password once, however often it was given.
             roots[0].execute_command("ACL SETUSER", "eve", "<one")
-            with self.assertRaisesRegex(redis.ResponseError, "WRONGPASS"):
+            with self.assertRaisesRegex(redis.RedisError, WRONG_PASSWORD):
                 self.client(self.n1, username="eve", password="one").ping()
             harness.wait_until(lambda: len({self.as_root(node, "user", "list", "--json").stdout for node in self.cluster.nodes}) == 1,
                                "all to know it")
@@ -312,8 +315,8 @@ class ManyUsersTest(unittest.TestCase):
                 with redis.Redis(n3.address, harness.RESP, username="app-7", password="7", socket_timeout=20) as client:
                     try:
                         return not client.ping()
-                    except redis.ResponseError as error:
-                        return "WRONGPASS" in str(error)
+                    except redis.RedisError as error:
+                        return WRONG_PASSWORD in str(error)
 
             harness.wait_until(is_off, "the change to arrive")
 
