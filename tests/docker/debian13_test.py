@@ -2,6 +2,7 @@
 
 The tree has mounts and process ids of its own, so whatever runs in it ends with each command."""
 
+import glob
 import os
 import shutil
 import sys
@@ -72,6 +73,24 @@ class Debian13Test(unittest.TestCase):
                 else:
                     node.kill()
             self.assertNotIn("corrupt", node.log())
+
+    def test_tables_in_the_format_of_rocksdb_9_are_refused_as_too_new(self):
+        self.inside("apt-get install -y rocksdb-tools")
+        with harness.Cluster(1, start=False) as cluster:
+            node = cluster.nodes[0]
+            node.directory = os.path.join(self.tree, "newer")
+            node.restart()
+            node.put_new({"greeting": "hello"})
+            self.assertEqual(node.stop(), harness.STOPPED)
+            # RocksDB's own tool writes a table in its default format.
+            (current,) = glob.glob("**/CURRENT", root_dir=node.directory, recursive=True)
+            database = os.path.join("/newer", os.path.dirname(current))
+            self.inside(f"for words in 'put k v' compact; do ldb --db={database} --try_load_options=false $words; done")
+            tables = set(glob.glob(self.tree + database + "/*.sst"))
+            node.start()
+            self.assertEqual(node.end(), harness.NO_DIRECTORY)
+            self.assertIn("table format 6, which is too new", node.log())
+            self.assertEqual(set(glob.glob(self.tree + database + "/*.sst")), tables)
 
 
 if __name__ == "__main__":
