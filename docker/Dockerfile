@@ -34,9 +34,10 @@ WORKDIR /src
 COPY dev ./
 RUN ./dev setup --for-build
 COPY . .
-RUN cmake --preset release -DEDDY_TESTS=OFF \
- && cmake --build --preset release --target eddyd eddyctl \
- && strip build/release/bin/eddyd build/release/bin/eddyctl
+# pgo compiles eddyd twice more and runs a benchmark on loopback in between. --build-arg PRESET=release skips that.
+ARG PRESET=pgo
+RUN ./dev build --preset "$PRESET" --programs \
+ && install -s -D -t /programs "build/$PRESET/bin/eddyd" "build/$PRESET/bin/eddyctl"
 
 FROM runtime AS eddy
-COPY --from=build /src/build/release/bin/eddyd /src/build/release/bin/eddyctl /usr/local/bin/
+COPY --from=build /programs/ /usr/local/bin/

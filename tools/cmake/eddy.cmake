@@ -36,6 +36,7 @@ else()
   target_compile_options(eddy_options INTERFACE -fstack-protector-strong)
   target_link_options(eddy_options INTERFACE -Wl,-z,relro,-z,now)
 endif()
+include(${CMAKE_CURRENT_LIST_DIR}/pgo.cmake)
 
 # eddy_library(NAME SOURCES a.cc ... LINKS x y): a static library.
 function(eddy_library name)
@@ -45,7 +46,7 @@ function(eddy_library name)
   target_link_libraries(${name} PUBLIC eddy_options ${ARG_LINKS})
 
   # g++ lets a unit grow by 40 % for inlining. A large unit has used that up before a string's move is inlined.
-  if(EDDY_UNITS AND name MATCHES "^eddy_(lattice|node|resp|rocks_engine|server|storage|types|wire)$")
+  if(EDDY_UNITS AND NOT EDDY_PROFILE AND name MATCHES "^eddy_(lattice|node|resp|rocks_engine|server|storage|types|wire)$")
     target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=150>)
   endif()
 endfunction()

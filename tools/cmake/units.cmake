@@ -38,7 +38,8 @@ function(eddy_units out target)
       list(APPEND files ${unit})
     endif()
   endforeach()
-  if(CMAKE_CXX_FLAGS MATCHES "-O2")
+  # With a profile, the compiler knows better what is cold.
+  if(CMAKE_CXX_FLAGS MATCHES "-O2" AND NOT EDDY_PROFILE)
     # The sources of eddyctl itself mostly parse options and print; its loops are in libraries.
     set_source_files_properties(${PROJECT_BINARY_DIR}/units/${target}_cold.cc
       PROPERTIES COMPILE_OPTIONS $<IF:$<STREQUAL:${target},eddyctl>,-Og,-O1>)
