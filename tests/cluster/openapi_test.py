@@ -15,7 +15,7 @@ import yaml
 import harness
 
 DOCUMENT = yaml.load((pathlib.Path(os.environ["EDDY_ROOT"]) / "docs/reference/openapi.yaml").read_bytes(), yaml.CSafeLoader)
-OPENAPI_SCHEMA = pathlib.Path("/usr/share/openapi-specification/schemas/v3.0/schema.json")
+OPENAPI_SCHEMA = pathlib.Path("/usr/share/openapi-specification/schemas/v3.0/schema.yaml")
 KEY, KEYS, CHANGES = "/kv/{bucket}/{key}", "/kv/{bucket}/", "/changes/{bucket}"
 ADMIN = "/admin/v1/"
 
@@ -100,7 +100,7 @@ class OpenApiTest(unittest.TestCase):
         return response.headers, data
 
     def test_the_document_is_valid(self):
-        validate(DOCUMENT, json.loads(OPENAPI_SCHEMA.read_bytes()))
+        validate(DOCUMENT, yaml.safe_load(OPENAPI_SCHEMA.read_bytes()))
         names = [operation["operationId"] for item in expanded(DOCUMENT)["paths"].values()
                  for method, operation in item.items() if method != "parameters"]
         self.assertEqual(len(names), len(set(names)))
