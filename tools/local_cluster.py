@@ -110,8 +110,8 @@ class ProcessGroup:
         """Starts a process that appends its output to the file `log`. `options` go to Popen."""
         with open(log, "ab") as file:
             options.setdefault("stdout", file)
-            process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=file, env=daemon_environment(**(settings or {})),
-                                       **options)
+            options.setdefault("stdin", subprocess.DEVNULL)
+            process = subprocess.Popen(command, stderr=file, env=daemon_environment(**(settings or {})), **options)
         self.processes.append(process)
         self._logs[process] = log
         return process
