@@ -576,6 +576,12 @@ bool GetOp::Progress(OpContext& context) {
     }
     if (Count(HoldersOfJoin(), heirs_begin_) < CountOf(State::kAnswered))
       context.counters.Add(Count::kReadsDiverged);
+    phase_ = Phase::kWritingBack;
+    heirs_until_ = context.now.monotonic + context.options.hedge_max;
+    WaitFromNow(context);
+  }
+  if (phase_ == Phase::kWritingBack) {
+    // A reply that arrives while the join is written back can still change it.
     if (coordination_.one_order) {
       const bool settled = storage::IsSettled(*storage::DecodeVoted(encoded_));
       const bool held = !storage::HolderIn(encoded_).empty();
@@ -587,11 +593,6 @@ bool GetOp::Progress(OpContext& context) {
       }
       if (!settled || (held && !LooksAtOnce())) return AskAgain(context);
     }
-    phase_ = Phase::kWritingBack;
-    heirs_until_ = context.now.monotonic + context.options.hedge_max;
-    WaitFromNow(context);
-  }
-  if (phase_ == Phase::kWritingBack) {
     const Heirs heirs = AskHeirs(context);
     const bool held = Suffice(HoldersOfJoin());
     // What one order has shown must stay, and here it would go when the heirs take over.

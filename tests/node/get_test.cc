@@ -66,6 +66,27 @@ TEST(Get, OfALinearizableKeyThatNeverSettlesEndsAtItsDeadline) {
   EXPECT_EQ(bench.Reply(ticket)->error->code, Code::kTimeout);
 }
 
+TEST(Get, OfALinearizableKeyShowsNothingIfALateReplyNamesATransactionThatHoldsIt) {
+  BucketTable buckets;
+  ASSERT_TRUE(buckets.Set("b", {.consistency = Consistency::kLinearizable}).has_value());
+  Bench bench(3, {}, buckets);
+  bench.GrantLeases();
+  const lattice::Round round{.number = 10, .proposer = {ActorId{9, 1}, 1}};
+  const std::string old = storage::EncodeRecord(RecordOf(1, 1, "old"));
+  const std::string free =
+      storage::EncodeVoted({.accepted = {round, 1}, .promised = round, .record = old});
+  const std::string held = storage::EncodeVoted(
+      {.accepted = {round, 2}, .promised = round, .record = old, .holder = "transaction"});
+  const uint64_t ticket = bench.Submit(GetOf("k"));
+  bench.Advance(milliseconds(250));  // so that it asks both
+  const uint64_t op = bench.Sent<wire::ReadRequest>(Bench::Peer(2)).at(0).op;
+  bench.Receive(Bench::Peer(2), wire::ReadReply{.op = op, .record = free});
+  bench.Receive(Bench::Peer(3), wire::ReadReply{.op = op, .record = held});
+  bench.Sync();
+  bench.Sync();
+  EXPECT_EQ(bench.Reply(ticket), nullptr);
+}
+
 TEST(Get, AsksOnlyAsManyAsItNeedsAndSaysWhatItHolds) {
   Bench bench;
   bench.GrantLeases();
