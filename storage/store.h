@@ -90,6 +90,9 @@ class Store {
   // Tier::kCache.
   std::string Peek(std::string_view key, Tier tier);
 
+  // Whether a write of a record with this token waits for a sync.
+  bool AwaitsSync(uint64_t token) const { return unsynced_tokens_.contains(token); }
+
   // Writes what Execute staged, as one batch per logging class, and appends the durable results
   // that need no sync. Returns the number of this commit, for Synced; the same number as before
   // when nothing waits for a sync.

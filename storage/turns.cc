@@ -8,6 +8,8 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
+#include "base/words.h"
+#include "storage/key.h"
 #include "storage/record_patch.h"
 #include "storage/scan.h"
 
@@ -91,7 +93,7 @@ void Turns::Execute(std::vector<StoreVerb>* verbs, std::vector<StoreResult>* res
     } else if (const auto* glance = std::get_if<GlanceVerb>(&verb.action)) {
       // After the commit it sees more, and an answer to another node leaves no sooner.
       const bool waits = uncommitted_ && !glance->records;
-      waits ? glances_.push_back(std::move(verb)) : Glance(std::move(verb), results);
+      waits ? glances_.push_back(std::move(verb)) : GlanceWhenSynced(std::move(verb), results);
     } else if (verb.background) {
       background_.push_back(std::move(verb));
     } else {
@@ -247,6 +249,23 @@ void Turns::Read(std::string key, Fetch fetch) {
   reads_.push_back({.key = std::move(key), .fetch = std::move(fetch)});
 }
 
+void Turns::GlanceWhenSynced(StoreVerb verb, std::vector<StoreResult>* results) {
+  // A key without a digest costs a read of its own, which waits for the same sync. Only a few such
+  // keys are no reason to delay all others.
+  constexpr size_t kKeysPerUnsynced = 8;
+  if (last_commit_ > synced_commit_ && !failure_ &&
+      synced_glances_.size() < limits_.reads_waiting_max) {
+    const std::vector<std::string_view> keys = *UnpackWords(std::get<GlanceVerb>(verb.action).keys);
+    const auto unsynced = static_cast<size_t>(std::ranges::count_if(
+        keys, [&](std::string_view key) { return store_->AwaitsSync(TokenOfKey(key)); }));
+    if (unsynced * kKeysPerUnsynced >= keys.size()) {
+      synced_glances_.emplace_back(last_commit_, std::move(verb));
+      return;
+    }
+  }
+  Glance(std::move(verb), results);
+}
+
 void Turns::Glance(StoreVerb verb, std::vector<StoreResult>* results) {
   Fetch none;
   CHECK(Run(&verb, &none, results));
@@ -335,7 +354,8 @@ void Turns::WriteExecuted(std::vector<StoreResult>* results) {
 std::optional<SyncRequest> Turns::Commit(std::vector<StoreResult>* results) {
   if (uncommitted_) WriteExecuted(results);
   const bool awaited = std::exchange(sync_awaited_, false);
-  for (StoreVerb& glance : std::exchange(glances_, {})) Glance(std::move(glance), results);
+  for (StoreVerb& glance : std::exchange(glances_, {}))
+    GlanceWhenSynced(std::move(glance), results);
   if (!std::exchange(wants_sync_, false) || failure_) return std::nullopt;
   return SyncRequest{.commit = last_commit_,
                      .writes = store_->waiting(),
@@ -357,6 +377,10 @@ void Turns::Synced(uint64_t commit, const Status& status, std::vector<StoreResul
   // After a failure nothing that was ever committed may still be called durable later.
   store_->Synced(failure_ ? last_commit_ : commit,
                  failure_ ? Status(std::unexpected(*failure_)) : Status(), results);
+  for (; !synced_glances_.empty() && (failure_ || synced_glances_.front().first <= commit);
+       synced_glances_.pop_front()) {
+    Glance(std::move(synced_glances_.front().second), results);
+  }
 }
 
 }  // namespace eddy::storage

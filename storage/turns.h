@@ -22,6 +22,7 @@
 #include <span>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "base/largest_waiting.h"
@@ -118,7 +119,7 @@ class Turns {
   // No verb waits for anything.
   bool idle() const {
     return waiting_count_ == 0 && scans_under_way_ == 0 && background_.empty() && !uncommitted_ &&
-           store_->waiting() == 0;
+           store_->waiting() == 0 && synced_glances_.empty();
   }
   // Why no write is taken now; nullopt while all is well.
   const std::optional<Error>& failure() const { return failure_; }
@@ -178,6 +179,8 @@ class Turns {
   void WriteExecuted(std::vector<StoreResult>* results);
   void Wait(Line* line, Waiter waiter, size_t bytes);
   void Read(std::string key, Fetch fetch);
+  // After the sync that is under way or wanted, if many of its keys wait for that.
+  void GlanceWhenSynced(StoreVerb verb, std::vector<StoreResult>* results);
   void Glance(StoreVerb verb, std::vector<StoreResult>* results);
   void Scan(StoreVerb verb, std::vector<StoreResult>* results);
 
@@ -193,8 +196,9 @@ class Turns {
   size_t waiting_bytes_ = 0;
   LargestWaiting largest_;
   size_t scans_under_way_ = 0;
-  std::vector<DiskRead> reads_;       // not taken yet
-  std::vector<StoreVerb> glances_;    // that wait for the end of the turn
+  std::vector<DiskRead> reads_;                                // not taken yet
+  std::vector<StoreVerb> glances_;                             // that wait for the end of the turn
+  std::deque<std::pair<uint64_t, StoreVerb>> synced_glances_;  // that wait for this commit's sync
   std::deque<StoreVerb> background_;  // as much as the node's budget has under way
   size_t turns_alone_ = 0;            // since the last request
   bool uncommitted_ = false;

@@ -253,6 +253,28 @@ TEST_F(TurnsTest, GlanceAtWhatIsAtHandAndWaitForNothing) {
   EXPECT_TRUE(turns_->TakeReads().empty());
 }
 
+TEST_F(TurnsTest, GlanceAfterTheSyncIfManyOfItsKeysWaitForIt) {
+  Open();
+  Execute({Put(1, "hot", "v")});
+  const std::string hot = *Next().record;
+  const auto sync = Commit();
+  const auto glance = [&](uint64_t id, size_t others) {
+    std::vector<std::string> keys(others, Key("absent"));
+    keys.push_back(Key("hot"));
+    const std::vector<std::string_view> words(keys.begin(), keys.end());
+    Execute({{.id = id, .action = GlanceVerb{.keys = PackWords(words)}}});
+  };
+  glance(2, 1);
+  glance(3, 100);
+  const StoreResult at_once = Next();
+  EXPECT_EQ(at_once.id, 3u);
+  EXPECT_EQ(at_once.hashes.back(), Digest());
+  turns_->Synced(sync->commit, engine_.Sync(), &results_);
+  EXPECT_EQ(Next().id, 1u);
+  EXPECT_EQ(Next().hashes, (std::vector<Digest>{RecordDigest(""), RecordDigest(hot)}));
+  EXPECT_TRUE(turns_->idle());
+}
+
 TEST_F(TurnsTest, RefuseVerbsBeyondTheReadsThatMayWait) {
   Open({.reads_waiting_max = 2});
   StoreOnDisk("k", "v");
