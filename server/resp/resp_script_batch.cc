@@ -2,8 +2,8 @@
 // before it unless the two cannot meet:
 //
 //   database 0            a script stays in its hash slot: those of other slots run side by side
+//     if linearizable     a script may touch any key: one at a time
 //   colocated databases   all keys share a slot: scripts that have come together are one program
-//   a linearizable one    a script may touch any key: one at a time
 #include <memory>
 #include <utility>
 
@@ -87,7 +87,7 @@ void RespRunScript(const RespCall& call, std::string packed, std::vector<std::st
   const RespProgramHost host{&call.front, &call.clients, call.options.authority};
   const bool has_slot =
       !keys.empty() && call.clients.eventual_databases.contains(call.client.database);
-  if (has_slot && call.client.database != 0 && !call.pipeline.gathers()) {
+  if (!keys.empty() && call.client.database != 0 && !call.pipeline.gathers()) {
     auto batch = std::make_unique<RespScriptBatch>(host, RespProgramOf(call, {}));
     batch->closes_on_unknown = call.client.port == RespPort::kStandalone;
     call.client.batch = batch.get();
