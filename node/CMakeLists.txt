@@ -5,6 +5,8 @@ eddy_library(eddy_node
           requests/get_answer.cc requests/get_op.cc requests/key_page.cc requests/operations.cc requests/put_op.cc
           requests/recent_requests.cc requests/served_op.cc requests/writes.cc
           commands/ask.cc commands/blocked_clients.cc commands/blocking.cc commands/chunk_books.cc commands/chunk_reader.cc
+          commands/blocking_runs.cc commands/collection_runs.cc
+          commands/large_request.cc commands/program_evaluator.cc commands/program_lines.cc
           commands/commands.cc commands/edit_queue.cc commands/executor.cc commands/finish_op.cc commands/key_reader.cc
           commands/key_writer.cc commands/large_command.cc commands/request_kind.cc commands/run.cc commands/transaction_op.cc
           commands/transaction_pause.cc commands/transactions.cc commands/unsettled_keys.cc commands/waiting_room.cc

@@ -99,11 +99,11 @@ bool Node::releases_expired() const { return core_->background.reaper().releases
 void Node::ReadSingly(bool singly) { core_->commands().executor().reader().ReadSingly(singly); }
 
 void Node::SetProgramRunner(ProgramRunner runner) {
-  core_->commands().executor().SetProgramRunner(std::move(runner));
+  core_->commands().executor().programs().SetRunner(std::move(runner));
 }
 
 void Node::SetLocalReader(LocalReader reader) {
-  core_->commands().executor().SetLocalReader(std::move(reader));
+  core_->commands().executor().programs().SetLocalReader(std::move(reader));
 }
 
 void Node::Tick(Now now) { core_->Tick(now); }

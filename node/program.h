@@ -41,6 +41,7 @@ struct ProgramOutput {
   // Not zero: it has only seen that there is something, and its client is about to take that. Its
   // rivals sleep on until the key changes, so long at most.
   Duration reserves_for = {};
+  Duration took = {};  // how long it has kept the node busy
 };
 
 // Where a key was lacking it is run anew, with that key, and what it has said does not count.

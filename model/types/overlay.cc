@@ -22,6 +22,7 @@ Overlay::Overlay(Records records, const EditTerms& terms, uint64_t random)
   // Nobody sees these dots: they only have to follow each other.
   terms_.author = {.actor = random_.NextId<ActorId>(), .history = {.begin = 1}};
   terms_.first_counter = 1;
+  seed_ = terms_.author.actor.low;
 }
 
 std::string Overlay::Run(std::string_view key, std::string_view packed_words) {
@@ -30,7 +31,10 @@ std::string Overlay::Run(std::string_view key, std::string_view packed_words) {
   const Manner manner = MannerOf(*words);
   grows_ |= manner == Manner::kGrows;
   if (const auto large = large_.find(key); large != large_.end()) {
-    auto reply = large->second->Run(*words, random_.Next());
+    const uint64_t random = random_.Next();
+    auto reply = large->second->Run(*words, random);
+    while (!reply && guess_chunks_ && guess_chunks_(key))
+      reply = large->second->Run(*words, random);
     return reply ? *std::move(reply) : Look(kTypeOfKey, lattice::Record(), terms_.now, 0);
   }
   auto record = records_.find(key);

@@ -39,6 +39,9 @@ class Overlay {
 
   using Guess = std::function<lattice::Record(std::string_view key)>;
   void GuessWith(Guess guess) { guess_ = std::move(guess); }
+  // Is to give a large key the chunks that it lacks, and to return whether it has.
+  using GuessChunks = std::function<bool(std::string_view key)>;
+  void GuessChunksWith(GuessChunks guess) { guess_chunks_ = std::move(guess); }
 
   // What the command answers (model/types/reply.h). Requires one that is known
   // (model/types/command.h). A key that was not given is noted as lacking, and is absent unless
@@ -48,7 +51,8 @@ class Overlay {
   // The keys that were given, or lacking.
   std::vector<std::string> Names() const;
   // For draws of the program's own: the same when it is run anew with more keys.
-  uint64_t seed() const { return terms_.author.actor.low; }
+  uint64_t seed() const { return seed_; }
+  void set_seed(uint64_t seed) { seed_ = seed; }
 
   // Nothing is to be changed after all.
   void TakeBack() {
@@ -71,11 +75,13 @@ class Overlay {
  private:
   Records records_;
   Guess guess_;
+  GuessChunks guess_chunks_;
   std::map<std::string_view, std::vector<lattice::Dot>> dots_before_;  // by key, once it is edited
   std::map<std::string_view, EditSeries> series_;                      // by key, on its record
   std::map<std::string, ChunkedKey*, std::less<>> large_;
   EditTerms terms_;
   Random random_;
+  uint64_t seed_ = 0;
   std::vector<std::string> lacking_;
   std::vector<Edit> edits_;
   bool taken_back_ = false;

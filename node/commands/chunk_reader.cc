@@ -43,7 +43,10 @@ void ReadAhead(const Run::Key& key, size_t most, std::vector<std::string>* reads
   if (large.book == nullptr || large.book->totals().bytes > kAheadBytesMax) return;
   for (const auto& [chunk, contents] : large.book->chunks()) {
     if (reads->size() >= most) return;
-    if (large.records.contains(chunk) || large.chunked->lacking().chunks.contains(chunk)) continue;
+    if (large.records.contains(chunk) || large.guessed.contains(chunk) ||
+        large.chunked->lacking().chunks.contains(chunk)) {
+      continue;
+    }
     reads->push_back(storage::KeyOfChunk(key.key, chunk));
   }
 }
@@ -100,6 +103,8 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
   types::ChunkLimits limits = node_.options.chunks;
   limits.chunks_pending = node_.view.all_upgraded;
   large.chunked.emplace(*std::move(root), large.book, limits, terms);
+  large.guessed.clear();
+  large.guesses = true;
   for (const auto& [chunk, record] : large.records) {
     large.chunked->Add(chunk, *storage::DecodeExcerpt(record));
   }
@@ -109,9 +114,32 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
   }
 }
 
+bool ChunkReader::Guess(Run::Key* key, const LocalReader& read_local) const {
+  LargeKey& large = *key->large;
+  types::ChunkedKey& chunked = *large.chunked;
+  large.guesses &= !chunked.lacking().count && !chunked.lacking().chunks.empty() &&
+                   !WhyTooFar(chunked.reached());
+  while (large.guesses && chunked.lacking().any()) {
+    const std::string chunk = *chunked.lacking().chunks.begin();
+    // An excerpt borrows its bytes, so they go to their final place first.
+    const std::string& bytes = large.guessed[chunk] =
+        read_local(storage::KeyOfChunk(key->key, chunk), storage::Tier::kCache);
+    auto record = storage::DecodeExcerpt(bytes);
+    // Any other record would change the index before a quorum has confirmed it.
+    large.guesses = record && chunked.IsAsIndexed(chunk, *record);
+    if (large.guesses) {
+      chunked.Add(chunk, *std::move(record));
+    } else {
+      large.guessed.erase(chunk);
+    }
+  }
+  return large.guesses;
+}
+
 bool ChunkReader::Fetch(OpContext& context, Run& run) {
   const size_t most = ChunksAtOnce();
   std::vector<std::string> reads;
+  bool lacks = false;
   for (const Run::Key& key : run.keys()) {
     if (!key.large) continue;
     const auto& lacking = key.large->chunked->lacking();
@@ -126,11 +154,16 @@ bool ChunkReader::Fetch(OpContext& context, Run& run) {
       if (reads.size() == most) break;
       reads.push_back(storage::KeyOfChunk(key.key, chunk));
     }
+    for (const auto& [chunk, guess] : key.large->guessed) {
+      if (reads.size() == most) break;
+      if (!key.large->records.contains(chunk)) reads.push_back(storage::KeyOfChunk(key.key, chunk));
+    }
+    lacks |= lacking.any();
     if (lacking.any()) ReadAhead(key, std::min(most, reads.size() + run.reads.ahead), &reads);
   }
   // A program starts again after each fetch, and may find only one more chunk each time. Reading
   // more and more ahead keeps the number of its runs small.
-  if (!reads.empty() && run.kind == Run::Kind::kProgram) {
+  if (lacks && run.kind == Run::Kind::kProgram) {
     run.reads.ahead = std::min(kChunksAtOnce, 4 * run.reads.ahead + 4);
   }
   ReadChunks(context, run, reads);
@@ -201,8 +234,14 @@ bool ChunkReader::Take(OpContext& context, Run& run, OpenedKey&& chunk) {
   ChunkReads& reads = run.reads;
   const std::string name = chunk.key.substr(key.key.size());
   node_.fences.Succeed(chunk.op, run.id());
-  // An excerpt borrows its bytes, so they go to their final place first.
   const bool stays = !chunk.error && !reads.clears && !reads.page;
+  if (const auto guess = key.large->guessed.find(name);
+      stays && guess != key.large->guessed.end()) {
+    run.outcome.is_guess &= guess->second == chunk.record;
+    key.large->records[name] = std::move(chunk.record);
+    return --reads.awaited == 0;
+  }
+  // An excerpt borrows its bytes, so they go to their final place first.
   const std::string& bytes =
       stays ? key.large->records[name] = std::move(chunk.record) : chunk.record;
   auto record = storage::DecodeExcerpt(bytes);

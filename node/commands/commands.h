@@ -69,7 +69,8 @@ class Commands {
 
  private:
   bool HasWork(const OpContext& context) const {
-    return context.inbox.HasResults() || executor_.HasHandovers() || room_.HasChanged();
+    return context.inbox.HasResults() || executor_.HasHandovers() || executor_.HasDue() ||
+           room_.HasChanged();
   }
   void TakeInbox(OpContext& context);
   void ResumePaused(OpContext& context);

@@ -3,35 +3,28 @@
 #include <algorithm>
 #include <iterator>
 
-#include "base/check.h"
-#include "base/limits.h"
-#include "base/words.h"
-#include "model/types/command.h"
-#include "model/types/overlay.h"
 #include "model/types/reply.h"
-#include "node/commands/large_command.h"
+#include "node/commands/large_request.h"
 #include "node/empty_key.h"
 #include "node/requests/write_router.h"
-#include "ring/token.h"
 #include "storage/intent.h"
-#include "storage/key.h"
-#include "storage/record_codec.h"
 
 namespace eddy::node {
 
 namespace {
 
-// A read that names elements of more chunks takes a turn at the leader, who knows their sizes.
-constexpr size_t kChunksWithoutBook = 64;
 // Emptying more of a collection in one batch would stall every replica for too long.
 constexpr size_t kClearedBytesMax = size_t{8} << 20;
-// In so many rounds a program's guesses come from memory only.
-constexpr uint32_t kRoundsFromMemory = 2;
 // A batch gets one more default deadline for each so many records.
 constexpr size_t kRecordsPerDeadline = 1024;
 
 Error TooManyQueued() {
   return {Code::kBusy, "nothing done: too many commands wait on this node; slow down"};
+}
+
+Error WaitedInLineTooLong() {
+  return {Code::kTimeout,
+          "nothing done: earlier commands on its keys took until its deadline; try again"};
 }
 
 Error HeldTooLong() {
@@ -49,25 +42,11 @@ Error WaitsForSeveralVoted() {
       "or use one key"};
 }
 
-// Node::LimitReads, for a read of a large collection that needs `bytes`.
-bool HandBackIfOversized(OpContext& context, Run::Request* request, size_t bytes) {
-  // A few elements may lie in many chunks, and a second turn costs more than they do.
-  constexpr size_t kAllowedBytesMin = 1024 * 1024;
-  Origin& origin = request->edit.coordination.origin;
-  const bool is_limited = request->edit.look && origin.read_bytes_max > 0 && origin.program == 0;
-  if (!is_limited || bytes <= std::max<size_t>(origin.read_bytes_max, kAllowedBytesMin)) {
-    return false;
-  }
-  HandBackRead(context, request->edit.coordination, *request->edit.look, bytes);
-  origin = {.since = origin.since, .program = kNobodyAsks};
-  request->reply = wire::ClientReply();
-  return true;
-}
-
 // What a script adds beyond its own bytes and those of the records that it has read.
 size_t UnexpectedBytes(const Run& run, const std::vector<RecordChange>& changes) {
   if (run.kind != Run::Kind::kProgram) return 0;
-  size_t expected = run.requests.front().edit.words.size() + 1024;
+  size_t expected = 1024;
+  for (const Run::Request& request : run.requests) expected += request.edit.words.size();
   size_t added = 0;
   for (const RecordChange& change : changes) {
     expected += change.base.record.size();
@@ -85,14 +64,11 @@ Executor::Executor(const Services& services, WaitingRoom* room)
             kRunIds),
       reader_(services),
       writer_(services),
-      chunks_(services, &reader_) {}
-
-std::string Executor::Guess(std::string_view bucket, std::string_view client_key,
-                            storage::Tier tier) const {
-  if (!read_local_ || !CheckKey(bucket, client_key)) return {};
-  const ring::Token token = ring::TokenOf(bucket, client_key);
-  return read_local_(storage::EncodeKey({token.value, bucket, client_key}), tier);
-}
+      chunks_(services, &reader_),
+      collections_(services, &runs_, &queue_, &chunks_),
+      lines_(services, &runs_),
+      programs_(services, room, &chunks_),
+      blocking_(services, room) {}
 
 // --- Queue and read
 
@@ -109,30 +85,60 @@ void Executor::Queue(OpContext& context, EditQueue::Edit&& edit) {
 
 void Executor::BeginProgram(OpContext& context, Coordination&& coordination, std::string program,
                             std::vector<std::string> keys) {
-  EditQueue::Edit edit{.coordination = coordination, .words = std::move(program)};
-  const auto refuse = [&](Error error) { edit.Answer(context, {.error = std::move(error)}); };
-  if (run_program_ == nullptr) {
+  Run::Request request{
+      .edit = {.coordination = std::move(coordination), .words = std::move(program)},
+      .random = node_.random.Next(),
+      .keys = std::move(keys)};
+  const auto refuse = [&](Error error) {
+    request.edit.Answer(context, {.error = std::move(error)});
+  };
+  if (programs_.runner() == nullptr) {
     return refuse({Code::kUnsupported, "nothing done: this node runs no transactions or scripts"});
   }
-  if (keys.empty()) return refuse({Code::kInvalidArgument, "nothing done: it names no key"});
-  if (runs_.full() || queue_.size() + keys.size() > node_.options.operations_max) {
+  if (request.keys.empty())
+    return refuse({Code::kInvalidArgument, "nothing done: it names no key"});
+  if (runs_.full() || queue_.size() + request.keys.size() > node_.options.operations_max) {
     context.counters.Add(Count::kRefusedBusy);
     return refuse(TooManyQueued());
   }
-  if (coordination.one_order && keys.size() > 1) {
-    if (coordination.origin.waits_since) return refuse(WaitsForSeveralVoted());
-    return spread_.push_back({.edit = std::move(edit), .keys = std::move(keys)});
+  if (request.edit.coordination.one_order && request.keys.size() > 1) {
+    if (request.may_wait()) return refuse(WaitsForSeveralVoted());
+    return spread_.push_back({.edit = std::move(request.edit), .keys = std::move(request.keys)});
   }
+  auto run = RunFor(request);
+  if (!run) return refuse(run.error());
+  if (request.may_wait() && !blocking_.Enter(context, *run)) return;
+  node_.operations.recent().Begin(request.id(), run->id(), {}, true);
+  run->requests.push_back(std::move(request));
+  Run& inserted = runs_.Insert(*std::move(run));
+  if (lines_.Enter(inserted)) OpenKeys(context, inserted);
+}
+
+Result<Run> Executor::RunFor(const Run::Request& program) const {
+  Coordination coordination = program.edit.coordination;
   coordination.op = runs_.NextId();
   Run run(Run::Kind::kProgram, std::move(coordination));
-  for (const std::string& key : keys) {
-    if (Status ok = run.AddKey(key); !ok) return refuse(ok.error());
-    if (Status ok = CheckEmptyKey(node_.view, key); !ok) return refuse(ok.error());
+  for (const std::string& key : program.keys) {
+    if (Status ok = run.AddKey(key); !ok) return std::unexpected(ok.error());
+    if (Status ok = CheckEmptyKey(node_.view, key); !ok) return std::unexpected(ok.error());
   }
-  if (run.may_wait() && !EnterRoom(context, run)) return;
-  node_.operations.recent().Begin(edit.coordination.origin.request, run.id(), {}, true);
-  run.requests.push_back({.edit = std::move(edit), .random = node_.random.Next()});
-  OpenKeys(context, runs_.Insert(std::move(run)));
+  return run;
+}
+
+void Executor::BeginDue(OpContext& context) {
+  for (Run::Request& request : std::exchange(ungrouped_, {})) {
+    node_.operations.recent().Forget(request.id());
+    auto run = runs_.full() ? std::unexpected(TooManyQueued()) : RunFor(request);
+    if (!run) {
+      if (request.may_wait()) room_.Leave(request.id(), false);
+      request.edit.Answer(context, {.error = run.error()});
+      continue;
+    }
+    node_.operations.recent().Begin(request.id(), run->id(), {}, true);
+    run->requests.push_back(std::move(request));
+    OpenKeys(context, runs_.Insert(*std::move(run)));
+  }
+  for (const uint64_t run : lines_.TakeDue()) OpenKeys(context, *runs_.Find(run));
 }
 
 bool Executor::AddOrigin(uint64_t run, const Origin& origin) {
@@ -147,7 +153,11 @@ bool Executor::AddOrigin(uint64_t run, const Origin& origin) {
 
 // The run enters the queues of all its keys at once, so runs meet in the same order everywhere and
 // cannot deadlock.
-void Executor::OpenKeys(OpContext& context, const Run& run) {
+void Executor::OpenKeys(OpContext& context, Run& run) {
+  if (queue_.size() + run.keys_awaited() > node_.options.operations_max) {
+    context.counters.Add(Count::kRefusedBusy);
+    return Refuse(context, run, TooManyQueued());
+  }
   for (const Run::Key& key : run.keys()) {
     if (key.held) continue;
     const Coordination* const read =
@@ -189,7 +199,7 @@ void Executor::ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Tur
   if (!opened.error && !opened.round && chunks_.IsLarge(opened.record, turn.edits)) {
     if (!runs_.full()) {
       queue_.Hold(opened.key);
-      Run& run = BeginCommands(std::move(turn.edits));
+      Run& run = collections_.Begin(std::move(turn.edits));
       node_.fences.Succeed(opened.op, run.id());
       run.Opened(std::move(opened));
       return RunCommands(context, run);
@@ -256,85 +266,25 @@ void Executor::Resume(OpContext& context, const std::string& key) {
 }
 
 void Executor::Take(OpContext& context, LargeRequest&& request) {
-  Operations& operations = node_.operations;
-  Coordination& coordination = request.coordination;
-  Origin origin = coordination.origin;
-  const bool looks = request.words.empty();
-  if (looks && !request.record.empty() && LookByNames(context, request)) return;
-  const auto leader = looks ? node_.router.LeaderOf(coordination.placement) : std::nullopt;
-  // A replica that has sent it here takes this node for the leader; others ask whoever is quick.
-  const bool is_meant = origin.forwarder && coordination.placement.IsReplica(*origin.forwarder);
-  if (looks && (!leader || *leader == kSelf || is_meant || operations.full())) {
-    return Queue(
-        context,
-        {.coordination = std::move(coordination), .words = {}, .look = std::move(request.look)});
-  }
-  const auto key = storage::DecodeKey(coordination.key);
-  wire::ClientRequest again{
-      .id = origin.request, .bucket = std::string(key->bucket), .key = std::string(key->key)};
-  const bool has_client = coordination.quorum.n > 0;
-  if (has_client) {
-    again.quorum = coordination.asked;
-    again.deadline = context.Left(coordination.deadline);
-  }
-  if (looks) {
-    again.action = std::move(request.look);
-    const uint64_t op = operations.NextId();
-    auto& made =
-        operations.Make<ForwardOp>(op, origin, std::move(again), coordination.deadline,
-                                   coordination.placement, coordination.quorum.sloppy, *leader);
-    return operations.Settle(op, made, made.Begin(context));
-  }
-  again.action = wire::EditAction{.words = std::move(request.words)};
-  // The request comes again as a command, which must not be taken for a retry.
-  operations.recent().Forget(origin.request);
-  if (!has_client) origin = {.since = context.now.monotonic, .program = kNobodyAsks};
-  node_.router.Coordinate(context.now, origin, std::move(again));
-}
-
-Run& Executor::BeginCommands(std::vector<EditQueue::Edit>&& edits) {
-  Coordination coordination = edits.front().coordination;
-  coordination.op = runs_.NextId();
-  Run& run = runs_.Insert(Run(Run::Kind::kCommands, std::move(coordination)));
-  CHECK(run.AddKey(run.coordination().client_key).has_value());
-  run.requests.reserve(edits.size());
-  for (EditQueue::Edit& edit : edits) {
-    const RequestId id = edit.coordination.origin.request;
-    if (!edit.look) node_.operations.recent().Begin(id, run.id(), {}, true);
-    run.requests.push_back({.edit = std::move(edit), .random = node_.random.Next()});
-  }
-  return run;
-}
-
-bool Executor::LookByNames(OpContext& context, const LargeRequest& request) {
-  if (request.look.words.empty() || runs_.full()) return false;
-  const auto words = UnpackWords(request.look.words);
-  if (types::MannerOf(*words) != types::Manner::kLooks) return false;
-  std::vector<EditQueue::Edit> look(1);
-  look.front() = {.coordination = request.coordination, .words = {}, .look = request.look};
-  Run& run = BeginCommands(std::move(look));
-  Run::Key& key = run.keys().front();
-  key.opened.record = request.record;
-  chunks_.Open(context, run, &key);
-  Run::Request& own = run.requests.front();
-  own.reply = RunOnLargeKey(context.now.wall, key, own);
-  const types::ChunkedKey::Lacking& lacking = key.large->chunked->lacking();
-  if (!own.reply && (!lacking.any() || lacking.chunks.size() > kChunksWithoutBook)) {
-    runs_.Erase(run.id());
-    return false;
-  }
-  RunCommands(context, run);
-  return true;
+  if (Run* const look = collections_.BeginLook(context, request))
+    return RunCommands(context, *look);
+  if (RouteLargeRequest(context, node_, &request)) return;
+  Queue(context, {.coordination = std::move(request.coordination),
+                  .words = {},
+                  .look = std::move(request.look)});
 }
 
 // --- Run
 
 void Executor::Proceed(OpContext& context, Run& run) {
-  if (run.reads.error) return End(context, run, {.error = run.reads.error});
+  const bool is_program = run.kind == Run::Kind::kProgram;
+  // A program has its keys and its chunks confirmed side by side.
+  if (is_program && (run.keys_awaited() > 0 || run.reads.awaited > 0)) return;
+  if (run.reads.error) return Refuse(context, run, *run.reads.error);
   if (run.stage == Run::Stage::kClearing) return Write(context, run);
   if (chunks_.Fetch(context, run)) return;
-  if (run.kind != Run::Kind::kProgram) return RunCommands(context, run);
-  if (growth_.Pass(run.id())) RunProgram(context, run);
+  if (!is_program) return RunCommands(context, run);
+  if (growth_.Pass(run.id())) RunPrograms(context, run);
 }
 
 void Executor::ResumeGated(OpContext& context) {
@@ -347,128 +297,65 @@ void Executor::ResumeGated(OpContext& context) {
     if (3 * context.Left(asked.deadline) < context.now.monotonic - asked.origin.since) {
       End(context, run, {.error = TooManyQueued()});
     } else {
-      RunProgram(context, run);
+      RunPrograms(context, run);
     }
   }
 }
 
-void Executor::RunProgram(OpContext& context, Run& run) {
-  Run::Request& request = run.requests.front();
-  const WaitingRoom::Waiter* const waiter =
-      run.may_wait() ? room_.Find(run.coordination().origin.request) : nullptr;
-  if (waiter != nullptr && waiter->leaves) {
-    request.reply = {.waiting = wire::Waiting::kOver};
-    return End(context, run, {});
-  }
-  if (run.error()) return End(context, run, {.error = NothingWritten(*run.error())});
+void Executor::RunPrograms(OpContext& context, Run& run) {
+  if (blocking_.DismissLeaving(context, run)) run.outcome.is_guess = false;
+  if (run.requests.empty()) return End(context, run, {});
+  if (run.error()) return Refuse(context, run, NothingWritten(*run.error()));
   if (run.IsGuessRight()) return Conclude(context, run);
-
-  const bool linearizable = run.coordination().one_order;
-  types::Overlay::Records records;
-  for (Run::Key& key : run.keys()) {
-    key.guessed.reset();
-    if (key.large || (!linearizable && chunks_.IsLarge(key.opened.record))) {
-      chunks_.Open(context, run, &key);
-      continue;
-    }
-    auto record = storage::DecodeRecord(key.opened.record);
-    if (!record) return End(context, run, {.error = NothingWritten(record.error())});
-    records.emplace(key.client_key, *std::move(record));
-  }
-  const BucketProperties& bucket = node_.buckets.Find(run.coordination().bucket);
-  const types::EditTerms terms{.timestamp = context.clock.Tick(context.now.wall),
-                               .now = context.now.wall,
-                               .ttl = bucket.ttl,
-                               .last_writer_wins = bucket.conflict == Conflict::kLastWriter};
-  types::Overlay overlay(std::move(records), terms, request.random);
-  for (const Run::Key& key : run.keys()) {
-    if (key.large) overlay.Add(key.client_key, &*key.large->chunked);
-  }
-  std::vector<Digest> guesses;
-  bool guesses_suffice = true;
-  size_t guessed_bytes = 0;
-  overlay.GuessWith([&](std::string_view key) {
-    // Waiting for the disk stalls the node, so it is only for programs that keep finding keys.
-    const auto tier =
-        run.rounds() < kRoundsFromMemory ? storage::Tier::kCache : storage::Tier::kDisk;
-    const bool has_room =
-        guesses.size() < Run::kKeysMax && guessed_bytes < node_.options.chunks.reach_bytes;
-    const std::string record = has_room ? Guess(run.coordination().bucket, key, tier) : "";
-    guessed_bytes += record.size();
-    guesses.push_back(storage::RecordDigest(record));
-    guesses_suffice &= !storage::HasChunks(record);
-    return storage::DecodeRecord(record).value_or(lattice::Record());
-  });
-  ProgramOutput output = run_program_({.program = request.edit.words,
-                                       .keys = &overlay,
-                                       .now = context.now.wall,
-                                       .may_wait = waiter != nullptr,
-                                       .has_waited = waiter != nullptr && waiter->has_slept});
-
-  const std::vector<std::string> outgrown =
-      linearizable ? std::vector<std::string>() : overlay.Outgrown(node_.options.chunks);
-  run.outcome = {
-      .output = std::move(output), .grows = overlay.grows(), .taken_back = overlay.taken_back()};
-  for (auto& [key, edit] : overlay.Changes())
-    run.outcome.changes.emplace_back(key, std::move(edit));
-  bool lacks_chunks = false;
-  for (const Run::Key& key : run.keys()) {
-    if (!key.large) continue;
-    lacks_chunks |= key.large->chunked->lacking().any();
-    run.reads.reached.chunks += key.large->chunked->reached().chunks;
-    run.reads.reached.bytes += key.large->chunked->reached().bytes;
-  }
-  if (auto error = chunks_.WhyTooFar(run.reads.reached)) {
-    return End(context, run, {.error = std::move(error)});
-  }
-  if (!overlay.lacking().empty()) {
-    run.outcome.is_guess = guesses_suffice && outgrown.empty() && !lacks_chunks;
-    return AddKeys(context, run, overlay.lacking(), guesses);
-  }
-  for (const std::string& key : outgrown) chunks_.Open(context, run, &run.KeyNamed(key));
-  if (!outgrown.empty()) return RunProgram(context, run);
+  const auto lacking = programs_.Evaluate(context, run, &ungrouped_);
+  if (!lacking) return Refuse(context, run, lacking.error());
+  if (!lacking->empty()) return AddKeys(context, run, *lacking);
   if (!chunks_.Fetch(context, run)) Conclude(context, run);
 }
 
-void Executor::AddKeys(OpContext& context, Run& run, const std::vector<std::string>& keys,
-                       const std::vector<Digest>& guesses) {
-  const auto fail = [&](Error error) {
-    End(context, run, {.error = NothingWritten(std::move(error))});
-  };
+void Executor::AddKeys(OpContext& context, Run& run,
+                       std::span<const ProgramEvaluator::GuessedKey> keys) {
+  const auto fail = [&](Error error) { Refuse(context, run, NothingWritten(std::move(error))); };
   if (run.coordination().one_order) {
-    if (run.may_wait()) return fail(WaitsForSeveralVoted());
+    Run::Request& request = run.requests.front();
+    if (request.may_wait()) return fail(WaitsForSeveralVoted());
     Release(context, run, true);
-    node_.operations.recent().Forget(run.coordination().origin.request);
-    spread_.push_back({run.id(), std::move(run.requests.front().edit), {run.keys()[0].client_key}});
-    std::ranges::copy(keys, std::back_inserter(spread_.back().keys));
-    return runs_.Erase(run.id());
+    node_.operations.recent().Forget(request.id());
+    spread_.push_back({run.id(), std::move(request.edit), {run.keys()[0].client_key}});
+    for (const auto& key : keys) spread_.back().keys.push_back(key.client_key);
+    return Erase(run);
   }
   bool are_free = true;
-  for (size_t i = 0; i < keys.size(); ++i) {
-    if (Status ok = run.AddKey(keys[i]); !ok) return fail(ok.error());
-    if (Status ok = CheckEmptyKey(node_.view, keys[i]); !ok) return fail(ok.error());
-    run.keys().back().guessed = guesses[i];
+  for (const auto& [key, digest] : keys) {
+    if (Status ok = run.AddKey(key); !ok) return fail(ok.error());
+    if (Status ok = CheckEmptyKey(node_.view, key); !ok) return fail(ok.error());
+    run.keys().back().guessed = digest;
     are_free &= queue_.IsFree(run.keys().back().key);
   }
   if (!run.BeginRound()) {
     return fail({Code::kBusy, "it needs other keys each time that it is run; try again"});
   }
-  if (queue_.size() + run.keys().size() > node_.options.operations_max) {
-    return fail(TooManyOperations());
-  }
   // Waiting for a key while holding others could deadlock.
   if (!are_free) Release(context, run, true);
+  chunks_.Fetch(context, run);
   OpenKeys(context, run);
 }
 
 void Executor::Conclude(OpContext& context, Run& run) {
-  ProgramOutput& output = run.outcome.output;
-  if (output.waits_as) return Sleep(context, run);
-  run.requests.front().reply = {.result = std::move(output.reply)};
-  if (output.reserves_for > Duration{}) {
+  // A full disk accepts some programs and refuses others.
+  if (run.is_group() && node_.no_room) return Ungroup(context, run);
+  blocking_.PutToSleep(context, run);
+  if (run.requests.empty()) {
+    Release(context, run, true);
+    return Erase(run);
+  }
+  for (Run::Request& request : run.requests) {
+    request.reply = {.result = std::move(request.output.reply)};
+  }
+  if (const Run::Request& only = run.requests.front();
+      !run.is_group() && only.output.reserves_for > Duration{}) {
     // Nothing rests on what it has seen, so it needs no vote.
-    room_.LeaveToTake(run.coordination().origin.request,
-                      context.now.monotonic + output.reserves_for);
+    room_.LeaveToTake(only.id(), context.now.monotonic + only.output.reserves_for);
     return End(context, run, {});
   }
   if (run.coordination().one_order && run.outcome.changes.empty()) {
@@ -478,85 +365,21 @@ void Executor::Conclude(OpContext& context, Run& run) {
   Write(context, run);
 }
 
-void Executor::RunCommands(OpContext& context, Run& run) {
-  Run::Key& key = run.keys().front();
-  if (!key.large) chunks_.Open(context, run, &key);
-  types::ChunkedKey& chunked = *key.large->chunked;
-  for (Run::Request& request : run.requests) {
-    if (!request.reply) {
-      const size_t reached = chunked.reached().bytes;
-      request.reply = RunOnLargeKey(context.now.wall, key, request);
-      const bool lacks = !request.reply;
-      const size_t bytes = lacks ? chunked.reached().bytes - reached : request.reply->result.size();
-      // The run ends then, so that the chunks which that read lacks are not fetched.
-      if (HandBackIfOversized(context, &request, bytes) && lacks) break;
-    }
-    if (request.reply) {
-      run.outcome.grows |= !request.edit.look && request.edit.grows;
-      continue;
-    }
-    if (!chunked.lacking().any()) {
-      // A read by names that cannot be served after all takes its turn.
-      context.inbox.large.push_back(
-          {.coordination = request.edit.coordination, .look = *request.edit.look});
-      return runs_.Erase(run.id());
-    }
-    // The run is full. The rest waits for the next one, unless it is too much by itself.
-    const bool is_first = &request == &run.requests.front();
-    if (!is_first && chunked.reached().bytes > node_.options.chunks.reach_bytes) break;
-    if (auto error = chunks_.WhyTooFar(chunked.reached()); error && is_first) {
-      request.reply = wire::ClientReply{.error = *std::move(error)};
-      break;
-    }
-    for (const Run::Request& later : run.requests) {
-      if (later.reply || later.edit.words.empty()) continue;
-      chunked.Foresee(*UnpackWords(later.edit.words));
-    }
-    chunks_.Fetch(context, run);
-    return;
-  }
-  Write(context, run);
+void Executor::Refuse(OpContext& context, Run& run, Error error) {
+  const bool may_ungroup =
+      run.stage == Run::Stage::kReading && context.now.monotonic < run.coordination().deadline;
+  if (run.is_group() && may_ungroup) return Ungroup(context, run);
+  End(context, run, {.error = std::move(error)});
 }
 
-bool Executor::EnterRoom(OpContext& context, const Run& run) {
-  const Origin& origin = run.coordination().origin;
-  if (room_.Find(origin.request) != nullptr) {
-    if (room_.Return(origin, run.id())) return true;
-    // Its node has not heard that it waits here.
-    Answer(context, origin, {.waiting = wire::Waiting::kBegun});
-    return false;
-  }
-  if (room_.closed() || room_.size() >= node_.options.operations_max) {
-    context.counters.Add(Count::kRefusedBusy);
-    AnswerError(
-        context, origin,
-        {Code::kBusy, "nothing done: the key leader has as many blocked clients as it takes"}, 0,
-        0);
-    return false;
-  }
-  WaitingRoom::Waiter waiter{.origin = origin, .run = run.id()};
-  for (const Run::Key& key : run.keys()) waiter.keys.push_back(key.key);
-  room_.Enter(std::move(waiter));
-  return true;
-}
-
-void Executor::Sleep(OpContext& context, Run& run) {
-  ProgramOutput output = std::move(run.outcome.output);
-  const RequestId name = run.coordination().origin.request;
-  EditQueue::Edit& edit = run.requests.front().edit;
-  std::vector<std::string> keys;
-  std::vector<std::string_view> again = {kProgramCommand, *output.waits_as};
-  for (const Run::Key& key : run.keys()) {
-    keys.push_back(key.key);
-    again.push_back(key.client_key);
-  }
-  // The reply carries the request to ask next time, if that is another one.
-  edit.Answer(context, {.result = *output.waits_as == edit.words ? "" : PackWords(again),
-                        .waiting = wire::Waiting::kBegun});
+void Executor::Ungroup(OpContext& context, Run& run) {
+  std::ranges::move(run.requests, std::back_inserter(ungrouped_));
   Release(context, run, true);
-  runs_.Erase(run.id());
-  node_.operations.recent().Forget(name);
-  room_.Sleep(name, std::move(keys), std::move(output.rivals));
+  Erase(run);
+}
+
+void Executor::RunCommands(OpContext& context, Run& run) {
+  if (collections_.Advance(context, run)) Write(context, run);
 }
 
 // --- Write, release and answer
@@ -588,7 +411,7 @@ void Executor::Write(OpContext& context, Run& run) {
   Store(context, run, std::move(changes));
   // A read need not wait for what this node notes in the key's own record.
   if (run.OnlyLooks()) return End(context, run, {});
-  if (run.may_wait()) room_.Leave(run.coordination().origin.request, true);
+  blocking_.NoteTaken(run);
   // The next read of a small key includes this node's store. Chunks may be read without it, so a
   // large key stays held until the write is acknowledged.
   if (!has_large) Release(context, run, false);
@@ -624,7 +447,9 @@ void Executor::Take(OpContext& context, EndedPart&& part) {
     room_.Change(key.key);
     if (!is_stored) chunks_.Doubt(key.key);
   }
-  if (!is_stored) run->outcome.output.published.clear();
+  for (Run::Request& request : run->requests) {
+    if (!is_stored) request.output.published.clear();
+  }
   End(context, *run, part.reply);
 }
 
@@ -644,39 +469,19 @@ void Executor::Release(OpContext& context, Run& run, bool unchanged) {
   run.LetGo();
 }
 
-void Executor::PutBack(OpContext& context, Run& run) {
-  std::vector<EditQueue::Edit> edits;
-  for (Run::Request& request : run.requests) {
-    if (request.reply) continue;
-    const Coordination& coordination = request.edit.coordination;
-    // Its client has gone on without it, and a late write would pass for the latest.
-    if (coordination.deadline <= context.now.monotonic) {
-      request.reply = wire::ClientReply{
-          .error = Error{Code::kTimeout,
-                         "nothing done: the commands before it on this large collection took "
-                         "until its deadline; send fewer at a time"}};
-      continue;
-    }
-    if (!request.edit.look) node_.operations.recent().Forget(coordination.origin.request);
-    edits.push_back(std::move(request.edit));
-  }
-  std::erase_if(run.requests, [](const Run::Request& request) { return !request.reply; });
-  if (!edits.empty()) queue_.PutBack(run.keys().front().key, std::move(edits));
-}
-
 void Executor::End(OpContext& context, Run& run, const wire::ClientReply& written) {
   std::optional<Error> error = written.error;
   if (error && run.outcome.partly_written) {
     error = {Code::kUnknownOutcome, "a part of the key's elements may be removed: " + error->text};
     for (const Run::Key& key : run.keys()) chunks_.Doubt(key.key);
   }
-  if (run.stage != Run::Stage::kReading) PutBack(context, run);
-  if (run.stage == Run::Stage::kWriting) {
-    std::ranges::move(run.outcome.output.published, std::back_inserter(context.effects.published));
-  }
+  if (run.stage != Run::Stage::kReading) collections_.PutBack(context, run);
   Release(context, run, false);
-  if (run.may_wait()) room_.Leave(run.coordination().origin.request, false);
   for (Run::Request& request : run.requests) {
+    if (run.stage == Run::Stage::kWriting) {
+      std::ranges::move(request.output.published, std::back_inserter(context.effects.published));
+    }
+    if (request.may_wait()) room_.Leave(request.id(), false);
     EditQueue::Edit& edit = request.edit;
     wire::ClientReply reply = std::move(request.reply).value_or(wire::ClientReply());
     // A command that was refused has no part in what the others have come to.
@@ -690,10 +495,18 @@ void Executor::End(OpContext& context, Run& run, const wire::ClientReply& writte
     node_.operations.recent().End(edit.coordination.origin.request, run.id(), reply);
     edit.Answer(context, std::move(reply));
   }
+  Erase(run);
+}
+
+void Executor::Erase(const Run& run) {
+  if (run.kind == Run::Kind::kProgram) lines_.Leave(run);
   runs_.Erase(run.id());
 }
 
 void Executor::Tick(OpContext& context) {
+  for (const uint64_t run : lines_.TakeLate(context.now.monotonic)) {
+    End(context, *runs_.Find(run), {.error = WaitedInLineTooLong()});
+  }
   std::vector<std::string> late;
   for (const auto& [key, edits] : queue_.aside()) {
     const auto is_over = [&](const EditQueue::Edit& edit) {
@@ -710,10 +523,13 @@ void Executor::SendReads(const Peers& peers, Effects* effects) {
 }
 
 size_t Executor::CountScripts() {
-  return static_cast<size_t>(std::ranges::count_if(runs_.Ids(), [&](uint64_t id) {
+  size_t scripts = 0;
+  for (const uint64_t id : runs_.Ids()) {
     const Run& run = *runs_.Find(id);
-    return run.kind == Run::Kind::kProgram && !run.may_wait();
-  }));
+    if (run.kind != Run::Kind::kProgram) continue;
+    for (const Run::Request& request : run.requests) scripts += request.may_wait() ? 0U : 1U;
+  }
+  return scripts;
 }
 
 }  // namespace eddy::node

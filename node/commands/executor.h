@@ -8,20 +8,25 @@
 //
 // What is stored is the result of the run that made the reply; nothing is run a second time on
 // another state. Commands on one small key take a short cut and run inside the store, so they need
-// no Run. Part of the node, on its thread.
+// no Run. Programs that wait for the same key share a run (node/commands/program_lines.h). Part of the node, on its thread.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "node/commands/blocking_runs.h"
 #include "node/commands/chunk_reader.h"
+#include "node/commands/collection_runs.h"
 #include "node/commands/edit_queue.h"
 #include "node/commands/growth_gate.h"
 #include "node/commands/key_reader.h"
 #include "node/commands/key_writer.h"
+#include "node/commands/program_evaluator.h"
+#include "node/commands/program_lines.h"
 #include "node/commands/run.h"
 #include "node/commands/waiting_room.h"
 #include "node/operation_table.h"
@@ -48,11 +53,7 @@ class Executor {
   // Borrows the room, in which blocking programs sleep.
   Executor(const Services& services, WaitingRoom* room);
 
-  void SetProgramRunner(ProgramRunner runner) { run_program_ = std::move(runner); }
-  const ProgramRunner& program_runner() const { return run_program_; }
-  void SetLocalReader(LocalReader reader) { read_local_ = std::move(reader); }
-  // What this node's replica holds of a key, encoded (LocalReader). Empty: nothing, or unknown.
-  std::string Guess(std::string_view bucket, std::string_view client_key, storage::Tier tier) const;
+  ProgramEvaluator& programs() { return programs_; }
   KeyReader& reader() { return reader_; }
   ChunkReader& chunks() { return chunks_; }
 
@@ -73,6 +74,9 @@ class Executor {
 
   // Runs the scripts that have waited for the writes of others, as far as those have ended.
   void ResumeGated(OpContext& context);
+  // Programs whose turn has come with the end of a run.
+  bool HasDue() const { return !ungrouped_.empty() || lines_.HasDue(); }
+  void BeginDue(OpContext& context);
 
   // For node/commands/transactions.h.
   bool HasHandovers() const { return !spread_.empty() || !held_.empty(); }
@@ -93,50 +97,50 @@ class Executor {
 
  private:
   // --- Queue and read
+  // The run that `runs_` gets next, with the program's keys and no request yet.
+  Result<Run> RunFor(const Run::Request& program) const;
   // Those that the run does not hold yet.
-  void OpenKeys(OpContext& context, const Run& run);
+  void OpenKeys(OpContext& context, Run& run);
   void ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Turn&& turn);
   // Whether the edit has to wait for a transaction that holds its key, or was refused for that.
   bool HoldUp(OpContext& context, const OpenedKey& opened, EditQueue::Edit* edit);
   bool HoldUp(OpContext& context, OpenedKey* opened, const Run& run);
-  Run& BeginCommands(std::vector<EditQueue::Edit>&& edits);
-  // Serves a read of a few named elements without a turn. False: it needs one.
-  bool LookByNames(OpContext& context, const LargeRequest& request);
 
   // --- Run
   // The run has all that it has asked for so far.
   void Proceed(OpContext& context, Run& run);
-  void RunProgram(OpContext& context, Run& run);
+  void RunPrograms(OpContext& context, Run& run);
   void RunCommands(OpContext& context, Run& run);
-  // The program has touched these keys, and guessed that they hold records with these digests.
-  void AddKeys(OpContext& context, Run& run, const std::vector<std::string>& keys,
-               const std::vector<Digest>& guesses);
-  // The program's outcome counts.
+  void AddKeys(OpContext& context, Run& run, std::span<const ProgramEvaluator::GuessedKey> keys);
+  // The outcome of the programs counts.
   void Conclude(OpContext& context, Run& run);
-  // False: the program is not to run, and was answered.
-  bool EnterRoom(OpContext& context, const Run& run);
-  void Sleep(OpContext& context, Run& run);
+  // The programs of a group get another try, because the error may be due to only one of them.
+  void Refuse(OpContext& context, Run& run, Error error);
+  // Each request gets a run of its own. Requires that nothing was written.
+  void Ungroup(OpContext& context, Run& run);
 
   // --- Write, release and answer
   void Write(OpContext& context, Run& run);
   void Store(OpContext& context, Run& run, std::vector<RecordChange> changes);
   // `unchanged`: what the run has read is still what the keys hold, so it serves the next in line.
   void Release(OpContext& context, Run& run, bool unchanged);
-  // Commands for which the run had no room come first in the next one.
-  void PutBack(OpContext& context, Run& run);
   // `written`: what has become of the run's write, or why it has failed before that.
   void End(OpContext& context, Run& run, const wire::ClientReply& written);
+  void Erase(const Run& run);
 
   const Services node_;
   WaitingRoom& room_;
-  ProgramRunner run_program_;  // null: this node runs no programs
-  LocalReader read_local_;
   EditQueue queue_;
   OperationTable<Run> runs_;
   KeyReader reader_;
   KeyWriter writer_;
   ChunkReader chunks_;
   GrowthGate growth_{node_.options.script_growth_bytes_max};
+  CollectionRuns collections_;
+  ProgramLines lines_;
+  ProgramEvaluator programs_;
+  BlockingRuns blocking_;
+  std::vector<Run::Request> ungrouped_;  // until BeginDue
   std::vector<Spread> spread_;
   std::vector<Held> held_;
 };

@@ -1,6 +1,7 @@
 #include "node/commands/run.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include <fmt/core.h>
@@ -37,6 +38,14 @@ Status Run::AddKey(std::string_view client_key) {
   places_.emplace(key, keys_.size());
   keys_.push_back({.client_key = std::string(client_key), .key = std::move(key)});
   return {};
+}
+
+void Run::TakeRequestsOf(Run* other) {
+  coordination_.deadline = std::min(coordination_.deadline, other->coordination_.deadline);
+  std::ranges::move(other->requests, std::back_inserter(requests));
+  for (Key& key : other->keys_) {
+    if (places_.try_emplace(key.key, keys_.size()).second) keys_.push_back(std::move(key));
+  }
 }
 
 Run::Key& Run::KeyOf(std::string_view encoded) {

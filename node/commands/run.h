@@ -1,5 +1,5 @@
 // The state of one turn at the executor (node/commands/executor.h): the keys that it holds, and the
-// requests that it serves. Those are either one program on any keys of a hash slot, or all commands
+// requests that it serves. Those are either programs on any keys of a hash slot, or all commands
 // that have waited for one large collection.
 #pragma once
 
@@ -33,6 +33,8 @@ struct LargeKey {
   types::ChunkBook* book = nullptr;  // null: the run only looks up elements by name
   std::optional<types::ChunkedKey> chunked = {};
   Records records = {};     // what a quorum holds
+  Records guessed = {};     // what the programs have seen instead; it counts if `records` agrees
+  bool guesses = true;      // until this node's replica has lacked a chunk
   Records tombstones = {};  // what the chunks of an ended collection are to become
   std::string last_cleared = {};
   bool written = false;  // its changes are on their way
@@ -73,11 +75,17 @@ class Run {
     EditQueue::Edit edit;  // of a program, `words` are its bytes
     uint64_t random = 0;   // the same each time that it is run
     std::optional<wire::ClientReply> reply = {};
+    // Of a program.
+    std::vector<std::string> keys = {};  // that it declares
+    ProgramOutput output = {};
+
+    RequestId id() const { return edit.coordination.origin.request; }
+    // Whether it is a program that may wait for its keys to change.
+    bool may_wait() const { return edit.coordination.origin.waits_since.has_value(); }
   };
   // What the requests have come to, until it is written.
   struct Outcome {
     std::vector<std::pair<std::string, types::ChunkEdit>> changes = {};  // of small keys, by name
-    ProgramOutput output = {};
     bool is_guess = false;  // it counts if the keys hold what was guessed
     bool grows = false;
     bool taken_back = false;
@@ -90,13 +98,15 @@ class Run {
 
   uint64_t id() const { return coordination_.op; }
   const Coordination& coordination() const { return coordination_; }
-  // Whether it is a program that may wait for its keys to change.
-  bool may_wait() const { return kind == Kind::kProgram && coordination_.origin.waits_since; }
+  bool is_group() const { return kind == Kind::kProgram && requests.size() > 1; }
   // Whether all its requests are reads.
   bool OnlyLooks() const;
 
   // kInvalidArgument for a key of another hash slot, kTooLarge for too many. Ignores a known key.
   Status AddKey(std::string_view client_key);
+  // Takes over the requests and keys of a run with the same first key, and its deadline if that is
+  // earlier. Requires that neither has opened a key.
+  void TakeRequestsOf(Run* other);
   const std::vector<Key>& keys() const { return keys_; }
   std::vector<Key>& keys() { return keys_; }
   // Both require one of its keys. `encoded` may also be a chunk of it.
@@ -107,6 +117,7 @@ class Run {
 
   // The key was read, and is held. True: all are.
   bool Opened(OpenedKey&& opened);
+  size_t keys_awaited() const { return keys_.size() - held_; }
   // Why a key could not be read.
   const std::optional<Error>& error() const { return error_; }
   // All keys are to be read again.

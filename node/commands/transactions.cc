@@ -151,10 +151,10 @@ void Transactions::RunProgram(OpContext& context, TransactionOp& transaction) {
     // Keys that this node holds are found in one run. They are read from their leaders anyway.
     overlay.GuessWith([&](std::string_view key) {
       const std::string& bucket = transaction.coordination().bucket;
-      return storage::DecodeRecord(executor_.Guess(bucket, key, storage::Tier::kCache))
+      return storage::DecodeRecord(executor_.programs().Guess(bucket, key, storage::Tier::kCache))
           .value_or(lattice::Record());
     });
-    output = executor_.program_runner()(
+    output = executor_.programs().runner()(
         {.program = transaction.program(), .keys = &overlay, .now = transaction.now()});
   }
   if (!overlay.lacking().empty()) {

@@ -52,6 +52,11 @@ class RecentRequests {
   void HandedOn(RequestId id, PeerIndex to);
   // The run or transaction `op` has answered the request so.
   void End(RequestId id, uint64_t op, const wire::ClientReply& reply);
+  // Another run serves it from now on.
+  void Move(RequestId id, uint64_t from, uint64_t to) {
+    RecentWrite* const recent = Find(id);
+    if (recent != nullptr && recent->op == from) recent->op = to;
+  }
   // Nothing was done: a retry is a new write.
   void Forget(RequestId id);
   size_t size() const { return requests_.size(); }

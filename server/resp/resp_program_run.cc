@@ -345,18 +345,19 @@ node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::Prog
   const bool is_batch = !program->is_transaction && program->commands.size() > 1;
   // The node's own clock stands still during a turn.
   const LuaInterpreter& lua = host.clients->lua();
-  const MonotonicTime until = is_batch ? lua.now() + kBatchTimeMax : MonotonicTime();
+  const MonotonicTime began = lua.now();
   for (const std::string& command : program->commands) {
     const std::string reply = run.Run(*UnpackWords(command));
     output.reply += reply;
     if (is_batch && (input.keys->taken_back() || run.lacks_listed() ||
-                     output.reply.size() > kValueBytesMax || lua.now() > until)) {
+                     output.reply.size() > kValueBytesMax || lua.now() > began + kBatchTimeMax)) {
       return undone(kRespOneByOne);
     }
     if (run.lacks_listed()) return undone(ReplyLacking(*run.lacks_listed()));
     // A script has passed a limit, which takes back what came before it too.
     if (input.keys->taken_back()) return undone(reply);
   }
+  output.took = lua.now() - began;
   output.published = run.TakePublished();
   if (input.may_wait &&
       RespIsToWait(program->commands[0], output.reply, input.has_waited, input.keys)) {

@@ -6,8 +6,10 @@
 #include <vector>
 
 #include "base/words.h"
+#include "model/types/chunks/chunks.h"
 #include "model/types/command.h"
 #include "model/types/reply.h"
+#include "storage/key.h"
 #include "tests/node/bench.h"
 
 namespace eddy::node {
@@ -258,6 +260,173 @@ TEST_F(ExecutorTest, ClientsThatBeginToWaitTogetherShareTheirReads) {
   EXPECT_EQ(Told(peers_[0]), std::vector(kClients, wire::Waiting::kBegun));
   EXPECT_EQ(runs_, kClients);
   EXPECT_LE(reads_, 4u) << "of each key: one for the first client, and one for all others";
+}
+
+class ProgramGroupTest : public ExecutorTest {
+ protected:
+  ProgramGroupTest() {
+    UpgradePeers();
+    Do("todo", {"RPUSH", "a", "b", "c", "d"});
+    UseMove();
+  }
+
+  // The first of them begins at once, and the others wait in line.
+  std::vector<uint64_t> SubmitPrograms(size_t count) {
+    std::vector<uint64_t> tickets;
+    while (tickets.size() < count) tickets.push_back(bench_.Submit(Program()));
+    return tickets;
+  }
+  // Returns how many batches there were.
+  size_t AcknowledgeBatches() {
+    AnswerReads();
+    const auto writes = bench_.Sent<wire::WriteRequest>(peers_[0]);
+    for (const auto& write : writes) bench_.Receive(peers_[0], wire::WriteReply{.op = write.op});
+    bench_.Sync();
+    return writes.size();
+  }
+  Values RepliesTo(const std::vector<uint64_t>& tickets) {
+    Values replies;
+    for (const uint64_t ticket : tickets) {
+      const wire::ClientReply* const reply = bench_.Reply(ticket);
+      replies.push_back(reply == nullptr ? "none" : (reply->error ? "error" : reply->result));
+    }
+    return replies;
+  }
+};
+
+TEST_F(ProgramGroupTest, ProgramsThatHaveWaitedShareABatchAndAreAnsweredAfterIt) {
+  const auto tickets = SubmitPrograms(4);
+  EXPECT_EQ(AcknowledgeBatches(), 1u);
+  AnswerReads();
+  EXPECT_EQ(RepliesTo(tickets), (Values{"a", "none", "none", "none"}));
+  EXPECT_EQ(AcknowledgeBatches(), 1u);
+  EXPECT_EQ(RepliesTo(tickets), (Values{"a", "b", "c", "d"}));
+  EXPECT_EQ(ValuesOf("doing"), (Values{"a", "b", "c", "d"}));
+}
+
+TEST_F(ProgramGroupTest, AProgramThatIsTakenBackDoesNotUndoTheOthers) {
+  const ProgramRunner move = program_;
+  program_ = [&](const ProgramInput& input) {
+    ProgramOutput output = move(input);
+    if (input.program != "stopped") return output;
+    input.keys->TakeBack();
+    return ProgramOutput{.reply = "stopped"};
+  };
+  auto tickets = SubmitPrograms(2);
+  tickets.push_back(bench_.Submit(Command("todo", {kProgramCommand, "stopped", tag_ + "todo"})));
+  tickets.push_back(bench_.Submit(Program()));
+  for (int i = 0; i < 3; ++i) Settle();
+  EXPECT_EQ(RepliesTo(tickets), (Values{"a", "b", "stopped", "c"}));
+  EXPECT_EQ(ValuesOf("todo"), Values{"d"});
+}
+
+TEST_F(ProgramGroupTest, AKeyOfAnotherSlotFailsOnlyTheProgramThatTouchesIt) {
+  const ProgramRunner move = program_;
+  program_ = [&](const ProgramInput& input) {
+    if (input.program == "strays") input.keys->Run("{elsewhere}", PackWords(Words{"GET"}));
+    return move(input);
+  };
+  auto tickets = SubmitPrograms(2);
+  tickets.push_back(bench_.Submit(Command("todo", {kProgramCommand, "strays", tag_ + "todo"})));
+  for (int i = 0; i < 3; ++i) Settle();
+  EXPECT_EQ(RepliesTo(tickets), (Values{"a", "b", "error"}));
+}
+
+TEST_F(ProgramGroupTest, SlowProgramsDoNotRunInOneStretch) {
+  const ProgramRunner move = program_;
+  program_ = [&](const ProgramInput& input) {
+    ProgramOutput output = move(input);
+    output.took = std::chrono::milliseconds(400);
+    return output;
+  };
+  const auto tickets = SubmitPrograms(4);
+  AcknowledgeBatches();
+  AnswerReads();
+  EXPECT_EQ(runs_, 2u);
+  for (int i = 0; i < 3; ++i) AcknowledgeBatches();
+  EXPECT_EQ(RepliesTo(tickets), (Values{"a", "b", "c", "d"}));
+}
+
+TEST_F(ProgramGroupTest, EachProgramHasItsOwnRandomNumbers) {
+  program_ = [](const ProgramInput& input) {
+    return ProgramOutput{.reply = std::to_string(input.keys->seed())};
+  };
+  const auto tickets = SubmitPrograms(3);
+  Settle();
+  const Values seeds = RepliesTo(tickets);
+  EXPECT_NE(seeds[1], seeds[2]);
+}
+
+TEST_F(ProgramGroupTest, AProgramInLineIsRefusedAtItsDeadline) {
+  SubmitPrograms(1);
+  wire::ClientRequest hurried = Program();
+  hurried.deadline = std::chrono::milliseconds(10);
+  const uint64_t ticket = bench_.Submit(hurried);
+  AnswerReads();
+  bench_.Advance(std::chrono::milliseconds(20));
+  ASSERT_NE(bench_.Reply(ticket), nullptr);
+  EXPECT_EQ(bench_.Reply(ticket)->error->code, Code::kTimeout);
+  Settle();
+  EXPECT_EQ(ValuesOf("doing"), Values{"a"});
+}
+
+TEST_F(ProgramGroupTest, BlockingProgramsThatFindNothingSleepWhileTheOthersTake) {
+  for (uint64_t client = 1; client <= 5; ++client) Wait(peers_[1], client);
+  EXPECT_EQ(AcknowledgeBatches(), 1u);
+  AnswerReads();
+  EXPECT_EQ(Told(peers_[1]), (std::vector{wire::ClientReply().waiting, wire::Waiting::kBegun}));
+  EXPECT_EQ(AcknowledgeBatches(), 1u);
+  EXPECT_EQ(ValuesOf("doing"), (Values{"a", "b", "c", "d"}));
+}
+
+class GuessedChunksTest : public ExecutorTest {
+ protected:
+  GuessedChunksTest() {
+    std::vector<std::string> members;
+    while (members.size() < kMembers) members.push_back(std::to_string(members.size()));
+    Words add = {"SADD"};
+    add.insert(add.end(), members.begin(), members.end());
+    Do("todo", add);
+    program_ = [this, members](const ProgramInput& input) {
+      int64_t removed = 0;
+      for (const std::string& member : members) {
+        const std::string reply = input.keys->Run(tag_ + "todo", PackWords(Words{"SREM", member}));
+        removed += types::ReplyReader(reply).Next()->number;
+      }
+      return ProgramOutput{.reply = std::to_string(removed)};
+    };
+  }
+
+  static constexpr size_t kMembers = 200;
+};
+
+TEST_F(GuessedChunksTest, AProgramFindsThemAllInOneRun) {
+  const uint64_t ticket = bench_.Submit(Program());
+  Settle();
+  EXPECT_EQ(bench_.Reply(ticket)->result, "200");
+  EXPECT_EQ(runs_, 1u);
+}
+
+TEST_F(GuessedChunksTest, AProgramRunsAgainIfAQuorumHoldsAnotherChunk) {
+  const std::string chunk =
+      storage::KeyOfChunk(RecordKeyOf(tag_ + "todo"), types::ChunkOf("199", 1));
+  lattice::Record theirs = bench_.Stored(chunk);
+  ASSERT_FALSE(theirs.siblings().empty());
+  EditElsewhere({"SREM", "199"}, &theirs);
+  const ProgramRunner remove = program_;
+  program_ = [&](const ProgramInput& input) {
+    ProgramOutput output = remove(input);
+    storage::StoreVerb join{.key = chunk,
+                            .action = storage::JoinVerb{storage::EncodeRecord(theirs)}};
+    std::vector<storage::StoreResult> unheard;
+    EXPECT_TRUE(bench_.store().Execute(&join, storage::Tier::kDisk, &unheard));
+    return output;
+  };
+  const uint64_t ticket = bench_.Submit(Program());
+  Settle();
+  Settle();
+  EXPECT_EQ(bench_.Reply(ticket)->result, "199");
+  EXPECT_EQ(runs_, 2u);
 }
 
 class UndeclaredKeysTest : public ExecutorTest {

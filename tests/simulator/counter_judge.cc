@@ -32,8 +32,7 @@ class CounterJudge final : public RedisJudge {
       case 1:
         return Watch(counter);
       case 2:
-        return Increment(counter,
-                         {"EVAL", "return redis.call('INCR', KEYS[1])", "1", counter->key});
+        return IncrementByScripts(counter);
       case 3:
       case 4:
         if (context_.ordered()) return RaceForLock();
@@ -77,6 +76,13 @@ class CounterJudge final : public RedisJudge {
                  [this, counter, before = counter->highest](const RedisClients::Replies& replies) {
                    Incremented(counter, replies[0], before);
                  });
+  }
+
+  // Several at once, so that the leader runs some of them as a group.
+  void IncrementByScripts(Counter* counter) {
+    for (uint64_t left = random_.Between(1, 4); left > 0; --left) {
+      Increment(counter, {"EVAL", "return redis.call('INCR', KEYS[1])", "1", counter->key});
+    }
   }
 
   // The increment must follow directly on the value that was read after WATCH.

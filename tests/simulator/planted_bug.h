@@ -90,13 +90,15 @@ enum class PlantedBug : uint8_t {
   kPauseIgnored,     // a node says that it pauses transactions for a backup, and runs them
   kBatchSplit,       // a store accepts or refuses each record of a batch by itself
   kPopUnreported,    // a blocking pop takes an element and answers that its time is over
-  kBatchTorn,        // now and then a transaction loses its last command
-  kDoneIsBusy,       // now and then a write that was done is answered with TRYAGAIN
-  kWriteBehind,      // a SET lets the connection's next command run before it
-  kSetKeepsOld,      // a SET does not replace what is there
-  kLeaderUnsynced,   // a key leader ignores what it has read from the other replicas
-  kChangesDropped,   // a member tells a subscriber's node of no changed key
-  kLanesIgnored,     // a node does not know which writes come from one connection
+  kGroupRepeats,  // a program gets the reply of an equal one before it in its group, and is not run
+  kGuessAnswered,      // a program that runs again is answered with what it has made of its guesses
+  kBatchTorn,          // now and then a transaction loses its last command
+  kDoneIsBusy,         // now and then a write that was done is answered with TRYAGAIN
+  kWriteBehind,        // a SET lets the connection's next command run before it
+  kSetKeepsOld,        // a SET does not replace what is there
+  kLeaderUnsynced,     // a key leader ignores what it has read from the other replicas
+  kChangesDropped,     // a member tells a subscriber's node of no changed key
+  kLanesIgnored,       // a node does not know which writes come from one connection
   kResignationUntold,  // a node that has resigned announces that it is fit
   kHeldUntold,         // a replica does not tell a SET what that has missed
   kAddSkipsPresent,    // ZADD writes nothing for a member that is present
@@ -182,6 +184,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "pause-ignored",
                         "batch-split",
                         "pop-unreported",
+                        "group-repeats",
+                        "guess-answered",
                         "batch-torn",
                         "done-is-busy",
                         "write-behind",

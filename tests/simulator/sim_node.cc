@@ -111,7 +111,7 @@ bool SimNode::Start() {
                                        *std::move(identity), random_.Fork());
   node_->NoRoom(disk_full_);
   node_->SetLocalReader(
-      [this](std::string_view key, storage::Tier tier) { return turns_->Peek(key, tier); });
+      [this](std::string_view key, storage::Tier tier) { return Guess(key, tier); });
   MakeServer();
   layout_changes_ = 0;
   settings_learnt_ = 0;

@@ -263,6 +263,8 @@ class SimNode {
   void PlantInTransaction(const std::string& key, std::string* packed);
   void PlantInPage(const storage::StoreVerb& scan, storage::StoreResult* page) const;
   bool PlantInSend(NodeId to, wire::PeerMessage* message);
+  // For node::LocalReader. Some guesses are wrong on purpose, which no client may notice.
+  std::string Guess(std::string_view key, storage::Tier tier);
   void PlantInDigests(wire::DigestReply* reply);
   void PlantInMessage(NodeId from, wire::PeerMessage* message);
   bool PlantInAnswer(uint64_t ticket, wire::ClientReply* reply);
@@ -322,7 +324,11 @@ class SimNode {
   // Of the planted bugs.
   std::optional<uint64_t> first_counter_;
   std::map<std::string, std::string> stale_records_;
-  bool tree_misses_ = false;                            // what the verb under way changes
+  bool tree_misses_ = false;  // what the verb under way changes
+  // Of the program that has run last.
+  std::string last_program_;
+  std::string last_reply_;
+  uint64_t last_seed_ = 0;
   bool script_only_read_ = false;                       // and its vote is still to come
   std::set<std::pair<NodeId, uint64_t>> reads_served_;  // by whose, and which operation
   struct DigestsAsked {

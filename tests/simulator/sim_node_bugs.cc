@@ -349,11 +349,27 @@ void SimNode::PlantInMessage(NodeId from, wire::PeerMessage* message) {
   }
 }
 
+std::string SimNode::Guess(std::string_view key, storage::Tier tier) {
+  std::string guess = turns_->Peek(key, tier);
+  // The names of the jobs in job_judge.cc. The record keeps its dots, so it matches the chunk index.
+  const size_t job = guess.find("job");
+  if (job != std::string::npos && random_.Chance(1, 4)) guess[job] = 'J';
+  return guess;
+}
+
 node::ProgramOutput SimNode::Run(const node::ProgramInput& input) {
   if (setting_.bug == PlantedBug::kWokenBlind && input.has_waited) {
     return {.reply = {}, .waits_as = std::string(input.program), .rivals = "blind"};
   }
+  const bool follows_its_like = !input.keys->edits().empty() && input.program == last_program_;
+  if (setting_.bug == PlantedBug::kGroupRepeats && follows_its_like) return {.reply = last_reply_};
   node::ProgramOutput output = server_->RunProgram(input);
+  const bool runs_again = std::exchange(last_seed_, input.keys->seed()) == input.keys->seed();
+  if (setting_.bug == PlantedBug::kGuessAnswered && runs_again && last_reply_.contains("Job")) {
+    output.reply = last_reply_;
+  }
+  last_program_ = input.program;
+  last_reply_ = output.reply;
   script_only_read_ = input.keys->edits().empty();
   if (setting_.bug == PlantedBug::kPopUnreported && output.reply.contains("\r\njob")) {
     output.reply = "*-1\r\n";

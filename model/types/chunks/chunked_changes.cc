@@ -37,6 +37,7 @@ void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
     difference -= FingerprintOf(*place);
     if (dot.actor != terms_.author.actor) dropped.push_back(dot);
   }
+  bytes_added_ += changes.bytes;
   const Record before = excerpt.whole() ? Record() : record;
   record.Edit(terms_.author, places, std::move(changes.added));
   if (row == own_row()) {

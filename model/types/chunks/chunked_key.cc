@@ -179,6 +179,12 @@ void ChunkedKey::Add(const std::string& chunk, lattice::Excerpt record) {
   }
 }
 
+bool ChunkedKey::IsAsIndexed(const std::string& chunk, const lattice::Excerpt& record) const {
+  if (book_ == nullptr || !book_->whole()) return false;
+  const auto known = book_->chunks().find(chunk);
+  return (known == book_->chunks().end() ? Contents() : known->second).AreOf(record, terms_.now);
+}
+
 // --- Commands
 
 bool ChunkedKey::Grows(std::string_view command) {

@@ -97,11 +97,15 @@ class ChunkedKey {
   const Reached& reached() const { return reached_; }
   // What a quorum holds of a chunk that was lacking. What it borrows stays until Edits.
   void Add(const std::string& chunk, lattice::Excerpt record);
+  // Whether the index is whole, and has counted just the siblings of this record for the chunk.
+  bool IsAsIndexed(const std::string& chunk, const lattice::Excerpt& record) const;
   // Of a chunk, in the order of their names; then that these were all.
   void Count(const std::string& chunk, const lattice::Record& record);
   void Count(const std::string& chunk, const ChunkSummary& summary);
   void Counted();
 
+  // Of the elements that commands have added so far.
+  size_t bytes_added() const { return bytes_added_; }
   // Chunks with what was removed that was never read.
   const std::set<std::string>& cleared() const { return cleared_; }
   struct Edit {
@@ -243,6 +247,7 @@ class ChunkedKey {
   std::optional<RootIndex> root_index_;
   Lacking lacking_;
   Reached reached_;
+  size_t bytes_added_ = 0;
   std::set<std::string> cleared_;
   std::optional<DuplicateFinder> duplicates_;  // while chunks are counted
   bool changed_uncounted_ = false;

@@ -1,0 +1,69 @@
+#include "node/commands/blocking_runs.h"
+
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/words.h"
+
+namespace eddy::node {
+
+bool BlockingRuns::Enter(OpContext& context, const Run& run) {
+  const Origin& origin = run.coordination().origin;
+  if (room_.Find(origin.request) != nullptr) {
+    if (room_.Return(origin, run.id())) return true;
+    // Its node has not heard that it waits here.
+    Answer(context, origin, {.waiting = wire::Waiting::kBegun});
+    return false;
+  }
+  if (room_.closed() || room_.size() >= node_.options.operations_max) {
+    context.counters.Add(Count::kRefusedBusy);
+    AnswerError(
+        context, origin,
+        {Code::kBusy, "nothing done: the key leader has as many blocked clients as it takes"}, 0,
+        0);
+    return false;
+  }
+  WaitingRoom::Waiter waiter{.origin = origin, .run = run.id()};
+  for (const Run::Key& key : run.keys()) waiter.keys.push_back(key.key);
+  room_.Enter(std::move(waiter));
+  return true;
+}
+
+bool BlockingRuns::DismissLeaving(OpContext& context, Run& run) {
+  const auto leaves = [&](const Run::Request& request) {
+    const WaitingRoom::Waiter* const waiter =
+        request.may_wait() ? room_.Find(request.id()) : nullptr;
+    if (waiter == nullptr || !waiter->leaves) return false;
+    room_.Leave(request.id(), false);
+    node_.operations.recent().Forget(request.id());
+    request.edit.Answer(context, {.waiting = wire::Waiting::kOver});
+    return true;
+  };
+  return std::erase_if(run.requests, leaves) > 0;
+}
+
+void BlockingRuns::PutToSleep(OpContext& context, Run& run) {
+  std::erase_if(run.requests, [&](const Run::Request& request) {
+    const ProgramOutput& output = request.output;
+    if (!output.waits_as) return false;
+    std::vector<std::string_view> again = {kProgramCommand, *output.waits_as};
+    again.insert(again.end(), request.keys.begin(), request.keys.end());
+    // The reply carries the request to ask next time, if that is another one.
+    request.edit.Answer(context,
+                        {.result = *output.waits_as == request.edit.words ? "" : PackWords(again),
+                         .waiting = wire::Waiting::kBegun});
+    node_.operations.recent().Forget(request.id());
+    room_.Sleep(request.id(), room_.Find(request.id())->keys, output.rivals);
+    return true;
+  });
+}
+
+void BlockingRuns::NoteTaken(const Run& run) {
+  for (const Run::Request& request : run.requests) {
+    if (request.may_wait()) room_.Leave(request.id(), true);
+  }
+}
+
+}  // namespace eddy::node

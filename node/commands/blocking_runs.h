@@ -1,0 +1,30 @@
+// What the executor does in the waiting room (node/commands/waiting_room.h) for requests that may
+// block. Part of the node, on its thread.
+#pragma once
+
+#include "node/commands/run.h"
+#include "node/commands/waiting_room.h"
+#include "node/services.h"
+
+namespace eddy::node {
+
+class BlockingRuns {
+ public:
+  // Borrows the room.
+  BlockingRuns(const Services& services, WaitingRoom* room) : node_(services), room_(*room) {}
+
+  // Requires a new run whose request may block. False: it is not to run, and was answered.
+  bool Enter(OpContext& context, const Run& run);
+  // Answers and removes the requests whose clients wait no longer. True: there were some.
+  bool DismissLeaving(OpContext& context, Run& run);
+  // Answers and removes the requests that have found nothing. They sleep until a key changes.
+  void PutToSleep(OpContext& context, Run& run);
+  // The run's write has begun. It wakes the next clients when it ends.
+  void NoteTaken(const Run& run);
+
+ private:
+  const Services node_;
+  WaitingRoom& room_;
+};
+
+}  // namespace eddy::node

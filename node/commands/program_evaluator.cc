@@ -1,0 +1,145 @@
+#include "node/commands/program_evaluator.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <iterator>
+
+#include "base/limits.h"
+#include "ring/token.h"
+#include "storage/key.h"
+#include "storage/record_codec.h"
+
+namespace eddy::node {
+
+namespace {
+
+// In so many rounds a program's guesses come from memory only.
+constexpr uint32_t kRoundsFromMemory = 2;
+// A group begins no further program after so long, because the node does nothing else meanwhile.
+constexpr Duration kGroupTimeMax = std::chrono::milliseconds(50);
+// Of a group's replies, and of its records. Only a single program gets near the size at which a
+// record is refused, or a batch takes several messages.
+constexpr size_t kGroupBytesMax = size_t{4} << 20;
+
+// About the most that the run's batch can have.
+size_t BytesTouchedBy(const Run& run) {
+  size_t bytes = run.reads.reached.bytes;
+  for (const Run::Key& key : run.keys()) {
+    bytes += key.opened.record.size();
+    if (key.large) bytes += key.large->chunked->bytes_added();
+  }
+  for (const auto& [key, edit] : run.outcome.changes) {
+    for (const auto& added : edit.added) bytes += added.field.size() + added.value.size();
+  }
+  return bytes;
+}
+
+}  // namespace
+
+std::string ProgramEvaluator::Guess(std::string_view bucket, std::string_view client_key,
+                                    storage::Tier tier) const {
+  if (!read_local_ || !CheckKey(bucket, client_key)) return {};
+  const ring::Token token = ring::TokenOf(bucket, client_key);
+  return read_local_(storage::EncodeKey({token.value, bucket, client_key}), tier);
+}
+
+Result<std::vector<ProgramEvaluator::GuessedKey>> ProgramEvaluator::Evaluate(
+    OpContext& context, Run& run, std::vector<Run::Request>* left_over) {
+  auto records = OpenRecords(context, run);
+  if (!records) return std::unexpected(NothingWritten(records.error()));
+  const BucketProperties& bucket = node_.buckets.Find(run.coordination().bucket);
+  const types::EditTerms terms{.timestamp = context.clock.Tick(context.now.wall),
+                               .now = context.now.wall,
+                               .ttl = bucket.ttl,
+                               .last_writer_wins = bucket.conflict == Conflict::kLastWriter};
+  types::Overlay overlay(*std::move(records), terms, run.requests.front().random);
+  for (const Run::Key& key : run.keys()) {
+    if (key.large) overlay.Add(key.client_key, &*key.large->chunked);
+  }
+  Guesses guesses;
+  AllowGuesses(run, &overlay, &guesses);
+  RunRequests(context.now.wall, run, &overlay, left_over);
+
+  const std::vector<std::string> outgrown = run.coordination().one_order
+                                                ? std::vector<std::string>()
+                                                : overlay.Outgrown(node_.options.chunks);
+  run.outcome = {.is_guess = guesses.suffice && outgrown.empty(),
+                 .grows = overlay.grows(),
+                 .taken_back = overlay.taken_back()};
+  for (auto& [key, edit] : overlay.Changes()) {
+    run.outcome.changes.emplace_back(key, std::move(edit));
+  }
+  for (const Run::Key& key : run.keys()) {
+    if (!key.large) continue;
+    run.outcome.is_guess &= !key.large->chunked->lacking().any();
+    run.reads.reached.chunks += key.large->chunked->reached().chunks;
+    run.reads.reached.bytes += key.large->chunked->reached().bytes;
+  }
+  if (auto error = chunks_.WhyTooFar(run.reads.reached)) return std::unexpected(*std::move(error));
+  if (run.is_group() &&
+      (overlay.taken_back() || BytesTouchedBy(run) + guesses.bytes > kGroupBytesMax)) {
+    return std::unexpected(NothingWritten({Code::kBusy, "the node is busy; try again"}));
+  }
+  if (!guesses.keys.empty() || outgrown.empty()) return std::move(guesses.keys);
+  for (const std::string& key : outgrown) chunks_.Open(context, run, &run.KeyNamed(key));
+  return Evaluate(context, run, left_over);
+}
+
+Result<types::Overlay::Records> ProgramEvaluator::OpenRecords(OpContext& context, Run& run) {
+  types::Overlay::Records records;
+  for (Run::Key& key : run.keys()) {
+    key.guessed.reset();
+    if (key.large || (!run.coordination().one_order && chunks_.IsLarge(key.opened.record))) {
+      chunks_.Open(context, run, &key);
+      continue;
+    }
+    auto record = storage::DecodeRecord(key.opened.record);
+    if (!record) return std::unexpected(record.error());
+    records.emplace(key.client_key, *std::move(record));
+  }
+  return records;
+}
+
+void ProgramEvaluator::AllowGuesses(Run& run, types::Overlay* overlay, Guesses* guesses) const {
+  // Waiting for the disk stalls the node, so it is only for programs that keep finding keys.
+  const auto tier = run.rounds() < kRoundsFromMemory ? storage::Tier::kCache : storage::Tier::kDisk;
+  overlay->GuessWith([this, &run, tier, guesses](std::string_view key) {
+    const bool has_room =
+        guesses->keys.size() < Run::kKeysMax && guesses->bytes < node_.options.chunks.reach_bytes;
+    const std::string record = has_room ? Guess(run.coordination().bucket, key, tier) : "";
+    guesses->bytes += record.size();
+    guesses->keys.push_back({std::string(key), storage::RecordDigest(record)});
+    guesses->suffice &= !storage::HasChunks(record);
+    return storage::DecodeRecord(record).value_or(lattice::Record());
+  });
+  if (!read_local_ || run.coordination().one_order) return;
+  overlay->GuessChunksWith([this, &run](std::string_view key) {
+    return chunks_.Guess(&run.KeyNamed(key), read_local_);
+  });
+}
+
+void ProgramEvaluator::RunRequests(WallTime now, Run& run, types::Overlay* overlay,
+                                   std::vector<Run::Request>* left_over) {
+  Duration took{};
+  size_t reply_bytes = 0;
+  auto request = run.requests.begin();
+  for (; request != run.requests.end() && took < kGroupTimeMax && reply_bytes < kGroupBytesMax;
+       ++request) {
+    const WaitingRoom::Waiter* const waiter =
+        request->may_wait() ? room_.Find(request->id()) : nullptr;
+    overlay->set_seed(request->random);
+    request->output = runner_({.program = request->edit.words,
+                               .keys = overlay,
+                               .now = now,
+                               .may_wait = waiter != nullptr,
+                               .has_waited = waiter != nullptr && waiter->has_slept});
+    if (overlay->taken_back()) return;
+    took += request->output.took;
+    reply_bytes += request->output.reply.size();
+  }
+  std::move(request, run.requests.end(), std::back_inserter(*left_over));
+  run.requests.erase(request, run.requests.end());
+}
+
+}  // namespace eddy::node

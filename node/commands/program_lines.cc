@@ -1,0 +1,96 @@
+#include "node/commands/program_lines.h"
+
+#include <chrono>
+#include <cstddef>
+#include <tuple>
+#include <utility>
+
+namespace eddy::node {
+
+namespace {
+
+// Of one group. They keep it far below the limits of a single program.
+constexpr size_t kGroupRequestsMax = 1024;
+constexpr size_t kGroupKeysMax = 4096;
+constexpr size_t kGroupProgramBytesMax = size_t{4} << 20;
+// A group has the earliest deadline of its requests, so each may lose this much of its time.
+constexpr Duration kGroupDeadlineSpread = std::chrono::milliseconds(100);
+
+// Whether one read and one write can serve both requests.
+bool HaveSameTerms(const Coordination& a, const Coordination& b) {
+  const auto terms = [](const Coordination& each) {
+    const Quorum& quorum = each.quorum;
+    return std::tie(each.epoch, each.durability, quorum.n, quorum.r, quorum.w, quorum.pr, quorum.pw,
+                    quorum.sloppy);
+  };
+  return terms(a) == terms(b) && std::chrono::abs(a.deadline - b.deadline) <= kGroupDeadlineSpread;
+}
+
+}  // namespace
+
+bool ProgramLines::Enter(const Run& run) {
+  // A vote records the reply to one request.
+  if (run.coordination().one_order) return true;
+  const auto [line, is_new] = lines_.try_emplace(run.coordination().key, run.id());
+  if (!is_new) line->second.waiting.push_back(run.id());
+  return is_new;
+}
+
+void ProgramLines::Leave(const Run& run) {
+  const auto line = lines_.find(run.coordination().key);
+  if (line == lines_.end() || line->second.running != run.id()) return;
+  if (line->second.waiting.empty()) {
+    lines_.erase(line);
+    return;
+  }
+  line->second.running = 0;
+  due_.push_back(line->first);
+}
+
+std::vector<uint64_t> ProgramLines::TakeDue() {
+  std::vector<uint64_t> runs;
+  for (const std::string& key : std::exchange(due_, {})) {
+    Line& line = lines_.at(key);
+    if (line.waiting.empty()) {
+      lines_.erase(key);
+      continue;
+    }
+    line.running = runs.emplace_back(line.waiting.front());
+    line.waiting.pop_front();
+    // A full disk accepts some programs and refuses others.
+    if (!node_.no_room) Gather(*runs_.Find(line.running), &line.waiting);
+  }
+  return runs;
+}
+
+void ProgramLines::Gather(Run& first, std::deque<uint64_t>* waiting) {
+  // The run's own deadline falls as it takes requests.
+  const Coordination terms = first.coordination();
+  size_t bytes = first.requests.front().edit.words.size();
+  for (; !waiting->empty() && first.requests.size() < kGroupRequestsMax; waiting->pop_front()) {
+    Run& next = *runs_.Find(waiting->front());
+    const EditQueue::Edit& edit = next.requests.front().edit;
+    bytes += edit.words.size();
+    if (bytes > kGroupProgramBytesMax || first.keys().size() + next.keys().size() > kGroupKeysMax ||
+        !HaveSameTerms(terms, next.coordination())) {
+      return;
+    }
+    node_.operations.recent().Move(edit.coordination.origin.request, next.id(), first.id());
+    first.TakeRequestsOf(&next);
+    runs_.Erase(next.id());
+  }
+}
+
+std::vector<uint64_t> ProgramLines::TakeLate(MonotonicTime now) {
+  std::vector<uint64_t> late;
+  for (auto& [key, line] : lines_) {
+    std::erase_if(line.waiting, [&](uint64_t run) {
+      if (now < runs_.Find(run)->coordination().deadline) return false;
+      late.push_back(run);
+      return true;
+    });
+  }
+  return late;
+}
+
+}  // namespace eddy::node

@@ -1,0 +1,54 @@
+// Group commit for the programs of eventually consistent buckets. Of the programs that name the
+// same key first, one run is under way at a time. Those that arrive meanwhile wait in line, and
+// then become a single run, which shares one read and one write (docs/internals/decisions/command-
+// executor.md).
+//
+// A program that waits here holds no key and has read nothing. It may be passed by any other
+// command, because a connection sends a program only when its earlier commands have ended. Part of
+// the node, on its thread.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "node/commands/run.h"
+#include "node/operation_table.h"
+#include "node/services.h"
+
+namespace eddy::node {
+
+class ProgramLines {
+ public:
+  // Borrows the table that holds the runs.
+  ProgramLines(const Services& services, OperationTable<Run>* runs)
+      : node_(services), runs_(*runs) {}
+
+  // True: the run may begin now. Otherwise TakeDue or TakeLate returns it, or it joins another run.
+  bool Enter(const Run& run);
+  // The run has ended. Does nothing unless it is the one that a line waits for.
+  void Leave(const Run& run);
+
+  bool HasDue() const { return !due_.empty(); }
+  // The runs that may begin now, each with the requests of those that have waited behind it.
+  std::vector<uint64_t> TakeDue();
+  // Removes the waiting runs whose deadline has passed.
+  std::vector<uint64_t> TakeLate(MonotonicTime now);
+
+ private:
+  struct Line {
+    uint64_t running = 0;  // 0: it has ended, and the line is due
+    std::deque<uint64_t> waiting = {};
+  };
+
+  void Gather(Run& first, std::deque<uint64_t>* waiting);
+
+  const Services node_;
+  OperationTable<Run>& runs_;
+  std::map<std::string, Line> lines_;  // by encoded key
+  std::vector<std::string> due_;
+};
+
+}  // namespace eddy::node
