@@ -45,6 +45,7 @@ class FinishOp {
 
   std::vector<Ask> TakeAsks(MonotonicTime now);
   void Answered(MonotonicTime now, const Ask& ask, const wire::ClientReply& reply);
+  bool has_settled() const { return phase_ == Phase::kForgetting || ended(); }
   bool ended() const { return phase_ == Phase::kEnded; }
 
  private:

@@ -79,6 +79,8 @@ class TransactionOp {
   const std::string& program() const { return program_; }
   bool across_buckets() const { return across_buckets_; }
   Phase phase() const { return phase_; }
+  // In this try, so that it knows which keys it writes.
+  bool has_run() const { return phase_ >= Phase::kMaking; }
   const std::vector<Key>& keys() const { return keys_; }
 
   // kTooLarge beyond kKeysMax. One that is there already is no other. Before Begin, or while it

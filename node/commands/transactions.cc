@@ -88,7 +88,17 @@ void Transactions::Begin(OpContext& context, EditQueue::Edit&& edit,
   }
   transaction.ExpectWrites(!across_buckets || SomeStepWrites(transaction.program()));
   node_.operations.recent().Begin(edit.coordination.origin.request, transaction.id(), {}, true);
-  Try(context, running_.Insert(std::move(transaction)));
+  TransactionOp& inserted = running_.Insert(std::move(transaction));
+  if (across_buckets || lines_.Enter(edit.coordination.key, inserted.id())) {
+    return Try(context, inserted);
+  }
+  // The one before it may be stuck on a key that this one does not need.
+  inserted.PauseUntil(context.now.monotonic + context.Left(edit.coordination.deadline) / 4);
+}
+
+void Transactions::BeginIfWaiting(OpContext& context, uint64_t id) {
+  TransactionOp* const transaction = running_.Find(id);
+  if (transaction != nullptr && transaction->tries() == 0) Try(context, *transaction);
 }
 
 bool Transactions::AddOrigin(uint64_t id, const Origin& origin) {
@@ -129,6 +139,10 @@ void Transactions::GoOn(OpContext& context, TransactionOp& transaction) {
     if (transaction.phase() == TransactionOp::Phase::kEnded) return End(context, transaction);
     if (transaction.phase() != TransactionOp::Phase::kRunning) return;
     RunProgram(context, transaction);
+    // Transactions that only read their common key can run side by side.
+    if (transaction.has_run() && transaction.keys().front().words.empty()) {
+      for (const uint64_t id : lines_.Dissolve(transaction.id())) BeginIfWaiting(context, id);
+    }
   }
 }
 
@@ -193,7 +207,11 @@ void Transactions::End(OpContext& context, TransactionOp& transaction) {
   for (const Origin& origin : transaction.origins()) {
     AnswerAndCount(context, origin, wire::ClientReply(reply));
   }
-  running_.Erase(transaction.id());
+  const uint64_t id = transaction.id();
+  const auto finisher = finishers_.find(transaction.record());
+  const bool holds_keys = finisher != finishers_.end() && !transaction.HeldKeys().empty();
+  running_.Erase(id);
+  holds_keys ? lines_.Replace(id, finisher->second) : BeginIfWaiting(context, lines_.Leave(id));
 }
 
 // --- Requests to the keys and the record
@@ -240,6 +258,7 @@ void Transactions::Finish(OpContext& context, FinishOp&& finish) {
 void Transactions::GoOnToFinish(OpContext& context, uint64_t id) {
   FinishOp& finish = *finishing_.Find(id);
   Send(context, id, finish.TakeAsks(context.now.monotonic), FinishOp::kTime);
+  if (finish.has_settled()) BeginIfWaiting(context, lines_.Leave(id));
   if (!finish.ended()) return;
   for (const std::string& key : finish.keys()) executor_.Resume(context, key);
   finishers_.erase(finish.record());

@@ -14,6 +14,7 @@
 
 #include "node/commands/executor.h"
 #include "node/commands/finish_op.h"
+#include "node/commands/transaction_lines.h"
 #include "node/commands/transaction_op.h"
 #include "node/operation_table.h"
 #include "node/services.h"
@@ -49,6 +50,8 @@ class Transactions {
   void Begin(OpContext& context, EditQueue::Edit&& edit, const std::vector<std::string>& keys,
              bool across_buckets);
   Status AddKey(TransactionOp& transaction, std::string_view name) const;
+  // Does nothing unless it is a transaction that waits in line.
+  void BeginIfWaiting(OpContext& context, uint64_t id);
   void Try(OpContext& context, TransactionOp& transaction);
   void GoOn(OpContext& context, TransactionOp& transaction);
   void RunProgram(OpContext& context, TransactionOp& transaction);
@@ -62,6 +65,7 @@ class Transactions {
   OperationTable<TransactionOp> running_;
   OperationTable<FinishOp> finishing_;
   std::map<std::string, uint64_t, std::less<>> finishers_;  // in `finishing_`, by record
+  TransactionLines lines_;
   uint64_t finishes_begun_ = 0;
   uint64_t asked_ = 0;            // numbers the requests of this class
   std::map<uint64_t, Ask> asks_;  // by that number, without the request
