@@ -89,6 +89,7 @@ bool GetOp::OnReadReply(OpContext& context, PeerIndex from, wire::ReadReply&& re
     HandBackRead(context, coordination_, std::move(action_), reply.record.size());
     return true;
   }
+  met_overload_ |= reply.error && reply.error->code == Code::kBusy;
   // Before anything has been read there is nothing that it could be the same as.
   bool taken = !reply.error && (!reply.same || read_any_);
   if (taken && reply.same) {
@@ -549,6 +550,11 @@ bool GetOp::Progress(OpContext& context) {
   const size_t needed = coordination_.quorum.r;
   if (phase_ == Phase::kReading) {
     if (!AskEnough(context)) {
+      // After kUnavailable the client's node would choose a second leader for the key.
+      if (met_overload_ && coordination_.origin.opens_edits) {
+        AnswerWith(context, {Code::kBusy, "the key's other replicas are overloaded; slow down"});
+        return true;
+      }
       AnswerWith(
           context,
           Error{

@@ -219,6 +219,7 @@ class GetOp {
 
   // The join of all answers so far, encoded, with its digest. `join_` is the same decoded, where
   // somebody looks into it.
+  bool met_overload_ = false;  // a replica has refused the read for that
   bool read_any_ = false;
   std::optional<lattice::Record> join_;
   std::string encoded_;

@@ -262,6 +262,19 @@ TEST_F(ExecutorTest, ClientsThatBeginToWaitTogetherShareTheirReads) {
   EXPECT_LE(reads_, 4u) << "of each key: one for the first client, and one for all others";
 }
 
+TEST_F(ExecutorTest, ALeaderWhoseReplicasAreOverloadedSaysSoAndRemainsTheLeader) {
+  const uint64_t ticket = bench_.Submit(Command("todo", {"INCR"}));
+  for (int round = 0; round < 2; ++round) {
+    for (const NodeId peer : peers_) {
+      for (const auto& read : bench_.Sent<wire::ReadRequest>(peer)) {
+        bench_.Receive(peer, wire::ReadReply{.op = read.op, .error = Error{Code::kBusy, "full"}});
+      }
+    }
+  }
+  ASSERT_NE(bench_.Reply(ticket), nullptr);
+  EXPECT_EQ(bench_.Reply(ticket)->error->code, Code::kBusy);
+}
+
 class ProgramGroupTest : public ExecutorTest {
  protected:
   ProgramGroupTest() {
