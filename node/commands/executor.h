@@ -8,7 +8,8 @@
 //
 // What is stored is the result of the run that made the reply; nothing is run a second time on
 // another state. Commands on one small key take a short cut and run inside the store, so they need
-// no Run. Programs that wait for the same key share a run (node/commands/program_lines.h). Part of the node, on its thread.
+// no Run. Programs that wait for the same key share a run (node/commands/program_lines.h). Part of
+// the node, on its thread.
 #pragma once
 
 #include <cstddef>

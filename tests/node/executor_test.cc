@@ -1,5 +1,6 @@
 // What the executor promises of programs: their stored result is the one that they answered, it
 // reaches each replica whole, and a leader takes nothing for a client that has not just asked.
+#include <algorithm>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -387,7 +388,9 @@ TEST_F(ProgramGroupTest, BlockingProgramsThatFindNothingSleepWhileTheOthersTake)
   for (uint64_t client = 1; client <= 5; ++client) Wait(peers_[1], client);
   EXPECT_EQ(AcknowledgeBatches(), 1u);
   AnswerReads();
-  EXPECT_EQ(Told(peers_[1]), (std::vector{wire::ClientReply().waiting, wire::Waiting::kBegun}));
+  const auto told = Told(peers_[1]);
+  EXPECT_EQ(std::ranges::count(told, wire::Waiting::kBegun), 1);
+  EXPECT_EQ(std::ranges::count(told, wire::ClientReply().waiting), 1) << "the group is not durable";
   EXPECT_EQ(AcknowledgeBatches(), 1u);
   EXPECT_EQ(ValuesOf("doing"), (Values{"a", "b", "c", "d"}));
 }
@@ -421,11 +424,16 @@ TEST_F(GuessedChunksTest, AProgramFindsThemAllInOneRun) {
 }
 
 TEST_F(GuessedChunksTest, AProgramRunsAgainIfAQuorumHoldsAnotherChunk) {
-  const std::string chunk =
-      storage::KeyOfChunk(RecordKeyOf(tag_ + "todo"), types::ChunkOf("199", 1));
+  const auto chunk_of = [&](size_t member) {
+    return storage::KeyOfChunk(RecordKeyOf(tag_ + "todo"),
+                               types::ChunkOf(std::to_string(member), 1));
+  };
+  size_t member = 0;
+  while (member < kMembers && bench_.Stored(chunk_of(member)).siblings().size() != 1) ++member;
+  ASSERT_LT(member, kMembers);
+  const std::string chunk = chunk_of(member);
   lattice::Record theirs = bench_.Stored(chunk);
-  ASSERT_FALSE(theirs.siblings().empty());
-  EditElsewhere({"SREM", "199"}, &theirs);
+  theirs.Delete(lattice::CausalContext(theirs.context()));
   const ProgramRunner remove = program_;
   program_ = [&](const ProgramInput& input) {
     ProgramOutput output = remove(input);

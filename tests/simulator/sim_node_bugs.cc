@@ -351,7 +351,7 @@ void SimNode::PlantInMessage(NodeId from, wire::PeerMessage* message) {
 
 std::string SimNode::Guess(std::string_view key, storage::Tier tier) {
   std::string guess = turns_->Peek(key, tier);
-  // The names of the jobs in job_judge.cc. The record keeps its dots, so it matches the chunk index.
+  // As job_judge.cc names its jobs. The record keeps its dots, so it matches the chunk index.
   const size_t job = guess.find("job");
   if (job != std::string::npos && random_.Chance(1, 4)) guess[job] = 'J';
   return guess;

@@ -199,8 +199,9 @@ def main(arguments: list[str]) -> None:
         stores = start_stores(options, running)
         rows = [row for name in options.app for row in measure(options, name, stores)]
     if options.json:
-        return show_json({"rows": rows})
-    return show(["library", "store", "jobs/s", "of redis", "of eddy", "CPU us a job"],
-                [[row["app"], row["store"], count(row["jobs_per_s"]),
-                  *("" if row[of] is None else f"{row[of]:.2f}" for of in ("of_redis", "of_eddy")), count(row["cpu_us_per_job"])]
-                 for row in rows])
+        show_json({"rows": rows})
+        return
+    show(["library", "store", "jobs/s", "of redis", "of eddy", "CPU us a job"],
+         [[row["app"], row["store"], count(row["jobs_per_s"]),
+           *("" if row[of] is None else f"{row[of]:.2f}" for of in ("of_redis", "of_eddy")), count(row["cpu_us_per_job"])]
+          for row in rows])
