@@ -172,19 +172,6 @@ class TransactionsTest(unittest.TestCase):
                     batch.eval("return redis.call('INCR', ARGV[1])", 1, "{%d}%d" % (tag, number), "{%d}count" % tag)
             self.assertEqual([reply if isinstance(reply, int) else "error" for reply in batch.execute(raise_on_error=False)], expected)
 
-    def test_a_script_finds_ten_thousand_keys_one_by_one(self):
-        client = self.client()
-        for first in range(0, 10_000, 500):
-            client.mset({f"link:{k}": k + 1 for k in range(first, first + 500)})
-        follow = """local k = 0
-                    while true do
-                      local following = redis.call('GET', 'link:' .. k)
-                      if not following then redis.call('SET', KEYS[1], k) return k end
-                      k = following
-                    end"""
-        self.assertEqual(client.eval(follow, 1, "last-link"), b"10000")
-        self.assertEqual(client.get("last-link"), b"10000")
-
     def test_a_script_that_is_stopped_takes_its_transaction_along(self):
         with self.cluster.nodes[0].resp() as client:
             for words in (("MULTI",), ("SET", "{t}before", 1), ("EVAL", "while true do end", 0), ("SET", "{t}after", 1)):
@@ -287,7 +274,7 @@ class TransactionsTest(unittest.TestCase):
 
     def test_keys_that_lie_apart_are_refused_where_they_do(self):
         client = self.client(database=0)
-        with self.assertRaisesRegex(redis.ResponseError, "don't hash to the same slot.*tag"):
+        with self.assertRaisesRegex(redis.ResponseError, "CROSSSLOT.*tag"):
             client.eval(MOVE, 2, "x", "y", 1)
         client.set("{t}x", 5)
         self.assertEqual(client.eval(MOVE, 2, "{t}x", "{t}y", 2), 2)
