@@ -14,6 +14,7 @@
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/checkpoint.h>
 
+#include "storage/rocks/rocks_cache.h"
 #include "storage/rocks/rocks_compactor.h"
 #include "storage/rocks/rocks_directory.h"
 #include "storage/rocks/rocks_open.h"

@@ -15,11 +15,9 @@
 #include <rocksdb/options.h>
 #include <rocksdb/table.h>
 #include <rocksdb/write_buffer_manager.h>
-#if __has_include(<rocksdb/advanced_cache.h>)
-#include <rocksdb/advanced_cache.h>
-#endif
 
 #include "base/check.h"
+#include "storage/rocks/rocks_cache.h"
 #include "storage/rocks/rocks_options.h"
 #include "tests/storage/data_files.h"
 #include "tests/storage/engine_promises.h"
