@@ -274,7 +274,7 @@ class TransactionsTest(unittest.TestCase):
 
     def test_keys_that_lie_apart_are_refused_where_they_do(self):
         client = self.client(database=0)
-        with self.assertRaisesRegex(redis.ResponseError, "CROSSSLOT.*tag"):
+        with self.assertRaisesRegex(redis.ResponseError, "don't hash to the same slot.*tag"):
             client.eval(MOVE, 2, "x", "y", 1)
         client.set("{t}x", 5)
         self.assertEqual(client.eval(MOVE, 2, "{t}x", "{t}y", 2), 2)
