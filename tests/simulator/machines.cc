@@ -49,6 +49,15 @@ node::BucketTable MakeBuckets(const Plan& plan) {
     CHECK(buckets.Set(node::BucketTable::RedisBucket(plan.redis->database),
                       {.consistency = node::Consistency::kLinearizable}));
   }
+  if (plan.redis && plan.redis->cache) {
+    const std::string cache = node::BucketTable::RedisBucket(*plan.redis->cache);
+    const std::string other = node::BucketTable::RedisBucket(plan.redis->database);
+    // Or it would inherit the limit of database 0.
+    CHECK(buckets.Set(other, node::BucketProperties(buckets.Find(other))).has_value());
+    node::BucketProperties limited = buckets.Find(cache);
+    limited.bytes_max = RedisPlan::kCacheBytes;
+    CHECK(buckets.Set(cache, limited).has_value());
+  }
   if (plan.sessions) {
     CHECK(buckets.Set(std::string(kSessionBucket),
                       {.r = 1, .w = 1, .durability = storage::Durability::kSync}));

@@ -318,6 +318,10 @@ void DrawRedis(Random random, const PlanOptions& options, Plan* plan) {
   if (plan->node.anti_entropy_period == Duration{} || !plan->focus.empty()) {
     plan->node.anti_entropy_period = seconds(random.Between(2, 6));
   }
+  if (options.seed < kFirstSeedWithCache || options.seed % 2 == 0) return;
+  plan->redis->cache = plan->redis->database != 0 && random.Chance(2, 3) ? 0u : 3u;
+  // So that slow replicas get hints early.
+  if (random.Chance(1, 2)) plan->node.lingering_bytes_max = random.Below(500);
 }
 
 }  // namespace
@@ -458,6 +462,7 @@ std::string DescribePlan(const Plan& plan) {
   if (plan.redis) {
     text += fmt::format("Redis clients use database {}{}\n", plan.redis->database,
                         plan.redis->linearizable() ? ", which is linearizable" : "");
+    if (plan.redis->cache) text += fmt::format("database {} is a cache\n", *plan.redis->cache);
   }
   if (!plan.focus.empty()) text += fmt::format("one fault at a time: {}\n", plan.focus);
   if (plan.node.operations_max != node::NodeOptions().operations_max) {

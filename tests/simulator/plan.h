@@ -124,10 +124,12 @@ enum class Limp : uint8_t { kNone, kNetwork, kDisk };
 // Redis clients (tests/simulator/redis_workload.h).
 struct RedisPlan {
   static constexpr uint32_t kLinearizableDatabase = 2;
+  static constexpr uint64_t kCacheBytes = 1'600;
 
   uint32_t database = 0;  // 0 is spread over the ring, 1 has one slot
   Duration burst_every{};
-  uint32_t burst_max = 1;  // operations that begin at the same moment
+  uint32_t burst_max = 1;              // operations that begin at the same moment
+  std::optional<uint32_t> cache = {};  // another database, which has a size limit
 
   bool linearizable() const { return database == kLinearizableDatabase; }
 };
@@ -230,6 +232,8 @@ struct PlanOptions {
 inline constexpr uint32_t kNodesMax = 50;
 // Tests rely on what the seeds up to this one do, so newer kinds of worlds are drawn beyond it.
 inline constexpr uint64_t kPinnedSeedsMax = 1'600;
+// From here on, half of the runs with Redis clients have a cache too.
+inline constexpr uint64_t kFirstSeedWithCache = 2'201;
 
 Plan DrawPlan(const PlanOptions& options);
 

@@ -102,6 +102,9 @@ enum class PlantedBug : uint8_t {
   kResignationUntold,  // a node that has resigned announces that it is fit
   kHeldUntold,         // a replica does not tell a SET what that has missed
   kAddSkipsPresent,    // ZADD writes nothing for a member that is present
+  kEvictedReturns,     // an old write is taken for a new one after its key was evicted
+  kEvictNever,         // the keys that the evictor names are not deleted
+  kCountsExpired,      // the counts of keys do not notice that time passes
   kCount
 };
 
@@ -195,7 +198,10 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "lanes-ignored",
                         "resignation-untold",
                         "held-untold",
-                        "add-skips-present"};
+                        "add-skips-present",
+                        "evicted-returns",
+                        "evict-never",
+                        "counts-expired"};
 
 // Too few seeds expose these, so a scenario names each after "fails with".
 inline constexpr std::array kBugsOfScenarios = {

@@ -20,10 +20,12 @@ enum class Rule : uint8_t {
   kWaiting,       // blocked clients are served soon, and in the order of their arrival
   kFeed,          // a change feed covers every change
   kAdditions,     // adding an existing member wins over a concurrent removal
+  kEvictions,     // a cache fits its limit, and no older value of an evicted key returns
+  kCounts,        // DBSIZE is exact at rest
 };
-inline constexpr size_t kRules = 11;
+inline constexpr size_t kRules = 13;
 inline constexpr std::array<std::string_view, kRules> kRuleNames = {
-    "elements",     "batches",  "moves",   "refusals", "order",    "overwrites",
-    "linearizable", "handover", "waiting", "feed",     "additions"};
+    "elements", "batches", "moves", "refusals",  "order",     "overwrites", "linearizable",
+    "handover", "waiting", "feed",  "additions", "evictions", "counts"};
 
 }  // namespace eddy::sim

@@ -101,7 +101,7 @@ bool SimNode::Start() {
                            setting_.bug == PlantedBug::kNone ? kRecordCacheBytes : 0,
                            storage::HintLedger(setting_.plan->hint_bytes_max, identity->hints),
                            identity->damaged, &*changes_));
-  turns_->RefuseForRoom(NoRoom());
+  turns_->RefuseForRoom(NoRoom(), /*spares_caches=*/true);
   node::NodeOptions options = setting_.plan->node;
   if (setting_.bug == PlantedBug::kLimitsForgotten) {
     options.recent_requests_max = node::NodeOptions().recent_requests_max;

@@ -179,6 +179,13 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
       }
       results_.push_back({verb->id, storage::Stage::kDurable, std::string()});
       return false;
+    case PlantedBug::kCountsExpired:
+      if (auto* census = std::get_if<storage::CensusVerb>(&verb->action)) {
+        if (auto* settings = std::get_if<storage::CensusSettings>(&census->step))
+          settings->now = {};
+        if (auto* count = std::get_if<storage::BucketCount>(&census->step)) count->now = {};
+      }
+      return true;
     case PlantedBug::kFlipBit:
       if (put != nullptr && random_.Chance(1, 50)) put->sibling.value.back() ^= 1;
       return true;

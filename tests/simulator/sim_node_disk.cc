@@ -28,7 +28,7 @@ void SimNode::FailNextCalls() {
 void SimNode::FillDisk(bool full) {
   disk_full_ = full;
   if (!running()) return;
-  turns_->RefuseForRoom(NoRoom());
+  turns_->RefuseForRoom(NoRoom(), /*spares_caches=*/true);
   node_->NoRoom(full);
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/words.h"
+#include "server/evictions.h"
 #include "server/net/session.h"
 #include "server/resp/resp_program.h"
 #include "server/resp/resp_session.h"
@@ -106,9 +107,22 @@ void SimServer::Tick() {
     Serve();
     node_.Submit(now(), NewTicket([](wire::ClientReply&&) {}), std::move(request));
   }
+  if (!stopping_) Evict();
   const Now at = now();
   change_desk_.Look(at.monotonic);
   change_hub_.Tick(at);
+}
+
+void SimServer::Evict() {
+  const auto submit = [this](wire::ClientRequest&& request, Done done) {
+    if (setting_.bug == PlantedBug::kEvictNever) return done({});
+    node_.Submit(now(), NewTicket(std::move(done)), std::move(request));
+  };
+  server::SubmitEvictions(&node_, submit, [this](const wire::ListedKey& key) {
+    if (auto put = first_puts_.extract(key.key)) {
+      held_back_.emplace_back(std::move(put.mapped()), [](wire::ClientReply&&) {});
+    }
+  });
 }
 
 void SimServer::BeginStop() {
@@ -171,6 +185,8 @@ node::ProgramOutput SimServer::RunProgram(const node::ProgramInput& input) {
 
 bool SimServer::PlantInRequest(wire::ClientRequest* request, Done* done) {
   const auto* put = std::get_if<wire::PutAction>(&request->action);
+  if (setting_.bug == PlantedBug::kEvictedReturns && put != nullptr)
+    first_puts_.emplace(request->key, *request);
   if (setting_.bug == PlantedBug::kLanesIgnored) request->connection = 0;
   if (setting_.bug == PlantedBug::kWriteBehind && put != nullptr && random_.Chance(1, 4)) {
     held_back_.emplace_back(std::move(*request), std::move(*done));

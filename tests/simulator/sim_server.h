@@ -82,6 +82,7 @@ class SimServer final : public server::Front, server::ChangeHost {
   const node::BucketTable& Buckets() override { return *setting_.buckets; }
 
   void Send(NodeId to, AdminMessage message);
+  void Evict();
   uint64_t NewTicket(Done done);
   // The injected bugs. False: the request does not go to the node now.
   bool PlantInRequest(wire::ClientRequest* request, Done* done);
@@ -104,6 +105,7 @@ class SimServer final : public server::Front, server::ChangeHost {
   bool gone_ = false;
 
   std::vector<std::pair<wire::ClientRequest, Done>> held_back_;  // by PlantedBug::kWriteBehind
+  std::map<std::string, wire::ClientRequest> first_puts_;        // for PlantedBug::kEvictedReturns
 };
 
 }  // namespace eddy::sim

@@ -47,6 +47,20 @@ TEST(Seeds, KeepEveryPromiseWithSeveralCoresAndWithKeysThatComeAndGo) {
   }
 }
 
+TEST(Seeds, KeepEveryPromiseWithACache) {
+  size_t worlds = 0;
+  uint64_t evicted = 0;
+  for (uint64_t seed = kFirstSeedWithCache; worlds < 30; ++seed) {
+    const Plan plan = DrawPlan({.seed = seed, .nodes = {}, .operations_per_second = {}});
+    if (!plan.redis || !plan.redis->cache) continue;
+    ++worlds;
+    Report report = RunSeed(seed);
+    ASSERT_EQ(report.violation, "") << "eddy-sim --seed " << seed << " --trace";
+    evicted += report.counters["keys_evicted"];
+  }
+  EXPECT_GT(evicted, 100u);
+}
+
 TEST(Seeds, KeepEveryPromiseInClustersOfAnySize) {
   for (const uint32_t nodes : {1, 2, 3, 4, 5, 6, 7, 8, 9, 15, 50}) {
     for (uint64_t seed = 1'000; seed < 1'005; ++seed) {
