@@ -3,8 +3,8 @@
 // after its request has ended. So while such records are in use, the governor goes by the resident
 // memory. If one more would take that over the limit, then
 //   - the allocator returns what has been freed, and the block cache shrinks by the rest;
-//   - further large requests wait, but only for about as long as it takes to flush the last
-//     one, because the memory may not come back.
+//   - further large requests wait for the flushes and compactions that hold memory, for a limited
+//     time.
 //
 // Values, no clock: time is passed in. Loop thread only.
 #pragma once
@@ -34,10 +34,11 @@ class MemoryGovernor {
 
   // The node stores a record of this size as a replica.
   void NoteRecord(size_t bytes, MonotonicTime now);
-  // A request for a record of this size begins or ends.
-  void NoteRequest(size_t bytes, MonotonicTime now);
-  // Returns whether a large request may begin.
-  [[nodiscard]] bool Tick(MonotonicTime now);
+  // A request for a record of this size begins or ends. The next one waits for `wait_max` at most,
+  // and less after a smaller record.
+  void NoteRequest(size_t bytes, MonotonicTime now, Duration wait_max);
+  // Returns whether a large request may begin. `is_compacting` includes flushes.
+  [[nodiscard]] bool Tick(MonotonicTime now, const std::function<bool()>& is_compacting);
 
  private:
   // By how much one more record would exceed the limit.

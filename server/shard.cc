@@ -186,12 +186,12 @@ void Shard::Tick(Now now) {
 
 void Shard::NoteSize(size_t record_bytes) {
   if (record_bytes < Admission::kLargeRecordBytes) return;
-  governor_.NoteRequest(record_bytes, clock());
+  governor_.NoteRequest(record_bytes, clock(), config_.deadline / 2);
   Govern();
 }
 
 void Shard::Govern() {
-  allows_large_ = governor_.Tick(clock());
+  allows_large_ = governor_.Tick(clock(), [this] { return store_.IsCompacting(); });
   admission_.AllowLargeWrites(allows_large_);
   forwarded_.AllowLargeWrites(allows_large_);
 }
@@ -372,7 +372,7 @@ void Shard::BeginLargeReads() {
   if (large_reads_.waiting() == 0 || !allows_large_) return;
   const auto has_room = [this](NodeId forwarder) { return host_.HasRoomForReply(forwarder); };
   while (auto read = large_reads_.Next(has_room)) {
-    governor_.NoteRequest(read->bytes, clock());
+    governor_.NoteRequest(read->bytes, clock(), config_.deadline / 4);
     // It is handed back again only if it turns out to be far larger still.
     node_.LimitReads(static_cast<uint32_t>(std::min<size_t>(2 * read->bytes, UINT32_MAX)));
     // One whose time has just run out is the node's to refuse.
@@ -426,9 +426,10 @@ void Shard::Begin(Admission::Request&& begun) {
   NoteSize(begun.charge.cost.bytes());
   if (!reads_.choices().empty()) reads_.Apply(&begun.request);
   if (tracer_.on()) TraceBegun(ticket, begun.request);
-  if (ParkIfLarge({.forwarder = {}, .id = ticket}, &begun.request)) return;
-  node_.LimitReads(admission_.read_bytes_max());
-  node_.Submit(host_.now(), ticket, std::move(begun.request));
+  if (!ParkIfLarge({.forwarder = {}, .id = ticket}, &begun.request)) {
+    node_.LimitReads(admission_.read_bytes_max());
+    node_.Submit(host_.now(), ticket, std::move(begun.request));
+  }
   LookAtBegun();
 }
 

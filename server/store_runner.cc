@@ -60,6 +60,11 @@ void StoreRunner::ExecuteBackground(std::vector<StoreResult>* results) {
   BeginReads();
 }
 
+bool StoreRunner::IsCompacting() const {
+  const storage::EngineUsage usage = engine_->Usage();
+  return usage.flushes + usage.compactions > 0;
+}
+
 void StoreRunner::BeginReads() {
   if (readers_ == nullptr) return;  // closed: nobody reads any more
   for (DiskRead& next : turns_.TakeReads()) {

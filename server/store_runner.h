@@ -61,6 +61,8 @@ class StoreRunner {
   // again for the others.
   void TakeArrived(std::vector<storage::StoreResult>* results);
 
+  // Whether the engine flushes or compacts.
+  bool IsCompacting() const;
   // What waits, and what was done.
   const storage::Turns& turns() const { return turns_; }
   // How long syncs took, in microseconds.

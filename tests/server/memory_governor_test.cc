@@ -16,13 +16,14 @@ class MemoryGovernorTest : public testing::Test {
 
   bool AllowsAfter(int ms) {
     now_ += std::chrono::milliseconds(ms);
-    return governor_.Tick(now_);
+    return governor_.Tick(now_, [this] { return compacting_; });
   }
 
   MonotonicTime now_{std::chrono::seconds(1000)};
   uint64_t used_ = 100 * kMegabyte;
   uint64_t freed_ = 0;
   size_t shrunk_by_ = 0;
+  bool compacting_ = true;
   MemoryGovernor governor_{200 * kMegabyte,
                            {.resident_bytes = [this] { return used_ + freed_; },
                             .return_freed = [this] { freed_ = 0; },
@@ -33,22 +34,25 @@ TEST_F(MemoryGovernorTest, DoesNothingWithoutLargeRecordsOrWhileTheyFit) {
   freed_ = 500 * kMegabyte;
   EXPECT_TRUE(AllowsAfter(1));
   EXPECT_GT(std::exchange(freed_, kMegabyte), 0U);
-  governor_.NoteRequest(10 * kMegabyte, now_);
+  governor_.NoteRequest(10 * kMegabyte, now_, std::chrono::milliseconds(300));
   EXPECT_TRUE(AllowsAfter(1));
   EXPECT_EQ(freed_, kMegabyte);
 }
 
 TEST_F(MemoryGovernorTest, ReturnsFreedMemoryBeforeItShrinksTheCache) {
   freed_ = 80 * kMegabyte;
-  governor_.NoteRequest(10 * kMegabyte, now_);
+  governor_.NoteRequest(10 * kMegabyte, now_, std::chrono::milliseconds(300));
   EXPECT_TRUE(AllowsAfter(1));
   EXPECT_EQ(freed_ + shrunk_by_, 0U);
 }
 
 TEST_F(MemoryGovernorTest, ARequestWaitsForMemoryButNotForEver) {
-  governor_.NoteRequest(30 * kMegabyte, now_);
+  governor_.NoteRequest(30 * kMegabyte, now_, std::chrono::milliseconds(300));
   EXPECT_FALSE(AllowsAfter(1));
   EXPECT_EQ(shrunk_by_, 50 * kMegabyte);
+  compacting_ = false;
+  EXPECT_TRUE(AllowsAfter(1)) << "no memory is about to come back";
+  compacting_ = true;
   governor_.NoteRecord(30 * kMegabyte, now_ + std::chrono::milliseconds(290));
   EXPECT_TRUE(AllowsAfter(300)) << "however much the other nodes write";
   EXPECT_TRUE(AllowsAfter(5'000));
