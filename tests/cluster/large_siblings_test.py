@@ -31,10 +31,10 @@ class LargeSiblingsTest(unittest.TestCase):
         upload = ("put", key, "--file", self.photo, "--blind", *TIMEOUT)
         uploads = [subprocess.Popen([harness.EDDYCTL, "--node", node.address, *upload]) for node in self.nodes]
         self.assertEqual([ended.wait(60) for ended in uploads], [harness.OK] * 3)
+        harness.wait_until(lambda: self.is_equal(key), "all owners to hold the same", 120, every=0.5)
         refused = self.nodes[0].ctl(*upload)
         self.assertEqual(refused.returncode, harness.USAGE, refused.stderr)
         self.assertIn(b"eddyctl put does", harness.as_if_local(refused.stderr))
-        harness.wait_until(lambda: self.is_equal(key), "all owners to hold the same", 120, every=0.5)
 
     def is_equal(self, key):
         ended = self.nodes[0].ctl("explain", key, "--json", *TIMEOUT)
