@@ -386,7 +386,7 @@ std::span<const RespCommand> RespWalkCommands() {
       {"CLUSTER|GETKEYSINSLOT", 4, kNoFlags, kNoKeys, RespRunClusterGetKeysInSlot, "cluster",
        "3.0.0", "Returns keys of a hash slot."},
       {"DBSIZE", 1, kRead, kNoKeys, RespRunDbSize, "server", "1.0.0",
-       "Returns the number of keys, estimated above 10,000."},
+       "Returns the number of keys in the database."},
       {"FLUSHALL", -1, kWrite | kDangerous, kNoKeys, RespRunFlushAll, "server", "1.0.0",
        "Deletes all keys of all databases."},
       {"FLUSHDB", -1, kWrite | kDangerous, kNoKeys, RespRunFlushDb, "server", "1.0.0",
