@@ -118,7 +118,8 @@ class Workload:
 
         def spawn(role: str, **pipes: Any) -> Process:
             command = [*APPS[name].command, role, store.host, str(REDIS_PORT), str(STEP), str(store.replicas)]
-            return clients.spawn(f"{name}-{label}-{role}", command, bufsize=0, **pipes)
+            process: Process = clients.spawn(f"{name}-{label}-{role}", command, bufsize=0, **pipes)
+            return process
 
         self.producer = spawn("produce", stdin=subprocess.PIPE)
         self.worker = spawn("work", stdout=subprocess.PIPE)
