@@ -399,10 +399,11 @@ class GuessedChunksTest : public ExecutorTest {
  protected:
   GuessedChunksTest() {
     std::vector<std::string> members;
-    while (members.size() < kMembers) members.push_back(std::to_string(members.size()));
+    while (members.size() < kMembers) members.push_back(MemberOf(members.size()));
     Words add = {"SADD"};
     add.insert(add.end(), members.begin(), members.end());
     Do("todo", add);
+    EXPECT_GT(types::ChunkLevels(Stored("todo").context()), 0u);
     program_ = [this, members](const ProgramInput& input) {
       int64_t removed = 0;
       for (const std::string& member : members) {
@@ -411,6 +412,11 @@ class GuessedChunksTest : public ExecutorTest {
       }
       return ProgramOutput{.reply = std::to_string(removed)};
     };
+  }
+
+  // Long enough that one command makes the set large.
+  static std::string MemberOf(size_t number) {
+    return "member of the set " + std::to_string(number);
   }
 
   static constexpr size_t kMembers = 200;
@@ -425,8 +431,7 @@ TEST_F(GuessedChunksTest, AProgramFindsThemAllInOneRun) {
 
 TEST_F(GuessedChunksTest, AProgramRunsAgainIfAQuorumHoldsAnotherChunk) {
   const auto chunk_of = [&](size_t member) {
-    return storage::KeyOfChunk(RecordKeyOf(tag_ + "todo"),
-                               types::ChunkOf(std::to_string(member), 1));
+    return storage::KeyOfChunk(RecordKeyOf(tag_ + "todo"), types::ChunkOf(MemberOf(member), 1));
   };
   size_t member = 0;
   while (member < kMembers && bench_.Stored(chunk_of(member)).siblings().size() != 1) ++member;
@@ -471,6 +476,21 @@ TEST_F(UndeclaredKeysTest, AProgramFindsThemAllInOneRun) {
   Settle();
   EXPECT_EQ(bench_.Reply(ticket)->result, "100");
   EXPECT_EQ(ValuesOf("doing"), Values{"100"});
+  EXPECT_EQ(runs_, 1u);
+}
+
+TEST_F(UndeclaredKeysTest, AProgramFindsTenThousandInOneRun) {
+  for (int i = kLinks; i < 10'000; ++i) {
+    const lattice::Record link = RecordOf(1, 1, std::to_string(i + 1));
+    storage::StoreVerb join{.key = RecordKeyOf(tag_ + std::to_string(i)),
+                            .action = storage::JoinVerb{storage::EncodeRecord(link)}};
+    std::vector<storage::StoreResult> unheard;
+    ASSERT_TRUE(bench_.store().Execute(&join, storage::Tier::kDisk, &unheard));
+  }
+  bench_.Sync();
+  const uint64_t ticket = bench_.Submit(Program());
+  Settle();
+  EXPECT_EQ(bench_.Reply(ticket)->result, "10000");
   EXPECT_EQ(runs_, 1u);
 }
 
