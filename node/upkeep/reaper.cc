@@ -123,14 +123,15 @@ class Reaper::Row final : public Errand {
                                          .as_owner = true});
     return Progress::kUnderWay;
   }
-  Progress OnReadReply(OpContext&, PeerIndex from, wire::ReadReply reply) override {
+  Progress OnReadReply(OpContext& context, PeerIndex from, wire::ReadReply reply) override {
     const size_t owner = PlaceOf(from);
     if (owner == steps_.size() || steps_[owner] != Step::kReading) return Progress::kUnderWay;
-    // Another record is one with something alive in it.
-    return reply.same && !reply.error ? Holds(owner) : Progress::kFailed;
+    if (reply.error || (!reply.same && reply.record.empty())) return Progress::kFailed;
+    if (!reply.same) newer_ = std::move(reply.record);
+    return Answered(context, owner);
   }
   Progress OnStore(OpContext& context, storage::StoreResult result) override {
-    if (!result.record) return Progress::kFailed;
+    if (!result.record || repairs_) return Progress::kFailed;
     const size_t self = PlaceOf(kSelf);
     const bool same = storage::RecordDigest(*result.record) == found_.digest;
     if (tombstone_.empty()) {
@@ -145,7 +146,7 @@ class Reaper::Row final : public Errand {
       ReadOwn(context);
       return Progress::kUnderWay;
     }
-    return same ? Holds(self) : Progress::kFailed;
+    return same ? Answered(context, self) : Progress::kFailed;
   }
   Progress OnPeerDown(OpContext&, PeerIndex down) override {
     return PlaceOf(down) != steps_.size() ? Progress::kFailed : Progress::kUnderWay;
@@ -194,16 +195,25 @@ class Reaper::Row final : public Errand {
       }
     }
   }
-  Progress Holds(size_t owner) {
+  Progress Answered(OpContext& context, size_t owner) {
     steps_[owner] = Step::kLevel;
     const bool all = std::ranges::all_of(steps_, [](Step step) { return step == Step::kLevel; });
-    return all ? Progress::kDone : Progress::kUnderWay;
+    if (!all || newer_.empty()) return all ? Progress::kDone : Progress::kUnderWay;
+    // This replica has missed a later write, and would find its tombstone again in every pass.
+    repairs_ = true;
+    context.effects.verbs.push_back({.id = id(),
+                                     .key = found_.key,
+                                     .action = storage::JoinVerb{std::move(newer_)},
+                                     .background = true});
+    return Progress::kUnderWay;
   }
 
   Reaper& reaper_;
   Found found_;
   std::string tombstone_;    // encoded; empty until it was read
   std::vector<Step> steps_;  // by owner
+  std::string newer_;        // what a replica holds instead of it
+  bool repairs_ = false;     // `newer_` is being stored here
   MonotonicTime give_up_at_;
 };
 

@@ -199,6 +199,20 @@ TEST_F(ReaperTest, WhatAllHoldAndNobodyCanUndoIsForgotten) {
   EXPECT_TRUE(bench_.Stored(key_).empty());
 }
 
+TEST_F(ReaperTest, AReplicaThatHasMissedALaterWriteTakesIt) {
+  UntilLevelling();
+  Confirm(false);
+  const std::string later = storage::EncodeRecord(RecordOf(6, 1, "new"));
+  for (const NodeId peer : {Bench::Peer(2), Bench::Peer(3)}) {
+    bench_.Receive(peer, wire::WriteReply{.op = bench_.Sent<wire::WriteRequest>(peer).at(0).op});
+    bench_.Receive(peer, wire::ReadReply{.op = bench_.Sent<wire::ReadRequest>(peer).at(0).op,
+                                         .record = later});
+  }
+  Pass(seconds(1));
+  EXPECT_THAT(bench_.Stored(key_).siblings(), SizeIs(1));
+  EXPECT_THAT(Asked(2), SizeIs(0));
+}
+
 TEST_F(ReaperTest, APassTellsHowFarItIs) {
   Pass(seconds(5));  // the first one, of nearly nothing
   EXPECT_EQ(bench_.node().scrubbing(), std::nullopt);
