@@ -73,6 +73,7 @@ bool GetOp::OnStore(OpContext& context, storage::StoreResult&& result) {
     HandBackRead(context, coordination_, std::move(action_), result.oversized_bytes);
     return true;
   }
+  met_overload_ |= IsOwner(self) && !result.record && result.record.error().code == Code::kBusy;
   // An error here is never "not found": the others are asked instead.
   Answered(context, self, result.record && Take(self, std::move(*result.record)));
   said_ = replica.holds;
@@ -89,7 +90,7 @@ bool GetOp::OnReadReply(OpContext& context, PeerIndex from, wire::ReadReply&& re
     HandBackRead(context, coordination_, std::move(action_), reply.record.size());
     return true;
   }
-  met_overload_ |= reply.error && reply.error->code == Code::kBusy;
+  met_overload_ |= IsOwner(place) && reply.error && reply.error->code == Code::kBusy;
   // Before anything has been read there is nothing that it could be the same as.
   bool taken = !reply.error && (!reply.same || read_any_);
   if (taken && reply.same) {
@@ -284,8 +285,9 @@ std::optional<size_t> GetOp::NextToAsk(const OpContext& context, const FirstOfMe
   }
   // Another core of a machine that has answered is no reason to wait.
   const PlaceMask answered = PlacesIn(State::kAnswered);
-  const bool stand_ins =
-      !owners_only && MachinesOfOwners(answered | hoped_for) == MachinesOfOwners(answered);
+  // An overloaded replica still takes writes, so its fallback node would lack them.
+  const bool stand_ins = !owners_only && !met_overload_ &&
+                         MachinesOfOwners(answered | hoped_for) == MachinesOfOwners(answered);
   if (stand_ins) {
     if (const auto place = StandInToAsk(context, false)) return place;
   }
@@ -551,7 +553,7 @@ bool GetOp::Progress(OpContext& context) {
   if (phase_ == Phase::kReading) {
     if (!AskEnough(context)) {
       // After kUnavailable the client's node would choose a second leader for the key.
-      if (met_overload_ && coordination_.origin.opens_edits) {
+      if (met_overload_) {
         AnswerWith(context, {Code::kBusy, "the key's other replicas are overloaded; slow down"});
         return true;
       }

@@ -234,6 +234,25 @@ TEST(Get, AsksAnotherReplicaInThePlaceOfOneThatCannotBeLevelled) {
   EXPECT_EQ(bench.Reply(ticket)->siblings.at(0).value, "mine");
 }
 
+TEST(Get, DoesNotAskAFallbackNodeInPlaceOfOverloadedReplicas) {
+  Bench bench(5);
+  bench.GrantLeases();
+  const ring::Layout& layout = bench.layout();
+  wire::ClientRequest get = GetOf("k");
+  const auto replicas = [&] {
+    return layout.PreferenceList(layout.PartitionOf(ring::TokenOf(get.bucket, get.key)), 3);
+  };
+  while (layout.member(replicas()[0]).id != Bench::Self()) get.key += "k";
+  const uint64_t ticket = bench.Submit(get);
+  for (const ring::MemberIndex replica : replicas().subspan(1)) {
+    const NodeId peer = layout.member(replica).id;
+    bench.Receive(peer, wire::ReadReply{.op = bench.Sent<wire::ReadRequest>(peer).at(0).op,
+                                        .error = Error{Code::kBusy, "too many operations"}});
+  }
+  ASSERT_NE(bench.Reply(ticket), nullptr);
+  EXPECT_EQ(bench.Reply(ticket)->error->code, Code::kBusy);
+}
+
 TEST(Get, IsNotDoneWhenTooFewReplicasCanBeReached) {
   Bench bench;
   bench.GrantLeases();
