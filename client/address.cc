@@ -25,7 +25,7 @@ Result<Address> ParseAddress(std::string_view text, uint16_t port_default) {
     if (has_port) port = rest.substr(1);
   } else if (const size_t colon = text.find(':'); colon != std::string_view::npos) {
     if (text.find(':', colon + 1) != std::string_view::npos) {
-      return wrong("an IPv6 address stands in brackets");
+      return wrong("an IPv6 address goes in brackets");
     }
     host = text.substr(0, colon);
     port = text.substr(colon + 1);
@@ -33,7 +33,7 @@ Result<Address> ParseAddress(std::string_view text, uint16_t port_default) {
   }
   if (host.empty()) return wrong("the host is missing");
   if (host.find_first_of(" \t\r\n/[]") != std::string_view::npos || host.find('\0') != host.npos) {
-    return wrong("the host has a character that no host has");
+    return wrong("the host contains an invalid character");
   }
   Address address{.host = std::string(host), .port = port_default};
   if (has_port) {

@@ -344,7 +344,8 @@ void Client::Core::Retry(Operations::iterator at, TimePoint now) {
 void Client::Core::GiveUp(Operations::iterator at) {
   Operation& operation = at->second;
   std::optional<Error>& error = operation.last.error;
-  if (!error) error = Error{Code::kBusy, "nothing done: too much was under way before it"};
+  if (!error)
+    error = Error{Code::kBusy, "nothing done: too many earlier requests were in progress"};
   if (operation.maybe_stored && error->code != Code::kUnknownOutcome) {
     error = Error{Code::kUnknownOutcome, "the write may be stored; " + error->text};
   }
@@ -399,7 +400,7 @@ void Client::Core::Expire(TimePoint now) {
   }
   for (const NodeIndex node : silent) {
     const Error error{Code::kTimeout,
-                      fmt::format("{} fell silent", ToString(pool_.addresses()[node]))};
+                      fmt::format("{} stopped responding", ToString(pool_.addresses()[node]))};
     const bool was_ready = pool_.Ready(node);
     pool_.Fail(node, error, now);
     OnFailure(node, error, was_ready, now);
@@ -475,11 +476,11 @@ Result<wire::NodeStatus> Client::Status(const Address& address) {
   auto reply = (*connection)->Receive(deadline);
   if (!reply) return std::unexpected(reply.error());
   if (auto* answer = std::get_if<StatusAnswer>(&*reply)) return std::move(answer->status);
-  return Fail(Code::kCorruption, ToString(address) + ": a reply to a question not asked");
+  return Fail(Code::kCorruption, ToString(address) + ": an unexpected reply");
 }
 
 Result<wire::NodeStatus> Client::Status() {
-  Result<wire::NodeStatus> last = Fail(Code::kInvalidArgument, "no node to talk to; give one");
+  Result<wire::NodeStatus> last = Fail(Code::kInvalidArgument, "no node is configured; give one");
   for (const Address& address : core_->pool().addresses()) {
     last = Status(address);
     if (last) return last;

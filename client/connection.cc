@@ -431,7 +431,7 @@ Result<std::optional<Reply>> Connection::Next() {
       return malformed(refusal ? *refusal : refusal.error());
     }
     default:
-      return malformed({Code::kCorruption, "a frame that no node sends to a client"});
+      return malformed({Code::kCorruption, "an unexpected kind of frame"});
   }
   if (in_flight_ > 0) --in_flight_;
   Consume(frame->size);

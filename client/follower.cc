@@ -60,7 +60,7 @@ Result<Change> Follower::Next(milliseconds wait) {
 }
 
 Status Follower::AskForPage(milliseconds wait) {
-  Error last{Code::kInvalidArgument, "no node to talk to; give one"};
+  Error last{Code::kInvalidArgument, "no node is configured; give one"};
   for (size_t tried = 0; tried < access_.nodes.size(); ++tried) {
     const Result<std::string> answer = AskFirstNode(wait);
     if (answer) return TakePage(*answer);
@@ -78,7 +78,7 @@ Result<std::string> Follower::AskFirstNode(milliseconds wait) {
                                     .call = "changes.next",
                                     .arguments = QuestionOf(options_, wait)};
   if (question.arguments.size() > wire::kAdminArgumentsBytesMax) {
-    return Fail(Code::kTooLarge, "no bucket, prefix or position is that long");
+    return Fail(Code::kTooLarge, "the bucket, prefix or position is too long");
   }
   if (connection_ == nullptr) {
     auto connection = Connection::Connect(access_.nodes.front(), ConnectionOptionsOf(access_),
@@ -98,7 +98,7 @@ Result<std::string> Follower::AskFirstNode(milliseconds wait) {
       return std::unexpected(reply.error());
     }
     auto* const said = std::get_if<wire::AdminReply>(&*reply);
-    if (said == nullptr) return Fail(Code::kCorruption, "the node answered what was not asked");
+    if (said == nullptr) return Fail(Code::kCorruption, "the node sent an unexpected reply");
     if (said->error) return std::unexpected(*said->error);
     return std::move(said->result);
   }
@@ -136,7 +136,7 @@ Status Follower::TakePage(const std::string& answer) {
     return {};
   } catch (const std::exception&) {
     unread_.clear();
-    return Fail(Code::kUnsupported, "the node answers what this client cannot read: upgrade it");
+    return Fail(Code::kUnsupported, "this client cannot read the node's reply: upgrade the client");
   }
 }
 

@@ -104,7 +104,7 @@ bool NodePool::Receiving(NodeIndex node, TimePoint since) const {
 }
 
 Error NodePool::WhyNobody() const {
-  if (nodes_.empty()) return {Code::kInvalidArgument, "no node to talk to; give at least one"};
+  if (nodes_.empty()) return {Code::kInvalidArgument, "no node is configured; give at least one"};
   if (nodes_.size() == 1) return nodes_.front()->last_error;
   return {nodes_.front()->last_error.code,
           fmt::format("none of {} nodes can be reached; {}", nodes_.size(),

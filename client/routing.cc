@@ -8,7 +8,8 @@ Result<ring::Layout> LayoutOf(const wire::NodeStatus& status) {
   // An older node names the first owner of each, and that alone.
   const size_t partitions = status.partitions != 0 ? status.partitions : status.owners.size();
   if (!std::has_single_bit(partitions)) {
-    return Fail(Code::kCorruption, "the status of a node names no owner for each partition");
+    return Fail(Code::kCorruption,
+                "the status of a node does not list the replicas of every partition");
   }
   ring::LayoutParts parts;
   parts.version = status.layout_version;

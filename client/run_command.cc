@@ -24,7 +24,7 @@ Result<wire::ClientReply> Client::Run(std::string bucket, std::string key,
   wire::ClientReply reply = Execute(std::move(request), true);
   if (reply.error) return std::unexpected(*std::move(reply.error));
   const auto first = types::ReplyReader(reply.result).Next();
-  if (!first) return Fail(Code::kUnsupported, "the node knows no commands: upgrade it");
+  if (!first) return Fail(Code::kUnsupported, "the node does not support commands: upgrade it");
   if (first->kind == types::ReplyKind::kError) {
     return Fail(Code::kInvalidArgument, std::string(first->text));
   }

@@ -19,7 +19,7 @@ Result<std::optional<std::string>> Transaction::Read(const std::string& bucket,
   }
   const auto version = reader.Next();
   const auto value = reader.Next();
-  if (!version || !value) return Fail(Code::kUnsupported, "the node knows no transactions");
+  if (!version || !value) return Fail(Code::kUnsupported, "the node does not support transactions");
   const auto [known, fresh] = seen_.emplace(name, version->text);
   if (!fresh && known->second != version->text) {
     return Fail(Code::kConflict, "the key has changed since this transaction has read it");
@@ -55,7 +55,7 @@ Status Transaction::Commit() {
   const wire::ClientReply reply = execute_(std::move(request));
   if (reply.error) return std::unexpected(*reply.error);
   const auto read = types::ReadStepsReply(reply.result);
-  if (!read) return Fail(Code::kUnsupported, "the node knows no transactions: upgrade it");
+  if (!read) return Fail(Code::kUnsupported, "the node does not support transactions: upgrade it");
   if (!read->failed) return {};
   const auto said = types::ReplyReader(read->replies.back()).Next();
   if (said && said->kind == types::ReplyKind::kError) {

@@ -41,8 +41,8 @@ Result<Quorum> ResolveQuorum(const BucketProperties& properties, const wire::Quo
   if (n < 1 || n > kMost) return RefuseFigure("n", n, 1, "the limit", kMost);
   if (n != properties.n) {
     return Fail(Code::kInvalidArgument,
-                fmt::format("n = {} is not the bucket's {}: how many replicas a key has is a "
-                            "property of its bucket; leave n out",
+                fmt::format("n = {} is not the bucket's {}: the replication factor is a property "
+                            "of the bucket; leave n out",
                             n, properties.n));
   }
   quorum.n = static_cast<uint8_t>(std::min<size_t>(n, members));

@@ -41,7 +41,7 @@ void ReadChoice::Look(const BucketTable& buckets, const Staleness& seen, size_t 
     Choice& choice = choices_[name];
     if (!choice.lowered) choice.r = quorum->r;
     if (r < choice.r && ++choice.looks < kLooksToLower) {
-      choice.why = "less would do, if that lasts";
+      choice.why = "a smaller r would meet the target if this lasts";
     } else {
       choice = {.r = r, .why = why, .lowered = r < quorum->r, .reads = choice.reads};
     }

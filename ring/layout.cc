@@ -31,7 +31,7 @@ Status CheckMember(const Member& member) {
     return Fail(Code::kInvalidArgument,
                 fmt::format("member {}: {}", is_named ? member.name : member.id.ToHex(), why));
   };
-  if (member.id.IsNone()) return refuse("the id of zeros names nobody");
+  if (member.id.IsNone()) return refuse("its id must not be zero");
   if (!is_named) {
     return refuse(fmt::format("its name must be 1 to {} of [A-Za-z0-9_.-]", kMemberNameBytesMax));
   }
@@ -61,7 +61,7 @@ Status CheckOwners(const LayoutParts& parts) {
   const size_t each = OwnersEach(parts);
   if (each < 1 || each > kWalkMax || parts.owners.size() != each * partitions) {
     return Fail(Code::kInvalidArgument,
-                fmt::format("{} owners for {} partitions", parts.owners.size(), partitions));
+                fmt::format("{} replicas for {} partitions", parts.owners.size(), partitions));
   }
   std::map<std::string_view, size_t> zones;
   for (const Member& member : parts.members) zones[member.zone] += member.weight > 0 ? 1 : 0;
@@ -88,10 +88,10 @@ Status CheckOwners(const LayoutParts& parts) {
       round += parts.members[other.value].zone == parts.members[owner.value].zone ? 1 : 0;
     }
     if (i % each < rounds[round]) {
-      return Fail(Code::kInvalidArgument,
-                  fmt::format("partition {} has two owners in zone '{}' before all zones have had "
-                              "their turn",
-                              i / each, parts.members[owner.value].zone));
+      return Fail(
+          Code::kInvalidArgument,
+          fmt::format("partition {} has two replicas in zone '{}' while another zone has fewer",
+                      i / each, parts.members[owner.value].zone));
     }
   }
   return {};
@@ -222,7 +222,7 @@ Result<LayoutParts> DecodeParts(std::string_view bytes) {
   const uint64_t bits = reader.Varint();
   const uint64_t member_count = reader.Varint();
   if (!reader.ok() || bits > kPartitionBitsMax || member_count > kMembersMax) {
-    return corrupt("its head is out of range");
+    return corrupt("its header is out of range");
   }
   parts.partition_bits = static_cast<unsigned>(bits);
 
@@ -234,7 +234,7 @@ Result<LayoutParts> DecodeParts(std::string_view bytes) {
   }
   const uint64_t each = format == kFormatOfOneOwner ? 1 : reader.Varint();
   if (format == kFormat && (each < 2 || each > kWalkMax)) {
-    return corrupt("it names too few or too many owners");
+    return corrupt("it names too few or too many replicas");
   }
   for (uint64_t i = 0; i < PartitionCount(parts.partition_bits) * each && reader.ok(); ++i) {
     const uint64_t owner = reader.Varint();
@@ -269,7 +269,7 @@ Status CheckMembers(const std::vector<Member>& members) {
     }
   }
   if (std::ranges::all_of(members, [](const Member& member) { return member.weight == 0; })) {
-    return Fail(Code::kInvalidArgument, "every member has weight 0, so nobody could hold data");
+    return Fail(Code::kInvalidArgument, "every member has weight 0, so none could hold data");
   }
   return {};
 }

@@ -28,22 +28,22 @@ Status Apply(const LayoutChange& change, std::vector<Member>* members) {
   if (comes_for_another || change.kind == Kind::kJoin) {
     const auto same = find(change.member.id);
     if (comes_for_another && same != members->end()) {
-      return Fail(Code::kInvalidArgument,
-                  fmt::format("{} is a member already: what comes in the place of another one must "
-                              "be a node that waits to join",
-                              same->name));
+      return Fail(
+          Code::kInvalidArgument,
+          fmt::format(
+              "{} is a member already: a replacement must be a node that is waiting to join",
+              same->name));
     }
     if (change.kind == Kind::kTakeOver && at->name == change.member.name) {
       return Fail(
           Code::kInvalidArgument,
-          fmt::format(
-              "both are named '{}', and both are members while data moves: give the new one a name "
-              "of its own, or, if the old one is permanently lost, say so with --force",
-              at->name));
+          fmt::format("both are named '{}', and both are members while data moves: give the new "
+                      "one a name of its own, or, if the old one is permanently lost, pass --force",
+                      at->name));
     }
     if (change.kind == Kind::kTakeOver && at->leaving) {
       return Fail(Code::kInvalidArgument,
-                  fmt::format("{} is leaving already, and others take what it held: let {} join",
+                  fmt::format("{} is leaving already, and other members take its data: let {} join",
                               at->name, change.member.name));
     }
     for (auto other = members->begin(); other != members->end(); ++other) {
@@ -51,7 +51,7 @@ Status Apply(const LayoutChange& change, std::vector<Member>* members) {
       if (other == same || goes || other->name != change.member.name) continue;
       return Fail(Code::kInvalidArgument,
                   fmt::format("another node is named '{0}' already: if that one is permanently "
-                              "lost, start this one with --replace {0}, or say 'eddyctl cluster "
+                              "lost, start this one with --replace {0}, or run 'eddyctl cluster "
                               "replace {0} {0} --force'; if not, give this one a name of its own",
                               change.member.name));
     }
@@ -101,7 +101,7 @@ std::string Describe(const Layout& layout, const LayoutChange& change) {
     case Kind::kJoin:
       return fmt::format("{} joins", change.member.name);
     case Kind::kReplace:
-      return fmt::format("{} comes in the place of {}, which is lost", change.member.name,
+      return fmt::format("{} replaces {}, which is lost", change.member.name,
                          NameOf(layout, change.id));
     case Kind::kTakeOver:
       return fmt::format("{} takes over from {}", change.member.name, NameOf(layout, change.id));

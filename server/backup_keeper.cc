@@ -96,7 +96,7 @@ bool BackupKeeper::IsId(std::string_view id) {
 BackupKeeper::BackupKeeper(const std::string& data_dir, Make make)
     : directory_(data_dir + "/backup"),
       make_(std::move(make)),
-      dropped_("it has begun none since its start") {}
+      dropped_("no backup has begun since the node started") {}
 
 void BackupKeeper::RemoveLeftovers() {
   // What cannot be removed now is in nobody's way, and a Begin says so.
@@ -141,15 +141,16 @@ BackupKeeper::Answer BackupKeeper::Begin(const BackupCall& call) {
   if (held_ && held_->id != *id) {
     const Duration unasked = call.now - held_->asked_at;
     if (unasked < kTakenFor && !supersede.get<bool>()) {
-      return Fail(Code::kConflict,
-                  fmt::format("this node holds the backup {} of somebody who asked for it {} s "
-                              "ago: wait for that one to end, or take its place with --supersede",
-                              held_->id, Seconds(unasked)));
+      return Fail(
+          Code::kConflict,
+          fmt::format("this node holds the backup {} of another client, which last used it {} s "
+                      "ago: wait for that backup to end, or cancel it with --supersede",
+                      held_->id, Seconds(unasked)));
     }
   }
   if (!held_ || held_->id != *id) {
     if (call.no_room) return std::unexpected(*call.no_room);
-    Drop(fmt::format("another one, {}, has taken its place", *id));
+    Drop(fmt::format("the backup {} has superseded it", *id));
     if (Status removed = Remove(); !removed) return std::unexpected(removed.error());
     std::error_code error;
     if (fs::create_directory(directory_, error); error) {
@@ -254,7 +255,7 @@ BackupKeeper::Answer BackupKeeper::Show(const BackupCall& call) {
 
 void BackupKeeper::DropUnasked(MonotonicTime now) {
   if (!held_ || now - held_->asked_at < kUnaskedMax) return;
-  Drop(fmt::format("nobody asked for it for {} minutes", kUnaskedMax / std::chrono::minutes(1)));
+  Drop(fmt::format("it was not used for {} minutes", kUnaskedMax / std::chrono::minutes(1)));
 }
 
 bool BackupKeeper::Drop(std::string why) {

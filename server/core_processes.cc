@@ -61,7 +61,7 @@ class CoreProcesses {
     const pid_t parent = getpid();
     const pid_t pid = fork();
     if (pid > 0) running_[pid] = core;
-    if (pid < 0) StartLater(core, "got no process from the system");
+    if (pid < 0) StartLater(core, "could not be forked");
     if (pid != 0) return;
     // A terminal's Ctrl-C would reach it twice, and the second signal ends a node at once.
     setsid();

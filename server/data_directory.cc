@@ -67,8 +67,8 @@ Result<DataDirectory::Claimed> DataDirectory::Claim(const MemoryPlan& memory, Ra
     context_.log.Log(
         LogLevel::kWarning,
         fmt::format(
-            "the cluster has {} partitions, whose hash trees may take {} MiB instead of {}: "
-            "set partitions to that number, so that memory_limit is shared out by it",
+            "the cluster has {} partitions, whose Merkle trees may take {} MiB instead of {}: set "
+            "partitions to that number, so that memory_limit is divided accordingly",
             1U << claimed.partition_bits, tree_bytes >> 20, memory.trees >> 20));
   }
   return claimed;
@@ -78,23 +78,24 @@ bool DataDirectory::Release(const Shard& shard, bool out_of_space) {
   LogSink& log = context_.log;
   if (!shard.store().turns().idle() || shard.store().turns().failure()) {
     log.Log(LogLevel::kError,
-            "stopped before everything was on disk: the next start takes it as a crash, and "
+            "stopped before everything was on disk: the next start treats it as a crash, and "
             "nothing that was acknowledged is lost");
     return false;
   }
   auto closed = engine_->Flush();
   if (closed) closed = storage::CloseIdentity(engine(), shard.node().history());
   if (!closed) {
-    log.Log(LogLevel::kError, fmt::format("the clean stop could not be recorded ({}): the next "
-                                          "start takes it as a crash",
-                                          closed.error().text));
+    log.Log(LogLevel::kError,
+            fmt::format(
+                "the clean stop could not be recorded ({}): the next start treats it as a crash",
+                closed.error().text));
     return false;
   }
   // On a full disk the trees would take space that is reserved for deletes.
   const auto kept = out_of_space ? Status() : storage::KeepTrees(engine(), shard.trees());
   if (!kept) {
     log.Log(LogLevel::kWarning,
-            fmt::format("the hash trees could not be kept ({}): the next start rebuilds them",
+            fmt::format("the Merkle trees could not be saved ({}): the next start rebuilds them",
                         kept.error().text));
   }
   log.Log(LogLevel::kInfo, "stopped cleanly");

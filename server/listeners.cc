@@ -292,8 +292,8 @@ void Listeners::ReportFileShortage() {
   for (const auto& port : ports_) {
     if (!port->out_of_descriptors()) continue;
     context_.limited_log.Log(context_.monotonic(), "out of files", LogLevel::kError,
-                             "the system has no more files to open for this process: new clients "
-                             "wait until it has; see eddyctl doctor, and sysctl fs.file-nr");
+                             "the system is out of file descriptors: new clients wait until some "
+                             "are free; see eddyctl doctor, and sysctl fs.file-nr");
   }
   if (tcp_.connections < tcp_.connections_max) return;
   context_.limited_log.Log(

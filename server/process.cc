@@ -397,13 +397,14 @@ void Process::OnPeerMessage(NodeId from, wire::PeerMessage&& message) {
 void Process::OnSignal(int signal) {
   if (signal == SIGHUP) return Reload();
   if (shutdown_.CancelReopen()) {
-    return log_.Log(LogLevel::kInfo, "a signal: not opening again, but ending");
+    return log_.Log(LogLevel::kInfo,
+                    "received a signal: exiting instead of reopening the data directory");
   }
   if (!shutdown_.serving()) {
-    log_.Log(LogLevel::kWarning, "a second signal: ending at once");
+    log_.Log(LogLevel::kWarning, "received a second signal: exiting at once");
     _exit(static_cast<int>(ExitCode::kFailed));
   }
-  log_.Log(LogLevel::kInfo, fmt::format("{}: answering what was taken, then stopping",
+  log_.Log(LogLevel::kInfo, fmt::format("{}: finishing the requests in progress, then stopping",
                                         signal == SIGTERM ? "SIGTERM" : "SIGINT"));
   BeginStop(Shutdown::Then::kExit);
 }

@@ -56,7 +56,7 @@ ReloadReport ReloadConfig(const Config& read, Config* running) {
                                      : fmt::format("SIGHUP: changed {}", fmt::join(changed, ", "));
   if (later.empty()) return {LogLevel::kInfo, std::move(text)};
   return {LogLevel::kWarning,
-          fmt::format("{}; with the next start: {}", text, fmt::join(later, ", "))};
+          fmt::format("{}; a restart is needed for: {}", text, fmt::join(later, ", "))};
 }
 
 }  // namespace eddy::server

@@ -40,10 +40,9 @@ void WritePidFile(const std::string& path, LogSink* log) {
   file << getpid() << '\n';
   file.close();
   if (!file || rename(fresh.c_str(), path.c_str()) != 0) {
-    log->Log(LogLevel::kWarning,
-             fmt::format(
-                 "the pid file {} cannot be written; going on without: may this user write there?",
-                 path));
+    log->Log(LogLevel::kWarning, fmt::format("the pid file {} cannot be written; continuing "
+                                             "without it. Check the permissions of its directory",
+                                             path));
   }
 }
 

@@ -278,14 +278,14 @@ void Shard::Submit(wire::ClientRequest&& request, Front::Done done, Door door) {
     if (wait <= waited) {
       ++too_late_;
       log_.Log(clock(), "too late", LogLevel::kWarning,
-               "this process stood still, and requests that had waited for too long were "
-               "not done: was it paused, or does its machine swap?");
+               "this process stalled, and refused the requests whose deadline had passed: check "
+               "whether it was paused or its machine is swapping");
       // Or its value would stay with the door, where nobody counts it.
       const wire::ClientRequest late = std::move(request);
-      return Refuse(late, std::move(done), door, host_.now().monotonic - waited,
-                    Error{Code::kUnavailable,
-                          "not done: this node stood still for longer than the request could "
-                          "wait; try again"});
+      return Refuse(
+          late, std::move(done), door, host_.now().monotonic - waited,
+          Error{Code::kUnavailable,
+                "not done: this node stalled for longer than the request could wait; try again"});
     }
     request.deadline = wait - waited;
   }

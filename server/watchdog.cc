@@ -19,7 +19,7 @@ int64_t SecondsOf(Duration length) {
 std::optional<std::string> HangJudge::Look(MonotonicTime now, std::optional<MonotonicTime> since) {
   if (hung_since_ && since != hung_since_) {
     const Duration length = now - *std::exchange(hung_since_, std::nullopt);
-    return fmt::format("{} for some {} s, and has resumed", what_, SecondsOf(length));
+    return fmt::format("{} for about {} s, and has resumed", what_, SecondsOf(length));
   }
   if (!since || now - *since < limit_) return std::nullopt;
   const bool again = hung_since_.has_value();

@@ -69,10 +69,10 @@ Result<std::string> ApplyPut(PutVerb* put, std::string_view stored, uint64_t rem
   if (*siblings > put->siblings_max && *siblings > siblings_before) {
     return Fail(
         Code::kTooLarge,
-        fmt::format("the key has {} siblings, which is as many as its bucket takes "
-                    "(siblings_max), and this write replaces none of them: read the key, and "
-                    "write with the context of that reply",
-                    siblings_before));
+        fmt::format(
+            "the key has {} siblings, which is its bucket's limit (siblings_max), and this write "
+            "replaces none of them: read the key, and write with the context of that reply",
+            siblings_before));
   }
   std::string encoded = EncodeRecord(*record);
   if (encoded.size() > kWrittenRecordBytesMax && encoded.size() > stored.size()) {

@@ -85,7 +85,7 @@ Result<std::vector<TokenRange>> ReadDamage(Engine* engine) {
   if (!bad.empty()) {
     return Fail(Code::kCorruption,
                 fmt::format("the data directory's row '{}' is damaged: start this node with an "
-                            "empty directory and let the other replicas fill it",
+                            "empty directory and let it copy the data from the other replicas",
                             bad));
   }
   return ranges;

@@ -22,7 +22,8 @@ std::string EncodeHintKey(NodeId owner, std::string_view record_key) {
 }
 
 Result<HintKey> DecodeHintKey(std::string_view encoded) {
-  if (encoded.size() < kHintOwnerBytes) return Fail(Code::kCorruption, "a hint without an owner");
+  if (encoded.size() < kHintOwnerBytes)
+    return Fail(Code::kCorruption, "a hint without a replica id");
   ByteReader reader(encoded);
   HintKey key;
   key.owner.high = reader.BigEndian64();

@@ -41,7 +41,7 @@ Write PutRow(std::string_view key, std::string value) {
 std::unexpected<Error> Damaged(std::string_view row) {
   return Fail(Code::kCorruption,
               fmt::format("the data directory's row '{}' is damaged: start this node with an empty "
-                          "directory and let the other replicas fill it",
+                          "directory and let it copy the data from the other replicas",
                           row));
 }
 

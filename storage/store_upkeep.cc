@@ -13,7 +13,7 @@ namespace eddy::storage {
 namespace {
 
 std::unexpected<Error> NoTrees() {
-  return Fail(Code::kUnsupported, "this store keeps no hash trees");
+  return Fail(Code::kUnsupported, "this store keeps no Merkle trees");
 }
 
 }  // namespace

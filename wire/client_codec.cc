@@ -75,18 +75,17 @@ Offset<flat::ClientReply> ToClientReplyTooLarge(FlatBufferBuilder* builder,
   instead.answered = reply.answered;
   // A context beyond what a writer may pass would be of no use to the client.
   if (reply.context.size() <= kContextTokenBytesMax) instead.context = reply.context;
-  instead.error =
-      Error{Code::kTooLarge,
-            !reply.result.empty()
-                ? fmt::format("the command answers {} bytes, more than a reply can hold: ask for a "
-                              "part of it",
-                              reply.result.size())
-                : fmt::format(
-                      "the key has {} siblings, together more than a reply can hold: ask for their "
-                      "lengths (eddyctl get KEY --all --no-values), then for one at a time "
-                      "(--dot), and settle them with a write, which replaces them all (eddyctl put "
-                      "KEY VALUE)",
-                      reply.siblings.size())};
+  instead.error = Error{
+      Code::kTooLarge,
+      !reply.result.empty()
+          ? fmt::format("the command answers {} bytes, more than a reply can hold: ask for a "
+                        "part of it",
+                        reply.result.size())
+          : fmt::format(
+                "the key has {} siblings, together more than a reply can hold: ask for their "
+                "lengths (eddyctl get KEY --all --no-values), then for one at a time (--dot), and "
+                "resolve them with a write, which replaces them all (eddyctl put KEY VALUE)",
+                reply.siblings.size())};
   return ToClientReply(builder, instead);
 }
 

@@ -21,9 +21,9 @@ Status CheckContext(std::string_view context) {
 
 Status CheckWords(std::string_view words) {
   if (words.size() > kWordsBytesMax) {
-    return Fail(Code::kTooLarge, fmt::format("the command has {} bytes, and may have {}: make "
-                                             "several of it",
-                                             words.size(), kWordsBytesMax));
+    return Fail(Code::kTooLarge,
+                fmt::format("the command has {} bytes, and may have {}: split it into several",
+                            words.size(), kWordsBytesMax));
   }
   if (!UnpackWords(words)) return Fail(Code::kInvalidArgument, "the command is damaged");
   return {};
@@ -37,8 +37,7 @@ Status CheckRequest(const ClientRequest& request) {
     return Fail(Code::kInvalidArgument, "the deadline is not between 0 and 24 hours");
   }
   if (request.seen.size() > kSeenBytesMax) {
-    return Fail(Code::kInvalidArgument,
-                "the session has seen more of the key than any that Eddy gives out");
+    return Fail(Code::kInvalidArgument, "the session token is longer than any that Eddy gives out");
   }
   const auto* get = std::get_if<GetAction>(&request.action);
   const auto* edit = std::get_if<EditAction>(&request.action);

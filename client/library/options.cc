@@ -108,7 +108,7 @@ Status SetOption(std::string_view name, std::string_view value, eddy_options* op
   const Status taken = option->take(value, options);
   if (taken) return {};
   return Fail(taken.error().code,
-              fmt::format("option {}: '{}' will not do: {}", name, value, taken.error().text));
+              fmt::format("option {}: '{}' is invalid: {}", name, value, taken.error().text));
 }
 
 }  // namespace

@@ -110,7 +110,7 @@ class ReplicaSync {
       }
       if (moves_on) until = client::TimeIn(access_.timeout);
     }
-    return Fail(Code::kUnavailable, "too few members say what has changed: sync again later");
+    return Fail(Code::kUnavailable, "too few members reported their changes: sync again later");
   }
 
   ReplicaStore& store_;

@@ -77,7 +77,8 @@ void TakeAnswer(eddy_reply* reply) {
   const std::string_view answer = reply->reply.result;
   const auto first = types::ReplyReader(answer).Next();
   if (!first) {
-    reply->reply.error = Error{Code::kUnsupported, "the node knows no commands: upgrade it"};
+    reply->reply.error =
+        Error{Code::kUnsupported, "the node does not support commands: upgrade it"};
     return;
   }
   if (first->kind == types::ReplyKind::kError) {

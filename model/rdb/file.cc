@@ -79,7 +79,7 @@ bool MayBeginFile(std::string_view first_bytes) {
 void File::ReadMagic() {
   const std::string magic = input_.Raw(kMagicBytes);
   const auto version = VersionIn(magic);
-  if (input_.ok() && !version) input_.Damaged("it does not begin as an RDB file");
+  if (input_.ok() && !version) input_.Damaged("it does not begin like an RDB file");
   version_ = version.value_or(0);
   if (magic.starts_with(kValkeyMagic)) writer_ = Writer::kValkey;
 }

@@ -107,7 +107,7 @@ Input::Head Input::TakeHead() {
     default:
       break;
   }
-  if (low > 1) Damaged("no length begins so");
+  if (low > 1) Damaged("an invalid length encoding");
   return {.value = BigEndian(low == 0 ? 4 : 8)};
 }
 
@@ -127,7 +127,7 @@ Input::String Input::Text() {
   }
   if (head.value == kCompressed) return TakeCompressed();
   if (head.value >= kNumberKinds) {
-    Damaged("no string begins so");
+    Damaged("an invalid string encoding");
     return {};
   }
   const size_t bytes = size_t{1} << head.value;
@@ -170,7 +170,7 @@ void Input::SkipText() {
     Length();
     return Skip(compressed_size);
   }
-  if (head.value >= kNumberKinds) return Damaged("no string begins so");
+  if (head.value >= kNumberKinds) return Damaged("an invalid string encoding");
   Skip(uint64_t{1} << head.value);
 }
 

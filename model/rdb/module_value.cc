@@ -36,7 +36,7 @@ void SkipModuleValue(Input* input) {
         input->SkipText();
         break;
       default:
-        input->Damaged("a module's value that goes on with something unknown");
+        input->Damaged("a module's value with an unknown opcode");
     }
   }
 }

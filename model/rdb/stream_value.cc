@@ -146,7 +146,7 @@ class StreamReader {
       added = input_.Length();
     }
     if (!input_.ok() || gathered_.refused()) return;
-    if (last < stream_.last()) return input_.Damaged("a stream whose last id is none");
+    if (last < stream_.last()) return input_.Damaged("a stream with an invalid last id");
     stream_.SetLast(last, added, deleted_max);
   }
 
@@ -193,7 +193,7 @@ class StreamReader {
       if (!input_.ok() || gathered_.refused()) continue;
       const auto found = pending->find(id);
       if (found == pending->end()) {
-        return input_.Damaged("a consumer of a stream has an entry that its group has not");
+        return input_.Damaged("a consumer of a stream has an entry that its group lacks");
       }
       found->second.consumer = name;
       gathered_.Count(name.size());

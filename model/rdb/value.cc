@@ -101,7 +101,7 @@ Value ReadString(Input* input) {
 double ReadScore(uint8_t type, Input* input) {
   if (type != kScoresAsText) {
     const auto score = std::bit_cast<double>(input->LittleEndian(8));
-    if (std::isnan(score)) input->Damaged("a score that is no number");
+    if (std::isnan(score)) input->Damaged("a score that is not a number");
     return score;
   }
   constexpr uint8_t kInfinite = 254;
@@ -110,7 +110,7 @@ double ReadScore(uint8_t type, Input* input) {
   if (size == kInfinite) return INFINITY;
   if (size == kMinusInfinite) return -INFINITY;
   const auto score = types::ParseScore(input->Raw(size));
-  if (!score) input->Damaged("a score that is no number");
+  if (!score) input->Damaged("a score that is not a number");
   return score.value_or(0);
 }
 
@@ -318,7 +318,7 @@ Result<Value> ReadDump(std::string_view payload) {
   }
   Value value = ReadValue(type, writer, &input);
   if (!input.ok()) return damaged(fmt::format("is wrong: {}", input.error().text));
-  if (!input.AtEnd()) return damaged("goes on behind the value");
+  if (!input.AtEnd()) return damaged("has extra bytes after the value");
   return value;
 }
 

@@ -42,7 +42,7 @@ Result<Acceptor> Acceptor::Decode(std::string_view row) {
   acceptor.promised_ = ReadBallot(&reader);
   acceptor.accepted_ = ReadBallot(&reader);
   acceptor.value_ = reader.Bytes();
-  if (!reader.AtEnd()) return Fail(Code::kCorruption, "not what an acceptor has promised");
+  if (!reader.AtEnd()) return Fail(Code::kCorruption, "malformed Paxos promises");
   return acceptor;
 }
 

@@ -108,7 +108,7 @@ void Cluster::GoWhenEmptied(Now now) {
   if (!may_go) return;
   const ring::LayoutChange go{.kind = ring::LayoutChange::Kind::kRemove, .id = id()};
   const Orderer itself{
-      .by = fmt::format("{} itself, which has handed over what it held", membership_.self().name),
+      .by = fmt::format("{} itself, after handing over its data", membership_.self().name),
       .at = now.wall};
   static_cast<void>(membership_.Order({&go, 1}, itself));  // at worst again with the next tick
 }

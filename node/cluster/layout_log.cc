@@ -69,7 +69,7 @@ Result<LayoutLog> LayoutLog::Decode(std::string_view bytes) {
   }
   // One value, one encoding.
   if (!reader.AtEnd() || log.Encode() != bytes) {
-    return Fail(Code::kCorruption, "not what is noted of a cluster's layouts");
+    return Fail(Code::kCorruption, "malformed log of layout changes");
   }
   return log;
 }

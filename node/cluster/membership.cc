@@ -46,7 +46,7 @@ std::string_view Membership::Awaits() const {
            "directory";
   }
   if (!refusal_.empty()) return refusal_;
-  if (!tellers_.empty()) return "waiting for the cluster to let it in";
+  if (!tellers_.empty()) return "waiting to join the cluster";
   return missing_.empty() ? "looking for the cluster" : std::string_view(missing_);
 }
 
@@ -61,7 +61,7 @@ Result<std::vector<LayoutChange>> Membership::With(std::span<const LayoutChange>
     if (std::ranges::find(orders, change) == orders.end()) orders.push_back(change);
   }
   if (orders.size() > kOrdersMax) {
-    return Fail(Code::kBusy, "too many changes of the cluster wait to be made; try again later");
+    return Fail(Code::kBusy, "too many membership changes are waiting; try again later");
   }
   return orders;
 }
@@ -100,8 +100,8 @@ Status Membership::Order(MonotonicTime now, SettingsOrder order) {
 Status Membership::MayMoveData() const {
   if (!history_ || !DataMoves()) return {};
   return Fail(Code::kBusy,
-              "nothing was changed: data moves already, and a bucket gets another n only when that "
-              "is done: 'eddyctl cluster wait' waits for it");
+              "nothing was changed: data is still moving, and a bucket's n can change only after "
+              "that: 'eddyctl cluster wait' waits for it");
 }
 
 Status Membership::Force(Context& context, std::span<const LayoutChange> changes,
@@ -156,8 +156,8 @@ Status Membership::Stage(Context& context, std::span<const LayoutChange> changes
   }
   if (stage.told() > kStageToldMax) {
     return Fail(Code::kBusy,
-                "too much has been staged and dropped while members were up to remember more: make "
-                "this change at once, with --yes");
+                "too many changes have been staged and discarded to stage another: apply this "
+                "change at once, with --yes");
   }
   if (auto plan = PlanOf(stage.changes()); !plan) return std::unexpected(plan.error());
   stage_ = std::move(stage);
@@ -176,8 +176,8 @@ Status Membership::Commit(Context& context, Digest plan, const Orderer& orderer)
   if (!now) return std::unexpected(now.error());
   if (now->layout.digest() != plan) {
     return Fail(Code::kConflict,
-                "nothing was changed: what is staged, or the cluster, is not as it was when you "
-                "looked; look at 'eddyctl cluster plan' again");
+                "nothing was changed: the staged changes or the cluster have changed since the "
+                "plan was shown; run 'eddyctl cluster plan' again");
   }
   if (Status ordered = Order(changes, orderer); !ordered) return ordered;
   ClearStage(context);
@@ -270,7 +270,7 @@ std::vector<std::string_view> Membership::SilentSeeds(MonotonicTime now) const {
 
 std::string Membership::SayWhoIsMissing(const std::vector<std::string_view>& silent) const {
   if (silent.empty()) {
-    return options_.founder ? "listening whether another node knows the cluster"
+    return options_.founder ? "checking whether another node knows the cluster"
                             : fmt::format("waiting for {} to bootstrap the cluster",
                                           options_.seeds.empty() ? "a seed" : options_.seeds[0]);
   }
@@ -295,17 +295,16 @@ Status Membership::FoundNow(Context& context) {
   }
   if (!options_.is_seed) {
     return Fail(Code::kConflict,
-                fmt::format("this node is none of the seeds: say it to one of them, {}",
+                fmt::format("this node is not a seed: run the command on one of them, {}",
                             fmt::join(options_.seeds, ", ")));
   }
   // Or both might.
   for (const auto& [id, asker] : askers_) {
     const ring::Member& member = asker.member;
     if (options_.founder || member.name != options_.seeds[0] || !Asks(asker, now)) continue;
-    return Fail(Code::kConflict,
-                fmt::format("{0} comes first among the seeds, and is up: say it there, with --node "
-                            "{1}:{2}",
-                            member.name, member.doors.host, member.doors.native));
+    return Fail(Code::kConflict, fmt::format("{0} comes first among the seeds, and is up: run the "
+                                             "command there, with --node {1}:{2}",
+                                             member.name, member.doors.host, member.doors.native));
   }
   Found(context);
   return {};
@@ -397,7 +396,7 @@ void Membership::Receive(Context& context, NodeId from, const wire::JoinRequest&
                                "cluster replace NODE {0}' lets it take over from another one",
                                member.name)});
   }
-  const Orderer itself{.by = fmt::format("{} itself, by way of {}", member.name, self_.name),
+  const Orderer itself{.by = fmt::format("{} itself, through {}", member.name, self_.name),
                        .at = context.now.wall};
   if (auto ok = Order({&change, 1}, itself); !ok) {
     Remember(context.now.monotonic, request);

@@ -67,10 +67,11 @@ Status Settings::Check(const SettingsOrder& order) const {
   for (const SettingsChange& change : order.changes) {
     const Value* const now = Find(change.name);
     if ((now == nullptr ? 0 : now->version) == change.seen) continue;
-    return Fail(Code::kConflict,
-                fmt::format("somebody else has changed '{}' meanwhile: look again, then repeat "
-                            "what is still right",
-                            change.name));
+    return Fail(
+        Code::kConflict,
+        fmt::format(
+            "another client has changed '{}' meanwhile: check its new value, then try again",
+            change.name));
   }
   return {};
 }

@@ -27,7 +27,7 @@ void SettingsBook::Restore(std::string_view row, std::optional<ring::LayoutHisto
 
 Status SettingsBook::Order(MonotonicTime now, SettingsOrder order) {
   if (orders_.size() >= kOrdersMax) {
-    return Fail(Code::kBusy, "too many changes of the settings wait to be made; try again later");
+    return Fail(Code::kBusy, "too many changes of the settings are waiting; try again later");
   }
   if (auto next = now_.With(order); !next) return std::unexpected(next.error());
   orders_.push_back({std::move(order), now + kOrderMax});

@@ -241,7 +241,7 @@ void TransactionOp::AnsweredByKey(MonotonicTime now, size_t place, wire::ClientR
     if (hopeless) return Refuse(*std::move(reply.error));
     conflict_ = true;
   } else if (!value) {
-    Refuse({Code::kUnsupported, "an older node owns one of the keys; upgrade it"});
+    Refuse({Code::kUnsupported, "a replica of one of the keys runs an older version; upgrade it"});
   } else if (phase_ == Phase::kLooking) {
     key.record = value->text;
     key.seen = true;
@@ -269,9 +269,8 @@ void TransactionOp::AnsweredByKey(MonotonicTime now, size_t place, wire::ClientR
 void TransactionOp::End(std::optional<wire::ClientReply> reply) {
   if (!reply && tries_ >= kTriesMax) {
     reply = wire::ClientReply{
-        .error = Error{Code::kBusy,
-                       "nothing written: other clients were changing its keys all the "
-                       "while; try again"}};
+        .error =
+            Error{Code::kBusy, "nothing written: other clients kept changing its keys; try again"}};
   }
   reply_ = std::move(reply);
   phase_ = Phase::kEnded;

@@ -113,8 +113,8 @@ Status Transactions::AddKey(TransactionOp& transaction, std::string_view name) c
   const std::string& bucket = transaction.keys().back().bucket;
   if (node_.buckets.Find(bucket).one_order()) return {};
   return Fail(Code::kInvalidArgument,
-              fmt::format("nothing done: a transaction needs linearizable buckets, and {} is none: "
-                          "'eddyctl bucket create NAME consistency=linearizable' makes one",
+              fmt::format("nothing done: a transaction needs linearizable buckets, and {} is not "
+                          "one: 'eddyctl bucket create NAME consistency=linearizable' makes one",
                           bucket));
 }
 

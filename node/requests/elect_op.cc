@@ -136,9 +136,8 @@ bool ElectOp::Progress(OpContext& context) {
 
 bool ElectOp::OnTick(OpContext& context) {
   if (context.now.monotonic >= coordination_.deadline) {
-    return Fail(context, refused_ != 0
-                             ? "other nodes were changing the key all the while; try again"
-                             : "too few replicas of the key have answered in time");
+    return Fail(context, refused_ != 0 ? "other nodes kept changing the key; try again"
+                                       : "too few replicas of the key have answered in time");
   }
   return again_at_ && context.now.monotonic >= *again_at_ && Begin(context);
 }

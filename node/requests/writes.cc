@@ -105,7 +105,7 @@ bool Writes::Repeat(OpContext& context, Coordination* retry, RecentWrite* recent
         // What it has answered nobody knows any more.
         AnswerError(context, coordination.origin,
                     {Code::kUnknownOutcome,
-                     "the command may have been run; look at the key before you repeat it"},
+                     "the command may have been run; read the key before you repeat it"},
                     0, 0);
         break;
       }

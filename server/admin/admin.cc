@@ -34,7 +34,7 @@ Answer Run(const AdminSubject& subject, const wire::AdminRequest& request) {
   const bool of_faults = request.call.starts_with("fault.");
   if (of_faults && subject.faults == nullptr) {
     return Fail(Code::kUnsupported,
-                "this node breaks nothing on purpose: only a test cluster should be started with "
+                "fault injection is off on this node: only a test cluster should be started with "
                 "--enable-fault-injection");
   }
   if (const auto handler = FindAdminHandler<NodeHandler>(request.call)) {
@@ -90,7 +90,7 @@ AdminAnswer RepairStart(const AdminSubject& subject, const Json& arguments) {
   if (!partition) return std::unexpected(partition.error());
   if (!subject.node.compares()) {
     return Fail(Code::kConflict,
-                "nothing begun: this node keeps no hash trees; set anti_entropy_seconds in "
+                "nothing was started: this node keeps no Merkle trees; set anti_entropy_seconds in "
                 "[background] of its configuration and restart it");
   }
   return Json{{"begun", subject.node.StartSync(subject.now, *partition)},
@@ -116,11 +116,11 @@ Status CheckAdminNames(const nlohmann::ordered_json& arguments,
                        const std::vector<std::string_view>& known) {
   for (const auto& [name, value] : arguments.items()) {
     if (std::ranges::find(known, name) != known.end()) continue;
-    return Fail(
-        Code::kInvalidArgument,
-        known.empty()
-            ? fmt::format("this call takes no arguments, and '{}' was given", name)
-            : fmt::format("unknown argument '{}': known are {}", name, fmt::join(known, ", ")));
+    return Fail(Code::kInvalidArgument,
+                known.empty()
+                    ? fmt::format("this call takes no arguments, and '{}' was given", name)
+                    : fmt::format("unknown argument '{}': expected one of {}", name,
+                                  fmt::join(known, ", ")));
   }
   return {};
 }
@@ -146,7 +146,7 @@ wire::AdminReply AdminReplyOf(const wire::AdminRequest& request, const AdminAnsw
   // Names and paths may be any bytes.
   reply.result = answer->dump(-1, ' ', false, Json::error_handler_t::replace);
   if (reply.result.size() > wire::kAdminResultBytesMax) {
-    reply.error = Error{Code::kTooLarge, "the answer is larger than a frame may be"};
+    reply.error = Error{Code::kTooLarge, "the reply exceeds the maximum frame size"};
     reply.result.clear();
   }
   return reply;

@@ -51,8 +51,7 @@ Result<ring::Member> FindAsker(const cluster::Cluster& cluster, const std::strin
   }
   const auto& members = cluster.layouts()->newest().members();
   if (std::ranges::find(members, name, &ring::Member::name) != members.end()) {
-    return Bad(
-        fmt::format("{} is a member already: what joins must be a node that waits to", name));
+    return Bad(fmt::format("{} is a member already: only a node that is waiting can join", name));
   }
   return Bad(
       fmt::format("no node named '{}' has asked to join: start it with seeds of this cluster, and "
@@ -161,10 +160,9 @@ Result<LayoutChange> ReadChange(const cluster::Cluster& cluster, const Json& jso
     const auto weight = json.find("weight");
     if (weight == json.end() || !weight->is_number_unsigned() || weight->get<uint64_t>() == 0 ||
         weight->get<uint64_t>() > ring::kMemberWeightMax) {
-      return Bad(
-          fmt::format("weight must be an integer within 1 to {}: to take everything from a "
-                      "node, let it leave",
-                      ring::kMemberWeightMax));
+      return Bad(fmt::format(
+          "weight must be an integer within 1 to {}: to move all data off a node, decommission it",
+          ring::kMemberWeightMax));
     }
     change.member.weight = weight->get<uint32_t>();
   }
@@ -224,13 +222,13 @@ void WarnOfWhoGoes(const AdminSubject& subject, const LayoutChange& change,
   if (goes == nullptr) return;
   if (at_once) {
     warnings->push_back(
-        fmt::format("{} hands nothing over: what only it holds is lost. A node that may come back "
-                    "should {} without --force.",
+        fmt::format("{} hands nothing over: data that only it holds is lost. A node that may come "
+                    "back should {} without --force.",
                     goes->name, change.kind == Kind::kRemove ? "leave" : "be replaced"));
   } else if (in_order && goes->id != subject.node.id() && !subject.node.Reachable(goes->id)) {
     warnings->push_back(
-        fmt::format("{} cannot be reached, and this ends only when it has handed over what it "
-                    "holds: start it again, or say --force if it is permanently lost.",
+        fmt::format("{} cannot be reached, and the change ends only when it has handed over its "
+                    "data: start it again, or pass --force if it is permanently lost.",
                     goes->name));
   }
 }

@@ -80,7 +80,7 @@ AdminAnswer ShowSettings(const ProcessSubject& process, const Json& /*none*/) {
 
 AdminAnswer LevelOfLog(const ProcessSubject& process, const Json& arguments) {
   if (process.levels == nullptr) {
-    return Fail(Code::kUnsupported, "this node's log has no level that could be changed");
+    return Fail(Code::kUnsupported, "this node's log level cannot be changed");
   }
   const LogLevel before = process.levels->least();
   LogLevel level = before;

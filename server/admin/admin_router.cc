@@ -42,7 +42,8 @@ void RunOnInspector(Inspector* inspector, Request request,
                        [job] { job->done(std::move(job->reply)); });
   if (begun) return;
   job->reply.id = job->request.id;
-  job->reply.error = Error{Code::kBusy, "many others read this node's disk: try again later"};
+  job->reply.error =
+      Error{Code::kBusy, "too many admin calls are reading this node's disk: try again later"};
   job->done(std::move(job->reply));
 }
 
@@ -166,15 +167,16 @@ void AdminRouter::CheckBackup() {
         checking_backup_ = false;
         if (!*dropped) return;
         context_.log.Log(LogLevel::kWarning,
-                         "the disk is nearly full, so the backup under way was given up, and with "
-                         "it the deleted files that it still held");
+                         "the disk is nearly full, so the running backup was abandoned to free the "
+                         "deleted files that it kept");
       });
 }
 
 void AdminRouter::RunOnMembers(wire::AdminRequest request, Front::Answered answered) {
   if (rounds_.full()) {
     return answered(RefusedAdminCall(
-        request.id, {Code::kBusy, "many others have this node ask all members: try again later"}));
+        request.id,
+        {Code::kBusy, "too many admin calls are waiting for other members: try again later"}));
   }
   const wire::NodeStatus status = parts_.monitor.Status();
   const Shard& shard = parts_.shard;
@@ -234,8 +236,8 @@ void AdminRouter::OnPeerAsks(NodeId from, wire::AdminRequest request) {
     return change_desk_.Ask(request, context_.monotonic(), answer);
   }
   if (!IsForNodes(request.call)) {
-    return answer(
-        RefusedAdminCall(id, {Code::kUnsupported, "this node does not answer that to others"}));
+    return answer(RefusedAdminCall(
+        id, {Code::kUnsupported, "this admin call is not available to other nodes"}));
   }
   RunHere(std::move(request), answer);
 }

@@ -92,7 +92,7 @@ Result<SettingsChange> ReadChange(const Json& json) {
   const auto name = json.find("name");
   if (name == json.end() || !name->is_string() || !json.contains("value")) {
     return Fail(Code::kInvalidArgument,
-                "a change needs a name and a value, which is null for what is to go");
+                "a change needs a name and a value, which is null to remove the setting");
   }
   SettingsChange change{.name = name->get<std::string>()};
   const bool of_buckets =
@@ -116,7 +116,7 @@ Result<SettingsChange> ReadChange(const Json& json) {
   if (of_events && !wanted.is_null() &&
       (!wanted.is_string() || !RespEvents::Parse(wanted.get<std::string>()))) {
     return Fail(Code::kInvalidArgument,
-                fmt::format("{} takes the letters of Redis, such as \"Ex\"", kEventsName));
+                fmt::format("{} takes Redis's event letters, such as \"Ex\"", kEventsName));
   }
   if (of_users && std::ranges::any_of(change.name, [](unsigned char c) { return c <= ' '; })) {
     return Fail(Code::kInvalidArgument, "a user's name has no spaces or control characters");
@@ -160,8 +160,8 @@ Status CheckConsistency(const node::BucketTable& before, const node::BucketTable
   if (before.defaults().one_order() != after.defaults().one_order()) {
     return Fail(Code::kInvalidArgument,
                 "the consistency of bucket_defaults cannot be changed: keys stay as they were "
-                "written. Create a bucket with another consistency, and copy what is to go there: "
-                "'eddyctl export --bucket A | eddyctl import --into B -'");
+                "written. Create a bucket with another consistency, and copy the keys: 'eddyctl "
+                "export --bucket A | eddyctl import --into B -'");
   }
   std::set<std::string_view> names;
   for (const auto* table : {&before, &after}) {
@@ -248,7 +248,7 @@ AdminAnswer ShowClusterSettings(const ProcessSubject& process, const Json& argum
 AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arguments) {
   const auto changes = arguments.find("changes");
   if (changes == arguments.end() || !changes->is_array() || changes->empty()) {
-    return Fail(Code::kInvalidArgument, "changes must be a list with a change or more");
+    return Fail(Code::kInvalidArgument, "changes must be a list of at least one change");
   }
   const std::string by = arguments.value("by", "");
   SettingsOrder order{
@@ -286,9 +286,9 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
   }
   if (!SomebodyMayChangeSettings(*users)) {
     return Fail(Code::kInvalidArgument,
-                "nothing was changed: nobody could change the settings any more. First give "
-                "somebody a password and everything: 'eddyctl user set admin on allkeys "
-                "allchannels allcommands --new-password'");
+                "nothing was changed: no user could change the settings afterwards. First create "
+                "an administrator: 'eddyctl user set admin on allkeys allchannels allcommands "
+                "--new-password'");
   }
   if (Status ok = CheckConsistency(process.buckets, *buckets, unused); !ok) {
     return std::unexpected(ok.error());

@@ -18,7 +18,7 @@ using Json = nlohmann::ordered_json;
 
 AdminAnswer ShowSlowOperations(const ProcessSubject& process,
                                const nlohmann::ordered_json& /*none*/) {
-  if (process.slow == nullptr) return Fail(Code::kUnsupported, "this node notes no operations");
+  if (process.slow == nullptr) return Fail(Code::kUnsupported, "this node has no slow log");
   Json operations = Json::array();
   for (const SlowOperation& each : process.slow->all()) {
     const bool waited = !each.awaited.node.IsNone();

@@ -30,12 +30,12 @@ constexpr std::array<TaskKind, 7> kTaskKinds = {{
     {"hints",
      "hinted handoff ends when the replica has the hints, or has been removed from the cluster"},
     {"trees",
-     "without its hash trees nobody can compare this node's replicas with the others': "
-     "bytes_per_second says how fast it reads"},
+     "anti-entropy needs this node's Merkle trees; bytes_per_second limits how fast they are "
+     "built"},
     {"scrub",
-     "it comes again by itself: scrub_hours and reap_minutes say how often, and bytes_per_second "
-     "how fast it reads"},
-    {"mend", "until it has ended this node does not answer for what it has lost"},
+     "it is periodic: scrub_hours and reap_minutes set its interval, and bytes_per_second its "
+     "speed"},
+    {"mend", "this node serves no reads for the corrupt records until they are repaired"},
 }};
 
 Json Task(std::string_view kind, Json progress) {

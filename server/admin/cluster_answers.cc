@@ -35,7 +35,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 using std::chrono::milliseconds;
 
-Error UnreadableAnswer() { return {Code::kCorruption, "it answers what this node cannot read"}; }
+Error UnreadableAnswer() { return {Code::kCorruption, "this node cannot read its reply"}; }
 
 // Of a member whose version answers no other node, what is seen from here.
 Result<wire::NodeStatus> StatusOfOlder(const ClusterSubject& subject,
@@ -278,7 +278,7 @@ AdminAnswer ExplainToAll(const ClusterSubject& subject, const Json& arguments,
       owners = insight::ReadOwners(*ring);
     }
   }
-  if (!owners) return Fail(Code::kUnavailable, "no member says who owns the key");
+  if (!owners) return Fail(Code::kUnavailable, "no member reported the key's replicas");
   Json named = Json::object();
   SetBytesInJson("bucket", asked->bucket, &named);
   SetBytesInJson("key", asked->key, &named);
@@ -309,7 +309,7 @@ AdminAnswer AnswerTo(const ClusterSubject& subject, const wire::AdminRequest& re
     return handler != nullptr ? handler->merge(subject, *arguments, answers)
                               : JsonOf(answers.front(), 0);
   } catch (const Json::exception&) {
-    return Fail(Code::kCorruption, "a node answers what this one cannot read");
+    return Fail(Code::kCorruption, "this node cannot read another node's reply");
   }
 }
 

@@ -32,8 +32,8 @@ void SettingsWaits::Look(const cluster::Cluster& cluster) {
       each.reply.result.clear();
       each.reply.error =
           Error{Code::kUnknownOutcome,
-                "somebody else has changed the same, or no majority of the members has agreed in "
-                "time: look whether it was made after all, and else do it again"};
+                "another client changed the same setting, or no majority of the members agreed in "
+                "time: check whether the change took effect, and repeat it if not"};
     }
     each.answered(std::move(each.reply));
   }

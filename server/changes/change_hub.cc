@@ -47,9 +47,9 @@ Result<uint64_t> ChangeHub::Follow(storage::ChangesWanted wanted,
   }
   if (stopped_) return std::unexpected(*stopped_);
   if (followers_.size() >= kFollowersMax) {
-    return Fail(Code::kBusy, fmt::format("{} clients follow buckets through this node already: ask "
-                                         "another one",
-                                         followers_.size()));
+    return Fail(Code::kBusy,
+                fmt::format("this node already has {} change-feed subscribers: use another node",
+                            followers_.size()));
   }
   busy_ = true;
   const uint64_t number = next_follower_++;

@@ -37,8 +37,8 @@ std::string ChangePositionToText(const ChangePosition& position, std::string_vie
 Result<ChangePosition> ChangePositionFromText(std::string_view text, std::string_view bucket) {
   const auto wrong = [] {
     return Fail(Code::kInvalidArgument,
-                "this is not a position in the changes of that bucket: pass the id of an event as "
-                "it came, 0 for all keys first, or none for what changes from now on");
+                "this is not a position in that bucket's change feed: pass the id of an event, 0 "
+                "to list all keys first, or none for changes from now on");
   };
   if (text == kFromTheBeginning) return ChangePosition{.members = {}, .listed = 0};
   const auto bytes = DecodeBase64(text, Base64::kUrl);

@@ -104,7 +104,7 @@ Result<ChangeAnswer> ChangeAnswerFromAdmin(const wire::AdminReply& reply) {
   ByteReader reader(reply.data);
   while (!reader.rest().empty() && reader.ok()) page.keys.emplace_back(reader.Bytes());
   if (!json.is_object() || !reader.ok()) {
-    return Fail(Code::kCorruption, "a member says of its changes what this node cannot read");
+    return Fail(Code::kCorruption, "this node cannot read a member's list of changes");
   }
   page.next = {.life = NumberIn(json, "life"), .number = NumberIn(json, "number")};
   page.lost = FlagIn(json, "lost");

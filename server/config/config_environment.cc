@@ -104,10 +104,12 @@ class EnvironmentReader {
                      const std::vector<std::string>& known) {
     if (IsOfService(variable, text)) return;
     const auto nearest = Nearest(variable, known);
-    Report(variable, fmt::format("there is no such setting; {}",
-                                 nearest ? fmt::format("did you mean {}?", *nearest)
-                                         : "take the variable away, or see the settings in "
-                                           "docs/reference/configuration.md"));
+    Report(variable,
+           fmt::format(
+               "there is no such setting; {}",
+               nearest
+                   ? fmt::format("did you mean {}?", *nearest)
+                   : "unset the variable, or see the settings in docs/reference/configuration.md"));
   }
 
   // Finds out which bucket's it is. `prefix` is that of all buckets, or that of the defaults.

@@ -71,7 +71,7 @@ class FileReader {
       for (const Field& field : section.fields) {
         if (!section.name.empty() && field.key == key.str()) {
           return Report(key.source(),
-                        fmt::format("'{}' stands in the section [{}]", key.str(), section.name));
+                        fmt::format("'{}' belongs in the section [{}]", key.str(), section.name));
         }
       }
       if (!section.name.empty()) known.emplace_back(section.name);

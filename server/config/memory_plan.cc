@@ -32,12 +32,11 @@ Result<MemoryPlan> PlanMemory(const MemoryNeeds& needs) {
   const uint64_t least = (kProcess + trees + kRequestsMin + kPeerBytesMin + kEngineMin) *
                          kProcessPart / (kProcessPart - 1);
   if (needs.limit_bytes < least) {
-    return Fail(
-        Code::kInvalidArgument,
-        fmt::format("memory_limit is {} MiB, and must be {} MiB at least, {} of them for the "
-                    "hash trees of {} partitions",
-                    needs.limit_bytes / kMiB, (least + kMiB - 1) / kMiB, (trees + kMiB - 1) / kMiB,
-                    needs.partitions));
+    return Fail(Code::kInvalidArgument,
+                fmt::format("memory_limit is {} MiB, and must be {} MiB at least, {} of them for "
+                            "the Merkle trees of {} partitions",
+                            needs.limit_bytes / kMiB, (least + kMiB - 1) / kMiB,
+                            (trees + kMiB - 1) / kMiB, needs.partitions));
   }
   const uint64_t process = kProcess + needs.limit_bytes / kProcessPart;
   const uint64_t shared_out = needs.limit_bytes - process - trees;

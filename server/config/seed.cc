@@ -11,11 +11,11 @@ namespace eddy::server {
 namespace {
 
 std::unexpected<Error> BadSeed(std::string_view text, std::string_view what) {
-  return Fail(Code::kInvalidArgument,
-              fmt::format("seed '{}' {}; a seed is name@host:port/zone, such as "
-                          "n1@10.0.0.1:7401/rack1 (the zone may be left out, an IPv6 address "
-                          "stands in brackets)",
-                          text, what));
+  return Fail(
+      Code::kInvalidArgument,
+      fmt::format("seed '{}' {}; a seed is name@host:port/zone, such as n1@10.0.0.1:7401/rack1 "
+                  "(the zone may be left out, an IPv6 address goes in brackets)",
+                  text, what));
 }
 
 }  // namespace

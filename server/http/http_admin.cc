@@ -91,7 +91,7 @@ Result<Json> ReadQuery(const AdminCall& call, std::string_view query) {
     auto name = DecodePercent(pair.substr(0, equals));
     auto text = DecodePercent(pair.substr(std::min(equals + 1, pair.size())));
     if (!name || !text) {
-      return Fail(Code::kInvalidArgument, "behind the '?' stands a '%' without two hex digits");
+      return Fail(Code::kInvalidArgument, "the query string has a '%' without two hex digits");
     }
     Json value = *text;
     if (kind_of(*name + "_base64") == AdminArgument::Kind::kBytes) {
@@ -124,7 +124,7 @@ Result<Json> ReadQuery(const AdminCall& call, std::string_view query) {
 std::expected<Json, HttpReply> ReadBody(const HttpRequest& request) {
   if (!request.query().empty()) {
     return std::unexpected(RefuseInJson(
-        400, "the arguments of a POST are its body, a JSON object, and not behind '?'"));
+        400, "the arguments of a POST are its body, a JSON object, and not in the query string"));
   }
   const std::string* type = request.Header("content-type");
   if (type == nullptr || WithoutParameters(*type) != "application/json") {
@@ -159,7 +159,7 @@ HttpAdminCall ReadKeysPage(Json arguments) {
   auto cursor = TakeBytes(&arguments, "cursor");
   if (!cursor) return RefuseInJson(400, cursor.error().text);
   if (!arguments.empty()) {
-    return RefuseInJson(400, fmt::format("unknown argument {}: known are bucket_base64, cursor",
+    return RefuseInJson(400, fmt::format("unknown argument {}: expected bucket_base64 or cursor",
                                          Quoted(arguments.begin().key())));
   }
   if (cursor->size() > wire::kKeyListCursorBytesMax) {

@@ -33,7 +33,7 @@ bool IsChangesPath(std::string_view path) { return path.starts_with(kChangesPref
 std::expected<ChangesCall, HttpReply> ReadChangesCall(const HttpRequest& request) {
   const auto wrong = [](std::string_view text) { return std::unexpected(RefuseInJson(400, text)); };
   if (request.method != HTTP_GET) {
-    HttpReply reply = RefuseInJson(405, "changes are there to GET");
+    HttpReply reply = RefuseInJson(405, "a change feed takes GET");
     reply.headers.emplace_back("Allow", "GET");
     return std::unexpected(std::move(reply));
   }

@@ -85,7 +85,7 @@ HttpReply HttpDenied(const Error& error, bool from_page) {
 }
 
 HttpReply NobodyFollows() {
-  return RefuseInJson(501, "nobody can follow changes here", Code::kUnsupported);
+  return RefuseInJson(501, "this node serves no change feeds", Code::kUnsupported);
 }
 
 HttpReply FollowRefused(const Error& error) {
@@ -98,10 +98,9 @@ HttpReply TellOf(Front* front, const HttpRequest& request, std::string_view clie
   const bool known =
       path == "/livez" || path == "/readyz" || path == "/metrics" || path == kStatusPath;
   if (!known) {
-    return TextReply(
-        404,
-        "there are / for people, /livez, /readyz, /metrics, /admin/v1/CALL (/admin/v1/ lists the "
-        "calls), /kv/BUCKET/KEY, /changes/BUCKET and /txn");
+    return TextReply(404,
+                     "the paths are / (the web console), /livez, /readyz, /metrics, /admin/v1/CALL "
+                     "(/admin/v1/ lists the calls), /kv/BUCKET/KEY, /changes/BUCKET and /txn");
   }
   if (request.method != HTTP_GET && request.method != HTTP_HEAD) {
     HttpReply reply = TextReply(405, "only GET and HEAD");

@@ -36,7 +36,7 @@ std::expected<KeysWanted, HttpReply> ReadKeyWalk(const HttpRequest& request) {
   std::string_view name = request.path().substr(kKvPrefix.size());
   name.remove_suffix(1);
   auto bucket = DecodePercent(name);
-  if (!bucket) return wrong("in the bucket's name stands a '%' without two hex digits");
+  if (!bucket) return wrong("the bucket's name has a '%' without two hex digits");
   const auto parameters = ReadQueryPairs(request, {"prefix", "after", "limit"});
   if (!parameters) return wrong(parameters.error().text);
   KeysWanted wanted{.bucket = *std::move(bucket), .prefix = {}};
@@ -47,7 +47,7 @@ std::expected<KeysWanted, HttpReply> ReadKeyWalk(const HttpRequest& request) {
       const auto after = NumberOf(text, 1, insight::CursorRange::kRingEnd - 1);
       if (!after) {
         return wrong(
-            fmt::format("after={}: expected what 'next' says in the page before", Quoted(text)));
+            fmt::format("after={}: expected the 'next' of the previous page", Quoted(text)));
       }
       wanted.after = *after;
     } else {

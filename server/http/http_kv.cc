@@ -31,8 +31,8 @@ using Json = nlohmann::ordered_json;
 using Refusal = std::unexpected<HttpReply>;
 
 constexpr std::string_view kForm =
-    "the path is /kv/BUCKET/KEY, percent-encoded; in a key '/' may stand for itself. GET "
-    "/kv/BUCKET/ lists keys";
+    "the path is /kv/BUCKET/KEY, percent-encoded; a key may contain '/'. GET /kv/BUCKET/ lists "
+    "keys";
 
 // What a request may ask for behind the '?'; which of it, its method decides.
 struct Parameters {
@@ -81,7 +81,8 @@ Status ReadTime(std::string_view name, std::string_view text,
     return Fail(Code::kInvalidArgument, fmt::format("{}: {}", name, duration.error().text));
   }
   if (duration->count() == 0) {
-    return Fail(Code::kInvalidArgument, fmt::format("{}: no time at all is of no use", name));
+    return Fail(Code::kInvalidArgument,
+                fmt::format("{}: the duration must be greater than zero", name));
   }
   *time = *duration;
   return {};
@@ -135,9 +136,9 @@ std::optional<HttpReply> RefuseHeaders(const HttpRequest& request) {
   }
   const std::string* coding = request.Header("content-encoding");
   if (request.method == HTTP_PUT && coding != nullptr && WithoutParameters(*coding) != "identity") {
-    return RefuseInJson(415,
-                        "a value is stored as it comes, and no Content-Encoding is kept with it",
-                        Code::kUnsupported);
+    return RefuseInJson(
+        415, "Content-Encoding is not supported, because Eddy stores only the bytes of a value",
+        Code::kUnsupported);
   }
   return std::nullopt;
 }
@@ -286,11 +287,11 @@ HttpReply ReadReply(const wire::ClientReply& reply, bool all, WallTime now) {
   if (reply.siblings.empty()) return AbsentReply(reply, now);
   const bool fit = FitOneReply(reply);
   if (all && !fit) {
-    Json object = ErrorObject(
-        CodeName(Code::kTooLarge),
-        fmt::format("there are {} values, together more than a reply can hold: read them one by "
-                    "one (?dot=), and put one in their place with this {}",
-                    reply.siblings.size(), kContextHeader));
+    Json object =
+        ErrorObject(CodeName(Code::kTooLarge),
+                    fmt::format("there are {} values, together more than a reply can hold: read "
+                                "them one by one (?dot=), and replace them by a PUT with this {}",
+                                reply.siblings.size(), kContextHeader));
     SetSiblings(reply, false, now, &object);
     return JsonReply(HttpStatusOf(Code::kTooLarge), object);
   }
@@ -301,12 +302,13 @@ HttpReply ReadReply(const wire::ClientReply& reply, bool all, WallTime now) {
   }
   if (reply.siblings.size() > 1) {
     Json object = ErrorObject(
-        "siblings", fmt::format("there are {} values, written concurrently: put one in their place "
-                                "with this {}{}",
-                                reply.siblings.size(), kContextHeader,
-                                fit ? ""
-                                    : "; they are too large for one reply, so read them one "
-                                      "by one (?dot=)"));
+        "siblings",
+        fmt::format(
+            "there are {} values, written concurrently: replace them by a PUT with this {}{}",
+            reply.siblings.size(), kContextHeader,
+            fit ? ""
+                : "; they are too large for one reply, so read them one "
+                  "by one (?dot=)"));
     SetSiblings(reply, fit, now, &object);
     return JsonReply(409, object);
   }
@@ -351,7 +353,8 @@ HttpReply NotAsWanted(std::string_view version) {
 HttpReply ConditionalReply(const wire::ClientReply& reply) {
   const auto said = types::ReplyReader(reply.result).Next();
   if (!said || said->kind == types::ReplyKind::kError) {
-    return RefuseInJson(400, said ? said->text : "the node says nothing", Code::kInvalidArgument);
+    return RefuseInJson(400, said ? said->text : "the node's reply is empty",
+                        Code::kInvalidArgument);
   }
   if (said->kind != types::ReplyKind::kStatus) return NotAsWanted(said->text);
   HttpReply answer{.status = 204};

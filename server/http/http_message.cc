@@ -152,7 +152,7 @@ Result<std::vector<std::pair<std::string, std::string>>> ReadQueryPairs(
     auto name = DecodePercent(pair.substr(0, equals));
     auto text = DecodePercent(pair.substr(std::min(equals + 1, pair.size())));
     if (!name || !text) {
-      return Fail(Code::kInvalidArgument, "behind the '?' stands a '%' without two hex digits");
+      return Fail(Code::kInvalidArgument, "the query string has a '%' without two hex digits");
     }
     if (std::ranges::find(known, *name) == known.end()) {
       const auto nearest = Nearest(std::string_view(*name).substr(0, 60), known);
@@ -270,7 +270,7 @@ int HttpReader::OnHeadersComplete() {
   }
   if (const std::string* expected = request_.Header("expect")) {
     if (LowerCase(*expected) != "100-continue") {
-      return Refuse(417, "of expectations there is only 100-continue");
+      return Refuse(417, "the only supported expectation is 100-continue");
     }
     expects_ = parser_.http_major == 1 && parser_.http_minor >= 1;
   }
@@ -287,7 +287,7 @@ int HttpReader::CheckTransferCodings() {
       rest.remove_prefix(std::min(rest.size(), coding.size() + 1));
       if (Trim(coding).empty()) continue;
       if (LowerCase(Trim(coding)) != "chunked" || std::exchange(chunked, true)) {
-        return Refuse(501, "of transfer codings there is only chunked, once");
+        return Refuse(501, "the only supported transfer coding is chunked, given once");
       }
     }
   }
@@ -316,7 +316,7 @@ size_t HttpReader::BodyBytesMax(std::string_view* what) const {
     *what = "the arguments of a call";
     return arguments_bytes_max_;
   }
-  *what = "a request that has no use for one";
+  *what = "a request that takes no body";
   return kHttpIdleBodyBytesMax;
 }
 

@@ -30,10 +30,8 @@ std::expected<TransactionCall, HttpReply> ReadTransaction(const HttpRequest& req
   // A web page can send anything else here without being asked.
   const std::string* const type = request.Header("content-type");
   if (type == nullptr || WithoutParameters(*type) != kJsonType) {
-    return std::unexpected(
-        RefuseInJson(415,
-                     "a transaction is a JSON object: say so with the header 'Content-Type: "
-                     "application/json'"));
+    return std::unexpected(RefuseInJson(
+        415, "a transaction is a JSON object: send the header 'Content-Type: application/json'"));
   }
   const auto json = ParseJsonInput(request.body, kTransactionLimits);
   if (!json) return RefuseTransaction({json.error().code, "nothing done: " + json.error().text});

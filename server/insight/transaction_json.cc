@@ -156,7 +156,7 @@ Result<std::vector<KeyStep>> StepsFromJson(const Json& json) {
   constexpr auto kLists = std::to_array<std::string_view>({"checks", "reads", "writes"});
   constexpr std::string_view kForm =
       "nothing done: a transaction is an object with \"checks\", \"reads\" and \"writes\", each a "
-      "list of objects with a \"key\", and a \"bucket\" unless one stands beside the lists";
+      "list of objects with a \"key\", and a \"bucket\" unless the transaction has one";
   if (!json.is_object()) return Fail(Code::kInvalidArgument, std::string(kForm));
   for (const auto& [name, value] : json.items()) {
     const bool known = name == "bucket" || name == "bucket_base64" ||
@@ -198,7 +198,8 @@ TransactionResult ResultOfSteps(const std::vector<KeyStep>& steps, const wire::C
   if (reply.error) return {.error = reply.error};
   const auto read = types::ReadStepsReply(reply.result);
   if (!read || read->replies.size() > steps.size()) {
-    return {.error = Error{Code::kUnsupported, "the node knows no transactions: upgrade it"}};
+    return {.error =
+                Error{Code::kUnsupported, "the node does not support transactions: upgrade it"}};
   }
   (*json)["committed"] = !read->failed;
   if (read->failed) {

@@ -78,8 +78,8 @@ void DiskMonitor::NoteCorruptRecords(size_t ranges, size_t partitions) {
     if (before == 0) events_.Note("damaged", "has found corrupt records");
     context_.limited_log.Log(
         context_.monotonic(), "damage", LogLevel::kError,
-        fmt::format("records on the disk are corrupt: the other replicas serve {} of {} ranges of "
-                    "tokens, in {} partitions, until this node has repaired them; check the disk",
+        fmt::format("records on the disk are corrupt: the other replicas serve {} of {} hash "
+                    "slots, in {} partitions, until this node has repaired them; check the disk",
                     ranges, 1 << storage::kTokenRangeBits, partitions));
   } else if (ranges == 0 && before > 0) {
     events_.Note("mended", "has repaired all corrupt records");

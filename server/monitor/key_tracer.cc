@@ -205,7 +205,8 @@ Result<const KeyTrace*> KeyTracer::Find(const std::string& name, const std::stri
                                         MonotonicTime now) {
   if (const auto known = traces_.find(name); known != traces_.end()) return &known->second;
   if (traces_.size() == kTracesMax) {
-    return Fail(Code::kBusy, "others trace as many keys here as may be: try again in two minutes");
+    return Fail(Code::kBusy,
+                "too many keys are being traced on this node: try again in two minutes");
   }
   traces_.emplace(name, KeyTrace(key, now + kTraceMax));
   return nullptr;

@@ -85,9 +85,9 @@ Monitor::Monitor(const ProcessContext& context, const MonitoredParts& parts, con
 
 void Monitor::StartWatchdog() {
   // A timer wakes the loop many times a second, so it iterates even when nothing happens.
-  HangJudge loop("the event loop has stood still",
-                 "requests, replies and gossip wait. It is in a call that does not return, or has "
-                 "no processor: top -H and gdb -p show which",
+  HangJudge loop("the event loop has stalled",
+                 "requests, replies and gossip wait. It is blocked in a call, or gets no CPU time: "
+                 "top -H and gdb -p show which",
                  kLoopHangs);
   HangJudge sync(
       "a sync of the write-ahead log has been under way",

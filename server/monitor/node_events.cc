@@ -54,15 +54,15 @@ void NodeEvents::NoteSighting(const std::string& member, const gossip::Event& si
     case Kind::kAlive:
       return say(LogLevel::kInfo, "is alive");
     case Kind::kAddressChanged:
-      return say(LogLevel::kInfo, "is where it was not before");
+      return say(LogLevel::kInfo, "has a new address");
     case Kind::kSuspect:
-      return say(LogLevel::kInfo, "leaves probes unanswered");
+      return say(LogLevel::kInfo, "does not answer probes");
     case Kind::kDead:
       return say(LogLevel::kWarning,
-                 "is dead: others keep its writes until it is back; start it, or if its disk is "
-                 "lost start a new node with --replace");
+                 "is dead: other nodes keep hints for it until it is back; start it, or if its "
+                 "disk is lost start a new node with --replace");
     case Kind::kLeft:
-      return say(LogLevel::kInfo, "has stopped by its own will");
+      return say(LogLevel::kInfo, "has stopped cleanly");
   }
 }
 
@@ -70,9 +70,9 @@ void NodeEvents::NoteClockOff(const std::string& member, const cluster::ClockOff
   const int64_t seconds = off.ahead.count() / 1000;
   context_.limited_log.Log(
       context_.monotonic(), fmt::format("clock {}", member), LogLevel::kWarning,
-      fmt::format("the clock of {} is {} s {} this node's: let both machines follow a time server "
-                  "(chrony, or timedatectl set-ntp true), or values expire too early or late, and "
-                  "where the last writer wins the wrong one may win",
+      fmt::format("the clock of {} is {} s {} this node's: synchronise both clocks with NTP "
+                  "(chrony, or timedatectl set-ntp true); otherwise keys expire early or late, and "
+                  "last-writer-wins can keep the older write",
                   member, std::abs(seconds), seconds < 0 ? "behind" : "ahead of"));
 }
 

@@ -80,11 +80,11 @@ void Exposure::Warn(LogSink* log) const {
   if (config_.insecure == true) return;
   if (config_.insecure == false && beyond_machine_ && authority_.LetsEverybodyIn() &&
       config_.first_password_file.empty()) {
-    log->Log(LogLevel::kWarning,
-             fmt::format("clients of this machine alone are let in without a login (insecure = "
-                         "false). Create a user for the others: '{0} {1}', and then '{0} user set "
-                         "default off'",
-                         CommandFor(config_), kFirstUser));
+    log->Log(
+        LogLevel::kWarning,
+        fmt::format("only clients on this machine may connect without a login (insecure = false). "
+                    "Create a user for the others: '{0} {1}', and then '{0} user set default off'",
+                    CommandFor(config_), kFirstUser));
   }
   if (!open_to_clients() && !open_to_peers()) return;
   log->Log(LogLevel::kWarning,
@@ -138,7 +138,7 @@ Status Exposure::CheckStart(storage::Engine* engine) {
       "anyone on another machine could read and change everything on this node, and insecure = "
       "false in [doors] forbids that. To secure it:";
   for (size_t i = 0; i < steps.size(); ++i) text += fmt::format(" {}. {};", i + 1, steps[i]);
-  text += " or, where only machines of yours reach it, insecure = true (docs/operate/security.md)";
+  text += " or, on a trusted network, set insecure = true (docs/operate/security.md)";
   return Fail(Code::kDenied, std::move(text));
 }
 

@@ -52,8 +52,8 @@ Status JudgePeer(const wire::Hello& own, const wire::Hello& theirs) {
   if (FoundedApart(own, theirs)) {
     return Fail(Code::kWrongCluster,
                 fmt::format("node {} and node {} are of two clusters, both named '{}', that were "
-                            "bootstrapped separately: empty the data directories of the one that "
-                            "is not wanted, and start its nodes with seeds of the other",
+                            "bootstrapped separately: empty the data directories of the unwanted "
+                            "cluster, and start its nodes with the seeds of the other",
                             own.node_name, theirs.node_name, own.cluster));
   }
   return {};

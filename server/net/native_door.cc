@@ -17,10 +17,11 @@ std::unique_ptr<Session> NativeDoor::MakeSession(Outlet* outlet, std::string fro
 std::string NativeDoor::FullReply() {
   std::string reply;
   encoder_.AppendRefusal(
-      Error{Code::kBusy, fmt::format("node {} has as many clients as it takes: close some, ask "
-                                     "another node, or raise connections_max or the limit of open "
-                                     "files (eddyctl doctor says which)",
-                                     options_.hello.node_name)},
+      Error{Code::kBusy,
+            fmt::format(
+                "node {} has reached its limit of clients: close some, ask another node, or raise "
+                "connections_max or the limit of open files (eddyctl doctor says which)",
+                options_.hello.node_name)},
       &reply);
   return reply;
 }

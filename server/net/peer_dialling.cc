@@ -54,7 +54,7 @@ void PeerTransport::Dial(Target* target, MonotonicTime now) {
   const Duration most = target->is_seed && members_ > 0 ? kSeedRedialMax : options_.redial_max;
   target->backoff = std::min(2 * target->backoff, most);
   if (options_.faults != nullptr && options_.faults->Cuts(target->host, target->port)) {
-    return DialFailed(target, "a fault that was asked for");
+    return DialFailed(target, "an injected fault");
   }
 
   sockaddr_storage address{};
@@ -125,16 +125,15 @@ void PeerTransport::DialFailed(Target* target, std::string_view why) {
     // came.
     if (target->told || IsMember(*target)) return;
     target->told = true;
-    log_.Log(
-        handler_->clock(), fmt::format("dial {}", target->name), LogLevel::kWarning,
-        fmt::format("{} at {} port {} is on the seed list, no member, and cannot be reached: if "
-                    "it has left for good, take it off the list (this is said once)",
-                    target->name, target->host, target->port));
+    log_.Log(handler_->clock(), fmt::format("dial {}", target->name), LogLevel::kWarning,
+             fmt::format("{} at {} port {} is a seed, but is not a member and cannot be reached: "
+                         "if it has left permanently, remove it from the seeds (logged once)",
+                         target->name, target->host, target->port));
     return;
   }
   log_.Log(handler_->clock(), fmt::format("dial {}", target->name), LogLevel::kWarning,
-           fmt::format("cannot reach {} at {} port {}: {}; trying on: start it if it is down, else "
-                       "look at the network between the two (TCP and UDP on that port)",
+           fmt::format("cannot reach {} at {} port {}: {}; retrying. Start it if it is down; "
+                       "otherwise check the network (TCP and UDP on that port)",
                        target->name, target->host, target->port, why));
 }
 

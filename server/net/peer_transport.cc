@@ -355,7 +355,7 @@ Status PeerTransport::Ask(NodeId to, const wire::AdminRequest& request) {
   }
   if (!link->answers_nodes) {
     return Fail(Code::kUnsupported,
-                "it runs an older version, which answers only those who ask it themselves");
+                "it runs an older version, which does not answer admin calls from other nodes");
   }
   encoder_.AppendAdminRequest(request, link->connection->out());
   link->connection->EndMessage();
@@ -378,7 +378,7 @@ bool PeerTransport::Passes(Link* link, FaultTable::Direction direction,
   const auto verdict = options_.faults->Judge(link->doors.host, link->doors.peer, direction);
   FaultGate& gate = direction == FaultTable::Direction::kOut ? link->out : link->in;
   const FaultGate::Way way = gate.Admit(verdict, handler_->clock(), message);
-  if (way == FaultGate::Way::kBreak) link->connection->Close("a fault that was asked for");
+  if (way == FaultGate::Way::kBreak) link->connection->Close("an injected fault");
   return way == FaultGate::Way::kPass;
 }
 
@@ -398,7 +398,7 @@ void PeerTransport::TickFaults(Link* link, MonotonicTime now) {
   }
   const bool gap = link->out.has_gap() || link->in.has_gap();
   if (gap && !options_.faults->Cuts(link->doors.host, link->doors.peer)) {
-    link->connection->Close("messages were dropped, as was asked for");
+    link->connection->Close("an injected fault dropped messages");
   }
 }
 
@@ -460,8 +460,9 @@ Result<PeerTransport::Link*> PeerTransport::OnHello(TcpConnection* connection, T
     return nullptr;
   }
   if (!links_.contains(theirs.node) && links_.size() >= members_ + kStrangersMax) {
-    return Fail(Code::kBusy, fmt::format("node {} has met too many nodes that are not members",
-                                         options_.hello.node_name));
+    return Fail(Code::kBusy,
+                fmt::format("node {} is in contact with too many nodes that are not members",
+                            options_.hello.node_name));
   }
   Link& link = links_[theirs.node];
   link.id = theirs.node;
@@ -548,8 +549,8 @@ void PeerTransport::OnClosed(TcpConnection* connection, Link* link, Target* dial
   ++counters_.connections_lost;
   if (!closing_) {
     log_.Log(handler_->clock(), fmt::format("down {}", link->target.name), LogLevel::kWarning,
-             fmt::format("lost the connection with {}: {}; dialling it again, and keeping for it "
-                         "what it misses: nothing to do unless it stays away",
+             fmt::format("lost the connection with {}: {}; reconnecting, and keeping hints for it. "
+                         "No action is needed unless it stays down",
                          link->target.name, reason.empty() ? "it closed" : reason));
   }
   handler_->OnPeerDown(link->id);

@@ -17,16 +17,15 @@ struct Cause {
 
 constexpr std::array kCauses = {
     Cause{"refused_malformed",
-          "messages from other nodes made no sense: do all run versions that go together "
-          "('eddyctl doctor')?"},
+          "messages from other nodes were invalid: do all nodes run compatible versions ('eddyctl "
+          "doctor')?"},
     Cause{"layouts_refused",
           "layouts received from another node contradict those of this one: was a data directory "
           "restored from a copy, or a layout forced on one side only? Compare 'eddyctl members' on "
           "both"},
-    Cause{
-        "gossip_packets_malformed",
-        "datagrams to the peer port were damaged or no gossip: let only the cluster's nodes reach "
-        "that port"},
+    Cause{"gossip_packets_malformed",
+          "datagrams to the peer port were damaged or not gossip: let only the cluster's nodes "
+          "reach that port"},
     Cause{"gossip_packets_of_another_cluster",
           "gossip of another cluster came to the peer port: look for its nodes' addresses in the "
           "seeds and layouts of the other one"},

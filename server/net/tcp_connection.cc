@@ -611,7 +611,7 @@ void TcpConnection::CheckTimes(MonotonicTime now) {
   if (stage_ == Stage::kFlushing) return;
 
   if (!consumed_any_ && hello_max_ != Duration::zero() && now - opened_at_ > hello_max_) {
-    return Close("has not said hello");
+    return Close("has not sent its hello");
   }
   // A session that takes nothing for a while because it has enough to do is not the client's fault.
   const bool busy = stage_ == Stage::kOpen && (session_->waits() || behind());
@@ -619,7 +619,7 @@ void TcpConnection::CheckTimes(MonotonicTime now) {
   if (!consumed_since_check_ && stage_ == Stage::kOpen && !session_->awaiting()) session_->Rest();
   consumed_since_check_ = false;
   if (now - input_moved_at_ > limits.message_max) {
-    return Close("has begun a message and not ended it");
+    return Close("has sent only part of a message");
   }
   if (!is_client) return;
   if (now - input_moved_at_ >= limits.prompt_max) slow_ = lagging_ = true;

@@ -52,7 +52,7 @@ std::vector<RespCommand> CollectRespCommands() {
 constexpr std::string_view kWhyNoLayout =
     "the ring's layout is not changed through this port; use eddyctl";
 constexpr std::string_view kWhyNoOperator =
-    "this is the operator's business, not a client's; see the configuration file and eddyctl";
+    "clients cannot do this; see the configuration file and eddyctl";
 constexpr std::string_view kWhyNoMemory = "use INFO memory, MEMORY USAGE or eddyctl doctor";
 constexpr std::string_view kWhyNoModules =
     "Eddy has no modules; use FUNCTION LOAD for your own code";
@@ -64,9 +64,9 @@ constexpr std::string_view kWhyNoShards =
     "status";
 constexpr std::string_view kWhyNoSketch = "it tests Redis's internals; use PFCOUNT or DUMP";
 constexpr std::string_view kWhyNoSwap =
-    "databases are buckets of their own; MOVE key n brings a key to another";
+    "each database is a separate bucket; use MOVE key n to move a key";
 constexpr std::string_view kWhyNoUsers =
-    "users are not in a file: every change is kept by all members";
+    "users are stored in the cluster, not in a file; every change is already durable";
 
 struct AbsentCommand {
   std::string_view name;

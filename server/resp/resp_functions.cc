@@ -28,7 +28,7 @@ Result<std::string> AddLibrary(LuaInterpreter* lua, std::string_view code, bool 
                                MonotonicTime began, Libraries* libraries) {
   const auto refuse = [](std::string why) { return Fail(Code::kInvalidArgument, std::move(why)); };
   if (code.size() > RespLibrary::kCodeBytesMax) {
-    return refuse(fmt::format("a library has {} KiB at most: make several of it",
+    return refuse(fmt::format("a library has {} KiB at most: split it into several",
                               RespLibrary::kCodeBytesMax >> 10));
   }
   if (!IsUtf8(code) || code.contains('\0'))
@@ -194,8 +194,8 @@ void RespRunFunctionRestore(const RespCall& call) {
   const auto words = UnpackWords(call.arguments[2]);
   if (!words || words->front() != DumpSeal(std::span(*words).subspan(1))) {
     return call.Error(
-        "ERR DUMP payload version or checksum are wrong; from a Redis, load what its FUNCTION LIST "
-        "WITHCODE shows");
+        "ERR DUMP payload version or checksum are wrong; to copy from Redis, load the sources that "
+        "FUNCTION LIST WITHCODE shows there");
   }
   Libraries wanted = policy == "flush" ? Libraries() : call.clients.libraries().all();
   const MonotonicTime began = LuaInterpreter::SteadyNow();

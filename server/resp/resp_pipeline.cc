@@ -424,7 +424,7 @@ void RespPipeline::Complete(Place* place) {
 void RespPipeline::RenderError(const Place& place, RespWriter* writer) {
   if (place.operations == 1) return writer->Error(place.error);
   const bool has_written = place.answered && place.failed < place.operations;
-  writer->Error(fmt::format("{}; so it went for {} of {} keys, the others are done",
+  writer->Error(fmt::format("{}; this affected {} of {} keys, the others are done",
                             has_written ? RespHalfDoneText(place.error) : place.error, place.failed,
                             place.operations));
 }

@@ -86,7 +86,7 @@ class RespProgramDoor final : public Front, public Outlet {
       }
       return Run(request.key, PackWords(words));
     }
-    return Refusal("this has no place in a transaction or script");
+    return Refusal("this is not allowed in a transaction or script");
   }
 
   static wire::ClientReply Refusal(std::string text) {

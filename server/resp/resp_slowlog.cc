@@ -135,8 +135,9 @@ void RespRunLatencyDoctor(const RespCall& call) {
   std::string text;
   if (times.latency_ms_min == 0) {
     text =
-        "Nothing is noted: 'CONFIG SET latency-monitor-threshold 100' notes what takes 100 ms or "
-        "longer. 'eddyctl slow' shows the slowest operations of all nodes in any case.\n";
+        "Latency monitoring is off: 'CONFIG SET latency-monitor-threshold 100' records commands "
+        "that take 100 ms or longer. 'eddyctl slow' shows the slowest operations of all nodes in "
+        "any case.\n";
   } else if (events.empty()) {
     text =
         fmt::format("No command of this node has taken {} ms or longer.\n", times.latency_ms_min);
@@ -183,9 +184,9 @@ void RespRunConfigSet(const RespCall& call) {
         kSettable, [&](const Setting& each) { return WordIs(pairs[at], each.name); });
     if (setting == kSettable.end()) {
       return call.Error(
-          "ERR CONFIG SET is not supported: but for notify-keyspace-events, which goes alone, "
-          "slowlog-log-slower-than, slowlog-max-len and latency-monitor-threshold, settings are "
-          "the operator's business, not a client's; see the configuration file and eddyctl");
+          "ERR CONFIG SET is not supported: clients can set only notify-keyspace-events (in a "
+          "command of its own), slowlog-log-slower-than, slowlog-max-len and "
+          "latency-monitor-threshold; for other settings, see the configuration file and eddyctl");
     }
     const auto value = types::ParseInteger(pairs[at + 1]);
     if (!value || *value < setting->least || *value > setting->most) {

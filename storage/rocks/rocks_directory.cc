@@ -61,11 +61,12 @@ Status CheckFiles(const std::string& path, bool create, bool* found) {
   for (; !error && entry != fs::directory_iterator(); entry.increment(error)) {
     const std::string name = entry->path().filename().string();
     if (name.ends_with(".log") || name.ends_with(".sst")) {
-      return Fail(Code::kCorruption,
-                  fmt::format("the data directory {} has lost its file CURRENT: bring it back, or "
-                              "start this node with an empty directory and let the other replicas "
-                              "fill it",
-                              path));
+      return Fail(
+          Code::kCorruption,
+          fmt::format(
+              "the data directory {} has lost its file CURRENT: bring it back, or start this node "
+              "with an empty directory and let it copy the data from the other replicas",
+              path));
     }
     if (!IsLeftover(name)) {
       return Fail(Code::kInvalidArgument,

@@ -89,8 +89,8 @@ Status RunSalvage(const std::string& path, RocksOptions options, std::string* ne
     return {};
   }
   *news += fmt::format(
-      "{} corrupt files were rewritten; {} of {} ranges of tokens lost records, which are repaired "
-      "from the other replicas. ",
+      "{} corrupt files were rewritten; {} of {} hash slots lost records, which are repaired from "
+      "the other replicas. ",
       report->bad_tables, report->damaged.size(), 1 << kTokenRangeBits);
   return {};
 }
@@ -124,8 +124,8 @@ Status MarkRanges(const std::string& path, const Families& families, std::string
   fs::remove(RottenLogMarkerOf(path), failed);
   if (failed) return Fail(Code::kIo, failed.message());
   *news += fmt::format(
-      "the write-ahead log is corrupt: this node does not answer for {} of {} ranges of tokens "
-      "until it has compared them with the other replicas",
+      "the write-ahead log is corrupt: this node does not answer for {} of {} hash slots until it "
+      "has compared them with the other replicas",
       ranges->size(), 1 << kTokenRangeBits);
   return {};
 }
@@ -168,7 +168,7 @@ std::unexpected<Error> CannotOpen(const std::string& path, Error error) {
   if (error.code == Code::kCorruption) {
     error.text +=
         "; if its files cannot be brought back, start this node with an empty directory and "
-        "--replace its own name, and the other replicas fill it";
+        "--replace its own name, so that it copies the data from the other replicas";
   }
   return std::unexpected(std::move(error));
 }

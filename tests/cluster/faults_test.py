@@ -71,7 +71,7 @@ class FaultsTest(unittest.TestCase):
                 harness.wait_until(lambda: write_all(other, {"k": "new"}) and self.is_missed(n2, "n1"), "n1 to be missed")
             finally:
                 n1.signal(signal.SIGCONT)
-            with self.assertRaisesRegex(harness.RespError, "stood still"):
+            with self.assertRaisesRegex(harness.RespError, "stalled for longer"):
                 client.receive()
             harness.wait_until(lambda: n1.get("k", "--bucket", "redis") == "new", "n1 to have read what it had missed")
             for node in cluster.nodes:

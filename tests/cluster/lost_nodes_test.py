@@ -88,7 +88,7 @@ class LostNodesTest(unittest.TestCase):
         self.assertNotIn("--replace n", advice)
         # Whoever has tried that nevertheless is not stuck.
         cluster.nodes[1].start("--replace", "n2")
-        harness.wait_until(lambda: b"comes in the place" in n1.ctl("members").stdout, "n2 to ask")
+        harness.wait_until(lambda: b", which is lost" in n1.ctl("members").stdout, "n2 to ask")
         self.lose(cluster.nodes[1:2])
         (proposed,) = set(re.findall(r"eddyctl [^;\n]*force-layout[^;\n]*", advice))
         self.assertIn("--lost n2,n3", proposed)

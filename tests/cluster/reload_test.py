@@ -50,7 +50,7 @@ class ReloadTest(unittest.TestCase):
         self.node.wait_ready()
         self.reload("says the same")
         self.write('[log]\nlevel = "debug"\n[limits]\ndeadline_ms = 1000\n')
-        self.reload("changed log.level; with the next start: limits.deadline_ms")
+        self.reload("changed log.level; a restart is needed for: limits.deadline_ms")
         self.assertIn(b"debug", self.node.ctl("log-level").stdout)
         self.write('[log]\nlevel = "loud"\n')
         self.reload("nothing was changed")

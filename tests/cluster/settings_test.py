@@ -122,7 +122,7 @@ class SettingsTest(unittest.TestCase):
         self.ask(self.n1, "put", "--bucket", "carts", "k", "v")
         said = self.ask(self.n1, "bucket", "create", "carts", "consistency=linearizable", code=USAGE)
         self.assertIn("export --bucket carts", said)
-        self.assertIn("say --yes", self.ask(self.n1, "bucket", "create", "carts", "n=2", code=USAGE))
+        self.assertIn("pass --yes", self.ask(self.n1, "bucket", "create", "carts", "n=2", code=USAGE))
         self.assertIn("did you mean 'conflict'?", self.ask(self.n1, "bucket", "create", "carts", "conflct=lww", code=USAGE))
         self.assertIn("bucket create carts", self.ask(self.n1, "bucket", "set", "carts", "r=1", code=USAGE))
         self.assertIn("KEY=VALUE", self.ask(self.n1, "bucket", "create", "carts", "lww", code=USAGE))

@@ -220,7 +220,7 @@ class UsersTest(unittest.TestCase):
     def test_nobody_locks_out_everybody_and_the_machine_lets_one_in(self):
         refused = self.as_root(self.n1, "user", "drop", "root")
         self.assertEqual(refused.returncode, USAGE)
-        self.assertIn(b"nobody could change the settings", refused.stderr)
+        self.assertIn(b"no user could change the settings", refused.stderr)
         self.n3.stop()
         self.n3.environment = {"EDDY_DOORS_TRUST_LOCAL": "true"}
         self.n3.restart()

@@ -53,7 +53,7 @@ std::vector<Said> AllKinds() {
   return {
       {{.kind = Kind::kJoin, .id = {}, .member = MemberOf(4)}, "n4 joins"},
       {{.kind = Kind::kReplace, .id = IdOf(2), .member = MemberOf(4)},
-       "n4 comes in the place of n2, which is lost"},
+       "n4 replaces n2, which is lost"},
       {{.kind = Kind::kTakeOver, .id = IdOf(2), .member = MemberOf(4)}, "n4 takes over from n2"},
       {{.kind = Kind::kLeave, .id = IdOf(3), .member = {}}, "n3 leaves"},
       {{.kind = Kind::kRemove, .id = IdOf(3), .member = {}}, "n3 is removed"},
@@ -98,11 +98,11 @@ TEST(LayoutChange, WhatCannotBeSaysWhyAndWhatToDo) {
   EXPECT_THAT(refusal({.kind = Kind::kLeave, .id = IdOf(9), .member = {}}),
               HasSubstr("is not a member of the cluster"));
   EXPECT_THAT(refusal({.kind = Kind::kTakeOver, .id = IdOf(2), .member = MemberOf(3)}),
-              HasSubstr("a node that waits to join"));
+              HasSubstr("a node that is waiting to join"));
   Member namesake = MemberOf(4);
   namesake.name = "n2";
   EXPECT_THAT(refusal({.kind = Kind::kTakeOver, .id = IdOf(2), .member = namesake}),
-              HasSubstr("say so with --force"));
+              HasSubstr("pass --force"));
   EXPECT_THAT(refusal({.kind = Kind::kJoin, .id = {}, .member = namesake}),
               HasSubstr("start this one with --replace n2"));
   EXPECT_EQ(refusal({.kind = Kind::kReplace, .id = IdOf(2), .member = namesake}), "");

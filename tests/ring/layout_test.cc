@@ -265,7 +265,7 @@ std::vector<BadParts> AllBadParts() {
   bad("this one has 0", [](LayoutParts& p) { p.members.clear(); });
   bad("ids must be different", [](LayoutParts& p) { p.members[1].id = p.members[0].id; });
   bad("ascending", [](LayoutParts& p) { std::swap(p.members[0], p.members[1]); });
-  bad("names nobody", [](LayoutParts& p) { p.members[0].id = NodeId{}; });
+  bad("must not be zero", [](LayoutParts& p) { p.members[0].id = NodeId{}; });
   bad("two members are named 'n1'", [](LayoutParts& p) { p.members[1].name = "n1"; });
   bad("name must be", [](LayoutParts& p) { p.members[0].name = ""; });
   bad("name must be", [](LayoutParts& p) { p.members[0].name = std::string(65, 'n'); });
@@ -276,14 +276,14 @@ std::vector<BadParts> AllBadParts() {
   bad("the most is 1000000", [](LayoutParts& p) { p.members[0].weight = 1'000'001; });
   bad("weight 0", [](LayoutParts& p) { p.members[0].weight = p.members[1].weight = 0; });
   bad("host", [](LayoutParts& p) { p.members[0].doors.host = std::string(256, 'h'); });
-  bad("1 owners for 2", [](LayoutParts& p) { p.owners.pop_back(); });
-  bad("3 owners for 2", [](LayoutParts& p) { p.owners.push_back(MemberIndex{0}); });
+  bad("1 replicas for 2", [](LayoutParts& p) { p.owners.pop_back(); });
+  bad("3 replicas for 2", [](LayoutParts& p) { p.owners.push_back(MemberIndex{0}); });
   bad("owned by 3", [](LayoutParts& p) { p.owners[1] = MemberIndex{3}; });
   bad("owned by 2", [](LayoutParts& p) { p.owners[1] = MemberIndex{2}; });
   bad("owned by 1 twice", [](LayoutParts& p) {
     p.owners = {MemberIndex{0}, MemberIndex{1}, MemberIndex{1}, MemberIndex{1}};
   });
-  bad("two owners in zone 'a' before", [](LayoutParts& p) {
+  bad("two replicas in zone 'a' while", [](LayoutParts& p) {
     p.members[2].weight = 100;
     p.owners = {MemberIndex{0}, MemberIndex{1}, MemberIndex{0}, MemberIndex{2}};
   });

@@ -103,7 +103,7 @@ TEST_F(AdminProcessTest, ChangesTheLevelOfTheLogAndSaysSoThere) {
 TEST_F(AdminProcessTest, RefusesWhatItDoesNotTakeAndChangesNothing) {
   EXPECT_THAT(Refusal("log.level", R"({"level":"loud"})").text, HasSubstr("one of debug"));
   EXPECT_THAT(Refusal("log.level", R"({"level":3})").text, HasSubstr("one of debug"));
-  EXPECT_THAT(Refusal("log.level", R"({"levl":"debug"})").text, HasSubstr("known are level"));
+  EXPECT_THAT(Refusal("log.level", R"({"levl":"debug"})").text, HasSubstr("expected one of level"));
   EXPECT_THAT(Refusal("process.show", R"({"a":1})").text, HasSubstr("takes no arguments"));
   EXPECT_THAT(Refusal("config.show", "[]").text, HasSubstr("JSON object"));
   levels_ = nullptr;

@@ -85,7 +85,7 @@ TEST_F(AdminTest, NamesWhatIsWrong) {
   }
   EXPECT_THAT(Refusal("repair.status", R"({"x": 1})").text, HasSubstr("'x'"));
   EXPECT_THAT(Refusal("repair.start", R"({"partitions": 1})").text,
-              HasSubstr("known are partition"));
+              HasSubstr("expected one of partition"));
   for (const std::string wrong : {"-1", "256", "1.5", "\"3\"", "null", "18446744073709551616"}) {
     const Error error = Refusal("repair.start", R"({"partition": )" + wrong + "}");
     EXPECT_EQ(error.code, Code::kInvalidArgument) << wrong;

@@ -142,7 +142,7 @@ TEST_F(BackupKeeperTest, LetsGoOfWhatNobodyAsksForAndOfAllWhenToldTo) {
   EXPECT_FALSE(keeper_.holds());
   EXPECT_FALSE(Lies("b1"));
   EXPECT_THAT(Refused("backup.digest", {{"id", "b1"}, {"file", "CURRENT"}}).text,
-              HasSubstr("nobody asked for it"));
+              HasSubstr("it was not used for"));
 
   Ask("backup.begin", {{"id", "b2"}});
   EXPECT_TRUE(keeper_.Drop("the disk was nearly full"));

@@ -164,7 +164,7 @@ TEST(Environment, NamesTheNearestVariableToOneThatItDoesNotKnow) {
   EXPECT_THAT(ErrorsOfEnvironment({"EDDY_SEED=n1@n1:7401"}),
               ElementsAre(HasSubstr("did you mean EDDY_SEEDS?")));
   EXPECT_THAT(ErrorsOfEnvironment({"EDDY_COMPRESSION_OF_EVERYTHING=yes"}),
-              ElementsAre(HasSubstr("take the variable away")));
+              ElementsAre(HasSubstr("unset the variable")));
 }
 
 TEST(Environment, SaysWhatAVariableTakesAndWhatWasFound) {

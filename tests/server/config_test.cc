@@ -203,7 +203,7 @@ TEST(Config, NamesAllKeysWhereNoneIsNear) {
 
 TEST(Config, NamesTheSectionOfAKeyThatStandsOutsideIt) {
   EXPECT_THAT(ErrorsOf("name = \"n1\"\n"),
-              ElementsAre("eddy.toml:1:1: 'name' stands in the section [node]"));
+              ElementsAre("eddy.toml:1:1: 'name' belongs in the section [node]"));
 }
 
 TEST(Config, NamesTheNearestSection) {

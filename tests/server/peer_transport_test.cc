@@ -259,7 +259,7 @@ TEST_F(PeerTransportTest, DialsOftenAtFirstAndThenLess) {
   Stop(b);
   const MonotonicTime begin = time_;
   ASSERT_TRUE(loop_.Until([&] { return time_ - begin > std::chrono::seconds(30); }));
-  EXPECT_THAT(dialler->log.all, HasSubstr("connection refused; trying on"));
+  EXPECT_THAT(dialler->log.all, HasSubstr("connection refused; retrying"));
   // At the slowest every half second, so the log would have some 60 lines and has one in ten
   // seconds.
   EXPECT_LE(std::count(dialler->log.all.begin(), dialler->log.all.end(), '\n'), 5);

@@ -29,7 +29,7 @@ TEST(ReloadConfig, WarnsOfWhatNeedsARestartAndLeavesIt) {
   const ReloadReport report = ReloadConfig(read, &running);
   EXPECT_EQ(report.level, LogLevel::kWarning);
   EXPECT_EQ(report.text,
-            "SIGHUP: nothing was changed; with the next start: limits.connections_max");
+            "SIGHUP: nothing was changed; a restart is needed for: limits.connections_max");
   EXPECT_EQ(running.connections_max, Config().connections_max);
 }
 

@@ -303,7 +303,7 @@ TEST_F(TcpTest, EndsAClientThatSaysNothingWhereAHelloIsDue) {
   ASSERT_EQ(control_.closed, 0);
   Pass(std::chrono::seconds(2));
   EXPECT_TRUE(loop_.Until([&] { return control_.closed == 1; }));
-  EXPECT_EQ(control_.closed_because, "has not said hello");
+  EXPECT_EQ(control_.closed_because, "has not sent its hello");
 }
 
 TEST_F(TcpTest, EndsAMessageThatNeverEnds) {
@@ -320,7 +320,7 @@ TEST_F(TcpTest, EndsAMessageThatNeverEnds) {
     Pass(std::chrono::seconds(13));
   }
   EXPECT_TRUE(loop_.Until([&] { return control_.closed == 1; }));
-  EXPECT_EQ(control_.closed_because, "has begun a message and not ended it");
+  EXPECT_EQ(control_.closed_because, "has sent only part of a message");
 }
 
 TEST_F(TcpTest, CountsWhatItHolds) {

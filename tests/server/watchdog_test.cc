@@ -36,7 +36,7 @@ TEST(HangJudge, SaysOnceThatItHangsAndOnceThatItGoesOn) {
   EXPECT_THAT(judge.Look(At(165), At(100)), Optional(HasSubstr("for 65 s")));
   EXPECT_EQ(judge.Look(At(166), At(100)), std::nullopt);
   EXPECT_EQ(judge.hangs(), 1u);
-  EXPECT_THAT(judge.Look(At(170), At(170)), Optional(HasSubstr("for some 70 s, and has resumed")));
+  EXPECT_THAT(judge.Look(At(170), At(170)), Optional(HasSubstr("for about 70 s, and has resumed")));
   EXPECT_EQ(judge.Look(At(171), At(171)), std::nullopt);
   EXPECT_THAT(judge.Look(At(180), At(172)), Optional(HasSubstr("for 8 s")));
   EXPECT_THAT(judge.Look(At(181), std::nullopt), Optional(HasSubstr("has resumed")));

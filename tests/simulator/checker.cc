@@ -200,7 +200,7 @@ void Checker::Answered(uint64_t number, const wire::ClientReply& reply) {
   // While lists change a reply counts where fewest are behind it.
   const bool too_few = reply.primaries < owners && !plan_.MembersChange();
   if (too_few || reply.primaries > reply.answered) {
-    return Fail(fmt::format("{}: {} of the {} that answered are owners, where {} must be",
+    return Fail(fmt::format("{}: {} of the {} that answered are primary replicas, where {} must be",
                             Name(number), reply.primaries, reply.answered, owners));
   }
   ++acknowledged_;
@@ -230,7 +230,7 @@ void Checker::Ended(uint64_t number) {
 void Checker::Applied(NodeIndex at, uint64_t life, const AppliedWrite& applied) {
   ++clock_;
   const auto named = key_by_encoded_.find(applied.key);
-  if (named == key_by_encoded_.end()) return Fail("a write to a key that nobody named");
+  if (named == key_by_encoded_.end()) return Fail("a write to a key that no client named");
   const KeyIndex key_index{named->second};
   Key& key = keys_[key_index.value];
   // A hint that comes into being is remembered since then only.
@@ -251,7 +251,7 @@ void Checker::Applied(NodeIndex at, uint64_t life, const AppliedWrite& applied) 
   const lattice::Sibling& sibling = *applied.sibling;
   const auto number = OperationOfValue(sibling.value);
   if (!number || *number >= operations_.size()) {
-    return Fail(fmt::format("n{} stored a value that nobody wrote, as {}", at.value,
+    return Fail(fmt::format("n{} stored a value that no client wrote, as {}", at.value,
                             Describe(sibling.dot)));
   }
   Operation& operation = operations_[*number];

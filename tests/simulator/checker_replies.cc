@@ -96,7 +96,8 @@ void Checker::ReadDone(uint64_t number, Operation* operation, const wire::Client
   const auto seen = TokenContext(operation->key, reply.context);
   if (!seen) return Fail(fmt::format("{}: a context that cannot be read", Name(number)));
   if (seen->empty() && reply.primaries == 0 && !plan_.MembersChange() && !Moves(operation->key)) {
-    Fail(fmt::format("{}: says that nothing is there, and no owner has said so", Name(number)));
+    Fail(fmt::format("{}: reports the key as absent, and no primary replica has said so",
+                     Name(number)));
   }
   CheckShown(number, *operation, reply, *seen);
   CheckConcurrent(number, *operation, reply);
@@ -178,10 +179,9 @@ void Checker::CheckNothingForgotten(uint64_t number, const Operation& operation,
       return sibling.dot == write.dot;
     });
     if (!shown) {
-      return Fail(
-          fmt::format("{}: claims to have seen {} ({}), which nobody replaced, and does "
-                      "not show it",
-                      Name(number), Describe(write.dot), Name(write.operation)));
+      return Fail(fmt::format(
+          "{}: claims to have seen {} ({}), which no client replaced, and does not show it",
+          Name(number), Describe(write.dot), Name(write.operation)));
     }
   }
 }
@@ -217,7 +217,7 @@ void Checker::CheckLastWriter(uint64_t number, const Operation& operation,
             !WinsOver(greatest->timestamp, greatest->dot, write.timestamp, write.dot));
   });
   if (!expired) {
-    Fail(fmt::format("{}: claims to have seen {} ({}), which nobody replaced, and shows nothing",
+    Fail(fmt::format("{}: claims to have seen {} ({}), which no client replaced, and shows nothing",
                      Name(number), Describe(greatest->dot), Name(greatest->operation)));
   }
 }
@@ -348,7 +348,7 @@ void Checker::CheckFinal(KeyIndex key_index, std::string_view encoded) {
   }
   for (const lattice::Sibling& sibling : record->siblings()) {
     if (Find(key_index, sibling.dot) == nullptr) {
-      Fail(fmt::format("a replica holds {}, which nobody wrote", Describe(sibling.dot)));
+      Fail(fmt::format("a replica holds {}, which no client wrote", Describe(sibling.dot)));
     }
   }
 }

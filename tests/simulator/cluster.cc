@@ -523,7 +523,7 @@ bool Cluster::Rot(NodeIndex node) {
   });
   if (!key) return false;
   const auto named = storage::DecodeKey(*key);
-  world_.trace.Tell(world_.now, "n{}'s record of {}/{} rots", node.value, named->bucket,
+  world_.trace.Tell(world_.now, "n{}'s record of {}/{} becomes corrupt", node.value, named->bucket,
                     named->key);
   checker_.RecordLost(*key);
   return true;

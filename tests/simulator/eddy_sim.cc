@@ -257,7 +257,7 @@ int RunMany(const Options& options) {
     if (broken) {
       PrintBroken(options, RunOptionsOf(options, broken->seed), *broken);
     } else {
-      fmt::print("trace hash {}\n{} seeds, every promise kept\n", HashText(totals.sum.trace_hash),
+      fmt::print("trace hash {}\n{} seeds, all invariants hold\n", HashText(totals.sum.trace_hash),
                  totals.runs);
     }
   }
@@ -325,7 +325,7 @@ int RunMutants(const Options& options) {
   for (unsigned job = 1; job < JobsOf(options); ++job) workers.emplace_back(work);
   work();
   for (std::thread& worker : workers) worker.join();
-  fmt::print("{} planted, {} caught\n", bugs.size(), caught);
+  fmt::print("{} injected, {} caught\n", bugs.size(), caught);
   if (!options.record.empty() && !RecordSeeds(options.record, known, hunted)) return kUsage;
   return caught == bugs.size() ? kKept : kBroken;
 }
@@ -377,30 +377,30 @@ void AddRedisOptions(CLI::App* app, Options* options) {
 
 int Main(int argc, char** argv) {
   Options options;
-  CLI::App app("Simulates whole Eddy clusters with faults, one a seed, and checks every promise.");
+  CLI::App app(
+      "Simulates whole Eddy clusters with faults, one for each seed, and checks their invariants.");
   app.footer(
-      "Without --seed it runs many seeds and stops at the first broken promise.\n"
-      "Exit codes: 0 every promise kept, 1 one broken, 2 the command line is wrong.");
+      "Without --seed it runs many seeds and stops at the first violation.\nExit codes: 0 all "
+      "invariants hold, 1 one is violated, 2 the command line is wrong.");
   app.add_option("--seed", options.seed, "Run this seed; prints its trace hash last");
   app.add_option("--seeds", options.seeds,
                  "Run seeds A..B (default 1..2000); prints the sum of their trace hashes")
       ->excludes("--seed");
   app.add_option("--minutes", options.minutes,
-                 "Run seed after seed for so many minutes, from the first of --seeds on")
+                 "Run seeds for this many minutes, starting at the first of --seeds")
       ->excludes("--seed")
       ->check(CLI::Range(uint64_t{1}, uint64_t{100'000}));
-  app.add_option("--jobs", options.jobs, "Seeds at a time (default: one a core)")
+  app.add_option("--jobs", options.jobs, "Seeds at a time (default: one per core)")
       ->check(CLI::Range(1u, 1024u));
   app.add_flag("--minimize", options.minimize,
-               "Take away what a broken promise does not need, and say how to see the rest");
+               "Reduce a failing run, and print the command that repeats it");
   app.add_option("--without", options.without, "Kinds of faults to leave out: A,B,..")
       ->delimiter(',')
       ->check(CLI::IsMember(std::vector<std::string>(kFaultNames.begin(), kFaultNames.end())));
   AddRedisOptions(&app, &options);
   app.add_option("--scenario", options.scenarios,
-                 "Live through these files of tests/simulator/scenarios instead "
-                 "(docs/internals/simulator.md); takes "
-                 "--seed, --plant and --trace")
+                 "Run these files of tests/simulator/scenarios instead "
+                 "(docs/internals/simulator.md); takes --seed, --plant and --trace")
       ->excludes("--seeds")
       ->excludes("--minutes");
   app.add_option("--seconds", options.seconds, "Simulated seconds with faults, for each seed")
@@ -408,28 +408,29 @@ int Main(int argc, char** argv) {
       ->check(CLI::Range(uint64_t{1}, uint64_t{100'000}));
   app.add_option("--nodes", options.nodes, "Cluster size, in place of the seed's")
       ->check(CLI::Range(1u, kNodesMax));
-  app.add_option("--rate", options.rate, "Operations a simulated second, in place of 100")
+  app.add_option("--rate", options.rate, "Operations per simulated second (default 100)")
       ->check(CLI::Range(1u, 100'000u));
-  app.add_flag("--trace", options.trace, "Tell what happens, a line an event");
+  app.add_flag("--trace", options.trace, "Print one line for each event");
   app.add_flag("--json", options.json, "Print the summary as JSON")->excludes("--trace");
   app.add_flag("--keep-going", options.keep_going, "List every seed that fails, not only the first")
       ->excludes("--json");
   app.add_flag("--mutants", options.mutants,
-               "Plant each bug, or the one of --plant, and run seed after seed until it is caught; "
-               "exit code 1 if one escapes")
+               "Inject each bug, or the one of --plant, and run seeds until it is caught; exit "
+               "code 1 if one escapes")
       ->excludes("--seed")
       ->excludes("--seeds")
       ->excludes("--scenario")
       ->excludes("--minutes")
       ->excludes("--json");
-  app.add_option("--seeds-max", options.seeds_max, "With --mutants: seeds for each bug at the most")
+  app.add_option("--seeds-max", options.seeds_max,
+                 "With --mutants: maximum number of seeds for each bug")
       ->capture_default_str()
       ->needs("--mutants")
       ->check(CLI::Range(uint64_t{1}, uint64_t{1'000'000}));
   app.add_option("--record", options.record,
                  "With --mutants: try this file's seeds first, and write the catching ones to it")
       ->needs("--mutants");
-  app.add_option("--plant", options.plant, "Plant a bug, to see the checker find it")
+  app.add_option("--plant", options.plant, "Inject a bug, to test that a checker detects it")
       ->check(CLI::IsMember(
           std::vector<std::string>(kPlantedBugNames.begin(), kPlantedBugNames.end())));
   try {

@@ -302,7 +302,7 @@ std::string EditJudge::CheckSet(std::string_view record, bool kept) const {
   }
   while (const auto member = reader.Next()) {
     if (type_ == types::Type::kStream && !member->text.starts_with('m')) continue;
-    if (!asked.contains(member->text)) return "a set has a member that nobody has added";
+    if (!asked.contains(member->text)) return "a set has a member that no client has added";
     if (kept && removed.contains(member->text)) return "a set has a member that was removed";
     const auto known = acknowledged.find(member->text);
     if (known != acknowledged.end()) acknowledged.erase(known);

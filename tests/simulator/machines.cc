@@ -185,7 +185,7 @@ void Machines::Sent(NodeIndex from, NodeId to, wire::PeerMessage message) {
 
 void Machines::SentDatagram(NodeIndex from, const gossip::Address& to, std::string bytes) {
   const auto at = std::ranges::find(nodes_, to, [](const auto& node) { return node->address(); });
-  if (at == nodes_.end()) return Wrong("gossip went to an address that nobody has");
+  if (at == nodes_.end()) return Wrong("gossip went to an address that no node has");
   network_->SendDatagram(from, NodeIndex{static_cast<uint8_t>(at - nodes_.begin())},
                          std::move(bytes));
 }

@@ -428,20 +428,20 @@ std::string DescribePlan(const Plan& plan) {
                         plan.converge_unread ? ", and no read at the end" : "");
   }
   if (plan.node.reap_after > Duration{}) {
-    text += fmt::format("the dead are reaped after {} ms\n", ms(plan.node.reap_after));
+    text += fmt::format("tombstones are removed after {} ms\n", ms(plan.node.reap_after));
   }
   if (plan.hint_bytes_max != storage::HintLedger::kBytesMaxDefault) {
     text += fmt::format("at most {} bytes of hints for each node\n", plan.hint_bytes_max);
   }
   if (plan.node.scrub_period > Duration{}) {
-    text += fmt::format("all is read every {} ms\n", ms(plan.node.scrub_period));
+    text += fmt::format("scrub every {} ms\n", ms(plan.node.scrub_period));
   }
   if (plan.drift_ppm_max > 0) {
     text += fmt::format("clocks are up to {} millionths too fast or slow\n", plan.drift_ppm_max);
   }
   if (plan.node.hedge_max != node::NodeOptions().hedge_max) {
     text +=
-        fmt::format("another replica is asked after {}..{} ms, a stand-in after {} ms\n",
+        fmt::format("another replica is asked after {}..{} ms, a fallback node after {} ms\n",
                     ms(plan.node.hedge_min), ms(plan.node.hedge_max), ms(plan.node.stand_in_after));
   }
   if (plan.limp != Limp::kNone) {
@@ -452,7 +452,7 @@ std::string DescribePlan(const Plan& plan) {
     text += fmt::format("nodes hear of their cluster after up to {} ms\n", ms(plan.views.most));
   }
   if (plan.settings_change) text += "settings change\n";
-  if (plan.replicas_change) text += "buckets get other numbers of replicas\n";
+  if (plan.replicas_change) text += "replication factors change\n";
   if (plan.edits) text += "clients count and collect\n";
   if (plan.registers) text += "clients use a linearizable bucket\n";
   if (plan.claims) text += "clients race for keys that come and go\n";

@@ -152,7 +152,7 @@ std::string RegisterJudge::Check(uint64_t ticket, const Asked& asked, uint64_t s
   const auto later = number.shown.upper_bound(asked.at);
   const uint64_t before = later == number.shown.begin() ? 0 : std::prev(later)->second;
   const bool counts_it = asked.kind == Kind::kRead ? shows >= before : shows > before;
-  if (!counts_it) return wrong("before that somebody saw", before);
+  if (!counts_it) return wrong("before that a client saw", before);
   const uint64_t most = number.shown.empty() ? 0 : number.shown.rbegin()->second;
   number.shown[now] = std::max(most, shows);
   return {};
@@ -172,7 +172,7 @@ std::string RegisterJudge::CheckFinal(size_t key, std::string_view record, bool 
                        is, number.begun);
   }
   if (is >= most || !kept) return {};
-  return fmt::format("{} is {} in the end, and somebody saw {}", RegisterName(key), is, most);
+  return fmt::format("{} is {} in the end, and a client saw {}", RegisterName(key), is, most);
 }
 
 }  // namespace eddy::sim

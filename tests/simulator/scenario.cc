@@ -223,11 +223,11 @@ void ScenarioParser::ParseCores(Words& words) {
 
 void ScenarioParser::ParseBugs(Words& words) {
   do {
-    const std::string name = words.Take("a planted bug");
+    const std::string name = words.Take("an injected bug");
     const auto found = std::ranges::find(kPlantedBugNames, name);
     if (found == kPlantedBugNames.end() || found == kPlantedBugNames.begin()) {
       return words.Wrong(
-          fmt::format("{} is no planted bug: eddy-sim --help lists them", Quoted(name)));
+          fmt::format("{} is not an injected bug: eddy-sim --help lists them", Quoted(name)));
     }
     scenario_.fails_with.push_back(static_cast<PlantedBug>(found - kPlantedBugNames.begin()));
   } while (!words.AtEnd());
@@ -253,7 +253,7 @@ Count ScenarioParser::TakeCount(Words& words) {
   if (words.Accept("no")) return count;
   if (words.Accept("at")) {
     const std::string which = words.Take("most or least");
-    if (which != "most" && which != "least") words.Wrong("'at' goes on with most or least");
+    if (which != "most" && which != "least") words.Wrong("'at' must be followed by most or least");
     count.kind = which == "most" ? Count::Kind::kAtMost : Count::Kind::kAtLeast;
   }
   count.number = words.TakeNumber("a count", 0, 1'000'000'000);

@@ -67,7 +67,7 @@ Condition ScenarioParser::ParseReply(Words& words) {
   } else if (words.Accept("primaries")) {
     condition.kind = Condition::Kind::kPrimaries;
   } else {
-    words.Wrong("siblings or primaries must come behind the number");
+    words.Wrong("siblings or primaries must follow the number");
   }
   return condition;
 }
@@ -137,7 +137,7 @@ Condition ScenarioParser::ParseNodeState(Words& words) {
     condition.name = words.Take("a counter's name");
     condition.count = TakeCount(words);
   } else {
-    words.Wrong("holds, keeps, is, believes, knows or counts must come behind the node");
+    words.Wrong("holds, keeps, is, believes, knows or counts must follow the node");
   }
   return condition;
 }

@@ -216,7 +216,7 @@ Finding ScenarioRun::FindSettled() {
   for (const ring::Member& member : newest->members()) {
     if (member.leaving) return {false, fmt::format("{} is leaving still", member.name)};
     if (At(IndexOf(member.id)).id() == member.id) continue;
-    return {false, fmt::format("{} is lost, and nobody came in its place", member.name)};
+    return {false, fmt::format("{} is lost, and no node has replaced it", member.name)};
   }
   for (SimNode* node : RunningMembers()) {
     const ring::LayoutHistory* layouts = node->layouts();
@@ -277,7 +277,7 @@ Finding ScenarioRun::FindConverged() {
       return {false, fmt::format("of {}/{} {}; {}", key.bucket, key.key, DescribeHeld(*first, key),
                                  DescribeHeld(index, key))};
     }
-    if (found < ids.size()) return {false, "an owner is lost, and nobody came in its place"};
+    if (found < ids.size()) return {false, "a replica is lost, and no node has replaced it"};
   }
   return {true, "converged"};
 }

@@ -334,7 +334,7 @@ void ScenarioRun::Submit(uint64_t ticket) {
   SimNode& node = At(attempt.node);
   if (!node.running() || node.stopping()) {
     wire::ClientReply reply;
-    reply.error = Error{Code::kUnavailable, "nobody listens there"};
+    reply.error = Error{Code::kUnavailable, "the node is not listening"};
     return End(&attempt, {Class::kNotDone, std::move(reply)});
   }
   if (world_.trace.told()) {
@@ -506,7 +506,7 @@ void ScenarioRun::Do(const RotStep& step) {
   const NodeIndex index = IndexOfName(step.node);
   const std::string& encoded = EncodedKey(step.key);
   if (At(index).RotOne([&](const std::string& key) { return key == encoded; })) return;
-  Fail(fmt::format("{} holds no record that could rot", NameOf(index)));
+  Fail(fmt::format("{} holds no record that could be corrupted", NameOf(index)));
 }
 
 void ScenarioRun::Do(const CopyStep& step) {

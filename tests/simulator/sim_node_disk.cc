@@ -98,7 +98,7 @@ std::string SimNode::RecordOf(const std::string& key) {
   while (!found) found = engine_.Get(storage::Space::kData, key, storage::Tier::kDisk, &stored);
   if (*found == storage::Presence::kAbsent) return {};
   if (!storage::UnsealRecord(key, &stored).has_value()) {
-    return fmt::format("rotten at n{}", setting_.index.value);
+    return fmt::format("corrupt at n{}", setting_.index.value);
   }
   return stored;
 }

@@ -129,14 +129,14 @@ class BenchTest(CliTest):
         for words, text in (
             (["--op", "get", "--workload", "a"], "--op, --workload and --mix each choose the operations: give only one of them"),
             (["--workload", "a", "--mix", "read=1"], "--op, --workload and --mix each choose the operations"),
-            (["--workload", "e", "--door", "native"], "ycsb-e has scans, and the native door has no request for several keys: "
+            (["--workload", "e", "--door", "native"], "ycsb-e has scans, and the native protocol has no request for several keys: "
              "--door resp reads them with MGET"),
-            (["--mix", "scan=1", "--door", "resp,floor"], "the floor door has no request for several keys"),
+            (["--mix", "scan=1", "--door", "resp,floor"], "the floor protocol has no request for several keys"),
             (["--workload", "g"], "'g' is unknown: there are a, b, c, d, e, f"),
             (["--op", "put"], "'put' is unknown: there are get, set"),
             (["--door", "rsp"], "'rsp' is unknown; did you mean resp?: there are native, resp, floor"),
             (["--distribution", "zipfan"], "'zipfan' is unknown; did you mean zipfian?"),
-            (["--mix", "read=1,wriet=1"], "--mix: 'wriet' is no kind of operation"),
+            (["--mix", "read=1,wriet=1"], "--mix: 'wriet' is not an operation"),
             (["--mix", ""], "has no operations"),
             (["--rate", "0"], "at a rate of 0 nothing is sent: give requests a second, or leave --rate out for a closed loop"),
             (["--rate", "-5"], "'-5' is not a rate"),

@@ -68,8 +68,8 @@ class KeysTest(CliTest):
         self.assert_error(
             ["get", self.key()], SIBLINGS,
             "eddyctl: '%s' has 2 siblings, written concurrently\n"
-            "See them with --all (--no-values: only how large they are); settle them with a put, "
-            "which replaces what is there\n" % self.key())
+            "See them with --all (--no-values: only their sizes); resolve them with a put, "
+            "which replaces them all\n" % self.key())
         shown = self.ctl("get", self.key(), "--all").decode()
         self.assertRegex(shown, r"^2 siblings, ")
         self.assertRegex(shown, r"dot [0-9a-f]{32}:\d+  time \d{4}-\d\d-\d\dT\S+Z  4 bytes\nmine\n")

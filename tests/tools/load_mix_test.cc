@@ -54,14 +54,14 @@ TEST(LoadMix, SaysWhatIsWrongWithIt) {
        std::map<std::string, std::string>{{"", "has no operations"},
                                           {"read=0", "has no operations"},
                                           {"raed=1", "did you mean read?"},
-                                          {"read", "needs its part"},
-                                          {"read=", "needs its part"},
-                                          {"read=x", "needs its part"},
-                                          {"read=-1", "needs its part"},
-                                          {"read=1000001", "needs its part"},
+                                          {"read", "needs its share"},
+                                          {"read=", "needs its share"},
+                                          {"read=x", "needs its share"},
+                                          {"read=-1", "needs its share"},
+                                          {"read=1000001", "needs its share"},
                                           {"read=1,read=2", "twice"},
-                                          {"read=1,,update=1", "is no kind"},
-                                          {"read=50 update=50", "needs its part"}}) {
+                                          {"read=1,,update=1", "is not an operation"},
+                                          {"read=50 update=50", "needs its share"}}) {
     const auto mix = LoadMix::Parse(text);
     ASSERT_FALSE(mix) << text;
     EXPECT_EQ(mix.error().code, Code::kInvalidArgument);

@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
-"""Measures Eddy against the bare quorum store of tools/bench/floor on this machine, in turn, and prints what an operation costs
-the servers of each: processor time (user and system, all threads) over the three processes. Machines differ and are
-noisy, so it is the ratio that says something. `./dev bench` builds and calls this.
+"""Measures Eddy and the baseline, the minimal quorum store in tools/bench/floor, and prints the CPU time per operation of each
+(user and system, all threads, summed over the three processes). Machines differ and are noisy, so compare the ratio
+rather than the absolute figures. `./dev bench` builds and calls this.
 
 Three nodes of each run on loopback addresses of their own with their data in a temporary folder, N = 3 and R = W = 2, all
 clients at one coordinator. Keys are written once before they are measured; then every cell of the table is measured on
-Eddy and on the floor, one directly after the other, and all cells as many times as there are rounds. The table shows medians.
+Eddy and on the baseline, one directly after the other, and all cells as many times as there are rounds. The table shows medians.
 
-Where redis-server is installed, Redis Cluster is measured in the same turns: three masters with a replica each, six processes."""
+Where redis-server is installed, Redis Cluster is measured in the same rounds: three masters with a replica each, six processes."""
 
 import contextlib
 import statistics
@@ -110,9 +110,9 @@ time stay bounded, --apps how fast job queues run, and --cores what more cores g
                         help="requests outstanding on each connection [1,16]")
     parser.add_argument("--connections", type=positive, default=50, help="[50]")
     parser.add_argument("--keys", type=positive, default=100_000, help="[100000]")
-    parser.add_argument("--duration", help="of a measurement [2s]")
-    parser.add_argument("--warm-up", help="before it [500ms]")
-    parser.add_argument("--door", choices=("native", "resp"), default="native", help="Eddy's, to measure [native]")
+    parser.add_argument("--duration", help="duration of a measurement [2s]")
+    parser.add_argument("--warm-up", help="warm-up time before a measurement [500ms]")
+    parser.add_argument("--door", choices=("native", "resp"), default="native", help="the protocol of Eddy to measure [native]")
     parser.add_argument("--no-redis", dest="redis", action="store_false", help="leave Redis Cluster out where it is installed")
     options = parser.parse_args(arguments)
     options.rounds = options.rounds or (1 if options.quick else 3)

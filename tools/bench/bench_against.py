@@ -1,7 +1,7 @@
-"""What SET and GET cost in this build beside another one: processor time of three nodes per command, from a plain Redis client. OTHER is
+"""Compares SET and GET in this build with another build: CPU time of three nodes per command, from a plain Redis client. OTHER is
 the folder with the other eddyd and eddyctl, such as build/release/bin of another clone.
 
-Two clusters of one program differ by some percent, so each round starts both anew. They take short turns; the table shows medians."""
+Two clusters of one program differ by a few percent, so each round starts new ones. Measurements alternate; the table shows medians."""
 
 import argparse
 import contextlib
@@ -39,7 +39,7 @@ def main(arguments: list[str]) -> None:
     parser.add_argument("--depth", type=list_of(positive), default=[1, 16], help="commands in each batch of a connection [1,16]")
     parser.add_argument("--connections", type=positive, default=50, help="[50]")
     parser.add_argument("--keys", type=positive, default=5000, help="[5000]")
-    parser.add_argument("--requests", type=positive, default=60_000, help="of a measurement, a quarter of that at depth 1 [60000]")
+    parser.add_argument("--requests", type=positive, default=60_000, help="per measurement; a quarter of that at depth 1 [60000]")
     options = parser.parse_args(arguments)
     options.rounds = options.rounds or (2 if options.quick else 16)
     other = argparse.Namespace(**{**vars(options), "bin": options.other})

@@ -1,9 +1,9 @@
-"""What Redis's commands cost beside a SET: processor time of three nodes per command, in one run. Commands on counters, hashes, sets,
-sorted sets and lists run at their key's first owner, on what a quorum holds, so they cost more than a SET; the table says how many times
+"""The cost of Redis commands relative to SET: CPU time of three nodes per command, in one run. Commands on counters, hashes, sets,
+sorted sets and lists run on the key leader after a quorum read, so they cost more than a SET; the table says how many times
 as much.
 
-A cluster client sends each command to the first owner: on many keys with `few` elements, on many with a `hundred`, on `one key` that
-stays small, and SADD on one `large` set. A plain client sends those on few elements to `one node`, which hands most of them on. Where
+A cluster client sends each command to the key leader: on many keys with `few` elements, on many with a `hundred`, on `one key` that
+stays small, and SADD on one `large` set. A plain client sends those on few elements to `one node`, which forwards most of them. Where
 redis-server is installed, `redis` is the same on three masters and three replicas, with WAIT 1 after each batch of writes."""
 
 import argparse
@@ -120,8 +120,8 @@ def main(arguments: list[str]) -> None:
     parser.add_argument("--depth", type=list_of(positive), default=[1, 16], help="commands in each batch of a connection [1,16]")
     parser.add_argument("--connections", type=positive, default=50, help="[50]")
     parser.add_argument("--keys", type=positive, default=5000, help="[5000]")
-    parser.add_argument("--members", type=positive, help="of the large set [1000000]")
-    parser.add_argument("--requests", type=positive, help="of a measurement, a quarter of that at depth 1 [40000]")
+    parser.add_argument("--members", type=positive, help="members of the large set [1000000]")
+    parser.add_argument("--requests", type=positive, help="per measurement; a quarter of that at depth 1 [40000]")
     options = parser.parse_args(arguments)
     options.rounds = options.rounds or (1 if options.quick else 3)
     options.requests = options.requests or (20_000 if options.quick else 40_000)

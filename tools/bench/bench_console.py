@@ -63,11 +63,11 @@ def parser_of(program, description):
     parser = argparse.ArgumentParser(prog=program, description=description,
                                      formatter_class=argparse.RawDescriptionHelpFormatter, allow_abbrev=False)
     parser.add_argument("bin", help=argparse.SUPPRESS)
-    parser.add_argument("--quick", action="store_true", help="a short look")
+    parser.add_argument("--quick", action="store_true", help="a short run")
     parser.add_argument("--json", action="store_true", help="print JSON instead of a table")
-    parser.add_argument("--quiet", action="store_true", help="say nothing while measuring")
+    parser.add_argument("--quiet", action="store_true", help="print no progress")
     parser.add_argument("--dir", help="where the data goes, which decides what a sync costs [the system's temporary folder]")
-    parser.add_argument("--eddyd", action="append", default=[], metavar="FLAG", help="a flag more for eddyd, as --eddyd=--flag")
+    parser.add_argument("--eddyd", action="append", default=[], metavar="FLAG", help="an additional flag for eddyd, as --eddyd=--flag")
     return parser
 
 
@@ -82,7 +82,7 @@ def check_programs(options, *names):
 def check_writable(name):
     """Nobody shall wait for a measurement that has nowhere to go."""
     if name and not os.access(name if os.path.exists(name) else os.path.dirname(name) or ".", os.W_OK):
-        fail("--svg: cannot write %s: name a file in a folder that is there" % name)
+        fail("--svg: cannot write %s: name a file in an existing folder" % name)
 
 
 @contextlib.contextmanager

@@ -1,5 +1,5 @@
-"""What more cores give a node. Clients share the machine, so each cell is judged by its busiest loop: `could do` is how many operations a
-second that thread has time for. Each core has a load of its own, from clients that know the ring."""
+"""Throughput by number of cores. Clients share the machine, so capacity is calculated from the busiest event loop: `could do` is how
+many operations a second that thread has time for. Each core has a load of its own, from clients that know the ring."""
 
 import argparse
 import binascii
@@ -82,9 +82,9 @@ def measure_nodes(options: argparse.Namespace) -> list[dict]:
 
 def main(arguments: list[str]) -> None:
     parser = parser_of("./dev bench --cores", __doc__)
-    parser.add_argument("cores", nargs="?", type=list_of(positive), default=[1, 2], help="of each node [1,2]")
-    parser.add_argument("--nodes", type=int, choices=(1, 3), default=1, help="and as many replicas [1]")
-    parser.add_argument("--durability", choices=("os", "sync"), default="os", help="of the nodes [os]")
+    parser.add_argument("cores", nargs="?", type=list_of(positive), default=[1, 2], help="cores of each node [1,2]")
+    parser.add_argument("--nodes", type=int, choices=(1, 3), default=1, help="nodes, and replicas [1]")
+    parser.add_argument("--durability", choices=("os", "sync"), default="os", help="durability of writes [os]")
     parser.add_argument("--only", choices=("nodes", "disk"), help="for older scripts: there is only the table of nodes, so disk measures nothing")
     options = parser.parse_args(arguments)
     options.rounds, options.requests = (1, 10_000) if options.quick else (3, 60_000 // options.nodes)

@@ -1,8 +1,8 @@
 """What clients notice when a node is slow, and when it dies: three nodes under a load whose requests are due at fixed times, whatever
-became of those before (an open loop), through the native and the Redis door at once. First the network of one node gets slow for a
+became of those before (an open loop), through the native and the Redis port at once. First the network of one node gets slow for a
 while, and the clients are those of the other two. Then clients know all three, and that node is killed, is started again and
-catches up, and then a fourth one joins. The table has a line for each stretch of time: its middle second by the median and by the
-99th percentile, its worst second, and the longest time in which a client got no answer. That client is alone on its connection, and
+catches up, and then a fourth one joins. The table has a line for each phase: the p50 and p99 latency of its median second,
+the p99 of its worst second, and the longest time in which a client got no answer. That client is alone on its connection, and
 its node is the one that dies."""
 
 import contextlib
@@ -242,13 +242,13 @@ def draw(series, moments, file):
 def parse_options(arguments):
     parser = parser_of("./dev bench --fault", __doc__)
     parser.add_argument("--seconds", type=positive,
-                        help="of each stretch: before, while and after a node is slow; before the death, until the node is started "
+                        help="of each phase: before, while and after a node is slow; before the death, until the node is started "
                              "again, until the fourth joins, and after that [15]")
-    parser.add_argument("--rate", type=positive, default=2000, help="requests a second through each door [%(default)s]")
-    parser.add_argument("--connections", type=positive, default=12, help="for each door [%(default)s]")
+    parser.add_argument("--rate", type=positive, default=2000, help="requests a second through each protocol [%(default)s]")
+    parser.add_argument("--connections", type=positive, default=12, help="for each protocol [%(default)s]")
     parser.add_argument("--keys", type=positive, help="[100000]")
     parser.add_argument("--value-bytes", type=positive, default=1000, help="[%(default)s]")
-    parser.add_argument("--svg", metavar="FILE", help="also draw it")
+    parser.add_argument("--svg", metavar="FILE", help="also write a chart to this file")
     options = parser.parse_args(arguments)
     options.seconds = options.seconds or (5 if options.quick else 15)
     options.keys = options.keys or (10_000 if options.quick else 100_000)

@@ -1,10 +1,10 @@
-"""How fast a node that joins is filled, and what clients feel of it. Three nodes hold records, and a fourth one joins.
+"""How fast a joining node receives its data, and the effect on clients. Three nodes hold records, and a fourth one joins.
 
-Alone: nobody asks anything, the limit on background work is lifted, and what the new node fetches is divided by the time that it
+Alone: there are no clients, the limit on background work is lifted, and what the new node fetches is divided by the time that it
 takes. Interrupted: likewise, and the new node is killed when it has a part of it, and started again. With clients: they read and
-write at a steady rate, with the limit that nodes have by default: before the new node is there, while it is filled, and when nothing
-moves any more. The p99 latencies are compared; on one machine the last is the fairer measure, since a fourth node takes
-processor time whether it is filled or not."""
+write at a steady rate, with the limit that nodes have by default: before the new node is there, during the transfer, and
+after it. The p99 latencies are compared; on one machine the last is the fairer measure, since a fourth node takes
+CPU time even without a transfer."""
 
 import json
 import os
@@ -44,13 +44,13 @@ def until(cluster, holds, seconds, what):
         if shown is not None and holds(shown):
             return shown
         time.sleep(POLL_SECONDS)
-    return fail("waited %d s in vain for %s" % (seconds, what))
+    return fail("timed out after %d s waiting for %s" % (seconds, what))
 
 
 def join(cluster):
     """Returns when the new node is being filled."""
     joiner = cluster.start(JOINER)
-    until(cluster, lambda shown: shown["receivers"], READY_SECONDS, "a node to be filled")
+    until(cluster, lambda shown: shown["receivers"], READY_SECONDS, "a transfer to start")
     return joiner
 
 
@@ -75,7 +75,7 @@ def alone(options, cluster):
         if shown is None and last is not None:
             break
         if time.monotonic() > deadline:
-            fail("the new node was not filled within %d s" % MOVE_SECONDS)
+            fail("the new node did not receive its data within %d s" % MOVE_SECONDS)
         last = shown
         if copied is None and last is not None and last["copied"] == last["partitions"]:
             copied = last
@@ -83,7 +83,7 @@ def alone(options, cluster):
         time.sleep(COPYING_POLL_SECONDS)
     copied = copied or last  # it was filled between two looks
     filled_at = time.monotonic()
-    until(cluster, lambda shown: not shown["moving"], MOVE_SECONDS, "the others to let go what they held")
+    until(cluster, lambda shown: not shown["moving"], MOVE_SECONDS, "the old replicas to hand over their data")
     records, size = (sum(source[what] for source in copied["sources"]) for what in ("records", "bytes"))
     seconds = copied["elapsed_ms"] / 1000
     return {"records": records, "bytes": size, "seconds": seconds, "mb_per_s": round(size / 1e6 / seconds, 1),
@@ -101,7 +101,7 @@ def interrupted(options, cluster):
     joiner.wait()
     cluster.processes.remove(joiner)
     cluster.start(JOINER)
-    until(cluster, lambda shown: not shown["moving"], MOVE_SECONDS, "the node to be filled")
+    until(cluster, lambda shown: not shown["moving"], MOVE_SECONDS, "the transfer to finish")
     (again,) = (node["counters"]["sync_pulled"] for node in ask(cluster, "status")["nodes"] if node["name"] == "n%d" % JOINER)
     return {"records_before": sum(source["records"] for source in killed["receivers"][0]["sources"]), "records_after": again}
 
@@ -132,7 +132,7 @@ def parse_options(arguments):
     parser.add_argument("--only", type=list_of(str, MEASURED), default=MEASURED, help="alone, interrupted, with_clients [all]")
     parser.add_argument("--records", type=positive, help="[300000]")
     parser.add_argument("--value-bytes", type=positive, default=1024, help="[1024]")
-    parser.add_argument("--limit", default="1TiB", help="on background work in a second, but for clients [1TiB, which is none]")
+    parser.add_argument("--limit", default="1TiB", help="background rate per second, except in with_clients [1TiB: unlimited]")
     parser.add_argument("--rate", type=positive, default=2000, help="requests of all clients a second [2000]")
     parser.add_argument("--seconds", type=positive, default=5, help="of each measurement with clients [5]")
     options = parser.parse_args(arguments)

@@ -1,5 +1,5 @@
-"""What one order costs: processor time of three nodes per command and commands a second, in an eventual and in a linearizable bucket,
-in turns. Clients send each command to its key's first owner, all keys were written before, and every write is synced.
+"""The cost of linearizability: CPU time of three nodes per command, and commands a second, in an eventual and in a linearizable
+bucket. Clients send each command to the key leader, all keys were written before, and every write is synced.
 
 Where etcd is installed (apt-get install etcd-server etcd-client), three members of it take the same writes at their leader."""
 
@@ -58,7 +58,7 @@ def main(arguments: list[str]) -> None:
     parser.add_argument("--depth", type=list_of(positive), default=[1, 16], help="commands in each batch of a connection [1,16]")
     parser.add_argument("--connections", type=positive, default=64, help="[64]")
     parser.add_argument("--keys", type=positive, default=5000, help="[5000]")
-    parser.add_argument("--requests", type=positive, default=20_000, help="of a measurement [20000]")
+    parser.add_argument("--requests", type=positive, default=20_000, help="per measurement [20000]")
     options = parser.parse_args(arguments)
     options.rounds = options.rounds or (1 if options.quick else 3)
     check_programs(options, "eddyd", "eddyctl")

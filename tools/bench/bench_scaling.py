@@ -84,7 +84,7 @@ class Scaling:
                                "writing them would take about %d s here; --fill-seconds allows more" % expected)
                 break
             if shutil.disk_usage(folder).free < keys * DISK_BYTES_A_KEY:
-                self.leave_out("%s keys" % count(keys), "they may need %d GB of disk; name a folder with more room: --dir" % (
+                self.leave_out("%s keys" % count(keys), "they may need %d GB of disk; name a folder with more disk space: --dir" % (
                     keys * DISK_BYTES_A_KEY / 1e9))
                 break
             began = time.monotonic()
@@ -201,13 +201,13 @@ def parse_options(arguments):
     parser.add_argument("--base-keys", type=positive, default=BASE["keys"], metavar="COUNT",
                         help="keys where they are not what varies [%(default)s]")
     parser.add_argument("--rounds", type=positive, help="how often each point is measured; medians are shown [3]")
-    parser.add_argument("--duration", help="of a measurement [1500ms]")
-    parser.add_argument("--warm-up", default="300ms", help="before it [300ms]")
+    parser.add_argument("--duration", help="duration of a measurement [1500ms]")
+    parser.add_argument("--warm-up", default="300ms", help="warm-up time before a measurement [300ms]")
     parser.add_argument("--idle-seconds", type=positive,
                         help="how long to watch the idle cluster; replicas are compared once a minute [60]")
     parser.add_argument("--fill-seconds", type=positive, default=420, metavar="SECONDS",
                         help="numbers of keys that would take longer to write are left out [%(default)s]")
-    parser.add_argument("--svg", metavar="FILE", help="also draw it")
+    parser.add_argument("--svg", metavar="FILE", help="also write a chart to this file")
     options = parser.parse_args(arguments)
     options.points = {name: sorted(set(getattr(options, name) or (quick if options.quick else points)))
                       for name, (_, _, points, quick) in SERIES.items()}

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Lets a cluster of its own live with ten times as much data as it has memory: clients write, replace, delete, let expire and
-leave siblings, while nodes are stopped, killed and started again, and one comes back without its disk. In the end every node
-is asked alone for every key, and must show what was acknowledged. Prints what reads, writes, restarts and fills cost at that
+"""Runs a temporary cluster with ten times as much data as it has memory: clients write, replace, delete, set expiries and
+create siblings, while nodes are stopped, killed and started again, and one comes back without its disk. In the end every node
+is asked alone for every key, and must show what was acknowledged. Prints what reads, writes, restarts and rebuilds cost at that
 size. `./dev soak` builds and calls this."""
 
 import json
@@ -352,8 +352,8 @@ def show_report(report):
 def parse_options(arguments):
     parser = parser_of("./dev soak", __doc__.replace(" `./dev soak` builds and calls this.", "") + """
 
-The exit code is 0 if every promise was kept, and 10 if not: then data and logs stay where the output says.""")
-    parser.add_argument("--minutes", type=minutes, help="how long clients go on after the first filling, at least [10]")
+The exit code is 0 if all checks pass, and 10 if not: then data and logs stay where the output says.""")
+    parser.add_argument("--minutes", type=minutes, help="minimum duration of the load, after the keys are written [10]")
     parser.add_argument("--data", type=bytes_of, metavar="SIZE", help="of all values, which each of three nodes holds, such as "
                         "20G [ten times the memory]")
     parser.add_argument("--memory", type=bytes_of, metavar="SIZE", help="memory_limit of each node [256M]")

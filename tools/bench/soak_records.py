@@ -68,7 +68,7 @@ class Records:
         there = self.there(key)
         unsure = self.unsure.get(key)
         if None in shown:
-            return "shows a value that nobody wrote"
+            return "shows a value that no client wrote"
         if not shown >= there and not self.expires(key):
             return "has lost what was acknowledged: write %s" % max(there - shown)
         back = shown - there - (unsure.maybe if unsure else set())

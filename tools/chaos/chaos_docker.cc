@@ -87,8 +87,7 @@ Result<Words> FindCompose() {
   }
   if (Works({"docker", "compose", "version"})) return Words{"docker", "compose"};
   if (FindProgram("docker-compose")) return Words{"docker-compose"};
-  return std::unexpected(
-      Wrong("docker is there and Compose is not: apt-get install docker-compose"));
+  return std::unexpected(Wrong("Docker Compose is not installed: apt-get install docker-compose"));
 }
 
 // Of the project alone: its name is in the label of all that Compose makes.
@@ -157,7 +156,7 @@ ChaosDocker::~ChaosDocker() {
 
 Status ChaosDocker::Guard() {
   int ends[2];
-  if (pipe2(ends, O_CLOEXEC) != 0) return Fail(Code::kIo, "no pipe can be made");
+  if (pipe2(ends, O_CLOEXEC) != 0) return Fail(Code::kIo, "cannot create a pipe");
   const pid_t pid = fork();
   if (pid < 0) return Fail(Code::kIo, "no process can be started: fork failed");
   if (pid == 0) {
@@ -188,10 +187,9 @@ Status ChaosDocker::Remove() {
   Status ok = TakeAway(project_);
   removed_ = ok.has_value();
   if (ok) return ok;
-  return Fail(ok.error().code,
-              fmt::format("what the run made is not all gone; look with: docker ps -a --filter "
-                          "label={}={} ({})",
-                          kProjectLabel, project_, ok.error().text));
+  return Fail(ok.error().code, fmt::format("some containers or networks were not removed; list "
+                                           "them with: docker ps -a --filter label={}={} ({})",
+                                           kProjectLabel, project_, ok.error().text));
 }
 
 // Docker knows which networks are free on this machine, but gives containers fixed addresses only

@@ -64,7 +64,7 @@ std::string Describe(const ChaosOperation& operation) {
                                      ? CodeName(operation.error)
                                      : "no answer");
   } else {
-    text += fmt::format(" by {} owners", operation.primaries);
+    text += fmt::format(" by {} primary replicas", operation.primaries);
   }
   if (operation.final) text += fmt::format(" through node {}", operation.node);
   if (operation.kind != ChaosKind::kGet) text += ", had seen " + Describe(operation.seen);
@@ -187,14 +187,14 @@ class KeyJudge {
       if (writer == by_number_.end() || writer->second->kind != ChaosKind::kPut ||
           &history_.keys[writer->second->key] != &key_ || writer->second->began > operation.ended) {
         Break(kInvented, operation,
-              fmt::format("shows {} with a value that nobody had written there",
+              fmt::format("shows {} with a value that no client wrote to this key",
                           Describe(shown.dot)));
         continue;
       }
       const ChaosOperation& put = *writer->second;
       if (put.outcome == Outcome::kNotDone) {
         Break(kInvented, operation,
-              fmt::format("shows {}, the value of put #{}, which was said not to be done",
+              fmt::format("shows {}, the value of put #{}, which was reported as not done",
                           Describe(shown.dot), put.number));
       }
       Write* write = Add(shown.dot, put, operation);
@@ -326,7 +326,7 @@ class KeyJudge {
         const Write& write = writes_[index];
         if (!read.told.Covers(write.dot) || Shows(read, write.dot)) continue;
         Break(kForgotten, read,
-              fmt::format("claims to have seen {}, which nobody replaced, and does not show it",
+              fmt::format("claims to have seen {}, which no client replaced, and does not show it",
                           Name(write)));
       }
     }
@@ -389,7 +389,7 @@ class KeyJudge {
       });
       if (!deleted) {
         Break(kForgotten, read,
-              fmt::format("claims to have seen put #{}, which nobody deleted, and shows nothing",
+              fmt::format("claims to have seen put #{}, which no client deleted, and shows nothing",
                           put.number));
       }
       return;
@@ -404,7 +404,7 @@ class KeyJudge {
       if (strength + owners <= read.n) continue;
       if (!read.told.Covers(told[strength])) {
         Break(kBehind, read,
-              fmt::format("has seen {}, and {} had been told to somebody before it began",
+              fmt::format("has seen {}, and {} had been returned to a client before it began",
                           Describe(read.told), Describe(told[strength])));
         return;
       }
@@ -468,7 +468,7 @@ class KeyJudge {
     verdict_->lost += lost;
     if (lost == 0 && !read.told.Covers(told_for_good_)) {
       Break(kLost, read,
-            fmt::format("has seen {}, and {} had been told to clients", Describe(read.told),
+            fmt::format("has seen {}, and {} had been returned to clients", Describe(read.told),
                         Describe(told_for_good_)));
     }
     for (const ChaosShown& shown : read.shown) {

@@ -228,7 +228,7 @@ class Director {
           nodes()[*node].member = false;
           leaving_ = node;
         } else {
-          outcome_.notes.push_back(fmt::format("{:.1f} s: {} was not let go: {}",
+          outcome_.notes.push_back(fmt::format("{:.1f} s: {} could not be decommissioned: {}",
                                                Seconds(Elapsed()), nodes()[*node].name,
                                                ok.error().text));
         }

@@ -13,7 +13,7 @@ std::optional<ExitCode> AskToGoOn(const Output& output, bool yes, const std::str
   if (yes) return std::nullopt;
   if (isatty(STDIN_FILENO) == 0) {
     return output.Fail(ExitCode::kUsage, "invalid_argument",
-                       fmt::format("nothing was changed: say --yes to confirm, or {}", to_look));
+                       fmt::format("nothing was changed: pass --yes to confirm, or {}", to_look));
   }
   std::cerr << question << " [y/N] ";
   std::string answer;

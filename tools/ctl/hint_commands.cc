@@ -74,7 +74,7 @@ class Owners {
   std::string State(NodeId id) const {
     const auto found = members_.find(id);
     if (found == members_.end() || found->second.standing == wire::Standing::kRemoved) {
-      return "has left: goes to those who own its keys now";
+      return "has left: goes to the current replicas of its keys";
     }
     return found->second.reachable ? "being delivered" : "waits for the replica";
   }

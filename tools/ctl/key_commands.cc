@@ -75,9 +75,9 @@ void AddKeyOptions(Verb verb, KeyOptions* options) {
 }
 
 void AddReadOptions(Verb verb, KeyOptions* options) {
-  AddQuorumOption(verb, "-r", "Replicas that must answer a read [of the bucket]",
+  AddQuorumOption(verb, "-r", "Replicas that must answer a read [the bucket's setting]",
                   &options->quorum.r);
-  AddQuorumOption(verb, "--pr", "How many of them must be primaries [of the bucket]",
+  AddQuorumOption(verb, "--pr", "How many of them must be primary replicas [the bucket's setting]",
                   &options->quorum.pr);
 }
 
@@ -87,20 +87,20 @@ std::string WrongVersion(const std::string& text) {
   const bool right =
       text == kNoVersion ||
       (text.size() == 16 && text.find_first_not_of("0123456789abcdef") == std::string::npos);
-  return right ? "" : "expected 16 hexadecimal digits, as get --show-version has them, or none";
+  return right ? "" : "expected 16 hexadecimal digits, as get --show-version prints them, or none";
 }
 
 void AddWriteOptions(Verb verb, WriteOptions* options) {
-  AddQuorumOption(verb, "-w", "Replicas that must store a write [of the bucket]",
+  AddQuorumOption(verb, "-w", "Replicas that must store a write [the bucket's setting]",
                   &options->quorum.w);
-  AddQuorumOption(verb, "--pw", "How many of them must be primaries [of the bucket]",
+  AddQuorumOption(verb, "--pw", "How many of them must be primary replicas [the bucket's setting]",
                   &options->quorum.pw);
   verb.Take("--context", &options->context,
             "Replace exactly what was seen in this context (get --show-context)")
       .Value("TOKEN");
   verb.Flag("--blind", &options->blind,
-            "Write without having seen anything: beside what is there, as a sibling, or in its "
-            "place where the bucket's last writer wins");
+            "Write without reading first: adds a sibling, or replaces the value in a "
+            "last-writer-wins bucket");
   verb.Take("--if-version", &options->if_version,
             "Only if the key has this version (get --show-version); none: if there is no such key")
       .Value("VERSION")
@@ -191,7 +191,7 @@ Result<std::string> ValueToPut(const PutOptions& options) {
   if (options.value && *options.value != "-") return *options.value;
   if (!options.value && isatty(STDIN_FILENO) == 1) {
     return Fail(Code::kInvalidArgument,
-                "no value: give it behind the key, with --file FILE, or on standard input with -");
+                "no value: give it after the key, with --file FILE, or on standard input with -");
   }
   return ReadAll(stdin, "standard input");
 }
@@ -225,8 +225,8 @@ std::expected<std::string, ExitCode> ContextToWrite(client::Client* client,
   }
   if (seen.error) {
     seen.error->text = fmt::format(
-        "nothing was written, since what is there could not be read: {} (--blind writes without "
-        "reading)",
+        "nothing was written, because the current value could not be read: {} (--blind writes "
+        "without reading)",
         seen.error->text);
     return std::unexpected(output.Fail(*seen.error));
   }
@@ -413,14 +413,14 @@ ExitCode Get(const GlobalOptions& global, const GetOptions& options) {
         fmt::format(
             "{} is stored under {} in bucket {}{}", options.dot ? "no such sibling" : "nothing",
             Quoted(options.key), Quoted(options.bucket),
-            options.dot ? ": it may have been replaced; see those that there are with --all" : ""));
+            options.dot ? ": it may have been replaced; list the current ones with --all" : ""));
   }
   if (reply.siblings.size() > 1 && !options.all) {
     return output.Fail(ExitCode::kSiblings, "siblings",
                        fmt::format("{} has {} siblings, written concurrently", Quoted(options.key),
                                    reply.siblings.size()),
-                       {"See them with --all (--no-values: only how large they are); settle them "
-                        "with a put, which replaces what is there"});
+                       {"See them with --all (--no-values: only their sizes); resolve them with a "
+                        "put, which replaces them all"});
   }
   if (output.json()) return ShowJson(output, options, reply, collection);
   if (options.all) {
@@ -439,7 +439,7 @@ ExitCode Get(const GlobalOptions& global, const GetOptions& options) {
 }  // namespace
 
 void AddKeyCommands(Verb app) {
-  const Verb put = app.Add("put", "Store a value, replacing what is there");
+  const Verb put = app.Add("put", "Store a value, replacing the current one");
   const auto put_options = std::make_shared<PutOptions>();
   AddKeyOptions(put, put_options.get());
   put.Take("VALUE", &put_options->value, "The value; - or none: from standard input");
@@ -455,7 +455,8 @@ void AddKeyCommands(Verb app) {
   AddReadOptions(get, get_options.get());
   const Option all =
       get.Flag("--all", &get_options->all, "Show all siblings, with their dots and times");
-  get.Flag("--no-values", &get_options->no_values, "Of each sibling all but its value").Needs(all);
+  get.Flag("--no-values", &get_options->no_values, "Show the siblings without their values")
+      .Needs(all);
   const auto read_dot = [get_options](const std::string& text) -> Status {
     const auto dot = lattice::DotFromText(text);
     if (!dot) return std::unexpected(dot.error());
@@ -465,7 +466,7 @@ void AddKeyCommands(Verb app) {
   get.Flag("--show-version", &get_options->show_version,
            "Print the version of the key, for a later --if-version")
       .Excludes(all);
-  get.Read("--dot", read_dot, "Show this sibling alone, with the context that replaces it alone")
+  get.Read("--dot", read_dot, "Show only this sibling, with a context that replaces only it")
       .Value("DOT")
       .Excludes(all);
   get.Does([get_options](const GlobalOptions& global) { return Get(global, *get_options); });

@@ -77,7 +77,7 @@ ExitCode ShowRepair(const GlobalOptions& global, bool each) {
     if (!node.state) {
       output.Line(fmt::format("{}  {}", node.node, node.state.error().text));
     } else if (node.state->compares) {
-      output.Line(fmt::format("{}  hash trees of {} of {} partitions are built", node.node,
+      output.Line(fmt::format("{}  Merkle trees of {} of {} partitions are built", node.node,
                               node.state->trees_known, node.state->partitions.size()));
     } else {
       output.Line(fmt::format("{}  anti-entropy is off (anti_entropy_seconds = 0)", node.node));

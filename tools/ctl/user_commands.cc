@@ -111,7 +111,7 @@ ExitCode SetUser(const GlobalOptions& global, const UserOptions& options) {
     std::string password;
     std::getline(std::cin, password);
     if (password.empty()) {
-      return output.Fail({Code::kInvalidArgument, "nothing was changed: no password came"});
+      return output.Fail({Code::kInvalidArgument, "nothing was changed: no password was entered"});
     }
     rules.push_back(">" + password);
   }

@@ -67,8 +67,8 @@ Result<LoadMix> LoadMix::Parse(std::string_view text) {
       const auto nearest = Nearest(name, known);
       return Fail(
           Code::kInvalidArgument,
-          fmt::format("{} is no kind of operation{}: read, update, insert, scan and rmw are, "
-                      "each with its part, as in read=80,update=20",
+          fmt::format("{} is not an operation{}: use read, update, insert, scan and rmw, each with "
+                      "its share, as in read=80,update=20",
                       Quoted(name),
                       nearest ? fmt::format("; did you mean {}?", *nearest) : std::string()));
     }
@@ -78,12 +78,12 @@ Result<LoadMix> LoadMix::Parse(std::string_view text) {
     const auto end = std::from_chars(digits.data(), digits.data() + digits.size(), parts);
     if (end.ec != std::errc() || end.ptr != digits.data() + digits.size() || parts > kPartsMax) {
       return Fail(Code::kInvalidArgument,
-                  fmt::format("{} needs its part of the whole, a number up to {}, as in {}=50",
-                              Quoted(part), kPartsMax, name));
+                  fmt::format("{} needs its share, a number up to {}, as in {}=50", Quoted(part),
+                              kPartsMax, name));
     }
     const auto which = static_cast<LoadKind>(kind - std::begin(kKindNames));
     if (mix.Has(which)) {
-      return Fail(Code::kInvalidArgument, fmt::format("{} is there twice", Quoted(name)));
+      return Fail(Code::kInvalidArgument, fmt::format("{} is given twice", Quoted(name)));
     }
     mix.Add(which, parts);
   }
@@ -109,10 +109,9 @@ LoadKind LoadMix::Draw(Random* random) const {
 
 Status LoadMix::CheckDoor(Door door) const {
   if (!Has(LoadKind::kScan) || door == Door::kResp) return {};
-  return Fail(Code::kUnsupported,
-              fmt::format("{} has scans, and the {} door has no request for several keys: "
-                          "--door resp reads them with MGET",
-                          name_, NameOf(door)));
+  return Fail(Code::kUnsupported, fmt::format("{} has scans, and the {} protocol has no request "
+                                              "for several keys: --door resp reads them with MGET",
+                                              name_, NameOf(door)));
 }
 
 }  // namespace eddy::tools

@@ -40,7 +40,7 @@ class NativeLoadProtocol final : public LoadProtocol {
         break;
       }
       case LoadVerb::kGetMany:
-        return Fail(Code::kUnsupported, "the native door has no request for several keys");
+        return Fail(Code::kUnsupported, "the native protocol has no request for several keys");
     }
     return encoder_.AppendClientRequest(request_, out);
   }
@@ -136,7 +136,7 @@ class RespLoadProtocol final : public LoadProtocol {
         if ((*element)->kind != Kind::kNothing) reply.absent = false;
       }
     }
-    if (asked_count_ == 0) return Fail(Code::kCorruption, "a reply to nothing that was asked");
+    if (asked_count_ == 0) return Fail(Code::kCorruption, "an unexpected reply");
     reply.slot = asked_[asked_first_];
     asked_first_ = (asked_first_ + 1) % asked_.size();
     asked_count_--;
@@ -282,7 +282,8 @@ class FloorLoadProtocol final : public LoadProtocol {
     if (!frame) return std::nullopt;
     const bool is_value = frame->verb == bench::FloorVerb::kValue;
     if (!is_value && frame->verb != bench::FloorVerb::kDone) {
-      return Fail(Code::kCorruption, "not a reply of eddy-floor: is it another kind of door?");
+      return Fail(Code::kCorruption,
+                  "not a reply of eddy-floor: does the port speak another protocol?");
     }
     return LoadReply{
         .size = frame->size, .slot = frame->id, .absent = is_value && frame->rest.empty()};

@@ -363,7 +363,7 @@ class Load {
 
   Status Take(Connection* connection, LoadReply reply) {
     if (reply.slot >= options_.window || !connection->slots[reply.slot].busy) {
-      return Fail(Code::kCorruption, "a reply to nothing that was asked");
+      return Fail(Code::kCorruption, "an unexpected reply");
     }
     Slot& slot = connection->slots[reply.slot];
     if (reply.error) {

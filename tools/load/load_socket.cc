@@ -87,7 +87,7 @@ Status LoadSocket::TakeHello() {
   }
   if (count == 0) {
     return Fail(Code::kUnavailable,
-                fmt::format("{} closed the connection: is it the native door?", name_));
+                fmt::format("{} closed the connection: is it the native port?", name_));
   }
   in_.append(buffer, static_cast<size_t>(count));
   const auto frame = wire::ParseFrame(in_, wire::kHelloPayloadBytesMax);

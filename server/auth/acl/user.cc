@@ -69,10 +69,10 @@ std::unexpected<Error> UnknownRule(std::string_view word) {
   const auto meant = word.size() < kSha256Digits ? Nearest(LowerCase(word), kWords) : std::nullopt;
   if (meant) {
     return Fail(Code::kInvalidArgument,
-                fmt::format("{} is no rule: did you mean {}?", Quoted(word), *meant));
+                fmt::format("{} is not a rule: did you mean {}?", Quoted(word), *meant));
   }
   return Fail(Code::kInvalidArgument,
-              "a word is no rule (it is not shown, because it may be a password): the rules are "
+              "a word is not a rule (it is not shown, because it may be a password): the rules are "
               "on, off, nopass, >PASSWORD, ~PATTERN, &CHANNEL, +COMMAND, +@CATEGORY and the others "
               "of Redis's ACL");
 }
@@ -136,7 +136,7 @@ Status User::Apply(std::string_view rule) {
 Status User::ApplyPassword(std::string_view rule) {
   if (rule.starts_with('>') || rule.starts_with('<')) {
     return Fail(Code::kInvalidArgument,
-                "passwords come hashed: 'eddyctl user set' hashes them before they leave");
+                "passwords must be hashed: 'eddyctl user set' hashes them before it sends them");
   }
   if (rule.starts_with('!')) {
     if (std::erase(passwords_, rule.substr(1)) > 0) return {};
@@ -145,7 +145,7 @@ Status User::ApplyPassword(std::string_view rule) {
   const std::string_view hash = rule.starts_with('#') ? rule.substr(1) : rule;
   if (!IsHash(hash)) {
     return Fail(Code::kInvalidArgument,
-                "behind # there must be the 64 lower-case digits of a SHA-256");
+                "# must be followed by the 64 lower-case digits of a SHA-256");
   }
   no_password_ = false;
   if (std::ranges::find(passwords_, hash) == passwords_.end()) passwords_.emplace_back(hash);

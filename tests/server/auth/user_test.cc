@@ -152,7 +152,7 @@ TEST(User, ARuleCannotHideAnotherBehindASpace) {
 
 TEST(User, WhatMakesNoSenseIsNamed) {
   const std::vector<std::pair<std::string, std::string>> wrong = {
-      {"onn", "'onn' is no rule"},
+      {"onn", "'onn' is not a rule"},
       {"+@reed", "no category @reed"},
       {"#abc", "64 lower-case"},
       {"~@shop", "names a bucket"},

@@ -377,7 +377,7 @@ TEST_F(RespSessionTest, SaysHowManyKeysOfACommandFailedAndTheGravestWhy) {
   front_.AnswerNext(Failure(Code::kUnavailable, "too few"));
   front_.AnswerNext(Failure(Code::kUnknownOutcome, "silence"));
   EXPECT_EQ(Ask({"MSET", "a", "1", "b", "2", "c", "3"}),
-            "-EDDYUNKNOWN write outcome unknown: silence (needed 2, answered 1); so it went for 2 "
+            "-EDDYUNKNOWN write outcome unknown: silence (needed 2, answered 1); this affected 2 "
             "of 3 keys, the others are done\r\n");
 }
 

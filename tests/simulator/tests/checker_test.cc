@@ -209,7 +209,7 @@ TEST_F(CheckerTest, NoticesAContextThatClaimsWhatItDoesNotShow) {
   // Not even acknowledged: an amnesiac replica would give itself away.
   Apply(BeginPut(), {kA, 1});
   Show(BeginGet({.r = 1}), ContextOf({{kA, 1}}), {}, 1);
-  EXPECT_THAT(violation(), HasSubstr("nobody replaced"));
+  EXPECT_THAT(violation(), HasSubstr("no client replaced"));
 }
 
 TEST_F(CheckerTest, AcceptsThatAWriteReplacesWhatItHasSeen) {
@@ -223,7 +223,7 @@ TEST_F(CheckerTest, NoticesAWriteThatReplacesWhatItHasNotSeen) {
   Put({kA, 1});
   Put({kB, 1});
   Show(BeginGet(), ContextOf({{kA, 1}, {kB, 1}}), {{{kB, 1}, 2}});
-  EXPECT_THAT(violation(), HasSubstr("nobody replaced"));
+  EXPECT_THAT(violation(), HasSubstr("no client replaced"));
 }
 
 TEST_F(CheckerTest, NoticesASiblingBesideItsSuccessor) {

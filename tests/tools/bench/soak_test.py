@@ -59,7 +59,7 @@ class RecordsTest(unittest.TestCase):
         self.assertIsNone(self.judge(2))
         self.assertIn("lost", self.judge())
         self.assertIn("write 1, which was replaced", self.judge(1, 2))
-        self.assertIn("nobody wrote", self.records.judge(3, [b"3 2 and more"]))
+        self.assertIn("no client wrote", self.records.judge(3, [b"3 2 and more"]))
 
     def test_siblings_stay_until_they_are_replaced_and_what_is_deleted_stays_so(self):
         self.records.replaced(3, 1, set())
