@@ -4,7 +4,6 @@
 #pragma once
 
 #include <algorithm>
-#include <bit>
 #include <cstdint>
 #include <string_view>
 #include <vector>
@@ -18,6 +17,13 @@ namespace eddy::node {
 
 // Places of a placement, one bit each.
 using PlaceMask = uint64_t;
+
+// std::popcount is a library call on plain x86-64, and a mask has few bits.
+inline int CountPlaces(PlaceMask places) {
+  int count = 0;
+  for (; places != 0; places &= places - 1) ++count;
+  return count;
+}
 
 struct Placement {
   // Layouts that writes go by at the same time: one, and more while data moves.
@@ -69,9 +75,9 @@ struct Placement {
 
   // On how many machines the owners of these places are.
   int MachinesOf(PlaceMask places) const {
-    int machines = std::popcount(places);
+    int machines = CountPlaces(places);
     for (const PlaceMask shared : shared_machines) {
-      machines -= std::max(std::popcount(places & shared) - 1, 0);
+      machines -= std::max(CountPlaces(places & shared) - 1, 0);
     }
     return machines;
   }
@@ -90,7 +96,7 @@ struct Placement {
   // its owner's machine, since that is where the hint ends up.
   bool IsWriteQuorum(PlaceMask places) const {
     const auto enough = [&](const WriteSet& set) {
-      return std::popcount(places & set.places) >= set.w;
+      return CountPlaces(places & set.places) >= set.w;
     };
     return std::ranges::all_of(write_sets, enough) && SpansMachines(places, &MachineQuorum::w);
   }
@@ -100,7 +106,7 @@ struct Placement {
     int fewest = static_cast<int>(kPlacesMax);
     for (const WriteSet& set : write_sets) {
       const int more_needed = set.*quorum - write_sets[0].*quorum;
-      fewest = std::min(fewest, std::popcount(places & set.places) - more_needed);
+      fewest = std::min(fewest, CountPlaces(places & set.places) - more_needed);
     }
     return static_cast<uint8_t>(std::max(fewest, 0));
   }

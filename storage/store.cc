@@ -475,8 +475,7 @@ void Store::NeedFormat(uint32_t format) {
 
 static bool HasEmptyKey(Space space, std::string_view row_key) {
   if (space == Space::kHints) row_key = DecodeHintKey(row_key).value_or(HintKey()).record_key;
-  const auto key = DecodeKey(row_key);
-  return key.has_value() && key->key.empty();
+  return IsKeyEmpty(row_key);
 }
 
 void Store::StageRecord(const Place& place, std::string record, uint64_t remembered_since,

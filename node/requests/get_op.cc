@@ -403,7 +403,7 @@ GetOp::Heirs GetOp::AskHeirs(OpContext& context) {
     // Who reads one replica by either list promises nothing to whoever reads next.
     if (set.r == 1 && coordination_.quorum.r == 1) continue;
     const auto suffice = [&](PlaceMask places) {
-      return std::popcount(places) >= std::min<int>(set.r, std::popcount(set.places)) &&
+      return CountPlaces(places) >= std::min<int>(set.r, CountPlaces(set.places)) &&
              placement.MachinesOf(places) >= set.machines.r;
     };
     PlaceMask sure = holding & set.places;

@@ -1,7 +1,6 @@
 #include "node/requests/put_op.h"
 
 #include <algorithm>
-#include <bit>
 
 #include <fmt/core.h>
 
@@ -113,7 +112,7 @@ bool PutOp::Begin(OpContext& context, storage::StoreVerb&& verb) {
     const PlaceMask reachable = ReachableOwners(context);
     // While data moves each layout has owners of its own, and needs enough of them.
     const auto reached = [&](const Placement::WriteSet& set) {
-      return std::popcount(set.places & reachable);
+      return CountPlaces(set.places & reachable);
     };
     const Placement::WriteSet& fewest =
         *std::ranges::min_element(placement().write_sets, {}, reached);
@@ -123,7 +122,7 @@ bool PutOp::Begin(OpContext& context, storage::StoreVerb&& verb) {
               fmt::format("w = {} (pw = {}) replicas are needed; {} of {} primary replicas{} can "
                           "be reached{}{}; start the others or ask for a smaller w",
                           needed(), coordination_.quorum.pw, reached(fewest),
-                          std::popcount(fewest.places),
+                          CountPlaces(fewest.places),
                           placement().write_sets.size() > 1 ? " by one of the live layouts" : "",
                           placement().MachinesNote(),
                           coordination_.quorum.sloppy ? ", and too few fallback nodes"
@@ -463,7 +462,7 @@ bool PutOp::Progress(OpContext& context) {
     outcome_ = Outcome::kDone;
     done_at_ = context.now.monotonic;
     known_.owners = static_cast<uint8_t>(placement().replicas.size());
-    known_.have.fill(static_cast<uint8_t>(std::popcount(owners_.acked)));
+    known_.have.fill(static_cast<uint8_t>(CountPlaces(owners_.acked)));
     AnswerAll(context, std::nullopt);
     TellOfLarge(context);
   } else if (outcome_ == Outcome::kOpen && replicated_ &&
@@ -483,12 +482,12 @@ bool PutOp::Progress(OpContext& context) {
 
 std::optional<SecondRound> PutOp::PlanSecondRound() const {
   const PlaceMask answered = owners_.acked | (own_stands_in_ ? 0 : PlaceBit(own_place_));
-  const auto replicas = static_cast<size_t>(std::popcount(placement().write_sets[0].places));
+  const auto replicas = static_cast<size_t>(CountPlaces(placement().write_sets[0].places));
   return CompleteOverwrite(
       {.written = record_,
        .newest = *overwrite_,
        .majority = replicas / 2 + 1,
-       .unanswered = placement().replicas.size() - static_cast<size_t>(std::popcount(answered))},
+       .unanswered = placement().replicas.size() - static_cast<size_t>(CountPlaces(answered))},
       held_);
 }
 
