@@ -8,6 +8,7 @@
 #include <functional>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "base/glob.h"
@@ -65,6 +66,15 @@ struct Walked {
 };
 using AnswerWalk = std::function<void(Way* way, Walked walked)>;
 
+// A busy node may take only some of the reads that are sent together. If it takes the first one,
+// the walk makes progress and sends the others again.
+void DropBusyTail(std::vector<wire::ClientReply>* replies) {
+  const auto busy = std::ranges::find_if(*replies, [](const wire::ClientReply& reply) {
+    return reply.error && reply.error->code == Code::kBusy;
+  });
+  if (busy != replies->begin()) replies->erase(busy, replies->end());
+}
+
 RespSteps WalkKeys(Way way, Wanted wanted, AnswerWalk answer) {
   const auto filter = [&wanted](std::string_view key) {
     return GlobMatches(wanted.pattern, key) && (wanted.visible == nullptr || wanted.visible(key));
@@ -87,7 +97,11 @@ RespSteps WalkKeys(Way way, Wanted wanted, AnswerWalk answer) {
          .count = wanted.count - walked.keys.size()},
         KeyWalk::Partitions{.bits = way.front().layout().partition_bits(), .range = range});
     while (!walk.done()) {
-      auto replies = co_await way.Ask(walk.Next());
+      std::vector<wire::ClientRequest> requests = walk.Next();
+      const bool reads =
+          !requests.empty() && !std::holds_alternative<wire::ListAction>(requests[0].action);
+      auto replies = co_await way.Ask(std::move(requests));
+      if (reads) DropBusyTail(&replies);
       if (way.Failed(replies)) co_return;
       walk.Take(std::move(replies));
       for (KeyWalk::Found& found : walk.TakeFound())
