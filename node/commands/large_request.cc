@@ -15,7 +15,7 @@ bool RouteLargeRequest(OpContext& context, const Services& node, LargeRequest* r
   Origin origin = coordination.origin;
   const bool looks = request->words.empty();
   const auto leader = looks ? node.router.LeaderOf(coordination.placement) : std::nullopt;
-  // A replica that has sent it here takes this node for the leader; others ask whoever is quick.
+  // A replica that has sent it here takes this node for the leader; others ask any fast replica.
   const bool is_meant = origin.forwarder && coordination.placement.IsReplica(*origin.forwarder);
   if (looks && (!leader || *leader == kSelf || is_meant || operations.full())) return false;
   const auto key = storage::DecodeKey(coordination.key);

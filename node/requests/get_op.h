@@ -214,12 +214,13 @@ class GetOp {
   MonotonicTime waits_since_;
   std::optional<MonotonicTime> hedge_at_;
 
+  bool met_overload_ = false;  // a replica has refused the read as overloaded
+
   // What this node read here, and said to the others that it holds.
   Digest said_;
 
   // The join of all answers so far, encoded, with its digest. `join_` is the same decoded, where
   // somebody looks into it.
-  bool met_overload_ = false;  // a replica has refused the read for that
   bool read_any_ = false;
   std::optional<lattice::Record> join_;
   std::string encoded_;
