@@ -41,7 +41,7 @@ class Commands(unittest.TestCase):
         done = commands("--json", "--quick", kind="--large")
         self.assertEqual(done.returncode, 0, done.stderr)
         result = json.loads(done.stdout)
-        self.assertEqual([row["times"] > 0 for row in result["rows"]], [True] * 5)
+        self.assertEqual([row["times"] > 0 for row in result["rows"]], [True] * 6)
         self.assertIn("HLEN", [row["command"] for row in result["first_commands"]])
 
     def test_limits_are_measured(self):
