@@ -13,6 +13,7 @@ eddy_library(eddy_node
           upkeep/anti_entropy.cc upkeep/background.cc upkeep/background_budget.cc upkeep/errand.cc upkeep/fences.cc
           upkeep/handover.cc upkeep/hint_delivery.cc upkeep/mender.cc upkeep/reaper.cc upkeep/segment.cc upkeep/sync_exchange.cc
           upkeep/summary_build.cc
+          commands/key_trial.cc commands/voted_chunks.cc
           upkeep/sync_page.cc upkeep/sync_row.cc upkeep/sync_server.cc upkeep/syncing.cc upkeep/tree_build.cc
           requests/key_count.cc upkeep/evictor.cc upkeep/garbage_scan.cc upkeep/reaper_finding.cc upkeep/scrubber.cc upkeep/sweep.cc
           leadership.cc requests/overwrite.cc requests/write_lanes.cc requests/write_router.cc

@@ -320,6 +320,16 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::DigestReply re
       reply.op, [&](DigestRead& op) { return op.OnDigestReply(context, from, std::move(reply)); });
 }
 
+void Node::Core::Handle(OpContext& context, PeerIndex from, wire::SegmentRequest request) {
+  const auto chunk = storage::DecodeKey(request.from);
+  // A damaged replica may have lost chunks, so it cannot be one of a majority.
+  const bool is_unfit = request.chunks && chunk && buckets.Find(chunk->bucket).one_order() &&
+                        background.mender().Holds(chunk->token);
+  if (!is_unfit) return background.Receive(context, from, request);
+  context.Send(from, wire::SegmentReply{.op = request.op,
+                                        .error = Error{Code::kUnavailable, "being repaired"}});
+}
+
 void Node::Core::Handle(OpContext& context, PeerIndex from, wire::SegmentReply reply) {
   if (Background::IsMine(reply.op)) return background.Receive(context, from, std::move(reply));
   With<ChunkScan>(

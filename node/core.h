@@ -101,6 +101,7 @@ class Node::Core final : public Router {
   void Handle(OpContext& context, PeerIndex from, wire::DigestReply reply);
   void Handle(OpContext& context, PeerIndex from, wire::WriteRequest&& request);
   void Handle(OpContext& context, PeerIndex from, const wire::WriteReply& reply);
+  void Handle(OpContext& context, PeerIndex from, wire::SegmentRequest request);
   void Handle(OpContext& context, PeerIndex from, wire::SegmentReply reply);
   void Handle(OpContext& context, PeerIndex from, wire::ForwardRequest&& request);
   void Handle(OpContext& context, PeerIndex from, wire::ForwardReply&& reply);

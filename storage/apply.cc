@@ -9,9 +9,11 @@
 #include "base/bytes.h"
 #include "base/limits.h"
 #include "base/words.h"
+#include "model/types/chunks/chunk_edit.h"
 #include "model/types/command.h"
 #include "model/types/excerpt_edit.h"
 #include "model/types/reply.h"
+#include "storage/chunk_log.h"
 #include "storage/intent.h"
 #include "storage/outcomes.h"
 #include "storage/record_codec.h"
@@ -130,7 +132,10 @@ Result<std::string> RunEdit(EditVerb* edit, std::string_view packed, std::string
   std::optional<std::string> change = EncodePatch(*key, stored);
   std::string encoded = change ? *ApplyPatch(*change, stored) : EncodeRecord(key->ReadAll());
   if (change && patch != nullptr) *patch = *std::move(change);
-  if (encoded.size() > kWrittenRecordBytesMax && encoded.size() > stored.size()) {
+  // What such an edit joins is decided already, so it cannot be refused.
+  const bool only_joins =
+      words->front() == types::kChunkEdit && types::DotsOfChunkEdit(*words) == 0;
+  if (encoded.size() > kWrittenRecordBytesMax && encoded.size() > stored.size() && !only_joins) {
     return Fail(Code::kTooLarge,
                 fmt::format("the key would have {} bytes, and a key may have {}: spread what is in "
                             "it over several keys",
@@ -215,7 +220,8 @@ std::string DigestText(std::string_view record) {
 // No request can have changed the key before.
 bool IsUnwritten(const Voted& key) { return key.accepted.round.number == 0 && key.record.empty(); }
 
-// Whether the request was done before: then `reply` is what it has answered.
+}  // namespace
+
 Result<bool> WasDone(const EditVerb::Request& request, const Voted& before, WallTime now,
                      std::string* reply) {
   const auto unknown = [](std::string_view why) {
@@ -241,20 +247,34 @@ Result<bool> WasDone(const EditVerb::Request& request, const Voted& before, Wall
   return true;
 }
 
-// The outcomes of a key after the edit has made this record of it.
-std::string NoteOutcome(const EditVerb& edit, const Voted& before, std::string_view record,
-                        const std::string& reply) {
+std::string NoteOutcome(const EditVerb::Request& request, const Voted& before,
+                        std::string_view record, const std::string& reply, WallTime now) {
   const bool begins = before.outcomes.empty();
-  if (!edit.request || (begins && !edit.request->begins_list)) return std::string(before.outcomes);
+  if (begins && !request.begins_list) return {};
   // What a key has been asked before it got a list is in none.
-  const Outcomes none(IsUnwritten(before) ? WallTime() : edit.terms.now);
+  const Outcomes none(IsUnwritten(before) ? WallTime() : now);
   // A list that is there was decoded before.
   Outcomes noted = begins ? none : Outcomes::Decode(before.outcomes).value_or(none);
-  noted.Add({.request = edit.request->id,
-             .at = edit.terms.now,
-             .reply = edit.request->shows_key ? DigestText(record) : reply},
-            edit.request->done_below);
+  noted.Add(
+      {.request = request.id, .at = now, .reply = request.shows_key ? DigestText(record) : reply},
+      request.done_below);
   return noted.Encode();
+}
+
+namespace {
+
+// Whether the edit has to be refused, because it was not worked out on this record. The store may
+// have learnt of a later change since the leader has read the key. Unwraps a vote, and sets
+// `*outcomes` to those that come with it.
+bool IsOutdated(EditVerb* edit, const Voted& before, std::string* outcomes) {
+  const auto words = UnpackWords(edit->words);
+  if (!words.has_value()) return false;
+  const auto vote = VoteIn(*words);
+  if (!vote) return HasVotedChunks(before.record) && !HoldIn(*words) && !SettleIn(*words);
+  if (vote->base != DigestOfVotedRecord(before.record)) return true;
+  *outcomes = vote->outcomes;
+  edit->words = std::string(vote->words);
+  return false;
 }
 
 // An edit of a key whose changes have one order.
@@ -275,6 +295,12 @@ Result<std::string> ApplyVotedEdit(EditVerb* edit, std::string_view stored,
     const Result<Voted> theirs = DecodeVoted(other);
     if (theirs.has_value() && theirs->accepted > before.accepted) before = *theirs;
   }
+  std::string voted_outcomes;
+  if (IsOutdated(edit, before, &voted_outcomes)) {
+    return Fail(Code::kBusy, "another node has changed the key; try again");
+  }
+  const bool has_outcomes = !voted_outcomes.empty() && voted_outcomes != before.outcomes;
+  if (has_outcomes) before.outcomes = voted_outcomes;
   bool was_done = false;
   if (edit->request.has_value()) {
     const Result<bool> known = WasDone(*edit->request, before, edit->terms.now, &applied->reply);
@@ -301,7 +327,7 @@ Result<std::string> ApplyVotedEdit(EditVerb* edit, std::string_view stored,
   Result<VotedChange> change =
       was_done ? AsItIs(before) : ChangeVoted(edit, before, remembered_since, &applied->reply);
   if (!change.has_value()) return std::unexpected(change.error());
-  if (change->record == before.record && change->holder.empty()) {
+  if (change->record == before.record && change->holder.empty() && !HasVotedChunks(before.record)) {
     Result<Record> there = DecodeRecord(change->record);
     if (there.has_value() && HasEnded(*there, terms.now)) {
       there->Delete(there->context());
@@ -310,12 +336,13 @@ Result<std::string> ApplyVotedEdit(EditVerb* edit, std::string_view stored,
   }
   lattice::Ballot accepted = before.accepted;
   if (change->record != before.record || change->holder != before.holder ||
-      accepted.round != round) {
+      accepted.round != round || has_outcomes) {
     accepted = {round, terms.first_counter + terms.dots - 1};
   }
-  const bool is_news = !was_done && change->record != before.record;
-  const std::string outcomes = is_news ? NoteOutcome(*edit, before, change->record, applied->reply)
-                                       : std::string(before.outcomes);
+  const bool is_news = edit->request && !was_done && change->record != before.record;
+  const std::string outcomes =
+      is_news ? NoteOutcome(*edit->request, before, change->record, applied->reply, terms.now)
+              : std::string(before.outcomes);
   return EncodeVoted({.accepted = accepted,
                       .promised = round,
                       .record = change->record,

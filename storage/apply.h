@@ -12,6 +12,7 @@
 #include "model/record/dot.h"
 #include "model/record/record.h"
 #include "storage/verb.h"
+#include "storage/voted.h"
 
 namespace eddy::storage {
 
@@ -38,5 +39,13 @@ struct Applied {
 
 [[nodiscard]] Result<std::string> ApplyJoin(JoinVerb* join, std::string_view stored,
                                             const lattice::Dot& newest);
+
+// Whether a key of a linearizable bucket has done the request before: then `reply` is what it has
+// answered. kUnknownOutcome if the key cannot tell.
+[[nodiscard]] Result<bool> WasDone(const EditVerb::Request& request, const Voted& before,
+                                   WallTime now, std::string* reply);
+// The key's encoded outcomes after the request has made this record of it.
+std::string NoteOutcome(const EditVerb::Request& request, const Voted& before,
+                        std::string_view record, const std::string& reply, WallTime now);
 
 }  // namespace eddy::storage

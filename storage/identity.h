@@ -36,7 +36,7 @@
 namespace eddy::storage {
 
 // The newest that is read. A directory has the least that its rows need.
-inline constexpr uint32_t kFormatVersion = 9;
+inline constexpr uint32_t kFormatVersion = 10;
 inline constexpr uint32_t kFormatFounded = 1;
 // With the row `settings`; and where that is of a later format than the first.
 inline constexpr uint32_t kFormatOfSettings = 2;

@@ -1,5 +1,7 @@
 #include "storage/intent.h"
 
+#include <algorithm>
+#include <array>
 #include <charconv>
 #include <vector>
 
@@ -10,6 +12,7 @@
 #include "model/types/command.h"
 #include "model/types/elements.h"
 #include "model/types/verdict.h"
+#include "storage/chunk_log.h"
 #include "storage/record_codec.h"
 #include "storage/voted.h"
 
@@ -17,16 +20,23 @@ namespace eddy::storage {
 
 namespace {
 
-constexpr std::string_view kHold = "EDDY.HOLD";
+// By HoldWords::Mode.
+constexpr std::array<std::string_view, 3> kHolds = {"EDDY.HOLD", "EDDY.HOLDCHUNKS", "EDDY.TRIAL"};
+constexpr std::string_view kVote = "EDDY.VOTE";
 constexpr std::string_view kSettle = "EDDY.SETTLE";
 constexpr std::string_view kCommitted = "1";
 
 }  // namespace
 
+std::string PackVote(const VoteWords& vote) {
+  return PackWords(std::vector<std::string_view>{kVote, vote.base, vote.outcomes, vote.words});
+}
+
 std::string PackHold(const HoldWords& hold) {
+  const std::string_view name = kHolds[static_cast<size_t>(hold.mode)];
   const std::string now = std::to_string(hold.now.time_since_epoch().count());
   return PackWords(
-      std::vector<std::string_view>{kHold, hold.transaction, hold.version, now, hold.words});
+      std::vector<std::string_view>{name, hold.transaction, hold.version, now, hold.words});
 }
 
 std::string PackSettle(const SettleWords& settle) {
@@ -34,8 +44,14 @@ std::string PackSettle(const SettleWords& settle) {
                                                  settle.committed ? kCommitted : "0"});
 }
 
+std::optional<VoteWords> VoteIn(std::span<const std::string_view> words) {
+  if (words.size() != 4 || words[0] != kVote) return std::nullopt;
+  return VoteWords{words[1], words[2], words[3]};
+}
+
 std::optional<HoldWords> HoldIn(std::span<const std::string_view> words) {
-  if (words.size() != 5 || words[0] != kHold) return std::nullopt;
+  const auto name = std::ranges::find(kHolds, words[0]);
+  if (words.size() != 5 || name == kHolds.end()) return std::nullopt;
   int64_t now = 0;
   const auto [end, error] =
       std::from_chars(words[3].data(), words[3].data() + words[3].size(), now);
@@ -44,7 +60,8 @@ std::optional<HoldWords> HoldIn(std::span<const std::string_view> words) {
                      types::MannerOf(*inner) != types::Manner::kUnknown &&
                      types::MannerOf(*inner) != types::Manner::kLooks;
   if (!sound) return std::nullopt;
-  return HoldWords{words[1], words[2], WallTime(std::chrono::milliseconds(now)), words[4]};
+  return HoldWords{words[1], words[2], WallTime(std::chrono::milliseconds(now)), words[4],
+                   static_cast<HoldWords::Mode>(name - kHolds.begin())};
 }
 
 std::optional<SettleWords> SettleIn(std::span<const std::string_view> words) {
@@ -53,11 +70,18 @@ std::optional<SettleWords> SettleIn(std::span<const std::string_view> words) {
 }
 
 uint64_t DotsForEdit(std::span<const std::string_view> words) {
+  if (const auto vote = VoteIn(words))
+    return std::max<uint64_t>(DotsForEdit(*UnpackWords(vote->words)), 1);
   if (const auto hold = HoldIn(words)) return types::DotsFor(*UnpackWords(hold->words)) + 1;
   return types::DotsFor(words);
 }
 
 std::string VersionAt(std::string_view record) {
+  const std::string_view version = ChunksVersionIn(record);
+  return version.empty() ? DigestOfVotedRecord(record) : std::string(version);
+}
+
+std::string DigestOfVotedRecord(std::string_view record) {
   const auto voted = DecodeVoted(record);
   const Digest digest = Hash128(voted ? voted->record : record);
   return fmt::format("{:016x}{:016x}", digest.high, digest.low);

@@ -19,10 +19,18 @@ namespace eddy::storage {
 // Answers a status where it is held, the holder as a string where that is another one, and null
 // where the key has another version.
 struct HoldWords {
+  // The store runs only the first. The others are for a key with chunks, and its leader runs them.
+  enum class Mode : uint8_t {
+    kRecord,
+    kChunks,
+    kTrial,  // holds nothing, and answers the list of the commands' replies instead of a status
+  };
+
   std::string_view transaction;
   std::string_view version;
   WallTime now;
   std::string_view words;  // packed
+  Mode mode = Mode::kRecord;
 };
 // Lets it go, unless another one holds it: as it is, or as it was to become. Answers a status.
 struct SettleWords {
@@ -30,17 +38,29 @@ struct SettleWords {
   bool committed = false;
 };
 
+// An edit of a key with chunks (storage/chunk_log.h) that its leader has worked out. kBusy unless
+// the key is as the leader has read it.
+struct VoteWords {
+  std::string_view base;      // DigestOfVotedRecord
+  std::string_view outcomes;  // replace those of the key (storage/outcomes.h), unless empty
+  std::string_view words;     // packed
+};
+
+std::string PackVote(const VoteWords& vote);
 std::string PackHold(const HoldWords& hold);
 std::string PackSettle(const SettleWords& settle);
 
 // Borrowed from `words`; nullopt for any other command.
+std::optional<VoteWords> VoteIn(std::span<const std::string_view> words);
 std::optional<HoldWords> HoldIn(std::span<const std::string_view> words);
 std::optional<SettleWords> SettleIn(std::span<const std::string_view> words);
 
 // How many fresh dots the edit takes at most: see model/types/command.h.
 uint64_t DotsForEdit(std::span<const std::string_view> words);
 
-// Another one after each change of the key, whatever its votes and holders. `record`: encoded.
+// Of the encoded record alone, whatever its votes and holders.
+std::string DigestOfVotedRecord(std::string_view record);
+// Likewise, but it stays the same when the key's log is flushed (storage/chunk_log.h).
 std::string VersionAt(std::string_view record);
 
 // Who holds the key of a record (storage/voted.h); empty: nobody. Borrowed.

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "model/record/sibling_bytes.h"
 #include "model/types/chunks/chunks.h"
+#include "storage/chunk_log.h"
 #include "storage/record_patch.h"
 #include "storage/voted.h"
 
@@ -139,6 +140,8 @@ bool HasChunks(std::string_view encoded) {
 
 uint32_t FormatNeeded(std::string_view encoded) {
   if (IsVoted(encoded)) {
+    const auto row = DecodeVoted(encoded);
+    if (row && (HasVotedChunks(row->record) || HasVotedChunks(row->held))) return 10;
     const auto format = static_cast<uint8_t>(encoded.front());
     if (format == kOutcomesFormat) return 7;
     return format == kHeldFormat ? 6 : 4;

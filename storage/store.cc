@@ -11,6 +11,7 @@
 #include "base/words.h"
 #include "model/types/chunks/chunks.h"
 #include "storage/apply.h"
+#include "storage/chunk_log.h"
 #include "storage/hint_key.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
@@ -57,6 +58,7 @@ bool HasNewValues(std::string_view joined, std::string_view stored) {
   if (!after || !before) return true;
   if (!after->held.empty() && after->held != before->held) return true;
   if (after->record == before->record || after->record == before->held) return false;
+  if (IsVoted(joined) && HasVotedChunks(joined)) return HasUnseenElements(joined, stored);
   const Result<Record> theirs = DecodeOutline(after->record);
   const Result<Record> ours = DecodeOutline(before->record);
   if (!theirs || !ours) return true;

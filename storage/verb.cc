@@ -4,6 +4,7 @@
 #include "base/words.h"
 #include "model/types/command.h"
 #include "storage/hint_key.h"
+#include "storage/intent.h"
 
 namespace eddy::storage {
 
@@ -12,7 +13,8 @@ bool NeedsRoom(const StoreVerb& verb) {
   if (std::holds_alternative<PutVerb>(verb.action)) return true;
   const auto* edit = std::get_if<EditVerb>(&verb.action);
   if (edit == nullptr) return false;
-  const auto words = UnpackWords(edit->words);
+  auto words = UnpackWords(edit->words);
+  if (const auto vote = words ? VoteIn(*words) : std::nullopt) words = UnpackWords(vote->words);
   return words &&
          (words->front() == kJoinCommand || types::MannerOf(*words) == types::Manner::kGrows);
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "model/types/chunks/chunked_key.h"
 #include "model/types/elements.h"
 #include "storage/record_codec.h"
 
@@ -115,7 +116,8 @@ Result<lattice::Record> DecodeShown(std::string_view record) {
 }
 
 bool ShowsValue(const lattice::Record& record, WallTime now) {
-  return types::Elements(record, now).type() != types::Type::kNone;
+  return types::Elements(record, now).type() != types::Type::kNone ||
+         types::ChunkedKey::ShowsChunks(record, now);
 }
 
 }  // namespace

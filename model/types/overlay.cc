@@ -49,6 +49,7 @@ std::string Overlay::Run(std::string_view key, std::string_view packed_words) {
   const uint64_t random = random_.Next();
   EditSeries& series = series_.try_emplace(record->first, &record->second, terms_).first->second;
   std::string reply = series.Run(*words, random);
+  if (review_) reply = review_(key, packed_words, std::move(reply));
   if (manner == Manner::kLooks) return reply;
   const auto answer = ReplyReader(reply).Next();
   if (!answer || answer->kind != ReplyKind::kError) {

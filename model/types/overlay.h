@@ -37,6 +37,11 @@ class Overlay {
   // changed, and what it says without all of it means nothing.
   void Add(std::string key, ChunkedKey* large) { large_.emplace(std::move(key), large); }
 
+  // Sees each command and its reply, and returns the reply that the program gets.
+  using Review =
+      std::function<std::string(std::string_view key, std::string_view words, std::string reply)>;
+  void ReviewWith(Review review) { review_ = std::move(review); }
+
   using Guess = std::function<lattice::Record(std::string_view key)>;
   void GuessWith(Guess guess) { guess_ = std::move(guess); }
   // Is to give a large key the chunks that it lacks, and to return whether it has.
@@ -74,6 +79,7 @@ class Overlay {
 
  private:
   Records records_;
+  Review review_;
   Guess guess_;
   GuessChunks guess_chunks_;
   std::map<std::string_view, std::vector<lattice::Dot>> dots_before_;  // by key, once it is edited

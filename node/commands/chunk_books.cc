@@ -10,25 +10,47 @@
 
 namespace eddy::node {
 
-types::ChunkBook* ChunkBooks::Take(const std::string& key, const lattice::Record& root,
-                                   MonotonicTime now, Random* random) {
+template <class IsCurrent>
+types::ChunkBook* ChunkBooks::TakeIf(const std::string& key, IsCurrent is_current) {
   if (const auto known = entries_.find(key); known != entries_.end()) {
     Entry& entry = known->second;
     CHECK(!entry.taken);
-    const bool emptied = root.siblings().empty() && now < entry.used_at + kEmptyFor;
-    if (!entry.doubted && (emptied || types::ChunkedKey::IsCurrent(*entry.book, root))) {
+    if (!entry.doubted && is_current(entry)) {
       entry.taken = true;
       return entry.book.get();
     }
     Erase(known);
   }
-  std::string id;
-  AppendU64(&id, random->Next());
   Entry& entry = entries_[key];
-  entry.book = std::make_unique<types::ChunkBook>(std::move(id));
+  entry.book = std::make_unique<types::ChunkBook>("");
   entry.taken = true;
   entry.place = by_use_.insert(by_use_.end(), key);
   return entry.book.get();
+}
+
+types::ChunkBook* ChunkBooks::Take(const std::string& key, const lattice::Record& root,
+                                   MonotonicTime now, Random* random) {
+  types::ChunkBook* const book = TakeIf(key, [&](const Entry& entry) {
+    const bool emptied = root.siblings().empty() && now < entry.used_at + kEmptyFor;
+    return emptied || types::ChunkedKey::IsCurrent(*entry.book, root);
+  });
+  if (book->id().empty()) {
+    std::string id;
+    AppendU64(&id, random->Next());
+    book->Rename(std::move(id));
+  }
+  return book;
+}
+
+types::ChunkBook* ChunkBooks::TakeVersion(const std::string& key, std::string_view version) {
+  types::ChunkBook* const book = TakeIf(
+      key, [&](const Entry& entry) { return !version.empty() && entry.book->id() == version; });
+  book->Rename(std::string(version));
+  if (version.empty()) {
+    book->BecomeWhole();
+    book->BecomeOrdered();
+  }
+  return book;
 }
 
 void ChunkBooks::GiveBack(const std::string& key, MonotonicTime now) {

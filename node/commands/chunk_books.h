@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "base/random.h"
 #include "base/time.h"
@@ -26,6 +27,9 @@ class ChunkBooks {
   // what its own record says. Whoever holds the key's queue has it alone until he gives it back.
   types::ChunkBook* Take(const std::string& key, const lattice::Record& root, MonotonicTime now,
                          Random* random);
+  // Likewise in a linearizable bucket, where a book is that of one version of the key
+  // (storage/chunk_log.h).
+  types::ChunkBook* TakeVersion(const std::string& key, std::string_view version);
   void GiveBack(const std::string& key, MonotonicTime now);
   // A chunk is not as it was booked: who takes it next begins anew.
   void Doubt(const std::string& key);
@@ -47,6 +51,9 @@ class ChunkBooks {
     std::list<std::string>::iterator order_place = {};  // while order_bytes > 0
   };
 
+  // Takes the key's book if `is_current(Entry)`, and else a new one.
+  template <class IsCurrent>
+  types::ChunkBook* TakeIf(const std::string& key, IsCurrent is_current);
   void Erase(std::map<std::string, Entry>::iterator entry);
 
   // Counts the entry as it is now, and as the one that was used last among those with an order.

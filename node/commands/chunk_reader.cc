@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/words.h"
 #include "model/types/command.h"
+#include "node/commands/large_command.h"
 #include "node/requests/inbox.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
@@ -32,6 +33,8 @@ Coordination ChunkReadOf(const OpContext& context, const Run& run, const Run::Ke
   // A collection may take longer than one request.
   one.deadline = std::max(one.deadline, context.now.monotonic + context.options.deadline_default);
   one.origin.since = context.now.monotonic;
+  // Nobody votes on chunks. The quorum of a linearizable bucket stays a strict majority.
+  one.one_order = false;
   return one;
 }
 
@@ -54,7 +57,10 @@ void ReadAhead(const Run::Key& key, size_t most, std::vector<std::string>* reads
 }  // namespace
 
 bool ChunkReader::IsLarge(const std::string& record, std::span<const EditQueue::Edit> edits) const {
-  if (storage::HasChunks(record)) return true;
+  return storage::HasChunks(record) || Outgrows(record, edits);
+}
+
+bool ChunkReader::Outgrows(std::string_view record, std::span<const EditQueue::Edit> edits) const {
   const types::ChunkLimits& limits = node_.options.chunks;
   size_t bytes = record.size();
   for (const EditQueue::Edit& edit : edits) {
@@ -92,17 +98,28 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
   const bool is_new = key->large == nullptr;
   if (is_new) key->large = std::make_unique<LargeKey>();
   LargeKey& large = *key->large;
-  if (is_new && key->held) {
+  const bool linearizable = run.coordination().one_order;
+  if (linearizable) {
+    auto log = storage::ChunkLog::TakeFrom(&*root);
+    CHECK(log.has_value());
+    large.log = *std::move(log);
+    large.version = storage::ChunksVersionIn(key->opened.record);
+  }
+  if (is_new && linearizable) {
+    large.book = books_.TakeVersion(key->key, large.version);
+  } else if (is_new && key->held) {
     large.book = books_.Take(key->key, *root, context.now.monotonic, &node_.random);
   } else if (large.book != nullptr) {
     large.book->TakeBack();
   }
-  const types::EditTerms terms{.timestamp = context.clock.Tick(context.now.wall),
-                               .now = context.now.wall,
-                               .ttl = node_.buckets.Find(run.coordination().bucket).ttl,
-                               .random = node_.random.Next()};
+  types::EditTerms terms{.timestamp = context.clock.Tick(context.now.wall),
+                         .now = context.now.wall,
+                         .ttl = node_.buckets.Find(run.coordination().bucket).ttl,
+                         .random = node_.random.Next()};
   types::ChunkLimits limits = node_.options.chunks;
   limits.chunks_pending = node_.view.all_upgraded;
+  limits.linearizable = linearizable;
+  if (linearizable) AdaptToVotes(run, *key, &terms);
   large.chunked.emplace(*std::move(root), large.book, limits, terms);
   large.guessed.clear();
   large.guesses = true;
@@ -110,9 +127,8 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
     large.chunked->Add(chunk, *storage::DecodeExcerpt(record));
   }
   if (large.book != nullptr) large.book->Keep();
-  if (std::ranges::any_of(run.requests, [](const auto& request) { return request.edit.tends; })) {
-    large.chunked->Suspect();
-  }
+  const auto tends = [](const Run::Request& request) { return request.edit.tends; };
+  if (!linearizable && std::ranges::any_of(run.requests, tends)) large.chunked->Suspect();
 }
 
 bool ChunkReader::Guess(Run::Key* key, const LocalReader& read_local) const {
@@ -208,6 +224,7 @@ void ChunkReader::BeginScan(OpContext& context, Run& run, const std::string& key
                             const std::string& from) {
   Operations& operations = node_.operations;
   run.reads.awaited = 1;
+  run.reads.page_from = from;
   if (operations.full()) {
     context.counters.Add(Count::kRefusedBusy);
     context.inbox.pages.push_back({.program = run.id(), .key = key, .error = TooManyOperations()});
@@ -235,6 +252,11 @@ bool ChunkReader::Take(OpContext& context, Run& run, OpenedKey&& chunk) {
   ChunkReads& reads = run.reads;
   const std::string name = chunk.key.substr(key.key.size());
   node_.fences.Succeed(chunk.op, run.id());
+  if (auto logged = key.large->log.Apply(name, std::move(chunk.record))) {
+    chunk.record = *std::move(logged);
+  } else {
+    chunk = {.key = {}, .error = logged.error()};
+  }
   const bool stays = !chunk.error && !reads.clears && !reads.page;
   if (const auto guess = key.large->guessed.find(name);
       stays && guess != key.large->guessed.end()) {
@@ -267,6 +289,12 @@ bool ChunkReader::Take(OpContext& context, Run& run, ChunkPage&& page) {
   if (page.error) {
     run.reads.error = std::move(page.error);
     return true;
+  }
+  // What is stored of these is not all, so they are read by themselves.
+  const storage::ChunkLog::Entries& logged = run.KeyOf(page.key).large->log.entries();
+  for (auto entry = logged.lower_bound(run.reads.page_from);
+       entry != logged.end() && (page.next.empty() || entry->first < page.next); ++entry) {
+    page.records[entry->first].reset();
   }
   std::vector<std::string> differing;
   for (const auto& [chunk, record] : page.records) {

@@ -10,6 +10,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "node/commands/chunk_books.h"
@@ -26,6 +27,8 @@ class ChunkReader {
 
   // Whether the key has chunks, or these edits give it some.
   bool IsLarge(const std::string& record, std::span<const EditQueue::Edit> edits = {}) const;
+  // The second of these.
+  bool Outgrows(std::string_view record, std::span<const EditQueue::Edit> edits) const;
   // The refusal of a run that needs so much of its collections. Nullopt: it fits.
   std::optional<Error> WhyTooFar(const types::ChunkedKey::Reached& reached) const;
 

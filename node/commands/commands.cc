@@ -8,6 +8,8 @@
 
 namespace eddy::node {
 
+using ChunkWork = EditQueue::ChunkWork;
+
 void Commands::Begin(OpContext& context, Coordination&& coordination, wire::EditAction&& action) {
   RequestKind kind = DecodeEdit(action.words, coordination.one_order);
   if (coordination.repeats_since && (SpansKeys(kind) || !coordination.one_order)) {
@@ -31,6 +33,7 @@ void Commands::Begin(OpContext& context, Coordination&& coordination, wire::Edit
     edit.alone = true;
     edit.intent = EditQueue::Intent::kHold;
     edit.transaction = hold->transaction;
+    if (hold->mode != storage::HoldWords::Mode::kRecord) edit.work = ChunkWork::kTransaction;
   } else if (std::holds_alternative<storage::SettleWords>(kind)) {
     edit.alone = true;
     edit.intent = EditQueue::Intent::kSettle;
@@ -54,9 +57,11 @@ void Commands::Begin(OpContext& context, Coordination&& coordination, wire::Edit
 
 void Commands::Begin(OpContext& context, Coordination&& coordination, Writes::Command&& command) {
   coordination.shows_context = true;
+  const ChunkWork restore = command.has_chunks ? ChunkWork::kRestore : ChunkWork::kJoin;
   executor_.Queue(context, {.coordination = std::move(coordination),
                             .words = std::move(command.words),
-                            .seen = std::move(command.seen)});
+                            .seen = std::move(command.seen),
+                            .work = command.restores ? restore : ChunkWork::kNone});
 }
 
 void Commands::TakeInbox(OpContext& context) {
@@ -129,8 +134,10 @@ std::vector<uint64_t> Commands::Ids() const {
 
 PauseState Commands::PauseStateAt(MonotonicTime now) {
   return {.paused = pause_.Lasts(now),
-          .running = transactions_.size() + executor_.CountScripts(),
-          .activity = node_.lease.lease().boot + scripts_begun_ + transactions_.finishes_begun()};
+          .running =
+              transactions_.size() + executor_.CountScripts() + executor_.voted().flushes_running(),
+          .activity = node_.lease.lease().boot + scripts_begun_ + transactions_.finishes_begun() +
+                      executor_.voted().flushes_begun()};
 }
 
 }  // namespace eddy::node

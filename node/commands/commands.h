@@ -31,7 +31,9 @@ class Commands {
         executor_(services, &room_),
         transactions_(services, &executor_),
         blocking_(services, &room_),
-        unsettled_(services, &transactions_) {}
+        unsettled_(services, &transactions_) {
+    executor_.voted().Obey(&pause_);
+  }
 
   // This node leads the key.
   void Begin(OpContext& context, Coordination&& coordination, wire::EditAction&& action);

@@ -25,6 +25,14 @@ class EditQueue {
  public:
   // Its part in two-phase commit (storage/intent.h).
   enum class Intent : uint8_t { kNone, kHold, kSettle };
+  // What it is to a large collection in a linearizable bucket (node/commands/voted_chunks.h).
+  enum class ChunkWork : uint8_t {
+    kNone,         // a command
+    kTransaction,  // a trial or a lock (storage/intent.h)
+    kJoin,         // the restore of a small key
+    kRestore,      // that of a record of a large collection
+    kFlush,
+  };
   struct Edit {
     Coordination coordination;
     std::string words;              // packed
@@ -40,6 +48,7 @@ class EditQueue {
     bool grows = true;   // it needs room on the disk
     bool tends = false;  // it is types::kTend
     Intent intent = Intent::kNone;
+    ChunkWork work = ChunkWork::kNone;
     std::string transaction = {};  // that wants to hold the key
     uint64_t dots = 0;             // that it takes at most; 0: not counted yet
 

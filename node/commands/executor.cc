@@ -195,13 +195,18 @@ void Executor::Take(OpContext& context, ChunkPage&& page) {
 
 void Executor::ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Turn&& turn) {
   if (turn.edits.empty()) return;
-  // A key of a linearizable bucket has no chunks.
-  if (!opened.error && !opened.round && chunks_.IsLarge(opened.record, turn.edits)) {
+  if (!opened.error && (opened.round ? voted_.NeedsRun(opened, turn.edits)
+                                     : chunks_.IsLarge(opened.record, turn.edits))) {
     if (!runs_.full()) {
       queue_.Hold(opened.key);
+      if (opened.round) queue_.PutBack(opened.key, VotedChunks::SplitOff(&turn.edits));
       Run& run = collections_.Begin(std::move(turn.edits));
       node_.fences.Succeed(opened.op, run.id());
       run.Opened(std::move(opened));
+      if (run.coordination().one_order) {
+        chunks_.Open(context, run, &run.keys().front());
+        voted_.Admit(context, run);
+      }
       return RunCommands(context, run);
     }
     opened.error = TooManyOperations();
@@ -386,6 +391,12 @@ void Executor::RunCommands(OpContext& context, Run& run) {
 
 void Executor::Write(OpContext& context, Run& run) {
   run.stage = Run::Stage::kClearing;
+  if (VotedChunks::Serves(run)) {
+    if (chunks_.ReadCleared(context, run)) return;
+    run.stage = Run::Stage::kWriting;
+    voted_.Write(context, run);
+    return blocking_.NoteTaken(run);
+  }
   std::vector<RecordChange> changes;
   // If the disk is going to refuse the run, nothing may be removed beforehand.
   const bool is_refused = node_.no_room && run.outcome.grows &&
@@ -435,6 +446,7 @@ void Executor::Take(OpContext& context, EndedPart&& part) {
   growth_.Ended(part.program);
   Run* const run = runs_.Find(part.program);
   if (run == nullptr) return;
+  if (VotedChunks::Serves(*run) && voted_.Continue(context, *run, part.reply)) return;
   const std::optional<Error>& error = part.reply.error;
   // A write that is stored here and not acknowledged in time is as the index has it. To count a
   // large key again for that would cost the most when the nodes are slow already.
@@ -476,6 +488,9 @@ void Executor::End(OpContext& context, Run& run, const wire::ClientReply& writte
     for (const Run::Key& key : run.keys()) chunks_.Doubt(key.key);
   }
   if (run.stage != Run::Stage::kReading) collections_.PutBack(context, run);
+  if (auto flush = voted_.FlushAfter(context, run)) {
+    queue_.PutBack(run.keys().front().key, {*std::move(flush)});
+  }
   Release(context, run, false);
   for (Run::Request& request : run.requests) {
     if (run.stage == Run::Stage::kWriting) {

@@ -29,6 +29,7 @@
 #include "node/commands/program_evaluator.h"
 #include "node/commands/program_lines.h"
 #include "node/commands/run.h"
+#include "node/commands/voted_chunks.h"
 #include "node/commands/waiting_room.h"
 #include "node/operation_table.h"
 #include "node/program.h"
@@ -57,6 +58,7 @@ class Executor {
   ProgramEvaluator& programs() { return programs_; }
   KeyReader& reader() { return reader_; }
   ChunkReader& chunks() { return chunks_; }
+  VotedChunks& voted() { return voted_; }
 
   // A command on one key.
   void Queue(OpContext& context, EditQueue::Edit&& edit);
@@ -136,6 +138,7 @@ class Executor {
   KeyReader reader_;
   KeyWriter writer_;
   ChunkReader chunks_;
+  VotedChunks voted_{node_, &chunks_, &writer_};
   GrowthGate growth_{node_.options.script_growth_bytes_max};
   CollectionRuns collections_;
   ProgramLines lines_;

@@ -59,6 +59,25 @@ void KeyWriter::Store(OpContext& context, Coordination coordination,
   operations.Settle(id, made, made.BeginBatch(context, std::move(batch), node_.no_room && !grows));
 }
 
+void KeyWriter::Vote(OpContext& context, Coordination coordination, std::string words,
+                     const EditQueue::Edit& first, OpenedKey* opened, bool grows) {
+  Operations& operations = node_.operations;
+  if (operations.full()) {
+    context.counters.Add(Count::kRefusedBusy);
+    return AnswerError(context, coordination.origin, NothingWritten(TooManyOperations()), 0, 0);
+  }
+  const uint64_t dots = storage::DotsForEdit(*UnpackWords(words));
+  auto verb = VerbOf(context, coordination, std::move(words), dots, opened);
+  if (!verb) return AnswerError(context, coordination.origin, LeasingCounters(), 0, 0);
+  if (coordination.shows_context) {
+    verb->seen = first.seen;
+    verb->request = RequestOf(context.now, first.coordination);
+  }
+  const uint64_t id = coordination.op = operations.NextId();
+  auto& made = operations.Make<PutOp>(std::move(coordination));
+  operations.Settle(id, made, made.BeginEdit(context, *std::move(verb), node_.no_room && !grows));
+}
+
 std::optional<storage::EditVerb> KeyWriter::VerbOf(OpContext& context,
                                                    const Coordination& coordination,
                                                    std::string words, uint64_t dots,

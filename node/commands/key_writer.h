@@ -32,14 +32,18 @@ class KeyWriter {
   // and distinct keys of one hash slot. `grows`: they result from a command that needs disk space.
   void Store(OpContext& context, Coordination coordination, std::vector<RecordChange> changes,
              bool grows);
+  // The vote of a run on a large collection in a linearizable bucket. `words`: storage::VoteWords.
+  // `first`: the run's first request, whose condition and id count if `coordination.shows_context`.
+  void Vote(OpContext& context, Coordination coordination, std::string words,
+            const EditQueue::Edit& first, OpenedKey* opened, bool grows);
+  // How the store recognises a repeated request. Nullopt: the request has no id.
+  std::optional<storage::EditVerb::Request> RequestOf(Now now,
+                                                      const Coordination& coordination) const;
 
  private:
   // Nullopt: the next block of the lease is not durable yet.
   std::optional<storage::EditVerb> VerbOf(OpContext& context, const Coordination& coordination,
                                           std::string words, uint64_t dots, OpenedKey* opened);
-  // How the store recognises a repeated request. Nullopt: the request has no id.
-  std::optional<storage::EditVerb::Request> RequestOf(Now now,
-                                                      const Coordination& coordination) const;
 
   const Services node_;
 };

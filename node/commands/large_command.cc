@@ -2,11 +2,22 @@
 
 #include <algorithm>
 #include <limits>
+#include <span>
 #include <utility>
+#include <vector>
 
+#include <fmt/core.h>
+
+#include "base/hash.h"
+#include "base/limits.h"
 #include "base/words.h"
+#include "model/types/command.h"
+#include "model/types/number.h"
+#include "model/types/reply.h"
 #include "node/requests/get_op.h"
+#include "storage/intent.h"
 #include "storage/record_codec.h"
+#include "storage/voted.h"
 #include "wire/context_token.h"
 
 namespace eddy::node {
@@ -36,8 +47,11 @@ std::optional<wire::ClientReply> ShowLargeKey(WallTime now, const Run::Key& key,
   const types::Elements text(*own, now);
   const bool is_string = text.type() == types::Type::kString;
   if (is_string) reply.error.reset();
-  reply.context = wire::EncodeContextToken(own->context(), edit.coordination.bucket,
-                                           edit.coordination.client_key);
+  const auto mark =
+      shown->type == types::Type::kNone ? storage::ReadMark::kAbsent : storage::ReadMark::kValue;
+  reply.context = wire::EncodeContextToken(
+      edit.coordination.one_order ? storage::WithReadMark(own->context(), mark) : own->context(),
+      edit.coordination.bucket, edit.coordination.client_key);
   if (shown->type == types::Type::kNone || own->siblings().empty()) return reply;
   wire::ShownSibling& sibling = reply.siblings.emplace_back(
       wire::ShownSibling{own->siblings().back().dot, shown->written_at, shown->expires_at});
@@ -50,14 +64,75 @@ std::optional<wire::ClientReply> ShowLargeKey(WallTime now, const Run::Key& key,
   return reply;
 }
 
+// Runs the commands of a types::kSeveral, from the first that has no reply yet.
+std::optional<wire::ClientReply> RunSeveralOnLargeKey(std::span<const std::string_view> several,
+                                                      bool shows_replies, LargeKey* large) {
+  std::vector<std::string>& replies = large->replies;
+  bool lacks = false;
+  for (size_t at = 1 + 2 * replies.size(); at + 1 < several.size(); at += 2) {
+    const auto random = types::ParseInteger(several[at]);
+    const auto words = UnpackWords(several[at + 1]);
+    const bool is_sound =
+        random && words && types::MannerOf(words->front()) != types::Manner::kUnknown;
+    if (lacks) {
+      if (is_sound) large->chunked->Foresee(*words);
+      continue;
+    }
+    auto reply = is_sound ? large->chunked->Run(*words, static_cast<uint64_t>(*random)) : "";
+    lacks = !reply;
+    if (lacks) continue;
+    large->reply_bytes += replies.emplace_back(shows_replies ? *std::move(reply) : "").size();
+    if (large->reply_bytes > kWrittenRecordBytesMax) {
+      return wire::ClientReply{
+          .error = Error{Code::kTooLarge,
+                         fmt::format("nothing done: a transaction reads up to {} MiB of one "
+                                     "collection; read less at a time",
+                                     kWrittenRecordBytesMax >> 20)}};
+    }
+  }
+  if (lacks) return std::nullopt;
+  wire::ClientReply all;
+  if (shows_replies) {
+    types::ReplyWriter writer(&all.result);
+    writer.Array(replies.size());
+    for (const std::string& reply : replies) writer.Bulk(reply);
+  }
+  return all;
+}
+
 }  // namespace
+
+void AdaptToVotes(const Run& run, const Run::Key& key, types::EditTerms* terms) {
+  if (run.kind != Run::Kind::kCommands) return;
+  const EditQueue::Edit& first = run.requests.front().edit;
+  if (first.work == EditQueue::ChunkWork::kTransaction) {
+    // The trials of a transaction and its lock must come to the same result.
+    const auto hold = storage::HoldIn(*UnpackWords(first.words));
+    terms->now = hold->now;
+    terms->random = Hash64(hold->transaction);
+  } else if (storage::DecodeVoted(key.opened.record)->accepted.round != *key.opened.round) {
+    terms->new_round = key.opened.round->number;
+  }
+}
 
 std::optional<wire::ClientReply> RunOnLargeKey(WallTime now, const Run::Key& key,
                                                const Run::Request& request) {
   const EditQueue::Edit& edit = request.edit;
   const std::string& packed = edit.look ? edit.look->words : edit.words;
   if (packed.empty()) return ShowLargeKey(now, key, edit);
-  auto result = key.large->chunked->Run(*UnpackWords(packed), request.random);
+  const std::vector<std::string_view> words = *UnpackWords(packed);
+  if (edit.work == EditQueue::ChunkWork::kTransaction) {
+    const storage::HoldWords hold = *storage::HoldIn(words);
+    return RunSeveralOnLargeKey(*UnpackWords(hold.words),
+                                hold.mode == storage::HoldWords::Mode::kTrial, key.large.get());
+  }
+  if (words.front() == types::kSeveral) {
+    // An empty one only asks for a vote. Others could fail after a part of their commands.
+    if (words.size() == 1) return wire::ClientReply();
+    return wire::ClientReply{
+        .error = Error{Code::kUnsupported, "nothing done: send these commands as a transaction"}};
+  }
+  auto result = key.large->chunked->Run(words, request.random);
   if (!result) return std::nullopt;
   return wire::ClientReply{.result = *std::move(result)};
 }

@@ -9,6 +9,9 @@
 
 namespace eddy::node {
 
+// Completes the terms of a run's commands on a key of a linearizable bucket.
+void AdaptToVotes(const Run& run, const Run::Key& key, types::EditTerms* terms);
+
 // Nullopt: chunks are missing (types::ChunkedKey::lacking). Requires `key.large`.
 std::optional<wire::ClientReply> RunOnLargeKey(WallTime now, const Run::Key& key,
                                                const Run::Request& request);

@@ -7,6 +7,7 @@
 
 #include "base/limits.h"
 #include "ring/token.h"
+#include "storage/chunk_log.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 
@@ -61,7 +62,7 @@ Result<std::vector<ProgramEvaluator::GuessedKey>> ProgramEvaluator::Evaluate(
   AllowGuesses(run, &overlay, &guesses);
   RunRequests(context.now.wall, run, &overlay, left_over);
 
-  const std::vector<std::string> outgrown = run.coordination().one_order
+  const std::vector<std::string> outgrown = run.coordination().one_order && !node_.view.all_upgraded
                                                 ? std::vector<std::string>()
                                                 : overlay.Outgrown(node_.options.chunks);
   run.outcome = {.is_guess = guesses.suffice && outgrown.empty(),
@@ -90,7 +91,8 @@ Result<types::Overlay::Records> ProgramEvaluator::OpenRecords(OpContext& context
   types::Overlay::Records records;
   for (Run::Key& key : run.keys()) {
     key.guessed.reset();
-    if (key.large || (!run.coordination().one_order && chunks_.IsLarge(key.opened.record))) {
+    if (key.large || (run.coordination().one_order ? storage::HasVotedChunks(key.opened.record)
+                                                   : chunks_.IsLarge(key.opened.record))) {
       chunks_.Open(context, run, &key);
       continue;
     }

@@ -20,6 +20,7 @@
 #include "node/operation.h"
 #include "node/program.h"
 #include "node/requests/chunk_scan.h"
+#include "storage/chunk_log.h"
 
 namespace eddy::node {
 
@@ -38,6 +39,17 @@ struct LargeKey {
   Records tombstones = {};  // what the chunks of an ended collection are to become
   std::string last_cleared = {};
   bool written = false;  // its changes are on their way
+  // Of the commands in one types::kSeveral that have run so far.
+  std::vector<std::string> replies = {};
+  size_t reply_bytes = 0;
+
+  // In a linearizable bucket (node/commands/voted_chunks.h).
+  enum class Flush : uint8_t { kNone, kStoring, kRemoving };
+  storage::ChunkLog log = {};
+  std::string version = {};
+  bool vote_failed = false;
+  Flush flush = Flush::kNone;
+  std::string last_flushed = {};
 };
 
 // The reads of chunks that a run waits for (node/commands/chunk_reader.h).
@@ -46,6 +58,7 @@ struct ChunkReads {
   size_t ahead = 0;  // chunks that the next fetch reads besides the missing ones
   std::optional<Error> error = {};
   std::optional<ChunkPage> page = {};  // whose records are being completed
+  std::string page_from = {};          // its first chunk
   bool counts = false;                 // that page is counted, not looked at
   bool clears = false;                 // they are read to be emptied
   size_t cleared_bytes = 0;            // that the tombstones replace
@@ -75,6 +88,7 @@ class Run {
     EditQueue::Edit edit;  // of a program, `words` are its bytes
     uint64_t random = 0;   // the same each time that it is run
     std::optional<wire::ClientReply> reply = {};
+    bool was_done = false;  // the key knows it, so it does not run again
     // Of a program.
     std::vector<std::string> keys = {};  // that it declares
     ProgramOutput output = {};

@@ -5,11 +5,13 @@
 
 #include <fmt/core.h>
 
+#include "base/hash.h"
 #include "base/limits.h"
 #include "base/words.h"
 #include "model/types/reply.h"
 #include "node/commands/finish_op.h"
 #include "ring/token.h"
+#include "storage/chunk_log.h"
 #include "storage/intent.h"
 #include "storage/key.h"
 
@@ -20,6 +22,9 @@ namespace {
 // When what one who began later holds is looked at again.
 constexpr Duration kLookAgainAfter = std::chrono::milliseconds(3);
 constexpr Duration kAskAgainAfter = std::chrono::milliseconds(20);
+// A script whose commands depend on earlier replies needs a trial for each. After so many, it is
+// quicker to read the whole collection, on which all guesses are right.
+constexpr size_t kTrialsBeforeCopy = 16;
 
 std::string EncodedKeyOf(const TransactionOp::Key& key) {
   return storage::EncodeKey(
@@ -55,6 +60,8 @@ void TransactionOp::Begin(std::string record, WallTime now) {
     key.seen = false;
     key.record.clear();
     key.words.clear();
+    key.trial.reset();
+    key.is_copied = false;
   }
   seen_bytes_ = 0;
   made_ = asked_verdict_ = Step::kIdle;
@@ -76,8 +83,22 @@ void TransactionOp::Enter(Phase phase) {
 
 bool TransactionOp::IsOfPhase(const Key& key) const {
   if (phase_ == Phase::kLooking) return !key.seen;
+  if (phase_ == Phase::kTrying) return key.trial && !key.trial->IsExact();
+  if (phase_ == Phase::kCopying) {
+    return key.trial && key.trial->rounds() >= kTrialsBeforeCopy && !key.is_copied;
+  }
   if (phase_ == Phase::kHolding) return !key.words.empty();
   return phase_ == Phase::kLookingAgain && key.words.empty();
+}
+
+void TransactionOp::BeginTrial(std::string_view name) {
+  keys_[places_.find(name)->second].trial.emplace(Hash64(record_));
+}
+
+KeyTrial* TransactionOp::TrialOf(std::string_view name) {
+  const auto place = places_.find(name);
+  if (place == places_.end() || !keys_[place->second].trial) return nullptr;
+  return &*keys_[place->second].trial;
 }
 
 void TransactionOp::Ran(const std::map<std::string, std::string>& words, ProgramOutput output) {
@@ -98,15 +119,27 @@ void TransactionOp::Refuse(Error error) {
 
 Ask TransactionOp::AskOf(size_t place) const {
   const Key& key = keys_[place];
+  using Mode = storage::HoldWords::Mode;
+  if (phase_ == Phase::kTrying) {
+    const std::string commands = key.trial->PackCommands();
+    const storage::HoldWords trial{record_, key.version, now_, commands, Mode::kTrial};
+    return {place, EditOf(key.bucket, key.client_key, storage::PackHold(trial)), tries_};
+  }
+  if (phase_ == Phase::kCopying) {
+    wire::ClientRequest copy = LookAt(key.bucket, key.client_key, false);
+    copy.action = wire::GetAction{.record = true};
+    return {place, std::move(copy), tries_};
+  }
   if (phase_ != Phase::kHolding) {
     return {place, LookAt(key.bucket, key.client_key, phase_ == Phase::kLookingAgain), tries_};
   }
   return {place,
           EditOf(key.bucket, key.client_key,
                  storage::PackHold({.transaction = record_,
-                                    .version = storage::VersionAt(key.record),
+                                    .version = key.version,
                                     .now = now_,
-                                    .words = key.words})),
+                                    .words = key.words,
+                                    .mode = key.trial ? Mode::kChunks : Mode::kRecord})),
           tries_};
 }
 
@@ -156,7 +189,11 @@ std::vector<Ask> TransactionOp::TakeAsks(MonotonicTime now) {
 void TransactionOp::EndPhase() {
   switch (phase_) {
     case Phase::kLooking:
+    case Phase::kCopying:
       phase_ = Phase::kRunning;
+      break;
+    case Phase::kTrying:
+      Enter(Phase::kCopying);
       break;
     case Phase::kMaking:
       Enter(Phase::kHolding);
@@ -233,7 +270,13 @@ void TransactionOp::AnsweredByKey(MonotonicTime now, size_t place, wire::ClientR
   Key& key = keys_[place];
   steps_[place] = Step::kDone;
   const auto value = types::ReplyReader(reply.result).Next();
-  if (reply.error) {
+  if (phase_ == Phase::kCopying) {
+    // It only improves the guesses, so the transaction can do without it.
+    key.is_copied = true;
+    if (reply.error || seen_bytes_ + reply.result.size() > kSeenBytesMax) return;
+    NoteSeen(reply.result.size());
+    key.record = std::move(reply.result);
+  } else if (reply.error) {
     const Code code = reply.error->code;
     const bool hopeless = phase_ == Phase::kLooking || code == Code::kTooLarge ||
                           code == Code::kInvalidArgument || code == Code::kUnsupported ||
@@ -245,16 +288,16 @@ void TransactionOp::AnsweredByKey(MonotonicTime now, size_t place, wire::ClientR
   } else if (phase_ == Phase::kLooking) {
     key.record = value->text;
     key.seen = true;
-    seen_bytes_ += key.record.size();
-    if (seen_bytes_ > kSeenBytesMax) {
-      Refuse({Code::kTooLarge, fmt::format("its keys hold more than {} bytes together, which is "
-                                           "the most for a transaction; use fewer of them at once",
-                                           kSeenBytesMax)});
-    }
+    key.version = storage::VersionAt(key.record);
+    if (storage::HasVotedChunks(key.record)) BeginTrial(key.name);
+    NoteSeen(key.record.size());
+  } else if (phase_ == Phase::kTrying) {
+    // Any other answer says that the key has changed, or is locked.
+    conflict_ |= !key.trial->Learn(reply.result);
   } else if (phase_ == Phase::kHolding) {
     conflict_ |= value->kind != types::ReplyKind::kStatus;
   } else if (value->kind != types::ReplyKind::kStatus) {
-    conflict_ |= storage::VersionAt(value->text) != storage::VersionAt(key.record);
+    conflict_ |= storage::VersionAt(value->text) != key.version;
   } else if (value->text > record_) {
     // Whoever began later does not wait for this one.
     met_.emplace_back(EncodedKeyOf(key), value->text);
@@ -264,6 +307,14 @@ void TransactionOp::AnsweredByKey(MonotonicTime now, size_t place, wire::ClientR
   } else {
     conflict_ = true;
   }
+}
+
+void TransactionOp::NoteSeen(size_t bytes) {
+  seen_bytes_ += bytes;
+  if (seen_bytes_ <= kSeenBytesMax) return;
+  Refuse({Code::kTooLarge, fmt::format("its keys hold more than {} bytes together, which is the "
+                                       "most for a transaction; use fewer of them at once",
+                                       kSeenBytesMax)});
 }
 
 void TransactionOp::End(std::optional<wire::ClientReply> reply) {

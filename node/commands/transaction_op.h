@@ -7,6 +7,7 @@
 //     │ └── the program needs other keys
 //     ▼
 //   run the program (node/program.h) on what was read
+//     │   (on a large collection, until its leader has tried all commands: key_trial.h)
 //     ▼
 //   each key that it changes is held, with what it is to become ─────┐ a key has changed since, or
 //     ▼                                                              │ another transaction holds it
@@ -34,6 +35,7 @@
 #include <vector>
 
 #include "node/commands/ask.h"
+#include "node/commands/key_trial.h"
 #include "node/operation.h"
 #include "node/program.h"
 
@@ -54,10 +56,16 @@ class TransactionOp {
     std::string record = {};  // encoded, as it was seen
     bool seen = false;
     std::string words = {};  // what the program does to it, packed; empty: it only reads
+    // Set: it is a large collection, and `record` only serves to guess replies.
+    std::optional<KeyTrial> trial = {};
+    std::string version = {};  // storage::VersionAt, of `record` as it was seen
+    bool is_copied = false;    // `record` has been asked for with all elements
   };
   enum class Phase : uint8_t {
     kLooking,
     kRunning,
+    kTrying,
+    kCopying,
     kMaking,
     kHolding,
     kLookingAgain,
@@ -97,6 +105,12 @@ class TransactionOp {
   void Ran(const std::map<std::string, std::string>& words, ProgramOutput output);
   // When it was run and lacks keys, which were added.
   void LookOn() { Enter(Phase::kLooking); }
+  // While it runs: the trial of a key that is to be treated as a large collection from now on.
+  void BeginTrial(std::string_view name);
+  // Null: the key is small, or not one of its keys.
+  KeyTrial* TrialOf(std::string_view name);
+  // When it was run on guessed replies: the leaders of those keys try its commands.
+  void TryOn() { Enter(Phase::kTrying); }
   // When it was run, and nothing is to be done.
   void Refuse(Error error);
 
@@ -136,6 +150,7 @@ class TransactionOp {
   void AskRecord(MonotonicTime now, std::vector<Ask>* asks);
   void AnsweredByRecord(MonotonicTime now, wire::ClientReply&& reply);
   void AnsweredByKey(MonotonicTime now, size_t key, wire::ClientReply&& reply);
+  void NoteSeen(size_t bytes);
   void End(std::optional<wire::ClientReply> reply);
   void EndUnknown(std::string_view why);
 

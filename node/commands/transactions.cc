@@ -43,6 +43,29 @@ bool SomeStepWrites(std::string_view steps) {
          });
 }
 
+// Small keys that the program makes large get chunks, on which commands draw differently. True: the
+// program has to run again for that.
+bool BeginTrialsOfOutgrown(types::Overlay* overlay, const types::ChunkLimits& limits,
+                           TransactionOp* transaction) {
+  std::vector<std::string> keys = overlay->Outgrown(limits);
+  std::erase_if(keys, [&](const std::string& key) { return transaction->TrialOf(key) != nullptr; });
+  for (const std::string& key : keys) transaction->BeginTrial(key);
+  return !keys.empty();
+}
+
+// What the program does to its keys, packed, by their names.
+std::map<std::string, std::string> WritesOf(const types::Overlay& overlay,
+                                            TransactionOp* transaction) {
+  std::map<std::string, std::vector<const types::Overlay::Edit*>> by_key;
+  for (const types::Overlay::Edit& edit : overlay.edits()) by_key[edit.key].push_back(&edit);
+  std::map<std::string, std::string> words;
+  for (const auto& [key, edits] : by_key) {
+    const KeyTrial* const trial = transaction->TrialOf(key);
+    words.emplace(key, trial == nullptr ? types::PackEdits(edits) : trial->PackWrites());
+  }
+  return words;
+}
+
 }  // namespace
 
 Transactions::Transactions(const Services& services, Executor* executor)
@@ -151,6 +174,7 @@ void Transactions::RunProgram(OpContext& context, TransactionOp& transaction) {
   for (const TransactionOp::Key& key : transaction.keys()) {
     auto record = storage::DecodeRecord(key.record);
     if (!record) return transaction.Refuse(record.error());
+    if (KeyTrial* const trial = transaction.TrialOf(key.name)) trial->Rewind();
     records.emplace(key.name, *std::move(record));
   }
   const types::EditTerms terms{.timestamp = context.clock.Tick(context.now.wall),
@@ -158,6 +182,10 @@ void Transactions::RunProgram(OpContext& context, TransactionOp& transaction) {
                                .ttl = node_.buckets.Find(transaction.coordination().bucket).ttl};
   // Each run of a try draws the same, or it might name other keys each time.
   types::Overlay overlay(std::move(records), terms, Hash64(transaction.record()));
+  overlay.ReviewWith([&](std::string_view key, std::string_view words, std::string reply) {
+    KeyTrial* const trial = transaction.TrialOf(key);
+    return trial == nullptr ? std::move(reply) : trial->Run(words, std::move(reply));
+  });
   ProgramOutput output;
   if (transaction.across_buckets()) {
     output.reply = types::RunSteps(*types::UnpackSteps(transaction.program()), &overlay);
@@ -177,11 +205,17 @@ void Transactions::RunProgram(OpContext& context, TransactionOp& transaction) {
     }
     return transaction.LookOn();
   }
-  std::map<std::string, std::vector<const types::Overlay::Edit*>> by_key;
-  for (const types::Overlay::Edit& edit : overlay.edits()) by_key[edit.key].push_back(&edit);
-  std::map<std::string, std::string> words;
-  for (const auto& [key, edits] : by_key) words.emplace(key, types::PackEdits(edits));
-  transaction.Ran(words, std::move(output));
+  if (node_.view.all_upgraded &&
+      BeginTrialsOfOutgrown(&overlay, node_.options.chunks, &transaction))
+    return;
+  const auto is_guessed = [](const auto& key) { return key.trial && !key.trial->IsExact(); };
+  if (std::ranges::none_of(transaction.keys(), is_guessed)) {
+    return transaction.Ran(WritesOf(overlay, &transaction), std::move(output));
+  }
+  if (context.now.monotonic < transaction.coordination().deadline) return transaction.TryOn();
+  transaction.Refuse({Code::kTimeout,
+                      "its commands on large collections took until its deadline; run fewer of "
+                      "them in one transaction or script"});
 }
 
 void Transactions::End(OpContext& context, TransactionOp& transaction) {

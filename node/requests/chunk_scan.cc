@@ -123,6 +123,7 @@ bool ChunkScan::Fail(OpContext& context, Error error) {
 }
 
 bool ChunkScan::Refused(OpContext& context, PeerIndex peer, Error error) {
+  if (error.code == Code::kUnavailable && peer != kSelf) return OnPeerDown(context, peer);
   if (error.code != Code::kBusy) return Fail(context, std::move(error));
   const auto owner = std::ranges::find(owners_, peer, &Owner::peer);
   if (owner != owners_.end() && !owner->answered) owner->asked = false;

@@ -41,6 +41,8 @@ class ChunkScan {
   bool OnPeerDown(OpContext& context, PeerIndex peer);
   bool OnTick(OpContext& context);
 
+  uint64_t epoch() const { return coordination_.epoch; }
+
  private:
   static constexpr uint32_t kRowsMax = wire::kSegmentRowsMax;
 
@@ -61,7 +63,8 @@ class ChunkScan {
   // If enough have answered.
   bool Finish(OpContext& context);
   void Take(const std::string& key, const Digest& digest, std::optional<std::string> record);
-  // An owner with too many scans under way is asked again at the next tick.
+  // An owner with too many scans under way is asked again at the next tick, and one that is being
+  // repaired is left out.
   bool Refused(OpContext& context, PeerIndex peer, Error error);
   bool Fail(OpContext& context, Error error);
 

@@ -10,6 +10,7 @@
 #include "model/types/reply.h"
 #include "node/requests/get_op.h"
 #include "node/requests/inbox.h"
+#include "storage/chunk_log.h"
 #include "storage/intent.h"
 #include "storage/record_codec.h"
 #include "storage/voted.h"
@@ -73,9 +74,9 @@ void GetOp::AnswerJoin(OpContext& context) {
                                 "nothing done: the command changes the key, or is of a newer "
                                 "version: send it as an edit, or upgrade this node"});
   }
-  // A linearizable bucket has no chunks, but may have the tombstones of a dropped one that had.
-  if (!coordination_.one_order && storage::HasChunks(encoded_) &&
-      !ShowsText(*join_, action_, context.now.wall)) {
+  const bool is_large =
+      coordination_.one_order ? storage::HasVotedChunks(encoded_) : storage::HasChunks(encoded_);
+  if (is_large && !ShowsText(*join_, action_, context.now.wall)) {
     context.inbox.large.push_back(
         {.coordination = coordination_, .look = action_, .record = encoded_});
     return;

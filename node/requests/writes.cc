@@ -6,10 +6,13 @@
 
 #include <fmt/core.h>
 
+#include "base/limits.h"
 #include "base/words.h"
+#include "model/types/chunks/chunked_fields.h"
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/chunks/chunks.h"
 #include "node/requests/inbox.h"
+#include "storage/chunk_log.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/voted.h"
@@ -59,8 +62,7 @@ Result<Writes::Command> Writes::AsCommand(const Coordination& coordination,
             ? PackWords(std::vector<std::string_view>{"SET", put->value})
             : PackWords(std::vector<std::string_view>{"EDDY.LOAD", "string", expires, put->value});
   } else if (const auto* restore = std::get_if<wire::RestoreAction>(&request.action)) {
-    if (const auto error = CannotRestore(restore->record)) return std::unexpected(*error);
-    words = PackWords(std::vector<std::string_view>{storage::kJoinCommand, restore->record});
+    return RestoreAsCommand(*restore);
   } else {
     seen = std::get<wire::DeleteAction>(request.action).context;
     words = PackWords(std::vector<std::string_view>{"DEL"});
@@ -69,6 +71,31 @@ Result<Writes::Command> Writes::AsCommand(const Coordination& coordination,
   auto decoded = DecodeSeen(coordination, seen);
   if (!decoded) return std::unexpected(decoded.error());
   return Command{std::move(words), *std::move(decoded)};
+}
+
+Result<Writes::Command> Writes::RestoreAsCommand(const wire::RestoreAction& action) const {
+  if (const auto error = CannotRestore(action.record)) return std::unexpected(*error);
+  const lattice::Record record = *storage::DecodeOutline(action.record);
+  const auto has = [&](std::string_view field) {
+    return std::ranges::count(record.siblings(), field, &lattice::Sibling::field) > 0;
+  };
+  // A backup has applied the log to the chunks.
+  if (has(storage::kChunkLogField) || action.chunk.size() > kChunkNameBytesMax ||
+      record.context().LastOf(storage::kRestoreActor).last > INT64_MAX) {
+    return Fail(Code::kInvalidArgument, "nothing restored: the record is damaged");
+  }
+  const bool is_chunk = !action.chunk.empty();
+  const bool needs_chunks =
+      is_chunk ? !record.siblings().empty() : storage::HasVotedChunks(action.record);
+  if (needs_chunks && !node_.view.all_upgraded) {
+    return Fail(Code::kUnavailable,
+                "version 0.1 cannot read a large collection in a linearizable bucket: upgrade and "
+                "start all nodes, and restore again");
+  }
+  return Command{.words = PackWords(std::vector<std::string_view>{storage::kJoinCommand,
+                                                                  action.chunk, action.record}),
+                 .restores = true,
+                 .has_chunks = is_chunk || (has(types::kBookField) && node_.view.all_upgraded)};
 }
 
 bool Writes::Repeat(OpContext& context, Coordination* retry, RecentWrite* recent) {

@@ -17,6 +17,8 @@ class Writes {
   struct Command {
     std::string words;                                // packed
     std::optional<lattice::CausalContext> seen = {};  // the write fails if the key holds more
+    bool restores = false;  // its words are kJoinCommand, the name of a chunk or none, and a record
+    bool has_chunks = false;  // that record is a part of a large collection
   };
 
   explicit Writes(const Services& services) : node_(services) {}
@@ -44,6 +46,7 @@ class Writes {
   Result<lattice::CausalContext> DecodeSeen(const Coordination& coordination,
                                             std::string_view token) const;
   Error ValueTooLarge(const wire::PutAction& put) const;
+  Result<Command> RestoreAsCommand(const wire::RestoreAction& action) const;
   std::optional<Error> CannotRestore(std::string_view encoded) const;
 
   const Services node_;

@@ -9,6 +9,7 @@
 #include "model/types/elements.h"
 #include "node/requests/inbox.h"
 #include "node/upkeep/reaper.h"
+#include "storage/chunk_log.h"
 #include "storage/key.h"
 #include "storage/lifetime.h"
 #include "storage/record_codec.h"
@@ -212,7 +213,8 @@ bool Reaper::Examine(OpContext& context, size_t rank, storage::ScannedRow* row,
   const WallTime dead_since = WallTimeBefore(
       now, wait.value_or(age) + (mode_ == Mode::kReleasingAtOnce ? Duration{} : delay));
   const bool is_due = wait && died_at <= dead_since;
-  const bool in_chunks = key->IsChunk() || storage::HasChunks(*row->record);
+  const bool in_chunks =
+      key->IsChunk() || storage::HasChunks(*row->record) || storage::HasVotedChunks(*row->record);
   const bool may_go =
       (is_due || in_chunks) && MayGo(context, row->key, *row->record, next, dead_since);
   // A visit that is due may come to nothing, so there is always another one.
@@ -249,21 +251,25 @@ bool Reaper::Examine(OpContext& context, size_t rank, storage::ScannedRow* row,
 bool Reaper::MayGo(OpContext& context, const std::string& key, const std::string& record,
                    const std::string& next, WallTime dead_since) {
   const bool dead = IsDead(record, dead_since);
-  if (!storage::DecodeKey(key)->IsChunk()) {
-    if (!storage::HasChunks(record)) return dead;
-    const auto root = storage::DecodeRecord(record);
-    const bool shows = root && types::ChunkedKey::ShowsChunks(*root, dead_since);
-    if (shows) shown_ = key;
-    // Without it nobody would find them.
-    return dead && !shows && !storage::IsChunkOf(next, key);
-  }
-  std::string own = storage::KeyWithoutChunk(key);
-  if (!dead && own != shown_ && own != tended_) {
+  const auto tend = [&](std::string own) {
     tended_ = std::move(own);
     scan_.Note({storage::TokenOfKey(key), Garbage::kTombstone, context.now.wall});
     context.inbox.large.push_back(
         {.coordination = {.key = tended_}, .words = PackWords({&types::kTend, 1})});
+  };
+  if (!storage::DecodeKey(key)->IsChunk()) {
+    const bool is_voted = storage::IsVoted(record) && storage::HasVotedChunks(record);
+    if (!storage::HasChunks(record) && !is_voted) return dead;
+    const auto root = storage::DecodeRecord(record);
+    const bool shows = root && types::ChunkedKey::ShowsChunks(*root, dead_since);
+    if (shows) shown_ = key;
+    // Its leader empties the chunks and flushes the log, which leaves an ordinary tombstone.
+    if (is_voted && dead && !shows) tend(key);
+    // Without it nobody would find them.
+    return dead && !shows && !is_voted && !storage::IsChunkOf(next, key);
   }
+  std::string own = storage::KeyWithoutChunk(key);
+  if (!dead && own != shown_ && own != tended_) tend(std::move(own));
   return dead;
 }
 

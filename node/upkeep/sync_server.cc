@@ -106,6 +106,8 @@ class SyncServer::Segment final : public Errand {
     for (storage::ScannedRow& row : page->rows) {
       // A row that rotted is as good as missing: the peer's mends it.
       if (!row.record) context.Check(row.key);
+      // Whoever counts chunks must not take it for absent. No replica agrees with this digest.
+      if (!row.record && request_.chunks) reply_.rows.push_back({.key = row.key, .digest = {}});
       if (!row.record) continue;
       const auto key = storage::DecodeKey(row.key);
       const bool asked_for = request_.bucket.empty()

@@ -44,6 +44,7 @@ class VeryLargeCollectionsTest(MatrixCase):
     def test_operations_that_move_two_levels_of_chunks(self):
         deployment, data = self.deploy()
         data.add(deployment, [model("redis", b"very large " + model.type.encode(), TWO_CHUNK_LEVELS) for model in (Hash, SortedSet)])
+        data.add(deployment, [Hash("redis:5", b"very large linearizable hash", TWO_CHUNK_LEVELS)])
         operations.run_chain(deployment, data, [operations.backup_and_restore, operations.undelete, operations.export_and_import,
                                                 operations.replace_dead_nodes, operations.change_n])
 

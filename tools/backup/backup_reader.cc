@@ -8,6 +8,7 @@
 
 #include "base/figures.h"
 #include "ring/token.h"
+#include "storage/chunk_log.h"
 #include "storage/hint_key.h"
 #include "storage/intent.h"
 #include "storage/key.h"
@@ -40,6 +41,7 @@ void BackupReader::Seek(const std::string& from) {
   flaw_count_ = damaged_hint_keys_;
   flaws_.resize(std::min<size_t>(damaged_hint_keys_, kFlawsMax));
   verdicts_.clear();
+  logged_.clear();
   for (Source& source : sources_) {
     source.rows.clear();
     source.next = from;
@@ -113,7 +115,7 @@ std::optional<BackupRecord> BackupReader::Next() {
 
 std::optional<BackupRecord> BackupReader::Read() {
   for (;;) {
-    const std::string* least = nullptr;
+    const std::string* least = logged_.empty() ? nullptr : &logged_.begin()->first;
     for (const Source& source : sources_) {
       if (source.rows.empty()) continue;
       if (least == nullptr || source.rows.front().key < *least) least = &source.rows.front().key;
@@ -130,9 +132,12 @@ std::optional<BackupRecord> BackupReader::Read() {
       source.rows.pop_front();
       Fill(&source);
     }
+    if (auto logged = logged_.extract(key)) JoinRow(0, std::move(logged.mapped()), &joined);
     const storage::Voted row = *storage::DecodeVoted(joined);
     const bool committed = !row.holder.empty() && IsCommitted(row.holder);
     auto record = storage::DecodeRecord(committed ? row.held : row.record);
+    if (Status ok = record ? TakeLog(key, &*record) : Status(); !ok)
+      record = std::unexpected(ok.error());
     if (!record) {
       Flaw(fmt::format("key {} of bucket {}", Quoted(named->key), Quoted(named->bucket)),
            record.error().text);
@@ -141,6 +146,15 @@ std::optional<BackupRecord> BackupReader::Read() {
           .key = std::move(key), .record = *std::move(record), .voted = storage::IsVoted(joined)};
     }
   }
+}
+
+Status BackupReader::TakeLog(const std::string& key, lattice::Record* record) {
+  const auto log = storage::ChunkLog::TakeFrom(record);
+  if (!log) return std::unexpected(log.error());
+  for (const auto& [chunk, change] : log->entries()) {
+    logged_.emplace(storage::KeyOfChunk(key, chunk), change);
+  }
+  return {};
 }
 
 void BackupReader::JoinRow(size_t directory, std::string row, std::string* joined) {

@@ -4,7 +4,8 @@
 //
 // Of a key in a linearizable bucket, the copy with the greatest ballot counts. A key that a
 // transaction has locked gets its new value if the backup records the transaction as committed, and
-// its old value otherwise. The transactions' own records are left out.
+// its old value otherwise. The transactions' own records are left out. The log of a large
+// collection (storage/chunk_log.h) is applied to its chunks.
 //
 // Reads page by page, and changes nothing. One thread.
 #pragma once
@@ -75,6 +76,8 @@ class BackupReader {
   [[nodiscard]] Status FindHintOwners(size_t directory);
   void Fill(Source* source);
   std::optional<BackupRecord> Read();
+  // Takes the log out of a key's own record, for the chunks that follow.
+  Status TakeLog(const std::string& key, lattice::Record* record);
   // Joins one directory's row into `*joined`; both are encoded.
   void JoinRow(size_t directory, std::string row, std::string* joined);
   bool IsCommitted(std::string_view transaction);
@@ -83,6 +86,7 @@ class BackupReader {
   std::vector<Directory> directories_;
   std::vector<Source> sources_;
   std::optional<BackupRecord> next_;
+  std::map<std::string, std::string> logged_;  // changes of chunks that are still to come, by key
   std::map<std::string, bool, std::less<>> verdicts_;  // a cache, by transaction
   uint64_t rows_ = 0;
   uint64_t damaged_hint_keys_ = 0;  // the first flaws, which Open found

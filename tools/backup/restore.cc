@@ -11,6 +11,7 @@
 #include "model/types/chunks/chunks.h"
 #include "model/types/collection.h"
 #include "model/types/reply.h"
+#include "storage/chunk_log.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "tools/backup/record_parts.h"
@@ -37,6 +38,12 @@ uint64_t BytesInWindow(const Record& record) {
 bool HasSeenAllOf(const lattice::CausalContext& context, const Record& record) {
   return std::ranges::all_of(record.siblings(),
                              [&](const Sibling& sibling) { return context.Covers(sibling.dot); });
+}
+
+// Whether anything but a restore has written to a key of a linearizable bucket since the backup.
+bool IsChangedSince(lattice::CausalContext backup, const lattice::CausalContext& there) {
+  backup.Add({storage::kRestoreActor, 0, UINT64_MAX});
+  return !backup.Covers(there);
 }
 
 Type TypeShown(const Record& record, WallTime now) {
@@ -134,11 +141,6 @@ void Restore::TakeOwnRecord(const WorkPointer& work, Record record) {
   const Type type = TypeShown(work->record, Now());
   work->has_elements = type != Type::kNone;
   work->large = work->chunks_follow && type != Type::kString;
-  if (work->large && options_.buckets_now.Linearizable(work->bucket)) {
-    return Refuse(work, {Code::kTooLarge,
-                         "a large collection does not fit in a linearizable bucket: restore it "
-                         "into a cluster where its bucket is eventually consistent"});
-  }
   Look(work, work->large);
 }
 
@@ -233,6 +235,12 @@ void Restore::ComparePresent(const WorkPointer& work, const lattice::CausalConte
     work->written_there.reset();
     return Skip(work, outcome);
   }
+  if (options_.buckets_now.Linearizable(work->bucket) &&
+      !(was_undeleted && options_.over_deletes)) {
+    // Two states of a linearizable key are never merged.
+    work->written_there.reset();
+    if (IsChangedSince(work->record.context(), there)) return Skip(work, &RestoreCounts::newer);
+  }
   if (!work->written_there) return Write(work, outcome);
   const wire::GetAction type{.words = PackWords(std::vector<std::string_view>{"TYPE"})};
   Ask(*work, type, [=, this](const wire::ClientReply& reply) {
@@ -294,10 +302,7 @@ void Restore::Decide(const WorkPointer& work, Chunks chunks) {
 
 void Restore::SendChunk(const WorkPointer& work, BackupRecord chunk) {
   const uint64_t bytes = BytesInWindow(chunk.record);
-  // A linearizable bucket has no chunks, and would merge this one into the key's own record.
-  if (work->chunks == Chunks::kSkipped || options_.buckets_now.Linearizable(work->bucket)) {
-    return Close(work, bytes);
-  }
+  if (work->chunks == Chunks::kSkipped) return Close(work, bytes);
   if (work->undelete > 0) chunk.record = UndeletedRecord(chunk.record, work->undelete);
   SendParts(work, std::string(storage::ChunkIn(chunk.key)),
             PartsToSend(chunk.record, options_.part_bytes_max),

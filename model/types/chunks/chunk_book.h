@@ -27,6 +27,7 @@ class ChunkBook {
   explicit ChunkBook(std::string id) : id_(std::move(id)) {}
 
   const std::string& id() const { return id_; }
+  void Rename(std::string id) { id_ = std::move(id); }
   // All chunks were counted.
   bool whole() const { return whole_; }
   void BecomeWhole() {
@@ -94,7 +95,7 @@ class ChunkBook {
   std::set<std::string> ChunksOf(std::string_view series, const StreamRange& range,
                                  Count count) const;
 
-  const std::string id_;
+  std::string id_;
   bool whole_ = false;
   bool ordered_ = false;
   size_t uncounted_commands_ = 0;

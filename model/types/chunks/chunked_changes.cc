@@ -16,6 +16,9 @@ using lattice::Dot;
 using lattice::Record;
 using lattice::Sibling;
 
+// One command moves the elements of so many full chunks.
+constexpr size_t kChunksMovedMax = 64;
+
 std::vector<Dot> DotsOf(const Record& record) {
   std::vector<Dot> dots;
   dots.reserve(record.siblings().size());
@@ -28,6 +31,7 @@ std::vector<Dot> DotsOf(const Record& record) {
 void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
   auto& [excerpt, contents, dropped] = row->second;
   Record& record = excerpt.record();
+  changed_ = true;
   std::vector<size_t> places;
   uint64_t difference = 0;  // zero if members are only renewed
   for (const Sibling& sibling : changes.added) difference += FingerprintOf(sibling);
@@ -80,6 +84,38 @@ void ChunkedKey::ClearChunks() {
     cleared_.insert(chunk);
     Book(chunk, {}, {});
   }
+}
+
+bool ChunkedKey::MoveElements() {
+  const Type type = ShownOf(root().contents.counts);
+  const bool is_oversized = root().contents.counts[type] > size_t{3} * limits_.elements;
+  // The old elements of a list or stream leave by themselves.
+  const bool is_named = type != Type::kList && type != Type::kStream;
+  if (moved_elements_ || !is_oversized || !is_named || limits_.elements == 0) return true;
+  std::vector<std::string_view> names;
+  for (const Sibling& sibling : root().record().siblings()) {
+    if (names.size() == kChunksMovedMax * limits_.elements) break;
+    if (CollectionOf(sibling.field) == type) names.push_back(NameIn(sibling));
+  }
+  std::vector<Seen> seen;
+  const Reached by_commands = reached_;
+  const bool has_all = GatherNames(names, &seen);
+  reached_ = by_commands;
+  if (!has_all) return false;
+  moved_elements_ = true;
+  View(std::move(seen));
+  terms_.dots = view_.siblings().size() + 1;
+  Elements key(view_, terms_, beyond_);
+  if (key.type() != type) return true;
+  for (const Elements::Element* element : key.All()) {
+    key.Set(type, element->name,
+            type == Type::kSortedSet ? EncodeScore(element->score) : std::string(element->value),
+            element->expires_at);
+  }
+  is_moving_ = true;
+  Finish(&key);
+  is_moving_ = false;
+  return true;
 }
 
 void ChunkedKey::Scatter(bool cleared) {
@@ -137,7 +173,7 @@ ChunkedKey::Rows::value_type* ChunkedKey::PlaceOf(const Sibling& added, bool cle
   }
   const std::string_view name = NameIn(added);
   // It stays where it is.
-  for (unsigned level = 0; level <= levels_ && !cleared; ++level) {
+  for (unsigned level = 0; level <= levels_ && !cleared && !is_moving_; ++level) {
     if (level == 0 && std::ranges::count(root_index().names, Hash64(name)) == 0) continue;
     const auto row = level == 0 ? rows_.begin() : rows_.find(ChunkOf(name, level));
     const auto is_same = [&](const Sibling& there) { return there.field == added.field; };
@@ -160,9 +196,12 @@ void ChunkedKey::Mark() {
   Rows::value_type* const own = own_row();
   const std::vector<Sibling>& siblings = own->second.record().siblings();
   // Without counts only commands have run that leave the key's type as it is, and some element.
+  const bool has_chunks =
+      !book_->chunks().empty() || (!book_->whole() && book_->uncounted_commands() > 0);
+  // No chunk can appear later in a linearizable bucket, so a key that has shrunk is small again.
   const bool is_there =
-      !book_->chunks().empty() || (!book_->whole() && book_->uncounted_commands() > 0) ||
-      std::ranges::any_of(siblings, [](const Sibling& s) { return !IsOfBook(s); });
+      has_chunks || (limits_.linearizable ? 2 * own->second.contents.siblings > limits_.elements
+                                          : !std::ranges::all_of(siblings, IsOfBook));
   std::string value = book_->id();
   const bool is_unknown = !book_->whole() && book_->uncounted_commands() == 0;
   if (is_unknown || HasSeveralTypes(Total().counts)) value.push_back(kSeveralTypesMark);

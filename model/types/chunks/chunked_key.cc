@@ -240,6 +240,15 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
   // A move needs disk space, so commands that free some do without it.
   const bool adds = Grows(words.front()) || StreamDotsFor(words) > 0;
   if (adds && !MovePending()) return std::nullopt;
+  if (limits_.linearizable && Grows(words.front())) {
+    if (book_->chunks().size() >= limits_.linearizable_chunks_max) {
+      return RefusalOf(fmt::format(
+          "nothing written: a collection in a linearizable bucket takes up to {} chunks of 64 list "
+          "elements or 128 stream entries: remove some, or spread them over several keys",
+          limits_.linearizable_chunks_max));
+    }
+    if (!MoveElements()) return std::nullopt;
+  }
   const Contents total = Total();
   const Reach reach = levels_ == 0 ? Reach() : ReachOf(words, total.counts[ShownOf(total.counts)]);
   if (book_ == nullptr && reach.kind != Reach::Kind::kNames) return std::nullopt;

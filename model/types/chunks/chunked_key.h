@@ -108,6 +108,8 @@ class ChunkedKey {
   size_t bytes_added() const { return bytes_added_; }
   // Chunks with what was removed that was never read.
   const std::set<std::string>& cleared() const { return cleared_; }
+  // Whether some command has changed the key, even if a later one has undone that.
+  bool changed() const { return changed_ || !cleared_.empty(); }
   struct Edit {
     std::string chunk;  // empty: the key's own record
     ChunkEdit edit;
@@ -230,6 +232,9 @@ class ChunkedKey {
   void Scatter(bool cleared);
   void ClearAll();
   void ClearChunks();
+  // In a linearizable bucket: moves some elements to chunks if the key's own record has far too
+  // many, as earlier versions leave it. False: something is lacking.
+  bool MoveElements();
   Rows::value_type* PlaceOf(const lattice::Sibling& added, bool cleared, const ChangesOf& changes);
   bool HasRoom(const Rows::value_type& row, size_t elements, const ChangesOf& changes) const;
   Rows::value_type* own_row() { return &*rows_.begin(); }
@@ -253,6 +258,9 @@ class ChunkedKey {
   bool changed_uncounted_ = false;
   bool settled_ = false;
   bool moved_pending_ = false;
+  bool moved_elements_ = false;
+  bool is_moving_ = false;
+  bool changed_ = false;
 
   lattice::Record view_;
   std::vector<std::pair<lattice::Dot, Rows::value_type*>> origins_;  // of its siblings

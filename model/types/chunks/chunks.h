@@ -40,6 +40,10 @@ struct ChunkLimits {
   size_t reach_bytes = size_t{64} << 20;
   // Pending entries may go to chunks, where version 0.1 would not see them.
   bool chunks_pending = true;
+  // The key is in a linearizable bucket, where the changes of its records are atomic.
+  bool linearizable = false;
+  // Such a key takes no new elements once it has so many chunks: a delete names each in one vote.
+  size_t linearizable_chunks_max = size_t{1} << 16;
 
   // Either counts as full with so many bytes, too.
   size_t bytes() const { return size_t{512} * elements; }

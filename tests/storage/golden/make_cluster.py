@@ -74,6 +74,18 @@ def log(node):
     return [{"bucket": "redis", "key": "stream", "values": [sibling["value"] for sibling in shown["siblings"]]}]
 
 
+def queue(n1, n2):
+    """A list with chunks and a log, in a linearizable bucket; nothing where that version has no such bucket."""
+    if n2.ctl("bucket", "create", "redis:5", "consistency=linearizable").returncode != harness.OK:
+        return []
+    harness.wait_until(lambda: b"redis:5" in n1.ctl("bucket", "list").stdout, "n1 to know the bucket")
+    with n1.resp() as client:
+        client.ask("SELECT", 5)
+        client.ask("RPUSH", "jobs", *range(400))
+        client.ask("RPOP", "jobs")
+    return [{"bucket": "redis:5", "key": "jobs", "values": [[str(number) for number in range(399)]]}]
+
+
 def write(cluster):
     """All kinds of records, over several lives of the nodes, so that they lie in several files."""
     n1, n2, n3 = cluster.nodes
@@ -114,7 +126,7 @@ def write(cluster):
             records.append({"bucket": "redis", "key": "", "values": ["the empty key"]})
         except harness.RespError:
             pass  # 0.1 has none
-    records += collect(n1, n2) + log(n1)
+    records += collect(n1, n2) + log(n1) + queue(n1, n2)
     for number in range(100):
         records += put(n1 if number % 2 else n2, "item:%d" % number, "value of %d" % number)
     assert n1.ctl("repair", "--all", "--wait").returncode == harness.OK
