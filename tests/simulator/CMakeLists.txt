@@ -20,6 +20,7 @@ eddy_library(eddy_sim
           batch_judge.cc counter_judge.cc feed_judge.cc job_judge.cc overwrite_judge.cc pipeline_judge.cc
           member_judge.cc
           cache_judge.cc
+          range_judge.cc
           redis_clients.cc redis_protocol.cc redis_workload.cc sim_server.cc
           workload.cc ${generated}
   LINKS eddy_resp eddy_changes eddy_cluster eddy_node eddy_storage eddy_wire eddy_ring eddy_lattice eddy_types eddy_base fmt::fmt)

@@ -44,6 +44,7 @@ struct Options {
   std::string plant;
   std::vector<std::string> without;
   std::string focus;
+  bool linearizable = false;
   std::vector<std::string> scenarios;
   uint64_t minutes = 0;
   unsigned jobs = 0;  // 0: one a core
@@ -83,6 +84,7 @@ RunOptions RunOptionsOf(const Options& options, uint64_t seed) {
         std::ranges::find(options.without, kFaultNames[kind]) != options.without.end();
   }
   run.plan.focus = options.focus;
+  run.plan.linearizable = options.linearizable;
   run.bug = PlantedOf(options);
   run.listener = ListenerOf(options);
   return run;
@@ -160,6 +162,7 @@ std::string Reproduction(const RunOptions& run) {
   }
   if (!without.empty()) command += " --without " + without;
   if (!run.plan.focus.empty()) command += " --focus " + run.plan.focus;
+  if (run.plan.linearizable) command += " --linearizable";
   if (run.bug != PlantedBug::kNone) {
     command += fmt::format(" --plant {}", kPlantedBugNames[static_cast<size_t>(run.bug)]);
   }
@@ -373,6 +376,8 @@ void AddRedisOptions(CLI::App* app, Options* options) {
   app->add_option("--focus", options->focus,
                   "Give every seed Redis clients and this single kind of fault")
       ->check(CLI::IsMember(focuses));
+  app->add_flag("--linearizable", options->linearizable,
+                "Give every seed with an ordered network Redis clients of a linearizable database");
 }
 
 int Main(int argc, char** argv) {

@@ -308,12 +308,13 @@ void DrawRedis(Random random, const PlanOptions& options, Plan* plan) {
   if (random.Chance(1, 4) || !options.focus.empty()) {
     Focus(options.focus.empty() || options.focus == kFocusAny ? drawn : options.focus, &random,
           options, plan);
-  } else if (!plan->network.ordered || !random.Chance(1, 5)) {
+  } else if (!plan->network.ordered || !(random.Chance(1, 5) || options.linearizable)) {
     return;
   }
   plan->redis = {.database = static_cast<uint32_t>(random.Below(3)),
                  .burst_every = milliseconds(plan->focus.empty() ? 160 : 80),
                  .burst_max = plan->focus == kFocusOverload ? 8u : 3u};
+  if (options.linearizable) plan->redis->database = RedisPlan::kLinearizableDatabase;
   plan->node.chunks.reach_bytes = node::NodeOptions().chunks.reach_bytes;
   if (plan->node.anti_entropy_period == Duration{} || !plan->focus.empty()) {
     plan->node.anti_entropy_period = seconds(random.Between(2, 6));

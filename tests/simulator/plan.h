@@ -227,6 +227,7 @@ struct PlanOptions {
   std::optional<uint32_t> operations_per_second;
   std::array<bool, kFaults> without{};  // kinds of faults that are left out
   std::string focus = {};               // empty: as the seed says
+  bool linearizable = false;  // Redis clients use such a database, where the network allows any
 };
 
 inline constexpr uint32_t kNodesMax = 50;

@@ -105,6 +105,7 @@ enum class PlantedBug : uint8_t {
   kEvictedReturns,     // an old write is taken for a new one after its key was evicted
   kEvictNever,         // the keys that the evictor names are not deleted
   kCountsExpired,      // the counts of keys do not notice that time passes
+  kFlushDropped,       // a flush stores nothing in the chunks, and then removes the log
   kCount
 };
 
@@ -201,7 +202,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "add-skips-present",
                         "evicted-returns",
                         "evict-never",
-                        "counts-expired"};
+                        "counts-expired",
+                        "flush-dropped"};
 
 // Too few seeds expose these, so a scenario names each after "fails with".
 inline constexpr std::array kBugsOfScenarios = {

@@ -61,6 +61,8 @@ std::unique_ptr<RedisJudge> MakePipelineJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeOverwriteJudge(RedisContext* context);
 // Requires a plan with a cache.
 std::unique_ptr<RedisJudge> MakeCacheJudge(RedisContext* context);
+// Requires a linearizable database.
+std::unique_ptr<RedisJudge> MakeRangeJudge(RedisContext* context);
 // Requires a run without faults.
 std::unique_ptr<RedisJudge> MakeQueueJudge(RedisContext* context);
 

@@ -21,6 +21,7 @@ RedisWorkload::RedisWorkload(Setting setting, Random random)
   if (plan().focus == kFocusNone) judges_.push_back(MakeQueueJudge(this));
   if (plan().seed % 3 == 0) judges_.push_back(MakeMemberJudge(this));
   if (plan().redis->cache) judges_.push_back(MakeCacheJudge(this));
+  if (plan().redis->linearizable()) judges_.push_back(MakeRangeJudge(this));
 }
 
 void RedisWorkload::Begin() {

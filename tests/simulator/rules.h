@@ -22,10 +22,11 @@ enum class Rule : uint8_t {
   kAdditions,     // adding an existing member wins over a concurrent removal
   kEvictions,     // a cache fits its limit, and no older value of an evicted key returns
   kCounts,        // DBSIZE is exact at rest
+  kChunks,        // a linearizable collection changes atomically, whichever chunks it lies in
 };
-inline constexpr size_t kRules = 13;
+inline constexpr size_t kRules = 14;
 inline constexpr std::array<std::string_view, kRules> kRuleNames = {
     "elements", "batches", "moves", "refusals",  "order",     "overwrites", "linearizable",
-    "handover", "waiting", "feed",  "additions", "evictions", "counts"};
+    "handover", "waiting", "feed",  "additions", "evictions", "counts",     "chunks"};
 
 }  // namespace eddy::sim

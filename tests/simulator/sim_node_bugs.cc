@@ -10,6 +10,7 @@
 #include "storage/hint_key.h"
 #include "storage/identity.h"
 #include "storage/intent.h"
+#include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/record_patch.h"
 #include "storage/voted.h"
@@ -104,6 +105,12 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
         std::string change((*words)[2]);
         change.front() = 0;  // the levels come first
         edit->words = PackWords(std::vector<std::string_view>{(*words)[0], (*words)[1], change});
+      }
+      return true;
+    case PlantedBug::kFlushDropped:
+      if (auto* edit = std::get_if<storage::EditVerb>(&verb->action)) {
+        const std::string root = RecordOf(storage::KeyWithoutChunk(verb->key));
+        if (!edit->round && storage::IsVoted(root)) edit->others.clear();
       }
       return true;
     case PlantedBug::kHeldIsShown:
