@@ -11,9 +11,34 @@
 #include "server/locked_engine.h"
 #include "storage/kept_trees.h"
 #include "storage/memory_engine.h"
+#include "storage/record_codec.h"
 #include "storage/rocks/rocks_engine.h"
 
 namespace eddy::server {
+
+namespace {
+
+constexpr std::string_view kExpiriesRow = "expiries";
+
+Status KeepExpiries(storage::Engine* engine, std::string expiries) {
+  storage::SealRow(kExpiriesRow, &expiries);
+  return engine->Write({{storage::Space::kMeta, std::string(kExpiriesRow), std::move(expiries)}},
+                       storage::Logging::kLogged);
+}
+
+// Removes the row, so that no event is published twice after a crash.
+std::string TakeExpiries(storage::Engine* engine) {
+  std::string row;
+  const auto presence =
+      engine->Get(storage::Space::kMeta, kExpiriesRow, storage::Tier::kDisk, &row);
+  if (!presence || *presence == storage::Presence::kAbsent) return {};
+  const Status removed =
+      engine->Write({{storage::Space::kMeta, std::string(kExpiriesRow), std::nullopt}},
+                    storage::Logging::kLogged);
+  return removed && storage::UnsealRow(kExpiriesRow, &row) ? row : std::string();
+}
+
+}  // namespace
 
 Status DataDirectory::Open(const MemoryPlan& memory, const FilePlan& files, Random* random) {
   const Config& config = context_.config;
@@ -55,7 +80,8 @@ Result<DataDirectory::Claimed> DataDirectory::Claim(const MemoryPlan& memory, Ra
   Claimed claimed{.identity = *std::move(identity),
                   .partition_bits = config.partition_bits,
                   .trees_are_kept = trees_are_kept,
-                  .crashed = before && !before->clean};
+                  .crashed = before && !before->clean,
+                  .expiries = TakeExpiries(engine())};
   if (claimed.identity.layouts.empty()) return claimed;
 
   const auto layouts = ring::LayoutHistory::Decode(claimed.identity.layouts);
@@ -74,13 +100,16 @@ Result<DataDirectory::Claimed> DataDirectory::Claim(const MemoryPlan& memory, Ra
   return claimed;
 }
 
-bool DataDirectory::Release(const Shard& shard, bool out_of_space) {
+bool DataDirectory::Release(const Shard& shard, std::string expiries, bool out_of_space) {
   LogSink& log = context_.log;
   if (!shard.store().turns().idle() || shard.store().turns().failure()) {
     log.Log(LogLevel::kError,
             "stopped before everything was on disk: the next start treats it as a crash, and "
             "nothing that was acknowledged is lost");
     return false;
+  }
+  if (!expiries.empty() && !KeepExpiries(engine(), std::move(expiries))) {
+    log.Log(LogLevel::kWarning, "the pending expiry events could not be stored, and are lost");
   }
   auto closed = engine_->Flush();
   if (closed) closed = storage::CloseIdentity(engine(), shard.node().history());

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <string>
 
 #include "base/random.h"
 #include "base/status.h"
@@ -27,6 +28,7 @@ class DataDirectory {
     unsigned partition_bits = 0;  // of the stored layout, or else of the configuration
     bool trees_are_kept = false;  // the Merkle trees of the last stop are valid
     bool crashed = false;         // the last stop was not clean
+    std::string expiries = {};    // as given to Release at the last stop
   };
 
   explicit DataDirectory(const ProcessContext& context) : context_(context) {}
@@ -38,7 +40,8 @@ class DataDirectory {
   [[nodiscard]] Result<Claimed> Claim(const MemoryPlan& memory, Random* random);
   // Makes everything durable and marks the directory as cleanly stopped; logs the outcome. After
   // false the next start recovers as from a crash. Requires that the shard's threads have ended.
-  [[nodiscard]] bool Release(const Shard& shard, bool out_of_space);
+  // `expiries`: from KeyWatch::Save.
+  [[nodiscard]] bool Release(const Shard& shard, std::string expiries, bool out_of_space);
 
   storage::Engine* engine() const { return engine_.get(); }
   // Null for the engine in memory.

@@ -6,6 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/bytes.h"
 #include "base/text.h"
 #include "base/words.h"
 #include "model/types/reply.h"
@@ -22,6 +23,11 @@ constexpr auto kExpiring = std::to_array<std::string_view>(
 constexpr size_t kProgramKeysMax = 16;
 // The clocks of those that hold the key may be a little behind.
 constexpr std::chrono::milliseconds kClocksDiffer{50};
+// Many may be due at once after a restart.
+constexpr size_t kExpiryLooksMax = 1024;
+constexpr std::chrono::milliseconds kExpiryRetryPeriod{250};
+constexpr std::chrono::hours kExpiryRetriedFor{1};
+constexpr size_t kSavedBytesMax = size_t{16} << 20;
 
 }  // namespace
 
@@ -75,30 +81,48 @@ void KeyWatch::NoteExpiry(const wire::ClientRequest& request) {
   }
 }
 
-void KeyWatch::Look(const Place& place, std::string_view command,
-                    std::function<void(int64_t)> found) {
+void KeyWatch::Look(const Place& place, std::string_view command, Found found) {
   const wire::GetAction look{.words = PackWords(std::array{command})};
   front_.Submit({.bucket = place.first, .key = place.second, .action = look},
                 [found = std::move(found)](const wire::ClientReply& reply) {
                   const auto value = types::ReplyReader(reply.result).Next();
-                  if (!reply.error && value) found(value->number);
+                  found(!reply.error && value ? std::optional(value->number) : std::nullopt);
                 });
 }
 
 void KeyWatch::LookForExpiry(const Place& place) {
-  Look(place, "PEXPIRETIME", [this, place](int64_t ms) {
-    if (ms > 0) Await(place, WallTime(std::chrono::milliseconds(ms)));
+  Look(place, "PEXPIRETIME", [this, place](std::optional<int64_t> ms) {
+    if (ms > 0) Await(place, WallTime(std::chrono::milliseconds(*ms)));
   });
 }
 
 void KeyWatch::Await(const Place& place, WallTime expires_at) {
-  if (expiries_.size() < kExpiriesMax) expiries_.emplace(expires_at, place);
+  if (expiries_.size() < kExpiriesMax) expiries_.emplace(expires_at, Expiry{place, expires_at});
 }
 
 void KeyWatch::Tick(WallTime now) {
-  while (!expiries_.empty() && expiries_.begin()->first + kClocksDiffer <= now) {
-    const auto due = expiries_.extract(expiries_.begin());
-    LookWhetherExpired(due.mapped(), due.key());
+  while (!stopped_ && looks_ < kExpiryLooksMax && !expiries_.empty() &&
+         expiries_.begin()->first + kClocksDiffer <= now) {
+    LookWhetherExpired(expiries_.extract(expiries_.begin()).mapped());
+  }
+}
+
+std::string KeyWatch::Save() const {
+  std::string saved;
+  for (const auto& [due, expiry] : expiries_) {
+    if (saved.size() >= kSavedBytesMax) break;
+    AppendVarint(&saved, static_cast<uint64_t>(expiry.at.time_since_epoch().count()));
+    AppendBytes(&saved, expiry.place.first);
+    AppendBytes(&saved, expiry.place.second);
+  }
+  return saved;
+}
+
+void KeyWatch::Restore(std::string_view saved) {
+  for (ByteReader reader(saved); reader.ok() && !reader.AtEnd();) {
+    const WallTime at(std::chrono::milliseconds(static_cast<int64_t>(reader.Varint())));
+    const Place place{reader.Bytes(), reader.Bytes()};
+    if (reader.ok()) Await(place, at);
   }
 }
 
@@ -106,10 +130,18 @@ void KeyWatch::TellEvicted(std::string_view bucket, std::string_view key) {
   for (wire::Publication& published : events_.OfEvicted(bucket, key)) tell_(std::move(published));
 }
 
-void KeyWatch::LookWhetherExpired(const Place& place, WallTime expires_at) {
-  Look(place, "EDDY.EXPIRED", [this, place, expires_at](int64_t ms) {
-    if (ms != expires_at.time_since_epoch().count()) return;
-    for (wire::Publication& published : events_.OfExpired(place.first, place.second)) {
+void KeyWatch::LookWhetherExpired(const Expiry& expiry) {
+  ++looks_;
+  Look(expiry.place, "EDDY.EXPIRED", [this, expiry](std::optional<int64_t> ms) {
+    --looks_;
+    // This node may be starting, or too few replicas may be up.
+    if (const WallTime now = front_.now().wall;
+        !ms && now < expiry.at + kExpiryRetriedFor && expiries_.size() < kExpiriesMax) {
+      expiries_.emplace(now + kExpiryRetryPeriod, expiry);
+    }
+    if (ms != expiry.at.time_since_epoch().count()) return;
+    for (wire::Publication& published :
+         events_.OfExpired(expiry.place.first, expiry.place.second)) {
       tell_(std::move(published));
     }
   });

@@ -1,11 +1,13 @@
 // Has keyspace events told (server/resp/resp_events.h): of each write that comes through this node,
 // once it is done, and of each key whose expiry was set through it, when that has come. Programs
-// tell of their own commands where they run. Loop thread only.
+// tell of their own commands where they run. The expiries that are still to come outlast a clean
+// stop. Loop thread only.
 #pragma once
 
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -35,8 +37,19 @@ class KeyWatch {
   void Tick(WallTime now);
   void TellEvicted(std::string_view bucket, std::string_view key);
 
+  // The node is stopping, and could not publish an event to the others any more.
+  void Stop() { stopped_ = true; }
+  // The expiries that are waited for, earliest first: (time(varint) bucket(bytes) key(bytes))*
+  std::string Save() const;
+  void Restore(std::string_view saved);
+
  private:
   using Place = std::pair<std::string, std::string>;  // bucket and key
+  struct Expiry {
+    Place place;
+    WallTime at;
+  };
+  using Found = std::function<void(std::optional<int64_t>)>;  // nullopt: the read has failed
 
   Front::Done WatchWrite(const wire::ClientRequest& request, Front::Done done);
   // What a write that is done may have given an expiry.
@@ -44,13 +57,15 @@ class KeyWatch {
   void LookForExpiry(const Place& place);
   void Await(const Place& place, WallTime expires_at);
   // Whether it has expired as it was to, or somebody has changed or deleted it meanwhile.
-  void LookWhetherExpired(const Place& place, WallTime expires_at);
-  void Look(const Place& place, std::string_view command, std::function<void(int64_t)> found);
+  void LookWhetherExpired(const Expiry& expiry);
+  void Look(const Place& place, std::string_view command, Found found);
 
   Front& front_;
   RespEvents& events_;
   const std::function<void(wire::Publication)> tell_;
-  std::multimap<WallTime, Place> expiries_;
+  std::multimap<WallTime, Expiry> expiries_;  // by when to look
+  size_t looks_ = 0;                          // for expired keys, in flight
+  bool stopped_ = false;
 };
 
 }  // namespace eddy::server

@@ -305,6 +305,7 @@ void Listeners::ReportFileShortage() {
 }
 
 void Listeners::StopConsuming() {
+  key_watch_.Stop();
   for (const auto& port : ports_) port->StopConsuming();
 }
 

@@ -154,6 +154,7 @@ std::optional<Process::Problem> Process::Start() {
   auto claimed = directory_.Claim(memory_, &random_);
   if (!claimed) return Problem{ExitCode::kDataDirectory, claimed.error().text};
 
+  listeners_->key_watch().Restore(claimed->expiries);
   MakeNode(*std::move(claimed), started_at);
   loop_.Start(this);
   AnnounceStart(config_, &log_);
@@ -257,7 +258,8 @@ ExitCode Process::Run() {
   // The threads have ended; what they brought last still counts.
   shard_->TakeLast();
   monitor_->events().NoteStop();
-  const bool clean = directory_.Release(*shard_, monitor_->disk().out_of_space());
+  const bool clean =
+      directory_.Release(*shard_, listeners_->key_watch().Save(), monitor_->disk().out_of_space());
   return clean ? ExitCode::kOk : ExitCode::kFailed;
 }
 
