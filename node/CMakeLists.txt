@@ -17,6 +17,8 @@ eddy_library(eddy_node
           upkeep/sync_page.cc upkeep/sync_row.cc upkeep/sync_server.cc upkeep/syncing.cc upkeep/tree_build.cc
           requests/key_count.cc upkeep/evictor.cc upkeep/garbage_scan.cc upkeep/reaper_finding.cc upkeep/scrubber.cc upkeep/sweep.cc
           leadership.cc requests/overwrite.cc requests/write_lanes.cc requests/write_router.cc
+          core_failures.cc hang_detector.cc resend/batch_journal.cc resend/crash_recovery.cc resend/outcome_op.cc resend/receipts.cc
+          resend/resender.cc resend/rollback_op.cc
   LINKS eddy_base eddy_cluster eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_types eddy_wire fmt::fmt)
 
 add_subdirectory(cluster)

@@ -50,13 +50,15 @@ Node::Core::Core(NodeOptions options, BucketTable bucket_table, ring::Member sel
       topology(Alone(std::move(self), options.partition_bits), &peers),
       budget(options.background),
       lease(identity.lease, identity.history),
+      receipts(identity.resend.revoked),
       buckets(std::move(bucket_table)),
       background(options, topology, buckets, static_cast<uint32_t>(random.Next()), identity),
       options_(std::move(options)),
       random_(random),
       operations_(options_, static_cast<uint32_t>(random_.Next()),
                   [this](const std::string& key) { commands_.room().Change(key); }),
-      leases_(services_, std::move(identity.witnessed)) {
+      leases_(services_, std::move(identity.witnessed)),
+      recovery_(services_, identity.resend) {
   for (const auto& [owner, usage] : identity.hints) hints.Note(owner);
   topology.CountReplicasSince(buckets.replicas_since());
   Follow(Now{}, std::move(view));
@@ -68,7 +70,8 @@ bool Node::Core::Ready(std::string_view* reason) const {
     return false;
   }
   if (!leases_.confirmed()) *reason = "waiting for the other members to confirm its lease";
-  return leases_.confirmed();
+  if (recovery_.active()) *reason = "asking the other replicas about its last writes";
+  return leases_.confirmed() && !recovery_.active();
 }
 
 // --- Requests
@@ -76,6 +79,7 @@ bool Node::Core::Ready(std::string_view* reason) const {
 
 void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Routing&& routing) {
   OpContext context = Context(now);
+  NoticeStall(now.monotonic);
   const auto refuse = [&](Error error) { AnswerError(context, origin, std::move(error), 0, 0); };
   if (std::string_view reason; !Ready(&reason)) {
     return refuse({Code::kUnavailable, fmt::format("nothing done: this node is starting ({}); try "
@@ -132,6 +136,9 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
     if (!to) return;
     if (*to != kSelf) {
       operations_.recent().HandedOn(request.id, *to);
+      if (resender_.Covers(origin, request, bucket, placed->quorum)) {
+        router.Identify(*to, &origin, &routing);
+      }
       return forward(*to);
     }
   } else if (const auto here = ReadsHere(context, origin, placement, sloppy, damaged); !here) {
@@ -210,6 +217,7 @@ bool Node::Core::RecogniseRetry(OpContext& context, Coordination* retry, RecentW
 }
 
 void Node::Core::Resume(OpContext& context) {
+  if (inbox_.HasResends()) resender_.TakeInbox(context);
   commands_.GoOn(context);
   while (router.has_work()) {
     std::vector<ParkedWrite> due = router.TakeDue(context, topology.others());
@@ -235,7 +243,15 @@ void Node::Core::Receive(Now now, NodeId from, wire::PeerMessage&& message) {
   const auto peer = peers.Meet(from);
   if (!peer || *peer == kSelf) return counters.Add(Count::kRefusedMalformed);
   OpContext context = Context(now);
+  NoticeStall(now.monotonic);
+  const bool was_reachable = peers.Reachable(*peer);
   peers.Heard(*peer);
+  if (!was_reachable && peers.Reachable(*peer) && view_.all_upgraded) {
+    context.Send(*peer,
+                 wire::FailureNotice{.kind = wire::FailureNotice::Kind::kHung, .node = from});
+  }
+  hangs.Heard(now.monotonic, *peer);
+  if (recovery_.active() && RefusesWhileRecovering(context, *peer, message)) return;
   std::visit(
       [&]<class Body>(Body& body) {
         if constexpr (cluster::kIsOfCluster<Body> || std::is_same_v<Body, wire::Publication>) {
@@ -287,6 +303,9 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ReadRequest&& 
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, wire::WriteRequest&& request) {
   if (request.hint_for == id()) request.hint_for = {};
+  // Also if the write is refused, because a later record of the key may bring its effect.
+  const uint64_t receipt =
+      request.receipts.empty() ? 0 : receipts.Note(context.now.monotonic, from, &request);
   if (!HasSoundKeys(request) || !IsDurability(request.durability) ||
       !MayBeHintedFor(request.hint_for)) {
     counters.Add(Count::kRefusedMalformed);
@@ -301,13 +320,19 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::WriteRequest&&
     std::optional<WrittenTo> to;
     if (request.hint_for.IsNone()) to = background.handover().NoteWrite(request.key);
     const uint64_t op = operations_.NextId();
-    operations_.Make<ServedWrite>(context, op, from, std::move(request), to);
+    operations_.Make<ServedWrite>(context, op, from, std::move(request), to, receipt);
+    return;
   }
+  receipts.Settle(receipt, false);
 }
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ReadReply&& reply) {
   if (reply.takes_brief) peers.NoteTakesBrief(from);
   if (Background::IsMine(reply.op)) return background.Receive(context, from, std::move(reply));
+  if (recovery_.active() && operations_.Find<RollbackOp>(reply.op) != nullptr) {
+    return With<RollbackOp>(
+        reply.op, [&](RollbackOp& op) { return op.OnReadReply(context, from, std::move(reply)); });
+  }
   if (operations_.Find<ElectOp>(reply.op) != nullptr) {
     return With<ElectOp>(
         reply.op, [&](ElectOp& op) { return op.OnReadReply(context, from, std::move(reply)); });
@@ -340,6 +365,9 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::WriteRep
   if (Background::IsMine(reply.op)) return background.Receive(context, from, reply);
   if (operations_.Find<GetOp>(reply.op) != nullptr) {
     With<GetOp>(reply.op, [&](GetOp& op) { return op.OnWriteReply(context, from, reply); });
+  } else if (operations_.Find<ServedOutcome>(reply.op) != nullptr) {
+    With<ServedOutcome>(reply.op,
+                        [&](ServedOutcome& op) { return op.OnWriteReply(context, from, reply); });
   } else {
     With<PutOp>(reply.op, [&](PutOp& op) { return op.OnWriteReply(context, from, reply); });
   }
@@ -357,7 +385,8 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ForwardRequest
                       .read_bytes_max = read_bytes_max,
                       .waits_since = request.waited
                                          ? std::optional(context.now.monotonic - *request.waited)
-                                         : std::nullopt};
+                                         : std::nullopt,
+                      .command = request.command};
   Route(context.now, origin, std::move(request.request),
         {.passed_over = request.passed_over, .round = request.round});
 }
@@ -405,10 +434,9 @@ void Node::Core::Handle(OpContext& context, PeerIndex from,
 }
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::LeaseAnswer& answer) {
-  const bool was_confirmed = leases_.confirmed();
   leases_.Receive(context, from, answer);
-  if (leases_.confirmed() && !was_confirmed) background.Begin();
-  UpdateStanding();
+  recovery_.Receive(context, from, answer);
+  FollowReadiness();
 }
 
 // --- Storage
@@ -465,6 +493,10 @@ void Node::Core::Complete(Now now, storage::StoreResult&& result) {
 void Node::Core::PeerUp(Now now, PeerIndex peer) {
   OpContext context = Context(now);
   peers.Up(peer);
+  hangs.Heard(now.monotonic, peer);
+  receipts.PeerUp(now.monotonic, peer);
+  recovery_.PeerUp(context, peer);
+  FollowReadiness();
   router.Reset(peer);
   commands_.blocking().NoteNewLeaders();
   if (topology.IsMember(peer)) leases_.Announce(context, peer);
@@ -472,9 +504,10 @@ void Node::Core::PeerUp(Now now, PeerIndex peer) {
   Resume(context);
 }
 
-void Node::Core::PeerDown(Now now, PeerIndex peer) {
+void Node::Core::PeerDown(Now now, PeerIndex peer, bool closed) {
   OpContext context = Context(now);
   peers.Down(peer);
+  resender_.PeerDown(context, peer, closed);
   router.Reset(peer);
   background.PeerDown(context, peer);
   operations_.OnPeerDown(context, peer);
@@ -491,19 +524,21 @@ void Node::Core::BeginStop() {
 
 void Node::Core::Tick(Now now) {
   OpContext context = Context(now);
+  TickHangs(context);
   ticked_at_ = now.monotonic;
+  receipts.Tick(now.monotonic);
+  journal.Tick(now.monotonic, stops_, &effects);
   commands_.unsettled().Tick(context);
   operations_.OnTick(context);
   commands_.Tick(context);
   ReportProgress(context);
   background.Tick(context);
-  const bool was_confirmed = leases_.confirmed();
   leases_.Tick(context);
+  recovery_.Tick(context);
   budget.Tick(now.monotonic);
   background.Run(context);
   TickReaping(context);
-  if (leases_.confirmed() && !was_confirmed) background.Begin();
-  UpdateStanding();
+  FollowReadiness();
   router.Tick(context, topology.others());
   Resume(context);
 }
@@ -520,6 +555,7 @@ std::array<TableSize, Node::kTables> Node::Core::Tables() const {
       {"background-items", budget.items_in_flight(), options_.background.items_in_flight_max},
       {"fences", fences_.size(), Fences::kFencesMax},
       {"witnessed-leases", leases_.witnessed(), LeaseKeeper::kWitnessedMax},
+      {"receipt-bytes", receipts.bytes(), Receipts::kBytesMax},
   }};
 }
 

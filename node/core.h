@@ -14,6 +14,7 @@
 #include "node/cluster/gossiper.h"
 #include "node/cluster/view.h"
 #include "node/commands/commands.h"
+#include "node/hang_detector.h"
 #include "node/hint_book.h"
 #include "node/lease_keeper.h"
 #include "node/node.h"
@@ -22,6 +23,10 @@
 #include "node/requests/operations.h"
 #include "node/requests/write_router.h"
 #include "node/requests/writes.h"
+#include "node/resend/batch_journal.h"
+#include "node/resend/crash_recovery.h"
+#include "node/resend/receipts.h"
+#include "node/resend/resender.h"
 #include "node/services.h"
 #include "node/staleness.h"
 #include "node/topology.h"
@@ -49,7 +54,7 @@ class Node::Core final : public Router {
   void Follow(Now now, cluster::View view);
   void Follow(Now now, BucketTable table);
   void PeerUp(Now now, PeerIndex peer);
-  void PeerDown(Now now, PeerIndex peer);
+  void PeerDown(Now now, PeerIndex peer, bool closed);
   void Tick(Now now);
   void BeginStop();
   // Tells the leadership how fit this node is now.
@@ -74,14 +79,17 @@ class Node::Core final : public Router {
   Staleness staleness;
   ActorLease lease;
   WriteRouter router{&peers, lease.lease().boot};
+  HangDetector hangs;
+  Receipts receipts;
+  BatchJournal journal{lease.lease().boot};
   BucketTable buckets;
   Background background;
   bool no_room = false;         // the store refuses puts
   uint32_t read_bytes_max = 0;  // Node::LimitReads
 
   OpContext Context(Now now) {
-    return OpContext{now,    options_, peers,     counters, clock_, hints,
-                     budget, hedges,   staleness, effects,  inbox_, router};
+    return OpContext{now,       options_, peers,  counters, clock_, hints,    budget, hedges,
+                     staleness, effects,  inbox_, router,   hangs,  receipts, journal};
   }
   Commands& commands() { return commands_; }
   void Expect(uint64_t op) const { operations_.table().Fetch(op); }
@@ -109,6 +117,13 @@ class Node::Core final : public Router {
   void Handle(OpContext& context, PeerIndex from, const wire::LeaseAnnouncement& announced);
   void Handle(OpContext& context, PeerIndex from, const wire::LeaseAnswer& answer);
   void Handle(OpContext& context, PeerIndex from, const wire::LeaderNotice& notice);
+  void Handle(OpContext& context, PeerIndex from, const wire::FailureNotice& notice);
+  void Handle(OpContext& context, PeerIndex from, wire::OutcomeRequest request) {
+    resender_.Receive(context, from, std::move(request));
+  }
+  void Handle(OpContext& context, PeerIndex from, wire::OutcomeReply reply) {
+    resender_.Receive(context, from, std::move(reply));
+  }
   // What is about forgetting the dead.
   void Handle(OpContext& context, PeerIndex from, const wire::QuietRequest& request);
   void Handle(OpContext& context, PeerIndex from, const wire::QuietReply& reply);
@@ -131,6 +146,17 @@ class Node::Core final : public Router {
   void With(uint64_t id, Handler handler) {
     if (!operations_.With<Op>(id, handler)) counters.Add(Count::kLateReplies);
   }
+
+  // Whether a message must not be served before the crash recovery has ended; refuses it then.
+  bool RefusesWhileRecovering(OpContext& context, PeerIndex from, const wire::PeerMessage& message);
+  // Background work and leadership wait until the node is ready.
+  void FollowReadiness();
+  // Call it before an event is handled.
+  void NoticeStall(MonotonicTime now) {
+    if (now >= stalled_from_) Retake(now);
+  }
+  void Retake(MonotonicTime now);
+  void TickHangs(OpContext& context);
 
   bool MayBeHintedFor(NodeId owner) const;
   std::vector<NodeId> HintOwnersOf(const OpContext& context, const storage::RecordKey& key) const;
@@ -162,9 +188,13 @@ class Node::Core final : public Router {
   const Services services_{*this,   options_, buckets,     topology, view_,
                            no_room, lease,    operations_, fences_,  random_};
   LeaseKeeper leases_;
+  CrashRecovery recovery_;
+  Resender resender_{services_};
   Writes writes_{services_};
   Commands commands_{services_};
   MonotonicTime ticked_at_;
+  MonotonicTime stalled_from_ = MonotonicTime::max();  // unless there is a tick before
+  bool started_ = false;
   bool stops_ = false;
 
   cluster::Report report_;

@@ -22,6 +22,7 @@ void Node::Core::Follow(Now now, cluster::View view) {
   Believe(view);
   view_ = std::move(view);
   background.FollowUpgrade(view_.all_upgraded);
+  journal.Enable(view_.all_upgraded);
   if (view_.layouts) FollowLayouts(context);
   UpdateStanding();
 }

@@ -59,9 +59,13 @@ enum class Count : uint8_t {
   kDigestReads,
   kPatchesSent,
   kPatchesRefused,
+  kCommandsResent,
+  kRepliesRecovered,
+  kRecordsRolledBack,
+  kHungPeers,
 };
 
-inline constexpr std::array<std::string_view, 48> kCountNames = {
+inline constexpr std::array<std::string_view, 52> kCountNames = {
     "gets",
     "puts",
     "deletes",
@@ -110,6 +114,10 @@ inline constexpr std::array<std::string_view, 48> kCountNames = {
     "digest_reads",
     "patches_sent",
     "patches_refused",
+    "commands_resent",
+    "replies_recovered",
+    "records_rolled_back",
+    "hung_peers",
 };
 
 using NodeCounters = CounterArray<Count, kCountNames.size()>;

@@ -35,6 +35,11 @@ wire::Fitness Leadership::FitnessOf(PeerIndex peer) const {
   return state.heard ? state.heard->fitness : state.assumed;
 }
 
+uint64_t Leadership::LifeOf(PeerIndex peer) const {
+  const auto& heard = StateOf(peer).heard;
+  return heard && heard->fitness != wire::Fitness::kAbsent ? heard->life : 0;
+}
+
 std::optional<PeerIndex> Leadership::LeaderOf(const Placement& placement,
                                               PlaceMask passed_over) const {
   std::optional<PeerIndex> best;
@@ -114,13 +119,23 @@ void Leadership::Announce(MonotonicTime now, bool enabled) {
   if (next.fitness != announced_.fitness) resignation_.reset();
   announced_ = next;
   enabled_ = enabled;
+  BeginTerm(now);
+}
+
+void Leadership::BeginTerm(MonotonicTime now) {
   ++term_;
   patient_until_ = now + kHandoverMax;
   for (PeerState& state : states_) {
     state.sent_at.reset();
-    if (!enabled) state.assumed = wire::Fitness::kFit;
+    if (!enabled_) state.assumed = wire::Fitness::kFit;
   }
   news_ = true;
+}
+
+void Leadership::Retake(MonotonicTime now) {
+  if (!enabled_) return;
+  takes_over_ = true;
+  BeginTerm(now);
 }
 
 void Leadership::Notify(MonotonicTime now, PeerIndex peer, std::vector<wire::Send>* sends) {

@@ -50,6 +50,8 @@ class Leadership {
   wire::Fitness FitnessOf(PeerIndex peer) const;
   // Whether the peer takes part in handovers.
   bool Announces(PeerIndex peer) const { return StateOf(peer).heard.has_value(); }
+  // 0: it is unknown, or the peer is starting or stopping.
+  uint64_t LifeOf(PeerIndex peer) const;
 
   // Whether this node may begin a command on a key that it leads. False during a handover.
   bool MayLead(const Placement& placement) const;
@@ -62,6 +64,9 @@ class Leadership {
   // These take effect on the others with the next Advance.
   void Want(const Standing& standing) { wanted_ = standing; }
   void Receive(PeerIndex from, const wire::LeaderNotice& notice);
+  // This node has stood still, so others may have taken over its keys. It takes them back as if it
+  // had become fit again.
+  void Retake(MonotonicTime now);
   // The connection to the peer was made or lost.
   void Reset(PeerIndex peer);
 
@@ -98,6 +103,7 @@ class Leadership {
   uint64_t next_ticket() const { return first_ticket_ + commands_.size(); }
   bool Passed(MonotonicTime now, Barrier* barrier) const;
   void Announce(MonotonicTime now, bool enabled);
+  void BeginTerm(MonotonicTime now);
   void Notify(MonotonicTime now, PeerIndex peer, std::vector<wire::Send>* sends);
 
   const Peers& peers_;

@@ -60,8 +60,12 @@ void Node::PeerUp(Now now, NodeId peer) {
   if (const auto index = core_->peers.Meet(peer)) core_->PeerUp(now, *index);
 }
 
-void Node::PeerDown(Now now, NodeId peer) {
-  if (const auto index = core_->peers.Find(peer)) core_->PeerDown(now, *index);
+void Node::PeerDown(Now now, NodeId peer, bool closed) {
+  if (const auto index = core_->peers.Find(peer)) core_->PeerDown(now, *index, closed);
+}
+
+void Node::PeerBusy(Now now, NodeId peer) {
+  if (const auto index = core_->peers.Find(peer)) core_->hangs.Heard(now.monotonic, *index);
 }
 
 void Node::PauseTransactions(Now now, Duration length) {
@@ -122,6 +126,7 @@ bool Node::hands_over() const { return core_->router.leadership().handing_over()
 void Node::TakeEffects(Effects* effects) {
   effects->clear();
   core_->commands().EndTurn(core_->peers, &core_->effects);
+  core_->journal.EndTurn(&core_->effects);
   if (!core_->effects.empty()) effects->swap(core_->effects);
 }
 

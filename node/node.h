@@ -181,7 +181,10 @@ class Node {
   void Follow(Now now, BucketTable buckets);
   // What the transport knows: whether messages to `peer` have a way now.
   void PeerUp(Now now, NodeId peer);
-  void PeerDown(Now now, NodeId peer);
+  // `closed`: by the peer's machine, after all that it has sent over the connection was received.
+  void PeerDown(Now now, NodeId peer, bool closed = false);
+  // The peer's process runs, although its event loop has been busy for long.
+  void PeerBusy(Now now, NodeId peer);
   // Whether the store refuses what needs room (storage/store.h): clients' puts then go to another
   // owner, which finds a stand-in for this one, and this node resigns as a key leader.
   // Caches stop growing then; they shrink if the store refuses `caches_too`.
@@ -228,7 +231,7 @@ class Node {
   size_t operations_in_flight() const;
   size_t background_in_flight() const;
   // Each is within its bound after every call, or the node is wrong.
-  static constexpr size_t kTables = 9;
+  static constexpr size_t kTables = 10;
   std::array<TableSize, kTables> Tables() const;
   // The oldest moment at which one of the other owners of one of this node's partitions was last
   // found to hold the same as this node; nullopt: one never was, or nobody compares.

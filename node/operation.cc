@@ -1,5 +1,6 @@
 #include "node/operation.h"
 
+#include "node/requests/forward_op.h"
 #include "node/requests/inbox.h"
 #include "node/requests/write_router.h"
 
@@ -7,6 +8,12 @@ namespace eddy::node {
 
 void Answer(OpContext& context, const Origin& origin, wire::ClientReply&& reply) {
   reply.id = origin.request;
+  if (origin.command.repeated && !origin.forwarder && reply.error &&
+      reply.error->code != Code::kUnknownOutcome) {
+    // The refusal is only about the last try.
+    context.counters.Add(Count::kUnknownOutcomes);
+    reply.error = LeaderFailed();
+  }
   context.router.Answered(origin, reply);
   if (origin.program != 0) {
     context.inbox.parts.push_back({origin.program, std::move(reply)});

@@ -91,6 +91,7 @@ struct Origin {
   std::optional<MonotonicTime> waits_since = {};
   LanePosition position = {};
   uint64_t ticket = 0;  // of a command that this node runs as the key leader (node/leadership.h)
+  wire::CommandId command = {};
 };
 
 // A read of a linearizable bucket that has met a change which may or may not come to be, or a key
@@ -105,6 +106,9 @@ struct Unsettled {
   wire::ClientRequest request;
 };
 struct Inbox;
+class BatchJournal;
+class HangDetector;
+class Receipts;
 class WriteRouter;
 
 // What handlers may look at and act through; lives for one call.
@@ -121,6 +125,9 @@ struct OpContext {
   Effects& effects;
   Inbox& inbox;
   WriteRouter& router;
+  HangDetector& hangs;
+  Receipts& receipts;
+  BatchJournal& journal;
   // Whose answer this call is about, and when that one was asked.
   struct Heard {
     PeerIndex peer = kSelf;

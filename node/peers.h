@@ -62,13 +62,17 @@ class Peers {
   void Believe(PeerIndex peer, gossip::Liveness liveness) {
     peers_[peer.value].liveness = liveness;
   }
+  // It is unreachable until it is heard again (node/hang_detector.h).
+  void NoteHung(PeerIndex peer) { peers_[peer.value].hung = true; }
   void Heard(PeerIndex peer) {
+    peers_[peer.value].hung = false;
     gossip::Liveness& liveness = peers_[peer.value].liveness;
     if (gossip::IsDoubt(liveness)) liveness = gossip::Liveness::kAlive;
   }
   bool Reachable(PeerIndex peer) const {
     const Peer& state = peers_[peer.value];
-    return state.connected && !state.shunned && state.liveness <= gossip::Liveness::kSuspect;
+    return state.connected && !state.shunned && !state.hung &&
+           state.liveness <= gossip::Liveness::kSuspect;
   }
 
   // It has said goodbye, and is still connected or connected again.
@@ -115,6 +119,7 @@ class Peers {
     NodeId id;
     bool connected = false;
     bool shunned = false;
+    bool hung = false;
     bool takes_brief = false;
     gossip::Liveness liveness = gossip::Liveness::kAlive;
     uint32_t unanswered = 0;

@@ -62,6 +62,7 @@ eddy_library(eddy_server
   SOURCES admission.cc backup_keeper.cc auth/door_access.cc inspector.cc key_lister.cc monitor/key_samples.cc monitor/key_tracer.cc key_watch.cc monitor/latencies.cc monitor/log_sink.cc monitor/metrics.cc process.cc
           reader_pool.cc service_manager.cc shard.cc monitor/slow_operations.cc store_runner.cc sync_thread.cc watchdog.cc
           data_directory.cc event_loop.cc listeners.cc reload.cc shutdown.cc admin/admin_router.cc net/exposure.cc net/peer_network.cc net/tls_gates.cc
+          net/busy_beacon.cc
           admin/admin_compact.cc monitor/space_reclaimer.cc
           large_reads.cc
           monitor/disk_monitor.cc monitor/monitor.cc monitor/node_events.cc monitor/node_metrics.cc monitor/readiness_log.cc

@@ -175,12 +175,15 @@ Status Process::OpenPorts(uint64_t files_max, size_t clients_max) {
   hello.doors.shard = config_.shard.value_or(0);
   hello.announced = AnnouncedPorts(config_, hello.doors);
   peers_.emplace(context_,
-                 PeerNetwork::Options{.hello = hello,
-                                      .queues_bytes_max = memory_.peers / 2,
-                                      .input_age = &input_age_,
-                                      .tls = tls_.peer(),
-                                      .faults = faults_.get(),
-                                      .handler = this},
+                 PeerNetwork::Options{
+                     .hello = hello,
+                     .queues_bytes_max = memory_.peers / 2,
+                     .input_age = &input_age_,
+                     .tls = tls_.peer(),
+                     .faults = faults_.get(),
+                     .handler = this,
+                     .last_round = [this] { return loop_.last_round(); },
+                     .on_busy = [this](NodeId peer) { shard_->node().PeerBusy(now(), peer); }},
                  random_.Fork());
   if (Status ok = peers_->Open(); !ok) return ok;
   listeners_.emplace(context_, Listeners::Options{.hello = hello,
@@ -376,10 +379,10 @@ void Process::OnPeerUp(NodeId peer) {
   shard_->node().PeerUp(now(), peer);
 }
 
-void Process::OnPeerDown(NodeId peer) {
+void Process::OnPeerDown(NodeId peer, bool closed) {
   listeners_->shard_interest().Forget(peer);
   cluster_->PeerDown(peer);
-  shard_->PeerDown(peer);
+  shard_->PeerDown(peer, closed);
 }
 
 void Process::OnPeerMessage(NodeId from, wire::PeerMessage&& message) {

@@ -86,7 +86,7 @@ class Process final : private EventLoop::Handler, private PeerHandler, private S
   void OnSignal(int signal) override;
   // PeerHandler
   void OnPeerUp(NodeId peer) override;
-  void OnPeerDown(NodeId peer) override;
+  void OnPeerDown(NodeId peer, bool closed) override;
   void OnPeerMessage(NodeId from, wire::PeerMessage&& message) override;
   void OnPeerAsks(NodeId from, wire::AdminRequest request) override {
     admin_->OnPeerAsks(from, std::move(request));

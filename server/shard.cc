@@ -226,9 +226,9 @@ void Shard::Receive(NodeId from, wire::PeerMessage&& message) {
   Deliver(from, std::move(message));
 }
 
-void Shard::PeerDown(NodeId peer) {
+void Shard::PeerDown(NodeId peer, bool closed) {
   forwarded_.PeerDown(peer);
-  node_.PeerDown(host_.now(), peer);
+  node_.PeerDown(host_.now(), peer, closed);
 }
 
 void Shard::Deliver(NodeId from, wire::PeerMessage&& message) {

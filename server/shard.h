@@ -92,7 +92,7 @@ class Shard {
   void Unblock(uint64_t ticket) { node_.Unblock(host_.now(), ticket); }
   // From another node, for this shard's.
   void Receive(NodeId from, wire::PeerMessage&& message);
-  void PeerDown(NodeId peer);
+  void PeerDown(NodeId peer, bool closed);
   // Verbs of the cluster's, whose results go to the host.
   void Execute(std::vector<storage::StoreVerb>* verbs);
 

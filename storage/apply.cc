@@ -154,10 +154,27 @@ struct VotedChange {
   std::string record;
   std::string holder;
   std::string held;
+  std::optional<std::string> outcomes = {};  // nullopt: as before
 };
 
 VotedChange AsItIs(const Voted& before) {
   return {std::string(before.record), std::string(before.holder), std::string(before.held)};
+}
+
+// No request can have changed the key before.
+bool IsUnwritten(const Voted& key) { return key.accepted.round.number == 0 && key.record.empty(); }
+
+std::string WithOutcome(const Voted& before, Outcome outcome, uint64_t done_below) {
+  // What a key has been asked before it got a list is in none.
+  const Outcomes none(IsUnwritten(before) ? WallTime() : outcome.at);
+  Outcomes noted =
+      before.outcomes.empty() ? none : Outcomes::Decode(before.outcomes).value_or(none);
+  noted.Add(std::move(outcome), done_below);
+  return noted.Encode();
+}
+
+Outcome::State StateOfCommand(bool repeated) {
+  return repeated ? Outcome::State::kResent : Outcome::State::kCommand;
 }
 
 Result<VotedChange> Hold(EditVerb* edit, const HoldWords& hold, const Voted& before,
@@ -167,6 +184,14 @@ Result<VotedChange> Hold(EditVerb* edit, const HoldWords& hold, const Voted& bef
   if (!before.holder.empty()) {
     before.holder == hold.transaction ? answer.Status("OK") : answer.Bulk(before.holder);
     return change;
+  }
+  if (!hold.command.IsNone()) {
+    const auto done = ReplyToCommand(before.outcomes, hold.command, hold.repeated, edit->terms.now);
+    if (!done.has_value() || done->has_value()) {
+      answer.Integer(done.has_value() ? 1 : 0);
+      if (done.has_value()) answer.Bulk(**done);
+      return change;
+    }
   }
   if (VersionAt(before.record) != hold.version) {
     answer.Null();
@@ -185,6 +210,15 @@ Result<VotedChange> Hold(EditVerb* edit, const HoldWords& hold, const Voted& bef
   }
   change.holder = hold.transaction;
   change.held = *std::move(held);
+  if (!hold.command.IsNone()) {
+    change.outcomes = WithOutcome(before,
+                                  {.request = hold.command,
+                                   .at = hold.now,
+                                   .reply = std::string(hold.reply),
+                                   .state = StateOfCommand(hold.repeated),
+                                   .tentative = true},
+                                  hold.done_below);
+  }
   answer.Status("OK");
   return change;
 }
@@ -199,7 +233,13 @@ Result<VotedChange> ChangeVoted(EditVerb* edit, const Voted& before, uint64_t re
   if (const auto settle = SettleIn(*words)) {
     types::ReplyWriter(reply).Status("OK");
     if (settle->transaction != before.holder) return AsItIs(before);
-    return VotedChange{std::string(settle->committed ? before.held : before.record), {}, {}};
+    VotedChange change{std::string(settle->committed ? before.held : before.record), {}, {}};
+    if (!Outcomes::HasCommands(before.outcomes)) return change;
+    Result<Outcomes> outcomes = Outcomes::Decode(before.outcomes);
+    if (!outcomes.has_value()) return std::unexpected(outcomes.error());
+    outcomes->Settle(settle->committed);
+    change.outcomes = outcomes->Encode();
+    return change;
   }
   if (!before.holder.empty()) return Fail(Code::kBusy, "a transaction holds the key; try again");
   Result<std::string> record = RunEdit(edit, edit->words, before.record, remembered_since, reply);
@@ -217,13 +257,16 @@ std::string DigestText(std::string_view record) {
   return text;
 }
 
-// No request can have changed the key before.
-bool IsUnwritten(const Voted& key) { return key.accepted.round.number == 0 && key.record.empty(); }
-
 }  // namespace
 
 Result<bool> WasDone(const EditVerb::Request& request, const Voted& before, WallTime now,
                      std::string* reply) {
+  if (request.is_command) {
+    auto done = ReplyToCommand(before.outcomes, request.id, request.repeated, now);
+    if (!done.has_value()) return std::unexpected(done.error());
+    if (done->has_value()) *reply = **done;
+    return done->has_value();
+  }
   const auto unknown = [](std::string_view why) {
     return Fail(Code::kUnknownOutcome, fmt::format("{}; read the key before you repeat it", why));
   };
@@ -249,16 +292,14 @@ Result<bool> WasDone(const EditVerb::Request& request, const Voted& before, Wall
 
 std::string NoteOutcome(const EditVerb::Request& request, const Voted& before,
                         std::string_view record, const std::string& reply, WallTime now) {
-  const bool begins = before.outcomes.empty();
-  if (begins && !request.begins_list) return {};
-  // What a key has been asked before it got a list is in none.
-  const Outcomes none(IsUnwritten(before) ? WallTime() : now);
-  // A list that is there was decoded before.
-  Outcomes noted = begins ? none : Outcomes::Decode(before.outcomes).value_or(none);
-  noted.Add(
-      {.request = request.id, .at = now, .reply = request.shows_key ? DigestText(record) : reply},
+  if (before.outcomes.empty() && !request.begins_list) return {};
+  return WithOutcome(
+      before,
+      {.request = request.id,
+       .at = now,
+       .reply = request.shows_key ? DigestText(record) : request.reply.value_or(reply),
+       .state = request.is_command ? StateOfCommand(request.repeated) : Outcome::State::kOfClient},
       request.done_below);
-  return noted.Encode();
 }
 
 namespace {
@@ -334,15 +375,18 @@ Result<std::string> ApplyVotedEdit(EditVerb* edit, std::string_view stored,
       change->record = EncodeRecord(*there);
     }
   }
+  // A resent command is recorded even if it changes nothing, or its first try could still do so.
+  const bool is_resent = edit->request && edit->request->is_command && edit->request->repeated;
+  const bool is_news = edit->request && !was_done && (change->record != before.record || is_resent);
   lattice::Ballot accepted = before.accepted;
-  if (change->record != before.record || change->holder != before.holder ||
+  if (is_news || change->record != before.record || change->holder != before.holder ||
       accepted.round != round || has_outcomes) {
     accepted = {round, terms.first_counter + terms.dots - 1};
   }
-  const bool is_news = edit->request && !was_done && change->record != before.record;
   const std::string outcomes =
-      is_news ? NoteOutcome(*edit->request, before, change->record, applied->reply, terms.now)
-              : std::string(before.outcomes);
+      change->outcomes ? *std::move(change->outcomes)
+      : is_news ? NoteOutcome(*edit->request, before, change->record, applied->reply, terms.now)
+                : std::string(before.outcomes);
   return EncodeVoted({.accepted = accepted,
                       .promised = round,
                       .record = change->record,
@@ -439,6 +483,7 @@ Result<std::string> Apply(StoreVerb* verb, std::string_view stored, uint64_t rem
   if (auto* remove = std::get_if<DeleteVerb>(&verb->action)) return ApplyDelete(*remove, stored);
   if (auto* remove = std::get_if<RemoveVerb>(&verb->action)) return ApplyRemove(*remove, stored);
   auto& join = std::get<JoinVerb>(verb->action);
+  if (join.replaces) return std::move(join.record);
   if (!IsVoted(join.record) || verb->background) return JoinRecords(&join, stored, newest, applied);
   // Somebody counts the votes.
   Result<std::string> joined = JoinVoted(join.record, stored);

@@ -235,6 +235,9 @@ Result<Identity> OpenIdentity(Engine* engine, const Owner& owner, Random* random
     if (Status read = ReadHints(engine, &identity.hints); !read.has_value()) {
       return std::unexpected(read.error());
     }
+    Result<ResendRows> resend = ReadResendRows(engine);
+    if (!resend.has_value()) return std::unexpected(resend.error());
+    identity.resend = *std::move(resend);
     Result<std::vector<TokenRange>> damaged = ReadDamage(engine);
     if (!damaged.has_value()) return std::unexpected(damaged.error());
     identity.damaged = *std::move(damaged);

@@ -17,6 +17,8 @@
 //   witness/<actor>   a lease that another node announced (node/actor_lease.h)
 //   damaged/<range>   tokens for which this replica does not answer (storage/damage.h)
 //   summaries         every chunk has its summary (storage/chunk_summaries.h)
+//   journal/<page>, revoked/<node>: see storage/resend_rows.h
+//   expiries          keyspace events that are still to come (server/key_watch.h); after a stop
 #pragma once
 
 #include <cstdint>
@@ -32,6 +34,7 @@
 #include "storage/damage.h"
 #include "storage/engine.h"
 #include "storage/hint_ledger.h"
+#include "storage/resend_rows.h"
 
 namespace eddy::storage {
 
@@ -52,6 +55,8 @@ inline constexpr uint32_t kFormatOfDeathTimes = 9;
 // Nor these pending entries, and they would let summaries of chunks become outdated.
 inline constexpr uint32_t kFormatOfPendingChunks = 9;
 inline constexpr uint32_t kFormatOfSummaries = 9;
+// With the rows of storage/resend_rows.h, or outcomes of commands (storage/outcomes.h).
+inline constexpr uint32_t kFormatOfResends = 10;
 
 // Counters are leased in blocks of this size: one durable write per so many dots, and as many
 // numbers lost per crash.
@@ -86,6 +91,7 @@ struct Identity {
   // Partitions whose hash trees the store knows from the start: whoever restores them
   // (storage/kept_trees.h) says so here.
   std::vector<uint32_t> trees = {};
+  ResendRows resend = {};
 };
 
 // Whose a directory is to be.

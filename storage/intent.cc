@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "base/bytes.h"
 #include "base/hash.h"
 #include "base/words.h"
 #include "model/types/command.h"
@@ -35,8 +36,17 @@ std::string PackVote(const VoteWords& vote) {
 std::string PackHold(const HoldWords& hold) {
   const std::string_view name = kHolds[static_cast<size_t>(hold.mode)];
   const std::string now = std::to_string(hold.now.time_since_epoch().count());
-  return PackWords(
-      std::vector<std::string_view>{name, hold.transaction, hold.version, now, hold.words});
+  std::vector<std::string_view> words{name, hold.transaction, hold.version, now, hold.words};
+  std::string command;
+  if (!hold.command.IsNone()) {
+    AppendU64(&command, hold.command.client);
+    AppendVarint(&command, hold.command.sequence);
+    AppendVarint(&command, hold.done_below);
+    AppendVarint(&command, hold.repeated ? 1 : 0);
+    AppendBytes(&command, hold.reply);
+    words.emplace_back(command);
+  }
+  return PackWords(words);
 }
 
 std::string PackSettle(const SettleWords& settle) {
@@ -51,7 +61,7 @@ std::optional<VoteWords> VoteIn(std::span<const std::string_view> words) {
 
 std::optional<HoldWords> HoldIn(std::span<const std::string_view> words) {
   const auto name = std::ranges::find(kHolds, words[0]);
-  if (words.size() != 5 || name == kHolds.end()) return std::nullopt;
+  if ((words.size() != 5 && words.size() != 6) || name == kHolds.end()) return std::nullopt;
   int64_t now = 0;
   const auto [end, error] =
       std::from_chars(words[3].data(), words[3].data() + words[3].size(), now);
@@ -60,8 +70,15 @@ std::optional<HoldWords> HoldIn(std::span<const std::string_view> words) {
                      types::MannerOf(*inner) != types::Manner::kUnknown &&
                      types::MannerOf(*inner) != types::Manner::kLooks;
   if (!sound) return std::nullopt;
-  return HoldWords{words[1], words[2], WallTime(std::chrono::milliseconds(now)), words[4],
-                   static_cast<HoldWords::Mode>(name - kHolds.begin())};
+  HoldWords hold{words[1], words[2], WallTime(std::chrono::milliseconds(now)), words[4],
+                 static_cast<HoldWords::Mode>(name - kHolds.begin())};
+  if (words.size() == 5) return hold;
+  ByteReader reader(words[5]);
+  hold.command = {reader.U64(), reader.Varint()};
+  hold.done_below = reader.Varint();
+  hold.repeated = reader.Varint() != 0;
+  hold.reply = reader.Bytes();
+  return reader.AtEnd() ? std::optional(hold) : std::nullopt;
 }
 
 std::optional<SettleWords> SettleIn(std::span<const std::string_view> words) {

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/ids.h"
 #include "base/time.h"
 
 namespace eddy::storage {
@@ -17,7 +18,8 @@ namespace eddy::storage {
 // what `words` make of it at `now`.
 //
 // Answers a status where it is held, the holder as a string where that is another one, and null
-// where the key has another version.
+// where the key has another version. If `command` has taken effect before, it holds nothing, and
+// answers the integer 1 followed by the recorded reply as a string, or 0 if that is unknown.
 struct HoldWords {
   // The store runs only the first. The others are for a key with chunks, and its leader runs them.
   enum class Mode : uint8_t {
@@ -31,6 +33,12 @@ struct HoldWords {
   WallTime now;
   std::string_view words;  // packed
   Mode mode = Mode::kRecord;
+  // Not none: the command that the transaction serves (wire::CommandId). `reply` is recorded as
+  // its outcome if the transaction commits.
+  RequestId command = {};
+  uint64_t done_below = 0;
+  bool repeated = false;
+  std::string_view reply = {};
 };
 // Lets it go, unless another one holds it: as it is, or as it was to become. Answers a status.
 struct SettleWords {

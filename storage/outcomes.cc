@@ -11,6 +11,7 @@ namespace {
 
 // Whoever did a request and whoever is sent it again may have clocks that differ by so much.
 constexpr auto kClocksApartMax = Outcomes::kKeptFor / 2;
+constexpr uint8_t kTentativeBit = 0x80;
 
 void AppendTime(std::string* out, WallTime time) {
   AppendVarint(out, static_cast<uint64_t>(time.time_since_epoch().count()));
@@ -24,9 +25,15 @@ WallTime ReadTime(ByteReader* reader) {
 Result<Outcomes> Outcomes::Decode(std::string_view encoded) {
   ByteReader reader(encoded);
   Outcomes outcomes;
+  const bool has_commands = HasCommands(encoded);
+  if (has_commands) reader.U8();
   outcomes.forgotten_ = ReadTime(&reader);
+  if (has_commands) outcomes.evicted_ = ReadTime(&reader);
   while (reader.ok() && !reader.AtEnd()) {
     Outcome& outcome = outcomes.kept_.emplace_back();
+    const uint8_t state = has_commands ? reader.U8() : uint8_t{0};
+    outcome.state = static_cast<Outcome::State>(state & ~kTentativeBit);
+    outcome.tentative = (state & kTentativeBit) != 0;
     outcome.request.client = reader.BigEndian64();
     outcome.request.sequence = reader.BigEndian64();
     outcome.at = ReadTime(&reader);
@@ -40,8 +47,12 @@ Result<Outcomes> Outcomes::Decode(std::string_view encoded) {
 
 std::string Outcomes::Encode() const {
   std::string encoded;
+  if (evicted_) encoded.push_back(kSecondForm);
   AppendTime(&encoded, forgotten_);
+  if (evicted_) AppendTime(&encoded, *evicted_);
   for (const Outcome& outcome : kept_) {
+    const int state = static_cast<int>(outcome.state) | (outcome.tentative ? kTentativeBit : 0);
+    if (evicted_) encoded.push_back(static_cast<char>(state));
     AppendBigEndian64(&encoded, outcome.request.client);
     AppendBigEndian64(&encoded, outcome.request.sequence);
     AppendTime(&encoded, outcome.at);
@@ -59,17 +70,66 @@ bool Outcomes::MayHaveForgotten(WallTime sent_at, WallTime now) const {
   return sent_at <= std::max(forgotten_, now - kKeptFor) + kClocksApartMax;
 }
 
+bool Outcomes::MayHaveEvicted(WallTime now) const {
+  // A node resends a command within a few minutes at most, which leaves the rest for the clocks.
+  return evicted_ && *evicted_ != WallTime() && now <= *evicted_ + kKeptFor;
+}
+
 void Outcomes::Add(Outcome outcome, uint64_t done_below) {
+  using State = Outcome::State;
+  const auto was_heard = [&](const Outcome& each) {
+    return each.request.client == outcome.request.client && each.request.sequence < done_below;
+  };
+  size_t bytes = outcome.reply.size();
+  for (Outcome& each : kept_) {
+    if (!was_heard(each)) {
+      bytes += each.reply.size();
+    } else if (each.state == State::kResent) {
+      each.state = State::kResentAndHeard;
+      each.reply.clear();
+    }
+  }
   std::erase_if(kept_, [&](const Outcome& each) {
-    const bool heard =
-        each.request.client == outcome.request.client && each.request.sequence < done_below;
-    return heard || each.at + kKeptFor < outcome.at;
+    return (was_heard(each) && each.state != State::kResentAndHeard) ||
+           each.at + kKeptFor < outcome.at;
   });
-  if (outcome.reply.size() > kReplyBytesMax) outcome.reply.clear();
+  const bool is_command = outcome.state != State::kOfClient;
+  if (is_command && !evicted_) evicted_ = WallTime();
+  const bool may_be_long = is_command && bytes <= kRepliesBytesMax;
+  if (outcome.reply.size() > (may_be_long ? kCommandReplyBytesMax : kReplyBytesMax)) {
+    outcome.reply.clear();
+  }
   kept_.push_back(std::move(outcome));
   if (kept_.size() <= kMax) return;
-  forgotten_ = std::max(forgotten_, kept_.front().at);
-  kept_.erase(kept_.begin());
+  auto oldest = std::ranges::find(kept_, State::kResentAndHeard, &Outcome::state);
+  if (oldest == kept_.end()) {
+    oldest = std::ranges::find(kept_.begin(), kept_.end() - 1, State::kOfClient, &Outcome::state);
+    if (oldest == kept_.end() - 1) oldest = kept_.begin();
+    forgotten_ = std::max(forgotten_, oldest->at);
+    if (oldest->state != State::kOfClient) evicted_ = std::max(*evicted_, oldest->at);
+  }
+  kept_.erase(oldest);
+}
+
+void Outcomes::Settle(bool committed) {
+  if (kept_.empty() || !std::exchange(kept_.back().tentative, false)) return;
+  if (!committed) kept_.pop_back();
+}
+
+Result<std::optional<std::string>> ReplyToCommand(std::string_view outcomes, RequestId command,
+                                                  bool repeated, WallTime now) {
+  if (!Outcomes::HasCommands(outcomes)) return std::nullopt;
+  const Result<Outcomes> list = Outcomes::Decode(outcomes);
+  if (!list.has_value()) return std::unexpected(list.error());
+  const Outcome* const done = list->Find(command);
+  if (done != nullptr && !done->reply.empty()) return done->reply;
+  if (done != nullptr) {
+    return Fail(Code::kUnknownOutcome, "the command took effect, but its reply was not kept");
+  }
+  if (!repeated || !list->MayHaveEvicted(now)) return std::nullopt;
+  return Fail(
+      Code::kUnknownOutcome,
+      "the key's previous leader may have run the command; read the key before you repeat it");
 }
 
 }  // namespace eddy::storage

@@ -2,16 +2,22 @@
 // record (storage/voted.h) and voted for like that, so whichever owner a request comes to again
 // answers it and does not do it twice. Pure.
 //
-//   outcomes = forgotten(varint) (client(be64) sequence(be64) at(varint) reply(bytes))*
+//   outcomes = forgotten(varint) outcome*
+//   outcomes = 1(varint) forgotten(varint) evicted(varint) (state(1 byte) outcome)*
+//   outcome = client(be64) sequence(be64) at(varint) reply(bytes)
 //
 // An outcome goes when its client says that it has its answer (the idea is RIFL's), or after
 // kKeptFor. Of more than kMax the oldest is forgotten, and `forgotten` is when that one was done.
 // Times are milliseconds since 1970.
+//
+// The second form begins with the first command that a node may resend (wire::CommandId). Such a
+// command is always recorded, so only `evicted` limits what the list says about it.
 #pragma once
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,9 +29,21 @@
 namespace eddy::storage {
 
 struct Outcome {
+  // Numbers are stored; never renumber.
+  enum class State : uint8_t {
+    kOfClient = 0,  // the request had its id from its client
+    kCommand = 1,
+    // The command was resent. Its first try may still reach a leader, so the outcome stays after
+    // its reply was heard.
+    kResent = 2,
+    kResentAndHeard = 3,
+  };
+
   RequestId request;
   WallTime at;        // when it was done, by the clock of whoever did it
   std::string reply;  // empty: was too long to be kept
+  State state = State::kOfClient;
+  bool tentative = false;  // the transaction that holds the key has not ended
 };
 
 class Outcomes {
@@ -34,22 +52,40 @@ class Outcomes {
   // By clocks that may be apart by half of it.
   static constexpr std::chrono::minutes kKeptFor{10};
   static constexpr size_t kReplyBytesMax = 256;
+  // Of commands, whose replies are often jobs: one, and all together.
+  static constexpr size_t kCommandReplyBytesMax = 16 * 1024;
+  static constexpr size_t kRepliesBytesMax = 256 * 1024;
 
   // `forgotten`: what was done by then is in no list; the default: nothing was.
   explicit Outcomes(WallTime forgotten = {}) : forgotten_(forgotten) {}
   [[nodiscard]] static Result<Outcomes> Decode(std::string_view encoded);
   std::string Encode() const;
+  // Whether the encoded list has the second form.
+  static bool HasCommands(std::string_view encoded) { return encoded.starts_with(kSecondForm); }
 
   // Null: not done, or forgotten.
   const Outcome* Find(RequestId request) const;
   // Whether a request that was sent first at that time may have been done and forgotten by now.
   bool MayHaveForgotten(WallTime sent_at, WallTime now) const;
+  // Likewise, for a command that is being resent.
+  bool MayHaveEvicted(WallTime now) const;
   // `done_below`: the same client has the answers of all requests with a lesser sequence.
   void Add(Outcome outcome, uint64_t done_below);
+  // Keeps or drops the tentative outcome, if there is one.
+  void Settle(bool committed);
 
  private:
+  static constexpr char kSecondForm = 1;
+
   WallTime forgotten_;
-  std::vector<Outcome> kept_;  // oldest first
+  std::optional<WallTime> evicted_;  // set: it has the second form
+  std::vector<Outcome> kept_;        // oldest first
 };
+
+// The reply that the encoded list has for a command; nullopt: the command has not taken effect.
+// kUnknownOutcome where the list cannot tell, or lacks the reply. `repeated`: it was resent.
+[[nodiscard]] Result<std::optional<std::string>> ReplyToCommand(std::string_view outcomes,
+                                                                RequestId command, bool repeated,
+                                                                WallTime now);
 
 }  // namespace eddy::storage

@@ -12,6 +12,7 @@
 #include "model/record/sibling_bytes.h"
 #include "model/types/chunks/chunks.h"
 #include "storage/chunk_log.h"
+#include "storage/outcomes.h"
 #include "storage/record_patch.h"
 #include "storage/voted.h"
 
@@ -143,7 +144,7 @@ uint32_t FormatNeeded(std::string_view encoded) {
     const auto row = DecodeVoted(encoded);
     if (row && (HasVotedChunks(row->record) || HasVotedChunks(row->held))) return 10;
     const auto format = static_cast<uint8_t>(encoded.front());
-    if (format == kOutcomesFormat) return 7;
+    if (format == kOutcomesFormat) return row && Outcomes::HasCommands(row->outcomes) ? 10 : 7;
     return format == kHeldFormat ? 6 : 4;
   }
   if (HasChunks(encoded)) return 5;

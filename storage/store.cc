@@ -124,8 +124,9 @@ bool Store::Execute(StoreVerb* verb, Fetch* fetch, std::vector<StoreResult>* res
 bool Store::Execute(const Call& call, PutMetaVerb* meta) {
   if (!meta->actor.IsNone()) actor_ = meta->actor;
   NeedFormat(meta->format);
-  StageMeta(std::move(call.verb->key), std::move(meta->value));
-  staged_.push_back(Waiting{call.verb->id, Durability::kSync, {}, {}, {}, {}});
+  StageMeta(std::move(call.verb->key),
+            meta->value.empty() ? std::nullopt : std::optional(std::move(meta->value)));
+  staged_.push_back(Waiting{call.verb->id, call.verb->durability, {}, {}, {}, {}});
   return true;
 }
 

@@ -107,6 +107,9 @@ struct EditVerb {
     bool repeated = false;    // it may have been done already
     bool shows_key = false;   // its client wants the context of what it has made, and no reply
     bool begins_list = false;  // every member can read a list of outcomes, also where there is none
+    // The id is a wire::CommandId, so every leader that has done it has recorded its outcome.
+    bool is_command = false;
+    std::optional<std::string> reply = {};  // to record instead of the edit's own
   };
   std::optional<Request> request = {};
 };
@@ -135,6 +138,8 @@ struct JoinVerb {
   std::string record;  // encoded, or a patch (storage/record_patch.h)
   // The result then has the record that was stored before, unless `record` plainly includes that.
   bool overwrites = false;
+  // Nothing is joined: `record`, which may be empty, takes the place of what is stored.
+  bool replaces = false;
 };
 
 // Removes the record if it is still the one with this digest. Result: kDurable, with the record
@@ -221,9 +226,9 @@ struct SummaryVerb {
   Step step = Step::kBegin;
 };
 
-// A row of Space::kMeta, always synced. Result: kDurable only.
+// A row of Space::kMeta, always logged. Result: kDurable only.
 struct PutMetaVerb {
-  std::string value;
+  std::string value;  // empty: the row is removed
   // Of the actor's row: whose dots are ours from this verb on. What the actor before it has written
   // is then as good as anybody's.
   ActorId actor = {};

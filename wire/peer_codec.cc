@@ -147,11 +147,12 @@ Offset<flat::WriteRequest> ToBody(FlatBufferBuilder* builder, const WriteRequest
   }
   const auto record = ToBytes(builder, request.record);
   const auto key = ToBytesAlways(builder, request.key);
+  const auto receipts = ToBytes(builder, request.receipts);
   const flat::Id hint_for = ToId(request.hint_for);
   return flat::CreateWriteRequest(
       *builder, key, record, static_cast<flat::Durability>(request.durability),
       ToMicroseconds(request.budget), request.hint_for.IsNone() ? nullptr : &hint_for,
-      request.background, more, request.uses_reserve, request.overwrites);
+      request.background, more, request.uses_reserve, request.overwrites, receipts);
 }
 Offset<flat::WriteReply> ToBody(FlatBufferBuilder* builder, const WriteReply& reply) {
   const auto error = ToError(builder, reply.error);
@@ -160,13 +161,15 @@ Offset<flat::WriteReply> ToBody(FlatBufferBuilder* builder, const WriteReply& re
 }
 Offset<flat::ForwardRequest> ToBody(FlatBufferBuilder* builder, const ForwardRequest& forward) {
   const auto request = ToClientRequest(builder, forward.request);
+  const flat::RequestId command = ToRequestId(forward.command.id);
   return flat::CreateForwardRequest(
       *builder, request,
       forward.waited ? flatbuffers::Optional<uint64_t>(ToMicroseconds(*forward.waited))
                      : flatbuffers::nullopt,
       forward.passed_over ? flatbuffers::Optional<uint64_t>(*forward.passed_over)
                           : flatbuffers::nullopt,
-      forward.round);
+      forward.round, forward.command ? &command : nullptr, forward.command.done_below,
+      forward.command.repeated);
 }
 Offset<flat::ForwardReply> ToBody(FlatBufferBuilder* builder, const ForwardReply& forward) {
   const auto reply = ToClientReply(builder, forward.reply);
@@ -182,7 +185,24 @@ Offset<flat::LeaseAnnouncement> ToBody(FlatBufferBuilder* builder, const LeaseAn
   return flat::CreateLeaseAnnouncement(*builder, &actor, lease.begin, lease.end, lease.boot);
 }
 Offset<flat::LeaseAnswer> ToBody(FlatBufferBuilder* builder, const LeaseAnswer& answer) {
-  return flat::CreateLeaseAnswer(*builder, answer.granted);
+  return flat::CreateLeaseAnswer(*builder, answer.granted, answer.revoked_life);
+}
+Offset<flat::OutcomeRequest> ToBody(FlatBufferBuilder* builder, const OutcomeRequest& request) {
+  const auto replicas = builder->CreateVectorOfStructs<flat::Id>(
+      request.replicas.size(), [&](size_t i, flat::Id* id) { *id = ToId(request.replicas[i]); });
+  const flat::RequestId command = ToRequestId(request.command);
+  const flat::Id leader = ToId(request.leader);
+  return flat::CreateOutcomeRequest(*builder, &command, &leader, request.life, replicas,
+                                    request.copies);
+}
+Offset<flat::OutcomeReply> ToBody(FlatBufferBuilder* builder, const OutcomeReply& reply) {
+  const auto result = ToBytes(builder, reply.result);
+  return flat::CreateOutcomeReply(*builder, static_cast<uint8_t>(reply.finding),
+                                  ToMicroseconds(reply.complete_for), result);
+}
+Offset<flat::FailureNotice> ToBody(FlatBufferBuilder* builder, const FailureNotice& notice) {
+  const flat::Id node = ToId(notice.node);
+  return flat::CreateFailureNotice(*builder, static_cast<uint8_t>(notice.kind), &node);
 }
 
 Offset<flat::TreeRequest> ToBody(FlatBufferBuilder* builder, const TreeRequest& request) {
@@ -391,7 +411,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::WriteRequest& flat) {
                       .background = flat.background(),
                       .more = std::move(more),
                       .uses_reserve = flat.uses_reserve(),
-                      .overwrites = flat.overwrites()};
+                      .overwrites = flat.overwrites(),
+                      .receipts = std::string(FromBytes(flat.receipts()))};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::WriteReply& flat) {
   WriteReply reply{.op = op,
@@ -410,6 +431,7 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::ForwardRequest& flat) {
   if (flat.waited_us()) forward.waited = FromMicroseconds(*flat.waited_us());
   if (flat.passed_over()) forward.passed_over = *flat.passed_over();
   forward.round = flat.round();
+  forward.command = {FromRequestId(flat.command()), flat.done_below(), flat.repeated()};
   return forward;
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::ForwardReply& flat, size_t payload_bytes) {
@@ -438,7 +460,38 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::LeaseAnnouncement& flat) {
                            .boot = flat.boot()};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::LeaseAnswer& flat) {
-  return LeaseAnswer{.op = op, .granted = flat.granted()};
+  return LeaseAnswer{.op = op, .granted = flat.granted(), .revoked_life = flat.revoked_life()};
+}
+Result<PeerMessage> FromBody(uint64_t op, const flat::OutcomeRequest& flat) {
+  constexpr size_t kReplicasMax = 64;
+  OutcomeRequest request{.op = op,
+                         .command = FromRequestId(flat.command()),
+                         .leader = FromId<NodeId>(flat.leader()),
+                         .life = flat.life(),
+                         .copies = flat.copies()};
+  if (flat.replicas() == nullptr) return request;
+  if (flat.replicas()->size() > kReplicasMax || !IsAligned(*flat.replicas())) {
+    return Malformed("outcome request");
+  }
+  for (const flat::Id* id : *flat.replicas()) request.replicas.push_back(FromId<NodeId>(id));
+  return request;
+}
+Result<PeerMessage> FromBody(uint64_t op, const flat::OutcomeReply& flat) {
+  if (flat.finding() > static_cast<uint8_t>(OutcomeReply::Finding::kStored)) {
+    return Fail(Code::kUnsupported, "an outcome of a newer version");
+  }
+  return OutcomeReply{.op = op,
+                      .finding = static_cast<OutcomeReply::Finding>(flat.finding()),
+                      .complete_for = FromMicroseconds(flat.complete_for_us()),
+                      .result = std::string(FromBytes(flat.result()))};
+}
+Result<PeerMessage> FromBody(uint64_t op, const flat::FailureNotice& flat) {
+  if (flat.kind() > static_cast<uint8_t>(FailureNotice::Kind::kReplaced)) {
+    return Fail(Code::kUnsupported, "a failure notice of a newer version");
+  }
+  return FailureNotice{.op = op,
+                       .kind = static_cast<FailureNotice::Kind>(flat.kind()),
+                       .node = FromId<NodeId>(flat.node())};
 }
 
 Result<PeerMessage> FromBody(uint64_t op, const flat::TreeRequest& flat) {
@@ -732,6 +785,12 @@ Result<PeerMessage> DecodePeerMessage(std::string_view payload) {
       return FromBody(op, *message.body_as_DigestReply());
     case flat::PeerBody::LeaderNotice:
       return FromBody(op, *message.body_as_LeaderNotice());
+    case flat::PeerBody::OutcomeRequest:
+      return FromBody(op, *message.body_as_OutcomeRequest());
+    case flat::PeerBody::OutcomeReply:
+      return FromBody(op, *message.body_as_OutcomeReply());
+    case flat::PeerBody::FailureNotice:
+      return FromBody(op, *message.body_as_FailureNotice());
     case flat::PeerBody::NONE:
       break;
   }

@@ -89,6 +89,8 @@ struct WriteRequest {
   bool uses_reserve = false;  // as in storage::StoreVerb
   // It is meant to replace everything (node/requests/overwrite.h). Version 0.1 ignores this.
   bool overwrites = false;
+  // Of the commands whose result this is (node/resend/receipts.h).
+  std::string receipts = {};
 
   friend bool operator==(const WriteRequest&, const WriteRequest&) = default;
 };
@@ -101,6 +103,17 @@ struct WriteReply {
   std::string held = {};
 
   friend bool operator==(const WriteReply&, const WriteReply&) = default;
+};
+
+// Given to a forwarded command by its client's node, which sends the command again if the leader
+// fails (node/resend/resender.h).
+struct CommandId {
+  RequestId id;             // none: it is never sent again
+  uint64_t done_below = 0;  // as in ClientRequest
+  bool repeated = false;    // an earlier try may have taken effect, in a linearizable bucket
+
+  explicit operator bool() const { return !id.IsNone(); }
+  friend bool operator==(const CommandId&, const CommandId&) = default;
 };
 
 // A request that reached a node which is no replica of its key; the receiver coordinates it and
@@ -116,6 +129,7 @@ struct ForwardRequest {
   std::optional<uint64_t> passed_over = {};
   // Not 0: once a request is redirected, so are all that follow with the same or a lesser round.
   uint64_t round = 0;
+  CommandId command = {};
 
   friend bool operator==(const ForwardRequest&, const ForwardRequest&) = default;
 };
@@ -146,6 +160,8 @@ struct LeaseAnswer {
   uint64_t op = 0;
   // False: somebody else leased from `begin` on; the actor must not be used any more.
   bool granted = false;
+  // The last life of the receiver whose unreplicated batches the sender has revoked; 0: none.
+  uint64_t revoked_life = 0;
 
   friend bool operator==(const LeaseAnswer&, const LeaseAnswer&) = default;
 };
@@ -437,12 +453,65 @@ struct LeaderNotice {
   friend bool operator==(const LeaderNotice&, const LeaderNotice&) = default;
 };
 
+// "Has the result of this command reached you from this leader?" (node/resend/outcome_op.h)
+struct OutcomeRequest {
+  uint64_t op = 0;
+  RequestId command;
+  NodeId leader;
+  // Not 0: if it has not, and that life of the leader has ended, revoke its unreplicated batches.
+  uint64_t life = 0;
+  // If it has: copy the records to these replicas, and reply when `copies` of them are durable.
+  std::vector<NodeId> replicas = {};
+  uint8_t copies = 0;
+
+  friend bool operator==(const OutcomeRequest&, const OutcomeRequest&) = default;
+};
+
+struct OutcomeReply {
+  // Numbers travel; never renumber.
+  enum class Finding : uint8_t {
+    kUnknown = 0,
+    kConnected = 1,  // it has not arrived, but still could
+    kStoring = 2,    // ask again
+    kRevoked = 3,    // it has not arrived, and never will
+    kStored = 4,
+  };
+
+  uint64_t op = 0;
+  Finding finding = Finding::kUnknown;
+  // With kRevoked: for how long the sender has kept every receipt from that leader.
+  Duration complete_for{};
+  std::string result = {};  // with kStored: as in ClientReply
+
+  friend bool operator==(const OutcomeReply&, const OutcomeReply&) = default;
+};
+
+// What the sender knows about the failure of `node` (node/hang_detector.h).
+struct FailureNotice {
+  // Numbers travel; never renumber.
+  enum class Kind : uint8_t {
+    kPing = 0,  // `node` is the receiver, which is asked for a kPong
+    kPong = 1,
+    kSilent = 2,    // it does not answer; ping it too
+    kHung = 3,      // it has not answered for long; if it is the receiver, it had not
+    kLost = 4,      // the connection to it has ended
+    kReplaced = 5,  // another node has said kLost, so the sender may lead its keys
+  };
+
+  uint64_t op = 0;
+  Kind kind = Kind::kPing;
+  NodeId node;
+
+  friend bool operator==(const FailureNotice&, const FailureNotice&) = default;
+};
+
 using PeerMessage =
     std::variant<ReadRequest, ReadReply, WriteRequest, WriteReply, ForwardRequest, ForwardReply,
                  LeaseAnnouncement, LeaseAnswer, TreeRequest, TreeReply, SegmentRequest,
                  SegmentReply, JoinRequest, JoinReply, LayoutNews, LayoutBallot, LayoutVote,
                  GossipPacket, GossipState, QuietRequest, QuietReply, FencePassed, ReapRequest,
                  Publication, WaitNotice, DigestRequest, DigestReply, SweepRequest, SweepReply,
-                 CountRequest, CountReply, KeysUsed, LeaderNotice>;
+                 CountRequest, CountReply, KeysUsed, LeaderNotice, OutcomeRequest, OutcomeReply,
+                 FailureNotice>;
 
 }  // namespace eddy::wire

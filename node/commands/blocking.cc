@@ -151,8 +151,12 @@ void Blocking::TakeLeave(OpContext& context, const std::vector<uint64_t>& ticket
 }
 
 void Blocking::PeerDown(OpContext& context, PeerIndex peer) {
-  leaders_changed_ = true;
   room_.LeaveFrom(peer);
+  LeaderFailed(context, peer);
+}
+
+void Blocking::LeaderFailed(OpContext& context, PeerIndex peer) {
+  leaders_changed_ = true;
   std::vector<uint64_t> lost;
   for (const auto& [ticket, client] : clients_.clients()) {
     const bool was_there = client.stage != BlockedClients::Stage::kAsks && client.at == peer;

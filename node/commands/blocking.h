@@ -42,6 +42,8 @@ class Blocking {
   // --- On both.
 
   void PeerDown(OpContext& context, PeerIndex peer);
+  // Clients that wait at this peer ask again elsewhere.
+  void LeaderFailed(OpContext& context, PeerIndex peer);
   // Some keys may have another leader now.
   void NoteNewLeaders() { leaders_changed_ = true; }
   // This node stops: its clients are answered, and those of other nodes wait elsewhere.

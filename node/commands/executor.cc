@@ -7,6 +7,7 @@
 #include "node/commands/large_request.h"
 #include "node/empty_key.h"
 #include "node/requests/write_router.h"
+#include "storage/chunk_log.h"
 #include "storage/intent.h"
 
 namespace eddy::node {
@@ -311,6 +312,16 @@ void Executor::RunPrograms(OpContext& context, Run& run) {
   if (blocking_.DismissLeaving(context, run)) run.outcome.is_guess = false;
   if (run.requests.empty()) return End(context, run, {});
   if (run.error()) return Refuse(context, run, NothingWritten(*run.error()));
+  auto recorded = run.RecordedReply(context.now.wall);
+  if (!recorded) return End(context, run, {.error = recorded.error()});
+  if (*recorded) {
+    Run::Key& key = run.keys().front();
+    if (storage::HasVotedChunks(key.opened.record)) chunks_.Open(context, run, &key);
+    run.outcome = {};
+    run.requests.front().was_done = true;
+    run.requests.front().output = {.reply = **std::move(recorded)};
+    return Conclude(context, run);
+  }
   if (run.IsGuessRight()) return Conclude(context, run);
   const auto lacking = programs_.Evaluate(context, run, &ungrouped_);
   if (!lacking) return Refuse(context, run, lacking.error());
@@ -439,7 +450,8 @@ void Executor::Store(OpContext& context, Run& run, std::vector<RecordChange> cha
   }
   if (const size_t bytes = UnexpectedBytes(run, changes)) growth_.Began(run.id(), bytes);
   node_.fences.Succeed(run.id(), node_.operations.NextId());
-  writer_.Store(context, std::move(write), std::move(changes), run.outcome.grows);
+  writer_.Store(context, std::move(write), std::move(changes), run.outcome.grows,
+                run.RepliesToRecord());
 }
 
 void Executor::Take(OpContext& context, EndedPart&& part) {

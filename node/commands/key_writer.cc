@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/words.h"
+#include "node/resend/receipts.h"
 #include "storage/intent.h"
 #include "storage/key.h"
 
@@ -14,6 +15,15 @@ namespace {
 
 Error LeasingCounters() {
   return {Code::kBusy, "nothing written: this node is leasing counters; try again"};
+}
+
+storage::EditVerb::Request RequestOfCommand(const wire::CommandId& command) {
+  return {.id = command.id,
+          .sent_at = {},
+          .done_below = command.done_below,
+          .repeated = command.repeated,
+          .begins_list = true,
+          .is_command = true};
 }
 
 }  // namespace
@@ -37,7 +47,8 @@ void KeyWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
 }
 
 void KeyWriter::Store(OpContext& context, Coordination coordination,
-                      std::vector<RecordChange> changes, bool grows) {
+                      std::vector<RecordChange> changes, bool grows,
+                      std::span<const CommandReply> replies) {
   Operations& operations = node_.operations;
   if (operations.full()) {
     context.counters.Add(Count::kRefusedBusy);
@@ -52,11 +63,22 @@ void KeyWriter::Store(OpContext& context, Coordination coordination,
     auto verb = VerbOf(context, coordination, PackChunkEdit(change.edit), dots, &change.base);
     if (!verb) return AnswerError(context, coordination.origin, LeasingCounters(), 0, 0);
     if (change.large != nullptr) change.large->Minted(storage::ChunkIn(change.key), verb->terms);
+    if (coordination.one_order && !replies.empty()) {
+      // In a linearizable bucket a run has one key and one request.
+      verb->request = RequestOfCommand(replies.front().command);
+      verb->request->reply = replies.front().reply.value_or("");
+    }
     batch->Add(std::move(change.key), *std::move(verb));
+  }
+  std::string receipts;
+  for (const auto& [command, reply] : replies) {
+    if (!coordination.one_order) AppendReceipt(&receipts, command, reply);
   }
   const uint64_t id = coordination.op = operations.NextId();
   auto& made = operations.Make<PutOp>(std::move(coordination));
-  operations.Settle(id, made, made.BeginBatch(context, std::move(batch), node_.no_room && !grows));
+  operations.Settle(
+      id, made,
+      made.BeginBatch(context, std::move(batch), node_.no_room && !grows, std::move(receipts)));
 }
 
 void KeyWriter::Vote(OpContext& context, Coordination coordination, std::string words,
@@ -105,6 +127,7 @@ std::optional<storage::EditVerb> KeyWriter::VerbOf(OpContext& context,
 std::optional<storage::EditVerb::Request> KeyWriter::RequestOf(
     Now now, const Coordination& coordination) const {
   const Origin& origin = coordination.origin;
+  if (origin.command) return RequestOfCommand(origin.command);
   if (origin.request.IsNone()) return std::nullopt;
   const Duration ago = now.monotonic - coordination.repeats_since.value_or(origin.since);
   // A client that has heard nothing for so long may have sent it to another node as well.

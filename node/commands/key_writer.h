@@ -4,7 +4,9 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "model/types/chunks/chunked_key.h"
@@ -21,6 +23,13 @@ struct RecordChange {
   types::ChunkedKey* large = nullptr;  // is told which dots the edit gets
 };
 
+// A command with an id that a batch serves, and its reply; nullopt: the batch is only a part of its
+// result.
+struct CommandReply {
+  wire::CommandId command;
+  std::optional<std::string_view> reply;
+};
+
 class KeyWriter {
  public:
   explicit KeyWriter(const Services& services) : node_(services) {}
@@ -31,7 +40,7 @@ class KeyWriter {
   // Stores the changes as one batch, and answers `coordination.origin` once. Requires at least one,
   // and distinct keys of one hash slot. `grows`: they result from a command that needs disk space.
   void Store(OpContext& context, Coordination coordination, std::vector<RecordChange> changes,
-             bool grows);
+             bool grows, std::span<const CommandReply> replies = {});
   // The vote of a run on a large collection in a linearizable bucket. `words`: storage::VoteWords.
   // `first`: the run's first request, whose condition and id count if `coordination.shows_context`.
   void Vote(OpContext& context, Coordination coordination, std::string words,

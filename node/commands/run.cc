@@ -9,13 +9,35 @@
 #include "base/limits.h"
 #include "ring/token.h"
 #include "storage/key.h"
+#include "storage/outcomes.h"
 #include "storage/record_codec.h"
+#include "storage/voted.h"
 
 namespace eddy::node {
 
 bool Run::OnlyLooks() const {
   return std::ranges::all_of(requests,
                              [](const Request& request) { return request.edit.look.has_value(); });
+}
+
+std::vector<CommandReply> Run::RepliesToRecord() const {
+  std::vector<CommandReply> replies;
+  const bool is_whole = stage == Stage::kWriting;
+  for (const Request& request : requests) {
+    const wire::CommandId& command = request.edit.coordination.origin.command;
+    if (!command || !request.reply || request.reply->error) continue;
+    replies.push_back({command, std::nullopt});
+    if (is_whole) replies.back().reply = request.reply->result;
+  }
+  return replies;
+}
+
+Result<std::optional<std::string>> Run::RecordedReply(WallTime now) const {
+  const wire::CommandId& command = coordination_.origin.command;
+  if (!command || !coordination_.one_order) return std::nullopt;
+  const auto voted = storage::DecodeVoted(keys_.front().opened.record);
+  if (!voted) return std::unexpected(voted.error());
+  return storage::ReplyToCommand(voted->outcomes, command.id, command.repeated, now);
 }
 
 std::string Run::Encode(std::string_view client_key) const {

@@ -115,6 +115,10 @@ class Run {
   bool is_group() const { return kind == Kind::kProgram && requests.size() > 1; }
   // Whether all its requests are reads.
   bool OnlyLooks() const;
+  // Of its requests that have run and may be resent. Borrows from them.
+  std::vector<CommandReply> RepliesToRecord() const;
+  // Of a program in a linearizable bucket: its reply, if an earlier try has taken effect.
+  Result<std::optional<std::string>> RecordedReply(WallTime now) const;
 
   // kInvalidArgument for a key of another hash slot, kTooLarge for too many. Ignores a known key.
   Status AddKey(std::string_view client_key);

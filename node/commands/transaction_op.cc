@@ -8,12 +8,14 @@
 #include "base/hash.h"
 #include "base/limits.h"
 #include "base/words.h"
+#include "model/types/overlay.h"
 #include "model/types/reply.h"
 #include "node/commands/finish_op.h"
 #include "ring/token.h"
 #include "storage/chunk_log.h"
 #include "storage/intent.h"
 #include "storage/key.h"
+#include "storage/outcomes.h"
 
 namespace eddy::node {
 
@@ -29,6 +31,23 @@ constexpr size_t kTrialsBeforeCopy = 16;
 std::string EncodedKeyOf(const TransactionOp::Key& key) {
   return storage::EncodeKey(
       {ring::TokenOf(key.bucket, key.client_key).value, key.bucket, key.client_key});
+}
+
+// What a hold has answered about an earlier try of the command (storage::HoldWords).
+wire::ClientReply RecordedIn(const wire::ClientReply& hold) {
+  types::ReplyReader reader(hold.result);
+  reader.Next();
+  const auto reply = reader.Next();
+  if (!reply) {
+    return {
+        .error = Error{
+            Code::kUnknownOutcome,
+            "the previous key leader may have committed the transaction; read one of its keys"}};
+  }
+  return {.needed = hold.needed,
+          .answered = hold.answered,
+          .primaries = hold.primaries,
+          .result = std::string(reply->text)};
 }
 
 }  // namespace
@@ -104,8 +123,12 @@ KeyTrial* TransactionOp::TrialOf(std::string_view name) {
 void TransactionOp::Ran(const std::map<std::string, std::string>& words, ProgramOutput output) {
   output_ = std::move(output);
   for (const auto& [name, of_key] : words) keys_[places_.at(name)].words = of_key;
-  expects_writes_ = !words.empty();
-  if (words.empty()) return Enter(Phase::kLookingAgain);
+  // The first key records the outcome of a command. One that was resent needs that even if it
+  // writes nothing now, because its first try may have.
+  const wire::CommandId& command = coordination_.origin.command;
+  expects_writes_ = !words.empty() || command.repeated;
+  if (!expects_writes_) return Enter(Phase::kLookingAgain);
+  if (command && keys_.front().words.empty()) keys_.front().words = types::PackEdits({});
   Enter(made_ == Step::kDone ? Phase::kHolding : Phase::kMaking);
 }
 
@@ -133,14 +156,20 @@ Ask TransactionOp::AskOf(size_t place) const {
   if (phase_ != Phase::kHolding) {
     return {place, LookAt(key.bucket, key.client_key, phase_ == Phase::kLookingAgain), tries_};
   }
-  return {place,
-          EditOf(key.bucket, key.client_key,
-                 storage::PackHold({.transaction = record_,
-                                    .version = key.version,
-                                    .now = now_,
-                                    .words = key.words,
-                                    .mode = key.trial ? Mode::kChunks : Mode::kRecord})),
-          tries_};
+  const wire::CommandId command = place == 0 ? coordination_.origin.command : wire::CommandId();
+  const storage::HoldWords hold{
+      .transaction = record_,
+      .version = key.version,
+      .now = now_,
+      .words = key.words,
+      .mode = key.trial ? Mode::kChunks : Mode::kRecord,
+      .command = command.id,
+      .done_below = command.done_below,
+      .repeated = command.repeated,
+      .reply = output_.reply.size() <= storage::Outcomes::kCommandReplyBytesMax
+                   ? std::string_view(output_.reply)
+                   : ""};
+  return {place, EditOf(key.bucket, key.client_key, storage::PackHold(hold)), tries_};
 }
 
 void TransactionOp::AskRecord(MonotonicTime now, std::vector<Ask>* asks) {
@@ -170,7 +199,7 @@ std::vector<Ask> TransactionOp::TakeAsks(MonotonicTime now) {
   for (;;) {
     if (phase_ == Phase::kEnded || phase_ == Phase::kRunning) return asks;
     if (fails && open_ == 0) {
-      End(refused_ ? std::optional(wire::ClientReply{.error = refused_}) : std::nullopt);
+      End(recorded_ || !refused_ ? recorded_ : wire::ClientReply{.error = refused_});
       return asks;
     }
     if (fails || now < ask_at_) return asks;
@@ -230,7 +259,10 @@ void TransactionOp::AnsweredByRecord(MonotonicTime now, wire::ClientReply&& repl
   const bool says = !reply.error && value && value->kind != types::ReplyKind::kNull;
   if (phase_ != Phase::kDeciding) {
     made_ = Step::kDone;
-    if (reply.error) return Refuse(*std::move(reply.error));
+    // If the record's leader has failed, the next try finds its successor.
+    const bool may_retry =
+        reply.error && reply.error->code == Code::kUnknownOutcome && now < coordination_.deadline;
+    if (reply.error && !may_retry) return Refuse(*std::move(reply.error));
     conflict_ |= !says;
     return;
   }
@@ -296,6 +328,7 @@ void TransactionOp::AnsweredByKey(MonotonicTime now, size_t place, wire::ClientR
     conflict_ |= !key.trial->Learn(reply.result);
   } else if (phase_ == Phase::kHolding) {
     conflict_ |= value->kind != types::ReplyKind::kStatus;
+    if (value->kind == types::ReplyKind::kInteger) recorded_ = RecordedIn(reply);
   } else if (value->kind != types::ReplyKind::kStatus) {
     conflict_ |= storage::VersionAt(value->text) != key.version;
   } else if (value->text > record_) {

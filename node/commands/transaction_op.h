@@ -179,6 +179,7 @@ class TransactionOp {
   bool conflict_ = false;         // others were in the way
   std::optional<Error> refused_;  // nothing was done, and another try would be no better
   bool may_be_committed_ = false;
+  std::optional<wire::ClientReply> recorded_;  // an earlier try of the command has ended so
 
   std::vector<std::pair<std::string, std::string>> met_;
   ProgramOutput output_;

@@ -271,12 +271,16 @@ Result<std::string> VotedChunks::LogRestored(OpContext& context, Run& run) {
 
 std::string VotedChunks::OutcomesAfter(OpContext& context, const Run& run) const {
   const Run::Key& key = run.keys().front();
-  if (run.kind != Run::Kind::kCommands || !key.large->chunked->changed()) return {};
+  const bool has_changed = key.large->chunked->changed() && !run.outcome.taken_back;
   storage::Voted voted = *storage::DecodeVoted(key.opened.record);
   std::string outcomes;
   for (const Run::Request& request : run.requests) {
     const EditQueue::Edit& edit = request.edit;
     if (!request.reply || request.reply->error || edit.look || UsesContext(edit)) continue;
+    // A resent command is recorded even if it changes nothing, or its first try could still do so.
+    const wire::CommandId& command = edit.coordination.origin.command;
+    if (!command.repeated && (!has_changed || (run.kind == Run::Kind::kProgram && !command)))
+      continue;
     const auto done = writer_.RequestOf(context.now, edit.coordination);
     if (!done || request.was_done) continue;
     outcomes = storage::NoteOutcome(*done, voted, {}, request.reply->result, context.now.wall);

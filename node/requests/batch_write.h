@@ -30,6 +30,7 @@ class BatchWrite {
   size_t size() const { return rows_.size(); }
   // Of the records, once they are made.
   size_t bytes() const { return bytes_; }
+  const std::string& key(size_t row) const { return rows_[row].key; }
 
   // Appends one verb for each record, otherwise like `pattern`: the edits the first time, and joins
   // of their results after that.

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "node/hang_detector.h"
+#include "node/requests/inbox.h"
 #include "node/requests/write_router.h"
 
 namespace eddy::node {
@@ -25,6 +27,13 @@ bool TakeForwardTest(OpContext& context, PeerIndex member, Work work) {
 Error NoReplicaReachable() {
   return {Code::kUnavailable,
           "nothing done: no replica of this key can be reached from this node; try another node"};
+}
+
+Error LeaderFailed() {
+  return {
+      Code::kUnknownOutcome,
+      "the connection to the replica that was writing broke, or that replica hangs; the write may "
+      "be stored: read it, or retry with the same request id"};
 }
 
 bool MayTry(const OpContext& context, PeerIndex member, std::span<const PeerIndex> excluded) {
@@ -109,8 +118,11 @@ void ForwardOp::Hand(OpContext& context, PeerIndex to) {
   tries_.push_back({context.now.monotonic});
   patient_ = true;
   context.counters.Add(Count::kForwards);
-  wire::ForwardRequest forward{
-      .op = op_, .request = request_, .passed_over = routing_.passed_over, .round = routing_.round};
+  wire::ForwardRequest forward{.op = op_,
+                               .request = request_,
+                               .passed_over = routing_.passed_over,
+                               .round = routing_.round,
+                               .command = origin_.command};
   wire::ClientRequest& request = forward.request;
   request.connection = 0;
   request.deadline = context.Left(deadline_);
@@ -167,10 +179,10 @@ bool ForwardOp::OnPeerDown(OpContext& context, PeerIndex peer) {
   if (over_) return Over();
   if (!last) return false;
   if (!request_.IsWrite()) return TryNext(context);
-  return GiveUp(context,
-                Error{Code::kUnknownOutcome,
-                      "the connection to the replica that was writing broke; the write may "
-                      "be stored: read it, or retry with the same request id"});
+  if (!origin_.command) return GiveUp(context, LeaderFailed());
+  context.inbox.lost.push_back(
+      {{origin_, std::move(request_), deadline_, std::move(routing_)}, peer, tried->at});
+  return true;
 }
 
 Duration ForwardOp::LeastPatience(const OpContext& context) {
@@ -195,7 +207,9 @@ bool ForwardOp::OnTick(OpContext& context) {
   const PeerIndex asked = tried_[tried_.size() - 1];
   if (now < deadline_) {
     // Nearly all are answered before it matters how long that is.
-    if (now < last.at + LeastPatience(context) || now < last.at + Patience(context)) return false;
+    if (now < last.at + LeastPatience(context)) return false;
+    if (context.router.leadership().Announces(asked)) context.hangs.Await(context, asked);
+    if (now < last.at + Patience(context)) return false;
     if (patient_) context.peers.LeftUnanswered(asked);
     patient_ = false;
     if (coordinator_ != kSelf || !OthersAreLeft(context)) return false;

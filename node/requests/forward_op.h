@@ -2,8 +2,8 @@
 // can be reached, a fallback node. A read that is refused goes to the next candidate. A read whose
 // replica says nothing for a while is handed to one more, and the first answer counts. A write goes
 // to the one node that the router has chosen (node/requests/write_router.h), and back to the
-// router if it is refused. A write whose replica fell silent is not tried elsewhere, since that
-// could make two dots of one request.
+// router if it is refused. A write whose replica has failed may have taken effect, so it is tried
+// elsewhere only if it has an id (node/resend/resender.h).
 #pragma once
 
 #include <cstdint>
@@ -17,6 +17,7 @@
 namespace eddy::node {
 
 Error NoReplicaReachable();
+Error LeaderFailed();
 bool MayTry(const OpContext& context, PeerIndex member, std::span<const PeerIndex> excluded);
 
 // The other nodes that could coordinate a request: the replicas that reads use, those that newer

@@ -9,6 +9,7 @@
 
 #include "node/operation.h"
 #include "node/requests/chunk_scan.h"
+#include "node/requests/write_lanes.h"
 #include "wire/client_message.h"
 
 namespace eddy::node {
@@ -26,13 +27,24 @@ struct LargeRequest {
 // Tells the leader of a key that a chunk was restored without it, so its index is out of date.
 inline constexpr std::string_view kRestoredCommand = "EDDY.RESTORED";
 
+// A forwarded write with a wire::CommandId whose leader has failed before it answered.
+struct LostWrite {
+  ParkedWrite write;
+  PeerIndex leader;
+  MonotonicTime sent_at;
+};
+
 struct Inbox {
   std::vector<OpenedKey> opened;
   std::vector<EndedPart> parts;
   std::vector<LargeRequest> large;
   std::vector<ChunkPage> pages;
   std::vector<Unsettled> unsettled;  // wait for the next tick
+  // For node/resend/resender.h.
+  std::vector<LostWrite> lost;
+  std::vector<wire::PeerMessage> to_self;
 
+  bool HasResends() const { return !lost.empty() || !to_self.empty(); }
   bool HasResults() const {
     return !opened.empty() || !parts.empty() || !large.empty() || !pages.empty();
   }

@@ -20,6 +20,8 @@
 #include "node/requests/put_op.h"
 #include "node/requests/recent_requests.h"
 #include "node/requests/served_op.h"
+#include "node/resend/outcome_op.h"
+#include "node/resend/rollback_op.h"
 #include "storage/identity.h"
 
 namespace eddy::node {
@@ -36,7 +38,8 @@ inline Error TooManyOperations() {
 class Operations {
  public:
   using Operation = std::variant<GetOp, PutOp, ElectOp, ChunkScan, ForwardOp, DigestRead,
-                                 ServedRead, ServedDigests, ServedWrite, ServedLease, LeaseRow>;
+                                 ServedRead, ServedDigests, ServedWrite, ServedLease, LeaseRow,
+                                 OutcomeOp, ServedOutcome, RollbackOp>;
   // Called with an encoded key as soon as every read finds a write of this node there.
   using WriteListener = std::function<void(const std::string&)>;
 

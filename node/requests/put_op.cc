@@ -7,6 +7,8 @@
 #include "base/inline_vector.h"
 #include "base/words.h"
 #include "node/requests/inbox.h"
+#include "node/resend/batch_journal.h"
+#include "node/resend/receipts.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/voted.h"
@@ -48,11 +50,13 @@ bool PutOp::BeginEdit(OpContext& context, storage::EditVerb verb, bool uses_rese
   return Begin(context, storage::StoreVerb{.action = std::move(verb)});
 }
 
-bool PutOp::BeginBatch(OpContext& context, std::unique_ptr<BatchWrite> batch, bool uses_reserve) {
+bool PutOp::BeginBatch(OpContext& context, std::unique_ptr<BatchWrite> batch, bool uses_reserve,
+                       std::string receipts) {
   context.counters.Add(Count::kEdits, batch->size());
   is_edit_ = true;
   uses_reserve_ = uses_reserve;
   batch_ = std::move(batch);
+  receipts_ = std::move(receipts);
   return Begin(context, {});
 }
 
@@ -129,8 +133,39 @@ bool PutOp::Begin(OpContext& context, storage::StoreVerb&& verb) {
                                                       : " (fallback nodes are off)")});
   }
   begun_at_ = context.now.monotonic;
+  OpenJournal(context);
   StoreHere(context, std::move(verb));
   return false;
+}
+
+bool PutOp::HasReceipts() const {
+  return !coordination_.one_order && (coordination_.origin.command || !receipts_.empty());
+}
+
+void PutOp::OpenJournal(OpContext& context) {
+  // A rollback for another command must not take back only some keys of a batch.
+  const bool must_stay_whole = batch_ && batch_->size() > 1 && context.journal.enabled() &&
+                               !coordination_.one_order && needed() > 1 &&
+                               coordination_.durability != storage::Durability::kMemory;
+  if (!HasReceipts() && !must_stay_whole) return;
+  journal_page_ = context.journal.Open(&context.effects);
+  for (size_t row = 0; row < rows(); ++row) context.journal.Add(KeyAt(row), &context.effects);
+}
+
+void PutOp::CloseJournal(OpContext& context) {
+  BatchJournal& journal = context.journal;
+  if (outcome_ == Outcome::kDone && !journal.stranded().empty()) {
+    for (size_t row = 0; row < rows(); ++row) journal.Unstrand(KeyAt(row));
+  }
+  if (!journal_page_) return;
+  const auto is_cut_off = [&](PeerIndex peer) {
+    return peer != kSelf && !context.receipts.IsConnected(peer);
+  };
+  if (outcome_ == Outcome::kUnknown && (Acked() & ~PlaceBit(own_place_)) == 0 &&
+      std::ranges::any_of(placement().replicas, is_cut_off)) {
+    for (size_t row = 0; row < rows(); ++row) journal.Strand(*journal_page_, KeyAt(row));
+  }
+  journal.Close(*std::exchange(journal_page_, std::nullopt));
 }
 
 void PutOp::StoreHere(OpContext& context, storage::StoreVerb&& verb) {
@@ -237,7 +272,8 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
   return Progress(context);
 }
 
-void PutOp::DeleteChunks(OpContext& context) const {
+void PutOp::DeleteChunks(OpContext& context) {
+  CloseJournal(context);
   context.inbox.large.push_back(
       {.coordination = coordination_, .words = PackWords({&kDeleteCommand, 1})});
 }
@@ -252,6 +288,11 @@ bool PutOp::OnStoreLate(const storage::StoreResult& result) {
 void PutOp::Replicate(OpContext& context, std::string_view patch) {
   replicated_ = true;
   sent_at_ = context.now.monotonic;
+  if (HasReceipts() && receipts_.empty()) {
+    AppendReceipt(&receipts_, coordination_.origin.command,
+                  is_edit_ ? std::string_view(shown_context_) : "");
+  }
+  if (batch_ && !batch_->IsOneMessage()) receipts_ = WithoutReplies(receipts_);
   InlineVector<PeerIndex, Placement::kPlacesMax> reachable;
   PlaceMask away = 0;
   for (size_t place = 0; place < placement().replicas.size(); ++place) {
@@ -288,7 +329,8 @@ void PutOp::Ask(OpContext& context, std::span<const PeerIndex> peers, std::strin
       .budget = op == 0 ? context.options.deadline_max : context.Left(coordination_.deadline),
       .hint_for = hint_for,
       .uses_reserve = uses_reserve_,
-      .overwrites = overwrite_.has_value()};
+      .overwrites = overwrite_.has_value(),
+      .receipts = receipts_};
   if (!batch_ || peers.empty()) return context.SendAll(peers, std::move(request));
   const bool patches =
       hint_for.IsNone() && (patched_ & PlaceBit(placement().PlaceOf(peers[0]))) != 0;
@@ -545,6 +587,7 @@ void PutOp::TellOfLarge(OpContext& context) const {
 }
 
 void PutOp::AnswerAll(OpContext& context, const std::optional<Error>& error) {
+  CloseJournal(context);
   std::string seen;
   if (coordination_.seen && !error) {
     const auto outline = storage::DecodeOutline(record_);

@@ -63,7 +63,9 @@ class PutOp {
   // `uses_reserve`: as in storage::StoreVerb, at every replica.
   bool BeginEdit(OpContext& context, storage::EditVerb verb, bool uses_reserve);
   // Edits of several records of one hash slot, which every replica stores whole or not at all.
-  bool BeginBatch(OpContext& context, std::unique_ptr<BatchWrite> batch, bool uses_reserve);
+  // `receipts`: of the commands whose result it is (node/resend/receipts.h).
+  bool BeginBatch(OpContext& context, std::unique_ptr<BatchWrite> batch, bool uses_reserve,
+                  std::string receipts);
   // An encoded record, to be joined with what every owner holds.
   bool BeginRestore(OpContext& context, std::string record);
   // A client retries a put of unknown outcome: replicate what is stored again, without a new dot.
@@ -113,6 +115,10 @@ class PutOp {
   };
 
   const Placement& placement() const { return coordination_.placement; }
+  size_t rows() const { return batch_ ? batch_->size() : 1; }
+  const std::string& KeyAt(size_t row) const {
+    return batch_ ? batch_->key(row) : coordination_.key;
+  }
   PlaceMask Acked() const { return owners_.acked | stand_ins_.acked; }
   bool Suffices(PlaceMask owners, PlaceMask stand_ins) const;
   PlaceMask ReachableOwners(const OpContext& context) const;
@@ -120,6 +126,10 @@ class PutOp {
   bool CanSuffice(const OpContext& context) const;
 
   bool Begin(OpContext& context, storage::StoreVerb&& verb);
+  // Whether the write is the result of a command that its client's node may send again.
+  bool HasReceipts() const;
+  void OpenJournal(OpContext& context);
+  void CloseJournal(OpContext& context);
   // Asks this node's store for its place.
   void StoreHere(OpContext& context, storage::StoreVerb&& verb);
   // `verb` is for this node's store. Of a batch it is the pattern for all verbs.
@@ -151,7 +161,7 @@ class PutOp {
   // Begins the second round of an overwrite; true: the operation has ended.
   bool WriteAgain(OpContext& context, std::string record);
   // Hands a delete to the key leader, which removes the chunks too and then answers.
-  void DeleteChunks(OpContext& context) const;
+  void DeleteChunks(OpContext& context);
   // A write that has not looked at the key was about a collection that lies in several records.
   void TellOfLarge(OpContext& context) const;
   void AnswerAll(OpContext& context, const std::optional<Error>& error);
@@ -184,8 +194,10 @@ class PutOp {
   bool replicated_ = false;
   std::string record_;                 // joined, encoded; once replicated
   std::unique_ptr<BatchWrite> batch_;  // takes the place of `record_`
-  std::string own_failure_;            // why this node's own store has not done it, in brackets
-  MonotonicTime begun_at_;             // here
+  std::string receipts_;
+  std::optional<uint32_t> journal_page_;
+  std::string own_failure_;  // why this node's own store has not done it, in brackets
+  MonotonicTime begun_at_;   // here
   MonotonicTime sent_at_;
   MonotonicTime done_at_;
   Staleness::Write known_;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "node/resend/receipts.h"
 #include "node/upkeep/segment.h"
 #include "storage/identity.h"
 #include "storage/key.h"
@@ -71,11 +72,13 @@ bool ServedDigests::OnStore(OpContext& context, storage::StoreResult&& result) {
 }
 
 ServedWrite::ServedWrite(OpContext& context, uint64_t op, PeerIndex from,
-                         wire::WriteRequest&& request, std::optional<WrittenTo> to)
+                         wire::WriteRequest&& request, std::optional<WrittenTo> to,
+                         uint64_t receipt)
     : from_(from),
       their_op_(request.op),
       overwrites_(request.overwrites),
       to_(to),
+      receipt_(receipt),
       records_left_(1 + request.more.size()) {
   context.counters.Add(Count::kReplicaWrites, records_left_);
   const auto join = [&](std::string&& key, std::string&& record) {
@@ -100,6 +103,7 @@ ServedWrite::ServedWrite(OpContext& context, uint64_t op, PeerIndex from,
 
 bool ServedWrite::OnStore(OpContext& context, const storage::StoreResult& result) {
   if (result.record && --records_left_ > 0) return false;
+  context.receipts.Settle(receipt_, result.record.has_value());
   if (their_op_ == 0) return true;  // a repair that nobody waits for
   wire::WriteReply reply{.op = their_op_, .overwrites = overwrites_};
   if (result.record) {
@@ -125,7 +129,10 @@ bool ServedLease::OnStore(OpContext& context, const storage::StoreResult& result
   // A witness that cannot remember does not answer, and is asked again.
   if (!result.record) return true;
   context.counters.Add(Count::kLeasesGranted);
-  context.Send(from_, wire::LeaseAnswer{.op = their_op_, .granted = true});
+  context.Send(from_, wire::LeaseAnswer{
+                          .op = their_op_,
+                          .granted = true,
+                          .revoked_life = context.receipts.RevokedLife(context.peers.IdOf(from_))});
   return true;
 }
 

@@ -45,9 +45,10 @@ class ServedDigests {
 
 class ServedWrite {
  public:
-  // `to`: none of a hint. Requires that the keys of a batch are distinct.
+  // `to`: none of a hint. `receipt`: from Receipts::Note, or 0. Requires that the keys of a batch
+  // are distinct.
   ServedWrite(OpContext& context, uint64_t op, PeerIndex from, wire::WriteRequest&& request,
-              std::optional<WrittenTo> to);
+              std::optional<WrittenTo> to, uint64_t receipt);
   bool OnStore(OpContext& context, const storage::StoreResult& result);
 
   const std::optional<WrittenTo>& to() const { return to_; }
@@ -57,6 +58,7 @@ class ServedWrite {
   uint64_t their_op_;
   bool overwrites_;
   std::optional<WrittenTo> to_;
+  uint64_t receipt_;
   size_t records_left_;  // that are not durable yet
 };
 

@@ -24,7 +24,8 @@ struct Routing {
   // Coordinators that have refused it, and the last refusal.
   std::vector<PeerIndex> refused_by = {};
   std::optional<wire::ClientReply> refusal = {};
-  bool redirected = false;  // by a node that does not lead the key
+  bool redirected = false;   // by a node that does not lead the key
+  uint64_t leader_life = 0;  // of the node that it is forwarded to, if the write has an id
 };
 
 struct ParkedWrite {

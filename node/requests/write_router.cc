@@ -222,7 +222,31 @@ void WriteRouter::Refused(OpContext& context, ParkedWrite&& write, PeerIndex by,
   Park(context, std::move(write), {});
 }
 
+void WriteRouter::Identify(PeerIndex to, Origin* origin, Routing* routing) {
+  routing->leader_life = leadership_.LifeOf(to);
+  if (!origin->command) origin->command = command_ids_.Open();
+}
+
+void WriteRouter::Resend(OpContext& context, ParkedWrite&& write, bool may_be_done) {
+  context.counters.Add(Count::kCommandsResent);
+  wire::CommandId& command = write.origin.command;
+  // The new leader may first have to release the old one's locks. A client that has asked for a
+  // short deadline keeps it.
+  const Duration usual = context.options.deadline_default;
+  if (!command.repeated && write.deadline - write.origin.since > usual / 2) {
+    write.deadline = std::max(write.deadline, context.now.monotonic + 2 * usual);
+  }
+  if (may_be_done) {
+    command.repeated = true;
+  } else {
+    command_ids_.Close(std::exchange(command, {}));
+  }
+  write.routing = {};
+  Park(context, std::move(write), {});
+}
+
 void WriteRouter::Answered(const Origin& origin, const wire::ClientReply& reply) {
+  if (origin.command && !origin.forwarder) command_ids_.Close(origin.command);
   leadership_.End(origin.ticket);
   lanes_.Leave(origin.position, !reply.error || reply.error->code == Code::kUnknownOutcome);
 }

@@ -17,6 +17,7 @@
 #include "node/operation.h"
 #include "node/requests/recent_requests.h"
 #include "node/requests/write_lanes.h"
+#include "node/resend/command_ids.h"
 
 namespace eddy::node {
 
@@ -38,7 +39,7 @@ class WriteRouter {
     const RecentWrite* known = nullptr;  // an earlier try of the same request
   };
 
-  WriteRouter(const Peers* peers, uint64_t life) : leadership_(peers, life) {}
+  WriteRouter(const Peers* peers, uint64_t life) : leadership_(peers, life), command_ids_(life) {}
 
   Leadership& leadership() { return leadership_; }
   const Leadership& leadership() const { return leadership_; }
@@ -50,6 +51,10 @@ class WriteRouter {
                                  Routing* routing);
   // The node that the write was forwarded to has not done it.
   void Refused(OpContext& context, ParkedWrite&& write, PeerIndex by, wire::ForwardReply&& reply);
+  // Gives a write that is about to be forwarded its id, unless it has one.
+  void Identify(PeerIndex to, Origin* origin, Routing* routing);
+  // The write's leader has failed. `may_be_done`: the first try may have taken effect.
+  void Resend(OpContext& context, ParkedWrite&& write, bool may_be_done);
   // Every answer has to be reported here.
   void Answered(const Origin& origin, const wire::ClientReply& reply);
   // Whether the forwarder should ask again for the leader, instead of passing this node over.
@@ -79,6 +84,7 @@ class WriteRouter {
 
   Leadership leadership_;
   WriteLanes lanes_;
+  CommandIds command_ids_;
   // By forwarder, the greatest round of which a command was redirected. The rest of that round is
   // redirected too, so that no command overtakes the first one.
   std::map<PeerIndex, uint64_t> redirected_;

@@ -58,7 +58,7 @@ void Background::BeginStop() {
 }
 
 void Background::Run(OpContext& context) {
-  if (!running_) return;
+  if (!running_ || paused_) return;
   for (Activity* activity : activities_) activity->Start(context);
 }
 

@@ -85,6 +85,8 @@ class Background {
   // Until Begin, and from BeginStop on, nothing is started; BeginStop also gives up what is under
   // way.
   void Begin() { running_ = true; }
+  // Nothing new begins meanwhile.
+  void Pause(bool paused) { paused_ = paused; }
   void BeginStop();
 
   size_t StartSync(MonotonicTime now, std::optional<uint32_t> partition) {
@@ -135,6 +137,7 @@ class Background {
                                              &trees_,  &handover_, &scrubber_,
                                              &reaper_, &evictor_,  &summaries_};
   bool running_ = false;
+  bool paused_ = false;
 };
 
 }  // namespace eddy::node

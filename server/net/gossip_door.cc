@@ -135,6 +135,20 @@ void GossipDoor::Send(const gossip::Address& to, std::string_view bytes) {
   if (Passes(FaultTable::Direction::kOut, to, bytes)) SendNow(to, bytes);
 }
 
+std::optional<sockaddr_storage> GossipDoor::AddressOf(const gossip::Address& to) const {
+  if (faults_ != nullptr && faults_->Cuts(to.host, to.port)) return std::nullopt;
+  if (sockaddr_storage numeric{}; NumericAddress(to.host, to.port, &numeric)) return numeric;
+  const auto name = names_.find(to);
+  if (name == names_.end() || name->second.addresses.empty()) return std::nullopt;
+  return name->second.addresses[name->second.used];
+}
+
+int GossipDoor::descriptor() const {
+  uv_os_fd_t socket = -1;
+  if (socket_ != nullptr) uv_fileno(reinterpret_cast<const uv_handle_t*>(socket_), &socket);
+  return socket;
+}
+
 void GossipDoor::SendNow(const gossip::Address& to, std::string_view bytes) {
   sockaddr_storage numeric{};
   const bool sent =

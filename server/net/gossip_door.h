@@ -51,6 +51,11 @@ class GossipDoor {
   // for the lookup of a name.
   [[nodiscard]] Status Open();
   void Send(const gossip::Address& to, std::string_view bytes);
+  // Where Send would send to now. nullopt: the name has no address yet, or faults cut that peer
+  // off.
+  std::optional<sockaddr_storage> AddressOf(const gossip::Address& to) const;
+  // Negative if the door is not open.
+  int descriptor() const;
   // Moves on what faults have kept.
   void Tick(MonotonicTime now);
 

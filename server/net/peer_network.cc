@@ -1,6 +1,7 @@
 #include "server/net/peer_network.h"
 
 #include <algorithm>
+#include <chrono>
 #include <iterator>
 #include <optional>
 #include <string>
@@ -41,7 +42,9 @@ PeerNetwork::PeerNetwork(const ProcessContext& context, const Options& options, 
       gossip_(
           context.loop, gossip::Address{context.config.listen, *context.config.peer},
           [this](const gossip::Address& from, std::string_view bytes) { OnDatagram(from, bytes); },
-          [this] { return clock_.Read().monotonic; }, options.faults) {}
+          [this] { return clock_.Read().monotonic; }, options.faults),
+      last_round_(options.last_round),
+      on_busy_(options.on_busy) {}
 
 Status PeerNetwork::Open() {
   if (Status ok = transport_.Listen(); !ok) return ok;
@@ -58,9 +61,26 @@ void PeerNetwork::Serve(NodeId self, cluster::Cluster* cluster) {
 void PeerNetwork::Tick(MonotonicTime now) {
   transport_.Tick(now);
   gossip_.Tick(now);
+  if (now < aim_at_) return;
+  aim_at_ = now + std::chrono::seconds(1);
+  AimBeacon();
+}
+
+void PeerNetwork::AimBeacon() {
+  const ring::LayoutHistory* layouts = cluster_->layouts();
+  if (layouts == nullptr || gossip_.descriptor() < 0) return;
+  std::vector<sockaddr_storage> members;
+  for (const ring::Member& member : layouts->newest().members()) {
+    const auto address = gossip_.AddressOf({member.doors.host, member.doors.peer});
+    if (address && member.id != self_) members.push_back(*address);
+  }
+  if (!beacon_) beacon_.emplace(gossip_.descriptor(), last_round_);
+  const std::string datagram = BusyDatagram(self_);
+  beacon_->Aim(tls_.required ? seal_.Seal(self_, datagram) : datagram, std::move(members));
 }
 
 void PeerNetwork::Close() {
+  beacon_.reset();
   transport_.Close();
   gossip_.Close();
 }
@@ -89,14 +109,19 @@ void PeerNetwork::SendDatagram(const gossip::SendPacket& packet) {
 
 void PeerNetwork::OnDatagram(const gossip::Address& from, std::string_view bytes) {
   const auto sender = tls::SealedBy(bytes);
-  if (!sender && !tls_.required) return cluster_->ReceivePacket(clock_.Read(), from, bytes);
+  if (!sender && !tls_.required) return Deliver(from, bytes);
   const auto opened =
       sender ? tls::OpenDatagram(bytes, transport_.GossipKeyOf(*sender)) : std::nullopt;
   if (!opened) {
     ++datagrams_refused_;
     return;
   }
-  cluster_->ReceivePacket(clock_.Read(), from, *opened);
+  Deliver(from, *opened);
+}
+
+void PeerNetwork::Deliver(const gossip::Address& from, std::string_view bytes) {
+  if (const auto busy = SenderOfBusyDatagram(bytes)) return on_busy_(*busy);
+  cluster_->ReceivePacket(clock_.Read(), from, bytes);
 }
 
 void PeerNetwork::Publish(const ring::Layout& layout, wire::Publication publication,

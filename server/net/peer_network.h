@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -13,6 +14,7 @@
 #include "base/status.h"
 #include "node/cluster/cluster.h"
 #include "ring/layout.h"
+#include "server/net/busy_beacon.h"
 #include "server/net/gossip_door.h"
 #include "server/net/peer_transport.h"
 #include "server/process_context.h"
@@ -30,6 +32,8 @@ class PeerNetwork {
     const TlsGate* tls;
     FaultTable* faults;  // may be null
     PeerHandler* handler;
+    BusyBeacon::LastRound last_round;
+    std::function<void(NodeId)> on_busy;  // a member's beacon was heard
   };
 
   PeerNetwork(const ProcessContext& context, const Options& options, Random random);
@@ -58,12 +62,18 @@ class PeerNetwork {
 
  private:
   void OnDatagram(const gossip::Address& from, std::string_view bytes);
+  void Deliver(const gossip::Address& from, std::string_view bytes);
+  void AimBeacon();
 
   TurnClock& clock_;
   const TlsGate& tls_;
   tls::DatagramSeal seal_;
   PeerTransport transport_;
   GossipDoor gossip_;
+  const BusyBeacon::LastRound last_round_;
+  const std::function<void(NodeId)> on_busy_;
+  std::optional<BusyBeacon> beacon_;
+  MonotonicTime aim_at_;
 
   NodeId self_;
   cluster::Cluster* cluster_ = nullptr;

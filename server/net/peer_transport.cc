@@ -476,7 +476,7 @@ Result<PeerTransport::Link*> PeerTransport::OnHello(TcpConnection* connection, T
     // Theirs is newer: the old one may have died without our kernel knowing yet.
     link.connection->Close("the peer has reconnected");
     ++counters_.connections_lost;
-    handler_->OnPeerDown(theirs.node);
+    handler_->OnPeerDown(theirs.node, false);
   }
   link.connection = connection;
   link.ours = ours;
@@ -553,7 +553,7 @@ void PeerTransport::OnClosed(TcpConnection* connection, Link* link, Target* dial
                          "No action is needed unless it stays down",
                          link->target.name, reason.empty() ? "it closed" : reason));
   }
-  handler_->OnPeerDown(link->id);
+  handler_->OnPeerDown(link->id, !closing_ && connection->closed_by_peer());
 }
 
 void PeerTransport::Refused(std::string_view by, std::string_view text) {

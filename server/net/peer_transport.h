@@ -46,7 +46,8 @@ class PeerHandler {
  public:
   virtual ~PeerHandler() = default;
   virtual void OnPeerUp(NodeId peer) = 0;
-  virtual void OnPeerDown(NodeId peer) = 0;
+  // `closed`: by the peer's machine, as when its process has ended.
+  virtual void OnPeerDown(NodeId peer, bool closed) = 0;
   virtual void OnPeerMessage(NodeId from, wire::PeerMessage&& message) = 0;
   // An admin call that a node asks for a client of its own, and the answer to one of ours.
   virtual void OnPeerAsks(NodeId /*from*/, wire::AdminRequest /*request*/) {}

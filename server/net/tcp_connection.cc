@@ -293,7 +293,7 @@ void TcpConnection::AllocateInput(uv_buf_t* buffer) {
 void TcpConnection::OnRead(ssize_t size, const uv_buf_t* buffer) {
   if (size == 0 || closed()) return;
   if (size == UV_EOF) return OnEnd();
-  if (size < 0) return Close(size == UV_ECONNRESET ? "" : uv_strerror(static_cast<int>(size)));
+  if (size < 0) return CloseForError(static_cast<int>(size));
   shared_->bytes_read += static_cast<uint64_t>(size);
   if (stage_ != Stage::kOpen) return;
   read_since_check_ = true;
@@ -312,6 +312,11 @@ void TcpConnection::OnRead(ssize_t size, const uv_buf_t* buffer) {
   if (emptied && input_.empty() && shared_->input_age != nullptr) {
     drained_at_ = shared_->input_age->turn_at();
   }
+}
+
+void TcpConnection::CloseForError(int error) {
+  was_reset_ = error == UV_ECONNRESET || error == UV_EPIPE;
+  Close(was_reset_ ? "" : uv_strerror(error));
 }
 
 void TcpConnection::OnEnd() {
@@ -462,7 +467,7 @@ void TcpConnection::Flush() {
   }
   uv_buf_t buffer = uv_buf_init(out_.data(), static_cast<unsigned>(out_.size()));
   const int tried = uv_try_write(stream(), &buffer, 1);
-  if (tried < 0 && tried != UV_EAGAIN) return Close(tried == UV_EPIPE ? "" : uv_strerror(tried));
+  if (tried < 0 && tried != UV_EAGAIN) return CloseForError(tried);
   const auto sent = static_cast<size_t>(std::max(tried, 0));
   shared_->bytes_written += sent;
   if (sent == out_.size()) {
@@ -508,7 +513,7 @@ void TcpConnection::OnWritten(int status) {
   sending_bytes_ = 0;
   Account();
   if (closed()) return;
-  if (status != 0) return Close(status == UV_EPIPE ? "" : uv_strerror(status));
+  if (status != 0) return CloseForError(status);
   if (deferred_) QueueWoken();
   Flush();
 }

@@ -188,6 +188,7 @@ class TcpConnection final : public Outlet {
   std::string local_address() const { return AddressOf(&uv_tcp_getsockname); }
   std::string peer_address() const { return AddressOf(&uv_tcp_getpeername); }
   bool closed() const { return stage_ == Stage::kClosed; }
+  bool closed_by_peer() const { return input_ended_ || was_reset_; }
   size_t unsent_bytes() const override {
     return unsealed_bytes_ + pieces_bytes_ + out_.size() + sending_bytes_;
   }
@@ -216,6 +217,7 @@ class TcpConnection final : public Outlet {
   // On a TLS connection: what has arrived, and what it says.
   void OnSealed(std::string_view bytes);
   void OnSaid(std::string_view bytes);
+  void CloseForError(int error);
   void OnEnd();
   void SealOutput();
   // After input was used or kept.
@@ -267,6 +269,7 @@ class TcpConnection final : public Outlet {
   bool reading_ = false;
   bool stopped_ = false;  // StopConsuming
   bool input_ended_ = false;
+  bool was_reset_ = false;
   bool backlog_ = false;   // input_ may hold whole requests
   bool deferred_ = false;  // MayStart has said no because the client is behind
   ReplyWindow window_;

@@ -20,7 +20,8 @@ constexpr size_t kMiB = size_t{1} << 20;
 // before that. Searches do not get longer (storage/rocks/rocks_memtable.h).
 constexpr size_t kDataMemtableBytesMax = 32 * kMiB;
 constexpr size_t kHintsMemtableBytes = 4 * kMiB;
-constexpr size_t kMetaMemtableBytes = kMiB;
+// A key leader rewrites a row of its journal in every event-loop iteration.
+constexpr size_t kMetaMemtableBytes = 4 * kMiB;
 // One is filled while the others wait for their flush.
 constexpr int kMemtablesMax = 4;
 

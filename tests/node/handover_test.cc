@@ -5,8 +5,11 @@
 
 #include <gmock/gmock.h>
 
+#include "node/hang_detector.h"
 #include "node/requests/inbox.h"
 #include "node/requests/write_router.h"
+#include "node/resend/batch_journal.h"
+#include "node/resend/receipts.h"
 #include "ring/partition.h"
 #include "storage/key.h"
 #include "tests/node/bench.h"
@@ -64,7 +67,10 @@ class HandoverTest : public ::testing::Test {
             .staleness = staleness_,
             .effects = effects_,
             .inbox = inbox_,
-            .router = router_};
+            .router = router_,
+            .hangs = hangs_,
+            .receipts = receipts_,
+            .journal = journal_};
   }
 
   // Hands over a partition of two rows, which their replicas hold. The store removes so many and
@@ -108,6 +114,9 @@ class HandoverTest : public ::testing::Test {
   BackgroundBudget budget_{{.bytes_per_second = 0}};
   Effects effects_;
   Inbox inbox_;
+  HangDetector hangs_;
+  Receipts receipts_{{}};
+  BatchJournal journal_{1};
   WriteRouter router_{&peers_, 1};
   Staleness staleness_;
   Topology topology_;

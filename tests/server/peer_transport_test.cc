@@ -48,7 +48,7 @@ class Peer final : public PeerHandler {
   }
 
   void OnPeerUp(NodeId peer) override { ++up[peer]; }
-  void OnPeerDown(NodeId peer) override { ++down[peer]; }
+  void OnPeerDown(NodeId peer, bool /*closed*/) override { ++down[peer]; }
   void OnPeerMessage(NodeId from, wire::PeerMessage&& message) override {
     received.emplace_back(from, std::move(message));
   }

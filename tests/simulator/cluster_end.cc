@@ -117,6 +117,10 @@ void Cluster::OnPhase() {
       faults_->Heal();
       workload_->Quiesce();
       if (redis_) redis_->Quiesce();
+      // Tombstones are removed only once all nodes are upgraded.
+      if (plan_.MixesVersions() && nodes_[0]->running() && nodes_[0]->life() == 1) {
+        TakeDown(NodeIndex{0}, Fault::kKill);
+      }
       for (uint8_t i = 0; i < plan_.nodes; ++i) ScheduleStart(NodeIndex{i}, Duration{});
       EnterPhase(Phase::kHealing, kHealMax);
       break;

@@ -35,7 +35,7 @@ class CounterJudge final : public RedisJudge {
         return IncrementByScripts(counter);
       case 3:
       case 4:
-        if (context_.ordered()) return RaceForLock();
+        if (context_.has_one_leader()) return RaceForLock();
         [[fallthrough]];
       default:
         return Increment(counter, {"INCR", counter->key});
@@ -47,7 +47,7 @@ class CounterJudge final : public RedisJudge {
       context_.ReadBack({"GET", each.key}, [this, counter = &each](const RedisValue& value) {
         if (value.number() >= counter->acknowledged && value.number() <= counter->possible) return;
         context_.Violated(
-            value.number() > counter->possible ? Rule::kRefusals : Rule::kBatches,
+            RuleOf(*counter, value.number()),
             fmt::format("{} is {} after {} acknowledged and {} possible increments", counter->key,
                         value.number(), counter->acknowledged, counter->possible));
       });
@@ -61,7 +61,14 @@ class CounterJudge final : public RedisJudge {
     int64_t possible = 0;  // increments that were sent and not refused
     int64_t highest = 0;   // of all replies
     std::set<int64_t> returned = {};
+    bool was_refused = false;
   };
+
+  // That a final value outside its range violates.
+  static Rule RuleOf(const Counter& counter, int64_t value) {
+    if (value <= counter.possible) return Rule::kBatches;
+    return counter.was_refused ? Rule::kRefusals : Rule::kOnce;
+  }
 
   void Read(Counter* counter) {
     context_.Ask({{"GET", counter->key}},
@@ -113,6 +120,7 @@ class CounterJudge final : public RedisJudge {
   // Returns the new value, if the increment was acknowledged.
   std::optional<int64_t> Incremented(Counter* counter, const RedisReply& reply, int64_t before) {
     if (reply.refused() || (reply.done() && reply.value.null())) --counter->possible;
+    counter->was_refused |= reply.refused();
     if (!reply.done() || reply.value.null()) return std::nullopt;
     const int64_t value = (reply.value.items.empty() ? reply.value : reply.value.items[0]).number();
     ++counter->acknowledged;
@@ -144,7 +152,7 @@ class CounterJudge final : public RedisJudge {
   }
 
   void NotLinearizable(const std::string& what) {
-    if (context_.ordered()) context_.Violated(context_.leader_rule(), what);
+    if (context_.has_one_leader()) context_.Violated(context_.leader_rule(), what);
   }
 
   RedisContext& context_;

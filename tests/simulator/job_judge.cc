@@ -60,7 +60,7 @@ class JobJudge final : public RedisJudge {
     }
     // In an eventual bucket a move may arrive after the next leader has handed out its job.
     const uint64_t excused = context_.plan().redis->linearizable() ? 0 : unknown_moves_;
-    if (context_.ordered() && !crosses_slots_ && doubled.size() > excused) {
+    if (context_.has_one_leader() && !crosses_slots_ && doubled.size() > excused) {
       context_.Violated(context_.leader_rule(), fmt::format("{} jobs such as {} are duplicated",
                                                             doubled.size(), doubled.front()));
     }

@@ -171,10 +171,10 @@ void Machines::PeerUp(NodeIndex at, NodeIndex peer) {
   At(at).PeerUp(At(peer).id());
 }
 
-void Machines::PeerDown(NodeIndex at, NodeIndex peer) {
+void Machines::PeerDown(NodeIndex at, NodeIndex peer, bool closed) {
   if (!At(at).running()) return;
   world_.trace.Tell(world_.now, "n{} has lost n{}", at.value, peer.value);
-  At(at).PeerDown(At(peer).id());
+  At(at).PeerDown(At(peer).id(), closed);
 }
 
 void Machines::Sent(NodeIndex from, NodeId to, wire::PeerMessage message) {

@@ -28,7 +28,7 @@ class Machines : public NetworkListener, public SimNodeListener {
   void DeliverDatagram(NodeIndex to, NodeIndex from, std::string bytes) override;
   void DeliverAdmin(NodeIndex to, NodeIndex from, AdminMessage message) override;
   void PeerUp(NodeIndex at, NodeIndex peer) override;
-  void PeerDown(NodeIndex at, NodeIndex peer) override;
+  void PeerDown(NodeIndex at, NodeIndex peer, bool closed) override;
   uint64_t IdentityOf(NodeIndex node) const override { return nodes_[node.value]->births(); }
 
   // SimNodeListener, in part.

@@ -230,6 +230,8 @@ void Network::Break(NodeIndex a, NodeIndex b, Duration notice_most) {
   Connection& connection = ConnectionOf(a, b);
   if (!connection.up) return;
   connection.up = false;
+  // Without order, the end of a connection says nothing about what may still arrive.
+  if (plan_.ordered && notice_most == kNoticeClosed) connection.closed = connection.number;
   for (const auto& [at, peer] : {std::pair(a, b), std::pair(b, a)}) {
     Direction& direction = DirectionOf(peer, at);
     if (plan_.ordered) {
@@ -254,7 +256,7 @@ void Network::Break(NodeIndex a, NodeIndex b, Duration notice_most) {
 void Network::TellUp(NodeIndex at, NodeIndex peer, uint64_t connection) {
   Direction& direction = DirectionOf(peer, at);
   if (direction.told == connection) return;
-  if (direction.told != 0) listener_->PeerDown(at, peer);
+  if (direction.told != 0) listener_->PeerDown(at, peer, false);
   direction.told = connection;
   listener_->PeerUp(at, peer);
 }
@@ -263,7 +265,7 @@ void Network::TellDown(NodeIndex at, NodeIndex peer, uint64_t connection) {
   Direction& direction = DirectionOf(peer, at);
   if (direction.told != connection) return;
   direction.told = 0;
-  listener_->PeerDown(at, peer);
+  listener_->PeerDown(at, peer, ConnectionOf(at, peer).closed == connection);
 }
 
 void Network::Cut(NodeIndex from, NodeIndex to) {

@@ -40,7 +40,8 @@ class NetworkListener {
   virtual void DeliverDatagram(NodeIndex to, NodeIndex from, std::string bytes) = 0;
   virtual void DeliverAdmin(NodeIndex /*to*/, NodeIndex /*from*/, AdminMessage) {}
   virtual void PeerUp(NodeIndex at, NodeIndex peer) = 0;
-  virtual void PeerDown(NodeIndex at, NodeIndex peer) = 0;
+  // `closed`: the connection was closed or reset, and did not time out.
+  virtual void PeerDown(NodeIndex at, NodeIndex peer, bool closed) = 0;
   // Who this machine is now: a message is for who the machine was when it was sent.
   virtual uint64_t IdentityOf(NodeIndex) const { return 0; }
 };
@@ -102,6 +103,7 @@ class Network {
     bool up = false;
     bool connecting = false;
     uint64_t number = 0;  // of the present or last one; what names an older one is stale
+    uint64_t closed = 0;  // the last one that was closed or reset
   };
   struct Packet {
     NodeIndex from;

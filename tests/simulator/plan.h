@@ -198,6 +198,10 @@ struct Plan {
   bool HandsOver() const {
     return focus == "clean-stop" || focus == "rolling-restart" || focus == "leave";
   }
+  // Whether processes are killed, one at a time, and nothing else goes wrong.
+  bool OnlyKills() const { return focus == "kill"; }
+  // Whether the first life of node 0 stands for version 0.1.
+  bool MixesVersions() const { return OnlyKills() && seed % 4 == 0; }
   // Whether all running nodes see each other throughout.
   bool AllConnected() const {
     return HandsOver() || focus == kFocusNone || focus == kFocusOverload || focus == "disk-full" ||

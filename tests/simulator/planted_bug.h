@@ -106,6 +106,10 @@ enum class PlantedBug : uint8_t {
   kEvictNever,         // the keys that the evictor names are not deleted
   kCountsExpired,      // the counts of keys do not notice that time passes
   kFlushDropped,       // a flush stores nothing in the chunks, and then removes the log
+  kReceiptsDropped,    // a batch travels without the receipts of its commands
+  kRevocationUntold,   // a restarted leader does not learn that its last batches were revoked
+  kResendUnnamed,      // a command is sent to a linearizable key again without its id
+  kReturnUnheard,      // a node goes on leading the keys that a restarted peer has taken back
   kCount
 };
 
@@ -203,11 +207,16 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "evicted-returns",
                         "evict-never",
                         "counts-expired",
-                        "flush-dropped"};
+                        "flush-dropped",
+                        "receipts-dropped",
+                        "revocation-untold",
+                        "resend-unnamed",
+                        "return-unheard"};
 
 // Too few seeds expose these, so a scenario names each after "fails with".
 inline constexpr std::array kBugsOfScenarios = {
-    PlantedBug::kScriptUnvoted, PlantedBug::kHolderHidden, PlantedBug::kReservedForEver,
-    PlantedBug::kResignationUntold, PlantedBug::kAddSkipsPresent};
+    PlantedBug::kScriptUnvoted,     PlantedBug::kHolderHidden,    PlantedBug::kReservedForEver,
+    PlantedBug::kResignationUntold, PlantedBug::kAddSkipsPresent, PlantedBug::kReceiptsDropped,
+    PlantedBug::kRevocationUntold,  PlantedBug::kResendUnnamed};
 
 }  // namespace eddy::sim

@@ -35,7 +35,14 @@ class RedisContext {
   // Whether commands on one key must behave as on a single server in this run.
   bool ordered() const { return plan().redis->linearizable() || plan().AllConnected(); }
   // The rule that a command violates if they do not.
-  Rule leader_rule() const { return plan().HandsOver() ? Rule::kHandover : Rule::kLinearizable; }
+  Rule leader_rule() const {
+    if (plan().OnlyKills()) return Rule::kOnce;
+    return plan().HandsOver() ? Rule::kHandover : Rule::kLinearizable;
+  }
+  // Whether at least the read-modify-write commands must.
+  bool has_one_leader() const {
+    return ordered() || (plan().OnlyKills() && !plan().MixesVersions());
+  }
 };
 
 class RedisJudge {

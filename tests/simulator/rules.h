@@ -23,10 +23,12 @@ enum class Rule : uint8_t {
   kEvictions,     // a cache fits its limit, and no older value of an evicted key returns
   kCounts,        // DBSIZE is exact at rest
   kChunks,        // a linearizable collection changes atomically, whichever chunks it lies in
+  kOnce,          // a command takes effect once, also if it is resent after its leader's crash
 };
-inline constexpr size_t kRules = 14;
+inline constexpr size_t kRules = 15;
 inline constexpr std::array<std::string_view, kRules> kRuleNames = {
-    "elements", "batches", "moves", "refusals",  "order",     "overwrites", "linearizable",
-    "handover", "waiting", "feed",  "additions", "evictions", "counts",     "chunks"};
+    "elements",   "batches",      "moves",    "refusals", "order",
+    "overwrites", "linearizable", "handover", "waiting",  "feed",
+    "additions",  "evictions",    "counts",   "chunks",   "once"};
 
 }  // namespace eddy::sim

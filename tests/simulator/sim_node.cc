@@ -330,8 +330,18 @@ void SimNode::ReceiveAdmin(NodeId from, AdminMessage message) {
   server_->Receive(from, std::move(message));
 }
 
+static bool IsOfResending(const wire::PeerMessage& message) {
+  if (const auto* write = std::get_if<wire::WriteRequest>(&message))
+    return !write->receipts.empty();
+  if (const auto* forward = std::get_if<wire::ForwardRequest>(&message))
+    return bool{forward->command};
+  return std::holds_alternative<wire::OutcomeRequest>(message) ||
+         std::holds_alternative<wire::FailureNotice>(message);
+}
+
 void SimNode::Receive(NodeId from, wire::PeerMessage message) {
   CHECK(running());
+  CHECK(!IsOld() || !IsOfResending(message));
   PlantInMessage(from, &message);
   if (cluster::IsOfCluster(message)) {
     cluster_->Receive(ProcessNow(), from, std::move(message));
@@ -354,10 +364,10 @@ void SimNode::PeerUp(NodeId peer) {
   Perform();
 }
 
-void SimNode::PeerDown(NodeId peer) {
+void SimNode::PeerDown(NodeId peer, bool closed) {
   CHECK(running());
   cluster_->PeerDown(peer);
-  node_->PeerDown(ProcessNow(), peer);
+  node_->PeerDown(ProcessNow(), peer, closed);
   Perform();
 }
 
@@ -401,6 +411,7 @@ void SimNode::ExchangeViews() {
     view_ = cluster_->views();
     settings_told_ = settings().version();
     views_.push_back({.view = cluster_->View(), .buckets = {}});
+    views_.back().view.all_upgraded &= !IsOld();
     if (other_buckets) views_.back().buckets = BucketsNow();
     ScheduleMine(Draw(setting_.plan->views), Event::Kind::kView);
   }
@@ -437,6 +448,7 @@ void SimNode::TakeReport() {
 void SimNode::SendAll(std::vector<wire::Send>* sends) {
   for (wire::Send& send : *sends) {
     std::move(send).Unfold([&](NodeId to, wire::PeerMessage message) {
+      if (auto* news = std::get_if<wire::LayoutNews>(&message)) news->counts_machines &= !IsOld();
       if (!PlantInSend(to, &message)) return;
       setting_.listener->Sent(setting_.index, to, std::move(message));
     });

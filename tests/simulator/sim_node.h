@@ -165,7 +165,7 @@ class SimNode {
   void Receive(NodeId from, wire::PeerMessage message);
   void ReceiveDatagram(const gossip::Address& from, std::string_view bytes);
   void PeerUp(NodeId peer);
-  void PeerDown(NodeId peer);
+  void PeerDown(NodeId peer, bool closed);
   // kTick to kSockets; those of an earlier life do nothing.
   void OnEvent(const Event& event);
 
@@ -268,6 +268,11 @@ class SimNode {
   void PlantInDigests(wire::DigestReply* reply);
   void PlantInMessage(NodeId from, wire::PeerMessage* message);
   bool PlantInAnswer(uint64_t ticket, wire::ClientReply* reply);
+
+  // It says that it runs version 0.1, and must get nothing that this version cannot read.
+  bool IsOld() const {
+    return setting_.plan->MixesVersions() && setting_.index.value == 0 && life_ == 1;
+  }
   node::ProgramOutput Run(const node::ProgramInput& input);
 
   const Setting setting_;
@@ -331,6 +336,7 @@ class SimNode {
   uint64_t last_seed_ = 0;
   bool script_only_read_ = false;                       // and its vote is still to come
   std::set<std::pair<NodeId, uint64_t>> reads_served_;  // by whose, and which operation
+  std::map<NodeId, uint64_t> first_lives_;  // of peers, as this machine has heard of them
   struct DigestsAsked {
     std::string keys;  // packed
     VirtualTime at;

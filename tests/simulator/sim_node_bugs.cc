@@ -275,6 +275,16 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
     if (auto* notice = std::get_if<wire::LeaderNotice>(message))
       notice->fitness = wire::Fitness::kFit;
   }
+  if (setting_.bug == PlantedBug::kReceiptsDropped) {
+    if (auto* write = std::get_if<wire::WriteRequest>(message)) write->receipts.clear();
+  }
+  if (setting_.bug == PlantedBug::kRevocationUntold) {
+    if (auto* answer = std::get_if<wire::LeaseAnswer>(message)) answer->revoked_life = 0;
+  }
+  if (setting_.bug == PlantedBug::kResendUnnamed) {
+    auto* forward = std::get_if<wire::ForwardRequest>(message);
+    if (forward != nullptr && forward->command.repeated) forward->command = {};
+  }
   if (setting_.bug == PlantedBug::kHeldUntold) {
     if (auto* reply = std::get_if<wire::WriteReply>(message)) reply->held.clear();
   }
@@ -353,6 +363,11 @@ void SimNode::PlantInDigests(wire::DigestReply* reply) {
 
 void SimNode::PlantInMessage(NodeId from, wire::PeerMessage* message) {
   if (auto* const told = std::get_if<wire::DigestReply>(message)) PlantInDigests(told);
+  if (auto* const notice = std::get_if<wire::LeaderNotice>(message);
+      notice != nullptr && setting_.bug == PlantedBug::kReturnUnheard) {
+    const uint64_t first_life = first_lives_.try_emplace(from, notice->life).first->second;
+    if (notice->life != first_life) notice->fitness = wire::Fitness::kAbsent;
+  }
   if (setting_.bug != PlantedBug::kNoReadRepair) return;
   if (const auto* read = std::get_if<wire::ReadRequest>(message)) {
     if (!read->as_owner) reads_served_.emplace(from, read->op);

@@ -143,6 +143,12 @@ void Trace::Mix(const wire::PeerMessage& message) {
           hash_ = Chain<3>(hash_, {kind, body.op, body.digests.size()});
         } else if constexpr (std::is_same_v<Body, wire::LeaderNotice>) {
           hash_ = Chain<4>(hash_, {kind, body.op, body.layout, body.acknowledged});
+        } else if constexpr (std::is_same_v<Body, wire::OutcomeRequest>) {
+          hash_ = Chain<3>(hash_, {kind, body.op, body.command.sequence});
+        } else if constexpr (std::is_same_v<Body, wire::OutcomeReply>) {
+          hash_ = Chain<3>(hash_, {kind, body.op, static_cast<uint64_t>(body.finding)});
+        } else if constexpr (std::is_same_v<Body, wire::FailureNotice>) {
+          hash_ = Chain<3>(hash_, {kind, static_cast<uint64_t>(body.kind), body.node.low});
         } else {
           static_assert(std::is_same_v<Body, wire::LeaseAnswer>);
           hash_ = Chain<3>(hash_, {kind, body.op, body.granted});
@@ -295,6 +301,13 @@ std::string Describe(const wire::PeerMessage& message) {
           return fmt::format("leader notice {:x}, fitness {}, layout {}, acknowledges {:x}",
                              body.life + body.op, static_cast<int>(body.fitness), body.layout,
                              body.acknowledged);
+        } else if constexpr (std::is_same_v<Body, wire::OutcomeRequest>) {
+          return fmt::format("outcome request {:x} for command {}", body.op, body.command.sequence);
+        } else if constexpr (std::is_same_v<Body, wire::OutcomeReply>) {
+          return fmt::format("outcome reply {:x}, finding {}", body.op,
+                             static_cast<int>(body.finding));
+        } else if constexpr (std::is_same_v<Body, wire::FailureNotice>) {
+          return fmt::format("failure notice of kind {}", static_cast<int>(body.kind));
         } else {
           return body.granted ? "lease granted" : "lease refused";
         }

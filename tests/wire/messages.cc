@@ -229,16 +229,20 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                           random->Chance(1, 2),
                           std::vector<KeyedRecord>(random->Below(3), {MakeBytes(random, 1, 100),
                                                                       MakeBytes(random, 0, 300)}),
-                          random->Chance(1, 2)};
+                          random->Chance(1, 2),
+                          random->Chance(1, 2),
+                          MakeBytes(random, 0, 100)};
     case 3:
       return WriteReply{op, MakeOptionalError(random), random->Chance(1, 2),
                         MakeBytes(random, 0, 300)};
     case 4:
       return ForwardRequest{
-          op, MakeRequest(random),
+          op,
+          MakeRequest(random),
           random->Chance(1, 2) ? std::nullopt : std::optional(MakeDuration(random)),
           random->Chance(1, 2) ? std::nullopt : std::optional(MakeNumber(random)),
-          MakeNumber(random)};
+          MakeNumber(random),
+          {{MakeNumber(random), MakeNumber(random)}, MakeNumber(random), random->Chance(1, 2)}};
     case 5:
       return ForwardReply{op, MakeReply(random), random->Chance(1, 2)};
     case 6: {
@@ -247,7 +251,7 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                                MakeNumber(random)};
     }
     case 7:
-      return LeaseAnswer{op, random->Chance(1, 2)};
+      return LeaseAnswer{op, random->Chance(1, 2), MakeNumber(random)};
     case 8: {
       TreeRequest request{op, static_cast<uint32_t>(random->Below(16384)),
                           static_cast<uint8_t>(random->Below(256)), std::nullopt,
@@ -353,6 +357,19 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                           random->Chance(1, 2),
                           MakeNumber(random),
                           random->Chance(1, 2)};
+    case 33:
+      return OutcomeRequest{op,
+                            {MakeNumber(random), MakeNumber(random)},
+                            random->NextId<NodeId>(),
+                            MakeNumber(random),
+                            std::vector<NodeId>(random->Below(3), random->NextId<NodeId>()),
+                            static_cast<uint8_t>(random->Below(4))};
+    case 34:
+      return OutcomeReply{op, static_cast<OutcomeReply::Finding>(random->Below(5)),
+                          MakeDuration(random), MakeBytes(random, 0, 300)};
+    case 35:
+      return FailureNotice{op, static_cast<FailureNotice::Kind>(random->Below(6)),
+                           random->NextId<NodeId>()};
     default: {
       CHECK(index == 11);
       SegmentReply reply{op,

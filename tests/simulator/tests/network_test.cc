@@ -36,7 +36,7 @@ class NetworkTest : public ::testing::Test, public NetworkListener {
     datagrams_.push_back(std::move(bytes));
   }
   void PeerUp(NodeIndex at, NodeIndex) override { heard_ += "up" + std::to_string(at.value) + " "; }
-  void PeerDown(NodeIndex at, NodeIndex) override {
+  void PeerDown(NodeIndex at, NodeIndex, bool) override {
     heard_ += "down" + std::to_string(at.value) + " ";
   }
 

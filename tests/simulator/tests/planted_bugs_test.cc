@@ -1,6 +1,7 @@
 // The judge is judged: each bug of tests/simulator/planted_bug.h is found by some seed.
 
 #include <algorithm>
+#include <chrono>
 #include <fstream>
 #include <iterator>
 #include <string>
@@ -8,6 +9,7 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/simulator/cluster.h"
 #include "tests/simulator/mutants.h"
 
 namespace eddy::sim {
@@ -38,6 +40,18 @@ INSTANTIATE_TEST_SUITE_P(All, PlantedBugs, ::testing::ValuesIn(BugsOfSeeds()),
                            std::erase(name, '-');
                            return name;
                          });
+
+TEST(PlantedBugs, TheHandoverRuleFindsTwoLeadersAfterARestart) {
+  RunOptions options;
+  options.plan.focus = "clean-stop";
+  options.length = std::chrono::seconds(8);
+  options.bug = PlantedBug::kReturnUnheard;
+  bool found = false;
+  for (options.plan.seed = 1; options.plan.seed <= 50 && !found; ++options.plan.seed) {
+    found = RunWorld(options).violation.starts_with("handover: ");
+  }
+  EXPECT_TRUE(found);
+}
 
 TEST(PlantedBugs, WhatIsNotThereIsNotFound) {
   const Mutant mutant = HuntMutant(PlantedBug::kNone, 3);

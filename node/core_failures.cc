@@ -1,0 +1,66 @@
+// How a node reacts to hung peers, to its own stalls, and to its own crash.
+#include <utility>
+#include <variant>
+
+#include "node/core.h"
+
+namespace eddy::node {
+
+void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::FailureNotice& notice) {
+  // The sender has done without this node, whose Paxos rounds may therefore be outdated. A write in
+  // such a round would have an unknown outcome; a new history makes each key begin another one.
+  if (notice.kind == wire::FailureNotice::Kind::kHung && notice.node == id()) {
+    return lease.BeginHistory();
+  }
+  hangs.Receive(context, from, notice);
+  resender_.Receive(context, notice);
+}
+
+void Node::Core::TickHangs(OpContext& context) {
+  const MonotonicTime now = context.now.monotonic;
+  NoticeStall(now);
+  stalled_from_ = now + HangDetector::kHungAfter - 2 * kIdleTickPeriod;
+  for (const PeerIndex peer : hangs.Tick(context, topology.others())) {
+    counters.Add(Count::kHungPeers);
+    peers.NoteHung(peer);
+    receipts.NoteReplaced(now, peer);
+    operations_.OnPeerDown(context, peer);
+    commands_.blocking().LeaderFailed(context, peer);
+  }
+}
+
+void Node::Core::Retake(MonotonicTime now) {
+  stalled_from_ = MonotonicTime::max();
+  router.leadership().Retake(now);
+}
+
+bool Node::Core::RefusesWhileRecovering(OpContext& context, PeerIndex from,
+                                        const wire::PeerMessage& message) {
+  const Error starting{Code::kUnavailable, "this node is starting"};
+  if (const auto* read = std::get_if<wire::ReadRequest>(&message)) {
+    context.Send(from, wire::ReadReply{.op = read->op, .error = starting, .record = {}});
+  } else if (const auto* write = std::get_if<wire::WriteRequest>(&message)) {
+    // The rollback could undo it.
+    if (write->op != 0) context.Send(from, wire::WriteReply{.op = write->op, .error = starting});
+  } else if (const auto* digests = std::get_if<wire::DigestRequest>(&message)) {
+    context.Send(from, wire::DigestReply{.op = digests->op, .digests = {}});
+  } else if (const auto* segment = std::get_if<wire::SegmentRequest>(&message)) {
+    context.Send(from,
+                 wire::SegmentReply{.op = segment->op, .error = starting, .rows = {}, .next = {}});
+  } else if (const auto* outcome = std::get_if<wire::OutcomeRequest>(&message)) {
+    context.Send(from, wire::OutcomeReply{.op = outcome->op});
+  } else {
+    // The sender asks again; an answer could let it remove what the rollback needs.
+    return std::holds_alternative<wire::SweepRequest>(message) ||
+           std::holds_alternative<wire::QuietRequest>(message);
+  }
+  return true;
+}
+
+void Node::Core::FollowReadiness() {
+  if (leases_.confirmed() && !std::exchange(started_, true)) background.Begin();
+  background.Pause(recovery_.active());
+  UpdateStanding();
+}
+
+}  // namespace eddy::node

@@ -1,0 +1,72 @@
+// Keeps on disk the keys of the batches that a key leader has begun and that no other replica may
+// have yet (storage/resend_rows.h). After a crash the node uses them to take back batches whose
+// commands were run again elsewhere (node/resend/crash_recovery.h).
+//
+// The keys of one event-loop iteration share a page, whose row precedes their batches in the log. A
+// page is reused once all its writes have their outcome. A write is *stranded* if its connections
+// broke before any other node had stored it; the others cannot tell that from a crash. Part of the
+// node, on its thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/time.h"
+#include "node/effects.h"
+
+namespace eddy::node {
+
+class BatchJournal {
+ public:
+  // `life` differs with each start of the process.
+  explicit BatchJournal(uint64_t life) : life_(life) {}
+
+  // Whether any member may resend commands.
+  void Enable(bool enabled) { enabled_ = enabled; }
+  bool enabled() const { return enabled_; }
+
+  // Call it before the write's verbs are added to the effects. Returns the page, for Close.
+  uint32_t Open(Effects* effects);
+  // A key of the write that was opened last.
+  void Add(std::string_view key, Effects* effects) const;
+  void Close(uint32_t page);
+  // Before Close, for each key of the write.
+  void Strand(uint32_t page, const std::string& key);
+  // A later write of the key was acknowledged, so its record has to stay.
+  void Unstrand(const std::string& key);
+  const std::set<std::string>& stranded() const { return stranded_; }
+  // The stranded writes are rolled back, or may stay.
+  void ReleaseStranded();
+  uint64_t life() const { return life_; }
+
+  // Must be called before the effects are taken.
+  void EndTurn(Effects* effects);
+  // Removes the rows of unused pages: now and then, or at once if the node is stopping.
+  void Tick(MonotonicTime now, bool stopping, Effects* effects);
+
+ private:
+  struct Page {
+    uint32_t writes = 0;  // that are open
+    bool on_disk = false;
+  };
+
+  const uint64_t life_;
+  bool enabled_ = false;
+  std::vector<Page> pages_;  // at most one for each operation
+  std::vector<uint32_t> unused_;
+  std::set<std::string> stranded_;
+  std::set<uint32_t> stranded_pages_;
+  std::optional<uint32_t> current_;
+  size_t verb_ = 0;  // of the current page, in the effects
+  MonotonicTime sweep_at_;
+};
+
+// Removes a row of the journal. Nobody waits for the result.
+storage::StoreVerb RemovalOfJournalRow(std::string row);
+
+}  // namespace eddy::node
