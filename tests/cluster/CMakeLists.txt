@@ -41,6 +41,8 @@ eddy_python_test(http_clients_long_test SCRIPT http_clients_long_test.py TIMEOUT
 eddy_python_test(http_test SCRIPT http_test.py)
 eddy_python_test(inspect_test SCRIPT inspect_test.py)
 eddy_python_test(key_leader_test SCRIPT key_leader_test.py COST 10)
+eddy_python_test(job_queues_test SCRIPT job_queues_test.py TIMEOUT 600 COST 60 LONG)
+eddy_python_test(leader_failure_test SCRIPT leader_failure_test.py COST 15)
 eddy_python_test(kill_test SCRIPT kill_test.py COST 10)
 eddy_python_test(large_collections_test SCRIPT large_collections_test.py COST 35)
 eddy_python_test(large_members_test SCRIPT large_members_test.py COST 10 PROCESSORS 2)

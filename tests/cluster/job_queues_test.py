@@ -1,0 +1,142 @@
+"""Sidekiq, Celery and BullMQ run every job once, with no error, while their database's leader is killed. For the long tier.
+
+Needs Debian's python3-celery and ruby-sidekiq, and npm's bullmq in NODE_PATH. A test whose program is missing skips."""
+
+import os
+import re
+import shutil
+import sys
+import unittest
+
+import harness
+import redis
+from harness import STANDALONE, wait_until
+from leader_failure_test import FLAGS, PATIENT, leader_of
+from sentinel_clients_test import succeeds
+
+SECONDS = 180
+JOBS_PER_STAGE = 50
+
+# Each program takes its node from the variable HOST. A producer enqueues numbered jobs, never more than 50 ahead of the workers, until the
+# key "enough" exists, and then stores their number in "jobs". A job counts its runs in the hash "runs".
+CELERY = """
+import os, sys, time
+import redis
+from celery import Celery
+app = Celery("jobs", broker=f"redis://{os.environ['HOST']}:6379")
+client = redis.Redis(os.environ["HOST"])
+
+@app.task(name="count")
+def count(number):
+    client.hincrby("runs", number)
+
+if sys.argv[1] == "work":
+    app.worker_main(["worker", "--pool", "solo", "--without-mingle"])
+else:
+    jobs = 0
+    while not client.exists("enough"):
+        if jobs > client.hlen("runs") + 50:
+            time.sleep(0.01)  # poll
+            continue
+        count.delay(jobs)
+        jobs += 1
+    client.set("jobs", jobs)
+"""
+
+SIDEKIQ = """
+require "sidekiq"
+options = { url: "redis://#{ENV['HOST']}:6379" }
+Sidekiq.configure_server { |config| config.redis = options }
+Sidekiq.configure_client { |config| config.redis = options }
+
+class Count
+  include Sidekiq::Worker
+  def perform(number) = Sidekiq.redis { |redis| redis.hincrby("runs", number, 1) }
+end
+
+unless Sidekiq.server?
+  jobs = 0
+  until Sidekiq.redis { |redis| redis.get("enough") }
+    next sleep(0.01) if jobs > Sidekiq.redis { |redis| redis.hlen("runs") } + 50 # poll
+    Count.perform_async(jobs)
+    jobs += 1
+  end
+  Sidekiq.redis { |redis| redis.set("jobs", jobs) }
+end
+"""
+
+BULLMQ = """
+const { Queue, Worker } = require("bullmq");
+const Redis = require("ioredis");
+const connection = { host: process.env.HOST, port: 6379, maxRetriesPerRequest: null };
+const client = new Redis(connection);
+client.on("reconnecting", () => console.error("error: the connection was closed"));
+(async () => {
+  if (process.argv[2] === "work") {
+    const worker = new Worker("jobs", (job) => client.hincrby("runs", job.data.number, 1), { connection, concurrency: 10 });
+    return worker.on("error", console.error).on("failed", (_, error) => console.error(error));
+  }
+  const queue = new Queue("jobs", { connection: client });
+  let jobs = 0;
+  while (!(await client.exists("enough"))) {
+    if (jobs > (await client.hlen("runs")) + 50) await new Promise((resume) => setTimeout(resume, 10));
+    else await queue.add("count", { number: jobs++ });
+  }
+  await client.set("jobs", jobs);
+  process.exit(0);
+})();
+"""
+
+
+class JobQueuesTest(unittest.TestCase):
+    def assert_every_job_runs_once(self, name, source, commands):
+        """`commands`: from the program's path, those of the worker and of the producer."""
+        cluster = self.enterContext(harness.Cluster(flags=FLAGS, environment=PATIENT))
+        program = os.path.join(cluster.folder, name)
+        with open(program, "w", encoding="utf-8") as file:
+            file.write(source)
+        leader = leader_of(cluster, "redis:0")
+        others = [node for node in cluster.nodes if node is not leader]
+        logs = [os.path.join(cluster.folder, log) for log in ("worker.log", "producer.log")]
+        processes = [cluster.launch(command, log, {"HOST": node.address}) for command, log, node in zip(commands(program), logs, others)]
+        client = redis.Redis(others[0].address, STANDALONE, socket_timeout=SECONDS)
+
+        def wait_for_runs(runs):
+            def has_run():
+                for process in processes:
+                    if process.poll():
+                        self.fail(cluster.describe_end(process))
+                return client.hlen("runs") >= runs
+            wait_until(has_run, f"{runs} jobs to run", SECONDS)
+
+        wait_for_runs(JOBS_PER_STAGE)
+        for step in (leader.kill, leader.restart) * 2:
+            step()
+            wait_for_runs(client.hlen("runs") + JOBS_PER_STAGE)
+        client.set("enough", 1)
+        jobs = int(wait_until(lambda: client.get("jobs"), "the producer to end", SECONDS))
+        wait_for_runs(jobs)
+
+        self.assertEqual(client.hgetall("runs"), {b"%d" % number: b"1" for number in range(jobs)})
+        self.assertEqual([node.counter("unknown_outcomes") for node in others], [0, 0])
+        for log in logs:
+            with open(log, encoding="utf-8") as file:
+                self.assertEqual([line for line in file if re.search("error|exception", line, re.IGNORECASE)], [])
+
+    def test_celery(self):
+        if not succeeds(sys.executable, "-c", "import celery"):
+            self.skipTest("python3-celery is not installed")
+        self.assert_every_job_runs_once("jobs.py", CELERY, lambda path: [[sys.executable, path, role] for role in ("work", "produce")])
+
+    @unittest.skipUnless(shutil.which("sidekiq"), "ruby-sidekiq is not installed")
+    def test_sidekiq(self):
+        self.assert_every_job_runs_once("jobs.rb", SIDEKIQ, lambda path: [["sidekiq", "--require", path], ["ruby", path]])
+
+    def test_bullmq(self):
+        if not succeeds("node", "-e", "require('bullmq')"):
+            self.skipTest("bullmq is not in NODE_PATH")
+        self.assert_every_job_runs_once("jobs.js", BULLMQ, lambda path: [["node", path, role] for role in ("work", "produce")])
+
+
+if __name__ == "__main__":
+    unittest.main()
