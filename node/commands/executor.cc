@@ -500,7 +500,9 @@ void Executor::End(OpContext& context, Run& run, const wire::ClientReply& writte
     for (const Run::Key& key : run.keys()) chunks_.Doubt(key.key);
   }
   if (run.stage != Run::Stage::kReading) collections_.PutBack(context, run);
-  if (auto flush = voted_.FlushAfter(context, run)) {
+  // While the queue is full, a later run on the key begins the flush.
+  if (auto flush = voted_.FlushAfter(context, run);
+      flush && queue_.size() < node_.options.operations_max) {
     queue_.PutBack(run.keys().front().key, {*std::move(flush)});
   }
   Release(context, run, false);
