@@ -15,7 +15,7 @@ from bench_console import check_programs, fail, folder_of, parser_of, positive, 
 from bench_servers import RESP_PORT, STOP_SECONDS, Eddy, cpu_seconds, settle
 
 # Elements that one command adds. Each command rewrites most chunks of a hash, so few large ones fill it soonest.
-BATCH = 100_000
+BATCH = 30_000
 DELIVERED = 1000  # entries that one XREADGROUP returns
 SMALL = 100
 
