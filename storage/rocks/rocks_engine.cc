@@ -118,7 +118,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::Open(const RocksEngineOptions&
   const uint64_t recovered = mended->families->db()->GetLatestSequenceNumber();
   auto synced = SyncedMark::Open(options.path, recovered);
   if (!synced.has_value()) return std::unexpected(synced.error());
-  recovery->Begin(mended->families->db());
+  recovery->Begin(mended->families->db(), mended->families->Of(Space::kMeta));
   std::unique_ptr<RocksEngine> engine(new RocksEngine(std::move(mended->families),
                                                       mended->memtables, watch, recovery,
                                                       *std::move(synced), mended->news));
@@ -220,7 +220,9 @@ Status RocksEngine::Write(const WriteBatch& batch, Logging logging) {
 
 Status RocksEngine::Sync() {
   const uint64_t logged = logged_;
-  Status synced = ToStatus(db_->SyncWAL());
+  // RocksDB aborts if it is asked to sync a log that it could not append to.
+  Status synced = ToStatus(recovery_->LogFailure());
+  if (synced.has_value()) synced = ToStatus(db_->SyncWAL());
   // While RocksDB recovers, a log of which the system has dropped something can look synced.
   if (synced.has_value()) synced = ToStatus(recovery_->LogFailure());
   if (synced.has_value()) synced_->Advance(logged);

@@ -13,7 +13,8 @@ void RocksRecovery::Prepare(const std::shared_ptr<RocksRecovery>& recovery,
   options->max_bgerror_resume_count = 0;
 }
 
-void RocksRecovery::Begin(rocksdb::DB* db) {
+void RocksRecovery::Begin(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* meta) {
+  meta_ = meta;
   {
     const std::lock_guard lock(mutex_);
     db_ = db;
@@ -87,6 +88,17 @@ void RocksRecovery::ForgetCompactionFailure() {
   wake_.notify_all();
 }
 
+rocksdb::Status RocksRecovery::ReplaceLog(rocksdb::DB* db) const {
+  rocksdb::WriteOptions unlogged;
+  unlogged.disableWAL = true;
+  unlogged.no_slowdown = true;
+  // No row has this key.
+  const rocksdb::Status deleted = db->Delete(unlogged, meta_, "-");
+  rocksdb::FlushOptions options;
+  options.allow_write_stall = true;
+  return deleted.ok() ? db->Flush(options, meta_) : deleted;
+}
+
 void RocksRecovery::Run() {
   Pause pause = kResumePauseMin;
   std::unique_lock lock(mutex_);
@@ -98,8 +110,10 @@ void RocksRecovery::Run() {
     if (wake_.wait_for(lock, pause, [&] { return db_ == nullptr; })) return;
     rocksdb::DB* const db = db_;
     const uint64_t errors = errors_;
+    const bool log_failed = log_failed_;
     lock.unlock();
-    const rocksdb::Status resumed = db->Resume();
+    rocksdb::Status resumed = db->Resume();
+    if (resumed.ok() && log_failed) resumed = ReplaceLog(db);
     lock.lock();
     // An error that has come since is another one.
     if (resumed.ok() && errors == errors_) {

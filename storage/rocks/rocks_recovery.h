@@ -34,7 +34,7 @@ class RocksRecovery final : public rocksdb::EventListener {
   // Before the database is opened: it is to be its listener, and RocksDB's own recoveries are off.
   static void Prepare(const std::shared_ptr<RocksRecovery>& recovery, rocksdb::DBOptions* options);
   // When it is open; and before it is closed.
-  void Begin(rocksdb::DB* db);
+  void Begin(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* meta);
   void End();
 
   // Why no write is taken; OK: they are. `stalled`: whether writes have to wait for flushes or
@@ -62,9 +62,14 @@ class RocksRecovery final : public rocksdb::EventListener {
   static constexpr Pause kCompactionPauseMax{30'000};
 
   void Run();
+  // After a failed append RocksDB must not use that log again: it would abort, or fail for ever.
+  // `Resume` replaces the log only if some memtable has rows, so this gives one a row to flush. If
+  // that fails on the old log, the next `Resume` replaces it.
+  rocksdb::Status ReplaceLog(rocksdb::DB* db) const;
   void Note() { failing_ = !stopped_.ok() || !compaction_.ok(); }
 
   std::atomic<bool> failing_{false};
+  rocksdb::ColumnFamilyHandle* meta_ = nullptr;
 
   mutable std::mutex mutex_;
   std::condition_variable wake_;

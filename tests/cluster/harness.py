@@ -10,6 +10,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import unittest
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools"))
 
@@ -116,6 +117,16 @@ class Cluster(local_cluster.Cluster):
     def spawn(self, *flags, log, settings=None):
         """An eddyd with these flags and no others."""
         return self.launch([self.eddyd, *flags], log, settings)
+
+    def __exit__(self, kind, error, traceback):
+        """A failure shows the end of each node's log, because the folder is about to go."""
+        try:
+            for node in self.nodes if error and not isinstance(error, unittest.SkipTest) else ():
+                if node.process and os.path.exists(node.log_path):
+                    with open(node.log_path, encoding="utf-8", errors="replace") as log:
+                        error.add_note("%s (exit code %s):\n%s" % (node.name, node.process.poll(), log.read()[-3000:]))
+        finally:
+            self.close()
 
     def close(self):
         super().close()

@@ -144,6 +144,20 @@ TEST_F(RocksRecoveryTest, GoesOnOnceTheLogCanBeWrittenAgain) {
   ExpectAllThere();
 }
 
+TEST_F(RocksRecoveryTest, GoesOnAfterTheFirstWriteToANewLogHasFailed) {
+  ASSERT_FALSE(Write().has_value());
+  ASSERT_TRUE(engine_->Flush().has_value());
+  {
+    const LoweredLimit small(RLIMIT_FSIZE, 100'000);
+    EXPECT_TRUE(Write().has_value());
+    EXPECT_FALSE(engine_->Sync().has_value());
+  }
+  EXPECT_TRUE(UntilTaken());
+  for (int i = 0; i < 5; ++i) EXPECT_FALSE(Write().has_value());
+  Open();
+  ExpectAllThere();
+}
+
 TEST_F(RocksRecoveryTest, WhoCannotOpenFilesIsNotToldThatAnotherProcessHasThem) {
   engine_.reset();
   const LoweredLimit none(RLIMIT_NOFILE, 3);
