@@ -12,6 +12,11 @@ using FailureKind = wire::FailureNotice::Kind;
 // Of silence, before a ping and between two notices; also the most that one tick counts for.
 constexpr Duration kSilenceStep = std::chrono::milliseconds(100);
 
+void PingPeer(OpContext& context, PeerIndex peer) {
+  context.Send(peer,
+               wire::FailureNotice{.kind = FailureKind::kPing, .node = context.peers.IdOf(peer)});
+}
+
 }  // namespace
 
 void TellOfFailure(OpContext& context, std::span<const PeerIndex> members, FailureKind kind,
@@ -24,10 +29,7 @@ void TellOfFailure(OpContext& context, std::span<const PeerIndex> members, Failu
 
 HangDetector::Watch& HangDetector::WatchOf(OpContext& context, PeerIndex peer) {
   const auto [watch, is_new] = watched_.try_emplace(peer, Watch{.tell_after = kSilenceStep});
-  if (is_new) {
-    context.Send(peer,
-                 wire::FailureNotice{.kind = FailureKind::kPing, .node = context.peers.IdOf(peer)});
-  }
+  if (is_new) PingPeer(context, peer);
   return watch->second;
 }
 
@@ -52,6 +54,13 @@ std::vector<PeerIndex> HangDetector::Tick(OpContext& context, std::span<const Pe
   const MonotonicTime now = context.now.monotonic;
   const Duration passed = std::min(now - std::exchange(ticked_at_, now), kSilenceStep);
   std::erase_if(watched_, [&](const auto& each) { return !context.peers.Reachable(each.first); });
+  // Two nodes that take each other for hung would otherwise never exchange a message again.
+  if (now >= ping_hung_at_) {
+    ping_hung_at_ = now + kHungAfter / 2;
+    for (const PeerIndex member : members) {
+      if (context.peers.IsHung(member)) PingPeer(context, member);
+    }
+  }
   std::vector<PeerIndex> hung;
   for (auto& [peer, watch] : watched_) {
     watch.silent_for += passed;

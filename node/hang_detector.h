@@ -53,6 +53,7 @@ class HangDetector {
   std::vector<MonotonicTime> heard_at_;  // by peer index
   std::map<PeerIndex, Watch> watched_;
   MonotonicTime ticked_at_;
+  MonotonicTime ping_hung_at_;
 };
 
 }  // namespace eddy::node

@@ -64,6 +64,9 @@ class Peers {
   }
   // It is unreachable until it is heard again (node/hang_detector.h).
   void NoteHung(PeerIndex peer) { peers_[peer.value].hung = true; }
+  bool IsHung(PeerIndex peer) const {
+    return peers_[peer.value].hung && peers_[peer.value].connected;
+  }
   void Heard(PeerIndex peer) {
     peers_[peer.value].hung = false;
     gossip::Liveness& liveness = peers_[peer.value].liveness;
