@@ -48,6 +48,7 @@ Admission::Admission(size_t bytes_max, Duration write_time_max, const storage::R
 bool Admission::MayBegin(Line line) const {
   const Queue& queue = QueueOf(line);
   if (line == Line::kForSpace || queue.running_bytes >= queue.window_bytes) return false;
+  if (writes_held_ && line != Line::kReads) return false;
   if (line == Line::kLargeWrites) return large_writes_allowed_;
   const MemoryAccount& account = memory_.under_way;
   return !account.full() || queue.running_bytes < account.bytes_max() / kReservedPart;
@@ -121,9 +122,11 @@ Admission::Request Admission::TakeFirst(Line line) {
 MonotonicTime Admission::ExpiryOf(const Request& request, Line line) const {
   if (!request.patient) return request.until;
   const Duration wait = request.until - request.since;
-  const MonotonicTime latest = request.since + kPatience * wait;
-  if (line == Line::kForSpace) return latest;
-  return std::min(latest, std::max(request.since, QueueOf(line).moved_at) + wait);
+  if (line == Line::kForSpace) return request.since + kPatience * wait;
+  const bool is_held = writes_held_ && line != Line::kReads;
+  const MonotonicTime moved_at = std::max(request.since, QueueOf(line).moved_at);
+  return std::min(request.since + (line == Line::kLargeWrites ? kLargePatience : kPatience) * wait,
+                  moved_at + (is_held ? kPatience * wait : wait));
 }
 
 std::optional<Admission::Request> Admission::Next(MonotonicTime now) {
@@ -185,6 +188,12 @@ void Admission::WaitForSpace(NeedsSpace needs_space, MonotonicTime now) {
   std::deque<Request>& writes = QueueOf(Line::kWrites).waiting;
   std::ranges::rotate(writes, writes.begin() + static_cast<std::ptrdiff_t>(later));
   QueueOf(Line::kWrites).moved_at = QueueOf(Line::kLargeWrites).moved_at = now;
+}
+
+void Admission::HoldWrites(bool held, MonotonicTime now) {
+  if (std::exchange(writes_held_, held) && !held) {
+    QueueOf(Line::kWrites).moved_at = QueueOf(Line::kLargeWrites).moved_at = now;
+  }
 }
 
 Admission::Charge Admission::Began(const Request& request) {

@@ -42,6 +42,8 @@ class Admission {
  public:
   // A request without a timeout of its own waits this many times its deadline, if its queue moves.
   static constexpr int kPatience = 5;
+  // Likewise in the queue of large writes, where one write can take a second.
+  static constexpr int kLargePatience = 30;
   // From this size on a record is large.
   static constexpr size_t kLargeRecordBytes = size_t{1} << 20;
 
@@ -98,6 +100,8 @@ class Admission {
 
   // Writes for which this is true wait, until it is called with null.
   void WaitForSpace(NeedsSpace needs_space, MonotonicTime now);
+  // While the store is behind no write begins. Those that wait keep their patience meanwhile.
+  void HoldWrites(bool held, MonotonicTime now);
   // While this is false, large writes do not begin.
   void AllowLargeWrites(bool allowed) { large_writes_allowed_ = allowed; }
 
@@ -140,6 +144,7 @@ class Admission {
   WriteCosts costs_;
   std::array<Queue, 4> queues_;  // by Line
   NeedsSpace needs_space_;
+  bool writes_held_ = false;
   bool large_writes_allowed_ = true;
   MonotonicTime shrunk_at_;  // the window of writes
   // Large at first, because a start is when all clients come at once.

@@ -38,6 +38,7 @@ class ForwardedWrites {
   [[nodiscard]] std::vector<Admission::Envelope> TakeExpired(MonotonicTime now);
   // Its clients have been told of a broken connection, and may have written again since.
   void PeerDown(NodeId peer) { admission_.Drop(peer); }
+  void HoldWrites(bool held, MonotonicTime now) { admission_.HoldWrites(held, now); }
   void AllowLargeWrites(bool allowed) { admission_.AllowLargeWrites(allowed); }
 
   size_t waiting() const { return admission_.waiting(); }

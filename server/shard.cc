@@ -141,6 +141,10 @@ void Shard::Execute(std::vector<storage::StoreVerb>* verbs) {
 
 bool Shard::Commit() {
   store_.Commit(&results_);
+  const bool is_behind = store_.turns().is_behind();
+  if (is_behind) behind_at_ = clock();
+  admission_.HoldWrites(is_behind, clock());
+  forwarded_.HoldWrites(is_behind, clock());
   return CompleteResults();
 }
 
@@ -424,6 +428,11 @@ void Shard::Begin(Admission::Request&& begun) {
                       .sketch = OperationSketch(begun.request, begun.door)};
   ++tickets_out_;
   NoteSize(begun.charge.cost.bytes());
+  // The next stall is likely, and a write that times out in it has an unknown outcome.
+  const Duration patience = Admission::kPatience * Duration(config_.deadline);
+  if (behind_at_ && begun.patient && begun.charge.is_write() && clock() < *behind_at_ + patience) {
+    begun.request.deadline = patience;
+  }
   if (!reads_.choices().empty()) reads_.Apply(&begun.request);
   if (tracer_.on()) TraceBegun(ticket, begun.request);
   if (!ParkIfLarge({.forwarder = {}, .id = ticket}, &begun.request)) {

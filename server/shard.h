@@ -209,7 +209,8 @@ class Shard {
   LargeReads large_reads_;
   MemoryGovernor governor_;
   bool allows_large_ = true;
-  bool large_read_ended_ = false;  // in this turn
+  std::optional<MonotonicTime> behind_at_;  // when the store was last behind with its writes
+  bool large_read_ended_ = false;           // in this turn
   storage::TreeKeeper trees_;
   storage::ChangeLog changes_;
   bool arrived_ = false;

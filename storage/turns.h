@@ -121,6 +121,8 @@ class Turns {
     return waiting_count_ == 0 && scans_under_way_ == 0 && background_.empty() && !uncommitted_ &&
            store_->waiting() == 0 && synced_glances_.empty();
   }
+  // After Commit: the engine stalls, and the writes that wait for it fill half of their queue.
+  bool is_behind() const { return uncommitted_bytes_ >= limits_.bytes_waiting_max / 2; }
   // Why no write is taken now; nullopt while all is well.
   const std::optional<Error>& failure() const { return failure_; }
   const Counters& counters() const { return counters_; }

@@ -176,6 +176,19 @@ TEST_F(AdmissionTest, APatientRequestWaitsLongerOnlyWhileItsQueueMoves) {
   EXPECT_EQ(admission_.TakeExpired(now_).size(), 15u);
 }
 
+TEST_F(AdmissionTest, WritesWaitWhileTheStoreIsBehind) {
+  admission_.HoldWrites(true, now_);
+  Admission::Request write = Put("k", 10);
+  write.patient = true;
+  EXPECT_FALSE(Admit(std::move(write)).has_value());
+  EXPECT_TRUE(Admit(Get()).has_value());
+  now_ += seconds(7);
+  EXPECT_TRUE(admission_.TakeExpired(now_).empty());
+  EXPECT_FALSE(admission_.HasNext());
+  admission_.HoldWrites(false, now_);
+  EXPECT_GT(admission_.Next(now_).value().until, now_);
+}
+
 TEST_F(AdmissionTest, ASmallWriteIsChargedForTheRecordsThatItMakes) {
   Store("large", 5'000'000);
   const auto charged = [this](Admission::Request request) {
