@@ -53,7 +53,7 @@ StoreResult ScanPage(Engine* engine, const StoreVerb& verb) {
       row.digest = RecordDigest(record);
       row.bytes = static_cast<uint32_t>(record.size());
       bytes += row.key.size() + record.size();
-      if (!scan.digests_only) row.record = std::move(record);
+      if (!scan.digests_only && row.bytes <= scan.record_bytes_max) row.record = std::move(record);
     }
     page.rows.push_back(std::move(row));
     return true;

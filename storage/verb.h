@@ -168,6 +168,7 @@ struct ScanVerb {
   // where the store may lack a summary.
   enum class Summaries : uint8_t { kLeftOut, kToo, kInstead };
   Summaries summaries = Summaries::kLeftOut;
+  size_t record_bytes_max = SIZE_MAX;  // of a larger record, only the digest is shown
 };
 
 // The hashes of a tree (storage/hash_tree.h), if the partition's are known. Result: kApplied, with

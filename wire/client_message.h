@@ -91,6 +91,8 @@ struct ListAction {
   // keys, and how many of those expire. Pairs of cursors [begin, end) follow, between which to look
   // for a random key, in the order in which to try them.
   bool count = false;
+  // Within a node only: a key that is known to exist is followed by its Redis type, as a status.
+  bool types = false;
 
   friend bool operator==(const ListAction&, const ListAction&) = default;
 };

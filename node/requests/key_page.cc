@@ -3,9 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "model/types/elements.h"
 #include "model/types/reply.h"
 #include "storage/hash_tree.h"
 #include "storage/key.h"
+#include "storage/record_codec.h"
+#include "storage/voted.h"
 
 namespace eddy::node {
 
@@ -21,6 +24,19 @@ uint64_t TokenAt(uint64_t cursor) { return cursor == 0 ? 0 : (cursor - 1) << kBi
 std::string LeastKeyOf(uint64_t token) {
   constexpr std::string_view kLeast("\0", 1);
   return storage::EncodeKey({token, kLeast, kLeast});
+}
+
+// So that the pages of a walk hold little memory.
+constexpr size_t kTypedRecordBytesMax = 512;
+
+// Empty where only a read can tell.
+std::string_view ListedTypeOf(const Result<std::string>& record, WallTime now) {
+  if (!record || record->empty() || storage::IsVoted(*record) || storage::HasChunks(*record)) {
+    return {};
+  }
+  const auto decoded = storage::DecodeRecord(*record);
+  const types::Type type = decoded ? types::Elements(*decoded, now).type() : types::Type::kNone;
+  return type == types::Type::kNone ? std::string_view() : types::NameOf(type);
 }
 
 }  // namespace
@@ -65,8 +81,10 @@ Progress KeyPage::AskEnough(OpContext& context) {
       context.effects.verbs.push_back(storage::StoreVerb{
           .id = id(),
           .key = segment_.from,
-          .action = storage::ScanVerb{
-              .end = segment_.end, .rows_max = rows_max(), .digests_only = true}});
+          .action = storage::ScanVerb{.end = segment_.end,
+                                      .rows_max = rows_max(),
+                                      .digests_only = !action_.types,
+                                      .record_bytes_max = kTypedRecordBytesMax}});
     } else {
       wire::SegmentRequest request = segment_.Request(id());
       request.rows_max = rows_max();
@@ -80,11 +98,12 @@ Progress KeyPage::AskEnough(OpContext& context) {
 
 Progress KeyPage::OnStore(OpContext& context, storage::StoreResult result) {
   if (!result.record) return Refused(context, kSelf, result.record.error());
-  std::vector<std::string> keys;
+  std::vector<Row> rows;
   for (storage::ScannedRow& row : result.rows) {
-    if (storage::DecodeKey(row.key)->bucket == bucket_) keys.push_back(std::move(row.key));
+    if (storage::DecodeKey(row.key)->bucket != bucket_) continue;
+    rows.push_back({std::move(row.key), row.digest, ListedTypeOf(row.record, context.now.wall)});
   }
-  return Take(context, kSelf, std::move(keys), result.next);
+  return Take(context, kSelf, std::move(rows), result.next);
 }
 
 Progress KeyPage::OnSegmentReply(OpContext& context, PeerIndex from, wire::SegmentReply reply) {
@@ -92,9 +111,9 @@ Progress KeyPage::OnSegmentReply(OpContext& context, PeerIndex from, wire::Segme
   if (!segment_.IsPage(reply, setting_.buckets)) {
     return Fail(context, {Code::kCorruption, "a replica has listed keys of another partition"});
   }
-  std::vector<std::string> keys;
-  for (wire::SegmentRow& row : reply.rows) keys.push_back(std::move(row.key));
-  return Take(context, from, std::move(keys), reply.next);
+  std::vector<Row> rows;
+  for (wire::SegmentRow& row : reply.rows) rows.push_back({std::move(row.key), row.digest});
+  return Take(context, from, std::move(rows), reply.next);
 }
 
 Progress KeyPage::Refused(OpContext& context, PeerIndex peer, Error error) {
@@ -116,12 +135,12 @@ Progress KeyPage::OnTick(OpContext& context) {
   return Fail(context, {Code::kTimeout, "the deadline passed before enough replicas had answered"});
 }
 
-Progress KeyPage::Take(OpContext& context, PeerIndex from, std::vector<std::string> keys,
+Progress KeyPage::Take(OpContext& context, PeerIndex from, std::vector<Row> rows,
                        const std::string& next) {
   const auto owner = std::ranges::find(owners_, from, &Owner::peer);
   if (owner == owners_.end() || !owner->asked || owner->answered) return Progress::kUnderWay;
   owner->answered = true;
-  std::ranges::move(keys, std::back_inserter(keys_));
+  std::ranges::move(rows, std::back_inserter(rows_));
   if (!next.empty() && (horizon_.empty() || next < horizon_)) horizon_ = next;
   const auto answered = std::ranges::count_if(owners_, &Owner::answered);
   return std::cmp_less(answered, needed_) ? Progress::kUnderWay : Finish(context);
@@ -132,16 +151,28 @@ Progress KeyPage::Fail(OpContext& context, Error error) {
   return Progress::kFailed;
 }
 
+void KeyPage::MergeRows() {
+  std::ranges::sort(rows_, {}, &Row::key);
+  std::vector<Row> merged;
+  for (Row& row : rows_) {
+    if (!horizon_.empty() && row.key >= horizon_) break;
+    const auto key = storage::DecodeKey(row.key);
+    if (key->IsChunk() || key->bucket != bucket_) continue;
+    if (merged.empty() || merged.back().key != row.key) {
+      merged.push_back(std::move(row));
+    } else if (merged.back().digest == row.digest) {
+      merged.back().holders += row.holders;
+      if (!row.type.empty()) merged.back().type = row.type;
+    }
+  }
+  rows_ = std::move(merged);
+}
+
 Progress KeyPage::Finish(OpContext& context) {
-  std::erase_if(keys_, [](const std::string& key) { return storage::DecodeKey(key)->IsChunk(); });
-  std::ranges::sort(keys_);
-  keys_.erase(std::ranges::unique(keys_).begin(), keys_.end());
-  if (!horizon_.empty()) keys_.erase(std::ranges::lower_bound(keys_, horizon_), keys_.end());
-  std::erase_if(keys_,
-                [&](const std::string& key) { return storage::DecodeKey(key)->bucket != bucket_; });
-  if (keys_.size() > action_.limit) {
-    horizon_ = keys_[action_.limit];
-    keys_.resize(action_.limit);
+  MergeRows();
+  if (rows_.size() > action_.limit) {
+    horizon_ = rows_[action_.limit].key;
+    rows_.resize(action_.limit);
   } else if (const auto chunk = storage::DecodeKey(horizon_); chunk && chunk->IsChunk()) {
     // The chunks of one collection have filled a replica's page: continue after them.
     segment_.from = storage::KeyBehindChunks(storage::KeyWithoutChunk(horizon_));
@@ -153,19 +184,23 @@ Progress KeyPage::Finish(OpContext& context) {
   if (!horizon_.empty()) {
     next = ListCursorAt(storage::TokenOfKey(horizon_));
     // They come with the others of their kind.
-    const auto of_next = [&](const std::string& key) {
-      return ListCursorAt(storage::TokenOfKey(key)) >= next;
+    const auto of_next = [&](const Row& row) {
+      return ListCursorAt(storage::TokenOfKey(row.key)) >= next;
     };
-    std::erase_if(keys_, of_next);
+    std::erase_if(rows_, of_next);
   } else if (!segment_.end.empty()) {
     next = ListCursorAt(storage::TokenOfKey(segment_.end));
   }
   wire::ClientReply reply{.needed = static_cast<uint8_t>(needed_),
                           .answered = static_cast<uint8_t>(needed_)};
   types::ReplyWriter writer(&reply.result);
-  writer.Array(keys_.size() + 1);
+  const auto has_type = [&](const Row& row) { return !row.type.empty() && row.holders >= needed_; };
+  writer.Array(1 + rows_.size() + static_cast<size_t>(std::ranges::count_if(rows_, has_type)));
   writer.Integer(static_cast<int64_t>(next));
-  for (const std::string& key : keys_) writer.Bulk(storage::DecodeKey(key)->key);
+  for (const Row& row : rows_) {
+    writer.Bulk(storage::DecodeKey(row.key)->key);
+    if (has_type(row)) writer.Status(row.type);
+  }
   Answer(context, origin_, std::move(reply));
   return Progress::kDone;
 }

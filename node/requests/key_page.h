@@ -5,14 +5,18 @@
 //   cursor ─▶ its partition ─▶ r owners list what they hold from there ─▶ the keys that any of
 //                              them names, as far as all lists have come
 //
-// Deleted and expired keys may be among them: whoever wants to know reads the key. A key that was
-// there from the first page to the last is in one of them.
+// Deleted and expired keys may be among them: whoever wants to know reads the key. That read is
+// needless where all r owners hold the same small record and this node is one of them, so the page
+// can then name the key's type. A key that was there from the first page to the last is in one of
+// them.
 #pragma once
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "base/hash.h"
 #include "node/upkeep/errand.h"
 #include "node/upkeep/segment.h"
 
@@ -45,15 +49,22 @@ class KeyPage final : public Errand {
     bool asked = false;
     bool answered = false;
   };
+  struct Row {
+    std::string key;  // of the record
+    Digest digest;
+    std::string_view type = {};  // empty: not known to exist
+    size_t holders = 1;          // of a record with that digest
+  };
 
   uint32_t rows_max() const;
   // Asks as many owners as are lacking.
   Progress AskEnough(OpContext& context);
-  Progress Take(OpContext& context, PeerIndex from, std::vector<std::string> keys,
-                const std::string& next);
+  Progress Take(OpContext& context, PeerIndex from, std::vector<Row> rows, const std::string& next);
   // An owner with too many scans under way is asked again at the next tick.
   Progress Refused(OpContext& context, PeerIndex peer, Error error);
   Progress Fail(OpContext& context, Error error);
+  // Sorts the rows, and leaves one for each key of the bucket.
+  void MergeRows();
   Progress Finish(OpContext& context);
 
   const Activity::Setting& setting_;
@@ -66,8 +77,8 @@ class KeyPage final : public Errand {
   Segment segment_;
   size_t needed_ = 0;
   std::vector<Owner> owners_;
-  std::vector<std::string> keys_;  // record keys of all answers
-  std::string horizon_;            // the least at which some page ended; empty: none before the end
+  std::vector<Row> rows_;  // of all answers
+  std::string horizon_;    // the least at which some page ended; empty: none before the end
 };
 
 }  // namespace eddy::node

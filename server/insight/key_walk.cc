@@ -67,10 +67,11 @@ std::vector<wire::ClientRequest> KeyWalk::RequestPages() {
     if (!sources_[i].NeedsPage()) continue;
     asked_.push_back(i);
     // A request must have a key, though a listing ignores it.
-    requests.push_back(
-        {.bucket = options_.bucket,
-         .key = "*",
-         .action = wire::ListAction{.cursor = sources_[i].cursor, .limit = page_keys_}});
+    requests.push_back({.bucket = options_.bucket,
+                        .key = "*",
+                        .action = wire::ListAction{.cursor = sources_[i].cursor,
+                                                   .limit = page_keys_,
+                                                   .types = options_.read == Read::kType}});
   }
   return requests;
 }
@@ -82,6 +83,7 @@ std::vector<wire::ClientRequest> KeyWalk::RequestReads(size_t count) const {
           : wire::GetAction{.all_siblings = true, .values = false};
   std::vector<wire::ClientRequest> requests;
   for (size_t i = 0; i < count; ++i) {
+    if (!queue_[i].type.empty()) continue;
     requests.push_back({.bucket = queue_[i].key.bucket, .key = queue_[i].key.key, .action = read});
   }
   return requests;
@@ -103,9 +105,14 @@ void KeyWalk::TakePage(const wire::ClientReply& reply, Source* source) {
   reader.Next();
   const auto next = reader.Next();
   size_t keys = 0;
-  while (const auto key = reader.Next()) {
-    ++keys;
-    Add({.bucket = options_.bucket, .key = std::string(key->text)}, source);
+  Entry* last = nullptr;
+  while (const auto item = reader.Next()) {
+    if (item->kind != types::ReplyKind::kStatus) {
+      ++keys;
+      last = Add({.bucket = options_.bucket, .key = std::string(item->text)}, source);
+    } else if (last != nullptr) {
+      last->type = item->text;
+    }
   }
   source->cursor =
       next && next->number != 0 ? static_cast<uint64_t>(next->number) : CursorRange::kRingEnd;
@@ -114,11 +121,11 @@ void KeyWalk::TakePage(const wire::ClientReply& reply, Source* source) {
   rows_scanned_ += source->ended ? keys : page_keys_;
 }
 
-void KeyWalk::Add(wire::ListedKey key, Source* source) const {
-  if (options_.filter && !options_.filter(key.key)) return;
+KeyWalk::Entry* KeyWalk::Add(wire::ListedKey key, Source* source) const {
+  if (options_.filter && !options_.filter(key.key)) return nullptr;
   const ring::Token token = ring::TokenOf(key.bucket, key.key);
-  if (partitions_ && CursorOfToken(token) >= partitions_->range.end) return;
-  source->entries.push_back({.token = token, .key = std::move(key)});
+  if (partitions_ && CursorOfToken(token) >= partitions_->range.end) return nullptr;
+  return &source->entries.emplace_back(Entry{.token = token, .key = std::move(key)});
 }
 
 void KeyWalk::ConcatenatePartitions() {
@@ -159,7 +166,7 @@ void KeyWalk::TakeMemberPage(size_t member, wire::KeyListReply page) {
 void KeyWalk::MergeMembers() {
   // The order of the rows on disk (storage/key.h).
   const auto rank = [](const Source& source) {
-    const auto& [token, key] = source.entries.front();
+    const auto& [token, key, type] = source.entries.front();
     return std::tuple(token.value, key.bucket.size(), std::string_view(key.bucket), key.key.size(),
                       std::string_view(key.key));
   };
@@ -188,6 +195,7 @@ void KeyWalk::TakeReads(std::vector<wire::ClientReply> replies) {
       ++skipped_count_;
       queue_.pop_front();
     }
+    FindWithoutReads();
   }
 }
 
@@ -199,7 +207,15 @@ bool KeyWalk::Exists(const wire::ClientReply& read) const {
 }
 
 void KeyWalk::FindWithoutReads() {
-  while (options_.read == Read::kNone && !queue_.empty() && !full()) Find({});
+  while (!queue_.empty() && !full()) {
+    const std::string& type = queue_.front().type;
+    if (type.empty() && options_.read != Read::kNone) return;
+    if (options_.type.empty() || type == options_.type) {
+      Find({});
+    } else {
+      queue_.pop_front();
+    }
+  }
 }
 
 void KeyWalk::Find(wire::ClientReply read) {

@@ -1,5 +1,6 @@
 // The keys of a cluster in ring order, each once. Nodes list deleted and expired keys as well, so a
-// walk reads each listed key, without its value, to learn whether it exists:
+// walk reads each listed key, without its value, to learn whether it exists, unless the page has
+// named its type:
 //
 //   sources ─ pages ─▶ keys that pass the filter, in ring order ─ reads ─▶ keys that exist
 //
@@ -69,7 +70,7 @@ class KeyWalk {
   };
   struct Found {
     wire::ListedKey key;
-    wire::ClientReply read;  // empty with Read::kNone
+    wire::ClientReply read;  // empty with Read::kNone, and if the page has named the type
   };
   struct MemberPage {
     size_t member = 0;
@@ -106,6 +107,7 @@ class KeyWalk {
   struct Entry {
     ring::Token token;
     wire::ListedKey key;
+    std::string type = {};  // not empty: it exists
   };
   struct Source {
     std::deque<Entry> entries = {};
@@ -125,7 +127,8 @@ class KeyWalk {
   void TakePage(const wire::ClientReply& reply, Source* source);
   void TakeReads(std::vector<wire::ClientReply> replies);
   bool Exists(const wire::ClientReply& read) const;
-  void Add(wire::ListedKey key, Source* source) const;
+  // Null if the key is left out.
+  Entry* Add(wire::ListedKey key, Source* source) const;
   // Each moves the keys whose turn has come from the sources to the queue.
   void ConcatenatePartitions();
   void MergeMembers();

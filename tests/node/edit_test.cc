@@ -473,6 +473,29 @@ TEST_F(FirstOwner, StopsListingLargeCollectionsOnceThePageIsFull) {
   EXPECT_FALSE(bench_.Reply(ticket_)->error);
 }
 
+TEST_F(FirstOwner, ListsTheTypeOfAKeyOnlyIfTheOtherReplicaHoldsTheSame) {
+  Start();
+  const std::string key = RecordKeyOf(keys_[0]);
+  const std::string record = storage::EncodeRecord(RecordOf(2, 1, "v"));
+  bench_.Receive(second_,
+                 wire::WriteRequest{.op = 1, .key = key, .record = record, .hint_for = {}});
+  bench_.Pump();
+  const auto last_listed = [&](const Digest& theirs) {
+    const wire::ListAction list{.cursor = (storage::TokenOfKey(key) >> 12) + 1, .types = true};
+    bench_.node().Submit(bench_.now(), ++ticket_, {.bucket = "b", .key = "*", .action = list});
+    bench_.Pump();
+    bench_.Receive(second_,
+                   wire::SegmentReply{.op = bench_.Sent<wire::SegmentRequest>(second_).at(0).op,
+                                      .rows = {{.key = key, .digest = theirs}}});
+    types::ReplyReader reader(bench_.Reply(ticket_)->result);
+    std::string last;
+    while (const auto item = reader.Next()) last = item->text;
+    return last;
+  };
+  EXPECT_EQ(last_listed(storage::RecordDigest(record)), "string");
+  EXPECT_EQ(last_listed(storage::RecordDigest("a later delete")), keys_[0]);
+}
+
 TEST_F(FirstOwner, TellsNoDigestOfWhatACrashCouldTakeBack) {
   Start();
   const std::string key = RecordKeyOf("theirs");

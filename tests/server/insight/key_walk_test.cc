@@ -113,7 +113,11 @@ class WalkedBucket {
     types::ReplyWriter writer(&reply.result);
     writer.Array(keys.size() + 1);
     writer.Integer(static_cast<int64_t>(next));
-    for (const std::string& key : keys) writer.Bulk(key);
+    for (const std::string& key : keys) {
+      writer.Bulk(key);
+      const std::string& type = rows_.at({CursorOfWalkedKey(name_, key), key});
+      if (list.types && key.starts_with("agreed")) writer.Status(type);
+    }
     return reply;
   }
   wire::ClientReply Read(const wire::ClientRequest& request) {
@@ -141,6 +145,19 @@ TEST(KeyWalk, FindsTheKeysThatExistOnceAndInRingOrder) {
   EXPECT_EQ(bucket.keys_read, 2800u);
   EXPECT_EQ(bucket.Walk({.read = KeyWalk::Read::kNone}).size(), 1400u);
   EXPECT_EQ(bucket.keys_read, 2800u);
+}
+
+TEST(KeyWalk, ReadsNoKeyWhoseTypeThePageNames) {
+  WalkedBucket bucket;
+  bucket.AddMany(2000, "agreed");
+  bucket.AddMany(500, "agreed-list", "list");
+  bucket.AddMany(30, "differing");
+  bucket.AddMany(20, "deleted", "none");
+  const KeyWalk::Options strings{.read = KeyWalk::Read::kType, .type = "string"};
+  EXPECT_EQ(bucket.Walk(strings), bucket.OfType("string"));
+  EXPECT_EQ(bucket.keys_read, 50U);
+  EXPECT_EQ(bucket.Scan({.read = KeyWalk::Read::kType, .type = "list", .count = 7}),
+            bucket.OfType("list"));
 }
 
 TEST(KeyWalk, ReadsOnlyKeysThatPassTheFilter) {
