@@ -51,6 +51,7 @@ Node::Core::Core(NodeOptions options, BucketTable bucket_table, ring::Member sel
       budget(options.background),
       lease(identity.lease, identity.history),
       receipts(identity.resend.revoked),
+      journal(lease.lease().boot, identity.resend.single_copy_buckets),
       buckets(std::move(bucket_table)),
       background(options, topology, buckets, static_cast<uint32_t>(random.Next()), identity),
       options_(std::move(options)),
@@ -527,7 +528,7 @@ void Node::Core::Tick(Now now) {
   TickHangs(context);
   ticked_at_ = now.monotonic;
   receipts.Tick(now.monotonic);
-  journal.Tick(now.monotonic, stops_, &effects);
+  journal.Tick(now.monotonic, stops_, !hints.empty(), &effects);
   commands_.unsettled().Tick(context);
   operations_.OnTick(context);
   commands_.Tick(context);

@@ -81,7 +81,7 @@ class Node::Core final : public Router {
   WriteRouter router{&peers, lease.lease().boot};
   HangDetector hangs;
   Receipts receipts;
-  BatchJournal journal{lease.lease().boot};
+  BatchJournal journal;
   BucketTable buckets;
   Background background;
   bool no_room = false;         // the store refuses puts

@@ -53,8 +53,9 @@ struct NodeOptions {
   // besides, is asked after that one: far enough that noise does not move the load about, and that
   // zones which are close share it.
   Duration slack = std::chrono::milliseconds(1);
-  // When a write gives an owner that was asked and says nothing a stand-in besides.
-  Duration stand_in_after = std::chrono::milliseconds(300);
+  // How long a request waits for a reachable replica before it uses a fallback node in its place.
+  // That replica may be only slow, and then quorums with the fallback node need not overlap.
+  Duration stand_in_after = std::chrono::milliseconds(1400);
   // How long a starting node waits for its peers to confirm its lease before it goes on without
   // them.
   Duration lease_wait = std::chrono::seconds(1);

@@ -1,10 +1,18 @@
 #include "node/operation.h"
 
+#include <algorithm>
+
+#include "node/node.h"
 #include "node/requests/forward_op.h"
 #include "node/requests/inbox.h"
 #include "node/requests/write_router.h"
 
 namespace eddy::node {
+
+MonotonicTime OpContext::FallbackAt(MonotonicTime asked_at, MonotonicTime deadline) const {
+  // The fallback node needs some of the time too.
+  return asked_at + std::min(options.stand_in_after, (deadline - asked_at) * 3 / 4);
+}
 
 void Answer(OpContext& context, const Origin& origin, wire::ClientReply&& reply) {
   reply.id = origin.request;

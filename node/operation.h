@@ -172,6 +172,8 @@ struct OpContext {
     }
     return owners;
   }
+  // When a request that has asked a reachable replica at `asked_at` turns to a fallback node.
+  MonotonicTime FallbackAt(MonotonicTime asked_at, MonotonicTime deadline) const;
   // Never negative: what is left of a deadline that has passed is nothing.
   Duration Left(MonotonicTime deadline) const {
     return std::max(deadline - now.monotonic, Duration{});

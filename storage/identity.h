@@ -17,7 +17,7 @@
 //   witness/<actor>   a lease that another node announced (node/actor_lease.h)
 //   damaged/<range>   tokens for which this replica does not answer (storage/damage.h)
 //   summaries         every chunk has its summary (storage/chunk_summaries.h)
-//   journal/<page>, revoked/<node>: see storage/resend_rows.h
+//   journal/<page>, revoked/<node>, single/<bucket>: see storage/resend_rows.h
 //   expiries          keyspace events that are still to come (server/key_watch.h); after a stop
 #pragma once
 

@@ -14,6 +14,8 @@ constexpr std::string_view kJournalRows = "journal/";
 constexpr std::string_view kJournalRowsEnd = "journal0";  // '0' follows '/'
 constexpr std::string_view kRevokedRows = "revoked/";
 constexpr std::string_view kRevokedRowsEnd = "revoked0";
+constexpr std::string_view kSingleCopyRows = "single/";
+constexpr std::string_view kSingleCopyRowsEnd = "single0";
 
 }  // namespace
 
@@ -37,14 +39,25 @@ Result<ResendRows> ReadResendRows(Engine* engine) {
     if (node && UnsealRow(row, &value)) rows.revoked[*node] = ByteReader(value).U64();
     return true;
   };
+  const auto read_bucket = [&](std::string_view row, std::string_view /*stored*/) {
+    rows.single_copy_buckets.emplace_back(row.substr(kSingleCopyRows.size()));
+    return true;
+  };
   Status scanned = engine->Scan(Space::kMeta, kJournalRows, kJournalRowsEnd, read_page);
   if (scanned) scanned = engine->Scan(Space::kMeta, kRevokedRows, kRevokedRowsEnd, read_revoked);
+  if (scanned) {
+    scanned = engine->Scan(Space::kMeta, kSingleCopyRows, kSingleCopyRowsEnd, read_bucket);
+  }
   if (!scanned) return std::unexpected(scanned.error());
   return rows;
 }
 
 std::string JournalRowKey(uint32_t page) {
   return std::string(kJournalRows) + std::to_string(page);
+}
+
+std::string SingleCopyRowKey(std::string_view bucket) {
+  return std::string(kSingleCopyRows).append(bucket);
 }
 
 std::string RevokedRowKey(NodeId node) { return std::string(kRevokedRows) + node.ToHex(); }

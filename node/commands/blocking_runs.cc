@@ -21,7 +21,7 @@ bool BlockingRuns::Enter(OpContext& context, const Run& run) {
     context.counters.Add(Count::kRefusedBusy);
     AnswerError(
         context, origin,
-        {Code::kBusy, "nothing done: the key leader has as many blocked clients as it takes"}, 0,
+        {Code::kBusy, "nothing done: the key leader has reached its limit of blocked clients"}, 0,
         0);
     return false;
   }

@@ -272,27 +272,30 @@ std::optional<size_t> GetOp::StandInToAsk(const OpContext& context, bool silent)
 
 std::optional<size_t> GetOp::NextToAsk(const OpContext& context, const FirstOfMerit& owners,
                                        bool owners_only) const {
-  for (const Merit merit : {Merit::kLevel, Merit::kBehind, Merit::kSlow}) {
-    if (const auto place = owners[static_cast<size_t>(merit)]) return place;
+  for (const std::optional<size_t> place : owners) {
+    if (place) return place;
   }
   // Some owner answers, or may yet. A stand-in that holds nothing would only dilute the quorum.
   PlaceMask hoped_for = 0;
   for (size_t place = 0; IsOwner(place); ++place) {
-    const PeerIndex peer = candidates_[place];
-    if (Is(place, State::kAsked) && (peer == kSelf || !context.peers.Silent(peer))) {
-      hoped_for |= PlaceBit(place);
-    }
+    if (Is(place, State::kAsked) && !IsGivenUp(context, place)) hoped_for |= PlaceBit(place);
   }
   // Another core of a machine that has answered is no reason to wait.
   const PlaceMask answered = PlacesIn(State::kAnswered);
   // An overloaded replica still takes writes, so its fallback node would lack them.
   const bool stand_ins = !owners_only && !met_overload_ &&
                          MachinesOfOwners(answered | hoped_for) == MachinesOfOwners(answered);
-  if (stand_ins) {
-    if (const auto place = StandInToAsk(context, false)) return place;
-  }
-  if (const auto place = owners[static_cast<size_t>(Merit::kSilent)]) return place;
-  return stand_ins ? StandInToAsk(context, true) : std::nullopt;
+  if (!stand_ins) return std::nullopt;
+  const auto place = StandInToAsk(context, false);
+  return place ? place : StandInToAsk(context, true);
+}
+
+bool GetOp::IsGivenUp(const OpContext& context, size_t place) const {
+  const PeerIndex peer = candidates_[place];
+  if (peer == kSelf) return false;
+  return !context.peers.Reachable(peer) ||
+         context.now.monotonic >=
+             context.FallbackAt(replicas_[place].asked_at, coordination_.deadline);
 }
 
 bool GetOp::AskEnough(OpContext& context) {

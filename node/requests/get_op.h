@@ -141,6 +141,8 @@ class GetOp {
   // The best candidate not asked yet that can be reached; nullopt if there is none.
   std::optional<size_t> NextToAsk(const OpContext& context, const FirstOfMerit& owners,
                                   bool owners_only) const;
+  // Whether a fallback node may answer for this replica, which was asked.
+  bool IsGivenUp(const OpContext& context, size_t place) const;
   // Asks until enough are under way. False: there are too few.
   bool AskEnough(OpContext& context);
   // Asks one more than the read needs, if that may be.

@@ -143,6 +143,10 @@ bool PutOp::HasReceipts() const {
 }
 
 void PutOp::OpenJournal(OpContext& context) {
+  if (needed() == 1 && placement().replicas.size() > 1 && !coordination_.one_order) {
+    context.journal.NoteSingleCopy(storage::BucketIn(coordination_.key), context.now.monotonic,
+                                   &context.effects);
+  }
   // A rollback for another command must not take back only some keys of a batch.
   const bool must_stay_whole = batch_ && batch_->size() > 1 && context.journal.enabled() &&
                                !coordination_.one_order && needed() > 1 &&
@@ -397,7 +401,7 @@ bool PutOp::OnWriteReply(OpContext& context, PeerIndex from, const wire::WriteRe
   if (reply.error && place < placement().replicas.size()) {
     // In a linearizable bucket it means that another node has taken over.
     const bool is_overloaded = reply.error->code == Code::kBusy && !coordination_.one_order;
-    if (is_overloaded && patient_ && outcome_ == Outcome::kOpen &&
+    if (is_overloaded && (patient_ || !HasStandIn(context)) && outcome_ == Outcome::kOpen &&
         (!batch_ || batch_->IsOneMessage())) {
       // The pause grows with the time that has passed.
       if (busy_ == 0)
@@ -466,7 +470,7 @@ bool PutOp::OnTick(OpContext& context) {
   if (busy_ != 0 && context.now.monotonic >= ask_again_at_) AskBusyAgain(context);
   const bool over = context.now.monotonic >= coordination_.deadline;
   const bool tired = replicated_ && patient_ && outcome_ == Outcome::kOpen &&
-                     context.now.monotonic >= sent_at_ + context.options.stand_in_after;
+                     context.now.monotonic >= context.FallbackAt(sent_at_, coordination_.deadline);
   if (!over && !tired) return guess_at_ && context.now.monotonic >= *guess_at_ && Progress(context);
   patient_ = false;
   // A hint that is kept here brings no quorum nearer, and most of those who are slow answer yet:

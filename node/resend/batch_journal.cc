@@ -19,6 +19,27 @@ storage::StoreVerb RemovalOfJournalRow(std::string row) {
           .action = storage::PutMetaVerb{}};
 }
 
+BatchJournal::BatchJournal(uint64_t life, std::span<const std::string> single_copy_buckets)
+    : life_(life) {
+  for (const std::string& bucket : single_copy_buckets) single_copies_[bucket] = std::nullopt;
+}
+
+void BatchJournal::NoteSingleCopy(std::string_view bucket, MonotonicTime now, Effects* effects) {
+  if (!enabled_) return;
+  if (const auto known = single_copies_.find(bucket); known != single_copies_.end()) {
+    known->second = now;
+    return;
+  }
+  single_copies_.emplace(bucket, now);
+  std::string row = storage::SingleCopyRowKey(bucket);
+  storage::PutMetaVerb put{.value = {}, .format = storage::kFormatOfResends};
+  storage::SealRow(row, &put.value);
+  effects->verbs.push_back({.id = kNobodyWaits,
+                            .key = std::move(row),
+                            .durability = storage::Durability::kOs,
+                            .action = std::move(put)});
+}
+
 uint32_t BatchJournal::Open(Effects* effects) {
   if (!current_) {
     if (unused_.empty()) {
@@ -73,13 +94,23 @@ void BatchJournal::EndTurn(Effects* effects) {
   Close(*std::exchange(current_, std::nullopt));
 }
 
-void BatchJournal::Tick(MonotonicTime now, bool stopping, Effects* effects) {
+void BatchJournal::Tick(MonotonicTime now, bool stopping, bool has_hints, Effects* effects) {
   if (now < sweep_at_ && !stopping) return;
   sweep_at_ = now + std::chrono::seconds(1);
   for (const uint32_t page : unused_) {
     if (!std::exchange(pages_[page].on_disk, false)) continue;
     effects->verbs.push_back(RemovalOfJournalRow(storage::JournalRowKey(page)));
   }
+  // A write that a crash has kept from the other replicas reaches them by anti-entropy.
+  constexpr Duration kReplicatedWithin = std::chrono::hours(1);
+  for (auto& [bucket, written_at] : single_copies_) {
+    if (!written_at || has_hints) written_at = now;
+  }
+  std::erase_if(single_copies_, [&](const auto& each) {
+    if (now < *each.second + kReplicatedWithin) return false;
+    effects->verbs.push_back(RemovalOfJournalRow(storage::SingleCopyRowKey(each.first)));
+    return true;
+  });
 }
 
 }  // namespace eddy::node

@@ -4,14 +4,20 @@
 //
 // The keys of one event-loop iteration share a page, whose row precedes their batches in the log. A
 // page is reused once all its writes have their outcome. A write is *stranded* if its connections
-// broke before any other node had stored it; the others cannot tell that from a crash. Part of the
-// node, on its thread.
+// broke before any other node had stored it; the others cannot tell that from a crash.
+//
+// The journal also names the buckets in which this node has lately acknowledged writes with w = 1.
+// It may have their only copy, so their records are never taken back. Part of the node, on its
+// thread.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,7 +30,7 @@ namespace eddy::node {
 class BatchJournal {
  public:
   // `life` differs with each start of the process.
-  explicit BatchJournal(uint64_t life) : life_(life) {}
+  BatchJournal(uint64_t life, std::span<const std::string> single_copy_buckets);
 
   // Whether any member may resend commands.
   void Enable(bool enabled) { enabled_ = enabled; }
@@ -44,10 +50,15 @@ class BatchJournal {
   void ReleaseStranded();
   uint64_t life() const { return life_; }
 
+  // Call it before the verbs of a write with w = 1 are added to the effects.
+  void NoteSingleCopy(std::string_view bucket, MonotonicTime now, Effects* effects);
+  bool MayHaveSingleCopy(std::string_view bucket) const { return single_copies_.contains(bucket); }
+
   // Must be called before the effects are taken.
   void EndTurn(Effects* effects);
   // Removes the rows of unused pages: now and then, or at once if the node is stopping.
-  void Tick(MonotonicTime now, bool stopping, Effects* effects);
+  // `has_hints`: some writes have not reached their replicas yet.
+  void Tick(MonotonicTime now, bool stopping, bool has_hints, Effects* effects);
 
  private:
   struct Page {
@@ -63,6 +74,8 @@ class BatchJournal {
   std::set<uint32_t> stranded_pages_;
   std::optional<uint32_t> current_;
   size_t verb_ = 0;  // of the current page, in the effects
+  // By bucket, when its last such write began; nullopt: before this node started.
+  std::map<std::string, std::optional<MonotonicTime>, std::less<>> single_copies_;
   MonotonicTime sweep_at_;
 };
 

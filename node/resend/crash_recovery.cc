@@ -79,7 +79,7 @@ bool CrashRecovery::RollBack(OpContext& context) {
   while (!keys_.empty() && rollbacks_.size() < kRollbacksMax && !operations.full()) {
     std::string key = std::move(keys_.extract(keys_.begin()).value());
     std::vector<PeerIndex> others = OtherReplicasOf(key);
-    if (others.empty()) continue;
+    if (others.empty() || context.journal.MayHaveSingleCopy(storage::BucketIn(key))) continue;
     const uint64_t op = rollbacks_.emplace_back(operations.NextId());
     auto& made = operations.Make<RollbackOp>(op, std::move(key), std::move(others), *deadline_);
     operations.Settle(op, made, made.OnTick(context));

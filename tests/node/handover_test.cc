@@ -116,7 +116,7 @@ class HandoverTest : public ::testing::Test {
   Inbox inbox_;
   HangDetector hangs_;
   Receipts receipts_{{}};
-  BatchJournal journal_{1};
+  BatchJournal journal_{1, {}};
   WriteRouter router_{&peers_, 1};
   Staleness staleness_;
   Topology topology_;

@@ -283,6 +283,8 @@ void Focus(std::string_view focus, Random* random, const PlanOptions& options, P
   focused.node = plan->node;
   focused.node.partition_bits = focused.partition_bits;
   focused.node.recent_requests_max = node::NodeOptions().recent_requests_max;
+  // The guarantees beside a slow node rest on this wait.
+  focused.node.stand_in_after = node::NodeOptions().stand_in_after;
   focused.node.operations_max =
       focus == kFocusOverload ? random->Between(8, 12) : node::NodeOptions().operations_max;
   focused.buckets = {{"siblings", {}}};

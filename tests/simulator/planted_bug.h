@@ -110,6 +110,7 @@ enum class PlantedBug : uint8_t {
   kRevocationUntold,   // a restarted leader does not learn that its last batches were revoked
   kResendUnnamed,      // a command is sent to a linearizable key again without its id
   kReturnUnheard,      // a node goes on leading the keys that a restarted peer has taken back
+  kFallbackAtOnce,     // a fallback node replaces a replica that is only slow
   kCount
 };
 
@@ -211,12 +212,13 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "receipts-dropped",
                         "revocation-untold",
                         "resend-unnamed",
-                        "return-unheard"};
+                        "return-unheard",
+                        "fallback-at-once"};
 
 // Too few seeds expose these, so a scenario names each after "fails with".
 inline constexpr std::array kBugsOfScenarios = {
     PlantedBug::kScriptUnvoted,     PlantedBug::kHolderHidden,    PlantedBug::kReservedForEver,
     PlantedBug::kResignationUntold, PlantedBug::kAddSkipsPresent, PlantedBug::kReceiptsDropped,
-    PlantedBug::kRevocationUntold,  PlantedBug::kResendUnnamed};
+    PlantedBug::kRevocationUntold,  PlantedBug::kResendUnnamed,   PlantedBug::kFallbackAtOnce};
 
 }  // namespace eddy::sim

@@ -106,6 +106,7 @@ bool SimNode::Start() {
   if (setting_.bug == PlantedBug::kLimitsForgotten) {
     options.recent_requests_max = node::NodeOptions().recent_requests_max;
   }
+  if (setting_.bug == PlantedBug::kFallbackAtOnce) options.stand_in_after = Duration{};
   if (setting_.bug == PlantedBug::kSlowAskedFirst) options.slack = seconds(3600);
   node_ = std::make_unique<node::Node>(options, buckets_, member_, cluster_->View(),
                                        *std::move(identity), random_.Fork());
