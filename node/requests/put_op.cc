@@ -99,7 +99,8 @@ PlaceMask PutOp::ReachableOwners(const OpContext& context) const {
 bool PutOp::CanSuffice(const OpContext& context) const {
   const PlaceMask owners = ReachableOwners(context);
   PlaceMask stand_ins = own_stands_in_ ? PlaceBit(own_place_) : 0;
-  if (!coordination_.quorum.sloppy) return Suffices(owners, stand_ins);
+  const bool reaches_all = owners == PlaceBit(placement().replicas.size()) - 1;
+  if (reaches_all || !coordination_.quorum.sloppy) return Suffices(owners, stand_ins);
   auto free = std::ranges::count_if(placement().stand_ins, [&](PeerIndex peer) {
     return peer != kSelf && context.peers.Reachable(peer);
   });
@@ -264,6 +265,10 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
     return true;
   }
   if (is_delete_ && storage::HasChunks(record_)) {
+    // The leader may find nothing left to change in this record, and then sends it to nobody.
+    for (const PeerIndex& peer : placement().replicas) {
+      if (peer != kSelf && context.peers.Reachable(peer)) Ask(context, {&peer, 1}, record_, 0);
+    }
     DeleteChunks(context);
     return true;
   }
@@ -333,8 +338,8 @@ void PutOp::Ask(OpContext& context, std::span<const PeerIndex> peers, std::strin
       .budget = op == 0 ? context.options.deadline_max : context.Left(coordination_.deadline),
       .hint_for = hint_for,
       .uses_reserve = uses_reserve_,
-      .overwrites = overwrite_.has_value(),
-      .receipts = receipts_};
+      .overwrites = overwrite_.has_value()};
+  if (!receipts_.empty()) request.receipts = receipts_;
   if (!batch_ || peers.empty()) return context.SendAll(peers, std::move(request));
   const bool patches =
       hint_for.IsNone() && (patched_ & PlaceBit(placement().PlaceOf(peers[0]))) != 0;
@@ -500,7 +505,11 @@ bool PutOp::OnTick(OpContext& context) {
 }
 
 bool PutOp::Progress(OpContext& context) {
-  if (outcome_ == Outcome::kOpen && Suffices(owners_.acked, CountedStandIns())) {
+  // Most calls come before any answer, or while no replica has failed.
+  const bool has_answers = (owners_.acked | stand_ins_.acked) != 0;
+  const bool has_failures =
+      (owners_.acked | owners_.asked) != PlaceBit(placement().replicas.size()) - 1;
+  if (outcome_ == Outcome::kOpen && has_answers && Suffices(owners_.acked, CountedStandIns())) {
     if (auto again = held_.empty() ? std::nullopt : PlanSecondRound()) {
       if (again->is_guess && AwaitsOtherReplicas(context)) return false;
       return WriteAgain(context, std::move(again->record));
@@ -511,7 +520,7 @@ bool PutOp::Progress(OpContext& context) {
     known_.have.fill(static_cast<uint8_t>(CountPlaces(owners_.acked)));
     AnswerAll(context, std::nullopt);
     TellOfLarge(context);
-  } else if (outcome_ == Outcome::kOpen && replicated_ &&
+  } else if (outcome_ == Outcome::kOpen && replicated_ && has_failures &&
              !Suffices(owners_.acked | owners_.asked, stand_ins_.acked | stand_ins_.asked)) {
     outcome_ = Outcome::kUnknown;
     AnswerAll(context,
