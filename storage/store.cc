@@ -126,7 +126,10 @@ bool Store::Execute(const Call& call, PutMetaVerb* meta) {
   NeedFormat(meta->format);
   StageMeta(std::move(call.verb->key),
             meta->value.empty() ? std::nullopt : std::optional(std::move(meta->value)));
-  staged_.push_back(Waiting{call.verb->id, call.verb->durability, {}, {}, {}, {}});
+  // Only the journal of a key leader does without a sync.
+  const Durability durability =
+      call.verb->durability == Durability::kOs ? Durability::kOs : Durability::kSync;
+  staged_.push_back(Waiting{call.verb->id, durability, {}, {}, {}, {}});
   return true;
 }
 

@@ -21,7 +21,7 @@ constexpr size_t kMiB = size_t{1} << 20;
 constexpr size_t kDataMemtableBytesMax = 32 * kMiB;
 constexpr size_t kHintsMemtableBytes = 4 * kMiB;
 // A key leader rewrites a row of its journal in every event-loop iteration.
-constexpr size_t kMetaMemtableBytes = 4 * kMiB;
+constexpr size_t kMetaMemtableBytesMax = 4 * kMiB;
 // One is filled while the others wait for their flush.
 constexpr int kMemtablesMax = 4;
 
@@ -123,7 +123,9 @@ RocksOptions MakeRocksOptions(size_t memory_limit_bytes, uint64_t draw, const Fi
   options.data_memtables = std::make_shared<TokenMemtables>();
   space(Space::kData).memtable_factory = options.data_memtables;
   space(Space::kHints) = MakeSpaceOptions(kHintsMemtableBytes, sizes, cache);
-  space(Space::kMeta) = MakeSpaceOptions(kMetaMemtableBytes, sizes, cache);
+  space(Space::kMeta) = MakeSpaceOptions(
+      std::clamp(DataMemtableBytes(memory_limit_bytes, sizes) / 4, kMiB, kMetaMemtableBytesMax),
+      sizes, cache);
   return options;
 }
 
