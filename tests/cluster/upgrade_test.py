@@ -18,7 +18,7 @@ class UpgradeTest(unittest.TestCase):
     def read(self, node, record, r=None):
         """The values of a key, as that node shows them."""
         # The records of Redis types are what eddyctl shows. For plain values it is the long tier that pays a process for each.
-        if record["bucket"] != "redis" and not harness.LONG:
+        if not record["bucket"].startswith("redis") and not harness.LONG:
             with node.resp() as client:
                 _, values = client.ask("EDDY.GET", record["bucket"], record["key"], *(("R", r) if r else ()))
             return sorted(value.decode() for value in values)
@@ -31,7 +31,7 @@ class UpgradeTest(unittest.TestCase):
 
     def alone(self, record):
         """What has one node answer for itself; in a linearizable bucket none does."""
-        return None if record["bucket"] == "exact" else 1
+        return None if record["bucket"] in ("exact", "redis:5") else 1
 
     def check(self, version, records):
         with Cluster(3, start=False) as cluster:

@@ -477,9 +477,8 @@ TEST_F(FirstOwner, ListsTheTypeOfAKeyOnlyIfTheOtherReplicaHoldsTheSame) {
   Start();
   const std::string key = RecordKeyOf(keys_[0]);
   const std::string record = storage::EncodeRecord(RecordOf(2, 1, "v"));
-  bench_.Receive(second_,
-                 wire::WriteRequest{.op = 1, .key = key, .record = record, .hint_for = {}});
-  bench_.Pump();
+  ReceiveWrite(key, record);
+  bench_.Sync();
   const auto last_listed = [&](const Digest& theirs) {
     const wire::ListAction list{.cursor = (storage::TokenOfKey(key) >> 12) + 1, .types = true};
     bench_.node().Submit(bench_.now(), ++ticket_, {.bucket = "b", .key = "*", .action = list});

@@ -73,7 +73,8 @@ TEST(StandIn, IsAskedWhenAnOwnerSaysNothing) {
   auto request = PutOf(key, "v");
   request.quorum.w = 3;
   bench.Submit(request);
-  EXPECT_TRUE(bench.Sent<wire::WriteRequest>(walk[3]).empty());
+  bench.Advance(milliseconds(1100));
+  EXPECT_TRUE(bench.Sent<wire::WriteRequest>(walk[3]).empty()) << "they may only be slow";
   bench.Advance(milliseconds(400));
   EXPECT_EQ(bench.Sent<wire::WriteRequest>(walk[3]).size(), 1u);
   EXPECT_EQ(bench.Sent<wire::WriteRequest>(walk[4]).size(), 1u);

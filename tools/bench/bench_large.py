@@ -12,7 +12,8 @@ from collections.abc import Iterable, Iterator
 
 from bench_clients import PATIENCE_SECONDS, Command, Load, costs_in_turns, masters_of, packed, play, scripts_of
 from bench_console import check_programs, fail, folder_of, parser_of, positive, say, show, show_json
-from bench_servers import RESP_PORT, STOP_SECONDS, Eddy, cpu_seconds, settle
+from bench_servers import RESP_PORT, STOP_SECONDS, Eddy, settle
+from local_cluster import cpu_seconds
 
 # Elements that one command adds. Each command rewrites most chunks of a hash, so few large ones fill it soonest.
 BATCH = 30_000
@@ -115,7 +116,8 @@ def serve_blocked(servers: Eddy, clients: int) -> float:
         for connection in connections:
             if not (reply := connection.recv(1 << 10)).startswith(b"*2"):
                 fail("BLPOP: " + reply.decode().strip())
-        return float(cpu_seconds(servers.processes) - before)
+        used = float(cpu_seconds(servers.processes) - before)
+    return used
 
 
 def blocked_clients(options: argparse.Namespace, servers: Eddy) -> dict[str, object]:
