@@ -188,8 +188,11 @@ Offset<flat::LeaseAnswer> ToBody(FlatBufferBuilder* builder, const LeaseAnswer& 
   return flat::CreateLeaseAnswer(*builder, answer.granted, answer.revoked_life);
 }
 Offset<flat::OutcomeRequest> ToBody(FlatBufferBuilder* builder, const OutcomeRequest& request) {
-  const auto replicas = builder->CreateVectorOfStructs<flat::Id>(
-      request.replicas.size(), [&](size_t i, flat::Id* id) { *id = ToId(request.replicas[i]); });
+  Offset<flatbuffers::Vector<const flat::Id*>> replicas;
+  if (!request.replicas.empty()) {
+    replicas = builder->CreateVectorOfStructs<flat::Id>(
+        request.replicas.size(), [&](size_t i, flat::Id* id) { *id = ToId(request.replicas[i]); });
+  }
   const flat::RequestId command = ToRequestId(request.command);
   const flat::Id leader = ToId(request.leader);
   return flat::CreateOutcomeRequest(*builder, &command, &leader, request.life, replicas,
