@@ -100,7 +100,7 @@ class Admission {
 
   // Writes for which this is true wait, until it is called with null.
   void WaitForSpace(NeedsSpace needs_space, MonotonicTime now);
-  // While the store is behind no write begins. Those that wait keep their patience meanwhile.
+  // No write begins while this is true. Writes without a timeout wait kPatience deadlines for it.
   void HoldWrites(bool held, MonotonicTime now);
   // While this is false, large writes do not begin.
   void AllowLargeWrites(bool allowed) { large_writes_allowed_ = allowed; }

@@ -5,10 +5,9 @@
 //   cursor ─▶ its partition ─▶ r owners list what they hold from there ─▶ the keys that any of
 //                              them names, as far as all lists have come
 //
-// Deleted and expired keys may be among them: whoever wants to know reads the key. That read is
-// needless where all r owners hold the same small record and this node is one of them, so the page
-// can then name the key's type. A key that was there from the first page to the last is in one of
-// them.
+// A page may list deleted and expired keys, so the caller reads each key to see whether it exists.
+// If all r replicas hold the same small record and this node is one of them, the page can name the
+// key's type instead. A key that exists from the first page to the last is in one of the pages.
 #pragma once
 
 #include <cstdint>

@@ -106,7 +106,7 @@ class SyncServer::Segment final : public Errand {
     for (storage::ScannedRow& row : page->rows) {
       // A row that rotted is as good as missing: the peer's mends it.
       if (!row.record) context.Check(row.key);
-      // Whoever counts chunks must not take it for absent. No replica agrees with this digest.
+      // A chunk scan must not treat the row as absent. No replica agrees with this digest.
       if (!row.record && request_.chunks) reply_.rows.push_back({.key = row.key, .digest = {}});
       if (!row.record) continue;
       const auto key = storage::DecodeKey(row.key);

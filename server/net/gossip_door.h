@@ -54,7 +54,7 @@ class GossipDoor {
   // Where Send would send to now. nullopt: the name has no address yet, or faults cut that peer
   // off.
   std::optional<sockaddr_storage> AddressOf(const gossip::Address& to) const;
-  // Negative if the door is not open.
+  // Negative if the gossip port is not open.
   int descriptor() const;
   // Moves on what faults have kept.
   void Tick(MonotonicTime now);

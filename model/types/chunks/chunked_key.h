@@ -233,7 +233,7 @@ class ChunkedKey {
   void ClearAll();
   void ClearChunks();
   // In a linearizable bucket: moves some elements to chunks if the key's own record has far too
-  // many, as earlier versions leave it. False: something is lacking.
+  // many, as it may after an upgrade from 0.1. False: a chunk has to be fetched first.
   bool MoveElements();
   Rows::value_type* PlaceOf(const lattice::Sibling& added, bool cleared, const ChangesOf& changes);
   bool HasRoom(const Rows::value_type& row, size_t elements, const ChangesOf& changes) const;
