@@ -87,6 +87,7 @@ class Client::Core {
     // The coordinator that may have written, and would know the request again.
     std::optional<NodeIndex> coordinator;
     bool maybe_stored = false;
+    std::optional<NodeIndex> last_node;
     std::optional<TimePoint> first_sent_at;
     wire::ClientReply last;  // of the last attempt, with its error
   };
@@ -244,6 +245,14 @@ void Client::Core::Dispatch(TimePoint now) {
 void Client::Core::Send(Operations::iterator at, TimePoint now) {
   Operation& operation = at->second;
   const bool runs = std::holds_alternative<wire::EditAction>(operation.request.action);
+  const RegionChoice& region = pool_.region();
+  if (operation.maybe_stored && !pool_.IsInRegion(*operation.last_node)) return GiveUp(at);
+  if (region.moves_at() && *region.moves_at() < operation.deadline) {
+    // All nodes of the region are down. Attempts are saved for the next one.
+    operation.retry_at = now + options_.backoff_min;
+    next_due_ = std::min(next_due_, operation.retry_at);
+    return;
+  }
   if (operation.maybe_stored && (operation.once || !runs)) {
     const Duration ago = std::chrono::duration_cast<Duration>(now - *operation.first_sent_at);
     if (runs && ago < wire::kRepeatedAfter) {
@@ -268,7 +277,7 @@ void Client::Core::Send(Operations::iterator at, TimePoint now) {
                  std::chrono::duration_cast<Duration>(operation.attempt_deadline - now) * 9 / 10);
     const eddy::Status sent = (*connection)->Send(operation.request);
     if (sent) {
-      operation.node = node;
+      operation.node = operation.last_node = node;
       operation.sent_at = now;
       if (!operation.first_sent_at) operation.first_sent_at = now;
       next_due_ = std::min(next_due_, operation.attempt_deadline);

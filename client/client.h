@@ -22,12 +22,17 @@
 // Of the replicas of a key the first one is asked, but for those whose answers usually take far
 // longer than another one's. Such a one is asked again now and then, in case it is well again.
 //
+// In a cluster with regions it stays in that of the first given node, and moves to the next one
+// while no node there answers (client/region_choice.h). A write of unknown outcome is never
+// repeated in another region, which could not recognise it.
+//
 // One thread at a time. Connects on first use.
 #pragma once
 
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -68,6 +73,8 @@ struct ClientOptions {
   Duration slack = std::chrono::milliseconds(10);
   // How old the client's picture of the ring may grow.
   Duration layout_refresh = std::chrono::seconds(30);
+  // How long all nodes of its region must be down before it moves to the next; nullopt: for ever.
+  std::optional<Duration> region_patience = std::chrono::seconds(2);
 
   // Of the slowest network that large values are sent through.
   static constexpr size_t kBytesPerSecond = 8 * 1024 * 1024;

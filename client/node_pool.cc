@@ -31,7 +31,7 @@ MonotonicTime Monotonic(TimePoint time) {
 }  // namespace
 
 NodePool::NodePool(const ClientOptions& options, RequestId status_id)
-    : options_(options), status_id_(status_id) {
+    : options_(options), status_id_(status_id), region_(options.region_patience) {
   for (const Address& address : options_.nodes) {
     nodes_.push_back(std::make_unique<Node>());
     nodes_.back()->address = address;
@@ -46,11 +46,11 @@ std::optional<NodeIndex> NodePool::Choose(ring::Token token, const std::set<Node
     if (layout_) {
       for (const ring::MemberIndex member : layout_->Walk(layout_->PartitionOf(token))) {
         const auto node = node_of_member_[member.value];
-        if (node && !tried.contains(*node) && fits(*node)) return node;
+        if (node && !tried.contains(*node) && IsInRegion(*node) && fits(*node)) return node;
       }
     }
     for (NodeIndex node = 0; node < nodes_.size(); ++node) {
-      if (!tried.contains(node) && fits(node)) return node;
+      if (!tried.contains(node) && IsInRegion(node) && fits(node)) return node;
     }
     return std::nullopt;
   };
@@ -91,6 +91,11 @@ void NodePool::Took(NodeIndex node, bool write, Duration time, TimePoint now) {
 
 bool NodePool::Usable(NodeIndex node, TimePoint now) const {
   return nodes_[node]->connection != nullptr || nodes_[node]->down_until <= now;
+}
+
+bool NodePool::IsInRegion(NodeIndex node) const {
+  const std::optional<std::string>& region = nodes_[node]->region;
+  return region_.current() == nullptr || !region || *region == *region_.current();
 }
 
 bool NodePool::Ready(NodeIndex node) const {
@@ -165,6 +170,7 @@ void NodePool::Probe(TimePoint now) {
 
 void NodePool::Poll(TimePoint until, const Events& events, int wakes) {
   Probe(std::chrono::steady_clock::now());
+  ReviewRegion(std::chrono::steady_clock::now());
   poll_fds_.clear();
   polled_.clear();
   for (NodeIndex index = 0; index < nodes_.size(); ++index) {
@@ -234,7 +240,8 @@ void NodePool::Greet(NodeIndex index, TimePoint now) {
     // Much may have changed since it was last heard of.
     layout_due_ = now;
   }
-  if (layout_due_ <= now) AskLayout(index, now);
+  // A node of another region would only answer with the ring of that one.
+  if (layout_due_ <= now && IsInRegion(index)) AskLayout(index, now);
 }
 
 void NodePool::AskLayout(NodeIndex index, TimePoint now) {
@@ -246,6 +253,14 @@ void NodePool::AskLayout(NodeIndex index, TimePoint now) {
 }
 
 void NodePool::TakeLayout(const wire::NodeStatus& status) {
+  TakeRegions(status);
+  const std::string* const region = region_.current();
+  if (region != nullptr && !status.owners.empty() &&
+      status.members[status.owners.front()].region != *region) {
+    // The next node that is used says it.
+    if (!layout_) layout_due_ = {};
+    return;
+  }
   auto layout = LayoutOf(status);
   // Without one, or with an older one, requests still get to their replicas: the nodes forward.
   if (!layout || (layout_ && layout->version() <= layout_->version())) return;
@@ -254,6 +269,45 @@ void NodePool::TakeLayout(const wire::NodeStatus& status) {
   for (const ring::Member& member : layout_->members()) {
     node_of_member_.push_back(Add(member.id, {member.doors.host, member.doors.native}));
   }
+}
+
+void NodePool::TakeRegions(const wire::NodeStatus& status) {
+  if (status.regions.size() < 2 && region_.current() == nullptr) return;
+  for (const auto& node : nodes_) node->is_member = false;
+  for (const wire::MemberStatus& member : status.members) {
+    const auto index = Add(member.id, {member.doors.host, member.doors.native});
+    if (!index) continue;
+    nodes_[*index]->region = member.region;
+    nodes_[*index]->is_member = true;
+  }
+  std::vector<std::string> given;
+  for (const auto& node : std::span(nodes_).first(options_.nodes.size())) {
+    if (node->region) given.push_back(*node->region);
+  }
+  const uint64_t moves = region_.moves();
+  region_.Follow(status, given);
+  if (region_.moves() != moves) ForgetLayout();
+}
+
+void NodePool::ReviewRegion(TimePoint now) {
+  if (region_.current() == nullptr) return;
+  const auto answers = [&](const auto& node) {
+    return node->is_member && node->failures == 0 && node->region == *region_.current();
+  };
+  const uint64_t moves = region_.moves();
+  region_.NoteAnswers(std::ranges::any_of(nodes_, answers), now);
+  if (region_.moves() != moves) ForgetLayout();
+  if (now < return_due_) return;
+  return_due_ = now + kTestPeriod;
+  for (NodeIndex index = 0; index < nodes_.size(); ++index) {
+    const Node& node = *nodes_[index];
+    if (Ready(index) && node.region && region_.Prefers(*node.region)) AskLayout(index, now);
+  }
+}
+
+void NodePool::ForgetLayout() {
+  layout_.reset();
+  layout_due_ = {};
 }
 
 std::optional<NodeIndex> NodePool::Add(NodeId id, const Address& address) {

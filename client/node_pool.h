@@ -18,6 +18,7 @@
 #include "client/address.h"
 #include "client/client.h"
 #include "client/connection.h"
+#include "client/region_choice.h"
 #include "ring/layout.h"
 #include "ring/token.h"
 
@@ -66,13 +67,18 @@ class NodePool {
   // Whether some of a message has come from it, the last of that since then.
   bool Receiving(NodeIndex node, TimePoint since) const;
 
+  const RegionChoice& region() const { return region_; }
+  // Of a node whose region is not known yet too.
+  bool IsInRegion(NodeIndex node) const;
   std::vector<Address> addresses() const;
   const ring::Layout* layout() const { return layout_ ? &*layout_ : nullptr; }
 
  private:
   struct Node {
     Address address;
-    NodeId id;  // none until it is known
+    NodeId id;                          // none until it is known
+    std::optional<std::string> region;  // likewise
+    bool is_member = false;             // by the last status
     std::unique_ptr<Connection> connection;
     bool greeted = false;  // the hello on this connection was looked at
     bool worked = false;   // a hello came once
@@ -89,6 +95,11 @@ class NodePool {
   void Greet(NodeIndex index, TimePoint now);
   void AskLayout(NodeIndex index, TimePoint now);
   void TakeLayout(const wire::NodeStatus& status);
+  // Notes the region of each member, and whether to change regions.
+  void TakeRegions(const wire::NodeStatus& status);
+  // Moves on if the region is down, and asks those that it prefers whether they are back.
+  void ReviewRegion(TimePoint now);
+  void ForgetLayout();
   // The node with this id or address, added if there is none; nothing when the pool is full.
   std::optional<NodeIndex> Add(NodeId id, const Address& address);
 
@@ -99,6 +110,8 @@ class NodePool {
   std::optional<ring::Layout> layout_;
   std::vector<std::optional<NodeIndex>> node_of_member_;  // by MemberIndex
   TimePoint layout_due_;
+  RegionChoice region_;
+  TimePoint return_due_;  // when a preferred region is asked next
 
   std::vector<pollfd> poll_fds_;  // scratch
   std::vector<NodeIndex> polled_;

@@ -1,13 +1,10 @@
-// Where a key's replicas are: the layout that the nodes have, rebuilt from what one of them says.
+// The ring that a client routes by.
 #pragma once
 
-#include "base/status.h"
-#include "ring/layout.h"
-#include "wire/hello.h"
+#include "wire/status_layout.h"
 
 namespace eddy::client {
 
-// kCorruption when the members and owners in `status` make no layout.
-[[nodiscard]] Result<ring::Layout> LayoutOf(const wire::NodeStatus& status);
+using wire::LayoutOf;  // NOLINT(misc-unused-using-decls)
 
 }  // namespace eddy::client

@@ -35,6 +35,22 @@ groups:
           summary: "{{ $value }} nodes cannot reach {{ $labels.peer }}, although it is running"
           description: "Check the network and the firewall between the nodes: TCP and UDP on the peer port."
 
+      - alert: EddyRegionBehind
+        expr: min by (from, to) (eddy_region_lag_seconds) > 30
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Region {{ $labels.to }} is {{ $value | humanizeDuration }} behind {{ $labels.from }}"
+          description: "Losing {{ $labels.from }} now would lose its writes of that time. eddyctl region list shows whether the link is down or too slow."
+
+      - alert: EddyRegionLagUnknown
+        expr: max by (from, to) (eddy_region_lag_known) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The lag from region {{ $labels.from }} to {{ $labels.to }} is unknown"
+          description: "Start the nodes that are down (eddyctl status). While a new region is being filled, this is normal."
+
       - alert: EddyRequestsNotDone
         expr: rate(eddy_not_done_total[5m]) + rate(eddy_unknown_outcomes_total[5m]) > 0.1
         for: 5m

@@ -1,3 +1,4 @@
+find_library(ZSTD_LIBRARY zstd REQUIRED)
 eddy_library(eddy_node
   SOURCES actor_lease.cc bucket.cc core.cc core_layouts.cc core_reaping.cc lease_keeper.cc node.cc operation.cc peers.cc
           read_choice.cc staleness.cc staleness_target.cc topology.cc
@@ -19,6 +20,8 @@ eddy_library(eddy_node
           leadership.cc requests/overwrite.cc requests/write_lanes.cc requests/write_router.cc
           core_failures.cc hang_detector.cc resend/batch_journal.cc resend/crash_recovery.cc resend/outcome_op.cc resend/receipts.cc
           resend/resender.cc resend/rollback_op.cc
-  LINKS eddy_base eddy_cluster eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_types eddy_wire fmt::fmt)
+          bucket_regions.cc regions/homes.cc regions/outbox.cc regions/parcel.cc regions/parcel_receiver.cc regions/parcel_sender.cc
+          regions/region_lag.cc regions/region_queue.cc regions/region_waits.cc regions/regions.cc
+  LINKS eddy_base eddy_cluster eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_types eddy_wire fmt::fmt ${ZSTD_LIBRARY})
 
 add_subdirectory(cluster)

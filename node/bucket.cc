@@ -7,6 +7,8 @@
 
 #include "base/bytes.h"
 #include "base/limits.h"
+#include "ring/region.h"
+#include "ring/token.h"
 
 namespace eddy::node {
 
@@ -94,6 +96,93 @@ Result<Quorum> ResolveQuorumBefore(const BucketProperties& properties,
   return ResolveQuorum(before, asked, members);
 }
 
+uint8_t BucketProperties::QuorumSizeIn(std::string_view region) const {
+  uint8_t all = 0;
+  for (const RegionShare& share : regions) {
+    const uint8_t count = share.n != 0 ? share.n : n;
+    if (!one_order() && share.region == region) return count;
+    all = static_cast<uint8_t>(all + count);
+  }
+  return one_order() && all != 0 ? all : n;
+}
+
+Status BucketTable::Check(const BucketProperties& properties) {
+  if (auto quorum = ResolveQuorum(properties, {}, properties.n); !quorum) {
+    return std::unexpected(quorum.error());
+  }
+  const RegionShares& regions = properties.regions;
+  for (const RegionShare& share : regions) {
+    BucketProperties there = properties;
+    there.n = properties.QuorumSizeIn(share.region);
+    if (auto quorum = ResolveQuorum(there, {}, there.n); !quorum) {
+      return Fail(Code::kInvalidArgument,
+                  fmt::format("with regions = \"{}\": {}", FormatRegionShares(regions),
+                              quorum.error().text));
+    }
+  }
+  const bool names_home = !properties.home.empty() && properties.home != BucketProperties::kNoHome;
+  if (properties.one_order() && (names_home || properties.w_regions > 1)) {
+    return Fail(Code::kInvalidArgument,
+                "a linearizable bucket has no home or w_regions, because a majority of all its "
+                "replicas decides: set regions alone, with the leader's region first");
+  }
+  if (regions.empty()) return {};
+  const std::string home = ring::StoredRegionName(properties.home);
+  if (names_home && std::ranges::count(regions, home, &RegionShare::region) == 0) {
+    return Fail(Code::kInvalidArgument,
+                fmt::format("home = \"{0}\" does not store the bucket: add {0} to regions",
+                            properties.home));
+  }
+  if (properties.w_regions > regions.size()) {
+    return Fail(Code::kInvalidArgument,
+                fmt::format("w_regions = {} can never be met with regions = \"{}\": lower it, or "
+                            "add a region",
+                            properties.w_regions, FormatRegionShares(regions)));
+  }
+  return {};
+}
+
+Spread BucketTable::SpreadOf(const BucketProperties& properties) {
+  return {.before = properties.regions_before.value_or(properties.regions),
+          .now = properties.regions,
+          .linearizable = properties.one_order()};
+}
+
+void BucketTable::SetSpread(BucketProperties* properties) const {
+  const Spread spread = SpreadOf(*properties);
+  const bool is_everywhere =
+      spread.before.empty() && spread.now.empty() && !(spread.linearizable && uses_regions_);
+  properties->spread = is_everywhere ? 0 : spread.Id();
+}
+
+void BucketTable::SetDefault(const BucketProperties& properties) {
+  default_ = properties;
+  SetSpread(&default_);
+}
+
+void BucketTable::UseRegions(bool has_regions) {
+  uses_regions_ = has_regions;
+  SetSpread(&default_);
+  SetSpread(&transactions_);
+  for (auto& [name, properties] : named_) SetSpread(&properties);
+}
+
+bool BucketTable::HasHome(std::string_view bucket, const BucketProperties& properties) {
+  if (properties.one_order() || properties.home == BucketProperties::kNoHome) return false;
+  return !properties.home.empty() || bucket.starts_with(ring::kTogetherPrefix);
+}
+
+std::map<uint64_t, Spread> BucketTable::Spreads() const {
+  std::map<uint64_t, Spread> spreads;
+  const auto add = [&](const BucketProperties& properties) {
+    if (properties.spread != 0) spreads.emplace(properties.spread, SpreadOf(properties));
+  };
+  add(default_);
+  add(transactions_);
+  for (const auto& [name, properties] : named_) add(properties);
+  return spreads;
+}
+
 BucketTable::BucketTable() {
   BucketProperties redis;
   redis.conflict = Conflict::kLastWriter;
@@ -106,14 +195,13 @@ Status BucketTable::Set(const std::string& bucket, const BucketProperties& prope
     return Fail(Code::kInvalidArgument,
                 fmt::format("bucket {} is for Eddy's own records: take another name", bucket));
   }
-  if (auto quorum = ResolveQuorum(properties, {}, properties.n); !quorum) {
-    return std::unexpected(
-        Error{quorum.error().code, fmt::format("bucket {}: {}", bucket, quorum.error().text)});
+  if (Status ok = Check(properties); !ok) {
+    return Fail(ok.error().code, fmt::format("bucket {}: {}", bucket, ok.error().text));
   }
   if (!named_.contains(bucket) && named_.size() >= kBucketsMax) {
     return Fail(Code::kTooLarge, fmt::format("more than {} buckets with properties", kBucketsMax));
   }
-  named_.insert_or_assign(bucket, properties);
+  SetSpread(&named_.insert_or_assign(bucket, properties).first->second);
   return {};
 }
 
@@ -140,12 +228,15 @@ const BucketProperties& BucketTable::Find(std::string_view bucket) const {
   return is_database ? named_.find(kRedisBucket)->second : default_;
 }
 
-void BucketTable::SetBefore(uint64_t since, const std::map<std::string, uint8_t>& before) {
+void BucketTable::SetBefore(uint64_t since, const std::map<std::string, uint8_t>& before,
+                            const std::map<std::string, RegionShares>& regions_before) {
   replicas_since_ = since;
   for (const auto& [name, n] : before) {
     // One that has lost its own properties since is told from the others by this.
     auto& bucket = name.empty() ? default_ : named_.try_emplace(name, Find(name)).first->second;
     bucket.n_before = n;
+    if (regions_before.contains(name)) bucket.regions_before = regions_before.at(name);
+    SetSpread(&bucket);
   }
 }
 
@@ -155,9 +246,11 @@ Digest BucketTable::ReplicasDigest() const {
     const ReplicaCount replicas = bucket.replicas();
     std::string bytes(1, static_cast<char>(bucket.n | (bucket.one_order() ? kOneOrder : 0)));
     if (replicas.changed()) AppendU8(&bytes, replicas.before());
+    if (replicas.spread() != 0) AppendU64(&bytes, replicas.spread());
     return bytes;
   };
   std::string counts = kept(default_);
+  if (uses_regions_) counts += kept(transactions_);
   for (const auto& [name, properties] : named_) {
     if (kept(properties) == kept(default_)) continue;
     AppendBytes(&counts, name);

@@ -13,6 +13,7 @@
 
 #include "base/hash.h"
 #include "base/status.h"
+#include "node/bucket_regions.h"
 #include "node/replica_count.h"
 #include "node/staleness_target.h"
 #include "storage/store.h"
@@ -57,10 +58,23 @@ struct BucketProperties {
   std::optional<StalenessTarget> staleness = {};
   // The size at which keys are evicted (node/upkeep/evictor.h); 0: none are.
   uint64_t bytes_max = 0;
+  RegionShares regions = {};
+  std::optional<RegionShares> regions_before = {};  // like n_before
+  // The region that runs all its commands, as people name it; empty: the default of the bucket
+  // (BucketTable::HasHome).
+  std::string home = {};
+  // A write is acknowledged when so many regions have it.
+  uint8_t w_regions = 1;
+  uint64_t spread = 0;  // as in ReplicaCount; the table sets it
+
+  // As `home`: each region runs the commands of its own clients.
+  static constexpr std::string_view kNoHome = "none";
 
   bool is_cache() const { return bytes_max > 0; }
   bool one_order() const { return consistency == Consistency::kLinearizable; }
-  ReplicaCount replicas() const { return {n_before.value_or(n), n}; }
+  ReplicaCount replicas() const { return {n_before.value_or(n), n, spread}; }
+  // The replicas that form a quorum in this region: all of them if the bucket is linearizable.
+  uint8_t QuorumSizeIn(std::string_view region) const;
 };
 
 // From so many siblings on, a key is worth a word to whoever writes it.
@@ -117,13 +131,23 @@ class BucketTable {
   [[nodiscard]] Status Set(const std::string& bucket, const BucketProperties& properties);
   // kInvalidArgument for properties that only a bucket with a name can have.
   [[nodiscard]] static Status MayBeDefault(const BucketProperties& properties);
-  void SetDefault(const BucketProperties& properties) { default_ = properties; }
+  // kInvalidArgument if the properties contradict each other.
+  [[nodiscard]] static Status Check(const BucketProperties& properties);
+  void SetDefault(const BucketProperties& properties);
+  // Whether some live layout has regions. Linearizable buckets then get hash trees of their own,
+  // because only one region stores them by default.
+  void UseRegions(bool has_regions);
+  bool uses_regions() const { return uses_regions_; }
+  // Whether one region runs all commands of the bucket. Colocated Redis databases do by default.
+  static bool HasHome(std::string_view bucket, const BucketProperties& properties);
   const BucketProperties& Find(std::string_view bucket) const;
   const BucketProperties& defaults() const { return default_; }
   const std::map<std::string, BucketProperties, std::less<>>& named() const { return named_; }
   // The numbers of replicas count from the layout `since` on. Before it these buckets had others;
-  // by the empty name, all that had no properties of their own.
-  void SetBefore(uint64_t since, const std::map<std::string, uint8_t>& before);
+  // by the empty name, all that had no properties of their own. Some of them had other `regions`
+  // too.
+  void SetBefore(uint64_t since, const std::map<std::string, uint8_t>& before,
+                 const std::map<std::string, RegionShares>& regions_before = {});
   uint64_t replicas_since() const { return replicas_since_; }
   // Tells tables apart in which some bucket has another number of replicas or consistency.
   Digest ReplicasDigest() const;
@@ -133,8 +157,14 @@ class BucketTable {
   std::vector<std::string> Caches() const;
   // The numbers of replicas that buckets have, each once, ascending.
   std::vector<ReplicaCount> ReplicaCounts() const;
+  // By their ids.
+  std::map<uint64_t, Spread> Spreads() const;
 
  private:
+  static Spread SpreadOf(const BucketProperties& properties);
+  void SetSpread(BucketProperties* properties) const;
+
+  bool uses_regions_ = false;
   BucketProperties default_;
   std::map<std::string, BucketProperties, std::less<>> named_;
   BucketProperties transactions_{.consistency = Consistency::kLinearizable};

@@ -52,6 +52,7 @@ Node::Core::Core(NodeOptions options, BucketTable bucket_table, ring::Member sel
       lease(identity.lease, identity.history),
       receipts(identity.resend.revoked),
       journal(lease.lease().boot, identity.resend.single_copy_buckets),
+      outbox(lease.lease().boot, std::move(identity.outbox)),
       buckets(std::move(bucket_table)),
       background(options, topology, buckets, static_cast<uint32_t>(random.Next()), identity),
       options_(std::move(options)),
@@ -61,7 +62,7 @@ Node::Core::Core(NodeOptions options, BucketTable bucket_table, ring::Member sel
       leases_(services_, std::move(identity.witnessed)),
       recovery_(services_, identity.resend) {
   for (const auto& [owner, usage] : identity.hints) hints.Note(owner);
-  topology.CountReplicasSince(buckets.replicas_since());
+  topology.Follow(buckets);
   Follow(Now{}, std::move(view));
 }
 
@@ -99,8 +100,14 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
   }
   const ring::Token token = ring::TokenOf(request.bucket, request.key);
   const BucketProperties& bucket = buckets.Find(request.bucket);
-  const auto placed = topology.Place(token, bucket, request.quorum);
+  const bool has_regions = topology.spans_regions();
+  if (has_regions && regions_.Holds(context, origin, bucket, &request)) return;
+  const auto placed = has_regions ? regions_.Place(&origin, bucket, request)
+                                  : topology.Place(token, bucket, request.quorum);
   if (!placed) return refuse(placed.error());
+  if (bucket.w_regions > 1 && request.IsWrite()) {
+    if (auto ok = regions_.CanMeetRegionQuorum(bucket); !ok) return refuse(ok.error());
+  }
   if (operations_.full()) {
     counters.Add(Count::kRefusedBusy);
     return refuse({Code::kBusy, fmt::format("nothing done: {} operations are in flight on this "
@@ -136,6 +143,7 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
     const auto to = router.Route(context, target, &origin, &request, deadline, &routing);
     if (!to) return;
     if (*to != kSelf) {
+      origin.awaited_regions = 0;  // the coordinator waits
       operations_.recent().HandedOn(request.id, *to);
       if (resender_.Covers(origin, request, bucket, placed->quorum)) {
         router.Identify(*to, &origin, &routing);
@@ -226,8 +234,14 @@ void Node::Core::Resume(OpContext& context) {
       Route(context.now, write.origin, std::move(write.request), std::move(write.routing));
     }
     commands_.GoOn(context);
-    if (due.empty()) return;
+    if (due.empty()) break;
   }
+  if (regions_.active()) regions_.Resume(context);
+}
+
+void Node::Core::EndTurnOfRegions() {
+  OpContext context = Context(regions_.last_event());
+  regions_.EndTurn(context);
 }
 
 void Node::Core::UpdateStanding() {
@@ -330,6 +344,7 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::WriteRequest&&
 void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ReadReply&& reply) {
   if (reply.takes_brief) peers.NoteTakesBrief(from);
   if (Background::IsMine(reply.op)) return background.Receive(context, from, std::move(reply));
+  if (Regions::IsMine(reply.op)) return regions_.Receive(context, from, std::move(reply));
   if (recovery_.active() && operations_.Find<RollbackOp>(reply.op) != nullptr) {
     return With<RollbackOp>(
         reply.op, [&](RollbackOp& op) { return op.OnReadReply(context, from, std::move(reply)); });
@@ -448,6 +463,7 @@ void Node::Core::StoreFailed(const Error& error) {
   if (error.code != Code::kIo && error.code != Code::kCorruption) return;
   counters.Add(Count::kHistoriesBegun);
   lease.BeginHistory();
+  outbox.BeginLife();
 }
 
 void Node::Core::Complete(Now now, storage::StoreResult&& result) {
@@ -455,8 +471,7 @@ void Node::Core::Complete(Now now, storage::StoreResult&& result) {
   if (result.hint_owner) hints.Note(*result.hint_owner);
   if (result.damage) background.mender().Found(context, *result.damage);
   // What another node has written may come long after the key's own record has said so.
-  if (result.chunk_changed)
-    commands_.executor().chunks().Doubt(storage::KeyWithoutChunk(result.reply));
+  if (result.chunk_changed) commands_.executor().chunks().NoteChanged(result.reply);
   bool lost_actor = false;
   if (!result.record) {
     const Code code = result.record.error().code;
@@ -483,6 +498,8 @@ void Node::Core::Complete(Now now, storage::StoreResult&& result) {
     const std::optional<WrittenTo> to = write == nullptr ? std::nullopt : write->to();
     operations_.OnStore(context, operation, std::move(result));
     if (to && operations_.Find(id) == nullptr) background.handover().NoteWritten(*to);
+  } else if (Regions::IsMine(id)) {
+    regions_.Complete(context, std::move(result));
   }
   Resume(context);
   if (lost_actor) leases_.LoseActor(context);
@@ -513,6 +530,7 @@ void Node::Core::PeerDown(Now now, PeerIndex peer, bool closed) {
   background.PeerDown(context, peer);
   operations_.OnPeerDown(context, peer);
   commands_.blocking().PeerDown(context, peer);
+  regions_.PeerDown(context, peer);
   Resume(context);
 }
 
@@ -520,6 +538,7 @@ void Node::Core::BeginStop() {
   stops_ = true;
   UpdateStanding();
   commands_.blocking().BeginStop();
+  regions_.BeginStop();
   background.BeginStop();
 }
 
@@ -538,6 +557,8 @@ void Node::Core::Tick(Now now) {
   recovery_.Tick(context);
   budget.Tick(now.monotonic);
   background.Run(context);
+  BelieveSilentNeighbours(now.monotonic);
+  if (regions_.Tick(context)) commands_.blocking().NoteNewLeaders();
   TickReaping(context);
   FollowReadiness();
   router.Tick(context, topology.others());

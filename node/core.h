@@ -19,6 +19,8 @@
 #include "node/lease_keeper.h"
 #include "node/node.h"
 #include "node/operation.h"
+#include "node/regions/outbox.h"
+#include "node/regions/regions.h"
 #include "node/requests/inbox.h"
 #include "node/requests/operations.h"
 #include "node/requests/write_router.h"
@@ -47,6 +49,9 @@ class Node::Core final : public Router {
   }
   std::optional<PeerIndex> LeaderOf(const Placement& placement) const override {
     return router.leadership().LeaderOf(placement);
+  }
+  Result<Topology::Placed> PlaceNow(const wire::ClientRequest& request) const override {
+    return regions_.PlaceNow(request);
   }
   void Receive(Now now, NodeId from, wire::PeerMessage&& message);
   void Complete(Now now, storage::StoreResult&& result);
@@ -82,19 +87,29 @@ class Node::Core final : public Router {
   HangDetector hangs;
   Receipts receipts;
   BatchJournal journal;
+  Outbox outbox;
   BucketTable buckets;
   Background background;
   bool no_room = false;         // the store refuses puts
   uint32_t read_bytes_max = 0;  // Node::LimitReads
 
   OpContext Context(Now now) {
-    return OpContext{now,       options_, peers,  counters, clock_, hints,    budget, hedges,
-                     staleness, effects,  inbox_, router,   hangs,  receipts, journal};
+    return OpContext{now,       options_, peers,  counters, clock_, hints,    budget,  hedges,
+                     staleness, effects,  inbox_, router,   hangs,  receipts, journal, outbox};
   }
   Commands& commands() { return commands_; }
+  const Regions& regions() const { return regions_; }
+  // Must be called before the effects are taken.
+  void EndTurn() {
+    commands_.EndTurn(peers, &effects);
+    journal.EndTurn(&effects);
+    outbox.EndTurn(&effects);
+    if (regions_.active()) [[unlikely]]
+      EndTurnOfRegions();
+  }
   void Expect(uint64_t op) const { operations_.table().Fetch(op); }
   size_t operations() const {
-    return operations_.size() + commands_.size() + commands_.pause().size() +
+    return operations_.size() + commands_.size() + commands_.pause().size() + regions_.requests() +
            inbox_.unsettled.size() + router.parked() + (router.leadership().handing_over() ? 1 : 0);
   }
   std::array<TableSize, kTables> Tables() const;
@@ -103,6 +118,8 @@ class Node::Core final : public Router {
   const cluster::Report& report() const { return report_; }
 
  private:
+  // Not inlined, because every turn would pay for its stack frame.
+  [[gnu::noinline]] void EndTurnOfRegions();
   void Handle(OpContext& context, PeerIndex from, wire::ReadRequest&& request);
   void Handle(OpContext& context, PeerIndex from, wire::ReadReply&& reply);
   void Handle(OpContext& context, PeerIndex from, wire::DigestRequest request);
@@ -123,6 +140,18 @@ class Node::Core final : public Router {
   }
   void Handle(OpContext& context, PeerIndex from, wire::OutcomeReply reply) {
     resender_.Receive(context, from, std::move(reply));
+  }
+  void Handle(OpContext& context, PeerIndex from, wire::Parcel parcel) {
+    regions_.Receive(context, from, parcel);
+  }
+  void Handle(OpContext& context, PeerIndex from, wire::ParcelReply reply) {
+    regions_.Receive(context, from, reply);
+  }
+  void Handle(OpContext& context, PeerIndex from, wire::LagRequest request) {
+    regions_.Receive(context, from, request);
+  }
+  void Handle(OpContext& context, PeerIndex from, wire::LagReply reply) {
+    regions_.Receive(context, from, reply);
   }
   // What is about forgetting the dead.
   void Handle(OpContext& context, PeerIndex from, const wire::QuietRequest& request);
@@ -162,7 +191,9 @@ class Node::Core final : public Router {
   std::vector<NodeId> HintOwnersOf(const OpContext& context, const storage::RecordKey& key) const;
 
   // Of the others' health what is news in this view.
-  void Believe(const cluster::View& view);
+  void Believe(MonotonicTime now, const cluster::View& view);
+  // What Believe has put off.
+  void BelieveSilentNeighbours(MonotonicTime now);
   // Goes by the layouts of the present view. Most news is of others' progress and changes nothing.
   void FollowLayouts(OpContext& context);
   // Which live version reads go by.
@@ -192,6 +223,7 @@ class Node::Core final : public Router {
   Resender resender_{services_};
   Writes writes_{services_};
   Commands commands_{services_};
+  Regions regions_{services_, &outbox, &background.anti_entropy()};
   MonotonicTime ticked_at_;
   MonotonicTime stalled_from_ = MonotonicTime::max();  // unless there is a tick before
   bool started_ = false;

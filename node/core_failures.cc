@@ -20,12 +20,13 @@ void Node::Core::TickHangs(OpContext& context) {
   const MonotonicTime now = context.now.monotonic;
   NoticeStall(now);
   stalled_from_ = now + HangDetector::kHungAfter - 2 * kIdleTickPeriod;
-  for (const PeerIndex peer : hangs.Tick(context, topology.others())) {
+  for (const PeerIndex peer : hangs.Tick(context, topology.neighbours())) {
     counters.Add(Count::kHungPeers);
     peers.NoteHung(peer);
     receipts.NoteReplaced(now, peer);
     operations_.OnPeerDown(context, peer);
     commands_.blocking().LeaderFailed(context, peer);
+    regions_.PeerDown(context, peer);
   }
 }
 
@@ -60,6 +61,7 @@ bool Node::Core::RefusesWhileRecovering(OpContext& context, PeerIndex from,
 void Node::Core::FollowReadiness() {
   if (leases_.confirmed() && !std::exchange(started_, true)) background.Begin();
   background.Pause(recovery_.active());
+  regions_.Pause(!started_ || recovery_.active());
   UpdateStanding();
 }
 

@@ -11,15 +11,16 @@ namespace eddy::node {
 void Node::Core::Follow(Now now, BucketTable table) {
   const bool owners_change = table.ReplicasDigest() != buckets.ReplicasDigest();
   buckets = std::move(table);
-  topology.CountReplicasSince(buckets.replicas_since());
-  if (!owners_change) return;
+  topology.Follow(buckets);
   OpContext context = Context(now);
+  regions_.Follow(context);
+  if (!owners_change) return;
   background.FollowBuckets(context);
 }
 
 void Node::Core::Follow(Now now, cluster::View view) {
   OpContext context = Context(now);
-  Believe(view);
+  Believe(now.monotonic, view);
   view_ = std::move(view);
   background.FollowUpgrade(view_.all_upgraded);
   journal.Enable(view_.all_upgraded);
@@ -27,15 +28,27 @@ void Node::Core::Follow(Now now, cluster::View view) {
   UpdateStanding();
 }
 
-void Node::Core::Believe(const cluster::View& view) {
+void Node::Core::Believe(MonotonicTime now, const cluster::View& view) {
   const auto believe = [&](NodeId id) {
     const auto peer = peers.Find(id);
-    if (peer && view.LivenessOf(id) != view_.LivenessOf(id)) {
-      peers.Believe(*peer, view.LivenessOf(id));
-    }
+    if (!peer || view.LivenessOf(id) == view_.LivenessOf(id)) return;
+    // When a link heals, the other region reports all members of this one as dead.
+    if (gossip::IsDoubt(view.LivenessOf(id)) && regions_.HasJustAnswered(now, *peer)) return;
+    peers.Believe(*peer, view.LivenessOf(id));
   };
   for (const auto& [id, liveness] : view.doubted) believe(id);
   for (const auto& [id, liveness] : view_.doubted) believe(id);
+}
+
+void Node::Core::BelieveSilentNeighbours(MonotonicTime now) {
+  if (!topology.spans_regions()) return;
+  for (const auto& [id, liveness] : view_.doubted) {
+    const auto peer = peers.Find(id);
+    const bool is_neighbour = peer && std::ranges::count(topology.neighbours(), *peer) > 0;
+    if (is_neighbour && gossip::IsDoubt(liveness) && !regions_.HasJustAnswered(now, *peer)) {
+      peers.Believe(*peer, liveness);
+    }
+  }
 }
 
 uint64_t Node::Core::ReadingNow() const {
@@ -61,6 +74,7 @@ void Node::Core::FollowLayouts(OpContext& context) {
   filling_.reset();
   leases_.FollowMembers(context);
   background.Follow(context);
+  regions_.Follow(context);
 }
 
 void Node::Core::ReportProgress(OpContext& context) {
@@ -71,7 +85,8 @@ void Node::Core::ReportProgress(OpContext& context) {
   const ring::LayoutProgress told = history.ProgressOf(id());
   ring::LayoutProgress& reached = report_.progress;
   draining_ = draining_ && operations_.AnyPlacedBefore(topology.epoch());
-  if (!draining_) {
+  // Data does not move away from the only node that knows that another region may lack it.
+  if (!draining_ && !regions_.has_gap()) {
     reached.acked = newest;
     reached.reading = reading_;
   }
@@ -87,7 +102,7 @@ void Node::Core::ReportProgress(OpContext& context) {
   }
   const bool emptied = history.newest().Find(id())->leaving && topology.settled() &&
                        told.reading == newest && leases_.confirmed() &&
-                       background.handover().done() && hints.empty();
+                       background.handover().done() && hints.empty() && regions_.all_sent();
   if (emptied) report_.emptied_by = newest;
 }
 

@@ -28,6 +28,7 @@ void Node::Core::PassFence(MonotonicTime now, PeerIndex asker, uint64_t id, uint
   for (const uint64_t run : commands_.Ids()) under_way.push_back(run);
   const std::vector<uint64_t> carriers = background.Carriers();
   under_way.insert(under_way.end(), carriers.begin(), carriers.end());
+  for (const uint64_t transfer : regions_.Carriers()) under_way.push_back(transfer);
   fences_.Begin(now, asker, id, version, std::move(under_way));
 }
 
@@ -82,6 +83,7 @@ void Node::Core::TickReaping(OpContext& context) {
   if (begun) PassFence(context.now.monotonic, kSelf, begun->id, begun->version);
   const auto lives = [&](uint64_t op) {
     if (Background::IsMine(op)) return background.Lives(op);
+    if (Regions::IsMine(op)) return regions_.Lives(op);
     return operations_.Find(op) != nullptr || commands_.Has(op);
   };
   for (const Fences::Answer& answer : fences_.Tick(context, topology, lives)) {

@@ -63,9 +63,17 @@ enum class Count : uint8_t {
   kRepliesRecovered,
   kRecordsRolledBack,
   kHungPeers,
+  kParcelsSent,
+  kParcelBytesSent,
+  kParcelRecordsSent,
+  kParcelRecordsReceived,
+  kParcelRecordsRefused,
+  kNotesTakenOver,
+  kOutboxOverflows,
+  kHomeChanges,
 };
 
-inline constexpr std::array<std::string_view, 52> kCountNames = {
+inline constexpr std::array<std::string_view, 60> kCountNames = {
     "gets",
     "puts",
     "deletes",
@@ -118,6 +126,14 @@ inline constexpr std::array<std::string_view, 52> kCountNames = {
     "replies_recovered",
     "records_rolled_back",
     "hung_peers",
+    "parcels_sent",
+    "parcel_bytes_sent",
+    "parcel_records_sent",
+    "parcel_records_received",
+    "parcel_records_refused",
+    "notes_taken_over",
+    "outbox_overflows",
+    "home_changes",
 };
 
 using NodeCounters = CounterArray<Count, kCountNames.size()>;

@@ -1,5 +1,6 @@
 #include "node/lease_keeper.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace eddy::node {
@@ -43,13 +44,14 @@ void LeaseKeeper::Stored(OpContext& context, const storage::Lease& block, bool i
 
 void LeaseKeeper::LoseActor(OpContext& context) {
   context.counters.Add(Count::kActorsTaken);
+  has_new_actor_ = true;
   node_.lease.TakeNewActor(&node_.random);
   ++announcement_;
   for (auto& [member, witness] : witnesses_) witness.granted = false;
   Renew(context);
 }
 
-void LeaseKeeper::Confirm(const OpContext& context) {
+void LeaseKeeper::Confirm(OpContext& context) {
   if (confirmed_ || !started_at_ || !node_.view.member || !node_.lease.HasBlock()) return;
   bool all = true;
   bool all_reachable = true;
@@ -63,6 +65,22 @@ void LeaseKeeper::Confirm(const OpContext& context) {
   const Duration waited = context.now.monotonic - *started_at_;
   confirmed_ = all || (all_reachable && waited >= node_.options.lease_wait) ||
                waited >= 3 * node_.options.lease_wait;
+  // A whole region may have been restored from snapshots, with the witnesses in it.
+  if (confirmed_ && !has_new_actor_ && LacksFarWitness()) {
+    confirmed_ = false;
+    LoseActor(context);
+  }
+}
+
+bool LeaseKeeper::LacksFarWitness() const {
+  const Topology& topology = node_.topology;
+  return topology.neighbours().size() < topology.others().size() &&
+         std::ranges::none_of(
+             witnesses_,
+             [&](const auto& witness) {
+               return witness.second.granted &&
+                      topology.RegionOf(witness.first) != topology.region();
+             });
 }
 
 void LeaseKeeper::Receive(OpContext& context, PeerIndex from,

@@ -44,13 +44,16 @@ class LeaseKeeper {
   static constexpr Duration kAnnounceEvery = std::chrono::milliseconds(250);
 
   void Renew(OpContext& context);
-  void Confirm(const OpContext& context);
+  void Confirm(OpContext& context);
+  // There are other regions, and none of their members has granted the lease.
+  bool LacksFarWitness() const;
 
   const Services node_;
   std::map<PeerIndex, Witness> witnesses_;
   uint64_t announcement_;  // names the lease announced last; an answer to another one says nothing
   std::optional<MonotonicTime> started_at_;  // as a member
   bool confirmed_ = false;
+  bool has_new_actor_ = false;                   // since this start
   std::map<ActorId, storage::Lease> witnessed_;  // the others' leases
 };
 

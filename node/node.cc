@@ -114,8 +114,8 @@ void Node::Tick(Now now) { core_->Tick(now); }
 
 Duration Node::TickPeriod() const {
   std::string_view reason;
-  const bool idle =
-      core_->operations() == 0 && core_->background.in_flight() == 0 && core_->Ready(&reason);
+  const bool idle = core_->operations() == 0 && core_->background.in_flight() == 0 &&
+                    !core_->regions().is_busy() && core_->Ready(&reason);
   return idle && !core_->EndsSoon() ? kIdleTickPeriod : kTickPeriod;
 }
 
@@ -125,8 +125,7 @@ bool Node::hands_over() const { return core_->router.leadership().handing_over()
 
 void Node::TakeEffects(Effects* effects) {
   effects->clear();
-  core_->commands().EndTurn(core_->peers, &core_->effects);
-  core_->journal.EndTurn(&core_->effects);
+  core_->EndTurn();
   if (!core_->effects.empty()) effects->swap(core_->effects);
 }
 
@@ -210,6 +209,28 @@ AnswerTimes Node::AnswerTimesOf(Now now, NodeId member) const {
   times.slow = is_slow(Work::kRead) || is_slow(Work::kWrite) || is_slow(Work::kForwardedRead) ||
                is_slow(Work::kForwardedWrite);
   return times;
+}
+
+RegionsReport Node::ReportRegions(Now now) const { return core_->regions().Report(now.monotonic); }
+
+const BucketTable& Node::buckets() const { return core_->buckets; }
+
+Node::BucketMembers Node::MembersOf(std::string_view bucket) const {
+  const Topology& topology = core_->topology;
+  const std::vector<PeerIndex> readers =
+      topology.Readers({0}, core_->buckets.Find(bucket).replicas());
+  ring::RegionMask regions = 0;
+  for (const PeerIndex reader : readers) regions |= ring::RegionBit(topology.RegionOf(reader));
+  BucketMembers found{.members = {}, .replicas = readers.size()};
+  const ring::Layout& read = topology.layout();
+  for (const ring::Member& member : read.members()) {
+    if (ring::HasRegion(regions, read.RegionOf(member).id())) found.members.push_back(member.id);
+  }
+  return found;
+}
+
+bool Node::RunsInSeveralRegions(std::string_view bucket) const {
+  return core_->topology.RunsInSeveralRegions(bucket, core_->buckets.Find(bucket));
 }
 
 bool Node::Reachable(NodeId peer) const {

@@ -30,6 +30,7 @@
 #include "node/effects.h"
 #include "node/hint_book.h"
 #include "node/program.h"
+#include "node/regions/regions_report.h"
 #include "node/staleness.h"
 #include "node/upkeep/background_budget.h"
 #include "ring/layout.h"
@@ -88,6 +89,8 @@ struct NodeOptions {
   Duration scrub_period = std::chrono::days(7);
   // How old a hash tree becomes before it is built anew; zero: any age.
   Duration tree_age_max = std::chrono::days(7);
+  // Of the notes that wait for one region. Beyond, they are dropped (node/regions/outbox.h).
+  uint64_t outbox_bytes_max = uint64_t{1} << 30;
 };
 
 // A partition that this node shares with other owners.
@@ -286,6 +289,17 @@ class Node {
   ActorId actor() const;
   bool Reachable(NodeId peer) const;
   AnswerTimes AnswerTimesOf(Now now, NodeId member) const;
+  RegionsReport ReportRegions(Now now) const;
+  const BucketTable& buckets() const;
+  // The members among which a read of the bucket finds its quorum, for this node's clients, and how
+  // many of them hold each key.
+  struct BucketMembers {
+    std::vector<NodeId> members;
+    size_t replicas = 0;
+  };
+  BucketMembers MembersOf(std::string_view bucket) const;
+  // Whether several regions run the bucket's commands, each for its own clients.
+  bool RunsInSeveralRegions(std::string_view bucket) const;
   // Of what this node has coordinated.
   const Staleness& staleness() const;
   // Why replicas may be further apart than that says, for people; empty: no reason is known.

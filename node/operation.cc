@@ -15,6 +15,11 @@ MonotonicTime OpContext::FallbackAt(MonotonicTime asked_at, MonotonicTime deadli
 }
 
 void Answer(OpContext& context, const Origin& origin, wire::ClientReply&& reply) {
+  if (origin.awaited_regions != 0 && !reply.error && reply.waiting == wire::Waiting::kNo) {
+    // A handover must not wait for another region.
+    context.router.leadership().End(origin.ticket);
+    return context.inbox.await_regions.push_back({origin, std::move(reply)});
+  }
   reply.id = origin.request;
   if (origin.command.repeated && !origin.forwarder && reply.error &&
       reply.error->code != Code::kUnknownOutcome) {
@@ -24,7 +29,9 @@ void Answer(OpContext& context, const Origin& origin, wire::ClientReply&& reply)
   }
   context.router.Answered(origin, reply);
   if (origin.program != 0) {
-    context.inbox.parts.push_back({origin.program, std::move(reply)});
+    Inbox& inbox = context.inbox;
+    (IsAmongIds(origin.program, kRelayIds) ? inbox.relayed : inbox.parts)
+        .push_back({origin.program, std::move(reply)});
     return;
   }
   if (origin.waits_since && !origin.forwarder) {

@@ -36,6 +36,13 @@ inline constexpr uint64_t kNobodyAsks = ~uint64_t{0};
 inline constexpr uint32_t kRunIds = 1U << 28;
 inline constexpr uint32_t kTransactionIds = 2U << 28;
 inline constexpr uint32_t kFinishIds = 3U << 28;
+// Of node/regions/.
+inline constexpr uint32_t kOutboxIds = 4U << 28;
+inline constexpr uint32_t kTransferIds = 5U << 28;
+inline constexpr uint32_t kRelayIds = 6U << 28;
+inline bool IsAmongIds(uint64_t id, uint32_t ids) {
+  return (static_cast<uint32_t>(id) >> 28) == ids >> 28;
+}
 
 // A key that was read so that edits can build on it (node/commands/edit_queue.h).
 struct OpenedKey {
@@ -82,6 +89,9 @@ struct Origin {
   MonotonicTime since = {};
   // This node itself, whose edits wait for the key: the answer goes to Inbox::opened.
   bool opens_edits = false;
+  // Not 0: the answer to its write waits for these other regions (node/regions/region_waits.h).
+  ring::RegionMask awaited_regions = 0;
+  uint8_t regions_needed = 0;  // of them, or its outcome is unknown
   // A read that would load more is handed back (Node::LimitReads). Zero: no limit.
   uint32_t read_bytes_max = 0;
   // A program of this node, of which this is a part: the answer goes to Inbox::parts.
@@ -108,6 +118,7 @@ struct Unsettled {
 struct Inbox;
 class BatchJournal;
 class HangDetector;
+class Outbox;
 class Receipts;
 class WriteRouter;
 
@@ -128,6 +139,7 @@ struct OpContext {
   HangDetector& hangs;
   Receipts& receipts;
   BatchJournal& journal;
+  Outbox& outbox;
   // Whose answer this call is about, and when that one was asked.
   struct Heard {
     PeerIndex peer = kSelf;

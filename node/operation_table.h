@@ -42,6 +42,7 @@ class OperationTable {
     return std::get<Made>(Take().emplace(std::in_place_type<Made>, std::forward<Args>(args)...));
   }
 
+  const Op* Find(uint64_t id) const { return const_cast<OperationTable*>(this)->Find(id); }
   Op* Find(uint64_t id) {
     const uint64_t index = (id & 0xffffffff) - base_ - 1;
     if (index >= slots_.size()) return nullptr;

@@ -78,6 +78,7 @@ class Peers {
            state.liveness <= gossip::Liveness::kSuspect;
   }
 
+  bool Connected(PeerIndex peer) const { return peers_[peer.value].connected; }
   // It has said goodbye, and is still connected or connected again.
   bool ConnectedButLeft(PeerIndex peer) const {
     const Peer& state = peers_[peer.value];

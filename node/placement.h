@@ -55,6 +55,9 @@ struct Placement {
   // that reads go by, `readers` of them, then those that newer layouts add.
   InlineVector<PeerIndex, kPlacesMax> replicas;
   uint8_t readers = 0;
+  // The other regions that store the key by some live layout, and get its writes from the outbox.
+  ring::RegionMask other_regions = 0;
+  bool votes_across_regions = false;  // of a linearizable key
   // One for each live layout; the first is that of the readers.
   InlineVector<WriteSet, kLayoutsMax> write_sets;
   // Who stands in for an owner that cannot be reached, in the order of the walk: the nodes behind

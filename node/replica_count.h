@@ -2,7 +2,7 @@
 // the layouts before the one that came with the change, and as long as such a layout is live both
 // count. Owners compare keys of one such pair by themselves (node/upkeep/anti_entropy.h), so it has
 // a name of one byte, which hash trees go by and messages carry: n itself where it never changed.
-// A plain value.
+// Keys whose buckets are stored in different regions have different trees too. A plain value.
 #pragma once
 
 #include <compare>
@@ -17,10 +17,13 @@ class ReplicaCount {
   constexpr ReplicaCount() = default;
   // Requires 1 to ring::kWalkMax.
   constexpr explicit ReplicaCount(uint8_t n) : before_(n), now_(n) {}
-  constexpr ReplicaCount(uint8_t before, uint8_t now) : before_(before), now_(now) {}
+  // `spread`: a Spread::Id (node/bucket_regions.h), or 0 for n replicas in every region.
+  constexpr ReplicaCount(uint8_t before, uint8_t now, uint64_t spread = 0)
+      : before_(before), now_(now), spread_(spread) {}
 
   constexpr uint8_t before() const { return before_; }
   constexpr uint8_t now() const { return now_; }
+  constexpr uint64_t spread() const { return spread_; }
   constexpr bool changed() const { return before_ != now_; }
 
   // With 16 numbers there are as many pairs as bytes: 16 that are equal are 1 to 16, and of the
@@ -36,6 +39,12 @@ class ReplicaCount {
     const uint8_t now = pair & 0xf;
     return {static_cast<uint8_t>(((pair >> 4) ^ now) + 1), static_cast<uint8_t>(now + 1)};
   }
+  // The name of its hash trees: the byte, and the spread above it.
+  constexpr uint64_t tree() const { return spread_ << 8 | byte(); }
+  static constexpr ReplicaCount OfTree(uint64_t tree) {
+    const ReplicaCount count = OfByte(static_cast<uint8_t>(tree));
+    return {count.before_, count.now_, tree >> 8};
+  }
 
   friend constexpr auto operator<=>(const ReplicaCount&, const ReplicaCount&) = default;
 
@@ -44,6 +53,7 @@ class ReplicaCount {
 
   uint8_t before_ = 3;
   uint8_t now_ = 3;
+  uint64_t spread_ = 0;
 };
 
 }  // namespace eddy::node

@@ -21,6 +21,8 @@ class Router {
   virtual void Coordinate(Now now, const Origin& origin, wire::ClientRequest&& request) = 0;
   // The replica that runs the commands of a key. Nullopt: no replica is reachable.
   virtual std::optional<PeerIndex> LeaderOf(const Placement& placement) const = 0;
+  // Where a request of this node's own clients goes at this moment.
+  virtual Result<Topology::Placed> PlaceNow(const wire::ClientRequest& request) const = 0;
 
  protected:
   ~Router() = default;

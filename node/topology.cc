@@ -1,10 +1,13 @@
 #include "node/topology.h"
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <map>
 #include <string_view>
 #include <utility>
+
+#include <fmt/core.h>
 
 #include "base/check.h"
 #include "ring/machine.h"
@@ -24,11 +27,35 @@ Placement::MachineQuorum MachineQuorumOf(const Quorum& quorum, size_t machines) 
           .pr = capped(quorum.pr)};
 }
 
+// What decides a quorum, without the rest, which would take allocations to copy.
+BucketProperties QuorumPropertiesOf(const BucketProperties& bucket) {
+  return {.consistency = bucket.consistency,
+          .n = bucket.n,
+          .r = bucket.r,
+          .w = bucket.w,
+          .pr = bucket.pr,
+          .pw = bucket.pw,
+          .sloppy = bucket.sloppy};
+}
+
+std::unexpected<Error> StoredNowhere(const BucketProperties& bucket) {
+  return Fail(Code::kInvalidArgument,
+              fmt::format("nothing done: the bucket has regions = \"{}\", and no such region holds "
+                          "data: 'eddyctl region list' shows those that do",
+                          FormatRegionShares(bucket.regions)));
+}
+
 }  // namespace
 
 Topology::Topology(ring::Layout alone, Peers* peers) : peers_(peers) {
   Add(alone, kOfNewest);
   CHECK(others_.empty());
+  FindRegions();
+}
+
+void Topology::Follow(const BucketTable& buckets) {
+  CountReplicasSince(buckets.replicas_since());
+  spreads_ = buckets.Spreads();
 }
 
 void Topology::Add(const ring::Layout& layout, uint8_t role) {
@@ -53,13 +80,36 @@ void Topology::Follow(const ring::LayoutHistory& history, uint64_t reading) {
     if (layout.version() == reading) reading_ = live_.size();
     Add(layout, &layout == &history.newest() ? kOfNewest : kOfOlder);
   }
-  CHECK(layout().version() == reading);
+  CHECK(live_[reading_].layout.version() == reading);
   FindMachines();
+  FindRegions();
   // Who was sent away may not know it yet.
   for (uint16_t i = 1; i < peers_->size(); ++i) {
     const PeerIndex peer{i};
     peers_->Shun(peer, Has(peer, kOfOlder) && !IsMember(peer));
   }
+}
+
+void Topology::FindRegions() {
+  has_regions_ = false;
+  ring::RegionMask regions = 0;
+  region_of_.assign(roles_.size(), {});
+  for (const Live& live : live_) {
+    has_regions_ |= live.layout.has_regions();
+    for (size_t i = 0; i < live.peer_of.size(); ++i) {
+      const ring::RegionId id = live.layout.RegionOf(live.layout.members()[i]).id();
+      region_of_[live.peer_of[i].value] = id;
+      regions |= ring::RegionBit(id);
+    }
+  }
+  spans_regions_ = !std::has_single_bit(regions);
+  neighbours_ = others_;
+  std::erase_if(neighbours_, [&](PeerIndex peer) { return RegionOf(peer) != region(); });
+  near_.reset();
+  const ring::Layout& read = live_[reading_].layout;
+  if (read.regions().size() == 1) return;
+  const ring::Layout::Region* const own = read.FindRegion(region());
+  near_ = read.Only(own != nullptr && own->holds_data() ? region() : read.first_region().id());
 }
 
 void Topology::FindMachines() {
@@ -107,23 +157,136 @@ size_t Topology::NoteSharedMachines(PlaceMask list, Placement* placement) const 
   return machines;
 }
 
+const Spread* Topology::SpreadOf(ReplicaCount n) const {
+  const auto found = n.spread() == 0 ? spreads_.end() : spreads_.find(n.spread());
+  return found == spreads_.end() ? nullptr : &found->second;
+}
+
+template <class Visit>
+void Topology::ForEachRegion(const Live& live, ReplicaCount n, Visit visit) const {
+  const uint8_t count = CountsBefore(live) ? n.before() : n.now();
+  const Spread* const spread = SpreadOf(n);
+  std::span<const RegionShare> shares;
+  if (spread != nullptr) shares = CountsBefore(live) ? spread->before : spread->now;
+  for (const RegionShare& share : shares) {
+    const ring::Layout::Region* const region = live.layout.FindRegion(share.region);
+    if (region != nullptr && region->holds_data()) visit(*region, share.n != 0 ? share.n : count);
+  }
+  if (!shares.empty()) return;
+  if (spread != nullptr && spread->linearizable) return visit(live.layout.first_region(), count);
+  for (const ring::Layout::Region& region : live.layout.regions()) {
+    if (region.holds_data()) visit(region, count);
+  }
+}
+
+ring::RegionMask Topology::RegionsIn(const Live& live, ReplicaCount n) const {
+  ring::RegionMask regions = 0;
+  ForEachRegion(live, n, [&](const ring::Layout::Region& region, uint8_t /*replicas*/) {
+    regions |= ring::RegionBit(region.id());
+  });
+  return regions;
+}
+
+ring::RegionMask Topology::RegionsOf(ReplicaCount n) const {
+  ring::RegionMask regions = 0;
+  for (const Live& live : live_) regions |= RegionsIn(live, n);
+  return regions;
+}
+
+Topology::RegionOrder Topology::OrderOf(const BucketProperties& bucket) const {
+  RegionOrder order;
+  const std::string home = ring::StoredRegionName(bucket.home);
+  ForEachRegion(live_[reading_], bucket.replicas(),
+                [&](const ring::Layout::Region& region, uint8_t /*replicas*/) {
+                  order.push_back(region.id());
+                  if (bucket.home.empty() || region.name() != home) return;
+                  std::rotate(order.begin(), std::prev(order.end()), order.end());
+                });
+  return order;
+}
+
+bool Topology::RunsInSeveralRegions(std::string_view name, const BucketProperties& bucket) const {
+  return spans_regions_ && !bucket.one_order() && !BucketTable::HasHome(name, bucket) &&
+         OrderOf(bucket).size() > 1;
+}
+
+bool Topology::IsAvailable(ring::RegionId region) const {
+  const Live& read = live_[reading_];
+  size_t holders = 0;
+  size_t reachable = 0;
+  for (size_t i = 0; i < read.peer_of.size(); ++i) {
+    if (read.layout.members()[i].weight == 0 || RegionOf(read.peer_of[i]) != region) continue;
+    ++holders;
+    if (peers_->Reachable(read.peer_of[i])) ++reachable;
+  }
+  return 2 * reachable > holders;
+}
+
+std::optional<ring::RegionId> Topology::NearestRegion(ReplicaCount n) const {
+  if (ring::HasRegion(RegionsIn(live_[reading_], n), region())) return region();
+  std::optional<ring::RegionId> nearest;
+  ForEachRegion(live_[reading_], n, [&](const ring::Layout::Region& other, uint8_t /*replicas*/) {
+    if (!nearest || (!IsAvailable(*nearest) && IsAvailable(other.id()))) nearest = other.id();
+  });
+  return nearest;
+}
+
+Topology::List Topology::ListOf(const Live& live, ring::RegionId region,
+                                ring::PartitionId partition, ReplicaCount n) const {
+  List list;
+  const bool of_all = IsLinearizable(n);
+  ForEachRegion(live, n, [&](const ring::Layout::Region& each, uint8_t replicas) {
+    if (!of_all && each.id() != region) return;
+    for (const ring::MemberIndex member : each.PreferenceList(partition, replicas)) {
+      list.push_back(member);
+    }
+  });
+  return list;
+}
+
+void Topology::AddOwners(const Live& live, const List& list, std::vector<PeerIndex>* owners) {
+  for (const ring::MemberIndex member : list) {
+    const PeerIndex owner = live.peer_of[member.value];
+    if (std::ranges::find(*owners, owner) == owners->end()) owners->push_back(owner);
+  }
+}
+
 std::vector<PeerIndex> Topology::Owners(ring::PartitionId partition, ReplicaCount n) const {
   std::vector<PeerIndex> owners;
+  for (const Live& live : live_) AddOwners(live, ListOf(live, region(), partition, n), &owners);
+  if (!owners.empty()) return owners;
+  owners = AllOwners(partition, n);
+  // Whoever hands a record to them counts their answers in a PlaceMask.
+  if (owners.size() > Placement::kPlacesMax) owners.resize(Placement::kPlacesMax);
+  return owners;
+}
+
+std::vector<PeerIndex> Topology::AllOwners(ring::PartitionId partition, ReplicaCount n) const {
+  std::vector<PeerIndex> owners;
   for (const Live& live : live_) {
-    for (const ring::MemberIndex member : ListOf(live, partition, n)) {
-      const PeerIndex owner = live.peer_of[member.value];
-      if (std::ranges::find(owners, owner) == owners.end()) owners.push_back(owner);
+    for (const ring::Layout::Region& region : live.layout.regions()) {
+      AddOwners(live, ListOf(live, region.id(), partition, n), &owners);
     }
   }
   return owners;
 }
 
+std::vector<std::vector<PeerIndex>> Topology::FarOwners(ring::PartitionId partition,
+                                                        ReplicaCount n) const {
+  std::vector<std::vector<PeerIndex>> lists;
+  if (!spans_regions_ || IsLinearizable(n)) return lists;
+  const Live& live = live_.back();
+  ForEachRegion(live, n, [&](const ring::Layout::Region& other, uint8_t /*replicas*/) {
+    if (other.id() == region()) return;
+    AddOwners(live, ListOf(live, other.id(), partition, n), &lists.emplace_back());
+  });
+  return lists;
+}
+
 std::vector<PeerIndex> Topology::Readers(ring::PartitionId partition, ReplicaCount n) const {
   const Live& live = live_[reading_];
   std::vector<PeerIndex> readers;
-  for (const ring::MemberIndex member : ListOf(live, partition, n)) {
-    readers.push_back(live.peer_of[member.value]);
-  }
+  AddOwners(live, ListOf(live, NearestRegion(n).value_or(region()), partition, n), &readers);
   return readers;
 }
 
@@ -137,37 +300,38 @@ size_t Topology::CountMachines(std::span<const PeerIndex> members) const {
 }
 
 std::vector<PeerIndex> Topology::Sources(ring::PartitionId partition, ReplicaCount n) const {
-  const size_t length = ListOf(live_.back(), partition, n).size();
+  const auto has_self = [](const Live& live, const List& list) {
+    return std::ranges::any_of(
+        list, [&](ring::MemberIndex member) { return live.peer_of[member.value] == kSelf; });
+  };
+  const List newest = ListOf(live_.back(), region(), partition, n);
+  if (!has_self(live_.back(), newest)) return {};
+  const std::span older = std::span(live_).first(live_.size() - 1);
   std::vector<PeerIndex> sources;
   bool gained = false;
-  for (size_t i = 0; i < live_.size(); ++i) {
-    const Live& live = live_[i];
-    const auto list = ListOf(live, partition, n);
-    bool ours = false;
-    for (const ring::MemberIndex member : list) {
-      const PeerIndex owner = live.peer_of[member.value];
-      if (owner == kSelf) {
-        ours = true;
-      } else if (i + 1 < live_.size() && IsMember(owner) &&
-                 std::ranges::find(sources, owner) == sources.end()) {
-        sources.push_back(owner);
-      }
-    }
-    if (i + 1 < live_.size()) {
-      gained |= !ours || list.size() != length;
-    } else if (!ours) {
-      return {};
+  bool has_near_copy = true;
+  for (const Live& live : older) {
+    const List list = ListOf(live, region(), partition, n);
+    gained |= !has_self(live, list) || list.size() != newest.size();
+    has_near_copy &= std::ranges::any_of(
+        list, [&](ring::MemberIndex member) { return IsMember(live.peer_of[member.value]); });
+    AddOwners(live, list, &sources);
+  }
+  if (!gained) return {};
+  for (const Live& live : has_near_copy ? std::span<const Live>() : older) {
+    for (const ring::Layout::Region& other : live.layout.regions()) {
+      AddOwners(live, ListOf(live, other.id(), partition, n), &sources);
     }
   }
-  if (!gained) sources.clear();
+  std::erase_if(sources, [&](PeerIndex source) { return source == kSelf || !IsMember(source); });
   return sources;
 }
 
-Result<Topology::Placed> Topology::Place(ring::Token token, const BucketProperties& bucket,
-                                         const wire::QuorumOptions& request) const {
-  const Live& read = live_[reading_];
-  const ring::PartitionId partition = read.layout.PartitionOf(token);
-  const auto walk = read.layout.Walk(partition);
+template <class WalkOf>
+Result<Topology::Placed> Topology::PlaceBy(const Live& read, const BucketProperties& bucket,
+                                           const wire::QuorumOptions& request,
+                                           WalkOf walk_of) const {
+  const std::span<const ring::MemberIndex> walk = walk_of(read);
   // What nobody could ever give is refused whatever the layout.
   auto quorum = ResolveQuorum(bucket, request, walk.size());
   if (!quorum) return std::unexpected(quorum.error());
@@ -178,12 +342,14 @@ Result<Topology::Placed> Topology::Place(ring::Token token, const BucketProperti
   if (bucket.n_before && CountsBefore(read)) quorum = quorum_in(read, walk.size());
   Placed placed{.quorum = *quorum, .placement = {}};
   Placement& placement = placed.placement;
-  const auto add_list = [&](const Live& live, uint8_t w, uint8_t r) {
-    const auto owners = ListOf(live, partition, bucket.replicas());
+  const auto add_list = [&](const Live& live, std::span<const ring::MemberIndex> its_walk,
+                            uint8_t w, uint8_t r) {
+    const size_t n = bucket.n_before && CountsBefore(live) ? *bucket.n_before : bucket.n;
+    const auto owners = its_walk.first(std::min(n, its_walk.size()));
     Placement::WriteSet set{.places = 0, .w = w, .r = r};
     for (const ring::MemberIndex member : owners) {
       const PeerIndex owner = live.peer_of[member.value];
-      const size_t place = placement.PlaceOf(owner);
+      const size_t place = &live == &read ? placement.replicas.size() : placement.PlaceOf(owner);
       if (place == placement.replicas.size()) placement.replicas.push_back(owner);
       set.places |= PlaceBit(place);
     }
@@ -195,20 +361,22 @@ Result<Topology::Placed> Topology::Place(ring::Token token, const BucketProperti
     }
     placement.write_sets.push_back(set);
   };
-  add_list(read, quorum->w, quorum->r);
+  add_list(read, walk, quorum->w, quorum->r);
   placement.readers = static_cast<uint8_t>(placement.replicas.size());
   for (const Live& live : live_) {
     if (&live == &read) continue;
+    const std::span<const ring::MemberIndex> its_walk = walk_of(live);
+    if (its_walk.empty()) continue;
     // Of a layout that has too few members for what was asked, all of them.
-    const auto members = live.layout.Walk(partition).size();
+    const size_t members = its_walk.size();
     const auto its_own = quorum_in(live, members);
     const auto of_members = [&](uint8_t figure) {
       return static_cast<uint8_t>(std::min<size_t>(figure, members));
     };
-    add_list(live, of_members(its_own ? its_own->w : quorum->w),
+    add_list(live, its_walk, of_members(its_own ? its_own->w : quorum->w),
              of_members(its_own ? its_own->r : quorum->r));
   }
-  for (const ring::MemberIndex member : walk) {
+  for (const ring::MemberIndex member : walk.subspan(placement.readers)) {
     const PeerIndex peer = read.peer_of[member.value];
     const bool taken = machine_of_.empty() ? placement.IsReplica(peer)
                                            : IsOnMachineOf(peer, placement.replicas) ||
@@ -216,6 +384,66 @@ Result<Topology::Placed> Topology::Place(ring::Token token, const BucketProperti
     if (!taken) placement.stand_ins.push_back(peer);
   }
   return placed;
+}
+
+Result<Topology::Placed> Topology::Place(ring::Token token, const BucketProperties& bucket,
+                                         const wire::QuorumOptions& request) const {
+  if (has_regions_ || bucket.spread != 0) {
+    const auto nearest = NearestRegion(bucket.replicas());
+    return nearest ? PlaceIn(*nearest, token, bucket, request) : StoredNowhere(bucket);
+  }
+  const Live& read = live_[reading_];
+  const ring::PartitionId partition = read.layout.PartitionOf(token);
+  return PlaceBy(read, bucket, request,
+                 [partition](const Live& live) { return live.layout.Walk(partition); });
+}
+
+Result<Topology::Placed> Topology::PlaceIn(ring::RegionId region, ring::Token token,
+                                           const BucketProperties& bucket,
+                                           const wire::QuorumOptions& request) const {
+  const ring::PartitionId partition = newest().PartitionOf(token);
+  const ReplicaCount n = bucket.replicas();
+  BucketProperties there = QuorumPropertiesOf(bucket);
+  std::array<List, Placement::kLayoutsMax> voters;
+  std::array<std::span<const ring::MemberIndex>, Placement::kLayoutsMax> walks;
+  const Live* read = nullptr;
+  for (size_t i = 0; i < live_.size(); ++i) {
+    uint8_t replicas = 0;
+    ForEachRegion(live_[i], n, [&](const ring::Layout::Region& each, uint8_t count) {
+      if (!bucket.one_order() && each.id() != region) return;
+      replicas = static_cast<uint8_t>(replicas + count);
+      walks[i] = each.Walk(partition);
+    });
+    if (replicas == 0) continue;
+    if (bucket.one_order()) walks[i] = voters[i] = ListOf(live_[i], region, partition, n);
+    if (read == nullptr || i == reading_) read = &live_[i];
+    if (CountsBefore(live_[i])) {
+      there.n_before = replicas;
+    } else {
+      there.n = replicas;
+    }
+  }
+  if (read == nullptr) return StoredNowhere(bucket);
+  auto placed = PlaceBy(*read, there, request, [&](const Live& live) {
+    return walks[static_cast<size_t>(&live - live_.data())];
+  });
+  if (placed && bucket.one_order()) {
+    placed->placement.votes_across_regions = !std::has_single_bit(RegionsOf(n));
+  } else if (placed) {
+    placed->placement.other_regions = ring::WithoutRegion(RegionsOf(n), region);
+  }
+  return placed;
+}
+
+std::optional<uint8_t> Topology::LeastWriteQuorum(const BucketProperties& bucket,
+                                                  ring::RegionMask regions) const {
+  std::optional<uint8_t> least;
+  for (ring::RegionId region; region.value < ring::kRegionsMax; ++region.value) {
+    if (!ring::HasRegion(regions, region)) continue;
+    const auto placed = PlaceIn(region, {}, bucket, {});
+    if (placed) least = std::min(placed->quorum.w, least.value_or(UINT8_MAX));
+  }
+  return least;
 }
 
 }  // namespace eddy::node

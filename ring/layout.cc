@@ -9,46 +9,21 @@
 #include <fmt/core.h>
 
 #include "base/bytes.h"
+#include "ring/machine.h"
 
 namespace eddy::ring {
 
 namespace {
 
 constexpr uint64_t kFormatOfOneOwner = 1;
-constexpr uint64_t kFormat = 2;
+constexpr uint64_t kFormatOfOneRegion = 2;
+constexpr uint64_t kFormat = 3;
 
 bool IsNameText(std::string_view text) {
   return std::ranges::all_of(text, [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
            c == '.' || c == '-';
   });
-}
-
-Status CheckMember(const Member& member) {
-  const bool is_named =
-      !member.name.empty() && member.name.size() <= kMemberNameBytesMax && IsNameText(member.name);
-  const auto refuse = [&](std::string why) {
-    return Fail(Code::kInvalidArgument,
-                fmt::format("member {}: {}", is_named ? member.name : member.id.ToHex(), why));
-  };
-  if (member.id.IsNone()) return refuse("its id must not be zero");
-  if (!is_named) {
-    return refuse(fmt::format("its name must be 1 to {} of [A-Za-z0-9_.-]", kMemberNameBytesMax));
-  }
-  if (member.zone.size() > kMemberNameBytesMax || !IsNameText(member.zone)) {
-    return refuse(
-        fmt::format("its zone must be at most {} of [A-Za-z0-9_.-]", kMemberNameBytesMax));
-  }
-  if (member.weight > kMemberWeightMax) {
-    return refuse(fmt::format("its weight is {}, the most is {}", member.weight, kMemberWeightMax));
-  }
-  if (member.leaving && member.weight != 0) {
-    return refuse("a member that is leaving holds nothing: its weight must be 0");
-  }
-  if (member.doors.host.size() > kMemberHostBytesMax) {
-    return refuse(fmt::format("its host is longer than {} bytes", kMemberHostBytesMax));
-  }
-  return {};
 }
 
 // How many of each partition's owners the parts name.
@@ -97,6 +72,40 @@ Status CheckOwners(const LayoutParts& parts) {
   return {};
 }
 
+Status CheckRegion(const LayoutParts& parts, const RegionParts& region) {
+  if (std::ranges::count(parts.members, region.name, &Member::region) == 0) {
+    return Fail(Code::kInvalidArgument,
+                fmt::format("region {} has no members", ShownRegionName(region.name)));
+  }
+  const LayoutParts own = PartsOfRegion(parts, region);
+  const bool holds_data =
+      std::ranges::any_of(own.members, [](const Member& member) { return member.weight > 0; });
+  return holds_data || !own.owners.empty() ? CheckOwners(own) : Status();
+}
+
+Status CheckRegions(const LayoutParts& parts) {
+  std::set<std::string_view> names;
+  std::set<RegionId> ids;
+  for (const RegionParts& region : parts.regions) {
+    if (region.id.value >= kRegionsMax || !ids.insert(region.id).second ||
+        !names.insert(region.name).second) {
+      return Fail(Code::kInvalidArgument, "the ids and names of regions must all be different");
+    }
+    if (Status status = CheckRegion(parts, region); !status) return status;
+  }
+  const bool is_plain = ids == std::set{RegionId()} && names.contains("");
+  if (is_plain || (!parts.regions.empty() && !parts.owners.empty())) {
+    return Fail(Code::kInvalidArgument, "a layout has either regions or replicas of its own");
+  }
+  if (parts.regions.empty()) names.insert("");
+  for (const Member& member : parts.members) {
+    if (names.contains(member.region)) continue;
+    return Fail(Code::kInvalidArgument, fmt::format("member {}: the layout has no region {}",
+                                                    member.name, ShownRegionName(member.region)));
+  }
+  return parts.regions.empty() ? CheckOwners(parts) : Status();
+}
+
 Status CheckParts(const LayoutParts& parts) {
   if (parts.version == 0) return Fail(Code::kInvalidArgument, "layout versions start at 1");
   if ((parts.version == 1) != (parts.origin == Digest())) {
@@ -108,7 +117,7 @@ Status CheckParts(const LayoutParts& parts) {
                             parts.partition_bits, kPartitionBitsMax, kSlots));
   }
   if (Status status = CheckMembers(parts.members); !status) return status;
-  return CheckOwners(parts);
+  return CheckRegions(parts);
 }
 
 // Finds all walks in one backward turn of the ring. Going backward, the member that owns the
@@ -203,6 +212,41 @@ class Walker {
   std::vector<MemberIndex> round_;  // scratch
 };
 
+void AppendOwners(std::string* out, std::span<const MemberIndex> owners) {
+  for (const MemberIndex owner : owners) AppendVarint(out, owner.value);
+}
+
+// These two return false if a number is out of range.
+bool ReadOwners(ByteReader* reader, uint64_t count, std::vector<MemberIndex>* owners) {
+  for (uint64_t i = 0; i < count && reader->ok(); ++i) {
+    const uint64_t owner = reader->Varint();
+    if (owner >= kMembersMax) return false;
+    owners->push_back(MemberIndex{static_cast<uint16_t>(owner)});
+  }
+  return true;
+}
+
+bool ReadRegions(ByteReader* reader, LayoutParts* parts) {
+  const uint64_t count = reader->Varint();
+  if (count == 0 || count > kRegionsMax) return false;
+  for (uint64_t i = 0; i < count; ++i) {
+    RegionParts& region = parts->regions.emplace_back();
+    region.id = {reader->U8()};
+    region.name = reader->Bytes();
+    const uint64_t each = reader->Varint();
+    if (each > kWalkMax ||
+        !ReadOwners(reader, PartitionCount(parts->partition_bits) * each, &region.owners)) {
+      return false;
+    }
+  }
+  for (Member& member : parts->members) {
+    const auto region = std::ranges::find(parts->regions, RegionId{reader->U8()}, &RegionParts::id);
+    if (region == parts->regions.end()) return false;
+    member.region = region->name;
+  }
+  return true;
+}
+
 Result<LayoutParts> DecodeParts(std::string_view bytes) {
   const auto corrupt = [](std::string_view what) {
     return Fail(Code::kCorruption, fmt::format("not a layout: {}", what));
@@ -210,7 +254,7 @@ Result<LayoutParts> DecodeParts(std::string_view bytes) {
   ByteReader reader(bytes);
   const uint64_t format = reader.Varint();
   if (!reader.ok()) return corrupt("no format");
-  if (format != kFormat && format != kFormatOfOneOwner) {
+  if (format < kFormatOfOneOwner || format > kFormat) {
     return Fail(Code::kWrongCluster,
                 fmt::format("a layout of format {}, this version knows {}; upgrade this node",
                             format, kFormat));
@@ -232,14 +276,16 @@ Result<LayoutParts> DecodeParts(std::string_view bytes) {
     in_range = ReadMember(&reader, &member) && in_range;
     parts.members.push_back(std::move(member));
   }
-  const uint64_t each = format == kFormatOfOneOwner ? 1 : reader.Varint();
-  if (format == kFormat && (each < 2 || each > kWalkMax)) {
-    return corrupt("it names too few or too many replicas");
-  }
-  for (uint64_t i = 0; i < PartitionCount(parts.partition_bits) * each && reader.ok(); ++i) {
-    const uint64_t owner = reader.Varint();
-    in_range = in_range && owner < kMembersMax;
-    parts.owners.push_back(MemberIndex{static_cast<uint16_t>(owner)});
+  if (format == kFormat) {
+    if (!ReadRegions(&reader, &parts)) return corrupt("its regions are out of range");
+  } else {
+    const uint64_t each = format == kFormatOfOneOwner ? 1 : reader.Varint();
+    if (format == kFormatOfOneRegion && (each < 2 || each > kWalkMax)) {
+      return corrupt("it names too few or too many replicas");
+    }
+    if (!ReadOwners(&reader, PartitionCount(parts.partition_bits) * each, &parts.owners)) {
+      return corrupt("a number in it is out of range");
+    }
   }
   if (!reader.AtEnd()) return corrupt("it ends too early or too late");
   if (!in_range) return corrupt("a number in it is out of range");
@@ -247,6 +293,38 @@ Result<LayoutParts> DecodeParts(std::string_view bytes) {
 }
 
 }  // namespace
+
+Status CheckMember(const Member& member) {
+  const bool is_named =
+      !member.name.empty() && member.name.size() <= kMemberNameBytesMax && IsNameText(member.name);
+  const auto refuse = [&](std::string why) {
+    return Fail(Code::kInvalidArgument,
+                fmt::format("member {}: {}", is_named ? member.name : member.id.ToHex(), why));
+  };
+  if (member.id.IsNone()) return refuse("its id must not be zero");
+  if (!is_named) {
+    return refuse(fmt::format("its name must be 1 to {} of [A-Za-z0-9_.-]", kMemberNameBytesMax));
+  }
+  if (member.zone.size() > kMemberNameBytesMax || !IsNameText(member.zone)) {
+    return refuse(
+        fmt::format("its zone must be at most {} of [A-Za-z0-9_.-]", kMemberNameBytesMax));
+  }
+  if (member.region.size() > kMemberNameBytesMax || !IsNameText(member.region) ||
+      member.region == kDefaultRegion) {
+    return refuse(
+        fmt::format("its region must be at most {} of [A-Za-z0-9_.-]", kMemberNameBytesMax));
+  }
+  if (member.weight > kMemberWeightMax) {
+    return refuse(fmt::format("its weight is {}, the most is {}", member.weight, kMemberWeightMax));
+  }
+  if (member.leaving && member.weight != 0) {
+    return refuse("a member that is leaving holds nothing: its weight must be 0");
+  }
+  if (member.doors.host.size() > kMemberHostBytesMax) {
+    return refuse(fmt::format("its host is longer than {} bytes", kMemberHostBytesMax));
+  }
+  return {};
+}
 
 Status CheckMembers(const std::vector<Member>& members) {
   if (members.empty() || members.size() > kMembersMax) {
@@ -274,10 +352,32 @@ Status CheckMembers(const std::vector<Member>& members) {
   return {};
 }
 
+LayoutParts PartsOfRegion(const LayoutParts& parts, const RegionParts& region) {
+  LayoutParts own{.version = parts.version,
+                  .origin = parts.origin,
+                  .partition_bits = parts.partition_bits,
+                  .members = parts.members,
+                  .owners = region.owners};
+  for (Member& member : own.members) {
+    if (std::exchange(member.region, {}) != region.name) member.weight = 0;
+  }
+  return own;
+}
+
 Layout::Layout(LayoutParts parts) : parts_(std::move(parts)) {
-  Walker walker(parts_);
-  walk_length_ = walker.walk_length();
-  walks_ = walker.Run();
+  const auto walk = [](const LayoutParts& own, Region* region) {
+    Walker walker(own);
+    region->walk_length_ = walker.walk_length();
+    region->walks_ = walker.Run();
+  };
+  if (!has_regions()) walk(parts_, &regions_.emplace_back());
+  for (const RegionParts& each : parts_.regions) {
+    Region& region = regions_.emplace_back();
+    region.id_ = each.id;
+    region.name_ = each.name;
+    if (!each.owners.empty()) walk(PartsOfRegion(parts_, each), &region);
+  }
+  while (!first_region().holds_data()) ++first_region_;
   encoded_ = EncodeParts(parts_);
   digest_ = Hash128(encoded_);
   for (const Member& member : parts_.members) ids_.push_back(member.id);
@@ -291,7 +391,8 @@ Result<Layout> Layout::Make(LayoutParts parts) {
 std::string Layout::EncodeParts(const LayoutParts& parts) {
   std::string out;
   const size_t owners_each = OwnersEach(parts);
-  AppendVarint(&out, owners_each == 1 ? kFormatOfOneOwner : kFormat);
+  const uint64_t plain_format = owners_each == 1 ? kFormatOfOneOwner : kFormatOfOneRegion;
+  AppendVarint(&out, parts.regions.empty() ? plain_format : kFormat);
   AppendVarint(&out, parts.version);
   AppendBigEndian64(&out, parts.origin.high);
   AppendBigEndian64(&out, parts.origin.low);
@@ -299,8 +400,51 @@ std::string Layout::EncodeParts(const LayoutParts& parts) {
   AppendVarint(&out, parts.members.size());
   for (const Member& member : parts.members) AppendMember(&out, member);
   if (owners_each > 1) AppendVarint(&out, owners_each);
-  for (const MemberIndex owner : parts.owners) AppendVarint(&out, owner.value);
+  AppendOwners(&out, parts.owners);
+  if (parts.regions.empty()) return out;
+  AppendVarint(&out, parts.regions.size());
+  for (const RegionParts& region : parts.regions) {
+    AppendU8(&out, region.id.value);
+    AppendBytes(&out, region.name);
+    AppendVarint(&out, region.owners.size() / PartitionCount(parts.partition_bits));
+    AppendOwners(&out, region.owners);
+  }
+  for (const Member& member : parts.members) {
+    AppendU8(&out, std::ranges::find(parts.regions, member.region, &RegionParts::name)->id.value);
+  }
   return out;
+}
+
+const Layout::Region* Layout::FindRegion(RegionId id) const {
+  const auto found = std::ranges::find(regions_, id, &Region::id);
+  return found == regions_.end() ? nullptr : &*found;
+}
+
+const Layout::Region* Layout::FindRegion(std::string_view name) const {
+  const auto found = std::ranges::find(regions_, name, &Region::name);
+  return found == regions_.end() ? nullptr : &*found;
+}
+
+Layout Layout::Only(RegionId region) const {
+  LayoutParts parts = parts_;
+  for (Member& member : parts.members) {
+    if (RegionOf(member).id() != region) member.weight = 0;
+  }
+  for (RegionParts& other : parts.regions) {
+    if (other.id != region) other.owners.clear();
+  }
+  return Layout(std::move(parts));
+}
+
+bool Layout::IsMajority(const std::set<NodeId>& voters) const {
+  const auto agrees = [&](const Region& region) {
+    std::vector<Member> own = parts_.members;
+    std::erase_if(own, [&](const Member& member) { return member.region != region.name(); });
+    return IsMajorityOfMachines(own, voters);
+  };
+  const auto agreeing = static_cast<size_t>(std::ranges::count_if(regions_, agrees));
+  return 2 * agreeing > regions_.size() ||
+         (2 * agreeing == regions_.size() && agrees(regions_.front()));
 }
 
 Result<Layout> Layout::Decode(std::string_view bytes) {

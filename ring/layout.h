@@ -8,6 +8,7 @@
 #include <compare>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -18,6 +19,7 @@
 #include "base/status.h"
 #include "ring/member.h"
 #include "ring/partition.h"
+#include "ring/region.h"
 #include "ring/token.h"
 
 namespace eddy::ring {
@@ -33,6 +35,15 @@ struct MemberIndex {
   friend auto operator<=>(const MemberIndex&, const MemberIndex&) = default;
 };
 
+struct RegionParts {
+  RegionId id;
+  std::string name;
+  // As in LayoutParts, among the members of this region. Empty if none of them has weight.
+  std::vector<MemberIndex> owners = {};
+
+  friend bool operator==(const RegionParts&, const RegionParts&) = default;
+};
+
 // What a layout is made of.
 struct LayoutParts {
   uint64_t version = 1;
@@ -43,6 +54,9 @@ struct LayoutParts {
   std::vector<Member> members;  // in ascending order of their ids
   // By the partitions' numbers, as many for each: 1 to kWalkMax, in the order of the walk.
   std::vector<MemberIndex> owners;
+  // Instead of `owners`, in the order in which they were added. Empty if the cluster is the one
+  // region that it began as, with the id 0 and no name.
+  std::vector<RegionParts> regions = {};
 
   friend bool operator==(const LayoutParts&, const LayoutParts&) = default;
 };
@@ -50,12 +64,38 @@ struct LayoutParts {
 // Whether a layout can have these members: kInvalidArgument, with a text that names the culprit,
 // unless there are 1 to kMembersMax, in ascending order of ids that are all different and not none;
 // names are all different, 1 to 64 bytes of [A-Za-z0-9_.-]; zones are like names but may be empty
-// and shared; at least one weight is not 0 and none is over kMemberWeightMax; and hosts are within
-// their limit; and who is leaving has weight 0.
+// and shared, and so are regions; at least one weight is not 0 and none is over kMemberWeightMax;
+// and hosts are within their limit; and who is leaving has weight 0.
 Status CheckMembers(const std::vector<Member>& members);
+// Those of these rules that concern one member.
+Status CheckMember(const Member& member);
 
 class Layout {
  public:
+  // One region's part of the ring.
+  class Region {
+   public:
+    RegionId id() const { return id_; }
+    const std::string& name() const { return name_; }
+    // False for an arbiter, and for a region whose members are all leaving.
+    bool holds_data() const { return walk_length_ > 0; }
+    // As Layout::Walk, among the members of this region.
+    std::span<const MemberIndex> Walk(PartitionId partition) const {
+      return std::span(walks_).subspan(partition.value * walk_length_, walk_length_);
+    }
+    std::span<const MemberIndex> PreferenceList(PartitionId partition, size_t n) const {
+      return Walk(partition).first(n < walk_length_ ? n : walk_length_);
+    }
+
+   private:
+    friend class Layout;
+
+    RegionId id_;
+    std::string name_;
+    size_t walk_length_ = 0;
+    std::vector<MemberIndex> walks_;  // walk_length_ for each partition
+  };
+
   // kInvalidArgument, with a text that names the culprit, unless CheckMembers accepts the members,
   // the version is not 0, the origin is zero in version 1 and only there, and every partition has
   // owners among the members, whose weight is not 0: each once, and distinct zones first, as Walk
@@ -69,6 +109,8 @@ class Layout {
   //   member := id_high id_low name zone weight leaving(0 or 1) host native peer resp http
   //   owner  := index of the member
   // Format 1 has one owner for each partition, and no owners_each; format 2 has more than one.
+  // Format 3 has regions. After the members it goes on:
+  //   region_count (region_id name owners_each owner*)* region_id*      the last, of each member
   const std::string& Encode() const { return encoded_; }
   // kCorruption unless the bytes are what Encode() gives for some layout; kWrongCluster for a
   // format that this version does not know.
@@ -76,6 +118,7 @@ class Layout {
   // XXH3 of the encoding.
   Digest digest() const { return digest_; }
 
+  const LayoutParts& parts() const { return parts_; }
   uint64_t version() const { return parts_.version; }
   // What every version of one cluster has in common: of version 1 its own digest.
   Digest origin() const { return parts_.version == 1 ? digest_ : parts_.origin; }
@@ -92,6 +135,23 @@ class Layout {
   const Member* Find(NodeId id) const;
   std::optional<MemberIndex> IndexOf(NodeId id) const;
 
+  // At least one, in the order in which they were added.
+  const std::vector<Region>& regions() const { return regions_; }
+  // Whether it has a second region or a named one, which version 0.1 cannot read.
+  bool has_regions() const { return !parts_.regions.empty(); }
+  // Null: there is none such.
+  const Region* FindRegion(RegionId id) const;
+  const Region* FindRegion(std::string_view name) const;
+  const Region& RegionOf(const Member& member) const { return *FindRegion(member.region); }
+  // The first one that holds data. OwnerOf, Walk and PreferenceList are about this region.
+  const Region& first_region() const { return regions_[first_region_]; }
+  // The same layout as if the members of all other regions had weight 0. Requires that the region
+  // holds data.
+  Layout Only(RegionId region) const;
+  // Whether the voters are a majority of the machines (ring/machine.h) in more than half of the
+  // regions, or in exactly half that include the one that was added first.
+  bool IsMajority(const std::set<NodeId>& voters) const;
+
   // The first one.
   MemberIndex OwnerOf(PartitionId partition) const { return Walk(partition).front(); }
 
@@ -102,13 +162,13 @@ class Layout {
   // that are never met count as met last, in the order of their ids. Holds the first kWalkMax, or
   // all that have weight if they are fewer. Borrowed from the layout.
   std::span<const MemberIndex> Walk(PartitionId partition) const {
-    return std::span(walks_).subspan(partition.value * walk_length_, walk_length_);
+    return first_region().Walk(partition);
   }
   // The preference list for n replicas: the first min(n, members with weight, kWalkMax) of the
   // walk, so that the list for n begins the list for n + 1. What follows in the walk are the
   // fallbacks, in their order.
   std::span<const MemberIndex> PreferenceList(PartitionId partition, size_t n) const {
-    return Walk(partition).first(n < walk_length_ ? n : walk_length_);
+    return first_region().PreferenceList(partition, n);
   }
 
   friend bool operator==(const Layout& a, const Layout& b) { return a.parts_ == b.parts_; }
@@ -121,8 +181,12 @@ class Layout {
   std::string encoded_;  // kept: all news of layouts is told and compared by it
   Digest digest_;
   std::vector<NodeId> ids_;  // of parts_.members, close together: they are looked for all the time
-  size_t walk_length_ = 0;
-  std::vector<MemberIndex> walks_;  // walk_length_ for each partition
+  std::vector<Region> regions_;
+  size_t first_region_ = 0;
 };
+
+// The parts of a layout without regions in which only the members of `region` have weight. The
+// members keep their indexes.
+LayoutParts PartsOfRegion(const LayoutParts& parts, const RegionParts& region);
 
 }  // namespace eddy::ring

@@ -17,7 +17,23 @@ std::string NameOf(const Layout& layout, NodeId id) {
   return member != nullptr ? member->name : id.ToHex();
 }
 
-Status Apply(const LayoutChange& change, std::vector<Member>* members) {
+// In the encoded kind of a change: a region follows the member.
+constexpr uint8_t kWithRegion = 0x80;
+
+Status RenameRegion(const std::string& from, const std::string& to, std::vector<Member>* members) {
+  if (from != to && std::ranges::count(*members, to, &Member::region) > 0) {
+    return Fail(Code::kInvalidArgument,
+                fmt::format("there is a region {} already, and regions cannot be merged: choose "
+                            "another name",
+                            ShownRegionName(to)));
+  }
+  for (Member& member : *members) {
+    if (member.region == from) member.region = to;
+  }
+  return {};
+}
+
+Status Apply(const Layout& layout, const LayoutChange& change, std::vector<Member>* members) {
   const auto find = [&](NodeId id) { return std::ranges::find(*members, id, &Member::id); };
   const bool comes_for_another = change.kind == Kind::kReplace || change.kind == Kind::kTakeOver;
   const auto at = find(change.id);
@@ -61,7 +77,16 @@ Status Apply(const LayoutChange& change, std::vector<Member>* members) {
       return {};
     }
     Member member = change.member;
+    if (!comes_for_another) member.region = RegionToJoin(layout, member);
     if (comes_for_another) {
+      if (!member.region.empty() && member.region != at->region) {
+        return Fail(Code::kInvalidArgument,
+                    fmt::format("{} is in region {} and cannot replace {} of region {}: start it "
+                                "with --region {}",
+                                member.name, member.region, at->name, ShownRegionName(at->region),
+                                ShownRegionName(at->region)));
+      }
+      member.region = at->region;
       if (!at->leaving) member.weight = at->weight;
       if (member.zone.empty()) member.zone = at->zone;
     }
@@ -88,6 +113,8 @@ Status Apply(const LayoutChange& change, std::vector<Member>* members) {
     case Kind::kZone:
       at->zone = change.member.zone;
       break;
+    case Kind::kRenameRegion:
+      return RenameRegion(std::string(at->region), change.member.region, members);
     default:
       break;
   }
@@ -113,6 +140,9 @@ std::string Describe(const Layout& layout, const LayoutChange& change) {
       return fmt::format("{} gets weight {}", NameOf(layout, change.id), change.member.weight);
     case Kind::kZone:
       return fmt::format("{} gets zone '{}'", NameOf(layout, change.id), change.member.zone);
+    case Kind::kRenameRegion:
+      return fmt::format("the region of {} is renamed to {}", NameOf(layout, change.id),
+                         ShownRegionName(change.member.region));
   }
   return "an unknown change";
 }
@@ -135,6 +165,8 @@ bool IsDone(const Layout& layout, const LayoutChange& change) {
       return of != nullptr && of->weight == change.member.weight;
     case Kind::kZone:
       return of != nullptr && of->zone == change.member.zone;
+    case Kind::kRenameRegion:
+      return of != nullptr && of->region == change.member.region;
   }
   return false;
 }
@@ -143,11 +175,18 @@ Result<std::vector<Member>> MembersAfter(const Layout& layout,
                                          std::span<const LayoutChange> changes) {
   std::vector<Member> members = layout.members();
   for (const LayoutChange& change : changes) {
-    if (Status status = Apply(change, &members); !status) return std::unexpected(status.error());
+    if (Status status = Apply(layout, change, &members); !status) {
+      return std::unexpected(status.error());
+    }
   }
   std::ranges::sort(members, {}, &Member::id);
   if (Status status = CheckMembers(members); !status) return std::unexpected(status.error());
   return members;
+}
+
+std::string RegionToJoin(const Layout& layout, const Member& member) {
+  const bool joins_only = member.region.empty() && layout.regions().size() == 1;
+  return joins_only ? layout.regions().front().name() : member.region;
 }
 
 std::vector<Succession> SuccessionsOf(std::span<const LayoutChange> changes) {
@@ -163,10 +202,12 @@ std::string EncodeChanges(std::span<const LayoutChange> changes) {
   std::string out;
   AppendVarint(&out, changes.size());
   for (const LayoutChange& change : changes) {
-    AppendU8(&out, static_cast<uint8_t>(change.kind));
+    const std::string& region = change.member.region;
+    AppendU8(&out, static_cast<uint8_t>(change.kind) | (region.empty() ? 0 : kWithRegion));
     AppendBigEndian64(&out, change.id.high);
     AppendBigEndian64(&out, change.id.low);
     AppendMember(&out, change.member);
+    if (!region.empty()) AppendBytes(&out, region);
   }
   return out;
 }
@@ -180,13 +221,15 @@ Result<std::vector<LayoutChange>> DecodeChanges(std::string_view bytes) {
   for (uint64_t i = 0; i < count && reader.ok(); ++i) {
     LayoutChange change;
     const uint8_t kind = reader.U8();
-    if (kind < static_cast<uint8_t>(Kind::kJoin) || kind > static_cast<uint8_t>(Kind::kTakeOver)) {
-      return corrupt();
-    }
-    change.kind = static_cast<Kind>(kind);
+    change.kind = static_cast<Kind>(kind & ~kWithRegion);
+    if (change.kind < Kind::kJoin || change.kind > Kind::kRenameRegion) return corrupt();
     change.id.high = reader.BigEndian64();
     change.id.low = reader.BigEndian64();
     if (!ReadMember(&reader, &change.member)) return corrupt();
+    if ((kind & kWithRegion) != 0) {
+      change.member.region = reader.Bytes();
+      if (change.member.region.empty()) return corrupt();
+    }
     changes.push_back(std::move(change));
   }
   if (!reader.AtEnd()) return corrupt();

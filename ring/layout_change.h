@@ -25,8 +25,9 @@ struct LayoutChange {
     kRemove = 4,   // `id` goes at once: what only it holds is lost
     kWeight = 5,   // `id` gets member.weight
     kZone = 6,     // `id` gets member.zone
-    kTakeOver = 7,  // `member` comes in for the member `id`, with its weight and zone, and `id`
-                    // hands over what it holds, then goes
+    kTakeOver = 7,      // `member` comes in for the member `id`, with its weight and zone, and `id`
+                        // hands over what it holds, then goes
+    kRenameRegion = 8,  // the region of the member `id` gets the name member.region
   };
   Kind kind = Kind::kJoin;
   NodeId id;
@@ -48,6 +49,9 @@ bool IsDone(const Layout& layout, const LayoutChange& change);
 // come out are none that a layout can have.
 Result<std::vector<Member>> MembersAfter(const Layout& layout,
                                          std::span<const LayoutChange> changes);
+
+// The region that a node joins: the one that it names, or else the only one that there is.
+std::string RegionToJoin(const Layout& layout, const Member& member);
 
 // Who comes in for whom: whoever does gets exactly the partitions that the other one has, so that
 // nothing else moves. For PlanRequest::successions.

@@ -53,6 +53,7 @@ class LayoutHistory {
   const Layout& oldest() const { return live_.front(); }
   const Layout& newest() const { return live_.back(); }
   Digest origin() const { return newest().origin(); }
+  bool has_regions() const { return std::ranges::any_of(live_, &Layout::has_regions); }
   // Null: not live.
   const Layout* Find(uint64_t version) const;
 

@@ -32,7 +32,7 @@ struct Doors {
 struct Member {
   NodeId id;
   std::string name;
-  // What fails together: a rack, a room, a data centre. Members that give none share one zone.
+  // What fails together within its region: a rack, a room. Members that give none share one zone.
   std::string zone;
   // How much of the data the member holds, relative to the others. A member of weight 0 holds none:
   // it owns no partition and stands in no preference list.
@@ -40,11 +40,12 @@ struct Member {
   // It is to leave the cluster once others hold what it held; its weight is 0.
   bool leaving = false;
   Doors doors;
+  std::string region = {};  // see ring/region.h
 
   friend bool operator==(const Member&, const Member&) = default;
 };
 
-// The canonical encoding; ring/layout.h has its grammar.
+// The canonical encoding, which leaves out the region; ring/layout.h has its grammar.
 void AppendMember(std::string* out, const Member& member);
 // False: a number is out of range. Whether there was all of it, the reader knows.
 [[nodiscard]] bool ReadMember(ByteReader* reader, Member* member);

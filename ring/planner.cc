@@ -10,6 +10,7 @@
 #include "ring/deal.h"
 #include "ring/machine.h"
 #include "ring/quota.h"
+#include "ring/region_planner.h"
 
 namespace eddy::ring {
 
@@ -316,6 +317,7 @@ Result<Plan> PlanLayout(PlanRequest request) {
   if (Status status = CheckMembers(request.members); !status) {
     return std::unexpected(status.error());
   }
+  if (NeedsRegions(request)) return PlanRegions(request);
 
   const Planner planner(request.members, request);
   std::vector<MemberIndex> owners = planner.Run();

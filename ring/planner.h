@@ -9,6 +9,8 @@
 //
 // One thing comes before even shares: a list takes a second core of a machine (ring/machine.h) only
 // when every other machine of that zone is in it.
+//
+// Each region is planned by itself (ring/region_planner.h).
 #pragma once
 
 #include <cstdint>
@@ -40,6 +42,8 @@ struct PlanRequest {
   const Layout* previous = nullptr;
   // Who of `members` takes over from whom of the previous layout: see ring/layout_change.h.
   std::vector<Succession> successions = {};
+  // In a first layout, the region that comes first if some member is in it.
+  std::string first_region = {};
 };
 
 struct Plan {

@@ -11,23 +11,32 @@ namespace eddy::ring {
 
 namespace {
 
-constexpr std::array<uint16_t, 256> MakeCrc16Table() {
-  std::array<uint16_t, 256> table{};
+// Table k has the CRC of each byte followed by k zero bytes, so that one step can take four bytes.
+using Crc16Tables = std::array<std::array<uint16_t, 256>, 4>;
+
+constexpr Crc16Tables MakeCrc16Tables() {
+  Crc16Tables tables{};
   for (uint32_t byte = 0; byte < 256; ++byte) {
     uint32_t crc = byte << 8;
-    for (int bit = 0; bit < 8; ++bit) crc = (crc << 1) ^ ((crc & 0x8000) ? 0x1021 : 0);
-    table[byte] = static_cast<uint16_t>(crc);
+    for (auto& table : tables) {
+      for (int bit = 0; bit < 8; ++bit) crc = (crc << 1) ^ ((crc & 0x8000) ? 0x1021 : 0);
+      table[byte] = static_cast<uint16_t>(crc);
+    }
   }
-  return table;
+  return tables;
 }
 
-constexpr std::array<uint16_t, 256> kCrc16Table = MakeCrc16Table();
+constexpr Crc16Tables kCrc16 = MakeCrc16Tables();
 
 uint32_t Crc16(std::string_view bytes) {
+  const auto at = [&](size_t i) { return static_cast<uint8_t>(bytes[i]); };
   uint32_t crc = 0;
-  for (const char byte : bytes) {
-    crc = ((crc << 8) & 0xffff) ^ kCrc16Table[(crc >> 8) ^ static_cast<uint8_t>(byte)];
+  size_t i = 0;
+  for (; i + 4 <= bytes.size(); i += 4) {
+    crc = kCrc16[3][(crc >> 8) ^ at(i)] ^ kCrc16[2][(crc & 0xff) ^ at(i + 1)] ^
+          kCrc16[1][at(i + 2)] ^ kCrc16[0][at(i + 3)];
   }
+  for (; i < bytes.size(); ++i) crc = ((crc << 8) & 0xffff) ^ kCrc16[0][(crc >> 8) ^ at(i)];
   return crc;
 }
 

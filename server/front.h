@@ -45,6 +45,8 @@ class Front {
   // As Prometheus reads it (server/monitor/metrics.h).
   virtual std::string Metrics() = 0;
   virtual const ring::Layout& layout() = 0;
+  // As node::Node::RunsInSeveralRegions.
+  virtual bool RunsInSeveralRegions(std::string_view /*bucket*/) { return false; }
   virtual Now now() = 0;
   // The time itself, for which `now` stands still during a turn of the loop: to tell how long
   // something took.

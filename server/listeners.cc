@@ -58,6 +58,9 @@ class Listeners::PortFront final : public Front {
     return backend_.shard->Block(std::move(request), wait_max, std::move(done));
   }
   void Unblock(uint64_t ticket) override { backend_.shard->Unblock(ticket); }
+  bool RunsInSeveralRegions(std::string_view bucket) override {
+    return backend_.shard->node().RunsInSeveralRegions(bucket);
+  }
   void ListKeys(wire::KeyListRequest request, Listed listed) override {
     backend_.admin->ListKeys(std::move(request), std::move(listed));
   }

@@ -60,11 +60,12 @@ cluster::Options ClusterOptionsOf(const Config& config, unsigned partition_bits)
 }
 
 // By the settings that the members have decided; `before` if this version cannot apply them.
-node::BucketTable BucketsOfSettings(const ProcessContext& context,
-                                    const cluster::Settings& settings,
-                                    const node::BucketTable& before) {
+node::BucketTable BucketsOfCluster(const ProcessContext& context, const cluster::Cluster& cluster,
+                                   const node::BucketTable& before) {
+  const cluster::Settings& settings = cluster.settings();
   std::string wrong;
   auto buckets = BucketsInForce(context.config, settings, before, &wrong);
+  buckets.UseRegions(cluster.has_regions());
   if (!wrong.empty()) {
     context.log.Log(
         LogLevel::kError,
@@ -201,24 +202,25 @@ void Process::MakeNode(DataDirectory::Claimed claimed, MonotonicTime started_at)
                           .name = config_.name,
                           .zone = config_.zone,
                           .weight = config_.weight,
-                          .doors = PortsOfConfig(config_)};
+                          .doors = PortsOfConfig(config_),
+                          .region = ring::StoredRegionName(config_.region)};
   inspector_.emplace(loop_.uv(), directory_.engine());
   cluster_.emplace(ClusterOptionsOf(config_, claimed.partition_bits), self, claimed.identity,
                    random_.Fork());
   view_ = cluster_->views();
   listeners_->Follow(cluster_->View());
   settings_version_ = cluster_->settings().version();
-  shard_.emplace(
-      Shard::Setting{.host = this,
-                     .loop = loop_.uv(),
-                     .engine = directory_.engine(),
-                     .config = &config_,
-                     .memory = &memory_,
-                     .log = &limited_log_,
-                     .slow = listeners_->slow_limits(),
-                     .shrink_cache = directory_.shrink_cache()},
-      self, cluster_->View(), BucketsOfSettings(context_, cluster_->settings(), config_.buckets),
-      std::move(claimed.identity), claimed.trees_are_kept, claimed.partition_bits, random_.Fork());
+  shard_.emplace(Shard::Setting{.host = this,
+                                .loop = loop_.uv(),
+                                .engine = directory_.engine(),
+                                .config = &config_,
+                                .memory = &memory_,
+                                .log = &limited_log_,
+                                .slow = listeners_->slow_limits(),
+                                .shrink_cache = directory_.shrink_cache()},
+                 self, cluster_->View(), BucketsOfCluster(context_, *cluster_, config_.buckets),
+                 std::move(claimed.identity), claimed.trees_are_kept, claimed.partition_bits,
+                 random_.Fork());
   monitor_.emplace(
       context_,
       MonitoredParts{.cluster = *cluster_,
@@ -296,13 +298,16 @@ void Process::ExchangeViews() {
   if (const cluster::Settings& settings = cluster_->settings();
       settings_version_ != settings.version()) {
     settings_version_ = settings.version();
-    shard_->Follow(BucketsOfSettings(context_, settings, shard_->buckets()));
+    shard_->Follow(BucketsOfCluster(context_, *cluster_, shard_->buckets()));
     listeners_->Follow(settings);
     log_.Log(LogLevel::kInfo, fmt::format("version {} of the cluster's settings, by {}",
                                           settings_version_, settings.made().back().order.by));
   }
   if (view_ != cluster_->views()) {
     view_ = cluster_->views();
+    if (cluster_->has_regions() != shard_->buckets().uses_regions()) {
+      shard_->Follow(BucketsOfCluster(context_, *cluster_, shard_->buckets()));
+    }
     cluster::View view = cluster_->View();
     listeners_->Follow(view);
     shard_->node().Follow(now(), std::move(view));

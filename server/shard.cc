@@ -21,7 +21,7 @@ storage::TreeKeeper::Options TreesOf(const node::BucketTable& buckets, unsigned 
   return {
       .partition_bits = partition_bits,
       .replicas_of =
-          [&buckets](std::string_view bucket) { return buckets.Find(bucket).replicas().byte(); },
+          [&buckets](std::string_view bucket) { return buckets.Find(bucket).replicas().tree(); },
       .replicas_digest = [&buckets] { return buckets.ReplicasDigest(); }};
 }
 
@@ -56,6 +56,7 @@ node::NodeOptions OptionsOf(const Config& config, const MemoryPlan& plan, unsign
   options.tree_age_max = config.tree_age_max;
   options.scrub_period = config.scrub_period;
   options.reap_after = config.reap_after;
+  options.outbox_bytes_max = config.outbox_bytes_max;
   options.garbage_entries_max = *config.memory_limit_bytes / 8192;
   options.key_uses_max = *config.memory_limit_bytes / 2048;
   return options;
@@ -243,7 +244,10 @@ void Shard::Deliver(NodeId from, wire::PeerMessage&& message) {
 
 void Shard::Follow(node::BucketTable buckets) {
   // Whose trees count a record by another name from now on.
-  if (buckets.replicas_since() != buckets_.replicas_since()) trees_.ForgetAll();
+  if (buckets.replicas_since() != buckets_.replicas_since() ||
+      buckets.uses_regions() != buckets_.uses_regions()) {
+    trees_.ForgetAll();
+  }
   buckets_ = std::move(buckets);
   node_.Follow(host_.now(), buckets_);
   ChooseReads();

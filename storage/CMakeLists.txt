@@ -3,7 +3,7 @@ eddy_library(eddy_storage
           chunk_log.cc
           chunk_summaries.cc
           record_sizes.cc
-          resend_rows.cc
+          outbox_rows.cc resend_rows.cc
           outcomes.cc record_patch.cc store.cc store_upkeep.cc tree_keeper.cc turns.cc verb.cc voted.cc
           bucket_tally.cc census.cc census_verb.cc lifetime.cc token_schedule.cc
   LINKS eddy_types eddy_lattice eddy_base)

@@ -298,7 +298,9 @@ std::string NoteOutcome(const EditVerb::Request& request, const Voted& before,
       {.request = request.id,
        .at = now,
        .reply = request.shows_key ? DigestText(record) : request.reply.value_or(reply),
-       .state = request.is_command ? StateOfCommand(request.repeated) : Outcome::State::kOfClient},
+       .state = request.is_command  ? StateOfCommand(request.repeated)
+                : request.is_resent ? Outcome::State::kResent
+                                    : Outcome::State::kOfClient},
       request.done_below);
 }
 

@@ -238,6 +238,9 @@ Result<Identity> OpenIdentity(Engine* engine, const Owner& owner, Random* random
     Result<ResendRows> resend = ReadResendRows(engine);
     if (!resend.has_value()) return std::unexpected(resend.error());
     identity.resend = *std::move(resend);
+    Result<OutboxRows> outbox = ReadOutboxRows(engine);
+    if (!outbox.has_value()) return std::unexpected(outbox.error());
+    identity.outbox = *std::move(outbox);
     Result<std::vector<TokenRange>> damaged = ReadDamage(engine);
     if (!damaged.has_value()) return std::unexpected(damaged.error());
     identity.damaged = *std::move(damaged);

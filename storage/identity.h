@@ -18,6 +18,7 @@
 //   damaged/<range>   tokens for which this replica does not answer (storage/damage.h)
 //   summaries         every chunk has its summary (storage/chunk_summaries.h)
 //   journal/<page>, revoked/<node>, single/<bucket>: see storage/resend_rows.h
+//   outbox/<page>, outbox-cursors: see storage/outbox_rows.h
 //   expiries          keyspace events that are still to come (server/key_watch.h); after a stop
 #pragma once
 
@@ -34,12 +35,13 @@
 #include "storage/damage.h"
 #include "storage/engine.h"
 #include "storage/hint_ledger.h"
+#include "storage/outbox_rows.h"
 #include "storage/resend_rows.h"
 
 namespace eddy::storage {
 
 // The newest that is read. A directory has the least that its rows need.
-inline constexpr uint32_t kFormatVersion = 10;
+inline constexpr uint32_t kFormatVersion = 11;
 inline constexpr uint32_t kFormatFounded = 1;
 // With the row `settings`; and where that is of a later format than the first.
 inline constexpr uint32_t kFormatOfSettings = 2;
@@ -57,6 +59,8 @@ inline constexpr uint32_t kFormatOfPendingChunks = 9;
 inline constexpr uint32_t kFormatOfSummaries = 9;
 // With the rows of storage/resend_rows.h, or outcomes of commands (storage/outcomes.h).
 inline constexpr uint32_t kFormatOfResends = 10;
+// With a layout that has regions, or the rows of storage/outbox_rows.h.
+inline constexpr uint32_t kFormatOfRegions = 11;
 
 // Counters are leased in blocks of this size: one durable write per so many dots, and as many
 // numbers lost per crash.
@@ -92,6 +96,7 @@ struct Identity {
   // (storage/kept_trees.h) says so here.
   std::vector<uint32_t> trees = {};
   ResendRows resend = {};
+  OutboxRows outbox = {};
 };
 
 // Whose a directory is to be.

@@ -58,7 +58,7 @@ std::optional<Head> ReadHead(Engine* engine) {
   return head;
 }
 
-void AppendTree(std::string* out, uint8_t n, const HashTree& tree) {
+void AppendTree(std::string* out, uint64_t n, const HashTree& tree) {
   std::string leaves;
   uint64_t count = 0;
   uint64_t gap = 0;
@@ -74,7 +74,12 @@ void AppendTree(std::string* out, uint8_t n, const HashTree& tree) {
     }
   }
   if (count == 0) return;
-  AppendU8(out, n);
+  AppendU8(out, static_cast<uint8_t>(n));
+  // No tree is written with a count of 0, so that announces the rest of a longer name.
+  if (n > UINT8_MAX) {
+    AppendVarint(out, 0);
+    AppendVarint(out, n >> 8);
+  }
   AppendVarint(out, count);
   *out += leaves;
 }
@@ -89,9 +94,15 @@ std::optional<TreeKeeper::Trees> Decode(std::string_view encoded) {
   TreeKeeper::Trees trees;
   ByteReader reader(encoded);
   while (reader.ok() && !reader.AtEnd()) {
-    HashTree& tree = trees[reader.U8()];
+    uint64_t n = reader.U8();
+    uint64_t left = reader.Varint();
+    if (left == 0) {
+      n |= reader.Varint() << 8;
+      left = reader.Varint();
+    }
+    HashTree& tree = trees[n];
     uint64_t next = 0;
-    for (uint64_t left = reader.Varint(); left > 0 && reader.ok(); --left) {
+    for (; left > 0 && reader.ok(); --left) {
       const uint64_t gap = reader.Varint();
       if (gap >= HashTree::kLeaves - next) return std::nullopt;
       tree.Toggle(static_cast<uint32_t>(next + gap), ReadDigest(&reader));

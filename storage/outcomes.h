@@ -33,8 +33,8 @@ struct Outcome {
   enum class State : uint8_t {
     kOfClient = 0,  // the request had its id from its client
     kCommand = 1,
-    // The command was resent. Its first try may still reach a leader, so the outcome stays after
-    // its reply was heard.
+    // The command or request was resent. Its first try may still reach a leader, so the outcome
+    // stays after its reply was heard.
     kResent = 2,
     kResentAndHeard = 3,
   };

@@ -10,8 +10,34 @@
 
 namespace eddy::storage {
 
+namespace {
+
+StoreResult ScanMetaPage(Engine* engine, const StoreVerb& verb, const ScanVerb& scan) {
+  StoreResult page{verb.id, Stage::kApplied, std::string()};
+  size_t bytes = 0;
+  const auto visit = [&](std::string_view key, std::string_view stored) {
+    if (page.rows.size() >= scan.rows_max || bytes >= scan.bytes_max) {
+      page.next = key;
+      return false;
+    }
+    bytes += key.size() + stored.size();
+    ScannedRow& row = page.rows.emplace_back(
+        ScannedRow{.key = std::string(key), .record = std::string(stored), .digest = {}});
+    if (Status sound = UnsealRow(key, &*row.record); !sound) {
+      row.record = std::unexpected(sound.error());
+    }
+    return true;
+  };
+  const Status scanned = engine->Scan(Space::kMeta, verb.key, scan.end, visit);
+  if (!scanned) return {verb.id, Stage::kApplied, std::unexpected(scanned.error())};
+  return page;
+}
+
+}  // namespace
+
 StoreResult ScanPage(Engine* engine, const StoreVerb& verb) {
   const auto& scan = std::get<ScanVerb>(verb.action);
+  if (scan.meta) return ScanMetaPage(engine, verb, scan);
   const bool hints = verb.hint_owner.has_value();
   std::string from = verb.key;
   std::string to = scan.end;

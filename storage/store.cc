@@ -67,10 +67,11 @@ bool HasNewValues(std::string_view joined, std::string_view stored) {
   });
 }
 
-// Joins and removals have no result before they are durable.
+// Removals and most joins have no result before they are durable.
 Stage FirstStageOf(const StoreVerb& verb) {
-  const bool is_quiet = std::holds_alternative<JoinVerb>(verb.action) ||
-                        std::holds_alternative<RemoveVerb>(verb.action);
+  const auto* const join = std::get_if<JoinVerb>(&verb.action);
+  const bool is_quiet =
+      join != nullptr ? !join->shows_record : std::holds_alternative<RemoveVerb>(verb.action);
   return is_quiet ? Stage::kDurable : Stage::kApplied;
 }
 
@@ -126,7 +127,7 @@ bool Store::Execute(const Call& call, PutMetaVerb* meta) {
   NeedFormat(meta->format);
   StageMeta(std::move(call.verb->key),
             meta->value.empty() ? std::nullopt : std::optional(std::move(meta->value)));
-  // Only the journal of a key leader does without a sync.
+  // Only the journal of a key leader and the outbox do without a sync.
   const Durability durability =
       call.verb->durability == Durability::kOs ? Durability::kOs : Durability::kSync;
   staged_.push_back(Waiting{call.verb->id, durability, {}, {}, {}, {}});
@@ -371,7 +372,7 @@ void Store::StageWrite(const Call& call, Found* found) {
   const bool is_change =
       place.space == Space::kData && !removes && !std::holds_alternative<PromiseVerb>(verb.action);
   if (changes_ != nullptr && is_change) changes_->Note(place.key);
-  if (is_change && stage == Stage::kDurable && !ChunkIn(place.key).empty() &&
+  if (is_change && std::holds_alternative<JoinVerb>(verb.action) && !ChunkIn(place.key).empty() &&
       record != stored.record) {
     staged_.back().chunk_changed = place.key;
   }

@@ -20,7 +20,7 @@ void TreeKeeper::Toggle(Trees* trees, std::string_view key, const Digest& bound)
   (*trees)[ReplicasOf(key)].Toggle(LeafOf(TokenOfKey(key), options_.partition_bits), bound);
 }
 
-uint8_t TreeKeeper::ReplicasOf(std::string_view key) const {
+uint64_t TreeKeeper::ReplicasOf(std::string_view key) const {
   return options_.replicas_of(BucketIn(key));
 }
 
@@ -121,7 +121,7 @@ size_t TreeKeeper::known() const {
   return static_cast<size_t>(std::ranges::count(partitions_, true, &Partition::known));
 }
 
-const HashTree* TreeKeeper::Find(uint32_t partition, uint8_t n) const {
+const HashTree* TreeKeeper::Find(uint32_t partition, uint64_t n) const {
   const Partition& found = partitions_[partition];
   if (!found.known) return nullptr;
   const auto tree = found.trees.find(n);

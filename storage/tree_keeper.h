@@ -26,14 +26,14 @@ namespace eddy::storage {
 
 class TreeKeeper {
  public:
-  using Trees = std::map<uint8_t, HashTree>;  // by the number of replicas
+  using Trees = std::map<uint64_t, HashTree>;  // by the number of replicas
   // By key, the record that it has now; nullopt: none.
   using Changes = std::map<std::string, std::optional<Digest>, std::less<>>;
 
   struct Options {
     unsigned partition_bits = 8;
-    // How many replicas the keys of a bucket have.
-    std::function<uint8_t(std::string_view bucket)> replicas_of;
+    // How many replicas the keys of a bucket have, and in which regions (node/replica_count.h).
+    std::function<uint64_t(std::string_view bucket)> replicas_of;
     // Of what replicas_of says: another one where it says anything else.
     std::function<Digest()> replicas_digest = [] { return Digest(); };
     // Keys that change while one partition is scanned. Beyond: that scan was for nothing, and the
@@ -68,12 +68,12 @@ class TreeKeeper {
   bool Finish(uint32_t partition);
 
   // Of the key's bucket.
-  uint8_t ReplicasOf(std::string_view key) const;
+  uint64_t ReplicasOf(std::string_view key) const;
   bool IsKnown(uint32_t partition) const { return partitions_[partition].known; }
   size_t known() const;
   size_t size() const { return partitions_.size(); }
   // Null unless known.
-  const HashTree* Find(uint32_t partition, uint8_t n) const;
+  const HashTree* Find(uint32_t partition, uint64_t n) const;
 
   // All trees of a partition that are worth keeping over a stop (storage/kept_trees.h): null where
   // they are not known, or leave out rows that are rotten.

@@ -110,6 +110,9 @@ struct EditVerb {
     // The id is a wire::CommandId, so every leader that has done it has recorded its outcome.
     bool is_command = false;
     std::optional<std::string> reply = {};  // to record instead of the edit's own
+    // A client has sent it before, and that try may still reach a leader. Requires that all members
+    // read the second form of storage/outcomes.h.
+    bool is_resent = false;
   };
   std::optional<Request> request = {};
 };
@@ -140,6 +143,8 @@ struct JoinVerb {
   bool overwrites = false;
   // Nothing is joined: `record`, which may be empty, takes the place of what is stored.
   bool replaces = false;
+  // Results as for PutVerb, the first one with the joined record.
+  bool shows_record = false;
 };
 
 // Removes the record if it is still the one with this digest. Result: kDurable, with the record
@@ -169,6 +174,8 @@ struct ScanVerb {
   enum class Summaries : uint8_t { kLeftOut, kToo, kInstead };
   Summaries summaries = Summaries::kLeftOut;
   size_t record_bytes_max = SIZE_MAX;  // of a larger record, only the digest is shown
+  // The range is of Space::kMeta, and each row's `record` is its unsealed value.
+  bool meta = false;
 };
 
 // The hashes of a tree (storage/hash_tree.h), if the partition's are known. Result: kApplied, with
@@ -176,7 +183,7 @@ struct ScanVerb {
 // not known yet.
 struct TreeVerb {
   uint32_t partition = 0;
-  uint8_t n = 0;
+  uint64_t n = 0;
   std::optional<uint32_t> inner;
 };
 

@@ -41,7 +41,7 @@ target_link_libraries(eddy_tools PUBLIC eddy_access eddy_cluster)
 target_link_libraries(eddy_tools PUBLIC CURL::libcurl OpenSSL::Crypto pugixml::pugixml)
 
 eddy_program(eddyctl
-  SOURCES ctl/backup_commands.cc ctl/bench_command.cc ctl/bucket_commands.cc ctl/cert_commands.cc ctl/change_commands.cc ctl/confirm.cc ctl/replica_plan.cc ctl/chaos_command.cc
+  SOURCES ctl/backup_commands.cc ctl/bench_command.cc ctl/region_commands.cc ctl/bucket_commands.cc ctl/cert_commands.cc ctl/change_commands.cc ctl/confirm.cc ctl/replica_plan.cc ctl/chaos_command.cc
           ctl/wait_command.cc
           ctl/cluster_commands.cc ctl/config_command.cc ctl/debug_command.cc ctl/demo_command.cc ctl/doctor_command.cc
           ctl/eddyctl.cc ctl/explain_command.cc ctl/export_command.cc ctl/fault_commands.cc ctl/hint_commands.cc ctl/history_command.cc

@@ -5,6 +5,7 @@ run at once. Node k is named nk, listens on address k of the range, and is in zo
 """
 
 import http.client
+import json
 import os
 import random
 import signal
@@ -159,6 +160,7 @@ class Node:
         self.directory = os.path.join(cluster.folder, self.name)
         self.log_path = os.path.join(cluster.folder, f"{self.name}.log")
         self.seeds = cluster.seeds  # empty for a node that runs alone
+        self.region = ""
         self.flags: Sequence[str] = ()
         self.environment: Mapping[str, str] = {}  # settings, which override those of the cluster
         self.wrapper: Sequence[str] = ()  # a command that executes eddyd, such as prlimit
@@ -168,7 +170,8 @@ class Node:
         """Does not wait until the node is ready. `flags` are for this start only."""
         cluster = self.cluster
         command = [*self.wrapper, cluster.eddyd, "--cluster", cluster.name, "--name", self.name, "--data-dir", self.directory,
-                   *(("--seeds", self.seeds) if self.seeds else ()), *self.flags, *cluster.flags, *flags]
+                   *(("--seeds", self.seeds) if self.seeds else ()), *(("--region", self.region) if self.region else ()),
+                   *self.flags, *cluster.flags, *flags]
         self.process = cluster.launch(command, self.log_path, {**cluster.environment, **self.environment})
         return self.process
 
@@ -197,6 +200,22 @@ class Node:
         """Starts a node that is not running, and waits until it is ready."""
         self.start()
         self.wait_ready()
+
+    def admin(self, call: str, **arguments: Any) -> Any:
+        """The answer to an admin call over HTTP, in a cluster without users."""
+        connection = http.client.HTTPConnection(self.address, HTTP, timeout=END_SECONDS)
+        try:
+            connection.request("POST", f"/admin/v1/{call}", json.dumps(arguments), {"Content-Type": "application/json"})
+            response = connection.getresponse()
+            body = response.read()
+        finally:
+            connection.close()
+        if response.status != http.client.OK:
+            raise ClusterError(f"{self.name} answers {call} with {response.status}: {body.decode(errors='replace')}")
+        return json.loads(body)
+
+    def is_running(self) -> bool:
+        return self.process is not None and self.process.poll() is None
 
     def log(self) -> str:
         with open(self.log_path, encoding="utf-8") as log:
@@ -254,6 +273,21 @@ class Cluster(ProcessGroup):
         node.flags = ("--host", node.address, "--zone", f"z{k}")
         self.nodes.append(node)
         return node
+
+    def nodes_in(self, region: str) -> list[Node]:
+        return [node for node in self.nodes if node.region == region]
+
+    def set_links(self, round_trip_ms: int, cut: Sequence[str] = ()) -> None:
+        """Delays all messages between regions, and drops those from and to the regions in `cut`.
+
+        It needs --enable-fault-injection, and holds for each running node until that restarts.
+        """
+        dropped: dict[str, object] = {"drop": True}
+        delayed: dict[str, object] = {"way": "out", "delay_ms": round_trip_ms // 2}
+        for node in filter(Node.is_running, self.nodes):
+            rules = [dict(dropped if {node.region, peer.region} & set(cut) else delayed, peer=f"{peer.address}:{PEER}")
+                     for peer in self.nodes if peer.region != node.region]
+            node.admin("fault.set", rules=rules)
 
 
 def cpu_seconds(processes: Sequence[Process]) -> float:

@@ -58,6 +58,7 @@ struct MemberStatus {
   ring::Doors doors;
   bool reachable = false;
   Standing standing = Standing::kMember;
+  std::string region = {};  // as layouts store it
 
   friend bool operator==(const MemberStatus&, const MemberStatus&) = default;
 };
@@ -81,6 +82,19 @@ inline std::vector<Counter> AddUp(std::vector<Counter> counters, std::vector<Cou
   }
   return counters;
 }
+
+// Replication from one region to another, as one node knows it. Names are as layouts store them.
+struct RegionLink {
+  std::string from;
+  std::string to;
+  // `to` has every write that `from` acknowledged longer ago than this; nullopt: unknown.
+  std::optional<uint64_t> lag_ms = {};
+  // Of the node's own outbox, if it is in `from`.
+  uint64_t outbox_bytes = 0;
+  bool has_gap = false;  // it has dropped notes, and has not compared its records since
+
+  friend bool operator==(const RegionLink&, const RegionLink&) = default;
+};
 
 // What a node says of itself and of what it sees.
 struct NodeStatus {
@@ -107,6 +121,11 @@ struct NodeStatus {
   // When the least lately compared of what this node shares with other owners was found equal on
   // both; absent: something never was since it started, or it does not compare.
   std::optional<uint64_t> equal_seconds_ago;
+  // These three are empty in a cluster without regions. Otherwise `owners` are of one region only:
+  // the node's own, if that holds data.
+  std::vector<std::string> regions = {};  // in the order in which they were added
+  std::vector<RegionLink> links = {};
+  std::vector<std::string> replaced_homes = {};  // whose commands its region sends elsewhere
 
   friend bool operator==(const NodeStatus&, const NodeStatus&) = default;
 };

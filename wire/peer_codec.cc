@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "wire/codec.h"
 #include "wire/flat.h"
+#include "wire/region_codec.h"
 
 namespace eddy::wire {
 
@@ -63,6 +64,7 @@ size_t RecordBytes(const WriteRequest& request) { return request.record.size(); 
 size_t RecordBytes(const WriteReply& reply) { return reply.held.size(); }
 size_t RecordBytes(const ReapRequest& reap) { return reap.tombstone.size(); }
 size_t RecordBytes(const Publication& publication) { return publication.message.size(); }
+size_t RecordBytes(const Parcel& parcel) { return parcel.compressed.size(); }
 size_t RecordBytes(const SegmentReply& reply) {
   size_t largest = 0;
   for (const SegmentRow& row : reply.rows) largest = std::max(largest, row.record.size());
@@ -152,7 +154,8 @@ Offset<flat::WriteRequest> ToBody(FlatBufferBuilder* builder, const WriteRequest
   return flat::CreateWriteRequest(
       *builder, key, record, static_cast<flat::Durability>(request.durability),
       ToMicroseconds(request.budget), request.hint_for.IsNone() ? nullptr : &hint_for,
-      request.background, more, request.uses_reserve, request.overwrites, receipts);
+      request.background, more, request.uses_reserve, request.overwrites, receipts,
+      request.outbox.life, request.outbox.page);
 }
 Offset<flat::WriteReply> ToBody(FlatBufferBuilder* builder, const WriteReply& reply) {
   const auto error = ToError(builder, reply.error);
@@ -212,7 +215,8 @@ Offset<flat::TreeRequest> ToBody(FlatBufferBuilder* builder, const TreeRequest& 
   const flat::Digest hash = ToDigest(request.hash);
   const auto inner = request.inner ? flatbuffers::Optional<uint8_t>(*request.inner)
                                    : flatbuffers::Optional<uint8_t>(flatbuffers::nullopt);
-  return flat::CreateTreeRequest(*builder, request.partition, request.n, inner, &hash);
+  return flat::CreateTreeRequest(*builder, request.partition, static_cast<uint8_t>(request.n),
+                                 inner, &hash, request.n >> 8);
 }
 Offset<flat::TreeReply> ToBody(FlatBufferBuilder* builder, const TreeReply& reply) {
   std::vector<flat::Digest> hashes;
@@ -224,9 +228,10 @@ Offset<flat::TreeReply> ToBody(FlatBufferBuilder* builder, const TreeReply& repl
 Offset<flat::SegmentRequest> ToBody(FlatBufferBuilder* builder, const SegmentRequest& request) {
   const auto from = ToBytes(builder, request.from);
   const auto bucket = ToBytes(builder, request.bucket);
-  return flat::CreateSegmentRequest(*builder, request.partition, request.n, request.first_leaf,
-                                    request.last_leaf, from, request.records, request.durable,
-                                    request.rows_max, bucket, request.chunks);
+  return flat::CreateSegmentRequest(*builder, request.partition, static_cast<uint8_t>(request.n),
+                                    request.first_leaf, request.last_leaf, from, request.records,
+                                    request.durable, request.rows_max, bucket, request.chunks,
+                                    request.n >> 8);
 }
 Offset<flat::SegmentReply> ToBody(FlatBufferBuilder* builder, const SegmentReply& reply) {
   const auto rows =
@@ -244,6 +249,8 @@ Offset<flat::SegmentReply> ToBody(FlatBufferBuilder* builder, const SegmentReply
 Offset<flat::JoinRequest> ToBody(FlatBufferBuilder* builder, const JoinRequest& request) {
   std::string member;
   ring::AppendMember(&member, request.member);
+  // Not a field of its own, which version 0.1 would ignore, and so let the node into its region.
+  if (!request.member.region.empty()) AppendBytes(&member, request.member.region);
   const auto flat_member = ToBytesAlways(builder, member);
   const auto replaces = ToText(builder, request.replaces);
   return flat::CreateJoinRequest(*builder, flat_member, replaces, request.waits);
@@ -285,7 +292,7 @@ Offset<flat::ReapRequest> ToBody(FlatBufferBuilder* builder, const ReapRequest& 
 }
 Offset<flat::SweepRequest> ToBody(FlatBufferBuilder* builder, const SweepRequest& request) {
   const auto entries = ToBytesAlways(builder, request.entries);
-  return flat::CreateSweepRequest(*builder, entries, request.remove);
+  return flat::CreateSweepRequest(*builder, entries, request.remove, request.for_region);
 }
 Offset<flat::SweepReply> ToBody(FlatBufferBuilder* builder, const SweepReply& reply) {
   const auto held = ToBytes(builder, reply.held);
@@ -415,7 +422,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::WriteRequest& flat) {
                       .more = std::move(more),
                       .uses_reserve = flat.uses_reserve(),
                       .overwrites = flat.overwrites(),
-                      .receipts = std::string(FromBytes(flat.receipts()))};
+                      .receipts = std::string(FromBytes(flat.receipts())),
+                      .outbox = {flat.outbox_life(), flat.outbox_page()}};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::WriteReply& flat) {
   WriteReply reply{.op = op,
@@ -500,7 +508,7 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::FailureNotice& flat) {
 Result<PeerMessage> FromBody(uint64_t op, const flat::TreeRequest& flat) {
   TreeRequest request{.op = op,
                       .partition = flat.partition(),
-                      .n = flat.n(),
+                      .n = flat.spread() << 8 | flat.n(),
                       .inner = std::nullopt,
                       .hash = FromDigest(flat.hash())};
   if (flat.inner()) request.inner = *flat.inner();
@@ -526,7 +534,7 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::SegmentRequest& flat) {
   }
   return SegmentRequest{.op = op,
                         .partition = flat.partition(),
-                        .n = flat.n(),
+                        .n = flat.spread() << 8 | flat.n(),
                         .first_leaf = flat.first_leaf(),
                         .last_leaf = flat.last_leaf(),
                         .from = std::string(from),
@@ -571,8 +579,9 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::JoinRequest& flat) {
   JoinRequest request{
       .op = op, .member = {}, .replaces = FromText(flat.replaces()), .waits = flat.waits()};
   ByteReader reader(FromBytes(flat.member()));
-  if (!ring::ReadMember(&reader, &request.member) || !reader.AtEnd() ||
-      request.replaces.size() > ring::kMemberNameBytesMax) {
+  const bool is_in_range = ring::ReadMember(&reader, &request.member);
+  if (!reader.AtEnd()) request.member.region = reader.Bytes();
+  if (!is_in_range || !reader.AtEnd() || request.replaces.size() > ring::kMemberNameBytesMax) {
     return Malformed("join request");
   }
   return request;
@@ -627,8 +636,10 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::FencePassed& flat) {
   return FencePassed{.op = op, .asker = FromId<NodeId>(flat.asker())};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::SweepRequest& flat) {
-  return SweepRequest{
-      .op = op, .entries = std::string(FromBytes(flat.entries())), .remove = flat.remove()};
+  return SweepRequest{.op = op,
+                      .entries = std::string(FromBytes(flat.entries())),
+                      .remove = flat.remove(),
+                      .for_region = flat.for_region()};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::SweepReply& flat) {
   return SweepReply{.op = op, .held = std::string(FromBytes(flat.held()))};
@@ -794,6 +805,14 @@ Result<PeerMessage> DecodePeerMessage(std::string_view payload) {
       return FromBody(op, *message.body_as_OutcomeReply());
     case flat::PeerBody::FailureNotice:
       return FromBody(op, *message.body_as_FailureNotice());
+    case flat::PeerBody::Parcel:
+      return FromRegionBody(op, *message.body_as_Parcel());
+    case flat::PeerBody::ParcelReply:
+      return FromRegionBody(op, *message.body_as_ParcelReply());
+    case flat::PeerBody::LagRequest:
+      return LagRequest{.op = op};
+    case flat::PeerBody::LagReply:
+      return FromRegionBody(op, *message.body_as_LagReply());
     case flat::PeerBody::NONE:
       break;
   }

@@ -16,6 +16,7 @@
 #include "base/time.h"
 #include "model/record/round.h"
 #include "ring/member.h"
+#include "ring/region.h"
 #include "wire/client_message.h"
 
 namespace eddy::wire {
@@ -71,6 +72,15 @@ struct KeyedRecord {
   friend bool operator==(const KeyedRecord&, const KeyedRecord&) = default;
 };
 
+// Names a write in its coordinator's outbox (node/regions/outbox.h).
+struct OutboxMark {
+  uint64_t life = 0;  // 0: the write stays in this region
+  uint64_t page = 0;
+
+  explicit operator bool() const { return life != 0; }
+  friend bool operator==(const OutboxMark&, const OutboxMark&) = default;
+};
+
 // Join this record, or the one that this patch makes (storage/record_patch.h), and say when it is
 // durable.
 struct WriteRequest {
@@ -91,6 +101,8 @@ struct WriteRequest {
   bool overwrites = false;
   // Of the commands whose result this is (node/resend/receipts.h).
   std::string receipts = {};
+  // Set: the receiver notes the keys, and sends them to the other regions if the sender does not.
+  OutboxMark outbox = {};
 
   friend bool operator==(const WriteRequest&, const WriteRequest&) = default;
 };
@@ -171,7 +183,7 @@ struct LeaseAnswer {
 struct TreeRequest {
   uint64_t op = 0;
   uint32_t partition = 0;
-  uint8_t n = 0;
+  uint64_t n = 0;  // see node/replica_count.h
   std::optional<uint8_t> inner;
   Digest hash;
 
@@ -193,7 +205,7 @@ inline constexpr size_t kTreeFan = 32;
 struct SegmentRequest {
   uint64_t op = 0;
   uint32_t partition = 0;
-  uint8_t n = 0;
+  uint64_t n = 0;  // see node/replica_count.h
   uint16_t first_leaf = 0;
   uint16_t last_leaf = 0;
   std::string from;  // a record key; empty: from the first leaf's beginning
@@ -368,6 +380,8 @@ struct SweepRequest {
   uint64_t op = 0;
   std::string entries;  // for each, its key (varint length, bytes) and its digest (two u64)
   bool remove = false;
+  // The receiver answers for all replicas in its region, and `entries` are compressed.
+  bool for_region = false;
 
   friend bool operator==(const SweepRequest&, const SweepRequest&) = default;
 };
@@ -505,6 +519,51 @@ struct FailureNotice {
   friend bool operator==(const FailureNotice&, const FailureNotice&) = default;
 };
 
+// Records for another region (node/regions/parcel.h).
+struct Parcel {
+  uint64_t op = 0;
+  std::string compressed;
+
+  friend bool operator==(const Parcel&, const Parcel&) = default;
+};
+
+// The records are on a write quorum of disks in the sender's region, except for those named here.
+struct ParcelReply {
+  enum class Outcome : char { kStored, kTryAgain, kRefused };
+
+  uint64_t op = 0;
+  std::string outcomes = {};  // one for each record; empty: all are stored
+
+  friend bool operator==(const ParcelReply&, const ParcelReply&) = default;
+};
+
+// "How far have your writes come?" (node/regions/region_lag.h)
+struct LagRequest {
+  uint64_t op = 0;
+
+  friend bool operator==(const LagRequest&, const LagRequest&) = default;
+};
+
+struct LagReply {
+  struct To {
+    ring::RegionId region;
+    // All writes that the sender has coordinated in this life, with an earlier page, have arrived.
+    uint64_t arrived_below = 0;
+    // To a member of its own region, the sender's own lag. To others, that of its whole region.
+    std::optional<Duration> lag = {};
+
+    friend bool operator==(const To&, const To&) = default;
+  };
+
+  uint64_t op = 0;
+  uint64_t life = 0;  // of its outbox
+  std::vector<To> to = {};
+  // The homes whose commands it, or its region, runs elsewhere (node/regions/homes.h).
+  ring::RegionMask replaced_homes = 0;
+
+  friend bool operator==(const LagReply&, const LagReply&) = default;
+};
+
 using PeerMessage =
     std::variant<ReadRequest, ReadReply, WriteRequest, WriteReply, ForwardRequest, ForwardReply,
                  LeaseAnnouncement, LeaseAnswer, TreeRequest, TreeReply, SegmentRequest,
@@ -512,6 +571,6 @@ using PeerMessage =
                  GossipPacket, GossipState, QuietRequest, QuietReply, FencePassed, ReapRequest,
                  Publication, WaitNotice, DigestRequest, DigestReply, SweepRequest, SweepReply,
                  CountRequest, CountReply, KeysUsed, LeaderNotice, OutcomeRequest, OutcomeReply,
-                 FailureNotice>;
+                 FailureNotice, Parcel, ParcelReply, LagRequest, LagReply>;
 
 }  // namespace eddy::wire

@@ -2,18 +2,22 @@
 #include "ring/layout.h"
 #include "wire/codec.h"
 #include "wire/flat.h"
+#include "wire/status_layout.h"
 
 namespace eddy::wire {
 
 namespace {
 
-Offset<flat::MemberStatus> ToMember(FlatBufferBuilder* builder, const MemberStatus& member) {
+Offset<flat::MemberStatus> ToMember(FlatBufferBuilder* builder, const MemberStatus& member,
+                                    bool is_far) {
   const auto name = ToText(builder, member.name);
   const auto zone = ToText(builder, member.zone);
+  const auto region = ToText(builder, member.region);
   const auto doors = ToDoors(builder, member.doors);
   const flat::Id id = ToId(member.id);
-  return flat::CreateMemberStatus(*builder, &id, name, zone, member.weight, doors, member.reachable,
-                                  static_cast<uint8_t>(member.standing));
+  return flat::CreateMemberStatus(*builder, &id, name, zone, is_far ? 0 : member.weight, doors,
+                                  member.reachable, static_cast<uint8_t>(member.standing), region,
+                                  is_far ? member.weight : 0);
 }
 
 Result<MemberStatus> FromMember(const flat::MemberStatus& flat) {
@@ -24,15 +28,47 @@ Result<MemberStatus> FromMember(const flat::MemberStatus& flat) {
   return MemberStatus{.id = FromId<NodeId>(flat.id()),
                       .name = FromText(flat.name()),
                       .zone = FromText(flat.zone()),
-                      .weight = flat.weight(),
+                      .weight = flat.weight() | flat.far_weight(),
                       .doors = FromDoors(flat.doors()),
                       .reachable = flat.reachable(),
-                      .standing = static_cast<Standing>(standing)};
+                      .standing = static_cast<Standing>(standing),
+                      .region = FromText(flat.region())};
 }
 
 Offset<flat::Counter> ToCounter(FlatBufferBuilder* builder, const Counter& counter) {
   const auto name = ToText(builder, counter.name);
   return flat::CreateCounter(*builder, name, counter.value);
+}
+
+using FlatNames = flatbuffers::Vector<Offset<flatbuffers::String>>;
+
+Offset<FlatNames> ToRegionNames(FlatBufferBuilder* builder, const std::vector<std::string>& names) {
+  return names.empty() ? Offset<FlatNames>() : builder->CreateVectorOfStrings(names);
+}
+
+std::vector<std::string> FromRegionNames(const FlatNames* flat) {
+  std::vector<std::string> names;
+  for (uint32_t i = 0; flat != nullptr && i < flat->size() && i < ring::kRegionsMax; ++i) {
+    names.push_back(FromText(flat->Get(i)));
+  }
+  return names;
+}
+
+Offset<flat::RegionLink> ToRegionLink(FlatBufferBuilder* builder, const RegionLink& link) {
+  const auto from = ToText(builder, link.from);
+  const auto to = ToText(builder, link.to);
+  flatbuffers::Optional<uint64_t> lag = flatbuffers::nullopt;
+  if (link.lag_ms) lag = *link.lag_ms;
+  return flat::CreateRegionLink(*builder, from, to, lag, link.outbox_bytes, link.has_gap);
+}
+
+RegionLink FromRegionLink(const flat::RegionLink& flat) {
+  RegionLink link{.from = FromText(flat.from()),
+                  .to = FromText(flat.to()),
+                  .outbox_bytes = flat.outbox_bytes(),
+                  .has_gap = flat.has_gap()};
+  if (const auto lag = flat.lag_ms()) link.lag_ms = *lag;
+  return link;
 }
 
 Offset<flat::NodeStatus> ToNodeStatus(FlatBufferBuilder* builder, const NodeStatus& status) {
@@ -41,8 +77,10 @@ Offset<flat::NodeStatus> ToNodeStatus(FlatBufferBuilder* builder, const NodeStat
   const auto software = ToText(builder, status.software);
   const auto name = ToText(builder, status.name);
   const auto reason = ToText(builder, status.reason, kErrorTextBytesMax);
-  const auto members = builder->CreateVector<Offset<flat::MemberStatus>>(
-      status.members.size(), [&](size_t i) { return ToMember(builder, status.members[i]); });
+  const auto members =
+      builder->CreateVector<Offset<flat::MemberStatus>>(status.members.size(), [&](size_t i) {
+        return ToMember(builder, status.members[i], IsFar(status, status.members[i]));
+      });
   const auto owners = builder->CreateVector<uint16_t>(status.owners.size(), [&](size_t i) {
     CHECK(status.owners[i] < status.members.size());
     return static_cast<uint16_t>(status.owners[i]);
@@ -50,6 +88,13 @@ Offset<flat::NodeStatus> ToNodeStatus(FlatBufferBuilder* builder, const NodeStat
   const auto counters = builder->CreateVector<Offset<flat::Counter>>(
       std::min(status.counters.size(), kCountersMax),
       [&](size_t i) { return ToCounter(builder, status.counters[i]); });
+  const auto regions = ToRegionNames(builder, status.regions);
+  Offset<flatbuffers::Vector<Offset<flat::RegionLink>>> links;
+  if (!status.links.empty()) {
+    links = builder->CreateVector<Offset<flat::RegionLink>>(
+        status.links.size(), [&](size_t i) { return ToRegionLink(builder, status.links[i]); });
+  }
+  const auto replaced_homes = ToRegionNames(builder, status.replaced_homes);
   const flat::Id node = ToId(status.node);
   return flat::CreateNodeStatus(
       *builder, cluster, software, &node, name, status.ready, reason, status.uptime_seconds,
@@ -57,7 +102,7 @@ Offset<flat::NodeStatus> ToNodeStatus(FlatBufferBuilder* builder, const NodeStat
       status.data_bytes, status.operations_in_flight, members, owners, counters,
       status.equal_seconds_ago ? flatbuffers::Optional<uint64_t>(*status.equal_seconds_ago)
                                : flatbuffers::Optional<uint64_t>(flatbuffers::nullopt),
-      status.layout_newest);
+      status.layout_newest, regions, links, replaced_homes);
 }
 
 Result<NodeStatus> FromNodeStatus(const flat::NodeStatus& flat) {
@@ -93,6 +138,13 @@ Result<NodeStatus> FromNodeStatus(const flat::NodeStatus& flat) {
       if (owner >= status.members.size()) return Malformed("status");
       status.owners.push_back(owner);
     }
+  }
+  status.regions = FromRegionNames(flat.regions());
+  status.replaced_homes = FromRegionNames(flat.replaced_homes());
+  if (flat.links() != nullptr) {
+    if (flat.links()->size() > ring::kRegionsMax * ring::kRegionsMax) return Malformed("status");
+    for (const flat::RegionLink* link : *flat.links())
+      status.links.push_back(FromRegionLink(*link));
   }
   if (flat.counters() != nullptr) {
     if (flat.counters()->size() > kCountersMax) return Malformed("status");

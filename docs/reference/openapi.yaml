@@ -867,6 +867,11 @@ paths:
       operationId: checkReady
       tags: [monitoring]
       summary: Checks that the node serves requests. If it does not, the status is 503.
+      parameters:
+        - name: lag
+          in: query
+          description: A duration such as 5s. The status is also 503 while the lag from another region is greater or unknown.
+          schema: {type: string}
       responses:
         "200":
           description: The node is ready.

@@ -168,7 +168,8 @@ void Cluster::WriteRows() {
               : storage::kFormatOfLaterSettings);
   }
   if (auto layouts = membership_.NextRow(Membership::Row::kLayouts)) {
-    write(kLayoutsVerb, storage::LayoutsRowKey(), storage::LayoutsRowValue(*std::move(layouts)));
+    write(kLayoutsVerb, storage::LayoutsRowKey(), storage::LayoutsRowValue(*std::move(layouts)),
+          has_regions() ? storage::kFormatOfRegions : 0);
   }
   if (auto log = membership_.NextRow(Membership::Row::kLog)) {
     write(kLogVerb, storage::LayoutLogRowKey(), storage::LayoutLogRowValue(*std::move(log)));

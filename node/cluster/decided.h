@@ -9,7 +9,6 @@
 
 #include "base/ids.h"
 #include "ring/layout.h"
-#include "ring/machine.h"
 
 namespace eddy::cluster {
 
@@ -25,11 +24,13 @@ struct Decided {
   uint64_t next() const { return newest.version() + settings + 1; }
 
   // Whether these members of the newest layout can make the next decision: a majority of the
-  // machines. Older versions take a majority of the members, and where machines have different
-  // numbers of cores the two need not overlap. So while a member may be older, it takes both.
+  // machines, by regions. Older versions take a majority of the members, and where machines have
+  // different numbers of cores the two need not overlap. So while a member may be older, it takes
+  // both.
   bool IsQuorum(const std::set<NodeId>& voters) const {
-    return (all_count_machines || 2 * voters.size() > newest.members().size()) &&
-           ring::IsMajorityOfMachines(newest.members(), voters);
+    const bool all_are_new = all_count_machines || newest.has_regions();
+    return (all_are_new || 2 * voters.size() > newest.members().size()) &&
+           newest.IsMajority(voters);
   }
 };
 

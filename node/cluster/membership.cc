@@ -66,11 +66,38 @@ Result<std::vector<LayoutChange>> Membership::With(std::span<const LayoutChange>
   return orders;
 }
 
+Status Membership::CheckNewRegions(std::span<const ring::Member> members) const {
+  std::set<std::string_view> regions;
+  for (const ring::Member& member : members) regions.insert(member.region);
+  const bool any_new = std::ranges::any_of(regions, [&](std::string_view name) {
+    return history_->newest().FindRegion(name) == nullptr;
+  });
+  if (!any_new) return {};
+  if (!AllUpgraded()) {
+    return Fail(Code::kUnsupported,
+                "nothing was changed: regions need every member to run version 0.2 or later. "
+                "Upgrade or start the others ('eddyctl status' shows them), and try again");
+  }
+  if (regions.size() > ring::kRegionsMax) {
+    return Fail(Code::kInvalidArgument,
+                fmt::format("nothing was changed: a cluster has at most {} regions; use zones for "
+                            "places that are close to each other",
+                            ring::kRegionsMax));
+  }
+  // Or a new region could get the id of one that an older live layout still has.
+  if (!DataMoves()) return {};
+  return Fail(Code::kBusy,
+              "nothing was changed: data is still moving, and regions can change only after that: "
+              "'eddyctl cluster wait' waits for it");
+}
+
 Status Membership::Order(std::span<const LayoutChange> changes, const Orderer& orderer) {
   auto orders = With(changes);
   if (!orders) return std::unexpected(orders.error());
   if (auto members = MembersAfter(history_->newest(), *orders); !members) {
     return std::unexpected(members.error());
+  } else if (Status ok = CheckNewRegions(*members); !ok) {
+    return ok;
   }
   for (const LayoutChange& change : changes) {
     const bool is_new = std::ranges::find(orders_, change) == orders_.end();
@@ -135,6 +162,7 @@ Result<ring::Plan> Membership::PlanOf(std::span<const LayoutChange> changes) con
   const ring::Layout& newest = history_->newest();
   auto members = MembersAfter(newest, *orders);
   if (!members) return std::unexpected(members.error());
+  if (Status ok = CheckNewRegions(*members); !ok) return std::unexpected(ok.error());
   return ring::PlanLayout({.members = *std::move(members),
                            .partition_bits = newest.partition_bits(),
                            .n = options_.replicas,
@@ -307,7 +335,7 @@ Status Membership::FoundNow(Context& context) {
                                              member.name, member.doors.host, member.doors.native));
   }
   Found(context);
-  return {};
+  return history_ ? Status() : Fail(Code::kInvalidArgument, refusal_);
 }
 
 void Membership::Found(Context& context) {
@@ -316,17 +344,20 @@ void Membership::Found(Context& context) {
     const ring::Member& member = asker.member;
     if (!Asks(asker, context.now.monotonic)) continue;
     // Seeds found the cluster together, however they are set; others that wait go on waiting.
-    if (asker.waits && std::ranges::find(options_.seeds, member.name) == options_.seeds.end()) {
-      continue;
-    }
+    const bool waits = asker.waits || member.region != self_.region;
+    if (waits && std::ranges::count(options_.seeds, member.name) == 0) continue;
     const bool named_alike = std::ranges::any_of(
         members, [&](const ring::Member& other) { return other.name == member.name; });
     if (!named_alike) members.push_back(member);
   }
   auto plan = ring::PlanLayout({.members = std::move(members),
                                 .partition_bits = options_.partition_bits,
-                                .n = options_.replicas});
-  CHECK(plan.has_value());
+                                .n = options_.replicas,
+                                .first_region = self_.region});
+  if (!plan) {
+    refusal_ = "cannot bootstrap the cluster: " + plan.error().text;
+    return;
+  }
   history_.emplace(std::move(plan->layout));
   reached_ = history_->ProgressOf(self_.id);
   askers_.clear();
@@ -364,7 +395,7 @@ void Membership::Remember(MonotonicTime now, const wire::JoinRequest& request) {
 
 void Membership::Receive(Context& context, NodeId from, const wire::JoinRequest& request) {
   const ring::Member& member = request.member;
-  if (member.id != from || !ring::CheckMembers({member})) {
+  if (member.id != from || !ring::CheckMember(member)) {
     return context.counters.Add(Count::kRefusedMalformed);
   }
   if (!history_) return Remember(context.now.monotonic, request);
@@ -384,6 +415,17 @@ void Membership::Receive(Context& context, NodeId from, const wire::JoinRequest&
     // Of its own namesake there is nothing left to replace: it joins.
   }
   if (IsDone(newest, change)) return Tell(context, from, Detail::kWhole);
+  const std::string region = ring::RegionToJoin(newest, member);
+  if (change.kind == Kind::kJoin && newest.Find(member.id) == nullptr &&
+      newest.FindRegion(region) == nullptr) {
+    Remember(context.now.monotonic, request);
+    return Refuse(context, from, request.op,
+                  {Code::kUnavailable,
+                   fmt::format("the cluster has no region {0}, and a new region waits for an "
+                               "operator because it changes the vote: start all its nodes and run "
+                               "'eddyctl region add {0}', or correct region in [node]",
+                               ring::ShownRegionName(region))});
+  }
   const bool waits = !options_.auto_join || request.waits;
   if (waits && change.kind == Kind::kJoin && newest.Find(member.id) == nullptr) {
     Remember(context.now.monotonic, request);

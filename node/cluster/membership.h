@@ -142,6 +142,8 @@ class Membership {
 
   // The orders that wait, and these.
   Result<std::vector<ring::LayoutChange>> With(std::span<const ring::LayoutChange> changes) const;
+  // Whether the next layout may have the regions of these members.
+  Status CheckNewRegions(std::span<const ring::Member> members) const;
   void LookForCluster(Context& context);
   // The other seeds that do not ask to join, and so may know a cluster.
   std::vector<std::string_view> SilentSeeds(MonotonicTime now) const;

@@ -203,9 +203,7 @@ void Blocking::Review(OpContext& context) {
   if (std::exchange(leaders_changed_, false)) {
     for (const auto& [ticket, client] : clients_.clients()) {
       if (client.stage != BlockedClients::Stage::kWaits) continue;
-      const wire::ClientRequest& request = client.request;
-      const auto placed = node_.topology.Place(ring::TokenOf(request.bucket, request.key),
-                                               node_.buckets.Find(request.bucket), request.quorum);
+      const auto placed = node_.router.PlaceNow(client.request);
       const auto leader = placed ? node_.router.LeaderOf(placed->placement) : std::nullopt;
       if (leader.value_or(client.at) != client.at) leave.push_back(ticket);
     }

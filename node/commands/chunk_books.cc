@@ -4,9 +4,9 @@
 #include <iterator>
 #include <utility>
 
-#include "base/bytes.h"
 #include "base/check.h"
 #include "model/types/chunks/chunked_key.h"
+#include "storage/key.h"
 
 namespace eddy::node {
 
@@ -28,16 +28,30 @@ types::ChunkBook* ChunkBooks::TakeIf(const std::string& key, IsCurrent is_curren
   return entry.book.get();
 }
 
+bool ChunkBooks::TakeChanges(Entry* entry) const {
+  types::ChunkBook& book = *entry->book;
+  if (entry->changed.empty()) return true;
+  for (const std::string& chunk : std::exchange(entry->changed, {})) book.NoteForeignChange(chunk);
+  size_t bytes = 0;
+  for (const std::string& chunk : book.ChunksToRefresh()) {
+    const auto known = book.chunks().find(chunk);
+    if (known != book.chunks().end()) bytes += known->second.bytes;
+  }
+  return book.foreign()->chunks.size() <= kChangedChunksMax && bytes <= refresh_bytes_max_;
+}
+
 types::ChunkBook* ChunkBooks::Take(const std::string& key, const lattice::Record& root,
-                                   MonotonicTime now, Random* random) {
-  types::ChunkBook* const book = TakeIf(key, [&](const Entry& entry) {
-    const bool emptied = root.siblings().empty() && now < entry.used_at + kEmptyFor;
-    return emptied || types::ChunkedKey::IsCurrent(*entry.book, root);
+                                   std::optional<ring::RegionId> region, MonotonicTime now,
+                                   Random* random) {
+  types::ChunkBook* const book = TakeIf(key, [&](Entry& entry) {
+    if (region.has_value() != (entry.book->foreign() != nullptr)) return false;
+    const bool emptied =
+        root.siblings().empty() && now < entry.used_at + kEmptyFor && entry.changed.empty();
+    return emptied || (types::ChunkedKey::IsCurrent(*entry.book, root) && TakeChanges(&entry));
   });
   if (book->id().empty()) {
-    std::string id;
-    AppendU64(&id, random->Next());
-    book->Rename(std::move(id));
+    book->Rename(types::ChunkBook::IdIn(region ? region->value : 0, random->Next()));
+    if (region) book->FollowOtherRegions();
   }
   return book;
 }
@@ -93,6 +107,16 @@ void ChunkBooks::Weigh(const std::string& key, Entry* entry) {
 
 void ChunkBooks::Doubt(const std::string& key) {
   if (const auto known = entries_.find(key); known != entries_.end()) known->second.doubted = true;
+}
+
+void ChunkBooks::NoteChanged(std::string_view chunk_key) {
+  const auto known = entries_.find(storage::KeyWithoutChunk(chunk_key));
+  if (known == entries_.end()) return;
+  Entry& entry = known->second;
+  const std::string_view chunk = storage::ChunkIn(chunk_key);
+  entry.doubted |= entry.book->foreign() == nullptr || types::IsOfPending(chunk) ||
+                   entry.changed.size() == kChangedChunksMax;
+  if (!entry.doubted) entry.changed.emplace(chunk);
 }
 
 void ChunkBooks::Erase(std::map<std::string, Entry>::iterator entry) {

@@ -8,6 +8,8 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -16,26 +18,33 @@
 #include "model/record/record.h"
 #include "model/types/chunks/chunk_book.h"
 #include "model/types/chunks/chunks.h"
+#include "ring/region.h"
 
 namespace eddy::node {
 
 class ChunkBooks {
  public:
-  explicit ChunkBooks(const types::ChunkLimits& limits) : order_bytes_max_(limits.order_bytes) {}
+  explicit ChunkBooks(const types::ChunkLimits& limits)
+      : order_bytes_max_(limits.order_bytes), refresh_bytes_max_(limits.reach_bytes / 2) {}
 
   // The book of this key; one that begins anew where somebody else has edited the key since, by
   // what its own record says. Whoever holds the key's queue has it alone until he gives it back.
-  types::ChunkBook* Take(const std::string& key, const lattice::Record& root, MonotonicTime now,
-                         Random* random);
+  // `region`: this node's, if others run the key's commands too.
+  types::ChunkBook* Take(const std::string& key, const lattice::Record& root,
+                         std::optional<ring::RegionId> region, MonotonicTime now, Random* random);
   // Likewise in a linearizable bucket, where a book is that of one version of the key
   // (storage/chunk_log.h).
   types::ChunkBook* TakeVersion(const std::string& key, std::string_view version);
   void GiveBack(const std::string& key, MonotonicTime now);
   // A chunk is not as it was booked: who takes it next begins anew.
   void Doubt(const std::string& key);
+  // Another node's write has changed the chunk with this record key. A book that follows other
+  // regions counts only that chunk again, and any other is doubted.
+  void NoteChanged(std::string_view chunk_key);
 
  private:
   static constexpr size_t kCountsBytesMax = size_t{16} << 20;
+  static constexpr size_t kChangedChunksMax = 1024;
   // For so long a key that has nothing left is taken for what this node has left of it. What
   // somebody has added elsewhere at the same time shows after that.
   static constexpr Duration kEmptyFor = std::chrono::minutes(1);
@@ -44,8 +53,9 @@ class ChunkBooks {
     std::unique_ptr<types::ChunkBook> book;
     bool taken = false;
     bool doubted = false;
-    size_t bytes = 0;        // when it was given back
-    size_t order_bytes = 0;  // of those
+    std::set<std::string> changed = {};  // chunks, since it was last taken
+    size_t bytes = 0;                    // when it was given back
+    size_t order_bytes = 0;              // of those
     MonotonicTime used_at;
     std::list<std::string>::iterator place = {};
     std::list<std::string>::iterator order_place = {};  // while order_bytes > 0
@@ -59,7 +69,11 @@ class ChunkBooks {
   // Counts the entry as it is now, and as the one that was used last among those with an order.
   void Weigh(const std::string& key, Entry* entry);
 
+  // Hands the changed chunks to the book. False: it is quicker to count all chunks.
+  bool TakeChanges(Entry* entry) const;
+
   const size_t order_bytes_max_;
+  const size_t refresh_bytes_max_;
   std::map<std::string, Entry> entries_;
   std::list<std::string> by_use_;  // the oldest first
   std::list<std::string> orders_by_use_;

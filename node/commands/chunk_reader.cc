@@ -108,7 +108,11 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
   if (is_new && linearizable) {
     large.book = books_.TakeVersion(key->key, large.version);
   } else if (is_new && key->held) {
-    large.book = books_.Take(key->key, *root, context.now.monotonic, &node_.random);
+    const std::string& bucket = run.coordination().bucket;
+    std::optional<ring::RegionId> region;
+    if (node_.topology.RunsInSeveralRegions(bucket, node_.buckets.Find(bucket)))
+      region = node_.topology.region();
+    large.book = books_.Take(key->key, *root, region, context.now.monotonic, &node_.random);
   } else if (large.book != nullptr) {
     large.book->TakeBack();
   }

@@ -53,6 +53,8 @@ class ChunkReader {
   void Close(MonotonicTime now, Run& run);
   // The key's chunks may differ from its index.
   void Doubt(const std::string& key) { books_.Doubt(key); }
+  // As ChunkBooks::NoteChanged.
+  void NoteChanged(std::string_view chunk_key) { books_.NoteChanged(chunk_key); }
 
  private:
   size_t ChunksAtOnce() const;

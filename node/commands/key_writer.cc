@@ -138,7 +138,8 @@ std::optional<storage::EditVerb::Request> KeyWriter::RequestOf(
       .done_below = coordination.done_below,
       .repeated = repeated,
       .shows_key = coordination.shows_context,
-      .begins_list = node_.view.all_read_outcomes};
+      .begins_list = node_.view.all_read_outcomes,
+      .is_resent = coordination.repeats_since && node_.view.all_upgraded};
 }
 
 }  // namespace eddy::node

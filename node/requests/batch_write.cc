@@ -9,16 +9,22 @@ void BatchWrite::Add(std::string key, storage::EditVerb edit) {
   rows_.push_back({std::move(key), std::move(edit)});
 }
 
+void BatchWrite::AddJoin(std::string key, std::string record) {
+  rows_.push_back({.key = std::move(key), .edit = {}, .record = std::move(record)});
+}
+
 void BatchWrite::AppendVerbs(const storage::StoreVerb& pattern,
                              std::vector<storage::StoreVerb>* verbs) {
   for (Row& row : rows_) {
     storage::StoreVerb& verb = verbs->emplace_back(pattern);
     verb.key = row.key;
     verb.continues_batch = &row != &rows_.back();
-    if (applied_ == 0) {
+    if (applied_ != 0) {
+      verb.action = storage::JoinVerb{row.record};
+    } else if (row.record.empty()) {
       verb.action = std::move(row.edit);
     } else {
-      verb.action = storage::JoinVerb{row.record};
+      verb.action = storage::JoinVerb{.record = std::move(row.record), .shows_record = true};
     }
   }
 }

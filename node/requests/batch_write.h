@@ -27,6 +27,8 @@ class BatchWrite {
 
   // Requires ascending keys.
   void Add(std::string key, storage::EditVerb edit);
+  // Likewise, of a record from another region.
+  void AddJoin(std::string key, std::string record);
   size_t size() const { return rows_.size(); }
   // Of the records, once they are made.
   size_t bytes() const { return bytes_; }

@@ -34,6 +34,12 @@ struct LostWrite {
   MonotonicTime sent_at;
 };
 
+// The answer to a write that its own region has stored.
+struct LocalAnswer {
+  Origin origin;
+  wire::ClientReply reply;
+};
+
 struct Inbox {
   std::vector<OpenedKey> opened;
   std::vector<EndedPart> parts;
@@ -43,6 +49,9 @@ struct Inbox {
   // For node/resend/resender.h.
   std::vector<LostWrite> lost;
   std::vector<wire::PeerMessage> to_self;
+  // For node/regions/regions.h.
+  std::vector<LocalAnswer> await_regions;
+  std::vector<EndedPart> relayed;
 
   bool HasResends() const { return !lost.empty() || !to_self.empty(); }
   bool HasResults() const {

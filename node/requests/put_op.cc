@@ -6,6 +6,7 @@
 
 #include "base/inline_vector.h"
 #include "base/words.h"
+#include "node/regions/outbox.h"
 #include "node/requests/inbox.h"
 #include "node/resend/batch_journal.h"
 #include "node/resend/receipts.h"
@@ -67,6 +68,19 @@ bool PutOp::BeginRestore(OpContext& context, std::string record) {
   if (Begin(context, storage::StoreVerb{.action = storage::JoinVerb{record_}})) return true;
   Replicate(context);
   return Progress(context);
+}
+
+bool PutOp::BeginRelay(OpContext& context, std::span<wire::KeyedRecord> records) {
+  relays_ = true;
+  if (records.size() == 1) {
+    return Begin(context, {.action = storage::JoinVerb{.record = std::move(records[0].record),
+                                                       .shows_record = true}});
+  }
+  batch_ = std::make_unique<BatchWrite>(/*peers_take_batches=*/true);
+  for (wire::KeyedRecord& each : records) {
+    batch_->AddJoin(std::move(each.key), std::move(each.record));
+  }
+  return Begin(context, {});
 }
 
 bool PutOp::BeginAgain(OpContext& context, lattice::Dot dot) {
@@ -173,7 +187,15 @@ void PutOp::CloseJournal(OpContext& context) {
   journal.Close(*std::exchange(journal_page_, std::nullopt));
 }
 
+void PutOp::NoteInOutbox(OpContext& context) {
+  if (relays_) return;
+  for (size_t row = 0; row < rows(); ++row) {
+    outbox_mark_ = context.outbox.Note(context, {.key = KeyAt(row), .is_hint = own_stands_in_});
+  }
+}
+
 void PutOp::StoreHere(OpContext& context, storage::StoreVerb&& verb) {
+  if (placement().other_regions != 0) NoteInOutbox(context);
   verb.id = coordination_.op;
   verb.key = coordination_.key;
   verb.durability = coordination_.durability;
@@ -228,6 +250,8 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
       if (!as_it_is) error.code = Code::kUnavailable;
       return NotDone(context, std::move(error));
     }
+    // The other replicas have a write that this one could not send to other regions.
+    if (outbox_mark_) context.outbox.BeginLife();
     own_failure_ = fmt::format(" (this node: {})", result.record.error().text);
     return settled(false);
   }
@@ -338,7 +362,8 @@ void PutOp::Ask(OpContext& context, std::span<const PeerIndex> peers, std::strin
       .budget = op == 0 ? context.options.deadline_max : context.Left(coordination_.deadline),
       .hint_for = hint_for,
       .uses_reserve = uses_reserve_,
-      .overwrites = overwrite_.has_value()};
+      .overwrites = overwrite_.has_value(),
+      .outbox = outbox_mark_};
   if (!receipts_.empty()) request.receipts = receipts_;
   if (!batch_ || peers.empty()) return context.SendAll(peers, std::move(request));
   const bool patches =
@@ -583,12 +608,12 @@ void PutOp::NoteOwner(MonotonicTime now) {
 void PutOp::TellStaleness(OpContext& context) const {
   // While data moves, readers and owners are not the same; what is voted on is read otherwise.
   const bool counts = known_.owners != 0 && placement().write_sets.size() == 1 &&
-                      !coordination_.one_order && !restores_;
+                      !coordination_.one_order && !restores_ && !relays_;
   if (counts) context.staleness.Wrote(coordination_.bucket, known_);
 }
 
 void PutOp::TellOfLarge(OpContext& context) const {
-  if (is_edit_ || is_delete_) return;
+  if (is_edit_ || is_delete_ || relays_) return;
   const bool is_large = storage::HasChunks(record_) ||
                         (restores_ && storage::DecodeKey(coordination_.key)->IsChunk());
   if (!is_large) return;

@@ -68,6 +68,10 @@ class PutOp {
                   std::string receipts);
   // An encoded record, to be joined with what every owner holds.
   bool BeginRestore(OpContext& context, std::string record);
+  // Records of one hash slot from another region, with ascending keys. The other replicas get what
+  // this one holds after joining them, because what came may be older than a tombstone that is
+  // about to be removed.
+  bool BeginRelay(OpContext& context, std::span<wire::KeyedRecord> records);
   // A client retries a put of unknown outcome: replicate what is stored again, without a new dot.
   // If this store did not keep `dot`, the outcome stays unknown.
   bool BeginAgain(OpContext& context, lattice::Dot dot);
@@ -130,6 +134,7 @@ class PutOp {
   bool HasReceipts() const;
   void OpenJournal(OpContext& context);
   void CloseJournal(OpContext& context);
+  void NoteInOutbox(OpContext& context);
   // Asks this node's store for its place.
   void StoreHere(OpContext& context, storage::StoreVerb&& verb);
   // `verb` is for this node's store. Of a batch it is the pattern for all verbs.
@@ -174,6 +179,7 @@ class PutOp {
   std::string shown_context_;
   bool is_delete_ = false;
   bool restores_ = false;
+  bool relays_ = false;
   bool uses_reserve_ = false;
   bool is_edit_ = false;               // then `shown_context_` is what its command answers
   std::optional<lattice::Dot> again_;  // the dot of the earlier try
@@ -196,6 +202,7 @@ class PutOp {
   std::unique_ptr<BatchWrite> batch_;  // takes the place of `record_`
   std::string receipts_;
   std::optional<uint32_t> journal_page_;
+  wire::OutboxMark outbox_mark_;
   std::string own_failure_;  // why this node's own store has not done it, in brackets
   MonotonicTime begun_at_;   // here
   MonotonicTime sent_at_;

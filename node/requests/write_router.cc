@@ -108,7 +108,8 @@ std::optional<PeerIndex> WriteRouter::Route(OpContext& context, const Target& ta
     }
     routing->round = *round;
   }
-  if (needs_leader && *to == kSelf) {
+  // A handover does not wait for a vote in several regions, which is safe with two leaders.
+  if (needs_leader && *to == kSelf && !target.placement.votes_across_regions) {
     leadership_.End(origin->ticket);
     origin->ticket = leadership_.Begin(deadline);
   }

@@ -16,6 +16,8 @@ bool Resender::Covers(const Origin& origin, const wire::ClientRequest& request,
   if (!node_.view.all_upgraded || has_own_id || origin.program != 0 || !request.seen.empty()) {
     return false;
   }
+  // A receipt does not show that other regions have the write.
+  if (bucket.w_regions > 1) return false;
   if (!std::holds_alternative<wire::EditAction>(request.action)) {
     // Only Redis clients need no context in the reply. Plain writes to spread buckets stay as cheap
     // as they are.
@@ -46,8 +48,13 @@ void Resender::Recover(OpContext& context, LostWrite&& lost) {
   const wire::ClientRequest& request = lost.write.request;
   const BucketProperties& bucket = node_.buckets.Find(request.bucket);
   if (bucket.one_order()) return context.router.Resend(context, std::move(lost.write), true);
+  const Topology& topology = node_.topology;
+  if (!topology.IsKnown(lost.leader)) {
+    return AnswerError(context, lost.write.origin, LeaderFailed(), 0, 0);
+  }
   const auto placed =
-      node_.topology.Place(ring::TokenOf(request.bucket, request.key), bucket, request.quorum);
+      topology.PlaceIn(topology.RegionOf(lost.leader), ring::TokenOf(request.bucket, request.key),
+                       bucket, request.quorum);
   Operations& operations = node_.operations;
   if (!placed || operations.full()) {
     return AnswerError(context, lost.write.origin, LeaderFailed(), 0, 0);

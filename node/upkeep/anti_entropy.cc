@@ -15,6 +15,48 @@ Duration Growing(Duration pause, uint32_t misses) { return pause * (1 << std::mi
 
 }  // namespace
 
+std::vector<AntiEntropy::Task> AntiEntropy::TasksOf(const Topology& topology, const Peers& peers,
+                                                    uint32_t partition, ReplicaCount n) {
+  std::vector<Task> tasks;
+  const auto owners = topology.Owners({partition}, n);
+  const auto add = [&](PeerIndex peer, bool compares) -> Task& {
+    const bool begins = compares && peers.IdOf(kSelf) < peers.IdOf(peer);
+    return tasks.emplace_back(Task{.partition = partition, .n = n, .peer = peer, .begins = begins});
+  };
+  for (const PeerIndex peer : owners) {
+    if (peer != kSelf && topology.IsMember(peer)) add(peer, true);
+  }
+  for (const std::vector<PeerIndex>& list : topology.FarOwners({partition}, n)) {
+    for (const PeerIndex peer : list) {
+      const bool are_first = owners.front() == kSelf && list.front() == peer;
+      add(peer, are_first && topology.settled()).far = topology.RegionOf(peer);
+    }
+  }
+  const auto sources = topology.Sources({partition}, n);
+  bool has_far_source = false;
+  for (size_t place = 0; place < sources.size(); ++place) {
+    const auto known = std::ranges::find(tasks, sources[place], &Task::peer);
+    const bool is_new = known == tasks.end();
+    Task& task = is_new ? add(sources[place], true) : *known;
+    if (is_new) task.far = topology.RegionOf(task.peer);
+    task.begins = task.source = true;
+    task.turn = static_cast<uint32_t>((place + partition) % sources.size());
+    has_far_source |= task.far.has_value();
+  }
+  const auto is_member = [&](PeerIndex owner) { return topology.IsMember(owner); };
+  if (has_far_source && *std::ranges::find_if(owners, is_member) != kSelf) {
+    Task& first = tasks.front();
+    first.begins = first.source = first.relays = true;
+  }
+  return tasks;
+}
+
+std::span<const AntiEntropy::Task> AntiEntropy::TasksOf(uint32_t partition, ReplicaCount n) const {
+  return std::ranges::equal_range(tasks_, std::pair(partition, n), {}, [](const Task& task) {
+    return std::pair(task.partition, task.n);
+  });
+}
+
 void AntiEntropy::Follow(MonotonicTime now, const Topology& topology, const Peers& peers,
                          const std::vector<ReplicaCount>& counts) {
   const std::vector<Task> before = std::exchange(tasks_, {});
@@ -30,28 +72,20 @@ void AntiEntropy::Follow(MonotonicTime now, const Topology& topology, const Peer
       const auto owners = topology.Owners(ring::PartitionId{partition}, n);
       if (std::ranges::find(owners, kSelf) == owners.end()) continue;
       owned = true;
-      const auto sources = topology.Sources(ring::PartitionId{partition}, n);
-      for (const PeerIndex peer : owners) {
-        if (peer == kSelf || !topology.IsMember(peer)) continue;
-        Task task{.partition = partition, .n = n, .peer = peer, .due = now};
+      for (Task task : TasksOf(topology, peers, partition, n)) {
+        task.due = now;
         const auto known = std::ranges::lower_bound(before, NameOf(task), {}, NameOf);
         if (known != before.end() && NameOf(*known) == NameOf(task)) {
           task.equal_at = known->equal_at;
           task.levelled_at = known->levelled_at;
-          task.asked = known->asked;
-          if (!known->under_way) task.due = known->due;
+          task.asked = known->asked && (task.begins || !task.far);
+          const bool is_due = task.far && !known->begins;
+          if (!known->under_way && !is_due) task.due = known->due;
+          if (task.source) {
+            task.records = known->records;
+            task.bytes = known->bytes;
+          }
         }
-        const auto source = std::ranges::find(sources, peer);
-        task.source = source != sources.end();
-        if (task.source) {
-          const auto place = static_cast<uint32_t>(source - sources.begin());
-          task.turn = (place + partition) % static_cast<uint32_t>(sources.size());
-        }
-        if (task.source && known != before.end() && NameOf(*known) == NameOf(task)) {
-          task.records = known->records;
-          task.bytes = known->bytes;
-        }
-        task.begins = task.source || peers.IdOf(kSelf) < peers.IdOf(peer);
         fills_ += task.source ? 1 : 0;
         if (task.source || !IsMended(task)) task.due = now;
         tasks_.push_back(task);
@@ -67,32 +101,57 @@ void AntiEntropy::Follow(MonotonicTime now, const Topology& topology, const Peer
   }
 }
 
+void AntiEntropy::Hasten(size_t index, MonotonicTime now) {
+  Task& task = tasks_[index];
+  task.misses = 0;
+  if (task.under_way) {
+    task.again = true;
+  } else {
+    Postpone(index, now);
+  }
+}
+
 void AntiEntropy::BeginFill(MonotonicTime now) {
   fill_from_ = now;
   for (size_t index = 0; index < tasks_.size(); ++index) {
-    Task& task = tasks_[index];
-    if (!task.source) continue;
-    task.misses = 0;
-    if (task.under_way) {
-      task.again = true;
-    } else {
-      Postpone(index, now);
-    }
+    if (tasks_[index].source) Hasten(index, now);
   }
 }
 
 void AntiEntropy::Mend(MonotonicTime now, uint32_t partition) {
   mending_[partition] = now;
   for (size_t index = 0; index < tasks_.size(); ++index) {
-    Task& task = tasks_[index];
-    if (task.partition != partition) continue;
-    task.misses = 0;
-    if (task.under_way) {
-      task.again = true;
-    } else {
-      Postpone(index, now);
-    }
+    if (tasks_[index].partition == partition && !tasks_[index].far) Hasten(index, now);
   }
+}
+
+void AntiEntropy::CatchUp(MonotonicTime now, ring::RegionId region) {
+  catching_up_[region.value] = now;
+  for (size_t index = 0; index < tasks_.size(); ++index) {
+    if (tasks_[index].far == region) Hasten(index, now);
+  }
+}
+
+bool AntiEntropy::TakeCaughtUp(ring::RegionId region) {
+  const auto is_behind = [&](const Task& task) { return task.far == region && !IsMended(task); };
+  if (!catching_up_[region.value] || std::ranges::any_of(tasks_, is_behind)) return false;
+  catching_up_[region.value].reset();
+  return true;
+}
+
+bool AntiEntropy::AwaitsFarCopy(uint32_t partition, ReplicaCount n) const {
+  bool awaits = false;
+  for (const Task& task : fills_ > 0 ? TasksOf(partition, n) : std::span<const Task>()) {
+    if (task.relays || (task.source && task.far && task.levelled_at)) return false;
+    awaits |= task.source && task.far;
+  }
+  return awaits;
+}
+
+bool AntiEntropy::AwaitsRelay(const OpContext& context, const Task& task) const {
+  return task.far && std::ranges::any_of(TasksOf(task.partition, task.n), [&](const Task& other) {
+           return other.relays && !other.levelled_at && context.peers.Reachable(other.peer);
+         });
 }
 
 AntiEntropy::Mended AntiEntropy::IsMended(uint32_t partition) const {
@@ -100,7 +159,7 @@ AntiEntropy::Mended AntiEntropy::IsMended(uint32_t partition) const {
   const bool owned = std::ranges::binary_search(partitions_, partition);
   Mended mended = owned ? Mended::kNobodyElse : Mended::kLevel;
   for (const Task& task : tasks_) {
-    if (task.partition != partition) continue;
+    if (task.partition != partition || task.far) continue;
     if (!IsMended(task)) return Mended::kNotYet;
     mended = Mended::kLevel;
   }
@@ -165,14 +224,9 @@ void AntiEntropy::Postpone(size_t index, MonotonicTime due) {
 }
 
 bool AntiEntropy::IsBeingFilled(const Task& task) const {
-  if (!task.source) return false;
-  auto other =
-      std::ranges::lower_bound(tasks_, std::tuple(task.partition, task.n, PeerIndex{}), {}, NameOf);
-  for (; other != tasks_.end() && other->partition == task.partition && other->n == task.n;
-       ++other) {
-    if (other->under_way && !IsFilled(*other)) return true;
-  }
-  return false;
+  return task.source && std::ranges::any_of(
+                            TasksOf(task.partition, task.n),
+                            [&](const Task& other) { return other.under_way && !IsFilled(other); });
 }
 
 void AntiEntropy::TreeBuilt(MonotonicTime now, uint32_t partition) {
@@ -194,11 +248,13 @@ std::optional<size_t> AntiEntropy::Next(OpContext& context) {
     Task& task = tasks_[index];
     if (!context.peers.Reachable(task.peer)) {
       const bool soon = IsNeeded(task) || task.source || task.asked || !enabled();
-      Postpone(index, now + (soon ? kPause : period_));
+      Postpone(index, now + (soon ? kPause : PeriodOf(task)));
+    } else if (task.far && !IsNeeded(task) && ring::HasRegion(paused_, *task.far)) {
+      Postpone(index, now + kPause * 8);
     } else if (!task.source && IsMended(task) &&
                context.hints.MayHold(context.peers.IdOf(task.peer))) {
       Postpone(index, now + (enabled() ? std::min(kPause, period_) : kPause));
-    } else if (IsBeingFilled(task)) {
+    } else if (IsBeingFilled(task) || AwaitsRelay(context, task)) {
       Postpone(index, now + kSoon);
     } else {
       queue_.erase(queue_.begin());
@@ -216,7 +272,7 @@ void AntiEntropy::Ended(OpContext& context, const SyncExchange& exchange) {
   --under_way_;
   task.under_way = false;
   // Whoever waits to be filled tries on, whether it compares otherwise or not.
-  const Duration period = IsNeeded(task) ? kPause * 8 : period_;
+  const Duration period = IsNeeded(task) ? kPause * 8 : PeriodOf(task);
   Duration pause = period;
   switch (*exchange.outcome()) {
     case SyncExchange::Outcome::kEqual:
@@ -244,6 +300,14 @@ void AntiEntropy::Ended(OpContext& context, const SyncExchange& exchange) {
       pause = std::min(period, Growing(kPause, task.misses++));
       break;
   }
+  // Two regions are seldom equal while clients write, so levelling has to do.
+  const bool is_level = exchange.outcome() == SyncExchange::Outcome::kLevelled ||
+                        exchange.outcome() == SyncExchange::Outcome::kFruitless;
+  if (task.far && is_level) task.levelled_at = exchange.began_at();
+  if (task.far && is_level && !IsNeeded(task)) {
+    pause = PeriodOf(task);
+    task.asked = task.asked && task.again;
+  }
   const bool again = std::exchange(task.again, false);
   if (again) pause = {};
   if (!again && !IsNeeded(task) && (!enabled() || !task.begins)) {
@@ -269,13 +333,8 @@ size_t AntiEntropy::Start(MonotonicTime now, std::optional<uint32_t> partition) 
     Task& task = tasks_[index];
     if (!task.begins || (partition && task.partition != *partition)) continue;
     ++begun;
-    task.misses = 0;
     if (!std::exchange(task.asked, true)) ++asked_;
-    if (task.under_way) {
-      task.again = true;
-    } else {
-      Postpone(index, now);
-    }
+    Hasten(index, now);
   }
   return begun;
 }
@@ -299,6 +358,7 @@ size_t AntiEntropy::asked_left() const {
 std::vector<SyncState> AntiEntropy::States() const {
   std::vector<SyncState> states;
   for (const Task& task : tasks_) {
+    if (task.far) continue;
     if (states.empty() || states.back().partition != task.partition) {
       states.push_back({.partition = task.partition,
                         .equal_at = MonotonicTime::max(),
@@ -314,7 +374,9 @@ std::vector<SyncState> AntiEntropy::States() const {
 
 std::optional<MonotonicTime> AntiEntropy::EqualSince() const {
   std::optional<MonotonicTime> oldest = MonotonicTime::max();
-  for (const Task& task : tasks_) oldest = std::min(oldest, task.equal_at);
+  for (const Task& task : tasks_) {
+    if (!task.far) oldest = std::min(oldest, task.equal_at);
+  }
   return oldest;
 }
 

@@ -5,12 +5,18 @@
 // little is missing. What was not found equal is looked at again soon, and ever later while it is
 // not; a peer that comes back is waited for a little, and until it has its hints, since those bring
 // it most of what it missed without a comparison.
+//
+// Between two regions only their first owners compare a partition, and less often, because the
+// outbox brings each write there. A region that gets a partition copies it across once: its first
+// owner does, the others copy from that one, and then all check against every former owner.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -29,6 +35,10 @@ class AntiEntropy {
     ReplicaCount n;
     PeerIndex peer;
     bool begins = false;  // we do
+    // Set: the peer is in this other region, and not in a quorum with us.
+    std::optional<ring::RegionId> far = {};
+    // The peer is the owner in our region that copies the partition from another region.
+    bool relays = false;
     // The newest layout gives us the partition, and the peer holds it by an older one: what it has
     // must come here before the older one can go.
     bool source = false;
@@ -69,6 +79,15 @@ class AntiEntropy {
   enum class Mended : uint8_t { kNotYet, kLevel, kNobodyElse };
   // Requires Mend before.
   Mended IsMended(uint32_t partition) const;
+  // That region may lack writes of this node, whose notes were dropped: every owner there is
+  // compared with from now on, until it has all that was here.
+  void CatchUp(MonotonicTime now, ring::RegionId region);
+  // Requires CatchUp before. True only once.
+  bool TakeCaughtUp(ring::RegionId region);
+  // Comparing with these regions would only find what the outbox is about to send.
+  void PauseFar(ring::RegionMask regions) { paused_ = regions; }
+  // Whether this node is the one to copy such keys from another region, and has not yet.
+  bool AwaitsFarCopy(uint32_t partition, ReplicaCount n) const;
   // So many have come, by this task.
   void Pulled(size_t task, size_t records, size_t bytes);
   // As Node::Filling.
@@ -107,6 +126,17 @@ class AntiEntropy {
   static constexpr size_t kFillingExchangesMax = 16;
   static constexpr Duration kSoon = std::chrono::milliseconds(250);
   static constexpr Duration kPause = std::chrono::seconds(1);
+  static constexpr int kFarPeriods = 10;
+
+  // Of this partition and n, with the owners that this node shares them with; none if it is no
+  // owner.
+  static std::vector<Task> TasksOf(const Topology& topology, const Peers& peers, uint32_t partition,
+                                   ReplicaCount n);
+  std::span<const Task> TasksOf(uint32_t partition, ReplicaCount n) const;
+  Duration PeriodOf(const Task& task) const { return task.far ? kFarPeriods * period_ : period_; }
+  // The task's exchange begins now, or again when the one under way has ended.
+  void Hasten(size_t index, MonotonicTime now);
+  bool AwaitsRelay(const OpContext& context, const Task& task) const;
 
   // Where a task that is not under way waits.
   using Place = std::tuple<MonotonicTime, uint32_t, size_t>;  // due, turn, and which
@@ -119,8 +149,13 @@ class AntiEntropy {
     return !task.source || (fill_from_ && task.levelled_at && *task.levelled_at >= *fill_from_);
   }
   bool IsMended(const Task& task) const {
-    const auto from = mending_.find(task.partition);
-    return from == mending_.end() || (task.levelled_at && *task.levelled_at >= from->second);
+    std::optional<MonotonicTime> from;
+    if (task.far) {
+      from = catching_up_[task.far->value];
+    } else if (const auto found = mending_.find(task.partition); found != mending_.end()) {
+      from = found->second;
+    }
+    return !from || (task.levelled_at && *task.levelled_at >= *from);
   }
   // What the peer has must come here, whether owners are compared otherwise or not.
   bool IsNeeded(const Task& task) const { return !IsFilled(task) || !IsMended(task); }
@@ -135,6 +170,8 @@ class AntiEntropy {
   std::optional<MonotonicTime> fill_from_;
   std::map<uint32_t, MonotonicTime> mending_;  // by partition: since when
   std::optional<MonotonicTime> filling_since_;
+  std::array<std::optional<MonotonicTime>, ring::kRegionsMax> catching_up_;  // since when
+  ring::RegionMask paused_ = 0;
 };
 
 }  // namespace eddy::node

@@ -34,8 +34,9 @@ void Background::Follow(OpContext& context) {
   hints_.Follow();
   const std::vector<ReplicaCount> counts = setting_.buckets.ReplicaCounts();
   anti_entropy_.Follow(now, topology, context.peers, counts);
-  // While data moves, trees are needed whether they are compared otherwise or not.
-  const bool compares = anti_entropy_.enabled() || !topology.settled();
+  // While data moves, or an outbox may overflow, trees are needed whether they are compared
+  // otherwise or not.
+  const bool compares = anti_entropy_.enabled() || !topology.settled() || topology.spans_regions();
   trees_.Follow(now, compares ? anti_entropy_.partitions() : std::vector<uint32_t>());
   handover_.Follow(counts);
   reaper_.Follow();
@@ -98,7 +99,7 @@ void Background::Receive(OpContext& context, PeerIndex from, wire::SegmentReply 
 }
 
 void Background::Receive(OpContext& context, PeerIndex from, const wire::SweepRequest& request) {
-  ServeSweep(context, errands_, from, request);
+  ServeSweep(context, setting_, from, request);
 }
 
 void Background::Receive(OpContext& context, PeerIndex from, const wire::SweepReply& reply) {

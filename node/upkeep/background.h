@@ -100,6 +100,7 @@ class Background {
   bool Lives(uint64_t op) { return errands_.Find(op) != nullptr; }
   size_t in_flight() const { return errands_.size(); }
 
+  AntiEntropy& anti_entropy() { return anti_entropy_; }
   const AntiEntropy& anti_entropy() const { return anti_entropy_; }
   const TreeBuild& trees() const { return trees_; }
   Handover& handover() { return handover_; }

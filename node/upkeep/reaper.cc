@@ -41,63 +41,31 @@ void SendTombstone(OpContext& context, PeerIndex to, const std::string& key,
 
 }  // namespace
 
-class Reaper::Batch final : public Errand {
+class Reaper::Batch final : public Sweep {
  public:
   // All keys have the same owners.
   Batch(Reaper& reaper, std::vector<Found> keys, bool removes)
-      : reaper_(reaper),
-        keys_(std::move(keys)),
-        removes_(removes),
-        awaited_(keys_.front().owners),
-        held_by_all_(keys_.size(), true) {}
+      : reaper_(reaper), keys_(std::move(keys)), removes_(removes) {}
 
-  void Begin(OpContext& context) {
-    give_up_at_ = context.now.monotonic + kRoundMax;
-    wire::SweepRequest request{.op = id(), .entries = {}, .remove = removes_};
-    for (const Found& found : keys_) Sweep::AppendEntry(&request.entries, found.key, found.digest);
-    CHECK(own_.Begin(context, id(), request));
-    for (const PeerIndex owner : awaited_) {
-      if (owner != kSelf) context.Send(owner, request);
-    }
-  }
-
-  Progress OnStore(OpContext& /*context*/, storage::StoreResult result) override {
-    return own_.OnStore(result) ? Take(kSelf, own_.held()) : Progress::kUnderWay;
-  }
-  Progress OnSweepReply(OpContext& /*context*/, PeerIndex from,
-                        const wire::SweepReply& reply) override {
-    return Take(from, reply.held);
-  }
-  Progress OnPeerDown(OpContext& /*context*/, PeerIndex down) override {
-    return std::ranges::count(awaited_, down) > 0 ? Progress::kFailed : Progress::kUnderWay;
-  }
-  Progress OnTick(OpContext& context) override {
-    return context.now.monotonic >= give_up_at_ ? Progress::kFailed : Progress::kUnderWay;
+  void Start(OpContext& context) {
+    std::vector<Entry> entries;
+    entries.reserve(keys_.size());
+    for (const Found& found : keys_) entries.push_back({found.key, found.digest});
+    Begin(context, reaper_.setting_.topology, std::move(entries), removes_, keys_.front().owners);
   }
 
   void Ended(OpContext& /*context*/, bool all_answered) override {
     --reaper_.batches_;
     if (!all_answered || removes_) return;
     for (size_t i = 0; i < keys_.size(); ++i) {
-      (held_by_all_[i] ? reaper_.level_ : reaper_.to_level_).push_back(std::move(keys_[i]));
+      (held()[i] == 1 ? reaper_.level_ : reaper_.to_level_).push_back(std::move(keys_[i]));
     }
   }
 
  private:
-  Progress Take(PeerIndex owner, std::string_view held) {
-    if (std::erase(awaited_, owner) == 0) return Progress::kUnderWay;
-    if (held.size() != keys_.size()) return Progress::kFailed;
-    for (size_t i = 0; i < held.size(); ++i) held_by_all_[i] = held_by_all_[i] && held[i] == 1;
-    return awaited_.empty() ? Progress::kDone : Progress::kUnderWay;
-  }
-
   Reaper& reaper_;
   std::vector<Found> keys_;
   const bool removes_;
-  std::vector<PeerIndex> awaited_;
-  std::vector<bool> held_by_all_;
-  Sweep own_;
-  MonotonicTime give_up_at_;
 };
 
 class Reaper::Row final : public Errand {
@@ -397,7 +365,7 @@ bool Reaper::StartBatch(OpContext& context, std::deque<Found>* keys, bool remove
   } while (!keys->empty() && keys->front().owners == batch.front().owners &&
            batch.size() < wire::kSweepKeysMax && bytes < kBatchBytesMax);
   ++batches_;
-  setting_.errands.Begin<Batch>(*this, std::move(batch), removes).Begin(context);
+  setting_.errands.Begin<Batch>(*this, std::move(batch), removes).Start(context);
   return true;
 }
 

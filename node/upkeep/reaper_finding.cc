@@ -73,8 +73,9 @@ std::vector<PeerIndex> Reaper::Absent(const OpContext& context) const {
 // Every acknowledged write must have a copy on some machine that can be asked.
 bool Reaper::MayRelease(const OpContext& context, const BucketProperties& bucket) const {
   if (AllAreHere(context)) return true;
-  const auto quorum = ResolveQuorum(bucket, {}, setting_.topology.others().size() + 1);
-  return quorum && setting_.topology.CountMachines(Absent(context)) < quorum->w;
+  const Topology& topology = setting_.topology;
+  const auto w = topology.LeastWriteQuorum(bucket, topology.RegionsOf(bucket.replicas()));
+  return w && topology.CountMachines(Absent(context)) < *w;
 }
 
 Reaper::Mode Reaper::ModeNow(const OpContext& context) const {
@@ -96,7 +97,9 @@ std::optional<Duration> Reaper::WaitOf(Garbage kind, size_t rank) const {
 
 // The list for fewer replicas begins the list for more, so the rank is the same for all buckets.
 size_t Reaper::RankIn(const OpContext& context, uint32_t partition) const {
-  size_t rank = 0;
+  // One region begins, or each would send the same keys to the others.
+  const Topology& topology = setting_.topology;
+  size_t rank = topology.region() == topology.newest().first_region().id() ? 0 : 1;
   for (const PeerIndex owner :
        setting_.topology.Owners({partition}, {ring::kWalkMax, ring::kWalkMax})) {
     if (owner == kSelf) break;
@@ -230,7 +233,7 @@ bool Reaper::Examine(OpContext& context, size_t rank, storage::ScannedRow* row,
   Found found{.key = {},
               .digest = row->digest,
               .bytes = row->bytes,
-              .owners = setting_.topology.Owners(partition, bucket.replicas()),
+              .owners = setting_.topology.AllOwners(partition, bucket.replicas()),
               .expired = expires && !key->IsChunk(),
               .goes_as_it_is = GoesAsItIs(*row->record),
               .kind = kind};
@@ -252,6 +255,8 @@ bool Reaper::MayGo(OpContext& context, const std::string& key, const std::string
                    const std::string& next, WallTime dead_since) {
   const bool dead = IsDead(record, dead_since);
   const auto tend = [&](std::string own) {
+    // A region that is away may have extended the key's life.
+    if (setting_.topology.spans_regions() && !AllAreHere(context)) return;
     tended_ = std::move(own);
     scan_.Note({storage::TokenOfKey(key), Garbage::kTombstone, context.now.wall});
     context.inbox.large.push_back(

@@ -22,7 +22,7 @@ wire::SegmentRequest Segment::Request(uint64_t op) const {
   const bool from_the_beginning = !storage::DecodeKey(from);
   return {.op = op,
           .partition = partition,
-          .n = n.byte(),
+          .n = n.tree(),
           .first_leaf = first_leaf,
           .last_leaf = last_leaf,
           .from = from_the_beginning ? std::string() : from,

@@ -1,9 +1,11 @@
-// One replica's part in a step that the reaper (node/upkeep/reaper.h) takes for many keys at once:
-// it says which of the named records it holds durably, or removes them.
+// A step that the reaper (node/upkeep/reaper.h) takes for many keys at once: their replicas say
+// which of the named records they hold durably, or remove them. Another region gets one compressed
+// request, and the replica that receives it asks the others there.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -12,25 +14,40 @@
 
 namespace eddy::node {
 
-class Sweep {
+// Ends as done when all replicas have answered. Derived errands act on that in Ended.
+class Sweep : public Errand {
  public:
-  static void AppendEntry(std::string* entries, std::string_view key, const Digest& digest);
+  struct Entry {
+    std::string key;
+    Digest digest;
+  };
 
-  // Gives the store a verb for each entry. False, and does nothing: the request is malformed.
-  [[nodiscard]] bool Begin(OpContext& context, uint64_t op, const wire::SweepRequest& request);
-  // True once every verb has ended.
-  bool OnStore(const storage::StoreResult& result);
-  // As in wire::SweepReply.
+  // Requires 1 to wire::kSweepKeysMax entries, and this node among the replicas.
+  void Begin(OpContext& context, const Topology& topology, std::vector<Entry> entries, bool removes,
+             std::span<const PeerIndex> replicas);
+
+  Progress OnStore(OpContext& context, storage::StoreResult result) override;
+  Progress OnSweepReply(OpContext& context, PeerIndex from, const wire::SweepReply& reply) override;
+  Progress OnPeerDown(OpContext& context, PeerIndex down) override;
+  Progress OnTick(OpContext& context) override;
+
+ protected:
+  // As in wire::SweepReply, of all replicas together.
   const std::string& held() const { return held_; }
 
  private:
-  std::vector<std::string> keys_;
+  Progress Take(PeerIndex replica, std::string_view held);
+
+  std::vector<Entry> entries_;
+  std::vector<PeerIndex> awaited_;
+  size_t verbs_left_ = 0;
+  std::string held_here_;
   std::string held_;
-  size_t awaited_ = 0;
+  MonotonicTime give_up_at_;
 };
 
 // Answers another member's request.
-void ServeSweep(OpContext& context, Errands& errands, PeerIndex from,
+void ServeSweep(OpContext& context, const Activity::Setting& setting, PeerIndex from,
                 const wire::SweepRequest& request);
 
 }  // namespace eddy::node

@@ -17,7 +17,7 @@ void SyncExchange::Begin(OpContext& context) {
 
 void SyncExchange::AskTree(OpContext& context, std::optional<uint8_t> inner) {
   inner_ = inner;
-  storage::TreeVerb tree{.partition = setting_.partition, .n = setting_.n.byte(), .inner = {}};
+  storage::TreeVerb tree{.partition = setting_.partition, .n = setting_.n.tree(), .inner = {}};
   if (inner) tree.inner = *inner;
   context.effects.verbs.push_back(storage::StoreVerb{.id = id(), .key = {}, .action = tree});
 }
@@ -38,7 +38,7 @@ void SyncExchange::Stored(OpContext& context, storage::StoreResult result) {
   answer_by_ = context.now.monotonic + kAnswerMax;
   context.Send(setting_.peer, wire::TreeRequest{.op = id(),
                                                 .partition = setting_.partition,
-                                                .n = setting_.n.byte(),
+                                                .n = setting_.n.tree(),
                                                 .inner = inner_,
                                                 .hash = result.hashes.front()});
 }

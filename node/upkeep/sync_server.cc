@@ -35,7 +35,7 @@ class SyncServer::Tree final : public Errand {
     const bool equal = reply.same && !request_.inner;
     context.Send(from_, std::move(reply));
     if (equal) {
-      server_.anti_entropy_.FoundEqual(now, request_.partition, ReplicaCount::OfByte(request_.n),
+      server_.anti_entropy_.FoundEqual(now, request_.partition, ReplicaCount::OfTree(request_.n),
                                        from_);
     }
     return Progress::kDone;
@@ -56,7 +56,7 @@ class SyncServer::Segment final : public Errand {
   void Begin(OpContext& context) {
     const auto segment = node::Segment::Of(
         request_.partition, setting_.topology.layout().partition_bits(),
-        ReplicaCount::OfByte(request_.n), request_.first_leaf, request_.last_leaf);
+        ReplicaCount::OfTree(request_.n), request_.first_leaf, request_.last_leaf);
     const uint32_t rows_max = request_.rows_max == 0
                                   ? wire::kSegmentRowsMax
                                   : std::min<uint32_t>(request_.rows_max, wire::kSegmentRowsMax);
@@ -102,7 +102,7 @@ class SyncServer::Segment final : public Errand {
   static constexpr size_t kPageBytes = size_t{1} << 20;
 
   void TakePage(OpContext& context, storage::StoreResult* page) {
-    const ReplicaCount n = ReplicaCount::OfByte(request_.n);
+    const ReplicaCount n = ReplicaCount::OfTree(request_.n);
     for (storage::ScannedRow& row : page->rows) {
       // A row that rotted is as good as missing: the peer's mends it.
       if (!row.record) context.Check(row.key);
@@ -136,6 +136,10 @@ void SyncServer::Receive(OpContext& context, PeerIndex from, const wire::TreeReq
     context.counters.Add(Count::kRefusedMalformed);
   } else if (setting_.errands.full()) {
     context.counters.Add(Count::kRefusedBusy);
+    context.Send(from, wire::TreeReply{.op = request.op, .known = false, .same = false});
+  } else if (setting_.topology.RegionOf(from) == setting_.topology.region() &&
+             anti_entropy_.AwaitsFarCopy(request.partition, ReplicaCount::OfTree(request.n))) {
+    // The peer would find nothing here, and copy the partition from the other region too.
     context.Send(from, wire::TreeReply{.op = request.op, .known = false, .same = false});
   } else {
     setting_.errands.Begin<Tree>(*this, from, request).Begin(context);

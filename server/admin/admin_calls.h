@@ -67,7 +67,8 @@ AdminAnswer ShowTransfers(const AdminSubject& subject, const nlohmann::ordered_j
 // the lists' length, 3 if it is missing.
 AdminAnswer ShowRing(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 // `changes`: objects with kind (join, leave, remove, replace, replace_lost, weight, zone), node (a
-// name), and by (the name of what replaces it), weight or zone. What they would make of the
+// name), and by (the name of what replaces it), weight or zone. Or, for all nodes of a region:
+// kind (join, leave, remove, rename), region, and to (its new name). What they would make of the
 // cluster; with `staged`, they and what is staged; without `changes`, what is staged.
 AdminAnswer PlanCluster(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 // Stages them, and says what all that is staged would make.

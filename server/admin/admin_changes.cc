@@ -16,6 +16,7 @@
 
 #include "ring/machine.h"
 #include "server/admin/admin_calls.h"
+#include "server/admin/region_checks.h"
 #include "server/admin/replica_moves.h"
 
 namespace eddy::server {
@@ -170,6 +171,23 @@ Result<LayoutChange> ReadChange(const cluster::Cluster& cluster, const Json& jso
   return change;
 }
 
+// The changes for all nodes of a region: `kind` is join, leave, remove, or rename with `to`.
+Result<std::vector<LayoutChange>> ReadRegionChange(const cluster::Cluster& cluster,
+                                                   const Json& json) {
+  if (Status ok = CheckAdminNames(json, {"kind", "region", "to"}); !ok) {
+    return std::unexpected(ok.error());
+  }
+  const std::string kind = json.value("kind", "");
+  const std::string region = json.value("region", "");
+  const ring::Layout& newest = cluster.layouts()->newest();
+  if (kind == "join") return JoinsOfRegion(newest, cluster.Askers(), region);
+  if (kind == "rename") return RenameOfRegion(newest, region, json.value("to", ""));
+  if (kind != "leave" && kind != "remove") {
+    return Bad("the kind of a region's change must be join, leave, remove or rename");
+  }
+  return DeparturesOfRegion(newest, region, kind == "leave" ? Kind::kLeave : Kind::kRemove);
+}
+
 Status CheckIsMember(const cluster::Cluster& cluster) {
   if (cluster.layouts() != nullptr && cluster.layouts()->newest().Find(cluster.id()) != nullptr)
     return {};
@@ -187,6 +205,12 @@ Result<std::vector<LayoutChange>> ReadChanges(const cluster::Cluster& cluster,
   }
   std::vector<LayoutChange> changes;
   for (const Json& json : *list) {
+    if (json.is_object() && json.contains("region")) {
+      const auto of_region = ReadRegionChange(cluster, json);
+      if (!of_region) return std::unexpected(of_region.error());
+      changes.insert(changes.end(), of_region->begin(), of_region->end());
+      continue;
+    }
     for (const Json& of_core : ChangesOfCores(cluster, json)) {
       auto change = ReadChange(cluster, of_core);
       if (!change) return std::unexpected(change.error());
@@ -238,6 +262,9 @@ AdminAnswer PlanOf(const AdminSubject& subject, const std::vector<LayoutChange>&
   if (!plan) return std::unexpected(plan.error());
   const ring::Layout& before = subject.cluster.layouts()->newest();
   const ring::Layout& after = plan->layout;
+  if (Status ok = CheckRegionsOfLayout(before, after, subject.node.buckets()); !ok) {
+    return std::unexpected(ok.error());
+  }
   const auto held = ReplicasByMember(before);
   const auto holds = ReplicasByMember(after);
   // By name and id: one that is lost may have a successor of its name.
@@ -265,19 +292,37 @@ AdminAnswer PlanOf(const AdminSubject& subject, const std::vector<LayoutChange>&
                                : known.second == nullptr ? "removed"
                                : member.leaving          ? "leaves"
                                                          : ""}});
+    if (before.has_regions() || after.has_regions()) {
+      rows.back()["region"] = ring::ShownRegionName(member.region);
+    }
   }
   std::vector<std::string> warnings = plan->warnings;
-  for (const LayoutChange& change : changes) WarnOfWhoGoes(subject, change, &warnings);
+  for (const LayoutChange& change : changes) {
+    const ring::Member* const member = before.Find(change.id);
+    const bool region_stays = member != nullptr && after.FindRegion(member->region) != nullptr;
+    if (region_stays) WarnOfWhoGoes(subject, change, &warnings);
+  }
+  WarnOfRegions(before, after, subject.node.buckets(), &warnings);
   Json described = Json::array();
   for (const LayoutChange& change : changes) described.push_back(Describe(before, change));
+  const node::BucketProperties usual{.n = kShownReplicas};
   return Json{{"version", after.version()},
               {"partitions", after.partition_count()},
               {"changes", described},
               {"members", rows},
-              {"moves", MovesOf(before, kShownReplicas, after, kShownReplicas)},
+              {"moves", MovesOf(before, usual, after, usual)},
               {"bytes_per_second", subject.node.background_bytes_per_second()},
               {"warnings", warnings},
               {"digest", fmt::format("{:016x}{:016x}", after.digest().high, after.digest().low)}};
+}
+
+// What buckets need of the regions, which the cluster does not know.
+Status CheckRegionsAfter(const AdminSubject& subject, const std::vector<LayoutChange>& changes) {
+  const auto plan = subject.cluster.PlanOf(changes);
+  // Whatever else is wrong with them, the cluster says when they are ordered.
+  if (!plan) return {};
+  return CheckRegionsOfLayout(subject.cluster.layouts()->newest(), plan->layout,
+                              subject.node.buckets());
 }
 
 // The port has put the authenticated user into `by` (server/auth/door_access.h).
@@ -294,10 +339,11 @@ cluster::Orderer OrdererOf(const AdminSubject& subject, const Json& arguments) {
 
 std::map<NodeId, uint64_t> ReplicasByMember(const ring::Layout& layout) {
   std::map<NodeId, uint64_t> replicas;
-  for (uint32_t i = 0; i < layout.partition_count(); ++i) {
-    for (const ring::MemberIndex index :
-         layout.PreferenceList(ring::PartitionId{i}, kShownReplicas)) {
-      ++replicas[layout.member(index).id];
+  for (const ring::Layout::Region& region : layout.regions()) {
+    for (uint32_t i = 0; i < layout.partition_count(); ++i) {
+      for (const ring::MemberIndex index : region.PreferenceList({i}, kShownReplicas)) {
+        ++replicas[layout.member(index).id];
+      }
     }
   }
   return replicas;
@@ -317,6 +363,8 @@ AdminAnswer PlanCluster(const AdminSubject& subject, const Json& arguments) {
 AdminAnswer StageCluster(const AdminSubject& subject, const Json& arguments) {
   const auto changes = ReadChanges(subject.cluster, arguments);
   if (!changes) return std::unexpected(changes.error());
+  if (Status ok = CheckRegionsAfter(subject, subject.cluster.StagedWith(*changes)); !ok)
+    return std::unexpected(ok.error());
   if (Status ok = subject.cluster.Stage(subject.now, *changes); !ok)
     return std::unexpected(ok.error());
   return PlanOf(subject, subject.cluster.StagedWith({}));
@@ -330,6 +378,8 @@ AdminAnswer CommitCluster(const AdminSubject& subject, const Json& arguments) {
                         : std::nullopt;
   if (!plan) return Bad("digest must be that of the plan to be committed, 32 hexadecimal digits");
   const size_t staged = subject.cluster.StagedWith({}).size();
+  if (Status ok = CheckRegionsAfter(subject, subject.cluster.StagedWith({})); !ok)
+    return std::unexpected(ok.error());
   if (Status ok = subject.cluster.Commit(subject.now, *plan, OrdererOf(subject, arguments)); !ok)
     return std::unexpected(ok.error());
   return Json{{"ordered", staged}};
@@ -345,6 +395,7 @@ AdminAnswer ClearCluster(const AdminSubject& subject, const Json& /*none*/) {
 AdminAnswer ForceCluster(const AdminSubject& subject, const Json& arguments) {
   const auto changes = ReadChanges(subject.cluster, arguments);
   if (!changes) return std::unexpected(changes.error());
+  if (Status ok = CheckRegionsAfter(subject, *changes); !ok) return std::unexpected(ok.error());
   if (Status ok = subject.cluster.Force(subject.now, *changes, OrdererOf(subject, arguments)); !ok)
     return std::unexpected(ok.error());
   return Json{{"layout", subject.cluster.layouts()->newest().version()}};
@@ -373,6 +424,7 @@ AdminAnswer FoundCluster(const AdminSubject& subject, const Json& /*none*/) {
 AdminAnswer OrderCluster(const AdminSubject& subject, const Json& arguments) {
   const auto changes = ReadChanges(subject.cluster, arguments);
   if (!changes) return std::unexpected(changes.error());
+  if (Status ok = CheckRegionsAfter(subject, *changes); !ok) return std::unexpected(ok.error());
   if (Status ok = subject.cluster.Order(*changes, OrdererOf(subject, arguments)); !ok)
     return std::unexpected(ok.error());
   return Json{{"ordered", changes->size()}};

@@ -47,7 +47,10 @@ AdminAnswer ShowCluster(const AdminSubject& subject, const Json& /*none*/) {
                  {"orders", Json::array()}, {"staged", Json::array()},
                  {"askers", Json::array()}, {"fills", node.fills()},
                  {"filled", node.filled()}, {"handed_over", node.handed_over()}};
-  for (const ring::Member& asker : cluster.Askers()) answer["askers"].push_back(asker.name);
+  for (const ring::Member& asker : cluster.Askers()) {
+    answer["askers"].push_back(asker.name);
+    if (!asker.region.empty()) answer["asker_regions"][asker.name] = asker.region;
+  }
   const ring::LayoutHistory* layouts = cluster.layouts();
   if (layouts == nullptr) return answer;
   const ring::Layout& newest = layouts->newest();
@@ -62,6 +65,7 @@ AdminAnswer ShowCluster(const AdminSubject& subject, const Json& /*none*/) {
     answer["members"].push_back({{"name", member.name},
                                  {"id", member.id.ToHex()},
                                  {"zone", member.zone},
+                                 {"region", ring::ShownRegionName(member.region)},
                                  {"weight", member.weight},
                                  {"leaving", member.leaving},
                                  {"replicas", held == replicas.end() ? 0 : held->second},
@@ -143,11 +147,15 @@ AdminAnswer ShowRing(const AdminSubject& subject, const Json& arguments) {
     for (const ring::Member& member : layout.members()) {
       members.push_back({{"name", member.name}, {"zone", member.zone}});
     }
+    const ring::Member* const self = layout.Find(subject.node.id());
+    const bool holds_data = self != nullptr && layout.RegionOf(*self).holds_data();
+    const ring::Layout::Region& region =
+        holds_data ? layout.RegionOf(*self) : layout.first_region();
     Json lists = Json::array();
     for (uint32_t i = first; i < end; ++i) {
       Json list = Json::array();
       for (const ring::MemberIndex index :
-           layout.PreferenceList(ring::PartitionId{i}, replicas->value_or(kShownReplicas))) {
+           region.PreferenceList(ring::PartitionId{i}, replicas->value_or(kShownReplicas))) {
         list.push_back(index.value);
       }
       lists.push_back(std::move(list));

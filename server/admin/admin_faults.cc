@@ -113,7 +113,8 @@ AdminAnswer ShowFaults(const AdminSubject& subject, const Json& /*none*/) {
               {"disk_full", faults.machine().disk_full},
               {"dropped", counters.dropped},
               {"lost", counters.lost},
-              {"delayed", counters.delayed}};
+              {"delayed", counters.delayed},
+              {"delayed_bytes", counters.delayed_bytes}};
 }
 
 AdminAnswer SetFaults(const AdminSubject& subject, const Json& arguments) {

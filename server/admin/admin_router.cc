@@ -207,6 +207,17 @@ std::vector<ChangeTail::Member> AdminRouter::Followed() {
   return members;
 }
 
+std::optional<size_t> AdminRouter::KeepServing(std::string_view bucket,
+                                               std::vector<ChangeTail::Member>* members) {
+  const node::Node& node = parts_.shard.node();
+  if (node.layout().regions().size() == 1) return std::nullopt;
+  const node::Node::BucketMembers serving = node.MembersOf(bucket);
+  std::erase_if(*members, [&](const ChangeTail::Member& member) {
+    return std::ranges::count(serving.members, member.id) == 0;
+  });
+  return serving.replicas;
+}
+
 Status AdminRouter::AskMember(NodeId member, wire::AdminRequest question) {
   if (member != parts_.shard.node().id()) return parts_.transport.Ask(member, question);
   OnPeerAsks(member, std::move(question));

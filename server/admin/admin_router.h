@@ -70,6 +70,8 @@ class AdminRouter final : private ChangeHost {
  private:
   // ChangeHost
   std::vector<ChangeTail::Member> Followed() override;
+  std::optional<size_t> KeepServing(std::string_view bucket,
+                                    std::vector<ChangeTail::Member>* members) override;
   Status AskMember(NodeId member, wire::AdminRequest question) override;
   const node::BucketTable& Buckets() override { return parts_.shard.buckets(); }
 

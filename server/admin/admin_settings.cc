@@ -10,6 +10,7 @@
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
 
+#include "server/admin/region_checks.h"
 #include "server/admin/replica_moves.h"
 #include "server/auth/authority.h"
 #include "server/auth/door_access.h"
@@ -184,25 +185,29 @@ Status CheckConsistency(const node::BucketTable& before, const node::BucketTable
 
 // Version 0.1 applies no settings at all that have a bucket property which it does not know.
 Status CheckUpgraded(const ProcessSubject& process, const SettingsOrder& order) {
-  const bool has_limit = std::ranges::any_of(order.changes, [](const SettingsChange& change) {
-    return change.name.starts_with("bucket") && change.value &&
-           ValueOf(*change.value).contains("bytes_max");
-  });
-  if (!has_limit || process.cluster.View().all_upgraded) return {};
-  return Fail(Code::kUnavailable,
-              "nothing was changed: bytes_max needs every member to run version 0.2 or later. "
-              "Upgrade or start the others ('eddyctl status' shows them), and try again");
+  for (const char* const property : {"bytes_max", "regions", "home", "w_regions"}) {
+    const bool is_set = std::ranges::any_of(order.changes, [&](const SettingsChange& change) {
+      return change.name.starts_with("bucket") && change.value &&
+             ValueOf(*change.value).contains(property);
+    });
+    if (!is_set || process.cluster.View().all_upgraded) continue;
+    return Fail(Code::kUnavailable,
+                fmt::format("nothing was changed: {} needs every member to run version 0.2 or "
+                            "later. Upgrade or start the others ('eddyctl status' shows them), and "
+                            "try again",
+                            property));
+  }
+  return {};
 }
 
-SettingsChange NoteReplicasBefore(const Settings& settings,
-                                  const std::map<std::string, uint8_t>& changed) {
+SettingsChange NoteReplicasBefore(const Settings& settings, std::string value) {
   const Settings::Value* const now = settings.Find(Settings::kReplicasBeforeName);
   return {.name = std::string(Settings::kReplicasBeforeName),
-          .value = Json(changed).dump(),
+          .value = std::move(value),
           .seen = now == nullptr ? 0 : now->version};
 }
 
-// What moves where these buckets get other numbers of replicas.
+// What moves where these buckets get other numbers of replicas, or other regions.
 Result<Json> PlanReplicas(const ProcessSubject& process,
                           const std::map<std::string, uint8_t>& changed,
                           const node::BucketTable& after) {
@@ -211,12 +216,16 @@ Result<Json> PlanReplicas(const ProcessSubject& process,
   const ring::Layout& newest = process.cluster.layouts()->newest();
   Json buckets = Json::array();
   for (const auto& [name, before] : changed) {
-    const uint8_t n = (name.empty() ? after.defaults() : after.Find(name)).n;
+    const node::BucketProperties& was = PropertiesNamed(process.buckets, name);
+    const node::BucketProperties& is = PropertiesNamed(after, name);
     buckets.push_back({{"name", name},
                        {"n_before", before},
-                       {"n", n},
-                       {"moves", MovesOf(newest, before, plan->layout, n)},
-                       {"drops", DropsOf(newest, before, plan->layout, n)}});
+                       {"n", is.n},
+                       {"moves", MovesOf(newest, was, plan->layout, is)},
+                       {"drops", DropsOf(newest, was, plan->layout, is)}});
+    if (was.regions == is.regions) continue;
+    buckets.back()["regions_before"] = node::FormatRegionShares(was.regions);
+    buckets.back()["regions"] = node::FormatRegionShares(is.regions);
   }
   return buckets;
 }
@@ -279,6 +288,10 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
   const auto buckets = BucketsOf(*next);
   if (!buckets) return std::unexpected(buckets.error());
   if (Status ok = CheckUpgraded(process, order); !ok) return std::unexpected(ok.error());
+  if (const ring::LayoutHistory* const layouts = process.cluster.layouts()) {
+    const Status fits = CheckRegionsOfBuckets(layouts->newest(), process.buckets, *buckets);
+    if (!fits) return std::unexpected(fits.error());
+  }
   const auto users = UsersOf(*next, process.authority);
   if (!users) return std::unexpected(users.error());
   if (const auto before = UsersOf(settings, process.authority)) {
@@ -301,7 +314,8 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
     if (!plan) return std::unexpected(plan.error());
     answer["replicas"] = *std::move(plan);
     answer["bytes_per_second"] = process.node.background_bytes_per_second();
-    order.changes.push_back(NoteReplicasBefore(settings, changed));
+    order.changes.push_back(
+        NoteReplicasBefore(settings, ReplicasBeforeSetting(changed, process.buckets, *buckets)));
   }
   if (arguments.value("plan", Json()) == true) return answer;
   if (Status ordered = process.cluster.Order(process.now, std::move(order)); !ordered) {

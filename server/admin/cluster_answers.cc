@@ -21,6 +21,7 @@
 #include "server/insight/events.h"
 #include "server/insight/explain.h"
 #include "server/insight/health.h"
+#include "server/insight/regions.h"
 #include "server/insight/repair.h"
 #include "server/insight/safety.h"
 #include "server/insight/tasks.h"
@@ -117,6 +118,9 @@ AdminAnswer StatusOfAll(const ClusterSubject& subject, const Json&,
                        {"kept", insight::SayKept(safety)},
                        {"proven", insight::SayProven(safety)},
                        {"hints", insight::SayHints(view.hints)}};
+  if (insight::SpansRegions(view.members)) {
+    said["sentences"]["lag"] = insight::SayLags(insight::DescribeRegions(view.members));
+  }
   for (size_t i = 0; i < answers.size(); ++i) {
     Json& node = said["nodes"][i];
     for (const char* figure : kFiguresOfProcess) {

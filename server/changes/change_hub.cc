@@ -70,7 +70,8 @@ void ChangeHub::Submit(uint64_t follower, wire::ClientRequest request, Front::Do
 
 size_t ChangeHub::MajorityOf(std::string_view bucket) const {
   const size_t owners = std::min<size_t>(host_.Buckets().Find(bucket).n, members_);
-  return owners / 2 + 1;
+  std::vector<ChangeTail::Member> none;
+  return host_.KeepServing(bucket, &none).value_or(owners) / 2 + 1;
 }
 
 size_t ChangeHub::ReplicasPerMachine(std::string_view bucket) {
@@ -113,7 +114,13 @@ void ChangeHub::MoveOn(uint64_t number, const std::vector<ChangeTail::Member>& m
   // Stays while its own look has it leave.
   const std::shared_ptr<Follower> follower = found->second;
   ChangeTail& tail = follower->tail;
-  const ChangeTail::Terms terms{.members = members,
+  std::vector<ChangeTail::Member> serving;
+  const bool has_regions = front_.layout().regions().size() > 1;
+  if (has_regions) {
+    serving = members;
+    host_.KeepServing(tail.wanted().bucket, &serving);
+  }
+  const ChangeTail::Terms terms{.members = has_regions ? serving : members,
                                 .majority = MajorityOf(tail.wanted().bucket),
                                 .replicas_per_machine = ReplicasPerMachine(tail.wanted().bucket)};
   for (ChangeTail::Question& each : tail.Ask(terms, now.monotonic)) {

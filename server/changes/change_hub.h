@@ -34,6 +34,12 @@ class ChangeHost {
   // The answer comes by ChangeHub::Take, perhaps from inside.
   virtual Status AskMember(NodeId member, wire::AdminRequest question) = 0;
   virtual const node::BucketTable& Buckets() = 0;
+  // In a cluster with regions, leaves those of `members` that serve the bucket for this node's
+  // clients, and returns how many of them hold each key.
+  virtual std::optional<size_t> KeepServing(std::string_view /*bucket*/,
+                                            std::vector<ChangeTail::Member>* /*members*/) {
+    return std::nullopt;
+  }
 };
 
 class ChangeHub {

@@ -45,25 +45,29 @@ Status Apply(std::string_view name, const cluster::Settings::Value& value,
                   fmt::format("{} takes {}, and not {}", key, field->expects, given.dump()));
     }
   }
-  if (auto quorum = node::ResolveQuorum(*properties, {}, properties->n); !quorum) {
-    return std::unexpected(quorum.error());
-  }
-  return {};
+  return node::BucketTable::Check(*properties);
 }
 
-Result<std::map<std::string, uint8_t>> ReadReplicasBefore(const std::string& text) {
+Status ReadReplicasBefore(const cluster::Settings& settings, const std::string& text,
+                          node::BucketTable* table) {
   std::map<std::string, uint8_t> before;
+  std::map<std::string, node::RegionShares> regions_before;
   const Json said = Json::parse(text, nullptr, false);
-  for (const auto& [name, n] : said.items()) {
+  for (const auto& [name, value] : said.items()) {
+    const Json n = value.is_object() ? value.value("n", Json()) : value;
     const uint64_t count = n.is_number_unsigned() ? n.get<uint64_t>() : 0;
-    if (!said.is_object() || count == 0 || count > ring::kWalkMax) {
+    const auto regions =
+        node::ParseRegionShares(value.is_object() ? TextOf(value.value("regions", Json())) : "");
+    if (!said.is_object() || count == 0 || count > ring::kWalkMax || !regions) {
       return Fail(Code::kInvalidArgument,
                   fmt::format("{} must be a JSON object, such as {{\"carts\":3}}",
                               cluster::Settings::kReplicasBeforeName));
     }
     before.emplace(name, static_cast<uint8_t>(count));
+    if (value.is_object()) regions_before.emplace(name, *regions);
   }
-  return before;
+  table->SetBefore(settings.replicas_since(), before, regions_before);
+  return {};
 }
 
 Json Shown(node::BucketProperties properties) {
@@ -115,9 +119,9 @@ Result<node::BucketTable> BucketsOf(const cluster::Settings& settings) {
     if (Status ok = table.Set(bucket, properties); !ok) return std::unexpected(ok.error());
   }
   if (const auto* moved = settings.Find(cluster::Settings::kReplicasBeforeName)) {
-    const auto before = ReadReplicasBefore(moved->text);
-    if (!before) return std::unexpected(before.error());
-    table.SetBefore(settings.replicas_since(), *before);
+    if (Status ok = ReadReplicasBefore(settings, moved->text, &table); !ok) {
+      return std::unexpected(ok.error());
+    }
   }
   return table;
 }
@@ -126,14 +130,34 @@ std::map<std::string, uint8_t> ReplicasChanged(const node::BucketTable& before,
                                                const node::BucketTable& after,
                                                const std::set<std::string>& unused) {
   std::map<std::string, uint8_t> changed;
-  if (before.defaults().n != after.defaults().n) changed.emplace("", before.defaults().n);
+  const auto moves = [](const node::BucketProperties& from, const node::BucketProperties& to) {
+    return from.n != to.n || from.regions != to.regions;
+  };
+  if (moves(before.defaults(), after.defaults())) changed.emplace("", before.defaults().n);
   for (const auto* table : {&before, &after}) {
     for (const auto& [name, properties] : table->named()) {
-      const uint8_t n = before.Find(name).n;
-      if (n != after.Find(name).n && !unused.contains(name)) changed.emplace(name, n);
+      const node::BucketProperties& was = before.Find(name);
+      if (moves(was, after.Find(name)) && !unused.contains(name)) changed.emplace(name, was.n);
     }
   }
   return changed;
+}
+
+const node::BucketProperties& PropertiesNamed(const node::BucketTable& table,
+                                              const std::string& name) {
+  return name.empty() ? table.defaults() : table.Find(name);
+}
+
+std::string ReplicasBeforeSetting(const std::map<std::string, uint8_t>& changed,
+                                  const node::BucketTable& before, const node::BucketTable& after) {
+  Json setting = Json::object();
+  for (const auto& [name, n] : changed) {
+    const node::RegionShares& regions = PropertiesNamed(before, name).regions;
+    setting[name] = regions == PropertiesNamed(after, name).regions
+                        ? Json(n)
+                        : Json{{"n", n}, {"regions", node::FormatRegionShares(regions)}};
+  }
+  return setting.dump();
 }
 
 node::BucketTable BucketsInForce(const Config& config, const cluster::Settings& settings,

@@ -5,6 +5,7 @@
 //   bucket/carts      {"n":5,"conflict":"lww"}
 //   replicas_before   {"carts":3}              what n was before it was changed last; by the empty
 //                                              name that of bucket_defaults
+//                     {"carts":{"n":3,"regions":"eu"}}      where its regions have changed
 //
 // While nothing was ever decided, each node goes by its own configuration, which is also what the
 // first version is made of.
@@ -29,11 +30,17 @@ inline constexpr std::string_view kBucketPrefixName = "bucket/";
 
 // What the configuration says of buckets, as such settings.
 std::map<std::string, std::string> BucketSettingsOf(const Config& config);
-// Buckets that have another number of replicas in `after`, with that which they have in `before`;
+// Buckets that have another n or other regions in `after`, with the n that they have in `before`;
 // but for those that are `unused`.
 std::map<std::string, uint8_t> ReplicasChanged(const node::BucketTable& before,
                                                const node::BucketTable& after,
                                                const std::set<std::string>& unused);
+// Of the bucket, or by the empty name the defaults.
+const node::BucketProperties& PropertiesNamed(const node::BucketTable& table,
+                                              const std::string& name);
+// The value of replicas_before for these buckets.
+std::string ReplicasBeforeSetting(const std::map<std::string, uint8_t>& changed,
+                                  const node::BucketTable& before, const node::BucketTable& after);
 
 // The buckets that follow from the settings. kInvalidArgument: the text names what makes no sense.
 Result<node::BucketTable> BucketsOf(const cluster::Settings& settings);

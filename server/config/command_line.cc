@@ -36,8 +36,8 @@ Exit codes:
 
 // What was given; nothing where a flag was left out.
 struct Flags {
-  std::optional<std::string> config_file, name, host, listen, zone, data_dir, cluster, seeds,
-      durability, memory_limit, engine, pid_file, log_format, replaces;
+  std::optional<std::string> config_file, name, host, listen, zone, region, data_dir, cluster,
+      seeds, durability, memory_limit, engine, pid_file, log_format, replaces;
   std::optional<uint16_t> native, peer, resp, http, standalone, shard;
   std::optional<unsigned> cores;
   bool check = false;
@@ -55,6 +55,9 @@ void Define(CLI::App* app, Flags* flags) {
   app->add_option("--zone", flags->zone,
                   "Failure domain of this node, such as a rack or an availability zone (default: "
                   "from its seed entry)");
+  app->add_option("--region", flags->region,
+                  "Datacenter of this node, in a cluster that spans several (default: the only "
+                  "region)");
   app->add_option("--data-dir", flags->data_dir, "Data directory (default: eddy-data)");
   app->add_option("--cluster", flags->cluster, "Name of the cluster (default: eddy)");
   app->add_option("--seeds", flags->seeds,
@@ -108,6 +111,7 @@ void Apply(const Flags& flags, Config* config, std::vector<ConfigError>* errors)
   Override(flags.host, &config->host);
   Override(flags.listen, &config->listen);
   Override(flags.zone, &config->zone);
+  Override(flags.region, &config->region);
   Override(flags.data_dir, &config->data_dir);
   Override(flags.cluster, &config->cluster);
   Override(flags.pid_file, &config->pid_file);

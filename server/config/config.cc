@@ -122,6 +122,29 @@ Field StalenessField(std::string_view key, std::optional<node::StalenessTarget>*
           [target] { return *target ? (*target)->ToText() : "off"; }};
 }
 
+Field RegionsField(std::string_view key, node::RegionShares* target) {
+  return {key, "names of regions, each once and perhaps with its n, such as \"eu:3,us:2\"",
+          [target](const toml::node& given) {
+            const auto text = given.value_exact<std::string>();
+            const auto shares = text ? node::ParseRegionShares(*text) : std::nullopt;
+            if (shares) *target = *shares;
+            return shares.has_value();
+          },
+          [target] { return node::FormatRegionShares(*target); }};
+}
+
+Field HomeField(std::string_view key, std::string* target) {
+  return {key, "the name of a region, or \"none\"",
+          [target](const toml::node& given) {
+            const auto text = given.value_exact<std::string>();
+            const auto shares = text ? node::ParseRegionShares(*text) : std::nullopt;
+            if (!shares || shares->size() > 1 || text->contains(':')) return false;
+            *target = node::FormatRegionShares(*shares);
+            return true;
+          },
+          [target] { return *target; }};
+}
+
 // One of a few names.
 template <class Value, class Target>
 Field ChoiceField(std::string_view key, std::vector<std::pair<std::string_view, Value>> choices,
@@ -228,6 +251,9 @@ std::vector<Field> BucketFields(node::BucketProperties* bucket) {
       BytesField("bytes_max", 0, uint64_t{1} << 50, &bucket->bytes_max),
       SwitchField("closed", &bucket->closed),
       StalenessField("staleness", &bucket->staleness),
+      RegionsField("regions", &bucket->regions),
+      HomeField("home", &bucket->home),
+      NumberField("w_regions", 1, ring::kRegionsMax, &bucket->w_regions),
   };
 }
 
@@ -248,9 +274,10 @@ std::vector<Section> SectionsOf(Config* config) {
         PartitionsField("partitions", &config->partition_bits, &config->partitions_given)}},
       {"node",
        {TextField("name", &config->name), TextField("zone", &config->zone),
-        TextField("host", &config->host), TextField("data_dir", &config->data_dir),
-        TextField("pid_file", &config->pid_file), TextField("replaces", &config->replaces),
-        NumberField("weight", 1, ring::kMemberWeightMax, &config->weight),
+        TextField("region", &config->region), TextField("host", &config->host),
+        TextField("data_dir", &config->data_dir), TextField("pid_file", &config->pid_file),
+        TextField("replaces", &config->replaces),
+        NumberField("weight", 0, ring::kMemberWeightMax, &config->weight),
         NumberField("cores", 1, kCoresMax, &config->cores)}},
       {"doors",
        {TextField("listen", &config->listen), PortField("native", &config->native),
@@ -311,7 +338,8 @@ std::vector<Section> SectionsOf(Config* config) {
         NumberField("tree_age_hours", 0, 10 * 365 * 24, &config->tree_age_max),
         NumberField("scrub_hours", 0, 10 * 365 * 24, &config->scrub_period),
         NumberField("reap_minutes", 0, 10 * 365 * 24 * 60, &config->reap_after),
-        BytesField("hint_bytes_max", 1 << 20, uint64_t{1} << 44, &config->hint_bytes_max)}},
+        BytesField("hint_bytes_max", 1 << 20, uint64_t{1} << 44, &config->hint_bytes_max),
+        BytesField("outbox_bytes_max", 1 << 20, uint64_t{1} << 44, &config->outbox_bytes_max)}},
   };
 }
 
@@ -371,6 +399,15 @@ std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_
   }
   ring::Member self{.id = NodeId{0, 1}, .name = config->name, .zone = config->zone};
   self.doors.host = config->host;
+  self.region = ring::StoredRegionName(config->region);
+  if (config->region == node::BucketProperties::kNoHome) {
+    errors.push_back({"", "a region cannot be named 'none', which is a value of a bucket's home"});
+  }
+  if (config->weight == 0 && (config->seeds.empty() || config->region.empty())) {
+    errors.push_back({"",
+                      "weight = 0 makes the node an arbiter, which needs seeds and a region of its "
+                      "own: set region in [node], or a weight of 1 or more"});
+  }
   if (auto ok = ring::CheckMembers({self}); !ok) {
     errors.push_back({"", fmt::format("this node cannot be a member: {}", ok.error().text)});
   }

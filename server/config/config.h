@@ -39,9 +39,10 @@ struct Config {
   bool partitions_given = false;                          // otherwise CompleteConfig chooses
 
   // [node]
-  std::string name;  // required with seeds; "n1" without
-  std::string zone;  // as the seed has it, if the node is one of its own seeds
-  std::string host;  // where others reach it; the seed's host where not given
+  std::string name;    // required with seeds; "n1" without
+  std::string zone;    // as the seed has it, if the node is one of its own seeds
+  std::string region;  // as people name it; empty: the only one, or else the default region
+  std::string host;    // where others reach it; the seed's host where not given
   uint32_t weight = 100;
   unsigned cores = 1;    // server/config/cores.h
   std::string replaces;  // the member, lost for ever, in whose place the node comes; empty: none
@@ -124,6 +125,7 @@ struct Config {
   std::chrono::minutes reap_after{60};           // zero: never
   // How much is kept for each node that cannot be reached (storage/hint_ledger.h).
   uint64_t hint_bytes_max = storage::HintLedger::kBytesMaxDefault;
+  uint64_t outbox_bytes_max = uint64_t{1} << 30;
 
   // [bucket_defaults], [bucket.NAME]
   node::BucketTable buckets;

@@ -32,12 +32,16 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
      "node, the default is about 32 for each core of the seeds."},
     {"node", "name", "Unique name of this node. Required with seeds; n1 without."},
     {"node", "zone", "Failure domain, such as a rack. Replicas are spread across zones."},
+    {"node", "region",
+     "Datacenter of this node, fixed when it joins. Each region has its own replicas and quorums."},
     {"node", "host",
      "Address at which other nodes reach this node. A seed defaults to its seed entry."},
     {"node", "data_dir", "Directory for this node's data."},
     {"node", "pid_file", "File to write the process id to."},
     {"node", "replaces", "Name of a permanently lost member that this node replaces."},
-    {"node", "weight", "Relative share of the data that this node gets when it joins."},
+    {"node", "weight",
+     "Relative share of the data that this node gets when it joins. 0 makes it an arbiter, "
+     "which only votes."},
     {"node", "cores",
      "CPU cores to use. Each core runs as a member, with ports 100 above the previous one."},
     {"doors", "listen", "Address to listen on. Defaults to the node's host."},
@@ -119,6 +123,9 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
      "Interval at which all data is read to find corruption. 0 disables scrubbing."},
     {"background", "reap_minutes", "Minimum time to keep a tombstone. 0 keeps tombstones forever."},
     {"background", "hint_bytes_max", "Maximum size of the hints stored for each unreachable node."},
+    {"background", "outbox_bytes_max",
+     "Maximum size of the list of keys that wait for another region. Beyond it the node drops the "
+     "list, and compares its data with that region later."},
     {kBucketSection, "consistency",
      "An eventual bucket stays writable in a network partition. A linearizable bucket commits each "
      "write with Paxos and needs a majority."},
@@ -149,6 +156,14 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
     {kBucketSection, "staleness",
      "Freshness target. Nodes lower r while this share of reads is predicted to see a write this "
      "long after it."},
+    {kBucketSection, "regions",
+     "Regions that store the bucket, each perhaps with its own n, such as \"eu:3,us:2\". By "
+     "default "
+     "all of them, and the first one for a linearizable bucket."},
+    {kBucketSection, "home",
+     "Region that runs all commands while it can be reached, or \"none\". Colocated Redis "
+     "databases default to their first region, and other buckets to none."},
+    {kBucketSection, "w_regions", "Regions that must have a write before it is acknowledged."},
 });
 
 std::string Variable(std::string_view section, std::string_view key) {

@@ -38,6 +38,7 @@ Config ConfigOfCore(Config node, unsigned core) {
   *node.memory_limit_bytes /= node.cores;
   node.background_bytes_per_second /= node.cores;
   node.hint_bytes_max /= node.cores;
+  node.outbox_bytes_max /= node.cores;
   if (node.cores > 1) node.pid_file.clear();
   if (core == 1) return node;
   node.name += fmt::format(".core{}", core);

@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <optional>
+#include <ranges>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -21,6 +22,7 @@
 #include "server/http/http_page.h"
 #include "server/http/http_transaction.h"
 #include "server/insight/health.h"
+#include "server/insight/regions.h"
 #include "wire/admin.h"
 
 namespace eddy::server {
@@ -93,6 +95,21 @@ HttpReply FollowRefused(const Error& error) {
 }
 
 // Everything but the keys.
+// Other parameters than `lag` are ignored, because load balancers add their own.
+HttpReply TellReadiness(const wire::NodeStatus& status, std::string_view query) {
+  if (!status.ready) return TextReply(503, fmt::format("not ready: {}", status.reason));
+  for (const auto part : std::views::split(query, '&')) {
+    const std::string_view parameter(part.begin(), part.end());
+    if (!parameter.starts_with("lag=")) continue;
+    const auto most = ParseDuration(parameter.substr(parameter.find('=') + 1));
+    if (!most) return TextReply(400, "lag must be a duration, such as /readyz?lag=5s");
+    if (const auto why = insight::WhyBehind(status, *most)) {
+      return TextReply(503, fmt::format("not ready: {}", *why));
+    }
+  }
+  return TextReply(200, "ready");
+}
+
 HttpReply TellOf(Front* front, const HttpRequest& request, std::string_view client_address) {
   const std::string_view path = request.path();
   const bool known =
@@ -115,9 +132,7 @@ HttpReply TellOf(Front* front, const HttpRequest& request, std::string_view clie
     return {.type = "application/json",
             .body = StatusJson(front->StatusFor(client_address), front->layout())};
   }
-  const wire::NodeStatus status = front->Status();
-  return status.ready ? TextReply(200, "ready")
-                      : TextReply(503, fmt::format("not ready: {}", status.reason));
+  return TellReadiness(front->Status(), request.query());
 }
 
 }  // namespace

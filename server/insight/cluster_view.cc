@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "server/insight/regions.h"
+
 namespace eddy::insight {
 
 namespace {
@@ -24,13 +26,11 @@ Json DoorsObject(const ring::Doors& doors) {
 }
 
 Json NodeObject(const NodeView& view) {
-  Json object = {{"name", view.member.name},
-                 {"id", view.member.id.ToHex()},
-                 {"zone", view.member.zone},
-                 {"weight", view.member.weight},
-                 {"doors", DoorsObject(view.member.doors)},
-                 {"state", StateOf(view)},
-                 {"standing", StandingName(view.member.standing)}};
+  Json object = {
+      {"name", view.member.name},     {"id", view.member.id.ToHex()},
+      {"zone", view.member.zone},     {"region", ring::ShownRegionName(view.member.region)},
+      {"weight", view.member.weight}, {"doors", DoorsObject(view.member.doors)},
+      {"state", StateOf(view)},       {"standing", StandingName(view.member.standing)}};
   if (!view.status) {
     object["error"] = {{"code", CodeName(view.status.error().code)},
                        {"text", view.status.error().text}};
@@ -134,6 +134,7 @@ Json ToJson(const ClusterView& view, const Health& health, const Safety& safety)
           {"partitions_impaired", health.partitions_impaired},
           {"layout_version", view.layout.version()},
           {"layout_newest", view.first.layout_newest},
+          {"regions", ToJson(DescribeRegions(view.members))},
           {"nodes", std::move(nodes)}};
 }
 

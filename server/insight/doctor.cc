@@ -15,6 +15,7 @@
 #include "server/insight/diagnosis.h"
 #include "server/insight/doctor_access.h"
 #include "server/insight/doctor_keys.h"
+#include "server/insight/doctor_regions.h"
 
 namespace eddy::insight {
 
@@ -77,7 +78,7 @@ Advice AdviseSilent(const std::string& name, const std::vector<NodeFacts>& nodes
     const std::string core = member.name == machine ? machine + ".core1" : member.name;
     silent.insert(machines_answering.contains(machine) ? core : machine);
   }
-  if (ring::IsMajorityOfMachines(members, answering)) {
+  if (HasRegions(nodes) || ring::IsMajorityOfMachines(members, answering)) {
     return {
         "restart the node and it catches up by itself; if its disk is lost, start a replacement "
         "with an empty data directory and --replace {}",
@@ -94,7 +95,10 @@ void ExamineNodes(Diagnosis* diagnosis, std::string& good) {
   good = fmt::format("all {} nodes are up and ready", diagnosis->nodes().size());
   for (const NodeFacts& node : diagnosis->nodes()) {
     const wire::MemberStatus& member = node.view.member;
-    if (!node.view.status) {
+    // ExamineRegions has one finding for all nodes of such a region.
+    if (IsRegionSilent(diagnosis->nodes(), member.region)) {
+      good = "all nodes are up and ready, except in the regions below";
+    } else if (!node.view.status) {
       diagnosis->Problem(fmt::format("{}: {}", member.name, node.view.status.error().text),
                          AdviseSilent(member.name, diagnosis->nodes()));
     } else if (!node.view.status->ready) {
@@ -263,8 +267,9 @@ void ExamineLayout(Diagnosis* diagnosis, std::string& good) {
   for (const NodeFacts& node : diagnosis->nodes()) {
     ++members;
     const wire::MemberStatus& member = node.view.member;
-    if (member.zone.empty()) without_zone.push_back(member.name);
-    weight_of_zone[member.zone] += member.weight;
+    const bool is_arbiter = member.weight == 0 && !member.region.empty();
+    if (member.zone.empty() && !is_arbiter) without_zone.push_back(member.name);
+    if (!is_arbiter) weight_of_zone[member.zone] += member.weight;
     if (!node.view.status) continue;
     partitions = std::max<uint64_t>(partitions, node.view.status->partitions);
     reading.insert(node.view.status->layout_version);
@@ -277,7 +282,7 @@ void ExamineLayout(Diagnosis* diagnosis, std::string& good) {
           diagnosis->Warning(
               fmt::format("{} has a pending membership change: {}", member.name, text),
               "a majority of the members must be up to commit it");
-        } else {
+        } else if (!AsksForNewRegion(diagnosis->nodes(), node, text)) {
           diagnosis->Warning(fmt::format("{} asks to join", text),
                              {"to admit it, run: {}", Command("eddyctl cluster join {}", text)});
         }
@@ -460,6 +465,9 @@ void ExamineNetwork(Diagnosis* diagnosis, std::string&) {
       const auto is_it = [&](const NodeFacts& other) {
         return other.view.member.id == seen.id && other.view.ready();
       };
+      if (seen.region != node.view.member.region &&
+          IsLinkCut(diagnosis->nodes(), node.view.member.region, seen.region))
+        continue;
       if (seen.reachable || std::ranges::none_of(diagnosis->nodes(), is_it)) continue;
       diagnosis->Problem(
           fmt::format("{} cannot reach {}, which is ready", node.view.member.name, seen.name),
@@ -512,11 +520,17 @@ void ExamineSpeed(Diagnosis* diagnosis, std::string&) {
   };
   // Whoever is slow finds others slow: what it says of them counts for nothing.
   std::set<std::string> sure;
+  // Members of other regions are slow because they are far away.
+  const auto region_of = [&](const std::string& name) {
+    const auto name_of = [](const NodeFacts& node) { return node.view.member.name; };
+    return std::ranges::find(diagnosis->nodes(), name, name_of)->view.member.region;
+  };
   const auto look = [&](const std::string& name) {
     Slow slow;
     for (const NodeFacts& observer : diagnosis->nodes()) {
       const std::string& by = observer.view.member.name;
       if (by != name && sure.contains(by)) continue;
+      if (observer.view.member.region != region_of(name)) continue;
       bool found = false;
       for (const auto& [figure, work] :
            {std::pair("read_us", "reads"), std::pair("write_us", "writes")}) {
@@ -585,6 +599,9 @@ void TakeProcess(Json process, milliseconds asked, milliseconds answered, NodeFa
 std::vector<Finding> Diagnose(const std::vector<NodeFacts>& nodes, std::string_view version) {
   Diagnosis diagnosis(nodes);
   diagnosis.Subject("nodes", "", [&](std::string& good) { ExamineNodes(&diagnosis, good); });
+  if (ConcernsRegions(nodes)) {
+    diagnosis.Subject("regions", "", [&](std::string& good) { ExamineRegions(&diagnosis, good); });
+  }
   diagnosis.Subject("network", "every node reaches every other",
                     [&](std::string& good) { ExamineNetwork(&diagnosis, good); });
   diagnosis.Subject("speed", "no node is much slower than the others",

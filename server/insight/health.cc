@@ -9,6 +9,7 @@
 
 #include "base/figures.h"
 #include "ring/machine.h"
+#include "server/insight/regions.h"
 #include "server/insight/safety.h"
 
 namespace eddy::insight {
@@ -223,6 +224,7 @@ std::vector<NodeView> SeenBy(const wire::NodeStatus& status, const ring::Layout&
 }
 
 Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views) {
+  if (SpansRegions(views)) return JudgeRegions(layout, views);
   const std::set<std::set<NodeId>> reach = WithinReach(views);
   const bool cut = reach.size() > 1;
   const std::set<std::set<NodeId>> writable = WritableWithinReach(views);

@@ -12,6 +12,7 @@
 
 #include "base/figures.h"
 #include "ring/machine.h"
+#include "server/insight/regions.h"
 
 namespace eddy::insight {
 
@@ -93,6 +94,7 @@ std::string SayTolerance(const Tolerance& tolerance, uint32_t zones, std::string
 }  // namespace
 
 Safety JudgeSafety(const ring::Layout& layout, const std::vector<NodeView>& views) {
+  if (SpansRegions(views)) return JudgeSafety(layout, ViewsIn(views, RegionOf(layout, views)));
   Safety safety;
   // Reads and writes are served as far as each node reaches; kept is what is there, whoever reaches
   // it now.
@@ -113,7 +115,7 @@ Safety JudgeSafety(const ring::Layout& layout, const std::vector<NodeView>& view
   // One that shares nothing has nothing to be proven.
   if (views.size() == 1) proven = true, safety.equal_seconds_ago = 0, safety.unproven.clear();
   if (!proven) safety.equal_seconds_ago.reset();
-  for (const ring::Member& member : layout.members()) zones.insert(member.zone);
+  for (const NodeView& view : views) zones.insert(view.member.zone);
   zones.erase("");
   safety.zones = static_cast<uint32_t>(zones.size());
 

@@ -5,6 +5,8 @@
 
 #include <fmt/core.h>
 
+#include "ring/region.h"
+
 namespace eddy::server {
 
 namespace {
@@ -45,6 +47,18 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"records_rolled_back",
      "Records copied from the other replicas at startup, to undo commands that were resent."},
     {"hung_peers", "Times a majority found another node hung, so that its keys got other leaders."},
+    {"parcels_sent", "Batches of records that this node sent to other regions."},
+    {"parcel_bytes_sent", "Compressed size of the batches that this node sent to other regions."},
+    {"parcel_records_sent", "Records that this node sent to other regions."},
+    {"parcel_records_received", "Records that this node received from other regions."},
+    {"parcel_records_refused",
+     "Records that another region could not store, because their siblings are too large together."},
+    {"notes_taken_over",
+     "Writes that this node queued for another region because their coordinator did not send "
+     "them."},
+    {"outbox_overflows", "Times this node dropped its outbox for a region (outbox_bytes_max)."},
+    {"home_changes",
+     "Times this node moved the commands of buckets with a home to another region."},
     {"late_replies", "Replies that arrived after their operation had finished."},
     {"retries_recognised",
      "Client retries that were recognised by their request id and not applied twice."},
@@ -271,6 +285,35 @@ std::string_view CounterHelp(std::string_view counter) {
   return found == kCounterDescriptions.end() ? std::string_view() : found->help;
 }
 
+static void AddRegionLinks(MetricsPage* page, const wire::NodeStatus& status) {
+  const auto each_link = [&](auto sample) {
+    for (const wire::RegionLink& link : status.links) {
+      const std::string from = ring::ShownRegionName(link.from);
+      const std::string to = ring::ShownRegionName(link.to);
+      sample(MetricsPage::Labels{{"from", from}, {"to", to}}, link);
+    }
+  };
+  page->Family("eddy_region_lag_seconds", "gauge",
+               "The second region has every write that the first one acknowledged longer ago than "
+               "this. Absent while that is unknown. Labels: from, to.");
+  each_link([&](MetricsPage::Labels labels, const wire::RegionLink& link) {
+    if (link.lag_ms) page->SampleSeconds(labels, *link.lag_ms * 1000);
+  });
+  page->Family("eddy_region_lag_known", "gauge",
+               "1 if this node knows eddy_region_lag_seconds for the pair. Labels: from, to.");
+  each_link([&](MetricsPage::Labels labels, const wire::RegionLink& link) {
+    page->Sample(labels, link.lag_ms ? 1 : 0);
+  });
+  page->Family("eddy_outbox_bytes", "gauge",
+               "Size of this node's list of keys that wait for another region. Labels: from, to.");
+  const auto self = std::ranges::find(status.members, status.node, &wire::MemberStatus::id);
+  each_link([&](MetricsPage::Labels labels, const wire::RegionLink& link) {
+    if (self != status.members.end() && self->region == link.from) {
+      page->Sample(labels, link.outbox_bytes);
+    }
+  });
+}
+
 void AddStatus(MetricsPage* page, const wire::NodeStatus& status) {
   page->Family("eddy_node_info", "gauge",
                "Always 1. Identifies the node. Labels: cluster, node, software.");
@@ -304,6 +347,7 @@ void AddStatus(MetricsPage* page, const wire::NodeStatus& status) {
     if (member.id == status.node) continue;
     page->Sample({{"peer", member.name}, {"zone", member.zone}}, member.reachable ? 1 : 0);
   }
+  AddRegionLinks(page, status);
   for (const wire::Counter& counter : status.counters) {
     // Not a total, but how it is now.
     if (constexpr std::string_view kNow = "now_"; counter.name.starts_with(kNow)) {

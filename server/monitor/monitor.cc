@@ -32,7 +32,11 @@ void AddMembersToStatus(const MonitoredParts& parts, wire::NodeStatus* status) {
   status->layout_newest = newest.version();
   // In the order of their ids, those of either.
   std::map<NodeId, std::pair<const ring::Member*, const ring::Member*>> members;
-  for (const ring::Member& member : read.members()) members[member.id].first = &member;
+  // In the node's own copy the members of other regions have no weight.
+  const ring::Layout* const whole = layouts != nullptr ? layouts->Find(read.version()) : nullptr;
+  for (const ring::Member& member : (whole != nullptr ? *whole : read).members()) {
+    members[member.id].first = &member;
+  }
   for (const ring::Member& member : newest.members()) members[member.id].second = &member;
   std::map<NodeId, uint32_t> places;
   for (const auto& [id, known] : members) {
@@ -49,7 +53,8 @@ void AddMembersToStatus(const MonitoredParts& parts, wire::NodeStatus* status) {
                                .standing = now == nullptr      ? wire::Standing::kRemoved
                                            : now->leaving      ? wire::Standing::kLeaving
                                            : before == nullptr ? wire::Standing::kJoining
-                                                               : wire::Standing::kMember});
+                                                               : wire::Standing::kMember,
+                               .region = member.region});
   }
   for (uint32_t i = 0; i < read.partition_count(); ++i) {
     const ring::PartitionId partition{i};
@@ -57,6 +62,30 @@ void AddMembersToStatus(const MonitoredParts& parts, wire::NodeStatus* status) {
       status->owners.push_back(places.at(read.member(owner).id));
     }
     if (read.member(read.OwnerOf(partition)).id == node.id()) ++status->partitions_owned;
+  }
+}
+
+void AddRegionsToStatus(const MonitoredParts& parts, Now now, wire::NodeStatus* status) {
+  const ring::LayoutHistory* const layouts = parts.cluster.layouts();
+  if (layouts == nullptr || !layouts->has_regions()) return;
+  const ring::Layout& newest = layouts->newest();
+  const node::RegionsReport report = parts.shard.node().ReportRegions(now);
+  for (const ring::Layout::Region& region : newest.regions()) {
+    status->regions.push_back(region.name());
+    if (ring::HasRegion(report.replaced_homes, region.id())) {
+      status->replaced_homes.push_back(region.name());
+    }
+  }
+  for (const node::RegionsReport::Link& link : report.links) {
+    const ring::Layout::Region* const from = newest.FindRegion(link.from);
+    const ring::Layout::Region* const to = newest.FindRegion(link.to);
+    if (from == nullptr || to == nullptr) continue;
+    wire::RegionLink& shown =
+        status->links.emplace_back(wire::RegionLink{.from = from->name(),
+                                                    .to = to->name(),
+                                                    .outbox_bytes = link.outbox_bytes,
+                                                    .has_gap = link.has_gap});
+    if (link.lag) shown.lag_ms = std::chrono::ceil<std::chrono::milliseconds>(*link.lag).count();
   }
 }
 
@@ -163,6 +192,7 @@ wire::NodeStatus Monitor::Status() const {
   status.layout_version = node.layout().version();
   status.partitions = node.layout().partition_count();
   AddMembersToStatus(parts_, &status);
+  AddRegionsToStatus(parts_, context_.clock.Read(), &status);
   const storage::EngineEstimate estimate = parts_.engine.Estimate();
   status.keys_estimate = estimate.data_keys;
   status.data_bytes = estimate.data_bytes;

@@ -47,6 +47,7 @@ class FaultTable {
     uint64_t dropped = 0;
     uint64_t lost = 0;
     uint64_t delayed = 0;
+    uint64_t delayed_bytes = 0;  // of the delayed messages that were sent over connections
   };
 
   static constexpr size_t kRulesMax = 256;
@@ -69,6 +70,7 @@ class FaultTable {
   // Whether no connection with that address can be made: nothing passes one of the two ways.
   bool Cuts(std::string_view host, uint16_t port) const;
 
+  void NoteDelayedSent(size_t bytes) { counters_.delayed_bytes += bytes; }
   const Counters& counters() const { return counters_; }
 
  private:

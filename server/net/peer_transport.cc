@@ -388,6 +388,7 @@ void PeerTransport::TickFaults(Link* link, MonotonicTime now) {
     if (!message) break;
     std::string_view frame;
     SendNow(link, *message, &frame);
+    options_.faults->NoteDelayedSent(frame.size());
   }
   // How long it has waited in the gate, the gate knows.
   if (options_.input_age != nullptr) options_.input_age->Use(std::nullopt);

@@ -79,6 +79,14 @@ bool ReadStreams(const RespCall& call, std::span<const std::string_view> words, 
 // Answers the error, and returns nothing.
 std::optional<StreamRead> ReadStreamRead(const RespCall& call) {
   const bool in_group = call.command.name == "XREADGROUP";
+  if (const std::string bucket = in_group ? call.Request({}).bucket : "";
+      in_group && call.front.RunsInSeveralRegions(bucket)) {
+    call.Error(fmt::format(
+        "ERR a consumer group would skip the entries of other regions: use a database from 1 to "
+        "15, or give this one a home with 'eddyctl bucket set {} home=REGION'",
+        bucket));
+    return std::nullopt;
+  }
   const auto words = call.arguments;
   StreamRead read;
   for (size_t at = 1; at < words.size(); ++at) {

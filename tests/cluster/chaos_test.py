@@ -32,9 +32,18 @@ class ChaosTest(unittest.TestCase):
             with open(os.path.join(folder, "report.html"), encoding="utf-8") as file:
                 self.assertIn('"verdict":"KEPT', file.read())
 
+    def test_promises_hold_while_regions_are_cut_off_and_killed(self):
+        with tempfile.TemporaryDirectory() as folder:
+            command = [EDDYCTL, "chaos", "--regions", "2", "--seconds", str(SECONDS), "--seed", "1", "--report", folder, "--json"]
+            ended = subprocess.run(command, capture_output=True, timeout=SECONDS + 240)
+        self.assertEqual(ended.returncode, OK, ended.stderr.decode())
+        report = json.loads(ended.stdout)
+        self.assertGreater(report["writes_acknowledged"], 200)
+        self.assertLessEqual({"region kill", "region cut"}, {fault["kind"] for fault in report["faults"]})
+
     def test_mistakes_are_named(self):
         for words, text in ((("--nodes", "2"), b"--nodes"), (("--seconds", "0"), b"--seconds"),
-                            (("--eddyd", "/nowhere"), b"/nowhere"),
+                            (("--eddyd", "/nowhere"), b"/nowhere"), (("--regions", "2", "--nodes", "4"), b"--regions"),
                             (("--compose", "docker"), b"--docker"), (("--docker", "--eddyd", "eddyd"), b"--eddyd")):
             ended = subprocess.run([EDDYCTL, "chaos", *words], capture_output=True, timeout=60)
             self.assertEqual(ended.returncode, USAGE, ended)

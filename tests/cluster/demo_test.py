@@ -50,6 +50,15 @@ class DemoTest(unittest.TestCase):
         self.assertIn("their data is deleted", rest)
         self.assertEqual(os.listdir(self.folder), [])
 
+    def test_a_region_is_cut_off_and_healed(self):
+        process = self.demo("--regions", "2")
+        self.say(process, "\\cut asia", "name one region: eu or us")
+        self.say(process, "\\cut us", r"Cut off from each other: n4,n5,n6 \| n1,n2,n3")
+        harness.wait_until(lambda: "down" in self.say(process, "region list", "^us +eu"), "the link to be down")
+        self.say(process, "\\heal", "restored")
+        harness.wait_until(lambda: "down" not in self.say(process, "region list", "^us +eu"), "the link to be up")
+        self.end(process)
+
     def test_kill_partition_siblings_heal(self):
         process = self.demo("--nodes", "5", "--rate", "300")
         self.say(process, "get key:50 --bucket demo --json", "value 50")

@@ -65,6 +65,27 @@ class UpgradeTest(unittest.TestCase):
             with self.subTest(os.path.basename(os.path.dirname(path))):
                 self.check(os.path.dirname(path), records)
 
+    def test_regions_send_the_outboxes_that_every_earlier_version_has_left(self):
+        known = sorted(glob.glob(os.path.join(GOLDEN, "*", "regions.json")))
+        self.assertTrue(known)
+        for path in known:
+            # Without anti-entropy, only the outboxes can bring the writes across.
+            with self.subTest(path), Cluster(2, start=False, environment={"EDDY_BACKGROUND_ANTI_ENTROPY_SECONDS": "0"}) as cluster:
+                for node, region in zip(cluster.nodes, ("eu", "us")):
+                    node.region = region
+                    shutil.copytree(os.path.join(os.path.dirname(path), node.name), node.directory)
+                    inspected = subprocess.run([harness.EDDYCTL, "inspect", node.directory], capture_output=True, timeout=60)
+                    self.assertEqual(inspected.returncode, OK, inspected)
+                cluster.start()
+                with open(path, encoding="utf-8") as file:
+                    replies = json.load(file)
+                for node in cluster.nodes:
+                    with node.resp() as client:
+                        for command, reply in replies:
+                            expected = reply.encode() if isinstance(reply, str) else reply
+                            harness.wait_until(lambda: client.ask(*command) == expected, f"{command} to give {reply} at {node.name}")
+                    self.assertEqual(node.get("key", "--bucket", "resident"), "only in eu")
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

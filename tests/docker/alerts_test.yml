@@ -18,6 +18,29 @@ tests:
       - {eval_time: 10m, alertname: EddyNoNodeToSpare}
       - {eval_time: 10m, alertname: EddyPeerUnreachable}
 
+  - name: a region is behind, and the lag of another is unknown
+    interval: 1m
+    input_series:
+      - {series: 'eddy_region_lag_seconds{instance="n1",from="eu",to="us"}', values: '0+60x20'}
+      - {series: 'eddy_region_lag_seconds{instance="n4",from="eu",to="us"}', values: '60+60x20'}
+      - {series: 'eddy_region_lag_seconds{instance="n1",from="us",to="eu"}', values: '0+60x20'}
+      - {series: 'eddy_region_lag_seconds{instance="n4",from="us",to="eu"}', values: '0.1x20'}
+      - {series: 'eddy_region_lag_known{instance="n1",from="eu",to="us"}', values: '1x20'}
+      - {series: 'eddy_region_lag_known{instance="n4",from="eu",to="us"}', values: '0x20'}
+      - {series: 'eddy_region_lag_known{instance="n1",from="ap",to="eu"}', values: '0x20'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: EddyRegionBehind}
+      - eval_time: 4m
+        alertname: EddyRegionBehind
+        exp_alerts: [{exp_labels: {severity: warning, from: eu, to: us},
+                      exp_annotations: {summary: "Region us is 4m 0s behind eu",
+                                        description: "Losing eu now would lose its writes of that time. eddyctl region list shows whether the link is down or too slow."}}]
+      - eval_time: 6m
+        alertname: EddyRegionLagUnknown
+        exp_alerts: [{exp_labels: {severity: warning, from: ap, to: eu},
+                      exp_annotations: {summary: "The lag from region ap to eu is unknown",
+                                        description: "Start the nodes that are down (eddyctl status). While a new region is being filled, this is normal."}}]
+
   - name: two nodes are down
     interval: 1m
     input_series:

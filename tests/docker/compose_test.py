@@ -298,5 +298,24 @@ class ChaosTest(unittest.TestCase):
         self.assertIn("docker does not answer: start dockerd", ended.stderr)
 
 
+class RegionsTest(unittest.TestCase):
+    def test_a_region_serves_while_the_other_is_dead(self):
+        def regions(*words):
+            return must(*compose_program(), "-p", PROJECT + "regions", "-f", "docker/regions.yml", *words)
+
+        def ask(k, *words):
+            return run("redis-cli", "-p", "1837%d" % k, *words).stdout.strip()
+
+        self.addCleanup(regions, "down", "-v", "-t", "1")
+        regions("up", "-d", "--no-build")
+        harness.wait_until(lambda: ask(1, "SET", "before", "1") == "OK", "eu to take a write", 90)
+        harness.wait_until(lambda: ask(4, "GET", "before") == "1", "us to have it", 90)
+        self.assertRegex(regions("run", "--rm", "-T", "eddyctl", "region", "list"), r"eu +3 +\d +data, first")
+        regions("kill", "eu1", "eu2", "eu3")
+        self.assertEqual(ask(4, "SET", "meanwhile", "2"), "OK")
+        regions("start", "eu1", "eu2", "eu3")
+        harness.wait_until(lambda: ask(1, "GET", "meanwhile") == "2", "eu to catch up", 90)
+
+
 if __name__ == "__main__":
     unittest.main(verbosity=2)

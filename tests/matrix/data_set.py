@@ -29,6 +29,14 @@ BUCKETS = {
     "fresh": {"n": 3, "w": 3, "staleness": "99% @ 10ms"},
     "archive": {"closed": True},
 }
+# What buckets get with a second region, us (regions.py).
+REGION_PROPERTIES = {
+    "redis:2": {"home": "us"},
+    "redis:3": {"w_regions": 2},
+    "default": {"home": "none"},
+    "profiles": {"regions": "us"},
+    "tuned": {"regions": "default:3,us:2"},
+}
 
 # `rules` are in the form in which Redis lists them.
 User = namedtuple("User", "password rules")

@@ -10,7 +10,7 @@ import tempfile
 import unittest
 
 import transactions
-from data_set import BUCKETS, DataSet, creation_steps, mismatch, wait_for_settings
+from data_set import BUCKETS, REGION_PROPERTIES, DataSet, creation_steps, mismatch, wait_for_settings
 from deployment import Deployment, Resp, harness, wait_until
 from values import BINARY, CHUNKED, MODELS, YEAR_2100_MS, Plain
 from verifier import Damage, change_keys, verify, verify_reads
@@ -36,7 +36,8 @@ class CoverageTest(unittest.TestCase):
         described = subprocess.run([harness.EDDYCTL, "config", "describe", "bucket", "--json"], capture_output=True, check=True)
         for setting in json.loads(described.stdout)["settings"]:
             with self.subTest(setting["key"]):
-                used = {properties[setting["key"]] for properties in BUCKETS.values() if setting["key"] in properties}
+                used = {properties[setting["key"]] for properties in (*BUCKETS.values(), *REGION_PROPERTIES.values())
+                        if setting["key"] in properties}
                 self.assertTrue(used - {setting["default"]}, ADD_IT)
                 # A crash loses writes that are only in memory, and the matrix crashes nodes.
                 choices = set(re.findall(r'"([a-z]\w*)"', setting["expects"])) - {setting["default"], "memory"}

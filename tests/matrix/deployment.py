@@ -8,6 +8,7 @@ import socket
 import ssl
 import subprocess
 import sys
+import time
 import urllib.parse
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
@@ -17,6 +18,7 @@ from harness import RespError, wait_until  # noqa: E402
 
 SECONDS = 120
 CORE_PORT_STEP = 100
+ONE_REGION = ("",) * 3
 
 
 # Database 0 of the standalone port.
@@ -81,9 +83,11 @@ def quoted(name):
 class Deployment:
     """Three nodes at first. A context manager that ends all of them and removes their folder."""
 
-    def __init__(self, programs=harness.BIN):
-        """`programs`: the folder of the eddyd and the eddyctl to use."""
-        self.cluster = harness.Cluster(3, flags=("--enable-fault-injection",), start=False)
+    def __init__(self, programs=harness.BIN, regions=ONE_REGION):
+        """`programs`: the folder of the eddyd and the eddyctl to use. `regions`: that of each node."""
+        self.cluster = harness.Cluster(len(regions), flags=("--enable-fault-injection",), start=False)
+        for node, region in zip(self.cluster.nodes, regions):
+            node.region = region
         self.folder = self.cluster.folder
         self.nodes = list(self.cluster.nodes)  # the members; the cluster also lists the nodes that have left
         self.cluster.eddyd, self.eddyctl = os.path.join(programs, "eddyd"), os.path.join(programs, "eddyctl")
@@ -186,6 +190,18 @@ class Deployment:
         for node in self.nodes:
             wait_until(lambda: reaches_all(node), f"{node.name} to reach {self.member_names()}", SECONDS, every=0.1)
         self.ctl("cluster", "wait")
+
+    def wait_for_regions(self):
+        """Waits until each region has all that the others have acknowledged by now."""
+        began = time.monotonic()
+
+        def have_all():
+            age_ms = 1000 * (time.monotonic() - began)
+            links = [link for region in self.ctl_json("region", "list")["regions"] for link in region["links"]]
+            return all(link["lag_ms"] is not None and link["lag_ms"] < age_ms for link in links)
+
+        if len({node.region for node in self.nodes}) > 1:
+            wait_until(have_all, "the regions to catch up", SECONDS)
 
     def uses_tls(self):
         return self.settings.get("EDDY_TLS_CLIENTS") == "require"

@@ -9,7 +9,7 @@ import shutil
 import tempfile
 
 from data_set import log_in, run_steps, wait_for_settings
-from deployment import Deployment, RespError, harness, quoted, wait_until
+from deployment import ONE_REGION, Deployment, RespError, harness, quoted, wait_until
 from values import Hash, List, Set, SortedSet, Step, Stream, String
 from verifier import require_none, verify, verify_reads
 
@@ -33,9 +33,9 @@ def create_backup(deployment):
     return folder
 
 
-def restore_into_empty_cluster(folder, data):
+def restore_into_empty_cluster(folder, data, regions=ONE_REGION):
     """`data` is the state at the time of the backup."""
-    with Deployment() as target:
+    with Deployment(regions=regions) as target:
         target.ctl("backup", "restore", folder)
         log_in(target)
         wait_for_settings(target)
@@ -96,6 +96,7 @@ def export_and_import(deployment, data):
 
 def add_node(deployment):
     node = deployment.cluster.add()
+    node.region = deployment.nodes[0].region
     deployment.start(node)
     deployment.nodes.append(node)
     deployment.wait_healthy()
@@ -122,7 +123,7 @@ def join(deployment, data):
 
 @operation
 def leave(deployment, data):
-    if len(deployment.nodes) == 3:
+    if sum(node.region == deployment.nodes[0].region for node in deployment.nodes) == 3:
         add_node(deployment)
     change_members(deployment, "leave", deployment.nodes[0])
     retire(deployment, deployment.nodes[0])
@@ -132,6 +133,7 @@ def leave(deployment, data):
 @operation
 def replace_running_node(deployment, data):
     old, new = deployment.nodes[0], deployment.cluster.add()
+    new.region = old.region
     deployment.launch(new, settings={"EDDY_AUTO_JOIN": "false"})
     wait_until(lambda: len(deployment.ctl_json("members")["askers"]) == deployment.cores, f"{new.name} to ask to join", every=0.1)
     change_members(deployment, "replace", old, new)

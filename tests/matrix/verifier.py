@@ -28,11 +28,13 @@ def verify(deployment, data, degraded=False):
     first, second = rotated_nodes(deployment, data)[1:]
     values = [value for value in data.values if not (degraded and data.needs_every_replica(value.bucket))]
     require_none(change_keys(deployment, data, values, first))
+    deployment.wait_for_regions()
     require_none(read_by_resp(deployment, data, second))
 
 
 def verify_reads(deployment, data):
     """Reads everything and changes nothing, although reading finishes transactions and repairs replicas. Raises Damage."""
+    deployment.wait_for_regions()
     data.verifications += 1
     first, second, third = rotated_nodes(deployment, data)
     require_none(read_by_resp(deployment, data, first) + read_by_http(deployment, data, second) + read_by_native(deployment, data, third)
@@ -47,7 +49,9 @@ def require_none(problems):
 
 def rotated_nodes(deployment, data):
     """Each verification gives the nodes other roles."""
-    return [deployment.nodes[(data.verifications + number) % len(deployment.nodes)] for number in range(3)]
+    # With regions of three nodes each, they are never all in one.
+    step = 2 if len({node.region for node in deployment.nodes}) > 1 else 1
+    return [deployment.nodes[(data.verifications + step * number) % len(deployment.nodes)] for number in range(3)]
 
 
 def compare(what, found, expected):

@@ -52,7 +52,7 @@ class Bench {
     lease_ = identity->lease;
     trees_.emplace(storage::TreeKeeper::Options{.partition_bits = layout_.partition_bits(),
                                                 .replicas_of = [buckets](std::string_view bucket) {
-                                                  return buckets.Find(bucket).replicas().byte();
+                                                  return buckets.Find(bucket).replicas().tree();
                                                 }});
     store_.emplace(&engine_, lease_, &*trees_);
     identity->layouts = ring::LayoutHistory(layout_).Encode();

@@ -6,6 +6,7 @@
 #include <gmock/gmock.h>
 
 #include "node/hang_detector.h"
+#include "node/regions/outbox.h"
 #include "node/requests/inbox.h"
 #include "node/requests/write_router.h"
 #include "node/resend/batch_journal.h"
@@ -70,7 +71,8 @@ class HandoverTest : public ::testing::Test {
             .router = router_,
             .hangs = hangs_,
             .receipts = receipts_,
-            .journal = journal_};
+            .journal = journal_,
+            .outbox = outbox_};
   }
 
   // Hands over a partition of two rows, which their replicas hold. The store removes so many and
@@ -117,6 +119,7 @@ class HandoverTest : public ::testing::Test {
   HangDetector hangs_;
   Receipts receipts_{{}};
   BatchJournal journal_{1, {}};
+  Outbox outbox_{1, {}};
   WriteRouter router_{&peers_, 1};
   Staleness staleness_;
   Topology topology_;

@@ -238,7 +238,7 @@ TEST(Layout, TakesFromAFlippedBitAnErrorOrAWholeLayout) {
 
 TEST(Layout, RefusesANewerFormatByName) {
   std::string bytes = RandomLayout(1).Encode();
-  bytes[0] = 3;
+  bytes[0] = 4;
   const Result<Layout> decoded = Layout::Decode(bytes);
   ASSERT_FALSE(decoded.has_value());
   EXPECT_EQ(decoded.error().code, Code::kWrongCluster);

@@ -21,6 +21,7 @@ eddy_library(eddy_sim
           member_judge.cc
           cache_judge.cc
           range_judge.cc
+          region_bugs.cc region_judge.cc region_plan.cc region_world.cc
           redis_clients.cc redis_protocol.cc redis_workload.cc sim_server.cc
           workload.cc ${generated}
   LINKS eddy_resp eddy_changes eddy_cluster eddy_node eddy_storage eddy_wire eddy_ring eddy_lattice eddy_types eddy_base fmt::fmt)

@@ -15,6 +15,7 @@
 #include "ring/token.h"
 #include "storage/key.h"
 #include "tests/simulator/cluster_world.h"
+#include "tests/simulator/region_world.h"
 #include "tests/simulator/replica_changes.h"
 
 namespace eddy::sim {
@@ -529,6 +530,8 @@ bool Cluster::Rot(NodeIndex node) {
   return true;
 }
 
-Report RunWorld(const RunOptions& options) { return Cluster(options).Run(); }
+Report RunWorld(const RunOptions& options) {
+  return options.plan.regions ? RunRegionWorld(options) : Cluster(options).Run();
+}
 
 }  // namespace eddy::sim

@@ -59,7 +59,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   // FaultTarget.
   Network& network() override { return *network_; }
   SimNode& node(NodeIndex index) override { return *nodes_[index.value]; }
-  Workload& workload() override { return *workload_; }
+  void LoseReplies(bool lose) override { workload_->LoseReplies(lose); }
   void TakeDown(NodeIndex node, Fault how) override;
   void BringUp(NodeIndex node) override { ScheduleStart(node, Duration{}); }
   bool Healthy() const override;

@@ -45,6 +45,7 @@ struct Options {
   std::vector<std::string> without;
   std::string focus;
   bool linearizable = false;
+  bool regions = false;
   std::vector<std::string> scenarios;
   uint64_t minutes = 0;
   unsigned jobs = 0;  // 0: one a core
@@ -86,6 +87,7 @@ RunOptions RunOptionsOf(const Options& options, uint64_t seed) {
   run.plan.focus = options.focus;
   run.plan.linearizable = options.linearizable;
   run.bug = PlantedOf(options);
+  run.plan.regions = options.regions || IsOfRegions(run.bug);
   run.listener = ListenerOf(options);
   return run;
 }
@@ -163,6 +165,7 @@ std::string Reproduction(const RunOptions& run) {
   if (!without.empty()) command += " --without " + without;
   if (!run.plan.focus.empty()) command += " --focus " + run.plan.focus;
   if (run.plan.linearizable) command += " --linearizable";
+  if (run.plan.regions) command += " --regions";
   if (run.bug != PlantedBug::kNone) {
     command += fmt::format(" --plant {}", kPlantedBugNames[static_cast<size_t>(run.bug)]);
   }
@@ -376,6 +379,8 @@ void AddRedisOptions(CLI::App* app, Options* options) {
   app->add_option("--focus", options->focus,
                   "Give every seed Redis clients and this single kind of fault")
       ->check(CLI::IsMember(focuses));
+  app->add_flag("--regions", options->regions,
+                "Simulate two or three regions, whose links are slow and get cut");
   app->add_flag("--linearizable", options->linearizable,
                 "Give every seed with an ordered network Redis clients of a linearizable database");
 }

@@ -100,8 +100,9 @@ bool Faults::Inject(Fault fault) {
     }
     case Fault::kZone:
       for (uint8_t i = 0; i < plan_.nodes; ++i) {
+        const ring::Member& member = target_->node(NodeIndex{i}).member();
         const bool within =
-            target_->node(NodeIndex{i}).member().zone == target_->node(active.node).member().zone;
+            member.zone == node.member().zone && member.region == node.member().region;
         if (within) active.group |= uint64_t{1} << i;
       }
       SetSplit(active.group, true);
@@ -159,7 +160,7 @@ bool Faults::Inject(Fault fault) {
       return true;
     }
     case Fault::kLostReplies:
-      target_->workload().LoseReplies(true);
+      target_->LoseReplies(true);
       break;
     case Fault::kStorm: {
       const auto lost = static_cast<uint32_t>(random_.Below(2'000));
@@ -237,7 +238,7 @@ void Faults::Undo(const Active& active) {
     case Fault::kDiskFull:
       return target_->node(active.node).FillDisk(false);
     case Fault::kLostReplies:
-      return target_->workload().LoseReplies(false);
+      return target_->LoseReplies(false);
     case Fault::kStorm:
       return target_->network().Calm();
     default:

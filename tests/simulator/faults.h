@@ -11,7 +11,6 @@
 #include "tests/simulator/network.h"
 #include "tests/simulator/plan.h"
 #include "tests/simulator/sim_node.h"
-#include "tests/simulator/workload.h"
 #include "tests/simulator/world.h"
 
 namespace eddy::sim {
@@ -21,7 +20,8 @@ struct FaultTarget {
   virtual ~FaultTarget() = default;
   virtual Network& network() = 0;
   virtual SimNode& node(NodeIndex index) = 0;
-  virtual Workload& workload() = 0;
+  // From now on clients lose some replies, or no longer do.
+  virtual void LoseReplies(bool lose) = 0;
   // Ends a running process in one of the ways of kPowerLoss, kKill, kCleanStop and kWipe.
   virtual void TakeDown(NodeIndex node, Fault how) = 0;
   // Starts one where none runs.

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "ring/planner.h"
+#include "tests/simulator/region_plan.h"
 #include "tests/simulator/register_judge.h"
 #include "tests/simulator/session_judge.h"
 
@@ -23,6 +24,11 @@ ring::Member MemberAt(const Plan& plan, uint8_t index, PlantedBug bug) {
   member.doors.host = fmt::format("n{}", index);
   member.doors.peer = 7401;
   member.zone = fmt::format("z{}", plan.MachineOf(index) % plan.zones);
+  if (plan.regions) {
+    const uint32_t region = plan.regions->region_of[index];
+    member.region = RegionName(region);
+    if (region == plan.regions->count) member.weight = 0;
+  }
   return member;
 }
 

@@ -15,6 +15,7 @@ namespace {
 Mutant RunMutant(PlantedBug bug, uint64_t seed) {
   RunOptions options;
   options.plan.seed = seed;
+  options.plan.regions = IsOfRegions(bug);
   options.bug = bug;
   return {.bug = bug, .seeds = seed, .violation = RunWorld(options).violation};
 }

@@ -421,6 +421,15 @@ std::string DescribePlan(const Plan& plan) {
       plan.partition_bits, plan.network.ordered ? "ordered" : "hostile",
       ms(plan.network.delay.least), ms(plan.network.delay.most), ms(plan.disk.sync.least),
       ms(plan.disk.sync.most));
+  if (const auto& regions = plan.regions) {
+    constexpr std::array kChanges = {"they stay", "the last is added", "the last is drained",
+                                     "the last is lost", "a bucket moves between them"};
+    text += fmt::format("{} regions{}, {} ms one way; {}; by node:", regions->count,
+                        regions->has_arbiter ? " and an arbiter" : "", ms(regions->one_way),
+                        kChanges[static_cast<size_t>(regions->change)]);
+    for (const uint32_t region : regions->region_of) text += fmt::format(" {}", region);
+    text += fmt::format("; outboxes of {} bytes\n", plan.node.outbox_bytes_max);
+  }
   if (!plan.machine_of.empty()) {
     text += "machines with several cores:";
     for (uint32_t i = 0; i < plan.nodes; ++i) text += " " + plan.NameOf(i);

@@ -35,7 +35,7 @@ enum class Fault : uint8_t {
   kReplace,      // a node that waits to be let in is told to take over from a member
   kDiskFull,     // a store refuses what needs room
   kRot,          // a bit of a stored record flips, on a machine that runs or does not
-  kZone,         // the nodes of one zone and all others do not hear each other
+  kZone,         // the nodes of one zone, or region, and all others do not hear each other
   kRolling,      // one process after the other stops in order and comes back
   kDrift,        // all of a node's clocks run faster or slower
   kSlowNode,     // all that a node sends and is sent takes long
@@ -149,6 +149,19 @@ inline constexpr auto kFocuses = std::to_array<std::string_view>(
      "kill",         "pause",      "split",           "one-way",
      "clog",         "reset",      "io-error"});
 
+// A cluster of several regions (tests/simulator/region_plan.h).
+struct RegionPlan {
+  // All but kMoveBucket happen to the last region that holds data.
+  enum class Change : uint8_t { kNone, kAdd, kDrain, kLose, kMoveBucket };
+
+  Change change = Change::kNone;
+  Duration one_way{};
+  uint32_t count = 2;  // of regions that hold data; the arbiter's has this number
+  bool has_arbiter = false;
+  bool nodes_fail = false;          // and not only the links between regions
+  std::vector<uint32_t> region_of;  // by node
+};
+
 struct Plan {
   uint64_t seed = 0;
   uint32_t nodes = 3;
@@ -193,6 +206,7 @@ struct Plan {
   bool transactions =
       false;  // and several of its keys at once (tests/simulator/transaction_judge.h)
   std::optional<RedisPlan> redis;
+  std::optional<RegionPlan> regions;
   std::string focus;  // empty: the run is not focused
   // Whether nodes stop in order or leave, and nothing else happens.
   bool HandsOver() const {
@@ -232,6 +246,7 @@ struct PlanOptions {
   std::array<bool, kFaults> without{};  // kinds of faults that are left out
   std::string focus = {};               // empty: as the seed says
   bool linearizable = false;  // Redis clients use such a database, where the network allows any
+  bool regions = false;       // a world of tests/simulator/region_world.h
 };
 
 inline constexpr uint32_t kNodesMax = 50;

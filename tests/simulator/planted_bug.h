@@ -111,6 +111,24 @@ enum class PlantedBug : uint8_t {
   kResendUnnamed,      // a command is sent to a linearizable key again without its id
   kReturnUnheard,      // a node goes on leading the keys that a restarted peer has taken back
   kFallbackAtOnce,     // a fallback node replaces a replica that is only slow
+  // From here on they need a world with regions.
+  kCoordinatorNotesAlone,  // only the coordinator notes a write in its outbox
+  kConfirmsEarlierLife,    // a restarted coordinator's word clears the notes of its earlier life
+  kParcelAckedEarly,       // a parcel is acknowledged before it is stored
+  kParcelsUnfenced,        // a parcel arrives once more, long after a fence
+  kOutboxKeepsRecords,     // a note holds the record, which is sent however old it is
+  kReapOwnRegion,          // the reaper takes other regions to have the tombstone
+  kOutboxIsHints,          // writes for other regions stop the reaper, as hints do
+  kNoteWithoutRecord,      // a note is dropped when its record is a hint, or has left the node
+  kOverflowForgotten,      // after an outbox has overflowed, the lag falls without a comparison
+  kRegionReadsEarly,       // a new region says that it is filled, and is not
+  kRegionsIgnored,         // one node stores a restricted bucket in all regions
+  kWRegionsIgnored,        // a write with w_regions = 2 is acknowledged by one region
+  kWaitsAbroad,            // a write to an ordinary bucket waits for another region
+  kBookMissesParcel,       // a leader keeps the counts of a collection when a parcel brings a chunk
+  kMajorityOfOwnRegion,    // each region votes on a linearizable key by itself
+  kStandInAbroad,          // a hint goes to a fallback node in another region
+  kDrainUnsent,            // the nodes of a drained region leave without sending their last writes
   kCount
 };
 
@@ -213,7 +231,26 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "revocation-untold",
                         "resend-unnamed",
                         "return-unheard",
-                        "fallback-at-once"};
+                        "fallback-at-once",
+                        "coordinator-notes-alone",
+                        "confirms-earlier-life",
+                        "parcel-acked-early",
+                        "parcels-unfenced",
+                        "outbox-keeps-records",
+                        "reap-own-region",
+                        "outbox-is-hints",
+                        "note-without-record",
+                        "overflow-forgotten",
+                        "region-reads-early",
+                        "regions-ignored",
+                        "w-regions-ignored",
+                        "waits-abroad",
+                        "book-misses-parcel",
+                        "majority-of-own-region",
+                        "stand-in-abroad",
+                        "drain-unsent"};
+
+constexpr bool IsOfRegions(PlantedBug bug) { return bug >= PlantedBug::kCoordinatorNotesAlone; }
 
 // Too few seeds expose these, so a scenario names each after "fails with".
 inline constexpr std::array kBugsOfScenarios = {

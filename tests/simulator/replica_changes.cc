@@ -7,6 +7,7 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
+#include "tests/simulator/region_plan.h"
 #include "tests/simulator/register_judge.h"
 
 namespace eddy::sim {
@@ -14,6 +15,15 @@ namespace eddy::sim {
 namespace {
 
 constexpr std::string_view kPrefix = "n/";
+constexpr std::string_view kRegionsName = "regions/moving";
+
+node::RegionShares SharesOf(uint64_t bits) {
+  node::RegionShares shares;
+  for (uint32_t region = 0; bits >> region != 0; ++region) {
+    if ((bits >> region & 1) != 0) shares.push_back({RegionName(region)});
+  }
+  return shares;
+}
 
 cluster::SettingsChange ChangeOf(const cluster::Settings& known, std::string name,
                                  std::string text) {
@@ -41,6 +51,18 @@ std::vector<cluster::SettingsChange> DrawReplicaChange(const Plan& plan,
                    fmt::format("{} {}", bucket, now))};
 }
 
+std::vector<cluster::SettingsChange> DrawRegionsChange(const Plan& plan,
+                                                       const cluster::Settings& known,
+                                                       Random* random) {
+  const cluster::Settings::Value* const set = known.Find(kRegionsName);
+  const uint64_t now = set == nullptr ? 1 : std::stoul(set->text);
+  const uint64_t all = (uint64_t{1} << plan.regions->count) - 1;
+  const uint64_t next = (now - 1 + random->Between(1, all - 1)) % all + 1;
+  return {ChangeOf(known, std::string(kRegionsName), std::to_string(next)),
+          ChangeOf(known, std::string(cluster::Settings::kReplicasBeforeName),
+                   fmt::format("{} {} {}", kMovingBucket, node::BucketProperties().n, now))};
+}
+
 node::BucketTable BucketsOf(const node::BucketTable& made, const cluster::Settings& settings,
                             bool at_once) {
   node::BucketTable buckets = made;
@@ -59,7 +81,13 @@ node::BucketTable BucketsOf(const node::BucketTable& made, const cluster::Settin
     counts.emplace(before->text.substr(0, space),
                    static_cast<uint8_t>(std::stoul(before->text.substr(space))));
   }
-  buckets.SetBefore(settings.replicas_since(), counts);
+  std::map<std::string, node::RegionShares> regions;
+  if (const auto* const set = settings.Find(kRegionsName)) {
+    CHECK(buckets.Set(std::string(kMovingBucket), {.regions = SharesOf(std::stoul(set->text))}));
+    regions.emplace(kMovingBucket,
+                    SharesOf(std::stoul(before->text.substr(before->text.rfind(' ')))));
+  }
+  buckets.SetBefore(settings.replicas_since(), counts, regions);
   return buckets;
 }
 

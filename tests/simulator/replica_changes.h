@@ -4,6 +4,11 @@
 //   n/moving          5
 //   replicas_before   moving 3
 //
+// With regions it gets other regions instead, as a bit for each:
+//
+//   regions/moving    3
+//   replicas_before   moving 3 1
+//
 // Keys of such a bucket are judged like all others, but that nothing is known of a quorum except
 // that it was a majority of however many replicas there were: the next one must meet it. Pure
 // functions.
@@ -22,6 +27,10 @@ namespace eddy::sim {
 // Wanted by somebody who has seen `known`; `made`: the buckets as they began.
 std::vector<cluster::SettingsChange> DrawReplicaChange(const Plan& plan,
                                                        const node::BucketTable& made,
+                                                       const cluster::Settings& known,
+                                                       Random* random);
+
+std::vector<cluster::SettingsChange> DrawRegionsChange(const Plan& plan,
                                                        const cluster::Settings& known,
                                                        Random* random);
 

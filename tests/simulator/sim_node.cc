@@ -90,7 +90,7 @@ bool SimNode::Start() {
             const bool missed =
                 (setting_.bug == PlantedBug::kTreeMissed && random_.Chance(1, 200)) ||
                 (setting_.bug == PlantedBug::kTreeKeepsOld && tree_misses_);
-            return missed ? uint8_t{0} : buckets_.Find(bucket).replicas().byte();
+            return missed ? uint64_t{0} : buckets_.Find(bucket).replicas().tree();
           },
       .replicas_digest = [this] { return buckets_.ReplicasDigest(); }});
   if (trees_are_kept) identity->trees = storage::RestoreTrees(&engine_, &*trees_);
@@ -140,6 +140,7 @@ void SimNode::MakeCluster(const storage::Identity& identity) {
       std::make_unique<cluster::Cluster>(std::move(options), member_, identity, random_.Fork());
   view_ = cluster_->views();
   settings_told_ = settings().version();
+  regions_told_ = cluster_->has_regions();
   report_ = {};
 }
 
@@ -160,7 +161,11 @@ void SimNode::MakeServer() {
 }
 
 node::BucketTable SimNode::BucketsNow() const {
-  return BucketsOf(*setting_.buckets, settings(), setting_.bug == PlantedBug::kReplicasAtOnce);
+  node::BucketTable buckets =
+      BucketsOf(*setting_.buckets, settings(), setting_.bug == PlantedBug::kReplicasAtOnce);
+  buckets.UseRegions(cluster_->has_regions());
+  region_bugs_.PlantInBuckets(&buckets);
+  return buckets;
 }
 
 void SimNode::Stop() {
@@ -407,7 +412,9 @@ void SimNode::OnEvent(const Event& event) {
 
 void SimNode::ExchangeViews() {
   const bool other_buckets =
-      setting_.plan->replicas_change && settings_told_ != settings().version();
+      (setting_.plan->replicas_change && settings_told_ != settings().version()) ||
+      regions_told_ != cluster_->has_regions();
+  regions_told_ = cluster_->has_regions();
   if (view_ != cluster_->views() || other_buckets) {
     view_ = cluster_->views();
     settings_told_ = settings().version();
@@ -428,7 +435,8 @@ void SimNode::TakeView() {
   News news = std::move(views_.front());
   views_.pop_front();
   if (news.buckets) {
-    const bool moves = news.buckets->replicas_since() != buckets_.replicas_since();
+    const bool moves = news.buckets->replicas_since() != buckets_.replicas_since() ||
+                       news.buckets->uses_regions() != buckets_.uses_regions();
     if (moves && setting_.bug != PlantedBug::kTreesMiscount) trees_->ForgetAll();
     buckets_ = *std::move(news.buckets);
     node_->Follow(ProcessNow(), buckets_);
@@ -451,6 +459,7 @@ void SimNode::SendAll(std::vector<wire::Send>* sends) {
     std::move(send).Unfold([&](NodeId to, wire::PeerMessage message) {
       if (auto* news = std::get_if<wire::LayoutNews>(&message)) news->counts_machines &= !IsOld();
       if (!PlantInSend(to, &message)) return;
+      to = region_bugs_.ReceiverOf(to, message);
       setting_.listener->Sent(setting_.index, to, std::move(message));
     });
   }

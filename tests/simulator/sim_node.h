@@ -32,6 +32,7 @@
 #include "tests/simulator/network.h"
 #include "tests/simulator/plan.h"
 #include "tests/simulator/planted_bug.h"
+#include "tests/simulator/region_bugs.h"
 #include "tests/simulator/world.h"
 
 namespace eddy::sim {
@@ -143,6 +144,9 @@ class SimNode {
   // Changes of the cluster wait here.
   size_t orders() const { return running() ? cluster_->orders().size() : 0; }
   [[nodiscard]] Status Order(ring::LayoutChange change);
+  [[nodiscard]] Status Order(std::span<const ring::LayoutChange> changes) {
+    return cluster_->Order(changes);
+  }
   [[nodiscard]] bool Stage(const ring::LayoutChange& change);
   // What is staged, as this node knows it.
   std::vector<ring::LayoutChange> staged() const;
@@ -158,6 +162,7 @@ class SimNode {
   void Submit(uint64_t ticket, wire::ClientRequest request);
   void PauseTransactions(Duration length);
   node::PauseState pause_state() const;
+  node::RegionsReport ReportRegions() const { return node_->ReportRegions(ProcessNow()); }
   // A Redis client has written to its socket, or has hung up.
   void NotifySockets();
   SimServer& server() { return *server_; }
@@ -179,6 +184,8 @@ class SimNode {
   // The keys of the records that it has of a collection beside the key's own.
   std::vector<std::string> ChunksOf(const std::string& key);
 
+  // Whether any row on the disk has this text in its key or its value.
+  bool Stores(std::string_view text);
   bool HoldsHints();
   // By owner.
   std::map<NodeId, storage::HintUsage> Hints();
@@ -199,7 +206,7 @@ class SimNode {
   class WatchedTurns final : public storage::Turns {
    public:
     WatchedTurns(SimNode* node, std::unique_ptr<storage::Store> store)
-        : Turns(&node->engine_, std::move(store), kTurnLimits), node_(node) {}
+        : Turns(&node->engine_, std::move(store), node->TurnLimits()), node_(node) {}
 
    private:
     bool Run(storage::StoreVerb* verb, storage::Fetch* fetch,
@@ -210,11 +217,15 @@ class SimNode {
     SimNode* const node_;
     std::set<uint64_t> blind_deletes_;  // by operation
   };
-  // So small that a simulated cluster reaches them.
-  static constexpr storage::TurnLimits kTurnLimits = {.reads_waiting_max = 16,
-                                                      .writes_waiting_max = 64,
-                                                      .scans_waiting_max = 4,
-                                                      .background_rows = 4};
+  // So small that a simulated cluster reaches them. But in eddyd, replication between regions can
+  // take only a small part of the verbs that may wait, which must be so here too.
+  storage::TurnLimits TurnLimits() const {
+    if (setting_.plan->regions) return {.scans_waiting_max = 4, .background_rows = 4};
+    return {.reads_waiting_max = 16,
+            .writes_waiting_max = 64,
+            .scans_waiting_max = 4,
+            .background_rows = 4};
+  }
 
   // Now as this process sees it.
   Now ProcessNow() const;
@@ -308,6 +319,7 @@ class SimNode {
   std::deque<cluster::Report> reports_;
   uint64_t view_ = 0;           // of cluster_->views()
   uint64_t settings_told_ = 0;  // the version by which the last buckets were sent
+  bool regions_told_ = false;   // with them
   node::BucketTable buckets_;   // that the node goes by
   cluster::Report report_;
   std::optional<storage::TreeKeeper> trees_;
@@ -327,6 +339,7 @@ class SimNode {
   std::map<uint64_t, storage::DiskRead> reading_;
 
   // Of the planted bugs.
+  RegionBugs region_bugs_{setting_.bug, setting_.plan, setting_.index};
   std::optional<uint64_t> first_counter_;
   std::map<std::string, std::string> stale_records_;
   bool tree_misses_ = false;  // what the verb under way changes

@@ -37,7 +37,9 @@ void SimNode::PlantInIdentity(storage::Identity* identity) {
 }
 
 void SimNode::PlantInReport(cluster::Report* report) const {
-  if (setting_.bug != PlantedBug::kReportAhead || layouts() == nullptr) return;
+  if (layouts() == nullptr) return;
+  if (setting_.bug == PlantedBug::kDrainUnsent) report->emptied_by = layouts()->newest().version();
+  if (setting_.bug != PlantedBug::kReportAhead) return;
   report->progress.acked = layouts()->newest().version();
   report->progress.reading = report->progress.acked;
 }
@@ -211,7 +213,7 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
       }
       return true;
     default:
-      return true;
+      return region_bugs_.PlantInVerb(verb, &results_);
   }
 }
 
@@ -314,7 +316,7 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
     auto* reply = std::get_if<wire::SegmentReply>(message);
     if (reply != nullptr && !reply->rows.empty()) reply->rows.pop_back();
   }
-  if (setting_.bug == PlantedBug::kSyncedAtOnce) {
+  if (setting_.bug == PlantedBug::kSyncedAtOnce || setting_.bug == PlantedBug::kRegionReadsEarly) {
     if (auto* news = std::get_if<wire::LayoutNews>(message)) {
       auto history = ring::LayoutHistory::Decode(news->history);
       history->Advance(member_.id, {.synced = history->newest().version()});
@@ -342,6 +344,11 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
       reply->record.clear();
     }
   }
+  if (setting_.bug == PlantedBug::kDrainUnsent && std::holds_alternative<wire::Parcel>(*message)) {
+    const ring::Member* const self = layouts()->newest().Find(id());
+    if (self != nullptr && self->leaving) return false;
+  }
+  region_bugs_.PlantInSend(to, message);
   return true;
 }
 
@@ -363,6 +370,9 @@ void SimNode::PlantInDigests(wire::DigestReply* reply) {
 
 void SimNode::PlantInMessage(NodeId from, wire::PeerMessage* message) {
   if (auto* const told = std::get_if<wire::DigestReply>(message)) PlantInDigests(told);
+  if (auto reply = region_bugs_.PlantInMessage(world_->now, from, message)) {
+    setting_.listener->Sent(setting_.index, from, *std::move(reply));
+  }
   if (auto* const notice = std::get_if<wire::LeaderNotice>(message);
       notice != nullptr && setting_.bug == PlantedBug::kReturnUnheard) {
     const uint64_t first_life = first_lives_.try_emplace(from, notice->life).first->second;

@@ -70,6 +70,19 @@ std::optional<std::string> SimNode::RotOne(const std::function<bool(const std::s
   return row.key;
 }
 
+bool SimNode::Stores(std::string_view text) {
+  bool found = false;
+  for (const auto space : {storage::Space::kData, storage::Space::kHints, storage::Space::kMeta}) {
+    ScanAll(
+        space, [] {},
+        [&](std::string_view key, std::string_view value) {
+          found |= key.contains(text) || value.contains(text);
+          return !found;
+        });
+  }
+  return found;
+}
+
 void SimNode::FailNextCall(storage::MemoryEngine::Call call) {
   engine_.FailCall(call, 1, Error{Code::kIo, "the simulated disk failed"});
 }

@@ -186,7 +186,8 @@ void SimNode::CompleteResults() {
       if (!result.record) node_->StoreFailed(result.record.error());
       cluster_->Complete(ProcessNow(), result);
     } else {
-      result.chunk_changed &= setting_.bug != PlantedBug::kChunksUnnoticed;
+      result.chunk_changed &= setting_.bug != PlantedBug::kChunksUnnoticed &&
+                              setting_.bug != PlantedBug::kBookMissesParcel;
       node_->Complete(ProcessNow(), std::move(result));
     }
   }

@@ -124,7 +124,8 @@ void Trace::Mix(const wire::PeerMessage& message) {
         } else if constexpr (std::is_same_v<Body, wire::FencePassed>) {
           hash_ = Chain<3>(hash_, {kind, body.op, body.asker.low});
         } else if constexpr (std::is_same_v<Body, wire::SweepRequest>) {
-          hash_ = Chain<3>(hash_, {kind, body.op, body.remove}, body.entries);
+          hash_ = Chain<3>(hash_, {kind, body.op, body.remove},
+                           body.for_region ? std::string_view() : body.entries);
         } else if constexpr (std::is_same_v<Body, wire::SweepReply>) {
           hash_ = Chain<2>(hash_, {kind, body.op}, body.held);
         } else if constexpr (std::is_same_v<Body, wire::CountRequest> ||
@@ -149,6 +150,14 @@ void Trace::Mix(const wire::PeerMessage& message) {
           hash_ = Chain<3>(hash_, {kind, body.op, static_cast<uint64_t>(body.finding)});
         } else if constexpr (std::is_same_v<Body, wire::FailureNotice>) {
           hash_ = Chain<3>(hash_, {kind, static_cast<uint64_t>(body.kind), body.node.low});
+        } else if constexpr (std::is_same_v<Body, wire::Parcel> ||
+                             std::is_same_v<Body, wire::LagRequest>) {
+          // A parcel's bytes are left out: they depend on the version of zstd.
+          hash_ = Chain<2>(hash_, {kind, body.op});
+        } else if constexpr (std::is_same_v<Body, wire::ParcelReply>) {
+          hash_ = Chain<2>(hash_, {kind, body.op}, body.outcomes);
+        } else if constexpr (std::is_same_v<Body, wire::LagReply>) {
+          hash_ = Chain<3>(hash_, {kind, body.op, body.life});
         } else {
           static_assert(std::is_same_v<Body, wire::LeaseAnswer>);
           hash_ = Chain<3>(hash_, {kind, body.op, body.granted});
@@ -270,6 +279,7 @@ std::string Describe(const wire::PeerMessage& message) {
           return fmt::format("fence {} of n{} passed", body.op, body.asker.low - 1);
         } else if constexpr (std::is_same_v<Body, wire::SweepRequest>) {
           std::string text = fmt::format("{} {:x}", body.remove ? "reap" : "confirm", body.op);
+          if (body.for_region) return text + " in the region";
           for (ByteReader entries(body.entries); !entries.AtEnd(); entries.Raw(sizeof(Digest))) {
             text += " " + DescribeKey(entries.Bytes());
           }
@@ -308,6 +318,21 @@ std::string Describe(const wire::PeerMessage& message) {
                              static_cast<int>(body.finding));
         } else if constexpr (std::is_same_v<Body, wire::FailureNotice>) {
           return fmt::format("failure notice of kind {}", static_cast<int>(body.kind));
+        } else if constexpr (std::is_same_v<Body, wire::Parcel>) {
+          return fmt::format("parcel {:x}", body.op);
+        } else if constexpr (std::is_same_v<Body, wire::ParcelReply>) {
+          return fmt::format("parcel reply {:x}: {}", body.op,
+                             body.outcomes.empty() ? "all stored" : "not all stored");
+        } else if constexpr (std::is_same_v<Body, wire::LagRequest>) {
+          return fmt::format("lag request {:x}", body.op);
+        } else if constexpr (std::is_same_v<Body, wire::LagReply>) {
+          std::string text = fmt::format("lag reply {:x}, life {:x}", body.op, body.life);
+          for (const wire::LagReply::To& to : body.to) {
+            text +=
+                fmt::format("; region {}: pages below {} have arrived, lag {}", to.region.value,
+                            to.arrived_below, to.lag ? std::to_string(to.lag->count()) : "unknown");
+          }
+          return text;
         } else {
           return body.granted ? "lease granted" : "lease refused";
         }

@@ -219,6 +219,25 @@ TEST_F(VotedStoreTest, ARequestIsDoneOnceHoweverOftenItComes) {
   EXPECT_EQ(FormatNeeded(held_), 7u);
 }
 
+TEST_F(VotedStoreTest, AFirstTryIsNotDoneAfterTheClientHasTheAnswerToItsRetry) {
+  Promise(kOurs);
+  const WallTime now(std::chrono::hours(1));
+  const auto add = [&](const EditVerb::Request& request) {
+    EditVerb edit = Command({"INCR"}, kOurs);
+    edit.others = {std::string(EncodeVoted({.promised = kOurs}))};
+    edit.terms.now = now;
+    edit.request = request;
+    edit.request->begins_list = true;
+    const StoreResult result = Execute(2, edit).front();
+    if (!result.record) return std::string(CodeName(result.record.error().code));
+    return std::to_string(types::ReplyReader(result.reply).Next()->number);
+  };
+  EXPECT_EQ(add({.id = {1, 1}, .sent_at = now, .repeated = true, .is_resent = true}), "1");
+  EXPECT_EQ(add({.id = {1, 2}, .sent_at = now, .done_below = 2}), "2");
+  EXPECT_EQ(add({.id = {1, 1}, .sent_at = now}), "unknown-outcome");
+  EXPECT_EQ(add({.id = {1, 3}, .sent_at = now, .done_below = 3}), "3");
+}
+
 TEST_F(VotedStoreTest, WhatARequestHasAnsweredIsForgottenInTheEnd) {
   Outcomes outcomes;
   const WallTime begun(std::chrono::hours(1));

@@ -231,7 +231,8 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                                                                       MakeBytes(random, 0, 300)}),
                           random->Chance(1, 2),
                           random->Chance(1, 2),
-                          MakeBytes(random, 0, 100)};
+                          MakeBytes(random, 0, 100),
+                          {random->Below(3), random->Below(1000)}};
     case 3:
       return WriteReply{op, MakeOptionalError(random), random->Chance(1, 2),
                         MakeBytes(random, 0, 300)};
@@ -253,9 +254,8 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
     case 7:
       return LeaseAnswer{op, random->Chance(1, 2), MakeNumber(random)};
     case 8: {
-      TreeRequest request{op, static_cast<uint32_t>(random->Below(16384)),
-                          static_cast<uint8_t>(random->Below(256)), std::nullopt,
-                          MakeDigest(random)};
+      TreeRequest request{op, static_cast<uint32_t>(random->Below(16384)), random->Next(),
+                          std::nullopt, MakeDigest(random)};
       if (random->Chance(1, 2)) request.inner = static_cast<uint8_t>(random->Below(kTreeFan));
       return request;
     }
@@ -268,7 +268,7 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
     case 10:
       return SegmentRequest{op,
                             static_cast<uint32_t>(random->Below(16384)),
-                            static_cast<uint8_t>(random->Below(17)),
+                            random->Next(),
                             static_cast<uint16_t>(random->Below(1024)),
                             static_cast<uint16_t>(random->Below(1024)),
                             MakeBytes(random, 0, 500),
@@ -340,7 +340,8 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
       return reply;
     }
     case 27:
-      return SweepRequest{op, MakeBytes(random, 0, 3000), random->Chance(1, 2)};
+      return SweepRequest{op, MakeBytes(random, 0, 3000), random->Chance(1, 2),
+                          random->Chance(1, 2)};
     case 28:
       return SweepReply{op, MakeBytes(random, 0, kSweepKeysMax)};
     case 29:
@@ -370,6 +371,23 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
     case 35:
       return FailureNotice{op, static_cast<FailureNotice::Kind>(random->Below(6)),
                            random->NextId<NodeId>()};
+    case 36:
+      return Parcel{op, MakeBytes(random, 0, 3000)};
+    case 37:
+      return ParcelReply{op, MakeBytes(random, 0, 100)};
+    case 38:
+      return LagRequest{op};
+    case 39: {
+      LagReply reply{.op = op,
+                     .life = random->Next(),
+                     .replaced_homes = static_cast<uint8_t>(random->Below(256))};
+      for (uint64_t i = random->Below(ring::kRegionsMax); i > 0; --i) {
+        reply.to.push_back(
+            {{static_cast<uint8_t>(random->Below(ring::kRegionsMax))}, random->Next()});
+        if (random->Chance(1, 2)) reply.to.back().lag = MakeDuration(random);
+      }
+      return reply;
+    }
     default: {
       CHECK(index == 11);
       SegmentReply reply{op,

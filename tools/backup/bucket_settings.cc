@@ -37,7 +37,10 @@ BucketSettings::Values BuiltInProperties() {
           {"siblings_max", "100"},
           {"bytes_max", R"("0")"},
           {"closed", "false"},
-          {"staleness", R"("off")"}};
+          {"staleness", R"("off")"},
+          {"regions", R"("")"},
+          {"home", R"("")"},
+          {"w_regions", "1"}};
 }
 
 // Redis database 0 does not inherit the defaults.

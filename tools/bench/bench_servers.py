@@ -67,13 +67,15 @@ class Servers:
 class Eddy(Servers):
     """Nodes n1, n2 and so on, the first ones of which are the seeds of all."""
 
-    def __init__(self, options, folder, durability="os", nodes=3, door="native", settings=None, can_be_slowed=None):
-        """`can_be_slowed`: the node that `slow_down` is for."""
+    def __init__(self, options, folder, durability="os", nodes=3, door="native", settings=None, can_be_slowed=None, regions=()):
+        """`can_be_slowed`: the node that `slow_down` is for. `regions`: that of each node."""
         flags = ["--durability", durability, *options.eddyd]
         super().__init__(options, folder, Cluster(os.path.join(options.bin, "eddyd"), folder, "bench", nodes, flags, settings))
         self.door = door
         self.can_be_slowed = can_be_slowed
         self.node = self.host(1)
+        for node, region in zip(self.group.nodes, regions):
+            node.region, node.flags = region, ("--enable-fault-injection",)
         try:
             for k in range(1, nodes + 1):
                 self.start(k)

@@ -53,6 +53,14 @@ std::vector<client::Address> ChaosCluster::AddressesOfMembers() const {
   return addresses;
 }
 
+std::vector<size_t> ChaosCluster::MembersIn(size_t region) const {
+  std::vector<size_t> members;
+  for (size_t i = 0; i < nodes_.size(); ++i) {
+    if (nodes_[i].member && RegionOf(i) == region) members.push_back(i);
+  }
+  return members;
+}
+
 GlobalOptions ChaosCluster::Global() const {
   GlobalOptions global;
   global.cluster = kName;
@@ -62,18 +70,20 @@ GlobalOptions ChaosCluster::Global() const {
 
 // --- machines
 
-void ChaosCluster::NoteStarted(size_t index) {
+ChaosStart ChaosCluster::NoteStarted(size_t index) {
   ChaosNode& node = nodes_[index];
   node.state = State::kRunning;
   node.clock_offset = {};
   node.disk_full = false;
-  node.faults_set = faults_.empty();
+  node.faults_set = faults_.empty() && options_.regions == 1;
+  return {.node = index,
+          .seeds = seeds_,
+          .replaces = node.replaces,
+          .region = options_.regions > 1 ? kChaosRegions[RegionOf(index)] : ""};
 }
 
 Status ChaosCluster::Start(size_t index) {
-  NoteStarted(index);
-  Status ok =
-      machines_->Start({{.node = index, .seeds = seeds_, .replaces = nodes_[index].replaces}});
+  Status ok = machines_->Start({NoteStarted(index)});
   if (!ok) nodes_[index].state = State::kDown;
   return ok;
 }
@@ -126,8 +136,7 @@ Status ChaosCluster::StartAll() {
   std::vector<ChaosStart> starts;
   for (size_t i = 0; i < options_.nodes; ++i) {
     nodes_[i].member = true;
-    NoteStarted(i);
-    starts.push_back({.node = i, .seeds = seeds_});
+    starts.push_back(NoteStarted(i));
   }
   if (Status ok = machines_->Start(starts); !ok) return ok;
   const auto deadline = std::chrono::steady_clock::now() + kReadyMax;
@@ -141,10 +150,22 @@ Status ChaosCluster::StartAll() {
     }
     std::this_thread::sleep_for(kAskEvery);
   }
+  Tick();
   return {};
 }
 
 // --- the network
+
+std::vector<LinkFault> ChaosCluster::CutAround(size_t region) const {
+  std::vector<LinkFault> faults;
+  for (size_t from = 0; from < nodes_.size(); ++from) {
+    for (size_t to = 0; to < nodes_.size(); ++to) {
+      if ((RegionOf(from) == region) == (RegionOf(to) == region)) continue;
+      faults.push_back({.from = from, .to = to, .drop = true});
+    }
+  }
+  return faults;
+}
 
 void ChaosCluster::SetFaults(std::vector<LinkFault> faults) {
   faults_ = std::move(faults);
@@ -187,6 +208,10 @@ void ChaosCluster::TellFaults(size_t index) {
     if (fault.from == index) add(fault, fault.to, "out");
     if (fault.to == index && fault.drop) add(fault, fault.from, "in");
   }
+  for (size_t peer = 0; peer < nodes_.size(); ++peer) {
+    if (RegionOf(peer) != RegionOf(index))
+      add({.delay_ms = options_.round_trip_ms / 2}, peer, "out");
+  }
   GlobalOptions global = Global();
   global.timeout = std::chrono::milliseconds(300);
   const auto said = AskAdminOfAll(global, {AddressOf(index)}, "fault.set",
@@ -204,6 +229,16 @@ bool ChaosCluster::Ready() {
     if (!status || !status->ready) return false;
   }
   return true;
+}
+
+bool ChaosCluster::RegionsHaveAll(Duration age) {
+  if (options_.regions == 1) return true;
+  const auto is_short = [&](const wire::RegionLink& link) {
+    return link.lag_ms && std::chrono::milliseconds(*link.lag_ms) < age;
+  };
+  return std::ranges::all_of(
+      AskStatusOfAll(Global(), AddressesOfMembers()),
+      [&](const auto& status) { return status && std::ranges::all_of(status->links, is_short); });
 }
 
 bool ChaosCluster::Settled() {

@@ -48,6 +48,8 @@ struct ChaosNode {
 
 struct ChaosClusterOptions {
   size_t nodes = 5;  // that form the cluster; up to kNodesMax - nodes may join
+  size_t regions = 1;
+  uint32_t round_trip_ms = 0;  // between regions, whatever else is wrong
 };
 
 class ChaosCluster {
@@ -67,6 +69,10 @@ class ChaosCluster {
   std::vector<ChaosNode>& nodes() { return nodes_; }
   client::Address AddressOf(size_t node) const;
   std::vector<client::Address> AddressesOfMembers() const;
+  size_t RegionOf(size_t node) const { return ChaosRegionOf(node, options_.regions); }
+  std::vector<size_t> MembersIn(size_t region) const;
+  // Both ways between that region and all others.
+  std::vector<LinkFault> CutAround(size_t region) const;
 
   [[nodiscard]] Status Start(size_t node);
   // What these are told fails only where the machines do: then the node may not be so.
@@ -105,11 +111,13 @@ class ChaosCluster {
   bool RepairedEqual();
   // Every member answers and is ready.
   bool Ready();
+  // Whether each region has all that the others acknowledged more than `age` ago.
+  bool RegionsHaveAll(Duration age);
 
   const ChaosMachines& machines() const { return *machines_; }
 
  private:
-  void NoteStarted(size_t node);
+  ChaosStart NoteStarted(size_t node);
   GlobalOptions Global() const;
   void TellFaults(size_t node);
   bool HasRun(const ChaosNode& node) const { return node.state == ChaosNode::State::kRunning; }

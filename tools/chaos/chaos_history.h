@@ -49,6 +49,7 @@ struct ChaosOperation {
   uint8_t n = 0;
   uint8_t quorum = 0;             // r of a read, w of a write
   uint8_t primaries = 0;          // how many of those who answered are owners
+  uint8_t region = 0;             // that has answered
   lattice::CausalContext seen;    // what the write replaces
   lattice::CausalContext told;    // the context of the reply
   std::vector<ChaosShown> shown;  // of a read

@@ -82,22 +82,25 @@ std::string Describe(const ChaosOperation& operation) {
 using Operations = std::vector<const ChaosOperation*>;
 
 // One key's history, judged by itself: contexts and dots of other keys say nothing about it.
+// Quorums overlap only within a region, so there is one judge for each. That of the first region
+// also checks what holds everywhere.
 class KeyJudge {
  public:
   KeyJudge(const ChaosHistory& history, const ChaosKey& key, const Operations& operations,
            const std::unordered_map<uint64_t, const ChaosOperation*>& by_number, bool converged,
-           ChaosVerdict* verdict)
+           uint8_t region, ChaosVerdict* verdict)
       : history_(history),
         key_(key),
         operations_(operations),
         by_number_(by_number),
         converged_(converged),
+        region_(region),
         verdict_(verdict) {}
 
   void Run() {
     for (const ChaosOperation* operation : operations_) LearnDots(*operation);
     Sweep();
-    if (converged_) JudgeEnd();
+    if (converged_ && region_ == 0) JudgeEnd();
   }
 
  private:
@@ -123,6 +126,7 @@ class KeyJudge {
   };
 
   void Break(const char* promise, const ChaosOperation& by, std::string text) {
+    if (region_ > 0 && promise != kBehind && promise != kResurrected) return;
     ++verdict_->broken[promise];
     if (verdict_->violations.size() >= ChaosVerdict::kViolationsMax) return;
     ChaosViolation violation{.promise = promise,
@@ -283,7 +287,7 @@ class KeyJudge {
     // showed may have gone with its disk.
     const bool binds = operation.kind != ChaosKind::kGet || strength >= 2;
     if (binds) told_for_good_.Join(told);
-    if (operation.began <= last_loss_) {
+    if (operation.began <= last_loss_ || operation.region != region_) {
       if (binds) MarkGone(operation, told, 0);
       return;
     }
@@ -398,7 +402,7 @@ class KeyJudge {
 
   void JudgeNotBehind(const ChaosOperation& read, const Told& told) {
     // A loss since it began is known by now: it has emptied what was told.
-    if (read.began <= last_loss_) return;
+    if (read.began <= last_loss_ || read.region != region_) return;
     const size_t owners = std::min<size_t>({read.primaries, read.quorum, kReplicasMax});
     for (size_t strength = 1; strength <= kReplicasMax; ++strength) {
       if (strength + owners <= read.n) continue;
@@ -485,6 +489,7 @@ class KeyJudge {
   const Operations& operations_;
   const std::unordered_map<uint64_t, const ChaosOperation*>& by_number_;  // lookup only
   const bool converged_;
+  const uint8_t region_;
   ChaosVerdict* const verdict_;
 
   std::vector<Write> writes_;
@@ -549,7 +554,11 @@ ChaosVerdict JudgeChaos(const ChaosHistory& history, bool converged) {
   }
   for (size_t i = 0; i < by_key.size(); ++i) {
     std::ranges::stable_sort(by_key[i], {}, &ChaosOperation::began);
-    KeyJudge(history, history.keys[i], by_key[i], by_number, converged, &verdict).Run();
+    std::set<uint8_t> regions = {0};
+    for (const ChaosOperation* operation : by_key[i]) regions.insert(operation->region);
+    for (const uint8_t region : regions) {
+      KeyJudge(history, history.keys[i], by_key[i], by_number, converged, region, &verdict).Run();
+    }
   }
   return verdict;
 }

@@ -17,7 +17,8 @@
 //                                seen, and itself. (Not in buckets where the last writer wins.)
 //   Reads do not go back.        A read that r owners answer covers what was told with s owners
 //                                behind it before the read began, where s + r > n, and shows
-//                                nothing that was gone there. (Not where a disk was lost since.)
+//                                nothing that was gone there. (Not where a disk was lost since, and
+//                                only within a region.)
 //   The last writer wins.        In such a bucket a read shows nothing that was over before an
 //                                acknowledged write began which it has seen.
 //   Nothing is lost.             When all is healed, the context of every key covers all that was

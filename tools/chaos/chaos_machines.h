@@ -3,9 +3,11 @@
 // happens to the cluster when, and what is right, is not known here. One thread.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/status.h"
@@ -22,12 +24,21 @@ inline constexpr uint16_t kChaosPeerPort = 7401;
 std::string ChaosNodeName(size_t node);
 // Three zones, so that three replicas are in three of them.
 std::string ChaosZone(size_t node);
+// Of a cluster with regions. Nodes 1 to 3 are in the first, 4 to 6 in the second, and so on in
+// turn.
+inline constexpr std::array<std::string_view, 3> kChaosRegions = {"eu", "us", "ap"};
+inline constexpr size_t kChaosRegionNodes = 3;
+inline constexpr uint32_t kChaosRoundTripMillisecondsMax = 600;
+inline size_t ChaosRegionOf(size_t node, size_t regions) {
+  return node / kChaosRegionNodes % regions;
+}
 
 // A node that is to be started.
 struct ChaosStart {
   size_t node = 0;
   std::string seeds;
-  bool replaces = false;  // it comes in its own place
+  bool replaces = false;         // it comes in its own place
+  std::string_view region = {};  // only for processes
 };
 
 class ChaosMachines {

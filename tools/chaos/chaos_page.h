@@ -62,7 +62,8 @@ for (const [name, value] of [
 const colours = {kill: "#b3261e", wipe: "#7d1d4f", pause: "#b07b1a", restart: "#6a7683",
   join: "#2c7d4f", leave: "#317b86", partition: "#5b4bb0", "one way": "#8a4bb0",
   isolate: "#3f5fb5", delay: "#8c7a2b", loss: "#a3572a",
-  clock: "#4d7031", "disk full": "#84513f", unplug: "#26418f"};
+  clock: "#4d7031", "disk full": "#84513f", unplug: "#26418f",
+  "region kill": "#6e1410", "region cut": "#2f2570"};
 
 // Rows of faults in which none lies over another.
 const rows = [];

@@ -9,9 +9,9 @@ namespace {
 
 using enum ChaosFaultKind;
 
-constexpr std::array<std::string_view, 14> kNames = {
-    "kill",      "pause",     "restart", "wipe",    "join",  "leave", "clock",
-    "disk full", "partition", "one way", "isolate", "delay", "loss",  "unplug"};
+constexpr std::array<std::string_view, 16> kNames = {
+    "kill",        "pause",     "restart", "wipe",    "join",  "leave", "clock",  "disk full",
+    "region kill", "partition", "one way", "isolate", "delay", "loss",  "unplug", "region cut"};
 
 constexpr Duration kPauseMin = std::chrono::milliseconds(500);
 constexpr Duration kPauseMax = std::chrono::milliseconds(3000);

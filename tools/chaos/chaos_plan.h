@@ -30,6 +30,7 @@ enum class ChaosFaultKind : uint8_t {
   kLeave,
   kClock,
   kDiskFull,
+  kRegionKill,  // of all nodes of a region
   // Of the network.
   kPartition,
   kOneWay,
@@ -37,6 +38,7 @@ enum class ChaosFaultKind : uint8_t {
   kDelay,
   kLoss,
   kUnplug,
+  kRegionCut,
 };
 
 std::string_view ChaosFaultName(ChaosFaultKind kind);
@@ -56,13 +58,15 @@ class ChaosPlan {
   static ChaosPlan OfNodes(uint64_t seed);
   // With cables (tools/chaos/chaos_machines.h) also kUnplug.
   static ChaosPlan OfNetwork(uint64_t seed, bool cables);
+  // Before the first Next: each round also has this kind, three times.
+  void Add(ChaosFaultKind kind) { kinds_.insert(kinds_.end(), 3, kind); }
 
   ChaosFault Next();
 
  private:
   ChaosPlan(std::vector<ChaosFaultKind> kinds, uint64_t seed);
 
-  const std::vector<ChaosFaultKind> kinds_;
+  std::vector<ChaosFaultKind> kinds_;
   std::vector<ChaosFaultKind> left_;  // of this round
   Random random_;
 };

@@ -124,6 +124,7 @@ Status ChaosProcesses::StartOne(const ChaosStart& start) {
                                     "text",
                                     "--enable-fault-injection"};
   if (start.replaces) words.insert(words.end(), {"--replace", ChaosNodeName(start.node)});
+  if (!start.region.empty()) words.insert(words.end(), {"--region", std::string(start.region)});
   const ExecArguments arguments(std::move(words));
   const pid_t parent = getpid();
   const std::string log = LogPlace(start.node);

@@ -106,6 +106,7 @@ Json ChaosReportJson(const ChaosReport& report) {
       {"version", FullVersion()},
       {"seed", report.options.seed},
       {"nodes", report.options.nodes},
+      {"regions", report.options.regions},
       {"machines", report.machines},
       {"seconds", SecondsIn(outcome.faults_ended)},
       {"operations", verdict.operations},

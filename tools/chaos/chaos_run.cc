@@ -36,9 +36,16 @@ class Director {
   Director(const ChaosOptions& options, ChaosMachines* machines, const ChaosProgress& progress)
       : options_(options),
         progress_(progress),
-        cluster_({.nodes = options.nodes}, machines),
+        cluster_({.nodes = options.nodes,
+                  .regions = options.regions,
+                  .round_trip_ms = options.round_trip_ms},
+                 machines),
         of_nodes_(ChaosPlan::OfNodes(options.seed)),
-        of_network_(ChaosPlan::OfNetwork(options.seed, machines->HasCables())) {}
+        of_network_(ChaosPlan::OfNetwork(options.seed, machines->HasCables())) {
+    if (options.regions == 1) return;
+    of_nodes_.Add(kRegionKill);
+    of_network_.Add(kRegionCut);
+  }
 
   Result<ChaosOutcome> Run() {
     progress_(fmt::format("starting {} nodes", options_.nodes));
@@ -53,7 +60,8 @@ class Director {
                               .began = began_,
                               .seed = options_.seed,
                               .clients = options_.clients,
-                              .rate = options_.rate};
+                              .rate = options_.rate,
+                              .regions = options_.regions};
     ChaosWorkload workload(load);
     workload.Start();
     std::optional<ChaosTransactions> transactions;
@@ -81,6 +89,7 @@ class Director {
       if (!cluster_.nodes()[i].member) continue;
       auto reads = ReadAllThrough(load, outcome_.history.keys, cluster_.AddressOf(i),
                                   static_cast<uint8_t>(i + 1));
+      for (ChaosOperation& read : reads) read.region = static_cast<uint8_t>(cluster_.RegionOf(i));
       std::ranges::move(reads, std::back_inserter(outcome_.history.operations));
     }
     load.nodes = cluster_.AddressesOfMembers();
@@ -199,6 +208,11 @@ class Director {
     switch (fault.kind) {
       case kKill:
         return NoteFailed(cluster_.Kill(*node));
+      case kRegionKill:
+        outcome_.bands.back().what = kChaosRegions[cluster_.RegionOf(*node)];
+        for (const size_t each : cluster_.MembersIn(cluster_.RegionOf(*node)))
+          NoteFailed(cluster_.Kill(each));
+        return;
       case kPause:
         return NoteFailed(cluster_.Pause(*node));
       case kRestart:
@@ -245,7 +259,9 @@ class Director {
       const bool fits = fault.kind == kJoin ? node.state == State::kAbsent && !node.member
                                             : node.state == State::kRunning && !node.unplugged;
       const bool stays = fault.kind != kWipe && fault.kind != kLeave ? true : node.member;
-      if (fits && stays) choice.push_back(i);
+      const bool is_needed = fault.kind == kLeave &&
+                             cluster_.MembersIn(cluster_.RegionOf(i)).size() <= kChaosRegionNodes;
+      if (fits && stays && !is_needed) choice.push_back(i);
     }
     if (fault.kind == kLeave && Members().size() <= kMembersMin) return std::nullopt;
     if (choice.empty()) return std::nullopt;
@@ -267,6 +283,9 @@ class Director {
       case kKill:
       case kWipe:
         StartNode(node);
+        break;
+      case kRegionKill:
+        for (const size_t each : cluster_.MembersIn(cluster_.RegionOf(node))) StartNode(each);
         break;
       case kPause:
         NoteFailed(cluster_.Continue(node));
@@ -358,6 +377,10 @@ class Director {
   }
 
   std::pair<std::vector<LinkFault>, std::string> FaultsOf(const ChaosFault& fault) {
+    if (fault.kind == kRegionCut) {
+      const size_t region = fault.draw % options_.regions;
+      return {cluster_.CutAround(region), std::string(kChaosRegions[region])};
+    }
     std::vector<size_t> members = Members();
     if (leaving_) members.push_back(*leaving_);
     Random random(fault.draw);
@@ -453,8 +476,8 @@ class Director {
       cluster_.Tick();
       RetireLeaver();
       if (!repair_begun_) {
-        const bool settled =
-            !leaving_ && cluster_.FaultsSet() && cluster_.Ready() && cluster_.Settled();
+        const bool settled = !leaving_ && cluster_.FaultsSet() && cluster_.Ready() &&
+                             cluster_.Settled() && cluster_.RegionsHaveAll(Since(healed));
         repair_begun_ = settled && cluster_.StartRepair();
       } else if (cluster_.RepairedEqual()) {
         outcome_.converged_in = std::chrono::duration_cast<Duration>(ChaosClock::now() - healed);

@@ -21,6 +21,8 @@ struct ChaosOptions {
   std::chrono::seconds seconds{300};
   uint64_t seed = 1;
   uint32_t nodes = 5;
+  uint32_t regions = 1;
+  uint32_t round_trip_ms = 80;  // between them
   uint32_t clients = 32;
   uint32_t rate = 600;  // operations a second
   std::chrono::seconds converge_max{120};

@@ -8,6 +8,7 @@
 
 #include "base/numbered_value.h"
 #include "client/client.h"
+#include "tools/chaos/chaos_machines.h"
 #include "wire/client_message.h"
 #include "wire/context_token.h"
 
@@ -77,7 +78,8 @@ class ChaosWorkload::Worker {
         options_(workload->options_),
         random_(random),
         next_number_((uint64_t{place} + 1) << kNumberBits),
-        client_(Client(place)) {
+        region_(static_cast<uint8_t>(place % options_.regions)),
+        client_(Client(place / options_.regions)) {
     const uint32_t share = std::max(1U, options_.clients / kThreads);
     sessions_.resize(share);
     pause_max_ =
@@ -112,6 +114,13 @@ class ChaosWorkload::Worker {
     client::ClientOptions options = ClientOptionsOf(options_);
     options.window = 2 * options_.clients;
     options.ring_aware = place % 2 == 0;
+    if (options_.regions > 1) {
+      // It stays in its region, so that the judge knows which one has answered.
+      options.region_patience = std::nullopt;
+      const auto first =
+          options_.nodes.begin() + static_cast<ptrdiff_t>(region_ * kChaosRegionNodes);
+      options.nodes.assign(first, first + kChaosRegionNodes);
+    }
     // Each begins with another node.
     std::ranges::rotate(options.nodes, options.nodes.begin() +
                                            static_cast<ptrdiff_t>(place % options.nodes.size()));
@@ -128,7 +137,8 @@ class ChaosWorkload::Worker {
   void Begin(Session* session) {
     wire::ClientRequest request;
     request.quorum.n = kReplicas;
-    ChaosOperation operation{.number = ++next_number_, .n = kReplicas, .quorum = 2};
+    ChaosOperation operation{
+        .number = ++next_number_, .n = kReplicas, .quorum = 2, .region = region_};
     if (random_.Chance(1, 20)) operation.quorum = 3;
     const bool replaces = std::exchange(session->replaces, false);
     if (replaces) {
@@ -207,6 +217,7 @@ class ChaosWorkload::Worker {
   Random random_;
   uint64_t next_number_;
   Duration pause_max_{};
+  const uint8_t region_;
   client::Client client_;
   std::vector<Session> sessions_;  // never resized once they run
 };

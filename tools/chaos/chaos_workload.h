@@ -26,7 +26,8 @@ struct ChaosWorkloadOptions {
   ChaosClock::time_point began;
   uint64_t seed = 1;
   uint32_t clients = 32;
-  uint32_t rate = 600;  // operations a second, of all clients together
+  uint32_t rate = 600;   // operations a second, of all clients together
+  uint32_t regions = 1;  // as in ChaosRegionOf, by the order of `nodes`
   uint32_t hot_keys = 8;
   uint32_t cold_keys = 400;
 };

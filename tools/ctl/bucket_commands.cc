@@ -293,27 +293,37 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
                        const std::vector<std::string>& unused = {}) {
   const Output& output = global.output;
   bool moves = false;
-  const bool other_n = properties.value("n", Json()) != seen.value.value("n", Json());
-  if (options.plan || (other_n && unused.empty())) {
+  bool has_keys = true;
+  const auto changes = [&](const char* key) {
+    return properties.value(key, Json()) != seen.value.value(key, Json());
+  };
+  if (options.plan || ((changes("n") || changes("regions")) && unused.empty())) {
     const auto plan = PlanSetting(global, setting, seen, properties, is_meant);
     if (!plan) return output.Fail(plan.error());
     moves = !plan->at("buckets").empty();
+    has_keys = changes("n") || std::ranges::any_of(plan->at("buckets"), [](const Json& bucket) {
+                 return bucket.at("keys") != 0;
+               });
     if (options.plan && output.json()) {
       output.Json(*plan);
-    } else if (moves && !output.json() && (options.plan || !output.quiet())) {
+    } else if (moves && !output.json() && (options.plan || (has_keys && !output.quiet()))) {
       PrintReplicaPlan(output, *plan);
     } else if (options.plan) {
       output.Line("No data moves.");
     }
     if (options.plan) return ExitCode::kOk;
   }
-  if (moves) {
+  if (moves && has_keys) {
     const auto ended = AskToGoOn(output, options.yes, "Make this change?", "--plan to preview");
     if (ended) return *ended;
   }
   const auto version = ChangeSetting(global, setting, seen, properties, unused);
   if (!version) return output.Fail(version.error());
-  if (moves && options.wait) {
+  // Until all members go by the new regions, a write could reach a disk in one of the old ones.
+  if (changes("regions") && !moves) {
+    if (Status ok = WaitForSettings(global, *version, false); !ok) return output.Fail(ok.error());
+  }
+  if (moves && (options.wait || changes("regions"))) {
     const auto status = AskStatus(global);
     if (!status) return output.Fail(status.error());
     return WaitUntilSettled(global, AddressesOfMembers(*status));

@@ -1,5 +1,7 @@
 // cluster ..: changing who belongs to the cluster. A change is staged, looked at with all others
 // that are, and committed with them; or made alone at once.
+#include "tools/ctl/change_commands.h"
+
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -78,14 +80,17 @@ Json WithEstimates(Json plan, std::optional<uint64_t> bytes_of_replica) {
     }
   }
   uint64_t most = 0;  // that one node receives
+  std::optional<uint64_t> wan_bytes;
   std::map<std::string, uint64_t> received;
   for (Json& move : plan.at("moves")) {
     move["bytes"] = nullptr;
     if (!bytes_of_replica) continue;
     const uint64_t bytes = move.at("partitions").get<uint64_t>() * *bytes_of_replica;
     move["bytes"] = bytes;
+    if (move.contains("wan")) wan_bytes = wan_bytes.value_or(0) + bytes;
     most = std::max(most, received[move.at("to").get<std::string>()] += bytes);
   }
+  if (wan_bytes) plan["wan_bytes"] = *wan_bytes;
   plan["seconds_least"] = nullptr;
   const uint64_t rate = plan.at("bytes_per_second").get<uint64_t>();
   if (bytes_of_replica && rate > 0) plan["seconds_least"] = (most + rate - 1) / rate;
@@ -100,12 +105,15 @@ void PrintPlan(const Output& output, const Json& plan) {
   };
   std::vector<std::vector<std::string>> rows = {
       {"node", "zone", "weight", "share now", "share after", "change"}};
+  const bool has_regions = plan.at("members").front().contains("region");
+  if (has_regions) rows.front().insert(rows.front().begin() + 1, "region");
   for (const Json& member : plan.at("members")) {
     const std::string zone = member.at("zone").get<std::string>();
     rows.push_back({member.at("name").get<std::string>(), zone.empty() ? "-" : zone,
                     fmt::format("{}", member.at("weight").get<uint64_t>()),
                     percent(member.at("percent_before")), percent(member.at("percent_after")),
                     member.at("change").get<std::string>()});
+    if (has_regions) rows.back().insert(rows.back().begin() + 1, member.value("region", ""));
   }
   for (const std::string& line : FormatTable(rows)) output.Line(line);
   output.Line("");
@@ -129,6 +137,7 @@ void PrintPlan(const Output& output, const Json& plan) {
                       FormatBytes(plan.at("bytes_per_second").get<uint64_t>())));
     }
   }
+  if (plan.contains("wan_bytes")) output.Line(SayWanTransfer(plan.at("wan_bytes").get<uint64_t>()));
   for (const Json& warning : plan.at("warnings")) {
     output.Line("Warning: " + warning.get<std::string>());
   }
@@ -217,29 +226,15 @@ Result<Json> OrderAt(const GlobalOptions& global, const client::Address& node,
   return is_older ? AskJson(global, node, call, arguments) : std::move(ordered);
 }
 
-// This change alone, whatever is staged.
 ExitCode ChangeNow(const GlobalOptions& global, const ChangeOptions& options) {
-  const Output& output = global.output;
-  const auto status = AskStatus(global);
-  if (!status) return output.Fail(status.error());
-  const Json arguments = {{"changes", ChangesOf(options)}};
-  const auto plan = AskPlan(global, *status, "cluster.plan", arguments);
-  if (!plan) return output.Fail(plan.error());
-  const ExitCode shown = ShowPlan(output, *plan, options.plan);
-  if (options.plan || shown != ExitCode::kOk) return shown;
-  if (!options.lost.empty()) {
-    output.Note(fmt::format(
-        "This removes {0} WITHOUT A VOTE and gives up any data that only they hold. Use it only "
-        "when a majority is permanently lost: if those nodes still run somewhere, or you run this "
-        "on a second node, the cluster splits in two. Make sure that {0} can never start again.",
-        fmt::join(options.lost, ", ")));
-  }
-  if (const auto ended = AskToGoOn(output, options.yes, "Make this change?", "--plan to preview"))
-    return *ended;
-  const auto ordered = OrderAt(global, AddressOfSelf(*status),
-                               options.lost.empty() ? "cluster.order" : "cluster.force", arguments);
-  if (!ordered) return output.Fail(ordered.error());
-  return Ordered(global, *status, *ordered, options.wait);
+  ImmediateChange change{.changes = ChangesOf(options),
+                         .without_vote = !options.lost.empty(),
+                         .plan = options.plan,
+                         .yes = options.yes,
+                         .wait = options.wait};
+  if (change.without_vote)
+    change.note = WarnOfNoVote(fmt::to_string(fmt::join(options.lost, ", ")));
+  return ChangeAtOnce(global, change);
 }
 
 ExitCode Change(const GlobalOptions& global, const ChangeOptions& options) {
@@ -335,6 +330,40 @@ ExitCode Found(const GlobalOptions& global, bool yes) {
 }
 
 }  // namespace
+
+std::string SayWanTransfer(uint64_t bytes) {
+  constexpr uint64_t kGigabitBytes = 125'000'000;
+  const auto seconds = [&](uint64_t rate) { return FormatSeconds((bytes + rate - 1) / rate); };
+  return fmt::format(
+      "About {} of this crosses between regions: {} at 1 Gbit/s, or {} at 100 Mbit/s.",
+      FormatBytes(bytes), seconds(kGigabitBytes), seconds(kGigabitBytes / 10));
+}
+
+std::string WarnOfNoVote(std::string_view lost) {
+  return fmt::format(
+      "This removes {0} WITHOUT A VOTE and gives up any data that only they hold. Use it only "
+      "when a majority is permanently lost: if those nodes still run somewhere, or you run this "
+      "on a second node, the cluster splits in two. Make sure that {0} can never start again.",
+      lost);
+}
+
+ExitCode ChangeAtOnce(const GlobalOptions& global, const ImmediateChange& change) {
+  const Output& output = global.output;
+  const auto status = AskStatus(global);
+  if (!status) return output.Fail(status.error());
+  const Json arguments = {{"changes", change.changes}};
+  const auto plan = AskPlan(global, *status, "cluster.plan", arguments);
+  if (!plan) return output.Fail(plan.error());
+  const ExitCode shown = ShowPlan(output, *plan, change.plan);
+  if (change.plan || shown != ExitCode::kOk) return shown;
+  if (!change.note.empty()) output.Note(change.note);
+  if (const auto ended = AskToGoOn(output, change.yes, "Make this change?", "--plan to preview"))
+    return *ended;
+  const auto ordered = OrderAt(global, AddressOfSelf(*status),
+                               change.without_vote ? "cluster.force" : "cluster.order", arguments);
+  if (!ordered) return output.Fail(ordered.error());
+  return Ordered(global, *status, *ordered, change.wait);
+}
 
 void AddChangeCommands(Verb app) {
   const Verb cluster = app.Add("cluster", "Add, remove, replace and reweight nodes");

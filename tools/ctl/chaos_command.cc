@@ -114,6 +114,7 @@ ExitCode Chaos(const GlobalOptions& global, ChaosFlags flags) {
   const Output& output = global.output;
   ChaosOptions& options = flags.options;
   options.seconds = std::chrono::seconds(flags.seconds);
+  if (options.regions > 1) options.nodes = options.regions * uint32_t{kChaosRegionNodes};
   std::error_code failed;
   fs::create_directories(flags.report, failed);
   if (failed) {
@@ -168,9 +169,9 @@ void AddChaosCommand(Verb app) {
       .Value("COUNT");
   verb.Take("--seed", &flags->options.seed, "Random seed for faults and clients [1]")
       .Value("NUMBER");
-  verb.Take("--nodes", &flags->options.nodes, "Initial number of nodes [5]")
-      .Within(3, static_cast<uint32_t>(kChaosNodesMax))
-      .Value("COUNT");
+  const Option nodes = verb.Take("--nodes", &flags->options.nodes, "Initial number of nodes [5]")
+                           .Within(3, static_cast<uint32_t>(kChaosNodesMax))
+                           .Value("COUNT");
   verb.Take("--clients", &flags->options.clients, "Number of clients [32]")
       .Within(4, 256U)
       .Value("COUNT");
@@ -184,6 +185,19 @@ void AddChaosCommand(Verb app) {
       verb.Flag("--docker", &flags->docker,
                 "Run the nodes as containers of the image eddy, in a separate Compose project")
           .Excludes(eddyd);
+  const Option regions =
+      verb.Take(
+              "--regions", &flags->options.regions,
+              "Number of regions, with three nodes each; whole regions are cut off and killed too")
+          .Within(2, uint32_t{kChaosRegions.size()})
+          .Excludes(nodes)
+          .Excludes(docker)
+          .Value("COUNT");
+  verb.Take("--round-trip", &flags->options.round_trip_ms,
+            "Delay between regions, there and back [80]")
+      .Within(0, kChaosRoundTripMillisecondsMax)
+      .Needs(regions)
+      .Value("MILLISECONDS");
   verb.Take("--compose", &flags->compose,
             "Directory of the source tree's compose.yml and chaos.yml [docker]")
       .Needs(docker)

@@ -12,6 +12,7 @@
 #include "client/routing.h"
 #include "server/insight/cluster_view.h"
 #include "server/insight/health.h"
+#include "server/insight/regions.h"
 #include "server/insight/safety.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/command.h"
@@ -90,6 +91,10 @@ void ShowCluster(const Output& output, const ClusterView& view, const insight::H
   output.Paragraph("hints         " + (view.hints_refused
                                            ? "unknown: refused; log in with --user to see them"
                                            : insight::SayHints(view.hints)));
+  const bool has_regions = insight::SpansRegions(view.members);
+  if (has_regions) {
+    output.Paragraph("region lag    " + insight::SayLags(insight::DescribeRegions(view.members)));
+  }
   output.Line("");
   const std::set<std::string> releases = insight::ReleasesIn(view.members);
   const bool mixed = releases.size() > 1;
@@ -105,6 +110,7 @@ void ShowCluster(const Output& output, const ClusterView& view, const insight::H
   std::vector<std::vector<std::string>> rows = {{"node", "state", "host", "native resp http peer",
                                                  "zone", "partitions", "records", "data", "up"}};
   if (mixed) rows.front().emplace_back("version");
+  if (has_regions) rows.front().insert(rows.front().begin() + 4, "region");
   for (const insight::NodeView& member : view.members) {
     const std::string zone = member.member.zone.empty() ? "-" : member.member.zone;
     std::vector<std::string> row = {member.member.name, insight::StateOf(member),
@@ -118,6 +124,7 @@ void ShowCluster(const Output& output, const ClusterView& view, const insight::H
       row.insert(row.end(), 4, "-");
     }
     if (mixed) row.push_back(member.status ? insight::ReleaseOf(member) : "-");
+    if (has_regions) row.insert(row.begin() + 4, ring::ShownRegionName(member.member.region));
     rows.push_back(std::move(row));
   }
   for (const std::string& line : FormatTable(rows)) output.Line(line);

@@ -28,6 +28,8 @@ struct GlobalOptions {
   // How long a member is waited for that is one of several to look at: so that what the others say
   // is not held up by one that hangs.
   Duration member_timeout = timeout;
+  // Set once a node has said that the cluster has several regions, whose members take longer.
+  mutable bool spans_regions = false;
   Output output;
   // --ca, --cert and --password-file as they were given, for the eddyctl processes that this one
   // runs.
@@ -52,6 +54,7 @@ void AddRingCommand(Verb app);         // ring
 void AddMemberCommands(Verb app);      // members
 void AddTransfersCommand(Verb app);    // transfers
 void AddChangeCommands(Verb app);      // cluster ..
+void AddRegionCommands(Verb app);      // region ..
 void AddRepairCommands(Verb app);      // repair, repair status
 void AddCompactCommands(Verb app);     // compact, compact status
 void AddHintCommands(Verb app);        // hints, hints wait

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <thread>
 #include <utility>
@@ -38,6 +39,8 @@ constexpr auto kKeysLookedAtEvery = std::chrono::milliseconds(50);
 
 struct DemoOptions {
   uint32_t nodes = 5;
+  uint32_t regions = 1;
+  uint32_t round_trip_ms = 80;
   uint32_t keys = 500;
   uint32_t rate = 50;
 };
@@ -48,6 +51,7 @@ constexpr const char* kHelp =
 \start 2                   restart it with its data
 \pause 2, \continue 2      freeze the process, and resume it
 \partition 1,2|3,4,5       split the network between the two sides
+\cut us                    with --regions: cut a region off; \kill us and \start us work too
 \heal                      restore the network, and start or resume every node
 \siblings [KEY]            show the carts that have siblings, as each node sees them
 \load [0..2000]            show the clients' totals; with a number, set their rate per second
@@ -62,7 +66,10 @@ class Demo {
       : options_(options),
         output_(output),
         processes_(NeighbourEddyd(), std::move(directory)),
-        cluster_({.nodes = options.nodes}, &processes_) {}
+        cluster_({.nodes = options.nodes,
+                  .regions = options.regions,
+                  .round_trip_ms = options.round_trip_ms},
+                 &processes_) {}
 
   Status Start() {
     if (Status ok = cluster_.StartAll(); !ok) return ok;
@@ -91,6 +98,11 @@ class Demo {
                       "Try \\kill 2 or \\partition 1,2|3..., then status and \\siblings; \\heal "
                       "undoes the damage.",
                       "\\help lists more commands; Ctrl-D ends the demo."};
+    if (options_.regions > 1) {
+      shell.greeting[1] = fmt::format(
+          "They form {} regions, {} ms apart. Try region list, \\cut us, \\siblings and \\heal.",
+          options_.regions, options_.round_trip_ms);
+    }
     return RunShell(shell, output_);
   }
 
@@ -135,8 +147,15 @@ class Demo {
     return (this->*verb->run)(words);
   }
 
-  // "2,3" as places in the cluster: all different, and nodes of it.
+  std::span<const std::string_view> regions() const {
+    return std::span(kChaosRegions).first(options_.regions > 1 ? options_.regions : 0);
+  }
+
+  // "2,3", or the name of a region, as places in the cluster: all different, and nodes of it.
   Result<std::vector<size_t>> NodesOf(std::string_view text) const {
+    if (const auto region = std::ranges::find(regions(), text); region != regions().end()) {
+      return cluster_.MembersIn(static_cast<size_t>(region - regions().begin()));
+    }
     std::vector<size_t> nodes;
     while (!text.empty()) {
       std::string_view one = text.substr(0, text.find(','));
@@ -264,6 +283,17 @@ class Demo {
     Tell();
     output_.Line(SayNetwork());
     return ExitCode::kOk;
+  }
+
+  ExitCode Cut(const Words& words) {
+    if (regions().empty()) {
+      return output_.Fail(
+          Wrong("this demo has one region: start it with --regions 2, or use \\partition"));
+    }
+    if (words.size() != 2 || std::ranges::count(regions(), words[1]) == 0) {
+      return output_.Fail(Wrong(fmt::format("name one region: {}", fmt::join(regions(), " or "))));
+    }
+    return Partition(words);
   }
 
   ExitCode Heal(const Words& words) {
@@ -411,7 +441,8 @@ const std::vector<Demo::Verb> Demo::kVerbs = {
     {"\\start", &Demo::Start},       {"\\pause", &Demo::Pause},
     {"\\continue", &Demo::Continue}, {"\\partition", &Demo::Partition},
     {"\\heal", &Demo::Heal},         {"\\siblings", &Demo::Siblings},
-    {"\\load", &Demo::Load},         {"\\help", &Demo::Help},
+    {"\\cut", &Demo::Cut},           {"\\load", &Demo::Load},
+    {"\\help", &Demo::Help},
 };
 
 ExitCode RunDemo(const GlobalOptions& global, const DemoOptions& options, const CommandTree& tree) {
@@ -441,9 +472,18 @@ void AddDemoCommand(Verb app) {
   const Verb demo =
       app.Add("demo", "Start a temporary cluster with data and load, and a shell for breaking it");
   const auto options = std::make_shared<DemoOptions>();
-  demo.Take("--nodes", &options->nodes, "How many nodes, 1 to 9 [5]")
-      .Within(1, uint32_t{ChaosCluster::kNodesMax})
-      .Value("COUNT");
+  const Option nodes = demo.Take("--nodes", &options->nodes, "How many nodes, 1 to 9 [5]")
+                           .Within(1, uint32_t{ChaosCluster::kNodesMax})
+                           .Value("COUNT");
+  const Option regions =
+      demo.Take("--regions", &options->regions, "Number of regions, with three nodes each")
+          .Within(2, uint32_t{kChaosRegions.size()})
+          .Excludes(nodes)
+          .Value("COUNT");
+  demo.Take("--round-trip", &options->round_trip_ms, "Delay between regions, there and back [80]")
+      .Within(0, kChaosRoundTripMillisecondsMax)
+      .Needs(regions)
+      .Value("MILLISECONDS");
   demo.Take("--keys", &options->keys, "Initial number of keys [500]")
       .Within(0, 100'000U)
       .Value("COUNT");
@@ -451,6 +491,7 @@ void AddDemoCommand(Verb app) {
       .Within(0, kDemoRateMax)
       .Value("COUNT");
   demo.Does([app, options](const GlobalOptions& global) {
+    if (options->regions > 1) options->nodes = options->regions * uint32_t{kChaosRegionNodes};
     return RunDemo(global, *options, app.Tree());
   });
 }

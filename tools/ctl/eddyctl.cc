@@ -277,6 +277,7 @@ void AddVerbs(CommandLine* line) {
   AddRingCommand(program);
   AddMemberCommands(program);
   AddChangeCommands(program);
+  AddRegionCommands(program);
   AddTransfersCommand(program);
   AddDoctorCommand(program);
   AddTopCommand(program);

@@ -53,6 +53,11 @@ ExitCode ShowMembers(const GlobalOptions& global) {
     for (const Json& member : members) replicas += member.at("replicas").get<uint64_t>();
     std::vector<std::vector<std::string>> rows = {
         {"node", "id", "state", "standing", "zone", "weight", "share", "layout"}};
+    const auto region_of = [](const Json& member) { return member.value("region", ""); };
+    const bool has_regions = std::ranges::any_of(members, [&](const Json& member) {
+      return region_of(member) != region_of(members.front());
+    });
+    if (has_regions) rows.front().insert(rows.front().begin() + 4, "region");
     std::vector<Json> sorted(members.begin(), members.end());
     std::ranges::sort(sorted, {},
                       [](const Json& member) { return member.at("name").get<std::string>(); });
@@ -65,6 +70,7 @@ ExitCode ShowMembers(const GlobalOptions& global) {
            fmt::format("{}", member.at("weight").get<uint64_t>()),
            fmt::format("{:.1f}%", replicas == 0 ? 0.0 : 100 * held / static_cast<double>(replicas)),
            fmt::format("{}", member.at("reading").get<uint64_t>())});
+      if (has_regions) rows.back().insert(rows.back().begin() + 4, region_of(member));
     }
     for (const std::string& line : FormatTable(rows)) output.Line(line);
     const size_t live = shown->at("versions").size();

@@ -12,6 +12,7 @@
 #include "base/table.h"
 #include "ring/token.h"
 #include "tools/backup/key_source.h"
+#include "tools/ctl/change_commands.h"
 #include "tools/ctl/member_calls.h"
 
 namespace eddy::tools {
@@ -113,20 +114,29 @@ void PrintReplicaPlan(const Output& output, const Json& plan) {
         "{}: n = {} (was {}){}", name.empty() ? "all other buckets" : name,
         bucket.at("n").get<uint64_t>(), bucket.at("n_before").get<uint64_t>(),
         keys.is_number() ? fmt::format("; about {} keys", FormatCount(keys.get<uint64_t>())) : ""));
+    if (bucket.contains("regions")) {
+      output.Line(fmt::format("regions = \"{}\" (was \"{}\")", bucket.value("regions", ""),
+                              bucket.value("regions_before", "")));
+    }
     std::vector<std::vector<std::string>> rows = {{"from", "to", "partitions", "about"}};
+    uint64_t wan_bytes = 0;
     for (const Json& move : bucket.at("moves")) {
       rows.push_back({move.at("from").get<std::string>(), move.at("to").get<std::string>(),
                       fmt::format("{}", move.at("partitions").get<uint64_t>()), about(move)});
+      if (move.contains("wan")) wan_bytes += move.value("bytes", uint64_t{0});
     }
     for (const Json& drop : bucket.at("drops")) {
       rows.push_back({drop.at("node").get<std::string>(), "(dropped)",
                       fmt::format("{}", drop.at("partitions").get<uint64_t>()), about(drop)});
     }
     if (rows.size() == 1) {
-      output.Line("No data moves: the cluster has too few members for more replicas.");
+      output.Line(bucket.contains("regions")
+                      ? "No data moves."
+                      : "No data moves: the cluster has too few members for more replicas.");
     } else {
       for (const std::string& line : FormatTable(rows)) output.Line(line);
     }
+    if (wan_bytes > 0) output.Line(SayWanTransfer(wan_bytes));
   }
   const Json& seconds = plan.at("seconds_least");
   if (seconds.is_number() && seconds.get<uint64_t>() > 0) {

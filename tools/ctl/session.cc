@@ -124,7 +124,10 @@ bool OnlyLooks(std::string_view call) {
 }
 
 Duration WaitForMembers(const GlobalOptions& global) {
-  return std::min(global.timeout, global.member_timeout);
+  // A connection with TLS and a login takes five round trips, of up to 500 ms each.
+  constexpr Duration kFarMemberTimeout = std::chrono::seconds(3);
+  const Duration least = global.spans_regions ? kFarMemberTimeout : Duration();
+  return std::min(global.timeout, std::max(global.member_timeout, least));
 }
 
 }  // namespace
@@ -178,7 +181,7 @@ Result<std::unique_ptr<client::Client>> OpenClient(const GlobalOptions& global, 
   return std::make_unique<client::Client>(std::move(options));
 }
 
-Result<wire::NodeStatus> AskStatus(const GlobalOptions& global) {
+static Result<wire::NodeStatus> AskFirstStatus(const GlobalOptions& global) {
   if (const auto nodes = AddressesOf(global); nodes && nodes->size() > 1) {
     auto first = AskStatuses(global, {nodes->front()}, {.wait = kFirstAlone});
     if (first.front()) return std::move(first.front());
@@ -190,6 +193,12 @@ Result<wire::NodeStatus> AskStatus(const GlobalOptions& global) {
   auto client = OpenClient(global, Routing::kGivenNodes);
   if (!client) return std::unexpected(client.error());
   return (*client)->Status();
+}
+
+Result<wire::NodeStatus> AskStatus(const GlobalOptions& global) {
+  Result<wire::NodeStatus> status = AskFirstStatus(global);
+  if (status && status->regions.size() > 1) global.spans_regions = true;
+  return status;
 }
 
 std::vector<Result<wire::NodeStatus>> AskStatusOfAll(const GlobalOptions& global,

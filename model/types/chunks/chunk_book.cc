@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/bytes.h"
 #include "model/types/chunks/chunks.h"
 
 namespace eddy::types {
@@ -13,7 +14,41 @@ std::string LastChunkReachedBy(const ChunkBook::Chunks::value_type& chunk) {
   return ChunkFrom(SeriesOf(chunk.first), chunk.second.last_entry);
 }
 
+// Follows the random bytes of an id, before the region. The first region's ids have neither, like
+// those of a cluster without regions.
+constexpr char kRegionSeparator = '@';
+constexpr size_t kRandomIdBytes = 8;
+
 }  // namespace
+
+std::string ChunkBook::IdIn(uint8_t region, uint64_t random) {
+  std::string id;
+  AppendU64(&id, random);
+  if (region != 0) id += {kRegionSeparator, static_cast<char>(region)};
+  return id;
+}
+
+uint8_t ChunkBook::RegionOf(std::string_view id) {
+  // The sibling may have one more byte. The version of a linearizable key is longer still.
+  const bool has_region = id.size() >= kRandomIdBytes + 2 && id.size() <= kRandomIdBytes + 3 &&
+                          id[kRandomIdBytes] == kRegionSeparator;
+  return has_region ? static_cast<uint8_t>(id[kRandomIdBytes + 1]) : 0;
+}
+
+void ChunkBook::NoteForeignChange(const std::string& chunk) {
+  foreign_->chunks.insert(chunk);
+  foreign_->are_counted = false;
+}
+
+std::set<std::string> ChunkBook::ChunksToRefresh() const {
+  std::set<std::string> chunks = foreign_->chunks;
+  for (const std::string& chunk : foreign_->chunks) {
+    for (std::string& relative : RelativesOf(chunk)) {
+      if (chunks_.contains(relative)) chunks.insert(std::move(relative));
+    }
+  }
+  return chunks;
+}
 
 void ChunkBook::Set(const std::string& chunk, const Contents& contents) {
   const auto known = chunks_.find(chunk);
@@ -109,6 +144,7 @@ void ChunkBook::TakeBack() {
   ordered_ ? order_.TakeBack() : order_.Clear();
   state_ = kept_state_;
   pending_settled_ = kept_pending_settled_;
+  if (foreign_) foreign_->are_counted = false;
   for (; !before_.empty(); before_.pop_back()) {
     Replace(before_.back().first, before_.back().second);
   }

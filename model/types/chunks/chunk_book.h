@@ -2,7 +2,8 @@
 // what each holds in numbers, so that nobody has to read them all to count them, to find an end of
 // a list, or to see that nothing is left. A memory only: whoever edits a key that has chunks writes
 // the id of his book into the key's own record, so that another one sees that his own is out of
-// date.
+// date. Where several regions run the key's commands, each has its own id there, and its book
+// follows what the others change.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +16,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "model/record/dot.h"
 #include "model/types/contents.h"
 #include "model/types/score_order.h"
 
@@ -28,6 +30,26 @@ class ChunkBook {
 
   const std::string& id() const { return id_; }
   void Rename(std::string id) { id_ = std::move(id); }
+  // An id for a book of the region with this number, made of 8 random bytes.
+  static std::string IdIn(uint8_t region, uint64_t random);
+  // That number, of an id or of the sibling that names it.
+  static uint8_t RegionOf(std::string_view id);
+
+  // What other regions have done to the key since it was counted.
+  struct ForeignChanges {
+    std::set<std::string> chunks;
+    bool are_counted;  // by the commands under way, so Keep forgets them
+    // The siblings of the key's own record that are known to have no duplicate in a chunk.
+    std::vector<lattice::Dot> checked;
+  };
+  // Null: only one region runs the key's commands.
+  ForeignChanges* foreign() { return foreign_ ? &*foreign_ : nullptr; }
+  void FollowOtherRegions() { foreign_ = ForeignChanges{}; }
+  // Requires FollowOtherRegions.
+  void NoteForeignChange(const std::string& chunk);
+  // Those chunks, and the ones that may hold the same elements.
+  std::set<std::string> ChunksToRefresh() const;
+
   // All chunks were counted.
   bool whole() const { return whole_; }
   void BecomeWhole() {
@@ -84,6 +106,7 @@ class ChunkBook {
     kept_state_ = state_;
     kept_pending_settled_ = pending_settled_;
     order_.Keep();
+    if (foreign_ && std::exchange(foreign_->are_counted, false)) foreign_->chunks.clear();
   }
 
  private:
@@ -96,6 +119,7 @@ class ChunkBook {
                                  Count count) const;
 
   std::string id_;
+  std::optional<ForeignChanges> foreign_;
   bool whole_ = false;
   bool ordered_ = false;
   size_t uncounted_commands_ = 0;

@@ -19,13 +19,6 @@ using lattice::Sibling;
 // One command moves the elements of so many full chunks.
 constexpr size_t kChunksMovedMax = 64;
 
-std::vector<Dot> DotsOf(const Record& record) {
-  std::vector<Dot> dots;
-  dots.reserve(record.siblings().size());
-  for (const Sibling& sibling : record.siblings()) dots.push_back(sibling.dot);
-  return dots;
-}
-
 }  // namespace
 
 void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
@@ -208,11 +201,15 @@ void ChunkedKey::Mark() {
   const auto right = std::ranges::count_if(siblings, [&](const Sibling& sibling) {
     return IsOfBook(sibling) && sibling.value == value;
   });
-  const auto all = std::ranges::count_if(siblings, IsOfBook);
+  // The ids of other regions go only with the key.
+  const auto is_replaced = [&](const Sibling& sibling) {
+    return is_there ? IsOfBookIn(sibling, ChunkBook::RegionOf(value)) : IsOfBook(sibling);
+  };
+  const auto all = std::ranges::count_if(siblings, is_replaced);
   if (all == right && all == (is_there ? 1 : 0)) return;
   Changes changes;
   for (const Sibling& sibling : siblings) {
-    if (IsOfBook(sibling)) changes.dropped.push_back(sibling.dot);
+    if (is_replaced(sibling)) changes.dropped.push_back(sibling.dot);
   }
   if (is_there) {
     Sibling& mark = changes.added.emplace_back();

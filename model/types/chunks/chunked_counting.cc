@@ -116,6 +116,7 @@ void ChunkedKey::Counted() {
   if (!book_->whole()) {
     book_->BecomeWhole();
     book_->Keep();
+    if (book_->foreign() != nullptr) book_->foreign()->checked = DotsOf(root().record());
     if (changed_uncounted_) book_->NoteChange();
   }
   if (lacking_.order) book_->BecomeOrdered();
@@ -124,6 +125,54 @@ void ChunkedKey::Counted() {
   for (const std::string& chunk : cleared_) book_->order().Set(chunk, {});
   for (Rows::value_type& row : rows_ | std::views::drop(1)) Recount(&row);
   if (std::exchange(suspects_, false) && book_->chunks().empty()) levels_ = levels_before_;
+}
+
+bool ChunkedKey::CountForeignChanges() {
+  ChunkBook::ForeignChanges* const foreign = book_->foreign();
+  if (foreign == nullptr) return true;
+  const size_t doubled = book_->doubled().size();
+  const std::vector<lattice::Sibling>& own = root().record().siblings();
+  if (!std::ranges::equal(own, foreign->checked, {}, &lattice::Sibling::dot)) {
+    for (const lattice::Sibling& sibling : own) {
+      const bool is_new = sibling.dot.actor != terms_.author.actor &&
+                          !std::ranges::binary_search(foreign->checked, sibling.dot);
+      if (is_new && HasName(sibling) && levels_before_ > 0)
+        book_->doubled().emplace(NameIn(sibling));
+    }
+    foreign->checked = DotsOf(root().record());
+  }
+  const bool has_counts = foreign->are_counted || foreign->chunks.empty();
+  const bool has_chunks = has_counts || HasAll(book_->ChunksToRefresh());
+  if (has_chunks && !has_counts) {
+    for (const std::string& chunk : foreign->chunks) {
+      Recount(RowOf(chunk));
+      FindDuplicatesOf(chunk);
+    }
+    book_->NoteChange();
+    foreign->are_counted = true;
+  }
+  settled_ &= book_->doubled().size() == doubled;
+  return has_chunks;
+}
+
+void ChunkedKey::FindDuplicatesOf(const std::string& chunk) {
+  std::vector<std::string> others = RelativesOf(chunk);
+  if (others.empty()) return;
+  others.emplace_back();
+  std::vector<std::string_view> fields;
+  for (const lattice::Sibling& sibling : RowOf(chunk)->second.record().siblings()) {
+    if (HasName(sibling)) fields.push_back(sibling.field);
+  }
+  std::ranges::sort(fields);
+  for (const std::string& other : others) {
+    const auto row = rows_.find(other);
+    if (row == rows_.end()) continue;
+    for (const lattice::Sibling& sibling : row->second.excerpt.ReadAll().siblings()) {
+      if (std::ranges::binary_search(fields, std::string_view(sibling.field))) {
+        book_->doubled().emplace(NameIn(sibling));
+      }
+    }
+  }
 }
 
 bool ChunkedKey::NameSuspects() {

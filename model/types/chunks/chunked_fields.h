@@ -4,8 +4,10 @@
 
 #include <algorithm>
 #include <string_view>
+#include <vector>
 
 #include "model/record/record.h"
+#include "model/types/chunks/chunk_book.h"
 #include "model/types/contents.h"
 
 namespace eddy::types {
@@ -17,6 +19,17 @@ inline constexpr std::string_view kBookField = "c";
 inline constexpr char kSeveralTypesMark = '*';
 
 inline bool IsOfBook(const lattice::Sibling& sibling) { return sibling.field == kBookField; }
+
+inline bool IsOfBookIn(const lattice::Sibling& sibling, uint8_t region) {
+  return IsOfBook(sibling) && ChunkBook::RegionOf(sibling.value) == region;
+}
+
+inline std::vector<lattice::Dot> DotsOf(const lattice::Record& record) {
+  std::vector<lattice::Dot> dots;
+  dots.reserve(record.siblings().size());
+  for (const lattice::Sibling& sibling : record.siblings()) dots.push_back(sibling.dot);
+  return dots;
+}
 
 inline bool HasPosition(const lattice::Sibling& sibling) {
   return CollectionOf(sibling.field) == Type::kList;

@@ -67,11 +67,12 @@ ChunkedKey::ChunkedKey(Record root, ChunkBook* book, const ChunkLimits& limits,
 
 bool ChunkedKey::IsCurrent(const ChunkBook& book, const Record& root) {
   const auto is_other = [&](const Sibling& sibling) {
-    return IsOfBook(sibling) && sibling.value != book.id() &&
-           sibling.value != book.id() + kSeveralTypesMark;
+    return sibling.value != book.id() && sibling.value != book.id() + kSeveralTypesMark;
   };
-  return std::ranges::any_of(root.siblings(), IsOfBook) &&
-         std::ranges::none_of(root.siblings(), is_other);
+  auto marks = root.siblings() | std::views::filter([&](const Sibling& sibling) {
+                 return IsOfBookIn(sibling, ChunkBook::RegionOf(book.id()));
+               });
+  return !marks.empty() && std::ranges::none_of(marks, is_other);
 }
 
 bool ChunkedKey::ShowsChunks(const Record& root, WallTime now) {
@@ -144,7 +145,7 @@ bool ChunkedKey::HasCounts() {
     if (row != nullptr) Recount(row);
     has = has && row != nullptr;
   }
-  has = has && NameSuspects() && Settle() && SettlePending();
+  has = CountForeignChanges() && has && NameSuspects() && Settle() && SettlePending();
   reached_ = by_commands;
   return has;
 }
@@ -169,6 +170,9 @@ void ChunkedKey::Add(const std::string& chunk, lattice::Excerpt record) {
   if (book_ == nullptr) return;
   // Mostly it is as this node has left it.
   const auto known = book_->chunks().find(chunk);
+  if (book_->whole() && book_->foreign() != nullptr && !IsAsIndexed(chunk, excerpt)) {
+    book_->NoteForeignChange(chunk);
+  }
   if (!book_->whole() || known == book_->chunks().end() ||
       !known->second.AreOf(excerpt, terms_.now) || !excerpt.record().marks().empty()) {
     return Recount(row);

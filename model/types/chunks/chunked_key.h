@@ -177,6 +177,10 @@ class ChunkedKey {
   bool ExtendOrder(AtEnds missing);
   // Finds the names of the book's suspects.
   bool NameSuspects();
+  // Counts what other regions have changed, and finds the elements that they have added to one
+  // record while this region added them to another.
+  bool CountForeignChanges();
+  void FindDuplicatesOf(const std::string& chunk);
 
   // --- What a command sees (chunked_view.cc).
 

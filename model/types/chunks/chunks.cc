@@ -54,6 +54,19 @@ uint32_t BranchOf(std::string_view chunk) {
   return (reader.BigEndian32() >> (kBitsOfLevel[level - 1] - kBitsOfLevel[0])) % kChunkBranches;
 }
 
+std::vector<std::string> RelativesOf(std::string_view chunk) {
+  static_assert(kChunkLevelsMax == 2);
+  if (IsOfList(chunk) || IsOfStream(chunk)) return {};
+  const uint32_t branch = BranchOf(chunk);
+  if (chunk.front() != 1) return {NameOfChunk(1, branch)};
+  constexpr uint32_t kChildren = 1U << (kBitsOfLevel[1] - kBitsOfLevel[0]);
+  std::vector<std::string> children;
+  for (uint32_t child = 0; child < kChildren; ++child) {
+    children.push_back(NameOfChunk(2, branch * kChildren + child));
+  }
+  return children;
+}
+
 std::string ChunkOfPosition(std::string_view position) {
   std::string chunk;
   AppendU8(&chunk, kListChunk);

@@ -20,6 +20,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/ids.h"
 #include "model/record/causal_context.h"
@@ -64,6 +65,8 @@ std::string ChunkOf(std::string_view element, unsigned level);
 // The number of the first level's chunk that has the same elements as this one, or more.
 inline constexpr uint32_t kChunkBranches = 512;
 uint32_t BranchOf(std::string_view chunk);
+// The chunks on the other level that can hold the same elements; none for a list or a stream.
+std::vector<std::string> RelativesOf(std::string_view chunk);
 std::string ChunkOfPosition(std::string_view position);
 // In the order of these names lists have theirs.
 bool IsOfList(std::string_view chunk);

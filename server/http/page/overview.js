@@ -33,6 +33,7 @@ function showSafety(status) {
     ['Durability', status.sentences.kept],
     ['Anti-entropy', status.sentences.proven],
     ['Hints', status.sentences.hints],
+    ...(status.sentences.lag ? [['Region lag', 'From ' + status.sentences.lag]] : []),
     ['Corruption', damaged.length ? damaged.map((node) => `${plural(damageOf(node), 'partition')} on ${node.name}`).join(', ') : 'none'],
   ];
   render($('safety'), facts, () => facts.map(([term, text]) => h('div', {}, h('dt', {}, term), h('dd', {}, sentence(text)))));
@@ -93,11 +94,12 @@ function rowOf(name) {
 function figuresOf(node, replicas) {
   const quantileOf = (operation) => quantile(lately(60, [operation], [node.name]), 0.99);
   const share = ring.owners.length ? (100 * (replicas.get(node.name) ?? 0)) / ring.owners.length : null;
-  if (node.error) return {name: node.name, zone: node.zone, share, state: 0};
+  const zone = seen.status.regions?.length > 1 ? `${node.region} ${node.zone}` : node.zone;
+  if (node.error) return {name: node.name, zone, share, state: 0};
   // That answers no other node.
-  if (node.software === 'an older version') return {name: node.name, zone: node.zone, share, state: 2};
+  if (node.software === 'an older version') return {name: node.name, zone, share, state: 2};
   return {
-    name: node.name, zone: node.zone, share, state: stateOf(node) === 'well' ? 2 : 1, rate: perSecond(10, kOperations, [node.name]),
+    name: node.name, zone, share, state: stateOf(node) === 'well' ? 2 : 1, rate: perSecond(10, kOperations, [node.name]),
     reads: quantileOf('get'), writes: quantileOf('put'), records: node.keys_estimate, data: node.data_bytes,
     disk: node.disk ? (100 * node.disk.bytes_free) / node.disk.bytes : null, memory: node.resident_bytes, up: node.uptime_seconds};
 }

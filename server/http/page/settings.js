@@ -27,7 +27,8 @@ async function lookAtSettings() {
 
 // ---- A change of a bucket: first shown as what it would be, then ordered
 
-const kBucketSettings = ['ttl_ms', 'conflict', 'r', 'w', 'pr', 'pw', 'sloppy', 'durability', 'reap_minutes', 'siblings_max', 'bytes_max', 'staleness'];
+const kBucketSettings = ['ttl_ms', 'conflict', 'r', 'w', 'pr', 'pw', 'sloppy', 'durability', 'reap_minutes', 'siblings_max', 'bytes_max', 'staleness',
+  'home', 'w_regions'];
 
 function bucketForm(values) {
   const staged = h('div', {'aria-live': 'polite'});

@@ -61,6 +61,22 @@ TEST(Seeds, KeepEveryPromiseWithACache) {
   EXPECT_GT(evicted, 100u);
 }
 
+TEST(Seeds, KeepEveryPromiseAcrossRegions) {
+  std::map<std::string, uint64_t> counters;
+  for (uint64_t seed = 1; seed <= 60; ++seed) {
+    RunOptions options;
+    options.plan.seed = seed;
+    options.plan.regions = true;
+    const Report report = RunWorld(options);
+    ASSERT_EQ(report.violation, "") << "eddy-sim --regions --seed " << seed << " --trace";
+    for (const auto& [name, value] : report.counters) counters[name] += value;
+  }
+  for (const char* name :
+       {"parcel_records_received", "notes_taken_over", "outbox_overflows", "home_changes"}) {
+    EXPECT_GT(counters[name], 0u) << name;
+  }
+}
+
 TEST(Seeds, KeepEveryPromiseInClustersOfAnySize) {
   for (const uint32_t nodes : {1, 2, 3, 4, 5, 6, 7, 8, 9, 15, 50}) {
     for (uint64_t seed = 1'000; seed < 1'005; ++seed) {

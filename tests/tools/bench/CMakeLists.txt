@@ -5,6 +5,7 @@ eddy_python_test(commands_bench_test SCRIPT commands_bench_test.py COST 20 PROCE
 eddy_python_test(fault_bench_test SCRIPT fault_bench_test.py COST 40 PROCESSORS 2 LONG)
 eddy_python_test(floor_test SCRIPT floor_test.py LONG)
 eddy_python_test(moves_bench_test SCRIPT moves_bench_test.py COST 35 PROCESSORS 2 LONG)
+eddy_python_test(regions_bench_test SCRIPT regions_bench_test.py COST 25 PROCESSORS 2 LONG)
 eddy_python_test(scaling_bench_test SCRIPT scaling_bench_test.py COST 20 PROCESSORS 2 LONG)
 eddy_python_test(soak_cache_test SCRIPT soak_cache_test.py TIMEOUT 900 COST 370 LONG)
 eddy_python_test(soak_test SCRIPT soak_test.py COST 80 PROCESSORS 2 LONG)

@@ -1,10 +1,15 @@
-#include "client/routing.h"
+#include "wire/status_layout.h"
 
 #include <bit>
 
-namespace eddy::client {
+namespace eddy::wire {
 
-Result<ring::Layout> LayoutOf(const wire::NodeStatus& status) {
+bool IsFar(const NodeStatus& status, const MemberStatus& member) {
+  return !status.regions.empty() && !status.owners.empty() &&
+         member.region != status.members.at(status.owners.front()).region;
+}
+
+Result<ring::Layout> LayoutOf(const NodeStatus& status) {
   // An older node names the first owner of each, and that alone.
   const size_t partitions = status.partitions != 0 ? status.partitions : status.owners.size();
   if (!std::has_single_bit(partitions)) {
@@ -16,14 +21,14 @@ Result<ring::Layout> LayoutOf(const wire::NodeStatus& status) {
   // Of no interest to a client; any will do.
   if (parts.version > 1) parts.origin = Hash128(status.cluster);
   parts.partition_bits = static_cast<unsigned>(std::countr_zero(partitions));
-  for (const wire::MemberStatus& member : status.members) {
+  for (const MemberStatus& member : status.members) {
     // One that was removed may have left its name to another, and holds its place until the data
     // has moved.
-    const bool removed = member.standing == wire::Standing::kRemoved;
+    const bool removed = member.standing == Standing::kRemoved;
     parts.members.push_back({.id = member.id,
                              .name = removed ? member.id.ToHex() : member.name,
                              .zone = member.zone,
-                             .weight = member.weight,
+                             .weight = IsFar(status, member) ? 0 : member.weight,
                              .doors = member.doors});
   }
   for (const uint32_t owner : status.owners) {
@@ -36,4 +41,4 @@ Result<ring::Layout> LayoutOf(const wire::NodeStatus& status) {
   return layout;
 }
 
-}  // namespace eddy::client
+}  // namespace eddy::wire

@@ -1,0 +1,355 @@
+#include "node/regions/parcel_sender.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "ring/token.h"
+#include "storage/apply.h"
+#include "storage/key.h"
+
+namespace eddy::node {
+
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+constexpr unsigned kRegionIdShift = 24;
+constexpr size_t kTransfersMax = 2048;
+static_assert(kTransfersMax <= ParcelCodec::kRecordsMax);
+// Keys wait so long for others, or until so many have come, to share a parcel.
+constexpr Duration kGatherTime = milliseconds(10);
+constexpr size_t kGatheredKeys = 256;
+constexpr size_t kParcelBytes = size_t{256} << 10;
+// The keys of one hash slot stay in one parcel up to this size, so that they are stored together.
+constexpr size_t kSlotParcelBytesMax = size_t{4} << 20;
+// A first read gives up at this size, so that the window bounds the memory of the reads.
+constexpr uint32_t kSmallRecordBytesMax = 8 << 10;
+constexpr size_t kUnknownRecordBytes = size_t{32} << 10;
+// After so many failures a key goes by itself, in case another one of its slot is the cause.
+constexpr uint8_t kFailuresUntilAlone = 3;
+
+constexpr size_t kWindowBytesMin = size_t{32} << 10;
+constexpr size_t kWindowBytesFirst = size_t{256} << 10;
+constexpr size_t kWindowBytesMax = size_t{4} << 20;
+constexpr Duration kQueueingMax = milliseconds(80);
+constexpr Duration kQuickestPeriod = seconds(30);
+
+constexpr Duration kRetryPause = milliseconds(50);
+constexpr Duration kReplicaReadMax = seconds(2);
+constexpr Duration kParcelReplyMax = seconds(5);
+// So that a large parcel gets through a link of 100 kB/s.
+constexpr Duration kReplyTimePerByte = std::chrono::microseconds(10);
+
+uint32_t TransferIdsOf(ring::RegionId region) {
+  return kTransferIds + (uint32_t{region.value} << kRegionIdShift);
+}
+
+uint16_t SlotOfKey(std::string_view key) { return ring::SlotOf({storage::TokenOfKey(key)}); }
+
+}  // namespace
+
+ParcelSender::ParcelSender(const Services& node, Outbox* outbox, ParcelCodec* codec,
+                           ring::RegionId region)
+    : node_(node),
+      outbox_(*outbox),
+      codec_(*codec),
+      region_(region),
+      queue_(outbox, outbox->TakeCursor(region)),
+      transfers_(kTransfersMax, static_cast<uint32_t>(node.random.Next()), TransferIdsOf(region)),
+      window_bytes_(kWindowBytesFirst) {}
+
+ring::RegionId ParcelSender::RegionOfId(uint64_t id) {
+  return {static_cast<uint8_t>(id >> kRegionIdShift & (ring::kRegionsMax - 1))};
+}
+
+// --- Reading
+
+void ParcelSender::ReadPages(OpContext& context) {
+  if (scan_ || !queue_.Read(context.now)) return;
+  // No transfer has an id whose lower half is the base itself.
+  scan_ = node_.random.Next() << 32 | TransferIdsOf(region_);
+  scan_end_ = outbox_.first_in_memory();
+  context.effects.verbs.push_back(
+      {.id = *scan_,
+       .key = storage::OutboxPageKey(queue_.unread()),
+       .action = storage::ScanVerb{.end = storage::OutboxPageKey(scan_end_),
+                                   .rows_max = 1024,
+                                   .bytes_max = kParcelBytes,
+                                   .meta = true}});
+}
+
+void ParcelSender::OnPages(OpContext& context, const storage::StoreResult& result) {
+  scan_.reset();
+  if (!result.record) {
+    paused_until_ = context.now.monotonic + kRetryPause;
+    return;
+  }
+  for (const storage::ScannedRow& row : result.rows) {
+    const auto page = row.record ? storage::DecodeOutboxPage(*row.record) : std::nullopt;
+    if (!page) outbox_.BeginLife();
+    if (const auto number = storage::OutboxPageIn(row.key)) {
+      queue_.Add(context.now, *number, page ? &*page : nullptr);
+    }
+  }
+  if (result.next.empty()) queue_.SkipTo(scan_end_);
+}
+
+void ParcelSender::Advance(OpContext& context, bool is_urgent) {
+  const MonotonicTime now = context.now.monotonic;
+  if (now < paused_until_) return;
+  ReadPages(context);
+  const bool is_due = is_urgent || now >= begin_at_ || queue_.size() >= kGatheredKeys;
+  if (!is_reachable_ || !is_due || queue_.size() == 0) return;
+  // A few keys at a time would make small parcels, which compress badly.
+  const size_t free_keys = kTransfersMax - transfers_.size();
+  if (now < begin_at_ && (free_keys < kGatheredKeys || 2 * bytes_in_flight_ > window_bytes_))
+    return;
+  begin_at_ = now + kGatherTime;
+  while (queue_.size() > 0 && !transfers_.full() && bytes_in_flight_ < window_bytes_) {
+    Begin(context, queue_.Take());
+  }
+  was_window_full_ |= bytes_in_flight_ >= window_bytes_;
+}
+
+void ParcelSender::Begin(OpContext& context, RegionQueue::Item item) {
+  const BucketProperties& bucket = node_.buckets.Find(storage::BucketIn(item.key));
+  if (!ring::HasRegion(node_.topology.RegionsOf(bucket.replicas()), region_)) {
+    return queue_.Arrived(item);
+  }
+  storage::ReadVerb read{.bytes_max = item.bytes == 0 ? kSmallRecordBytesMax : 0};
+  if (item.is_hint) {
+    for (const auto& [owner, notes] : context.hints.notes()) read.hint_owners.push_back(owner);
+  }
+  const size_t charged = std::max(item.bytes, item.is_hint ? kUnknownRecordBytes : usual_bytes_);
+  bytes_in_flight_ += charged;
+  context.effects.verbs.push_back(
+      {.id = transfers_.NextId(), .key = item.key, .action = std::move(read)});
+  transfers_.Insert({.item = std::move(item), .charged = charged});
+}
+
+void ParcelSender::Complete(OpContext& context, storage::StoreResult&& result) {
+  const uint64_t id = result.id;
+  if (scan_ == id) return OnPages(context, result);
+  if (Transfer* const transfer = transfers_.Find(id)) {
+    OnRead(context, id, transfer, std::move(result));
+  }
+}
+
+void ParcelSender::OnRead(OpContext& context, uint64_t id, Transfer* transfer,
+                          storage::StoreResult&& result) {
+  if (result.oversized_bytes > 0) {
+    transfer->item.bytes = result.oversized_bytes;
+    return queue_.Retry(End(id));
+  }
+  if (!result.record && result.record.error().code == Code::kBusy) {
+    return Fail(context.now.monotonic, id);
+  }
+  const bool has_read = result.record.has_value();
+  if (has_read) transfer->record = *std::move(result.record);
+  const Topology& topology = node_.topology;
+  const std::string& key = transfer->item.key;
+  const auto placed = topology.PlaceIn(topology.region(), {storage::TokenOfKey(key)},
+                                       node_.buckets.Find(storage::BucketIn(key)), {});
+  // A region that stores the bucket no more has handed over only what the others hold.
+  if (!placed) return has_read ? Address(context, id, transfer) : Fail(context.now.monotonic, id);
+  const Placement& placement = placed->placement;
+  const bool is_reader = placement.PlaceOf(kSelf) < placement.readers;
+  if (has_read && is_reader && !transfer->item.is_hint) return Address(context, id, transfer);
+  // This node's copy was removed only after a replica had stored it, so that is read second.
+  const size_t others = placement.readers - (is_reader ? 1U : 0U);
+  transfer->answers_needed =
+      std::min(others, placement.readers / size_t{2} + (is_reader && has_read ? 0 : 1));
+  for (const PeerIndex replica : std::span(placement.replicas).first(placement.readers)) {
+    if (replica != kSelf && context.peers.Reachable(replica)) transfer->awaited.push_back(replica);
+  }
+  context.SendAll(transfer->awaited,
+                  wire::ReadRequest{.op = id, .key = key, .have = {}, .budget = kReplicaReadMax});
+  transfer->give_up_at = context.now.monotonic + kReplicaReadMax;
+  ++asking_;
+  OnReplicaAnswered(context, id, transfer);
+}
+
+void ParcelSender::Receive(OpContext& context, PeerIndex from, wire::ReadReply&& reply) {
+  Transfer* const transfer = transfers_.Find(reply.op);
+  if (transfer == nullptr || std::erase(transfer->awaited, from) == 0) {
+    return context.counters.Add(Count::kLateReplies);
+  }
+  storage::JoinVerb theirs{.record = std::move(reply.record)};
+  if (auto joined = storage::ApplyJoin(&theirs, transfer->record, {}); joined && !reply.error) {
+    transfer->record = *std::move(joined);
+    if (transfer->answers_needed > 0) --transfer->answers_needed;
+  }
+  OnReplicaAnswered(context, reply.op, transfer);
+}
+
+void ParcelSender::OnReplicaAnswered(OpContext& context, uint64_t id, Transfer* transfer) {
+  if (!transfer->awaited.empty()) return;
+  --asking_;
+  transfer->give_up_at = MonotonicTime::max();
+  if (transfer->answers_needed > 0) return Fail(context.now.monotonic, id);
+  Address(context, id, transfer);
+}
+
+// --- Sending
+
+void ParcelSender::Address(OpContext& context, uint64_t id, Transfer* transfer) {
+  const std::string& key = transfer->item.key;
+  const auto placed = node_.topology.PlaceIn(region_, {storage::TokenOfKey(key)},
+                                             node_.buckets.Find(storage::BucketIn(key)), {});
+  // An absent record was never stored, or all regions have removed its tombstone.
+  if (transfer->record.empty() || !placed) return queue_.Arrived(End(id));
+  const size_t bytes = key.size() + transfer->record.size();
+  bytes_in_flight_ += bytes;
+  bytes_in_flight_ -= std::exchange(transfer->charged, bytes);
+  if (bytes <= kSmallRecordBytesMax) usual_bytes_ = (7 * usual_bytes_ + bytes) / 8;
+  InlineVector<PeerIndex, Placement::kPlacesMax + ring::kWalkMax> receivers;
+  const auto add_reachable = [&](std::span<const PeerIndex> peers) {
+    for (const PeerIndex peer : peers) {
+      if (context.peers.Reachable(peer)) receivers.push_back(peer);
+    }
+  };
+  add_reachable(placed->placement.replicas);
+  if (receivers.empty() && placed->quorum.sloppy) add_reachable(placed->placement.stand_ins);
+  if (receivers.empty()) return Fail(context.now.monotonic, id);
+  std::ranges::stable_partition(receivers,
+                                [&](PeerIndex peer) { return !context.peers.Silent(peer); });
+  ready_[receivers[transfer->item.failures % receivers.size()]].push_back(id);
+}
+
+void ParcelSender::EndTurn(OpContext& context) {
+  const auto transfer_of = [&](uint64_t id) -> const Transfer& { return *transfers_.Find(id); };
+  for (auto& [to, ids] : std::exchange(ready_, {})) {
+    std::ranges::stable_sort(
+        ids, {}, [&](uint64_t id) -> std::string_view { return transfer_of(id).item.key; });
+    size_t first = 0;
+    size_t bytes = 0;
+    for (size_t at = 1; at <= ids.size(); ++at) {
+      const Transfer& last = transfer_of(ids[at - 1]);
+      bytes += last.charged;
+      if (at < ids.size()) {
+        const Transfer& next = transfer_of(ids[at]);
+        const bool same_slot = SlotOfKey(last.item.key) == SlotOfKey(next.item.key);
+        const bool fits = bytes + next.charged <= (same_slot ? kSlotParcelBytesMax : kParcelBytes);
+        const bool goes_alone =
+            same_slot && std::max(last.item.failures, next.item.failures) >= kFailuresUntilAlone;
+        if (fits && !goes_alone) continue;
+      }
+      Send(context, to, std::span(ids).subspan(first, at - first));
+      first = at;
+      bytes = 0;
+    }
+  }
+}
+
+void ParcelSender::Send(OpContext& context, PeerIndex to, std::span<const uint64_t> ids) {
+  std::vector<wire::KeyedRecord> records;
+  for (const uint64_t id : ids) {
+    Transfer& transfer = *transfers_.Find(id);
+    records.push_back({.key = transfer.item.key, .record = std::exchange(transfer.record, {})});
+  }
+  wire::Parcel parcel{.op = ids.front(), .compressed = codec_.Pack(records)};
+  context.counters.Add(Count::kParcelsSent);
+  context.counters.Add(Count::kParcelRecordsSent, ids.size());
+  context.counters.Add(Count::kParcelBytesSent, parcel.compressed.size());
+  const MonotonicTime now = context.now.monotonic;
+  const Duration patience =
+      kParcelReplyMax + kReplyTimePerByte * static_cast<Duration::rep>(parcel.compressed.size());
+  parcels_[parcel.op] = {.to = to,
+                         .transfers = {ids.begin(), ids.end()},
+                         .sent_at = now,
+                         .give_up_at = now + patience};
+  context.Send(to, std::move(parcel));
+}
+
+void ParcelSender::Receive(OpContext& context, PeerIndex from, const wire::ParcelReply& reply) {
+  using Outcome = wire::ParcelReply::Outcome;
+  const auto found = parcels_.find(reply.op);
+  if (found == parcels_.end() || found->second.to != from) {
+    return context.counters.Add(Count::kLateReplies);
+  }
+  const SentParcel parcel = std::move(parcels_.extract(found).mapped());
+  context.peers.Answered(from);
+  if (reply.outcomes.empty()) AdaptWindow(context.now.monotonic, parcel);
+  for (size_t at = 0; at < parcel.transfers.size(); ++at) {
+    Outcome outcome = reply.outcomes.empty() ? Outcome::kStored : Outcome::kTryAgain;
+    if (at < reply.outcomes.size()) outcome = static_cast<Outcome>(reply.outcomes[at]);
+    if (outcome == Outcome::kRefused) context.counters.Add(Count::kParcelRecordsRefused);
+    if (outcome == Outcome::kStored || outcome == Outcome::kRefused) {
+      queue_.Arrived(End(parcel.transfers[at]));
+    } else {
+      Fail(context.now.monotonic, parcel.transfers[at]);
+    }
+  }
+}
+
+void ParcelSender::AdaptWindow(MonotonicTime now, const SentParcel& parcel) {
+  if (now >= period_ends_at_) {
+    period_ends_at_ = now + kQuickestPeriod;
+    quickest_ = {Duration::max(), quickest_[0]};
+  }
+  const Duration took = now - parcel.sent_at;
+  quickest_[0] = std::min(quickest_[0], took);
+  if (took <= std::min(quickest_[0], quickest_[1]) + kQueueingMax) {
+    if (std::exchange(was_window_full_, false)) window_bytes_ += window_bytes_ / 8;
+  } else if (parcel.sent_at >= shrunk_at_) {
+    // Once for all parcels that were in flight together.
+    shrunk_at_ = now;
+    window_bytes_ -= window_bytes_ / 4;
+  }
+  window_bytes_ = std::clamp(window_bytes_, kWindowBytesMin, kWindowBytesMax);
+}
+
+// --- Failures
+
+RegionQueue::Item ParcelSender::End(uint64_t id) {
+  Transfer& transfer = *transfers_.Find(id);
+  bytes_in_flight_ -= transfer.charged;
+  RegionQueue::Item item = std::move(transfer.item);
+  transfers_.Erase(id);
+  return item;
+}
+
+void ParcelSender::Fail(MonotonicTime now, uint64_t id) {
+  RegionQueue::Item item = End(id);
+  // It wraps around to a value that still sends the key alone, and to each receiver in turn.
+  item.failures = item.failures == UINT8_MAX ? kFailuresUntilAlone : item.failures + 1;
+  queue_.Retry(std::move(item));
+  paused_until_ = now + kRetryPause;
+}
+
+void ParcelSender::PeerDown(OpContext& context, PeerIndex peer) {
+  for (auto& [id, parcel] : parcels_) {
+    if (parcel.to == peer) parcel.give_up_at = context.now.monotonic;
+  }
+}
+
+void ParcelSender::Tick(OpContext& context) {
+  const MonotonicTime now = context.now.monotonic;
+  const Topology& topology = node_.topology;
+  is_reachable_ = std::ranges::any_of(topology.others(), [&](PeerIndex peer) {
+    return topology.RegionOf(peer) == region_ && context.peers.Reachable(peer);
+  });
+  std::erase_if(parcels_, [&](const auto& each) {
+    const SentParcel& parcel = each.second;
+    if (now < parcel.give_up_at && context.peers.Reachable(parcel.to)) return false;
+    context.peers.LeftUnanswered(parcel.to);
+    for (const uint64_t id : parcel.transfers) Fail(now, id);
+    return true;
+  });
+  for (const uint64_t id : asking_ > 0 ? transfers_.Ids() : std::vector<uint64_t>()) {
+    Transfer* const transfer = transfers_.Find(id);
+    if (now < transfer->give_up_at) continue;
+    transfer->awaited.clear();
+    OnReplicaAnswered(context, id, transfer);
+  }
+  context.counters.Add(Count::kNotesTakenOver, queue_.TakeOver(now, is_reachable_));
+  if (outbox_.BytesFrom(queue_.cursor().page) > node_.options.outbox_bytes_max) {
+    context.counters.Add(Count::kOutboxOverflows);
+    outbox_.BeginLife();
+    queue_.Drop(now);
+  }
+}
+
+}  // namespace eddy::node

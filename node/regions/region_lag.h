@@ -1,0 +1,72 @@
+// How far each region's writes have come in each other one, as a bound: "us has every write that eu
+// acknowledged before this time".
+//
+// An acknowledged write is noted on w machines of its region, so the oldest open note among all but
+// w - 1 of them is older than any write that has not arrived. Each node asks its neighbours for the
+// age of their oldest note, and one member of each other region for the result there. It subtracts
+// an age from the time of its own question, so no clocks are compared, and a delay only makes the
+// bound more cautious. Part of the node, on its thread.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+
+#include "node/services.h"
+
+namespace eddy::node {
+
+class RegionLag {
+ public:
+  // Of this node's own notes for a region, as RegionQueue::ArrivedUntil.
+  using OwnProgress = std::function<std::optional<MonotonicTime>(MonotonicTime, ring::RegionId)>;
+
+  // `node` outlives it.
+  RegionLag(const Services& node, OwnProgress own) : node_(node), own_(std::move(own)) {}
+
+  // The topology or the buckets have changed.
+  void Follow();
+  // Asks the members that are due.
+  void Tick(OpContext& context);
+  // False: the reply is not to a recent question of this process.
+  bool Receive(MonotonicTime now, PeerIndex from, const wire::LagReply& reply);
+
+  // nullopt: unknown. For writes of this region that is so while w or more of its machines are
+  // silent. For those of other regions the last bound stays, and so the lag grows.
+  std::optional<MonotonicTime> ArrivedUntil(MonotonicTime now, ring::RegionId from,
+                                            ring::RegionId to) const;
+  std::optional<Duration> LagOf(MonotonicTime now, ring::RegionId from, ring::RegionId to) const;
+  // As in wire::LagReply: what the neighbours have said, and what that region has; nullopt: it has
+  // not answered lately.
+  ring::RegionMask ReplacedByNeighbours(MonotonicTime now) const;
+  std::optional<ring::RegionMask> ReplacedBy(MonotonicTime now, ring::RegionId region) const;
+  // Of a neighbour.
+  bool HasJustAnswered(MonotonicTime now, PeerIndex peer) const;
+
+ private:
+  // What a neighbour has said of itself, or a member of another region of that.
+  struct Answer {
+    MonotonicTime at;
+    ring::RegionMask replaced_homes = 0;
+    std::array<std::optional<MonotonicTime>, ring::kRegionsMax> arrived_until = {};
+  };
+
+  void Ask(OpContext& context, PeerIndex peer) const;
+  Duration NeighbourPeriod() const;
+  Duration SilenceMax() const;
+
+  const Services& node_;
+  const OwnProgress own_;
+  // Added to the time of a question, so that an answer to an earlier process is recognised.
+  std::optional<uint64_t> salt_;
+  uint8_t write_quorum_ = 1;  // the least of this region's buckets that other regions store too
+  MonotonicTime ask_neighbours_at_;
+  MonotonicTime ask_regions_at_;
+  size_t far_turn_ = 0;
+  std::map<PeerIndex, Answer> neighbours_;
+  std::array<std::optional<Answer>, ring::kRegionsMax> regions_;
+};
+
+}  // namespace eddy::node

@@ -1,0 +1,313 @@
+#include "node/regions/regions.h"
+
+#include <algorithm>
+#include <bit>
+#include <chrono>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "ring/token.h"
+
+namespace eddy::node {
+
+namespace {
+
+// Beyond this lag, anti-entropy with that region waits for the outbox.
+constexpr Duration kOutboxIsBehind = std::chrono::seconds(5);
+constexpr Duration kCloseGapsPeriod = std::chrono::milliseconds(250);
+
+// Of keys with n replicas in every region that holds data.
+constexpr ReplicaCount kEverywhere;
+
+}  // namespace
+
+Regions::Regions(const Services& node, Outbox* outbox, AntiEntropy* anti_entropy)
+    : node_(node),
+      outbox_(*outbox),
+      anti_entropy_(*anti_entropy),
+      lag_(node,
+           [this](MonotonicTime now, ring::RegionId region) {
+             const ParcelSender* const sender = SenderTo(region);
+             return sender != nullptr ? sender->queue().ArrivedUntil(now) : std::nullopt;
+           }),
+      waits_(outbox, [this](uint64_t page) {
+        ring::RegionMask arrived = 0;
+        ForEachSender([&](ring::RegionId region, const ParcelSender& sender) {
+          if (sender.queue().arrived_below() >= page) arrived |= ring::RegionBit(region);
+        });
+        return arrived;
+      }) {}
+
+template <class Visit>
+void Regions::ForEachSender(Visit visit) const {
+  for (ring::RegionId region; active_ && region.value < ring::kRegionsMax; ++region.value) {
+    if (ParcelSender* const sender = SenderTo(region)) visit(region, *sender);
+  }
+}
+
+// --- Requests
+
+bool Regions::Holds(OpContext& context, const Origin& origin, const BucketProperties& bucket,
+                    wire::ClientRequest* request) {
+  if (origin.forwarder || !BucketTable::HasHome(request->bucket, bucket)) return false;
+  const Homes::Order order = node_.topology.OrderOf(bucket);
+  if (order.size() < 2) return false;
+  // Behind those that are held already, which Tick routes again in their order.
+  if ((!homes_.Holds(context, order) && held_.empty()) || stops_) return false;
+  if (held_.size() >= node_.options.operations_max) {
+    AnswerError(context, origin, TooManyOperations(), 0, 0);
+  } else {
+    held_.push_back({.origin = origin, .request = std::move(*request)});
+  }
+  return true;
+}
+
+Result<Topology::Placed> Regions::PlaceNow(const wire::ClientRequest& request) const {
+  const Topology& topology = node_.topology;
+  const BucketProperties& bucket = node_.buckets.Find(request.bucket);
+  const ring::Token token = ring::TokenOf(request.bucket, request.key);
+  if (topology.spans_regions() && BucketTable::HasHome(request.bucket, bucket)) {
+    const Homes::Order order = topology.OrderOf(bucket);
+    if (!order.empty()) {
+      return topology.PlaceIn(homes_.RegionFor(order), token, bucket, request.quorum);
+    }
+  }
+  return topology.Place(token, bucket, request.quorum);
+}
+
+Result<Topology::Placed> Regions::Place(Origin* origin, const BucketProperties& bucket,
+                                        const wire::ClientRequest& request) const {
+  const Topology& topology = node_.topology;
+  // The forwarder has chosen this region, perhaps by a layout that this node has not switched to.
+  const bool stays = origin->forwarder &&
+                     ring::HasRegion(topology.RegionsOf(bucket.replicas()), topology.region());
+  auto placed =
+      stays ? topology.PlaceIn(topology.region(), ring::TokenOf(request.bucket, request.key),
+                               bucket, request.quorum)
+            : PlaceNow(request);
+  if (placed && request.IsWrite() && origin->program == 0) {
+    AwaitRegions(bucket, placed->placement, origin);
+  }
+  return placed;
+}
+
+void Regions::AwaitRegions(const BucketProperties& bucket, const Placement& placement,
+                           Origin* origin) const {
+  const Topology& topology = node_.topology;
+  origin->regions_needed = static_cast<uint8_t>(bucket.w_regions - 1);
+  origin->awaited_regions = origin->regions_needed > 0 ? placement.other_regions : 0;
+  if (topology.settled() || origin->regions_needed > 0) return;
+  const ring::RegionMask next = topology.NewestRegionsOf(bucket.replicas());
+  const ring::RegionId client = topology.RegionOf(origin->forwarder.value_or(kSelf));
+  ring::RegionMask serves_next = ring::HasRegion(next, topology.region()) ? 0 : next;
+  if (ring::HasRegion(next, client)) serves_next = ring::RegionBit(client);
+  origin->awaited_regions = serves_next & placement.other_regions;
+}
+
+Status Regions::CanMeetRegionQuorum(const BucketProperties& bucket) const {
+  const Topology& topology = node_.topology;
+  const auto available =
+      std::ranges::count_if(topology.OrderOf(bucket),
+                            [&](ring::RegionId region) { return topology.IsAvailable(region); });
+  if (available >= bucket.w_regions) return {};
+  return Fail(Code::kUnavailable,
+              fmt::format("nothing written: the bucket has w_regions = {}, and {} of its regions "
+                          "can be reached; repair the link, or lower w_regions",
+                          bucket.w_regions, available));
+}
+
+// --- Events
+
+void Regions::Follow(OpContext& context) {
+  const Topology& topology = node_.topology;
+  // Once active it stays so, to finish what is under way.
+  active_ |= topology.spans_regions();
+  if (!active_) return;
+  last_event_ = context.now;
+  const ring::RegionMask others =
+      ring::WithoutRegion(topology.RegionsOf(kEverywhere), topology.region());
+  for (ring::RegionId region; region.value < ring::kRegionsMax; ++region.value) {
+    std::unique_ptr<ParcelSender>& sender = senders_[region.value];
+    if (!ring::HasRegion(others, region) || topology.newest().FindRegion(region) == nullptr) {
+      sender.reset();
+    } else if (!sender) {
+      sender = std::make_unique<ParcelSender>(node_, &outbox_, &codec_, region);
+    }
+  }
+  ring::RegionMask lost = others;
+  for (const auto& region : topology.newest().regions())
+    lost = ring::WithoutRegion(lost, region.id());
+  // The last writes of a lost region may have reached only one of the others.
+  if ((lost & ~std::exchange(lost_, lost)) != 0) {
+    ForEachSender([&](ring::RegionId /*region*/, ParcelSender& sender) {
+      sender.queue().OpenGap(context.now.monotonic);
+    });
+  }
+  lag_.Follow();
+  homes_.Follow();
+}
+
+void Regions::Resume(OpContext& context) {
+  last_event_ = context.now;
+  if (!context.inbox.relayed.empty()) receiver_.TakeInbox(context);
+  waits_.FollowLife(context.now.monotonic);
+  if (!context.inbox.await_regions.empty()) waits_.TakeInbox(context);
+}
+
+void Regions::EndTurn(OpContext& context) {
+  const bool is_awaited = waits_.size() > 0;
+  ForEachSender([&](ring::RegionId /*region*/, ParcelSender& sender) {
+    sender.EndTurn(context);
+    if (!paused_ && (!stops_ || is_awaited)) sender.Advance(context, is_awaited);
+  });
+}
+
+bool Regions::Tick(OpContext& context) {
+  storage::OutboxCursors cursors;
+  ring::RegionMask behind = 0;
+  ForEachSender([&](ring::RegionId region, ParcelSender& sender) {
+    sender.Tick(context);
+    cursors[region.value] = sender.queue().cursor();
+    const auto arrived = sender.queue().ArrivedUntil(context.now.monotonic);
+    if (!arrived || context.now.monotonic > *arrived + kOutboxIsBehind) {
+      behind |= ring::RegionBit(region);
+    }
+  });
+  if (node_.view.member && !stops_) outbox_.Tick(context, cursors);
+  if (!active_) return false;
+  anti_entropy_.PauseFar(behind);
+  CloseGaps(context);
+  if (node_.topology.spans_regions() && node_.view.member) lag_.Tick(context);
+  waits_.Review(context);
+  const bool has_changed = homes_.Tick(context);
+  for (HeldRequest& held : std::exchange(held_, {})) {
+    node_.router.Coordinate(context.now, held.origin, std::move(held.request));
+  }
+  return has_changed;
+}
+
+void Regions::CloseGaps(OpContext& context) {
+  const MonotonicTime now = context.now.monotonic;
+  if (now < close_gaps_at_) return;
+  close_gaps_at_ = now + kCloseGapsPeriod;
+  ForEachSender([&](ring::RegionId region, ParcelSender& sender) {
+    RegionQueue& queue = sender.queue();
+    if (queue.TakeNewGap()) anti_entropy_.CatchUp(now, region);
+    if (queue.has_gap() && anti_entropy_.TakeCaughtUp(region)) queue.CloseGap();
+  });
+}
+
+void Regions::Complete(OpContext& context, storage::StoreResult&& result) {
+  if (IsAmongIds(result.id, kOutboxIds)) return outbox_.Complete(result);
+  if (ParcelSender* const sender = SenderTo(ParcelSender::RegionOfId(result.id))) {
+    sender->Complete(context, std::move(result));
+  }
+}
+
+void Regions::Receive(OpContext& context, PeerIndex from, wire::ReadReply&& reply) {
+  if (ParcelSender* const sender = SenderTo(ParcelSender::RegionOfId(reply.op))) {
+    sender->Receive(context, from, std::move(reply));
+  }
+}
+
+void Regions::Receive(OpContext& context, PeerIndex from, const wire::Parcel& parcel) {
+  receiver_.Receive(context, from, parcel, active_ && !paused_ && !stops_);
+}
+
+void Regions::Receive(OpContext& context, PeerIndex from, const wire::ParcelReply& reply) {
+  if (ParcelSender* const sender = SenderTo(ParcelSender::RegionOfId(reply.op))) {
+    sender->Receive(context, from, reply);
+    waits_.Review(context);
+  }
+}
+
+void Regions::Receive(OpContext& context, PeerIndex from, const wire::LagRequest& request) {
+  const MonotonicTime now = context.now.monotonic;
+  const Topology& topology = node_.topology;
+  const bool is_neighbour = topology.RegionOf(from) == topology.region();
+  wire::LagReply reply{.op = request.op, .replaced_homes = homes_.replaced()};
+  if (is_neighbour) {
+    reply.life = outbox_.life();
+  } else {
+    reply.replaced_homes |= lag_.ReplacedByNeighbours(now);
+  }
+  ForEachSender([&](ring::RegionId region, const ParcelSender& sender) {
+    const auto until = is_neighbour ? sender.queue().ArrivedUntil(now)
+                                    : lag_.ArrivedUntil(now, topology.region(), region);
+    reply.to.push_back({.region = region,
+                        .arrived_below = is_neighbour ? sender.queue().arrived_below() : 0,
+                        .lag = until ? std::optional(now - *until) : std::nullopt});
+  });
+  context.Send(from, std::move(reply));
+}
+
+void Regions::Receive(OpContext& context, PeerIndex from, const wire::LagReply& reply) {
+  if (!lag_.Receive(context.now.monotonic, from, reply) || reply.life == 0) return;
+  for (const wire::LagReply::To& to : reply.to) {
+    if (ParcelSender* const sender = SenderTo(to.region)) {
+      sender->queue().Confirm(context.now.monotonic, reply.life, to.arrived_below);
+    }
+  }
+}
+
+void Regions::PeerDown(OpContext& context, PeerIndex peer) {
+  ForEachSender(
+      [&](ring::RegionId /*region*/, ParcelSender& sender) { sender.PeerDown(context, peer); });
+}
+
+// --- State
+
+std::vector<uint64_t> Regions::Carriers() const {
+  std::vector<uint64_t> ids;
+  ForEachSender([&](ring::RegionId /*region*/, const ParcelSender& sender) {
+    for (const uint64_t id : sender.Carriers()) ids.push_back(id);
+  });
+  return ids;
+}
+
+bool Regions::Lives(uint64_t id) const {
+  const ParcelSender* const sender = SenderTo(ParcelSender::RegionOfId(id));
+  return sender != nullptr && sender->Lives(id);
+}
+
+bool Regions::is_busy() const {
+  return active_ &&
+         std::ranges::any_of(senders_, [](const auto& each) { return each && each->is_busy(); });
+}
+
+bool Regions::all_sent() const {
+  return std::ranges::all_of(senders_, [&](const auto& each) {
+    return !each || each->queue().cursor() == storage::OutboxCursor{.page = outbox_.next_page()};
+  });
+}
+
+bool Regions::has_gap() const {
+  return std::ranges::any_of(senders_,
+                             [](const auto& each) { return each && each->queue().has_gap(); });
+}
+
+RegionsReport Regions::Report(MonotonicTime now) const {
+  const Topology& topology = node_.topology;
+  RegionsReport report;
+  if (!topology.spans_regions()) return report;
+  report.replaced_homes = homes_.replaced() | lag_.ReplacedByNeighbours(now);
+  const ring::RegionMask holders = topology.RegionsOf(kEverywhere);
+  for (const ring::Layout::Region& from : topology.newest().regions()) {
+    for (const ring::Layout::Region& to : topology.newest().regions()) {
+      if (&from == &to || !ring::HasRegion(holders, from.id()) ||
+          !ring::HasRegion(holders, to.id())) {
+        continue;
+      }
+      RegionsReport::Link& link = report.links.emplace_back(RegionsReport::Link{
+          .from = from.id(), .to = to.id(), .lag = lag_.LagOf(now, from.id(), to.id())});
+      if (from.id() != topology.region()) continue;
+      const RegionQueue& queue = SenderTo(to.id())->queue();
+      link.outbox_bytes = outbox_.BytesFrom(queue.cursor().page);
+      link.has_gap = queue.has_gap();
+    }
+  }
+  return report;
+}
+
+}  // namespace eddy::node

@@ -1,0 +1,126 @@
+// Everything that a node does because its cluster has several regions: it owns the classes of this
+// folder, and passes events to them (docs/internals/decisions/regions.md). With one region it does
+// nothing. Part of the node, on its thread.
+//
+//   client ─▶ coordinator ─▶ replicas in eu: record and note in one log write ─▶ answer
+//                 │ reads the record anew
+//                 └─ parcel ═══▶ a replica in us: joins it ─▶ the other replicas in us
+//                    ◀═══ when w of them have it on disk ═══╛
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <vector>
+
+#include "node/regions/homes.h"
+#include "node/regions/outbox.h"
+#include "node/regions/parcel_receiver.h"
+#include "node/regions/parcel_sender.h"
+#include "node/regions/region_lag.h"
+#include "node/regions/region_waits.h"
+#include "node/regions/regions_report.h"
+#include "node/services.h"
+#include "node/upkeep/anti_entropy.h"
+
+namespace eddy::node {
+
+class Regions {
+ public:
+  // All three outlive it.
+  Regions(const Services& node, Outbox* outbox, AntiEntropy* anti_entropy);
+
+  // --- Requests. These require Topology::spans_regions, except for PlaceNow.
+
+  // Whether the request has to wait for its bucket's home. It is then moved away, and routed again
+  // later.
+  bool Holds(OpContext& context, const Origin& origin, const BucketProperties& bucket,
+             wire::ClientRequest* request);
+  // Also says in `origin` which regions the answer waits for, if this node coordinates it.
+  Result<Topology::Placed> Place(Origin* origin, const BucketProperties& bucket,
+                                 const wire::ClientRequest& request) const;
+  Result<Topology::Placed> PlaceNow(const wire::ClientRequest& request) const;
+  // kUnavailable if fewer regions than the bucket's w_regions are available. In any cluster.
+  Status CanMeetRegionQuorum(const BucketProperties& bucket) const;
+  // That are held, or wait for other regions.
+  size_t requests() const { return active_ ? held_.size() + waits_.size() : 0; }
+
+  // --- Events
+
+  // The topology or the buckets have changed.
+  void Follow(OpContext& context);
+  // Whether Resume and EndTurn have to be called.
+  bool active() const { return active_; }
+  // After every event.
+  void Resume(OpContext& context);
+  Now last_event() const { return last_event_; }
+  void EndTurn(OpContext& context);
+  // True: the commands of some bucket go to another region now.
+  bool Tick(OpContext& context);
+  // Nothing is sent or accepted meanwhile.
+  void Pause(bool paused) { paused_ = paused; }
+  void BeginStop() { stops_ = true; }
+
+  static bool IsMine(uint64_t id) {
+    return IsAmongIds(id, kOutboxIds) || IsAmongIds(id, kTransferIds);
+  }
+  void Complete(OpContext& context, storage::StoreResult&& result);
+  void Receive(OpContext& context, PeerIndex from, wire::ReadReply&& reply);
+  void Receive(OpContext& context, PeerIndex from, const wire::Parcel& parcel);
+  void Receive(OpContext& context, PeerIndex from, const wire::ParcelReply& reply);
+  void Receive(OpContext& context, PeerIndex from, const wire::LagRequest& request);
+  void Receive(OpContext& context, PeerIndex from, const wire::LagReply& reply);
+  void PeerDown(OpContext& context, PeerIndex peer);
+
+  // --- State
+
+  // What fences have to wait for, and whether one of them is still under way.
+  std::vector<uint64_t> Carriers() const;
+  bool Lives(uint64_t id) const;
+  bool is_busy() const;
+  // The outbox has nothing for any region.
+  bool all_sent() const;
+  // Some region may lack writes whose notes this node has dropped.
+  bool has_gap() const;
+  bool HasJustAnswered(MonotonicTime now, PeerIndex neighbour) const {
+    return active_ && lag_.HasJustAnswered(now, neighbour);
+  }
+  RegionsReport Report(MonotonicTime now) const;
+
+ private:
+  struct HeldRequest {
+    Origin origin;
+    wire::ClientRequest request;
+  };
+
+  // Null: the region is this one, or holds no data.
+  ParcelSender* SenderTo(ring::RegionId region) const { return senders_[region.value].get(); }
+  // Calls `visit(ring::RegionId, ParcelSender&)`.
+  template <class Visit>
+  void ForEachSender(Visit visit) const;
+  void AwaitRegions(const BucketProperties& bucket, const Placement& placement,
+                    Origin* origin) const;
+  void CloseGaps(OpContext& context);
+
+  const Services& node_;
+  Outbox& outbox_;
+  AntiEntropy& anti_entropy_;
+  ParcelCodec codec_;
+  std::array<std::unique_ptr<ParcelSender>, ring::kRegionsMax> senders_;
+  ParcelReceiver receiver_{node_, &codec_};
+  RegionLag lag_;
+  Homes homes_{node_, &lag_};
+  RegionWaits waits_;
+  std::deque<HeldRequest> held_;
+
+  ring::RegionMask lost_ = 0;  // that hold data by a live layout, and are not in the newest
+  bool active_ = false;
+  bool paused_ = true;
+  bool stops_ = false;
+  Now last_event_;
+  MonotonicTime close_gaps_at_;
+};
+
+}  // namespace eddy::node

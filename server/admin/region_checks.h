@@ -1,0 +1,37 @@
+// Changes of whole regions, and whether regions and buckets fit each other. Region names are as
+// people write them. Each error is kInvalidArgument and says what to do instead. Pure functions.
+#pragma once
+
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "node/bucket.h"
+#include "ring/layout.h"
+#include "ring/layout_change.h"
+
+namespace eddy::server {
+
+using RegionChanges = Result<std::vector<ring::LayoutChange>>;
+
+// `waiting`: the nodes that ask to join.
+RegionChanges JoinsOfRegion(const ring::Layout& layout, std::span<const ring::Member> waiting,
+                            const std::string& region);
+// `kind`: kLeave or kRemove.
+RegionChanges DeparturesOfRegion(const ring::Layout& layout, const std::string& region,
+                                 ring::LayoutChange::Kind kind);
+RegionChanges RenameOfRegion(const ring::Layout& layout, const std::string& region,
+                             const std::string& to);
+
+// Whether the layout has the regions and members that the changed buckets ask for.
+Status CheckRegionsOfBuckets(const ring::Layout& layout, const node::BucketTable& before,
+                             const node::BucketTable& after);
+// Whether the buckets can do with the regions of the next layout.
+Status CheckRegionsOfLayout(const ring::Layout& before, const ring::Layout& after,
+                            const node::BucketTable& buckets);
+// Appends what an operator should know before the regions change like that.
+void WarnOfRegions(const ring::Layout& before, const ring::Layout& after,
+                   const node::BucketTable& buckets, std::vector<std::string>* warnings);
+
+}  // namespace eddy::server

@@ -1,0 +1,127 @@
+#include "server/insight/doctor_regions.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "server/insight/regions.h"
+
+namespace eddy::insight {
+
+namespace {
+
+std::vector<NodeView> ViewsOfFacts(const std::vector<NodeFacts>& nodes) {
+  std::vector<NodeView> views;
+  views.reserve(nodes.size());
+  for (const NodeFacts& node : nodes) views.push_back(node.view);
+  return views;
+}
+
+// By the name of each node that has asked this member, the region that it would add.
+std::map<std::string, std::string> NewRegionsAskedOf(const std::vector<NodeFacts>& nodes,
+                                                     const NodeFacts& member) {
+  std::map<std::string, std::string> regions;
+  if (!member.cluster || !member.cluster->contains("asker_regions")) return regions;
+  for (const auto& [name, said] : member.cluster->at("asker_regions").items()) {
+    const std::string region = said.get<std::string>();
+    const auto is_there = [&](const NodeFacts& node) { return node.view.member.region == region; };
+    if (std::ranges::none_of(nodes, is_there)) regions.emplace(name, region);
+  }
+  return regions;
+}
+
+void ExamineWaitingRegions(Diagnosis* diagnosis) {
+  std::map<std::string, std::set<std::string>> waiting;
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    for (const auto& [name, region] : NewRegionsAskedOf(diagnosis->nodes(), node)) {
+      waiting[region].insert(name);
+    }
+  }
+  for (const auto& [region, names] : waiting) {
+    diagnosis->Warning(fmt::format("the new region {} waits to be added, with {}", region,
+                                   Listed(std::vector<std::string>(names.begin(), names.end()))),
+                       {"when all its nodes run: {}", Command("eddyctl region add {}", region)});
+  }
+}
+
+void ExamineRegionLink(Diagnosis* diagnosis, const RegionView& region,
+                       const RegionView::Link& link) {
+  const std::string from = ring::ShownRegionName(region.name);
+  const std::string to = ring::ShownRegionName(link.to);
+  if (link.is_cut) {
+    return diagnosis->Problem(
+        fmt::format("region {} does not reach {}, and the lag is {}", from, to,
+                    SayLag(link.lag_ms)),
+        "check TCP and UDP on the peer port between them; both regions accept writes, and "
+        "exchange them when the link is back");
+  }
+  if (link.has_gap) {
+    return diagnosis->Warning(
+        fmt::format("the outbox from {} to {} has overflowed, and the regions compare their data",
+                    from, to),
+        "this ends by itself; to bridge longer outages, raise outbox_bytes_max in [background]");
+  }
+  if (!link.lag_ms) {
+    return diagnosis->Warning(
+        fmt::format("the lag from {} to {} is unknown", from, to),
+        {"start the nodes of {} that are down, or wait until {} is filled: {}", from, to,
+         Command("eddyctl cluster wait")});
+  }
+  if (std::chrono::milliseconds(*link.lag_ms) <= kLagWarning) return;
+  diagnosis->Warning(
+      fmt::format("region {} is {} behind {}", to, SayLag(link.lag_ms), from),
+      {"if the lag does not shrink, check the link's bandwidth, and the disks in {}", to});
+}
+
+}  // namespace
+
+bool HasRegions(const std::vector<NodeFacts>& nodes) {
+  return std::ranges::any_of(nodes, [&](const NodeFacts& node) {
+    return node.view.member.region != nodes.front().view.member.region;
+  });
+}
+
+bool ConcernsRegions(const std::vector<NodeFacts>& nodes) {
+  return HasRegions(nodes) || std::ranges::any_of(nodes, [&](const NodeFacts& node) {
+           return !NewRegionsAskedOf(nodes, node).empty();
+         });
+}
+
+bool IsRegionSilent(const std::vector<NodeFacts>& nodes, const std::string& region) {
+  return HasRegions(nodes) && std::ranges::none_of(nodes, [&](const NodeFacts& node) {
+           return node.view.member.region == region && node.view.status;
+         });
+}
+
+bool IsLinkCut(const std::vector<NodeFacts>& nodes, const std::string& from,
+               const std::string& to) {
+  return IsCut(ViewsOfFacts(nodes), from, to);
+}
+
+bool AsksForNewRegion(const std::vector<NodeFacts>& nodes, const NodeFacts& member,
+                      const std::string& asker) {
+  return NewRegionsAskedOf(nodes, member).contains(asker);
+}
+
+void ExamineRegions(Diagnosis* diagnosis, std::string& good) {
+  const std::vector<RegionView> regions = DescribeRegions(ViewsOfFacts(diagnosis->nodes()));
+  good = fmt::format("{} regions; lag: {}", regions.size(), SayLags(regions));
+  ExamineWaitingRegions(diagnosis);
+  for (const RegionView& region : regions) {
+    const std::string name = ring::ShownRegionName(region.name);
+    if (IsRegionSilent(diagnosis->nodes(), region.name)) {
+      diagnosis->Problem(
+          fmt::format("no node of region {} answers", name),
+          {"if the region or the link comes back, it catches up by itself, however long that "
+           "takes; only if it is permanently lost, give it up: {}",
+           Command("eddyctl region remove {} --lost", name)});
+      continue;
+    }
+    for (const RegionView::Link& link : region.links) {
+      if (!IsRegionSilent(diagnosis->nodes(), link.to)) ExamineRegionLink(diagnosis, region, link);
+    }
+  }
+}
+
+}  // namespace eddy::insight

@@ -1,0 +1,333 @@
+#include "tests/simulator/region_world.h"
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/core.h>
+
+#include "base/check.h"
+#include "storage/key.h"
+#include "tests/simulator/faults.h"
+#include "tests/simulator/machines.h"
+#include "tests/simulator/region_judge.h"
+#include "tests/simulator/region_plan.h"
+#include "tests/simulator/register_judge.h"
+#include "tests/simulator/replica_changes.h"
+#include "tests/simulator/settings_judge.h"
+
+namespace eddy::sim {
+
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+constexpr Duration kLagCheckPeriod = milliseconds(20);
+constexpr uint64_t kLagChecksInReview = 50;
+constexpr Duration kHealingMax = seconds(180);
+// While the regions heal, clients write this much less often.
+constexpr int kHealingSlowness = 4;
+
+class RegionWorld final : public Machines, public FaultTarget {
+ public:
+  explicit RegionWorld(const RunOptions& options)
+      : Machines(DrawRegionPlan(options.plan), options.bug, options.listener),
+        regions_(*plan_.regions),
+        heal_at_(VirtualTime(options.length)),
+        change_at_(VirtualTime(seconds(3) + options.length * random_.Below(50) / 100)),
+        judge_(&world_, &plan_, &nodes_),
+        registers_(plan_),
+        faults_(&world_, plan_, this, random_.Fork()) {}
+
+  Report Run();
+
+ private:
+  using Change = RegionPlan::Change;
+  // Old tombstones must go while clients write; then all must come to rest.
+  enum class Phase : uint8_t { kFaults, kHealing, kResting, kReading, kOver };
+
+  // SimNodeListener and Machines.
+  void Answered(NodeIndex at, uint64_t ticket, wire::ClientReply reply) override;
+  void Applied(NodeIndex at, const AppliedWrite& write) override { judge_.Applied(at, write); }
+  void Reaped(NodeIndex at, std::string_view key, std::string_view /*tombstone*/) override;
+  void Learnt(NodeIndex at, const ring::LayoutHistory& layouts) override;
+  void Learnt(NodeIndex /*at*/, const cluster::Settings& /*settings*/) override {}
+  void Stopped(NodeIndex at, bool /*clean*/) override;
+  void Wrong(std::string what) override { judge_.Fail(std::move(what)); }
+
+  // FaultTarget. Members change only with their region, and no record is damaged.
+  Network& network() override { return *network_; }
+  SimNode& node(NodeIndex index) override { return At(index); }
+  void LoseReplies(bool /*lose*/) override {}
+  void TakeDown(NodeIndex node, Fault how) override;
+  void BringUp(NodeIndex node) override;
+  bool Healthy() const override;
+  bool MayLose(NodeIndex /*node*/) const override { return false; }
+  bool Leave(NodeIndex /*node*/) override { return false; }
+  bool Replace(NodeIndex /*node*/) override { return false; }
+  void FailStore(NodeIndex node) override { At(node).FailNextCalls(); }
+  bool Rot(NodeIndex /*node*/) override { return false; }
+
+  void Dispatch(const Event& event);
+  void Schedule(Duration after, Event::Kind kind) {
+    world_.Schedule(after, {.kind = kind, .node = {}, .peer = {}});
+  }
+  NodeIndex DrawNode() { return {static_cast<uint8_t>(random_.Below(plan_.nodes))}; }
+  uint32_t RegionOf(NodeIndex node) const { return regions_.region_of[node.value]; }
+  // In the region that is added, drained or lost.
+  bool Changes(NodeIndex node) const { return RegionOf(node) + 1 == regions_.count; }
+  bool Submit(NodeIndex node, uint64_t ticket, wire::ClientRequest request);
+  void NextRequest();
+  void Review();
+  void CheckResidence();
+  // Repeats the order until it is carried out. True: it is.
+  bool ChangeRegions();
+  void LoseRegion();
+  // Why the run cannot go on to its next phase yet; empty: it can.
+  std::string Unfinished();
+
+  const RegionPlan& regions_;
+  const VirtualTime heal_at_;
+  const VirtualTime change_at_;
+  RegionJudge judge_;
+  RegisterJudge registers_;
+  SettingsJudge settings_;
+  Faults faults_;
+
+  Phase phase_ = Phase::kFaults;
+  VirtualTime rested_at_;
+  uint64_t checks_ = 0;
+  uint64_t requests_ = 0;
+  std::set<NodeIndex> gone_;  // for ever
+  std::map<uint64_t, Digest> layouts_;
+};
+
+Report RegionWorld::Run() {
+  world_.trace.Tell(world_.now, "{}", DescribePlan(plan_));
+  for (NodeIndex from; from.value < plan_.nodes; ++from.value) {
+    for (NodeIndex to; to.value < plan_.nodes; ++to.value) {
+      if (RegionOf(from) != RegionOf(to)) network_->Slow(from, to, regions_.one_way);
+    }
+    At(from).SetSkew(plan_.clock_skew_max * random_.Below(100) / 100);
+    ScheduleStart(from, milliseconds(random_.Below(100)));
+  }
+  faults_.Begin();
+  Schedule(kLagCheckPeriod, Event::Kind::kPhase);
+  Schedule(seconds(1), Event::Kind::kClient);
+  Report report;
+  for (; phase_ != Phase::kOver && judge_.violation().empty(); ++report.events) {
+    Event event{};
+    if (TakeEvent(&event) && !DispatchToMachines(event)) Dispatch(event);
+  }
+  report.seed = plan_.seed;
+  report.violation = judge_.violation();
+  report.trace_hash = world_.trace.hash();
+  report.simulated = world_.now.time_since_epoch();
+  report.nodes = plan_.nodes;
+  report.messages = network_->delivered();
+  report.operations = requests_;
+  report.done = report.replies_checked = judge_.done();
+  report.not_done = judge_.failed();
+  report.faults = faults_.counts();
+  for (const auto& node : nodes_) {
+    for (const wire::Counter& each : node->Counters()) report.counters[each.name] += each.value;
+  }
+  return report;
+}
+
+void RegionWorld::Dispatch(const Event& event) {
+  if (event.kind == Event::Kind::kStart) return BringUp(event.node);
+  if (event.kind == Event::Kind::kClient) return NextRequest();
+  if (event.kind != Event::Kind::kPhase) return faults_.OnEvent(event);
+  Schedule(kLagCheckPeriod, Event::Kind::kPhase);
+  judge_.CheckLag(DrawNode());
+  if (checks_ % 5 == 0) judge_.CheckDeleted();
+  if (++checks_ % kLagChecksInReview == 0) Review();
+}
+
+// --- Clients
+
+bool RegionWorld::Submit(NodeIndex node, uint64_t ticket, wire::ClientRequest request) {
+  if (!At(node).ready() || At(node).stopping() || At(node).paused(world_.now)) return false;
+  ++requests_;
+  if (world_.trace.told()) {
+    world_.trace.Tell(world_.now, "n{} is asked #{}: {}", node.value, ticket, Describe(request));
+  }
+  At(node).Submit(ticket, std::move(request));
+  return true;
+}
+
+void RegionWorld::NextRequest() {
+  if (phase_ > Phase::kHealing) return;
+  const uint64_t mean = 1'000'000 / plan_.workload.operations_per_second;
+  const Duration pause(random_.Below(2 * mean));
+  Schedule(phase_ == Phase::kFaults ? pause : pause * kHealingSlowness, Event::Kind::kClient);
+  if (random_.Chance(1, 8)) {
+    RegisterJudge::Ask ask = registers_.Draw(world_.now);
+    if (!Submit(DrawNode(), ask.ticket, std::move(ask.request))) registers_.Refused(ask.ticket);
+    return;
+  }
+  RegionJudge::Ask ask =
+      phase_ == Phase::kFaults ? judge_.Draw(DrawNode()) : judge_.DrawAdd(DrawNode());
+  if (!Submit(ask.node, ask.ticket, std::move(ask.request))) judge_.Refused(ask.ticket);
+}
+
+void RegionWorld::Answered(NodeIndex at, uint64_t ticket, wire::ClientReply reply) {
+  world_.trace.Mix(reply);
+  if (world_.trace.told()) {
+    world_.trace.Tell(world_.now, "n{} answers #{}: {}", at.value, ticket, Describe(reply));
+  }
+  if (!RegisterJudge::IsMine(ticket)) return judge_.Answered(ticket, reply);
+  const std::string wrong = registers_.Answered(ticket, reply, world_.now);
+  if (!wrong.empty()) judge_.Fail("linearizable: " + wrong);
+}
+
+void RegionWorld::Reaped(NodeIndex at, std::string_view key, std::string_view /*tombstone*/) {
+  if (world_.trace.told()) {
+    world_.trace.Tell(world_.now, "n{} drops {}", at.value, storage::DecodeKey(key)->key);
+  }
+  judge_.Reaped(key);
+}
+
+// --- Processes
+
+void RegionWorld::BringUp(NodeIndex node) {
+  if (At(node).running() || gone_.contains(node)) return;
+  if (!At(node).Start()) return ScheduleStart(node, milliseconds(300));
+  world_.trace.Tell(world_.now, "n{} starts", node.value);
+  network_->ProcessUp(node);
+}
+
+void RegionWorld::TakeDown(NodeIndex node, Fault how) {
+  world_.trace.Tell(world_.now, "n{} goes down: {}", node.value,
+                    kFaultNames[static_cast<size_t>(how)]);
+  if (how == Fault::kCleanStop) return At(node).BeginStop();
+  how == Fault::kKill ? At(node).Kill() : At(node).PowerLoss();
+  network_->ProcessDown(node, how != Fault::kKill);
+}
+
+void RegionWorld::Stopped(NodeIndex at, bool /*clean*/) {
+  network_->ProcessDown(at, false);
+  ScheduleStart(at, plan_.faults.lasts.least);
+}
+
+bool RegionWorld::Healthy() const {
+  const ring::Layout* const newest = NewestLayout();
+  return newest != nullptr && std::ranges::all_of(newest->members(), [&](const auto& member) {
+           const SimNode& node = At(IndexOf(member.id));
+           return node.ready() && !node.stopping() && !node.paused(world_.now) && node.Settled() &&
+                  node.layouts()->newest().version() == newest->version();
+         });
+}
+
+// --- Changes of the regions
+
+void RegionWorld::Learnt(NodeIndex at, const ring::LayoutHistory& layouts) {
+  for (const ring::Layout& layout : layouts.live()) {
+    if (layouts_.try_emplace(layout.version(), layout.digest()).first->second == layout.digest()) {
+      continue;
+    }
+    Wrong(fmt::format("n{} knows another layout {} than others", at.value, layout.version()));
+  }
+  if (world_.trace.told()) {
+    world_.trace.Tell(world_.now, "n{} knows {}", at.value, Describe(layouts));
+  }
+}
+
+void RegionWorld::LoseRegion() {
+  judge_.Lose(regions_.count - 1);
+  for (NodeIndex node; node.value < plan_.nodes; ++node.value) {
+    if (!Changes(node) || !gone_.insert(node).second) continue;
+    if (At(node).running()) TakeDown(node, Fault::kPowerLoss);
+  }
+}
+
+bool RegionWorld::ChangeRegions() {
+  using Kind = ring::LayoutChange::Kind;
+  const ring::Layout* const newest = NewestLayout();
+  if (regions_.change == Change::kNone) return true;
+  if (world_.now < change_at_ || newest == nullptr) return false;
+  // One node gives all orders, so that a second one is not made before the first is known.
+  SimNode& operated = At(NodeIndex{0});
+  const bool takes_orders = operated.ready() && !operated.stopping() && operated.orders() == 0;
+  if (regions_.change == Change::kMoveBucket) {
+    if (!takes_orders) return false;
+    if (phase_ != Phase::kFaults || !random_.Chance(1, 3)) return true;
+    return operated.Order(
+        settings_.OrderOf(DrawRegionsChange(plan_, operated.settings(), &random_), kWallAtStart));
+  }
+  if (regions_.change == Change::kLose) LoseRegion();
+  std::vector<ring::LayoutChange> changes;
+  for (NodeIndex node; node.value < plan_.nodes; ++node.value) {
+    const ring::Member* const member = newest->Find(At(node).id());
+    if (!Changes(node) || (member != nullptr) == (regions_.change == Change::kAdd)) continue;
+    const Kind kind = regions_.change == Change::kAdd     ? Kind::kJoin
+                      : regions_.change == Change::kDrain ? Kind::kLeave
+                                                          : Kind::kRemove;
+    changes.push_back({.kind = kind, .id = At(node).id(), .member = At(node).member()});
+  }
+  if (!changes.empty() && takes_orders) static_cast<void>(operated.Order(changes));
+  return changes.empty();
+}
+
+// --- The end
+
+void RegionWorld::CheckResidence() {
+  for (NodeIndex node; node.value < plan_.nodes; ++node.value) {
+    if (RegionOf(node) == 0 || !At(node).Stores(RegionJudge::kResidentMark)) continue;
+    Wrong(fmt::format("resides: n{} of region {} has a key of the bucket {} on its disk",
+                      node.value, RegionOf(node), kResidentBucket));
+  }
+}
+
+std::string RegionWorld::Unfinished() {
+  if (!Healthy()) return "the members do not become healthy, or a move of data does not end";
+  for (const ring::Member& member : NewestLayout()->members()) {
+    SimNode& node = At(IndexOf(member.id));
+    if (node.HoldsHints()) return fmt::format("arrives: {} keeps hints", member.name);
+    for (const node::RegionsReport::Link& link : node.ReportRegions().links) {
+      if (link.lag && *link.lag < seconds(2)) continue;
+      return fmt::format("lag: it stays {} at {}", link.lag ? "large" : "unknown", member.name);
+    }
+  }
+  return judge_.Missing(*NewestLayout(), BucketsOf(buckets_, At(NodeIndex{0}).settings()));
+}
+
+void RegionWorld::Review() {
+  if (phase_ == Phase::kReading && judge_.final_reads_open() == 0) phase_ = Phase::kOver;
+  if (phase_ >= Phase::kReading) return;
+  if (checks_ % (4 * kLagChecksInReview) == 0) CheckResidence();
+  const bool has_changed = ChangeRegions();
+  if (phase_ == Phase::kFaults) {
+    if (world_.now < heal_at_) return;
+    world_.trace.Tell(world_.now, "all faults end");
+    faults_.Heal();
+    phase_ = Phase::kHealing;
+    return;
+  }
+  const std::string why = has_changed ? Unfinished() : "the change of the regions does not end";
+  if (!why.empty()) return world_.now > heal_at_ + kHealingMax ? Wrong(why) : void();
+  if (phase_ == Phase::kHealing) {
+    phase_ = Phase::kResting;
+    rested_at_ = world_.now + seconds(5);
+  }
+  if (world_.now < rested_at_) return;
+  phase_ = Phase::kReading;
+  CheckResidence();
+  for (const ring::Member& member : NewestLayout()->members()) {
+    for (RegionJudge::Ask& ask : judge_.FinalReads(IndexOf(member.id))) {
+      CHECK(Submit(ask.node, ask.ticket, std::move(ask.request)));
+    }
+  }
+}
+
+}  // namespace
+
+Report RunRegionWorld(const RunOptions& options) { return RegionWorld(options).Run(); }
+
+}  // namespace eddy::sim

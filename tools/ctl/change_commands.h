@@ -1,0 +1,30 @@
+// Membership changes that are shown, confirmed and applied in one command.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include <nlohmann/json.hpp>
+
+#include "tools/ctl/command.h"
+
+namespace eddy::tools {
+
+struct ImmediateChange {
+  nlohmann::ordered_json changes;  // as the admin call cluster.order takes them
+  bool without_vote = false;
+  bool plan = false;  // only show the effect
+  bool yes = false;
+  bool wait = false;
+  std::string note = {};  // shown before the question
+};
+
+// Applies these changes alone, whatever is staged.
+ExitCode ChangeAtOnce(const GlobalOptions& global, const ImmediateChange& change);
+
+std::string WarnOfNoVote(std::string_view lost);
+// A sentence with the time that so many bytes take on common links.
+std::string SayWanTransfer(uint64_t bytes);
+
+}  // namespace eddy::tools

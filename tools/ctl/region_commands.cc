@@ -1,0 +1,224 @@
+// region ..: listing, adding, renaming and removing the regions of a cluster.
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "base/figures.h"
+#include "base/table.h"
+#include "server/insight/regions.h"
+#include "tools/ctl/admin_json.h"
+#include "tools/ctl/change_commands.h"
+#include "tools/ctl/command.h"
+#include "tools/ctl/member_calls.h"
+#include "tools/ctl/session.h"
+
+namespace eddy::tools {
+
+namespace {
+
+using Json = nlohmann::ordered_json;
+using insight::RegionView;
+
+struct RegionOptions {
+  std::string region;
+  std::string to;
+  bool lost = false;
+  bool without_vote = false;
+  bool plan = false;
+  bool yes = false;
+  bool wait = false;
+};
+
+struct RegionsSeen {
+  wire::NodeStatus first;  // of the node that was asked
+  std::vector<RegionView> regions;
+};
+
+Result<RegionsSeen> AskRegions(const GlobalOptions& global) {
+  auto first = AskStatus(global);
+  if (!first) return std::unexpected(first.error());
+  std::vector<wire::MemberStatus> members = MembersByName(*first);
+  std::vector<client::Address> addresses;
+  addresses.reserve(members.size());
+  for (const wire::MemberStatus& member : members) addresses.push_back(AddressOf(member));
+  std::vector<Result<wire::NodeStatus>> answers = AskStatusOfAll(global, addresses);
+  std::vector<insight::NodeView> views;
+  views.reserve(members.size());
+  for (size_t i = 0; i < members.size(); ++i) {
+    views.push_back({.member = std::move(members[i]), .status = std::move(answers[i])});
+  }
+  return RegionsSeen{.first = *std::move(first), .regions = insight::DescribeRegions(views)};
+}
+
+// The nodes that wait, by the region that they would add. Empty if the user may not ask.
+std::map<std::string, std::vector<std::string>> AskWaitingRegions(const GlobalOptions& global,
+                                                                  const RegionsSeen& seen) {
+  std::map<std::string, std::vector<std::string>> waiting;
+  const auto cluster = AskJson(global, AddressOfSelf(seen.first), "cluster.show", Json::object());
+  if (!cluster || !cluster->contains("asker_regions")) return waiting;
+  for (const auto& [name, region] : cluster->at("asker_regions").items()) {
+    if (!region.is_string()) continue;
+    const std::string named = region.get<std::string>();
+    if (std::ranges::count(seen.regions, named, &RegionView::name) == 0) {
+      waiting[named].push_back(name);
+    }
+  }
+  for (auto& [region, names] : waiting) std::ranges::sort(names);
+  return waiting;
+}
+
+void PrintRegions(const Output& output, const std::vector<RegionView>& regions) {
+  std::vector<std::vector<std::string>> rows = {{"region", "nodes", "ready", "role"}};
+  std::vector<std::vector<std::string>> links = {{"from", "to", "lag", "outbox", "state"}};
+  for (const RegionView& region : regions) {
+    const std::string name = ring::ShownRegionName(region.name);
+    std::string role = region.is_arbiter ? "arbiter" : "data";
+    if (&region == &regions.front() && regions.size() > 1) role += ", first";
+    if (region.is_replaced_as_home) role += "; another region runs the buckets with this home";
+    rows.push_back({name, std::to_string(region.members), std::to_string(region.ready), role});
+    for (const RegionView::Link& link : region.links) {
+      const bool is_down = region.answering == 0 ||
+                           std::ranges::find(regions, link.to, &RegionView::name)->answering == 0;
+      std::string state = link.has_gap ? "comparing after an overflow" : "up";
+      if (is_down || link.is_cut) state = "down";
+      links.push_back({name, ring::ShownRegionName(link.to), insight::SayLag(link.lag_ms),
+                       region.answering == 0 ? "-" : FormatBytes(link.outbox_bytes), state});
+    }
+  }
+  for (const std::string& line : FormatTable(rows)) output.Line(line);
+  if (links.size() == 1) return;
+  output.Line("");
+  for (const std::string& line : FormatTable(links)) output.Line(line);
+}
+
+ExitCode ListRegions(const GlobalOptions& global) {
+  const Output& output = global.output;
+  const auto seen = AskRegions(global);
+  if (!seen) return output.Fail(seen.error());
+  const auto waiting = AskWaitingRegions(global, *seen);
+  if (output.json()) {
+    output.Json({{"regions", insight::ToJson(seen->regions)}, {"waiting", waiting}});
+    return ExitCode::kOk;
+  }
+  PrintRegions(output, seen->regions);
+  for (const auto& [region, names] : waiting) {
+    output.Advice(fmt::format("Region {0} waits with {1}: 'eddyctl region add {0}' adds it.",
+                              region, Listed(names)));
+  }
+  return ExitCode::kOk;
+}
+
+ImmediateChange RegionChange(const RegionOptions& options, std::string_view kind) {
+  Json change = {{"kind", kind}, {"region", options.region}};
+  if (kind == "rename") change["to"] = options.to;
+  return {.changes = Json::array({std::move(change)}),
+          .without_vote = options.without_vote,
+          .plan = options.plan,
+          .yes = options.yes,
+          .wait = options.wait};
+}
+
+std::string SayMissingWrites(const RegionView& lost) {
+  const std::string name = ring::ShownRegionName(lost.name);
+  if (lost.links.empty()) return "";
+  // The remaining regions compare, so a write is kept if any of them has it.
+  std::optional<uint64_t> lag_ms;
+  for (const RegionView::Link& link : lost.links) {
+    if (link.lag_ms) lag_ms = std::min(*link.lag_ms, lag_ms.value_or(*link.lag_ms));
+  }
+  if (!lag_ms) {
+    return fmt::format(
+        "It is unknown from when the writes of {} may be missing, because no running node has "
+        "heard from it: eddy_region_lag_seconds in your monitoring has the last value.",
+        name);
+  }
+  return fmt::format(
+      "Writes that {} acknowledged in the last {} may be lost; all earlier ones have arrived.",
+      name, insight::SayLag(lag_ms));
+}
+
+// Why the region cannot be given up like that; empty: it can.
+std::string WhyNotLost(const RegionsSeen& seen, const RegionView& lost,
+                       const RegionOptions& options) {
+  if (lost.answering > 0) {
+    return fmt::format(
+        "{0} of the {1} nodes of region {2} still answer. Stop them for good, or drain the region "
+        "without losing writes: 'eddyctl region remove {2}'",
+        lost.answering, lost.members, options.region);
+  }
+  if (insight::CanDecide(seen.regions) || options.without_vote || options.plan) return "";
+  return fmt::format(
+      "the remaining regions are too few to vote. If {0} can never start again, run this once, on "
+      "one node: 'eddyctl region remove {0} --lost --without-vote'",
+      options.region);
+}
+
+ExitCode RemoveRegion(const GlobalOptions& global, const RegionOptions& options) {
+  const Output& output = global.output;
+  if (options.without_vote && !options.lost) {
+    return output.Fail(ExitCode::kUsage, "invalid_argument",
+                       "nothing was changed: --without-vote needs --lost");
+  }
+  ImmediateChange change = RegionChange(options, options.lost ? "remove" : "leave");
+  if (!options.lost) return ChangeAtOnce(global, change);
+  const auto seen = AskRegions(global);
+  if (!seen) return output.Fail(seen.error());
+  const auto lost =
+      std::ranges::find(seen->regions, ring::StoredRegionName(options.region), &RegionView::name);
+  // The node says which regions there are.
+  if (lost == seen->regions.end()) return ChangeAtOnce(global, change);
+  if (const std::string why = WhyNotLost(*seen, *lost, options); !why.empty()) {
+    return output.Fail({.code = Code::kConflict, .text = "nothing was changed: " + why});
+  }
+  change.note = SayMissingWrites(*lost);
+  if (options.plan && !change.note.empty()) output.Note(change.note);
+  if (options.without_vote) change.note += " " + WarnOfNoVote("the nodes of " + options.region);
+  return ChangeAtOnce(global, change);
+}
+
+}  // namespace
+
+void AddRegionCommands(Verb app) {
+  const Verb region = app.Add("region", "List, add, rename and remove regions (datacenters)");
+  region.RequirePart();
+  const Verb list = region.Add("list", "Show the regions and the replication lag between them");
+  list.Does([](const GlobalOptions& global) { return ListRegions(global); });
+
+  const auto add_verb = [&](const std::string& name, const std::string& description) {
+    const Verb verb = region.Add(name, description);
+    const auto options = std::make_shared<RegionOptions>();
+    verb.Take("REGION", &options->region, "The region's name").Required();
+    verb.Flag("--plan", &options->plan, "Show the effect without changing anything");
+    verb.Flag("--yes", &options->yes, "Do not ask for confirmation");
+    verb.Flag("--wait", &options->wait, "Wait until the change is complete");
+    return std::pair(verb, options);
+  };
+  const auto [add, adding] =
+      add_verb("add", "Admit all waiting nodes of a new region, and copy the data there");
+  add.Does([options = adding](const GlobalOptions& global) {
+    return ChangeAtOnce(global, RegionChange(*options, "join"));
+  });
+  const auto [rename, renaming] =
+      add_verb("rename", "Rename a region, such as 'default' in a cluster that had none");
+  rename.Take("NAME", &renaming->to, "Its new name").Required();
+  rename.Does([options = renaming](const GlobalOptions& global) {
+    return ChangeAtOnce(global, RegionChange(*options, "rename"));
+  });
+  const auto [remove, removing] =
+      add_verb("remove", "Drain a region: hand its writes to the others, then remove its nodes");
+  remove.Flag("--lost", &removing->lost,
+              "The region is permanently lost: give up the writes that have not left it");
+  remove.Flag("--without-vote", &removing->without_vote,
+              "With --lost, when the remaining regions are too few to vote");
+  remove.Does(
+      [options = removing](const GlobalOptions& global) { return RemoveRegion(global, *options); });
+}
+
+}  // namespace eddy::tools
