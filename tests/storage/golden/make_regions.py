@@ -18,7 +18,7 @@ def main():
         n1, n2 = cluster.nodes
         n1.region, n2.region = "eu", "us"
         cluster.start()
-        assert n1.ctl("bucket", "create", "resident", "regions=eu").returncode == harness.OK
+        assert n1.ctl("bucket", "create", "resident", "regions=eu:1").returncode == harness.OK
         cluster.set_links(0, ["us"])
         for node in cluster.nodes:
             with node.resp() as client:
