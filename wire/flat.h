@@ -40,12 +40,14 @@ inline std::unexpected<Error> Malformed(std::string_view what) {
 }
 
 // The verified root of a payload. Small limits: our deepest message has five levels.
+inline constexpr size_t kTablesMax = 2 * kReplySiblingsMax;
 template <class Table>
-Result<const Table*> Root(std::string_view payload, std::string_view what) {
+Result<const Table*> Root(std::string_view payload, std::string_view what,
+                          size_t tables_max = kTablesMax) {
   CHECK(reinterpret_cast<uintptr_t>(payload.data()) % kFrameAlignment == 0);
   flatbuffers::Verifier::Options options;
   options.max_depth = 8;
-  options.max_tables = 2 * kReplySiblingsMax;
+  options.max_tables = static_cast<flatbuffers::uoffset_t>(tables_max);
   flatbuffers::Verifier verifier(reinterpret_cast<const uint8_t*>(payload.data()), payload.size(),
                                  options);
   if (payload.size() > kPeerPayloadBytesMax || !verifier.VerifyBuffer<Table>(nullptr)) {

@@ -724,7 +724,11 @@ Status Encoder::AppendPeerMessage(const PeerMessage& message, std::string* out,
 }
 
 Result<PeerMessage> DecodePeerMessage(std::string_view payload) {
-  const auto root = Root<flat::PeerMessage>(payload, "message");
+  // A batch is limited by its bytes, and has a table for each record. The work stays proportional
+  // to the payload, even if a forged message names one table many times.
+  constexpr size_t kKeyedRecordBytesMin = 16;
+  const auto root = Root<flat::PeerMessage>(payload, "message",
+                                            kTablesMax + payload.size() / kKeyedRecordBytesMin);
   if (!root) return std::unexpected(root.error());
   const flat::PeerMessage& message = **root;
   const uint64_t op = message.op();

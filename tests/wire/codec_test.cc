@@ -258,6 +258,14 @@ TEST(CodecLimits, ARecordUpToTheLimitTravelsBetweenNodes) {
   EXPECT_EQ(frame, "");
 }
 
+TEST(Codec, ABatchOfManySmallRecordsArrivesWhole) {
+  const PeerMessage batch = WriteRequest{
+      .op = 1, .key = "k", .record = "r", .more = std::vector<KeyedRecord>(100'000, {"k", ""})};
+  std::string frame;
+  ASSERT_TRUE(Encoder().AppendPeerMessage(batch, &frame));
+  EXPECT_TRUE(DecodePeerMessage(OnlyFrame(frame).payload) == batch);
+}
+
 // Or the store would copy each record once more, to add so little to it.
 TEST(Codec, ARecordToWriteArrivesWithRoomForItsSeal) {
   std::string frame;
