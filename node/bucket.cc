@@ -155,16 +155,38 @@ void BucketTable::SetSpread(BucketProperties* properties) const {
   properties->spread = is_everywhere ? 0 : spread.Id();
 }
 
+void BucketTable::Complete(std::string_view name, BucketProperties* properties) {
+  SetSpread(properties);
+  const std::string suffix = storage::TransactionSuffixOf(name);
+  transactions_of_.erase(suffix);
+  // Also without `regions`, because records may be left from the time when it had them.
+  if (!properties->one_order()) return;
+  BucketProperties& records = transactions_of_[suffix];
+  records.consistency = Consistency::kLinearizable;
+  records.n = properties->n;
+  records.n_before = properties->n_before;
+  records.regions = properties->regions;
+  records.regions_before = properties->regions_before;
+  records.spread = properties->spread;
+}
+
+std::string BucketTable::TransactionSuffix(std::string_view bucket) const {
+  const BucketProperties& properties = Find(bucket);
+  if (properties.regions.empty()) return {};
+  if (&properties == &default_) return storage::TransactionSuffixOf("");
+  return storage::TransactionSuffixOf(named_.contains(bucket) ? bucket : kRedisBucket);
+}
+
 void BucketTable::SetDefault(const BucketProperties& properties) {
   default_ = properties;
-  SetSpread(&default_);
+  Complete("", &default_);
 }
 
 void BucketTable::UseRegions(bool has_regions) {
   uses_regions_ = has_regions;
-  SetSpread(&default_);
+  Complete("", &default_);
   SetSpread(&transactions_);
-  for (auto& [name, properties] : named_) SetSpread(&properties);
+  for (auto& [name, properties] : named_) Complete(name, &properties);
 }
 
 bool BucketTable::HasHome(std::string_view bucket, const BucketProperties& properties) {
@@ -191,7 +213,7 @@ BucketTable::BucketTable() {
 
 Status BucketTable::Set(const std::string& bucket, const BucketProperties& properties) {
   if (auto ok = CheckKey(bucket, "k"); !ok) return ok;
-  if (bucket == kTransactionsBucket) {
+  if (storage::HoldsTransactions(bucket)) {
     return Fail(Code::kInvalidArgument,
                 fmt::format("bucket {} is for Eddy's own records: take another name", bucket));
   }
@@ -201,7 +223,7 @@ Status BucketTable::Set(const std::string& bucket, const BucketProperties& prope
   if (!named_.contains(bucket) && named_.size() >= kBucketsMax) {
     return Fail(Code::kTooLarge, fmt::format("more than {} buckets with properties", kBucketsMax));
   }
-  SetSpread(&named_.insert_or_assign(bucket, properties).first->second);
+  Complete(bucket, &named_.insert_or_assign(bucket, properties).first->second);
   return {};
 }
 
@@ -213,7 +235,7 @@ Status BucketTable::MayBeDefault(const BucketProperties& properties) {
 }
 
 Status BucketTable::IsForClients(std::string_view bucket) {
-  if (bucket != kTransactionsBucket) return {};
+  if (!storage::HoldsTransactions(bucket)) return {};
   return Fail(Code::kDenied,
               fmt::format("no permissions: bucket {} holds Eddy's own records", bucket));
 }
@@ -221,7 +243,10 @@ Status BucketTable::IsForClients(std::string_view bucket) {
 const BucketProperties& BucketTable::Find(std::string_view bucket) const {
   const auto found = named_.find(bucket);
   if (found != named_.end()) return found->second;
-  if (bucket == kTransactionsBucket) return transactions_;
+  if (storage::HoldsTransactions(bucket)) {
+    const auto records = transactions_of_.find(bucket.substr(kTransactionsBucket.size()));
+    return records == transactions_of_.end() ? transactions_ : records->second;
+  }
   const bool is_database = bucket.size() > kRedisBucket.size() + 1 &&
                            bucket.size() <= kRedisBucket.size() + 3 &&
                            bucket.starts_with(kRedisBucket) && bucket[kRedisBucket.size()] == ':';
@@ -236,7 +261,7 @@ void BucketTable::SetBefore(uint64_t since, const std::map<std::string, uint8_t>
     auto& bucket = name.empty() ? default_ : named_.try_emplace(name, Find(name)).first->second;
     bucket.n_before = n;
     if (regions_before.contains(name)) bucket.regions_before = regions_before.at(name);
-    SetSpread(&bucket);
+    Complete(name, &bucket);
   }
 }
 

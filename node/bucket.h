@@ -17,6 +17,7 @@
 #include "node/replica_count.h"
 #include "node/staleness_target.h"
 #include "storage/store.h"
+#include "storage/transaction_buckets.h"
 #include "wire/client_message.h"
 
 namespace eddy::node {
@@ -121,7 +122,9 @@ class BucketTable {
   }
 
   // Eddy's own: what becomes of transactions (node/commands/transaction_op.h).
-  static constexpr std::string_view kTransactionsBucket = "~transactions";
+  static constexpr std::string_view kTransactionsBucket = storage::kTransactionsBucket;
+  // What the name of a record ends with if the transaction is in this bucket.
+  std::string TransactionSuffix(std::string_view bucket) const;
   // kDenied for a bucket of Eddy's own.
   [[nodiscard]] static Status IsForClients(std::string_view bucket);
 
@@ -163,10 +166,14 @@ class BucketTable {
  private:
   static Spread SpreadOf(const BucketProperties& properties);
   void SetSpread(BucketProperties* properties) const;
+  // Derives the rest from the properties of a bucket; the empty name stands for the defaults.
+  void Complete(std::string_view name, BucketProperties* properties);
 
   bool uses_regions_ = false;
   BucketProperties default_;
   std::map<std::string, BucketProperties, std::less<>> named_;
+  // By suffix, one for each linearizable bucket, with its replicas.
+  std::map<std::string, BucketProperties, std::less<>> transactions_of_;
   BucketProperties transactions_{.consistency = Consistency::kLinearizable};
   uint64_t replicas_since_ = 0;
 };

@@ -2,6 +2,7 @@
 
 #include "node/bucket.h"
 #include "storage/key.h"
+#include "storage/transaction_buckets.h"
 
 namespace eddy::server {
 
@@ -31,10 +32,9 @@ wire::KeyListReply ListKeys(storage::Engine* engine, const wire::KeyListRequest&
     scanned_bytes += place.size() + value.size();
     // A row that is no record of ours is the scrubber's business, and not listed.
     const auto key = storage::DecodeKey(place);
-    const bool is_wanted =
-        key && !key->IsChunk() &&
-        (request.bucket.empty() ? key->bucket != node::BucketTable::kTransactionsBucket
-                                : key->bucket == request.bucket);
+    const bool is_wanted = key && !key->IsChunk() &&
+                           (request.bucket.empty() ? !storage::HoldsTransactions(key->bucket)
+                                                   : key->bucket == request.bucket);
     if (is_wanted) {
       listed_bytes += key->bucket.size() + key->key.size();
       reply.keys.push_back({.bucket = std::string(key->bucket), .key = std::string(key->key)});

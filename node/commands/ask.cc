@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "base/words.h"
-#include "node/bucket.h"
 #include "node/requests/get_op.h"
+#include "storage/transaction_buckets.h"
 
 namespace eddy::node {
 
@@ -31,7 +31,7 @@ wire::ClientRequest EditOfRecord(std::string_view record, std::string_view comma
                                  std::string_view argument) {
   std::vector<std::string_view> words = {command};
   if (!argument.empty()) words.push_back(argument);
-  return EditOf(BucketTable::kTransactionsBucket, record, PackWords(words));
+  return EditOf(storage::BucketOfTransaction(record), record, PackWords(words));
 }
 
 }  // namespace eddy::node

@@ -5,9 +5,9 @@
 #include "base/words.h"
 #include "model/types/reply.h"
 #include "model/types/verdict.h"
-#include "node/bucket.h"
 #include "storage/intent.h"
 #include "storage/key.h"
+#include "storage/transaction_buckets.h"
 
 namespace eddy::node {
 
@@ -70,7 +70,7 @@ std::vector<Ask> FinishOp::TakeAsks(MonotonicTime now) {
   Ask ask{.about = Ask::kRecord, .tries = ++questions_};
   if (phase_ == Phase::kLooking) {
     ask.request = {
-        .bucket = std::string(BucketTable::kTransactionsBucket),
+        .bucket = storage::BucketOfTransaction(record_),
         .key = record_,
         .action = wire::GetAction{.words = PackWords(std::vector<std::string_view>{"GET"})}};
   } else {

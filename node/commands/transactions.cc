@@ -134,7 +134,17 @@ Status Transactions::AddKey(TransactionOp& transaction, std::string_view name) c
   if (Status ok = transaction.AddKey(name); !ok) return ok;
   if (Status ok = CheckEmptyKey(node_.view, transaction.keys().back().client_key); !ok) return ok;
   const std::string& bucket = transaction.keys().back().bucket;
-  if (node_.buckets.Find(bucket).one_order()) return {};
+  const BucketProperties& properties = node_.buckets.Find(bucket);
+  if (properties.one_order()) {
+    const std::string& first = transaction.coordination().bucket;
+    if (properties.regions == node_.buckets.Find(first).regions) return {};
+    return Fail(
+        Code::kInvalidArgument,
+        fmt::format(
+            "nothing done: a transaction needs buckets with the same regions, and {} and {} "
+            "differ: change one with 'eddyctl bucket set NAME regions=LIST'",
+            first, bucket));
+  }
   return Fail(Code::kInvalidArgument,
               fmt::format("nothing done: a transaction needs linearizable buckets, and {} is not "
                           "one: 'eddyctl bucket create NAME consistency=linearizable' makes one",
@@ -149,9 +159,9 @@ void Transactions::Try(OpContext& context, TransactionOp& transaction) {
                                : transaction.record().substr(0, kTimeDigits);
   const Coordination& coordination = transaction.coordination();
   const std::string_view tag = TagOf(coordination.bucket, coordination.client_key);
-  transaction.Begin(
-      fmt::format("{}-{:016x}-{:x}{{{}}}", time, node_.lease.lease().boot, ++asked_, tag),
-      context.now.wall);
+  transaction.Begin(fmt::format("{}-{:016x}-{:x}{{{}}}{}", time, node_.lease.lease().boot, ++asked_,
+                                tag, node_.buckets.TransactionSuffix(coordination.bucket)),
+                    context.now.wall);
   GoOn(context, transaction);
 }
 

@@ -22,6 +22,7 @@
 #include "storage/intent.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
+#include "storage/transaction_buckets.h"
 #include "storage/voted.h"
 #include "wire/context_token.h"
 
@@ -103,7 +104,7 @@ class BucketCounter {
     }
     ++records_;
     bytes_ += place.size() + row.size();
-    if (!key || key->bucket == node::BucketTable::kTransactionsBucket) return true;
+    if (!key || storage::HoldsTransactions(key->bucket)) return true;
     std::string encoded(row);
     if (!storage::UnsealRecord(place, &encoded)) return true;
     if (const auto record = storage::DecodeRecord(encoded)) Count(*key, *record);
@@ -221,7 +222,7 @@ AdminAnswer ListStoredKeysPage(storage::Engine* engine, const nlohmann::ordered_
     bytes += place.size() + row.size();
     const size_t owner_bytes = of_hints ? std::min(storage::kHintOwnerBytes, place.size()) : 0;
     const auto key = storage::DecodeKey(place.substr(owner_bytes));
-    if (!key || key->bucket == node::BucketTable::kTransactionsBucket) return true;
+    if (!key || storage::HoldsTransactions(key->bucket)) return true;
     if (!buckets->empty() && !buckets->contains(key->bucket)) return true;
     if (auto stored = StoredKeyOf(*key, place, std::string(row))) {
       keys.push_back(*std::move(stored));

@@ -13,6 +13,7 @@
 #include "node/bucket.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_handlers.h"
+#include "storage/transaction_buckets.h"
 #include "wire/context_token.h"
 
 namespace eddy::server {
@@ -98,7 +99,7 @@ std::optional<wire::ClientRequest> ParseRequest(const RespCall& call, size_t at,
   };
   const auto words = call.arguments;
   if (auto ok = CheckKey(words[1], words[2]); !ok) return fail("ERR " + ok.error().text);
-  if (words[1] == node::BucketTable::kTransactionsBucket) {
+  if (storage::HoldsTransactions(words[1])) {
     return fail("NOPERM this bucket holds Eddy's own records");
   }
   while (at < words.size()) {

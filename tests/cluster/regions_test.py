@@ -17,10 +17,11 @@ SECONDS = 60
 TWO_REGIONS = ("eu",) * 3 + ("us",) * 3
 
 
-def get(node, path):
+def get(node, path, body=None):
+    """With a body, it is a POST."""
     connection = http.client.HTTPConnection(node.address, harness.HTTP, timeout=SECONDS)
     try:
-        connection.request("GET", path)
+        connection.request("POST" if body else "GET", path, body, {"Content-Type": "application/json"})
         response = connection.getresponse()
         return response.status, response.read().decode()
     finally:
@@ -276,6 +277,19 @@ class BucketsTest(RegionsCase):
         self.kill("eu")
         us = self.client(self.us, 2)
         self.assertEqual((us.ask("SET", "lock", "us", "NX"), us.ask("GET", "lock")), (None, b"eu"))
+        self.assertEqual(us.ask("MSET", "from", "1", "to", "2"), b"OK")
+
+    def test_a_transaction_stays_in_the_regions_of_its_buckets(self):
+        self.start()
+        self.set_bucket("create", "accounts", "consistency=linearizable", "regions=us")
+        self.set_bucket("create", "elsewhere", "consistency=linearizable")
+        self.ctl(self.eu, "txn", "--bucket", "accounts", "--put", "confidential-a=1", "--put", "confidential-b=2")
+        self.assertEqual([stores(node, b"confidential") for node in self.cluster.nodes_in("eu")], [False] * 3)
+        self.assertEqual(self.ctl(self.us, "keys", "--all-buckets").count("\n"), 2)
+        writes = [{"bucket": bucket, "key": "k", "value": "1"} for bucket in ("accounts", "elsewhere")]
+        self.assertIn("the same regions", get(self.us, "/txn", json.dumps({"writes": writes}))[1])
+        self.kill("eu")
+        self.ctl(self.us, "txn", "--bucket", "accounts", "--put", "confidential-a=0", "--put", "confidential-b=3")
 
 
 class ChangesTest(RegionsCase):

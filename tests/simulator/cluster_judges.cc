@@ -175,14 +175,7 @@ void Cluster::AskTransaction(TransactionJudge::Ask&& ask) {
 void Cluster::ReadAfterTransactions() {
   const node::BucketTable buckets = BucketsOf(buckets_, nodes_.front()->settings());
   const size_t owners = std::min<size_t>(buckets.Find(kRegisterBucket).n, nodes_.size());
-  TransactionJudge::Holds of_minority;
-  for (const std::string& key : transactions_.keys()) {
-    std::map<std::string, size_t> votes;
-    for (const auto& node : nodes_) ++votes[std::string(storage::HolderIn(node->RecordOf(key)))];
-    for (const auto& [holder, count] : votes) {
-      if (2 * count <= owners) of_minority.emplace(key, holder);
-    }
-  }
+  TransactionJudge::Holds of_minority = MinorityHolds(transactions_.keys(), owners);
   for (TransactionJudge::Ask& ask : transactions_.DrawLast(world_.now, std::move(of_minority))) {
     AskTransaction(std::move(ask));
   }
@@ -190,27 +183,15 @@ void Cluster::ReadAfterTransactions() {
 
 void Cluster::CheckTransactions() {
   if (!plan_.transactions) return;
-  std::vector<std::string> records;
-  for (const std::string& key : transactions_.keys()) {
-    std::string& last = records.emplace_back();
-    for (const auto& node : nodes_) {
-      const auto later = storage::JoinVoted(last, node->RecordOf(key));
-      if (later) last = *later;
-    }
-  }
-  const std::string wrong = transactions_.Check(records, KeptAllDisks());
+  const std::string wrong = transactions_.Check(LastVotes(transactions_.keys()), KeptAllDisks());
   if (!wrong.empty()) checker_.Fail(wrong);
 }
 
 void Cluster::CheckRegisters() {
   if (!plan_.registers) return;
-  for (size_t key = 0; key < registers_.keys().size(); ++key) {
-    std::string last;
-    for (const auto& node : nodes_) {
-      const auto later = storage::JoinVoted(last, node->RecordOf(registers_.keys()[key]));
-      if (later) last = *later;
-    }
-    const std::string wrong = registers_.CheckFinal(key, last, KeptAllDisks());
+  const std::vector<std::string> last = LastVotes(registers_.keys());
+  for (size_t key = 0; key < last.size(); ++key) {
+    const std::string wrong = registers_.CheckFinal(key, last[key], KeptAllDisks());
     if (!wrong.empty()) return checker_.Fail(wrong);
   }
 }

@@ -1,12 +1,15 @@
 #include "tests/simulator/machines.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include <fmt/core.h>
 
 #include "base/check.h"
 #include "ring/planner.h"
+#include "storage/intent.h"
+#include "storage/voted.h"
 #include "tests/simulator/region_plan.h"
 #include "tests/simulator/register_judge.h"
 #include "tests/simulator/session_judge.h"
@@ -230,6 +233,30 @@ bool Machines::KnowEachOther() const {
 
 bool Machines::IsSpare(const SimNode& node) const {
   return node.running() && !node.stopping() && node.layouts() == nullptr;
+}
+
+std::vector<std::string> Machines::LastVotes(const std::vector<std::string>& keys) {
+  std::vector<std::string> records;
+  for (const std::string& key : keys) {
+    std::string& last = records.emplace_back();
+    for (const auto& node : nodes_) {
+      if (const auto later = storage::JoinVoted(last, node->RecordOf(key))) last = *later;
+    }
+  }
+  return records;
+}
+
+TransactionJudge::Holds Machines::MinorityHolds(const std::vector<std::string>& keys,
+                                                size_t replicas) {
+  TransactionJudge::Holds holds;
+  for (const std::string& key : keys) {
+    std::map<std::string, size_t> votes;
+    for (const auto& node : nodes_) ++votes[std::string(storage::HolderIn(node->RecordOf(key)))];
+    for (const auto& [holder, count] : votes) {
+      if (2 * count <= replicas) holds.emplace(key, holder);
+    }
+  }
+  return holds;
 }
 
 }  // namespace eddy::sim

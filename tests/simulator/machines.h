@@ -14,6 +14,7 @@
 #include "tests/simulator/plan.h"
 #include "tests/simulator/planted_bug.h"
 #include "tests/simulator/sim_node.h"
+#include "tests/simulator/transaction_judge.h"
 #include "tests/simulator/world.h"
 
 namespace eddy::sim {
@@ -64,6 +65,10 @@ class Machines : public NetworkListener, public SimNodeListener {
   bool KnowEachOther() const;
   // It runs, and waits to be let in.
   bool IsSpare(const SimNode& node) const;
+  // For each record key of a linearizable bucket, the last vote that any node has.
+  std::vector<std::string> LastVotes(const std::vector<std::string>& keys);
+  // The transactions that hold these keys at a minority of their `replicas`.
+  TransactionJudge::Holds MinorityHolds(const std::vector<std::string>& keys, size_t replicas);
 
   World world_;
   const Plan plan_;

@@ -107,6 +107,7 @@ Plan DrawRegionPlan(const PlanOptions& options) {
   plan.clock_skew_max = milliseconds(random.Chance(1, 2) ? random.Below(60'000) : 0);
   plan.codec = random.Chance(1, 4);
   DrawRegionFaults(&random, options, &plan);
+  plan.transactions = random.Chance(1, 3);
   return plan;
 }
 

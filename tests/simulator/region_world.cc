@@ -19,6 +19,7 @@
 #include "tests/simulator/register_judge.h"
 #include "tests/simulator/replica_changes.h"
 #include "tests/simulator/settings_judge.h"
+#include "tests/simulator/transaction_judge.h"
 
 namespace eddy::sim {
 
@@ -42,6 +43,7 @@ class RegionWorld final : public Machines, public FaultTarget {
         change_at_(VirtualTime(seconds(3) + options.length * random_.Below(50) / 100)),
         judge_(&world_, &plan_, &nodes_),
         registers_(plan_),
+        transactions_(plan_),
         faults_(&world_, plan_, this, random_.Fork()) {}
 
   Report Run();
@@ -85,6 +87,8 @@ class RegionWorld final : public Machines, public FaultTarget {
   void NextRequest();
   void Review();
   void CheckResidence();
+  void ReadAfterTransactions();
+  void CheckTransactions();
   // Repeats the order until it is carried out. True: it is.
   bool ChangeRegions();
   void LoseRegion();
@@ -96,6 +100,7 @@ class RegionWorld final : public Machines, public FaultTarget {
   const VirtualTime change_at_;
   RegionJudge judge_;
   RegisterJudge registers_;
+  TransactionJudge transactions_;
   SettingsJudge settings_;
   Faults faults_;
 
@@ -172,6 +177,11 @@ void RegionWorld::NextRequest() {
     if (!Submit(DrawNode(), ask.ticket, std::move(ask.request))) registers_.Refused(ask.ticket);
     return;
   }
+  if (plan_.transactions && phase_ == Phase::kFaults && random_.Chance(1, 12)) {
+    TransactionJudge::Ask ask = transactions_.Draw(world_.now);
+    if (!Submit(DrawNode(), ask.ticket, std::move(ask.request))) transactions_.Refused(ask.ticket);
+    return;
+  }
   RegionJudge::Ask ask =
       phase_ == Phase::kFaults ? judge_.Draw(DrawNode()) : judge_.DrawAdd(DrawNode());
   if (!Submit(ask.node, ask.ticket, std::move(ask.request))) judge_.Refused(ask.ticket);
@@ -183,7 +193,9 @@ void RegionWorld::Answered(NodeIndex at, uint64_t ticket, wire::ClientReply repl
     world_.trace.Tell(world_.now, "n{} answers #{}: {}", at.value, ticket, Describe(reply));
   }
   if (!RegisterJudge::IsMine(ticket)) return judge_.Answered(ticket, reply);
-  const std::string wrong = registers_.Answered(ticket, reply, world_.now);
+  const std::string wrong = TransactionJudge::IsMine(ticket)
+                                ? transactions_.Answered(ticket, reply, world_.now)
+                                : registers_.Answered(ticket, reply, world_.now);
   if (!wrong.empty()) judge_.Fail("linearizable: " + wrong);
 }
 
@@ -285,6 +297,21 @@ void RegionWorld::CheckResidence() {
   }
 }
 
+void RegionWorld::ReadAfterTransactions() {
+  const node::BucketProperties& bucket = buckets_.Find(kRegisterBucket);
+  size_t replicas = bucket.regions.empty() ? bucket.n : 0;
+  for (const node::RegionShare& share : bucket.regions) replicas += share.n;
+  for (TransactionJudge::Ask& ask :
+       transactions_.DrawLast(world_.now, MinorityHolds(transactions_.keys(), replicas))) {
+    CHECK(Submit(NodeIndex{0}, ask.ticket, std::move(ask.request)));
+  }
+}
+
+void RegionWorld::CheckTransactions() {
+  const std::string wrong = transactions_.Check(LastVotes(transactions_.keys()), true);
+  if (!wrong.empty()) Wrong("transactions: " + wrong);
+}
+
 std::string RegionWorld::Unfinished() {
   if (!Healthy()) return "the members do not become healthy, or a move of data does not end";
   for (const ring::Member& member : NewestLayout()->members()) {
@@ -299,7 +326,10 @@ std::string RegionWorld::Unfinished() {
 }
 
 void RegionWorld::Review() {
-  if (phase_ == Phase::kReading && judge_.final_reads_open() == 0) phase_ = Phase::kOver;
+  if (phase_ == Phase::kReading && judge_.final_reads_open() == 0) {
+    phase_ = Phase::kOver;
+    if (plan_.transactions) CheckTransactions();
+  }
   if (phase_ >= Phase::kReading) return;
   if (checks_ % (4 * kLagChecksInReview) == 0) CheckResidence();
   const bool has_changed = ChangeRegions();
@@ -315,6 +345,7 @@ void RegionWorld::Review() {
   if (phase_ == Phase::kHealing) {
     phase_ = Phase::kResting;
     rested_at_ = world_.now + seconds(5);
+    if (plan_.transactions) ReadAfterTransactions();
   }
   if (world_.now < rested_at_) return;
   phase_ = Phase::kReading;

@@ -14,6 +14,7 @@
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/scan.h"
+#include "storage/transaction_buckets.h"
 #include "storage/voted.h"
 
 namespace eddy::tools {
@@ -21,7 +22,6 @@ namespace eddy::tools {
 namespace {
 
 // As node/bucket.h names it.
-constexpr std::string_view kTransactionRecords = "~transactions";
 
 }  // namespace
 
@@ -123,7 +123,7 @@ std::optional<BackupRecord> BackupReader::Read() {
     if (least == nullptr) return std::nullopt;
     std::string key = *least;
     const auto named = storage::DecodeKey(key);
-    const bool wanted = named && named->bucket != kTransactionRecords;
+    const bool wanted = named && !storage::HoldsTransactions(named->bucket);
     std::string joined;
     for (Source& source : sources_) {
       if (source.rows.empty() || source.rows.front().key != key) continue;
@@ -175,8 +175,9 @@ bool BackupReader::IsCommitted(std::string_view transaction) {
   if (const auto known = verdicts_.find(transaction); known != verdicts_.end()) {
     return known->second;
   }
-  const std::string key = storage::EncodeKey(
-      {ring::TokenOf(kTransactionRecords, transaction).value, kTransactionRecords, transaction});
+  const std::string bucket = storage::BucketOfTransaction(transaction);
+  const std::string key =
+      storage::EncodeKey({ring::TokenOf(bucket, transaction).value, bucket, transaction});
   std::string joined;
   for (size_t i = 0; i < directories_.size(); ++i) {
     std::string row;
