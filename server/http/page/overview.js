@@ -91,10 +91,16 @@ function rowOf(name) {
   return made;
 }
 
+const hasRegions = (status) => status.regions?.length > 1;
+const placeOf = (status, node) => (hasRegions(status) ? `${node.region} ${node.zone}` : node.zone);
+// A node shows the ring of its own region.
+const regionOfRing = (status) => status.nodes.find((node) => node.name === ring.owners[0])?.region;
+
 function figuresOf(node, replicas) {
   const quantileOf = (operation) => quantile(lately(60, [operation], [node.name]), 0.99);
-  const share = ring.owners.length ? (100 * (replicas.get(node.name) ?? 0)) / ring.owners.length : null;
-  const zone = seen.status.regions?.length > 1 ? `${node.region} ${node.zone}` : node.zone;
+  const isOnRing = ring.owners.length > 0 && (!hasRegions(seen.status) || node.region === regionOfRing(seen.status));
+  const share = isOnRing ? (100 * (replicas.get(node.name) ?? 0)) / ring.owners.length : null;
+  const zone = placeOf(seen.status, node);
   if (node.error) return {name: node.name, zone, share, state: 0};
   // That answers no other node.
   if (node.software === 'an older version') return {name: node.name, zone, share, state: 2};
@@ -141,7 +147,7 @@ function showNodes(status) {
     row.title = node.reason ?? node.error?.text ?? '';
     button.setAttribute('aria-pressed', String(ring.held === node.name));
     const shown = {
-      state: sayState(node), zone: node.zone || '–', rate: known(figures.rate, rate), reads: known(figures.reads, took),
+      state: sayState(node), zone: figures.zone || '–', rate: known(figures.rate, rate), reads: known(figures.reads, took),
       writes: known(figures.writes, took), records: known(figures.records, count), data: known(figures.data, bytes),
       share: known(figures.share, percent), disk: known(figures.disk, (free) => `${free.toFixed(0)} %`),
       memory: known(figures.memory, bytes), up: known(figures.up, lasting)};
@@ -165,8 +171,9 @@ function showEye(status) {
       ['span', asked === null ? '' : `${rate(asked)} requests/s`]];
   render($('eye'), inside, () => inside.filter((part) => part[1]).map(([kind, text]) => h(kind, {}, text)));
   const replicas = ring.owners.length / ring.partitions;
+  const where = hasRegions(status) ? ` in region ${regionOfRing(status)}` : '';
   const legend = ring.partitions ? [
-    `${plural(ring.partitions, 'partition')} with ${plural(replicas, 'replica')} each, coloured by node.`,
+    `${plural(ring.partitions, 'partition')} with ${plural(replicas, 'replica')} each${where}, coloured by node.`,
     ring.never.size > 0 && `Orange inner rim: ${count(ring.never.size)} not yet verified by anti-entropy since a node started.`,
   ].filter(Boolean) : [];
   say($('legend'), legend.join(' '));

@@ -19,12 +19,12 @@ function showPicture() {
 // Who owns which partition changes with the layout alone.
 let layoutSeen = '';
 async function lookAtRing(status) {
-  const version = JSON.stringify([status.layout_version, status.nodes.map((node) => [node.name, node.zone])]);
+  const version = JSON.stringify([status.layout_version, status.nodes.map((node) => [node.name, placeOf(status, node)])]);
   if (version === layoutSeen) return;
   const said = await call('status');
   ring.partitions = said.partitions;
   ring.owners = said.owners.map((index) => said.members[index].name);
-  ring.members = status.nodes.map((node) => ({name: node.name, zone: node.zone}));
+  ring.members = status.nodes.map((node) => ({name: node.name, zone: placeOf(status, node)}));
   layoutSeen = version;
   lookAtLayout();
 }
