@@ -464,6 +464,7 @@ void Node::Core::StoreFailed(const Error& error) {
   counters.Add(Count::kHistoriesBegun);
   lease.BeginHistory();
   outbox.BeginLife();
+  commands_.executor().chunks().NoteMissedWrites();
 }
 
 void Node::Core::Complete(Now now, storage::StoreResult&& result) {
@@ -508,9 +509,15 @@ void Node::Core::Complete(Now now, storage::StoreResult&& result) {
 // --- Peers and time
 // -------------------------------------------------------------------------------------------------
 
+void Node::Core::NoteConnectionChanged(PeerIndex peer) {
+  if (std::ranges::count(topology.neighbours(), peer) == 0) return;
+  commands_.executor().chunks().NoteMissedWrites();
+}
+
 void Node::Core::PeerUp(Now now, PeerIndex peer) {
   OpContext context = Context(now);
   peers.Up(peer);
+  NoteConnectionChanged(peer);
   hangs.Heard(now.monotonic, peer);
   receipts.PeerUp(now.monotonic, peer);
   recovery_.PeerUp(context, peer);
@@ -525,6 +532,7 @@ void Node::Core::PeerUp(Now now, PeerIndex peer) {
 void Node::Core::PeerDown(Now now, PeerIndex peer, bool closed) {
   OpContext context = Context(now);
   peers.Down(peer);
+  NoteConnectionChanged(peer);
   resender_.PeerDown(context, peer, closed);
   router.Reset(peer);
   background.PeerDown(context, peer);

@@ -180,6 +180,8 @@ class Node::Core final : public Router {
   bool RefusesWhileRecovering(OpContext& context, PeerIndex from, const wire::PeerMessage& message);
   // Background work and leadership wait until the node is ready.
   void FollowReadiness();
+  // Writes that the peer relayed from another region may be lost with a connection.
+  void NoteConnectionChanged(PeerIndex peer);
   // Call it before an event is handled.
   void NoticeStall(MonotonicTime now) {
     if (now >= stalled_from_) Retake(now);

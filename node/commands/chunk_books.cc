@@ -119,6 +119,10 @@ void ChunkBooks::NoteChanged(std::string_view chunk_key) {
   if (!entry.doubted) entry.changed.emplace(chunk);
 }
 
+void ChunkBooks::NoteMissedWrites() {
+  for (auto& [key, entry] : entries_) entry.doubted |= entry.book->foreign() != nullptr;
+}
+
 void ChunkBooks::Erase(std::map<std::string, Entry>::iterator entry) {
   bytes_ -= entry->second.bytes;
   order_bytes_ -= entry->second.order_bytes;

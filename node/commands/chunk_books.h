@@ -41,6 +41,9 @@ class ChunkBooks {
   // Another node's write has changed the chunk with this record key. A book that follows other
   // regions counts only that chunk again, and any other is doubted.
   void NoteChanged(std::string_view chunk_key);
+  // This node may have missed writes that the other replicas of its region have. Those of other
+  // regions do not show in the key's own record, so all books that follow them are doubted.
+  void NoteMissedWrites();
 
  private:
   static constexpr size_t kCountsBytesMax = size_t{16} << 20;

@@ -53,8 +53,9 @@ class ChunkReader {
   void Close(MonotonicTime now, Run& run);
   // The key's chunks may differ from its index.
   void Doubt(const std::string& key) { books_.Doubt(key); }
-  // As ChunkBooks::NoteChanged.
+  // As in ChunkBooks.
   void NoteChanged(std::string_view chunk_key) { books_.NoteChanged(chunk_key); }
+  void NoteMissedWrites() { books_.NoteMissedWrites(); }
 
  private:
   size_t ChunksAtOnce() const;

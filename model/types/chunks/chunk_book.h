@@ -41,9 +41,13 @@ class ChunkBook {
     bool are_counted;  // by the commands under way, so Keep forgets them
     // The siblings of the key's own record that are known to have no duplicate in a chunk.
     std::vector<lattice::Dot> checked;
+    // The book began when the key's own record showed no chunks, so none were counted. Another
+    // region's first chunks may have arrived before the record that shows them.
+    bool assumes_no_chunks;
   };
   // Null: only one region runs the key's commands.
   ForeignChanges* foreign() { return foreign_ ? &*foreign_ : nullptr; }
+  const ForeignChanges* foreign() const { return foreign_ ? &*foreign_ : nullptr; }
   void FollowOtherRegions() { foreign_ = ForeignChanges{}; }
   // Requires FollowOtherRegions.
   void NoteForeignChange(const std::string& chunk);

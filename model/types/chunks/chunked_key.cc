@@ -72,7 +72,10 @@ bool ChunkedKey::IsCurrent(const ChunkBook& book, const Record& root) {
   auto marks = root.siblings() | std::views::filter([&](const Sibling& sibling) {
                  return IsOfBookIn(sibling, ChunkBook::RegionOf(book.id()));
                });
-  return !marks.empty() && std::ranges::none_of(marks, is_other);
+  const bool has_uncounted_chunks =
+      book.foreign() != nullptr && book.foreign()->assumes_no_chunks &&
+      std::ranges::count_if(root.siblings(), IsOfBook) > std::ranges::distance(marks);
+  return !marks.empty() && std::ranges::none_of(marks, is_other) && !has_uncounted_chunks;
 }
 
 bool ChunkedKey::ShowsChunks(const Record& root, WallTime now) {
@@ -131,6 +134,7 @@ bool ChunkedKey::HasAll(const std::set<std::string>& chunks) {
 bool ChunkedKey::HasCounts() {
   if (book_ == nullptr) return true;
   if (levels_ == 0 && !book_->whole()) {
+    if (book_->foreign() != nullptr) book_->foreign()->assumes_no_chunks = true;
     book_->BecomeWhole();
     book_->BecomeOrdered();
   }

@@ -45,6 +45,10 @@ class ChunkedReplica {
     if (!book_ || !(ChunkedKey::IsCurrent(*book_, rows[""]) || rows[""].siblings().empty())) {
       book_ =
           std::make_unique<ChunkBook>(std::to_string(actor_.low) + "." + std::to_string(++books_));
+      if (region) {
+        book_->Rename(ChunkBook::IdIn(*region, books_));
+        book_->FollowOtherRegions();
+      }
     }
     ChunkedKey key(rows[""], book_.get(), limits, Terms(0));
     std::vector<std::string> replies;
@@ -96,6 +100,7 @@ class ChunkedReplica {
   }
 
   ChunkLimits limits;
+  std::optional<uint8_t> region;
   std::map<std::string, Record> rows = {{"", Record()}};
   size_t reads = 0;
   size_t edits = 0;
@@ -891,6 +896,24 @@ TEST(ChunkedKey, JoinsKeepWhatEitherSideAddedAndForgetWhatItRemoved) {
         << "seed " << seed;
     ASSERT_EQ(SetOf(b.Run({"SMEMBERS"})), expected) << "seed " << seed;
   }
+}
+
+TEST(ChunkedKey, CountsChunksOfAnotherRegionThatArrivedBeforeItsOwnFirstChunk) {
+  ChunkedReplica eu(1);
+  ChunkedReplica us(2);
+  eu.region = 0;
+  us.region = 1;
+  for (int i = 0; i < 20; ++i) eu.Run({"SADD", "eu" + std::to_string(i)});
+  for (const auto& [chunk, record] : eu.rows) {
+    if (!chunk.empty()) us.rows[chunk] = record;
+  }
+  for (int i = 0; i < 6; ++i) us.Run({"SADD", "us" + std::to_string(i)});
+  us.rows[""].Join(eu.rows[""]);
+  EXPECT_EQ(IntegerIn(us.Run({"SCARD"})), 26);
+  const size_t counts = us.counts + us.full_scans;
+  us.Run({"SADD", "last"});
+  EXPECT_EQ(IntegerIn(us.Run({"SCARD"})), 27);
+  EXPECT_EQ(us.counts + us.full_scans, counts);
 }
 
 }  // namespace
