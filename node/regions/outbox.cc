@@ -82,8 +82,9 @@ void Outbox::ClosePage(Effects* effects) {
 
 MonotonicTime Outbox::TimeOf(const storage::OutboxPage& page, Now now) const {
   if (page.boot == boot_) return page.at.monotonic;
-  const Duration age =
-      std::clamp<WallClock::duration>(now.wall - page.at.wall, {}, std::chrono::days(10 * 365));
+  // Both times are rounded down to a millisecond, and the age must not come out too small.
+  const Duration age = std::clamp<WallClock::duration>(
+      now.wall - page.at.wall + std::chrono::milliseconds(1), {}, std::chrono::days(10 * 365));
   return std::min(now.monotonic - age, started_at_.value_or(now.monotonic));
 }
 
