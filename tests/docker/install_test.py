@@ -41,8 +41,8 @@ class InstallTest(unittest.TestCase):
         self.container = must("docker", "run", "-d", "--network", "none", "--user", "root", "--entrypoint", "sleep", "--tmpfs",
                               "/var/lib/eddy", "eddy-runtime", "infinity").strip()
         self.addCleanup(must, "docker", "rm", "-f", "-v", self.container)
-        # As a machine is: no user of ours yet, and documentation is kept.
-        self.inside("userdel eddy && rm /etc/dpkg/dpkg.cfg.d/docker && chown root: /var/lib/eddy")
+        # As a machine is: no user or folder of ours yet, and documentation is kept.
+        self.inside("userdel eddy && rm -r /etc/eddy /etc/dpkg/dpkg.cfg.d/docker && chown root: /var/lib/eddy")
 
     def inside(self, script):
         return must("docker", "exec", self.container, "sh", "-ec", script)
