@@ -479,6 +479,7 @@ components:
         dropped: {type: integer, format: int64}
         lost: {type: integer, format: int64}
         delayed: {type: integer, format: int64}
+        delayed_bytes: {type: integer, format: int64}
     HintsShowResponse:
       type: object
       properties:
