@@ -256,7 +256,7 @@ std::vector<PeerIndex> Topology::Owners(ring::PartitionId partition, ReplicaCoun
   for (const Live& live : live_) AddOwners(live, ListOf(live, region(), partition, n), &owners);
   if (!owners.empty()) return owners;
   owners = AllOwners(partition, n);
-  // Whoever hands a record to them counts their answers in a PlaceMask.
+  // The sender of a record counts their answers in a PlaceMask.
   if (owners.size() > Placement::kPlacesMax) owners.resize(Placement::kPlacesMax);
   return owners;
 }

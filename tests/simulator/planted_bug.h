@@ -127,7 +127,7 @@ enum class PlantedBug : uint8_t {
   kWaitsAbroad,            // a write to an ordinary bucket waits for another region
   kBookMissesParcel,       // a leader keeps the counts of a collection when a parcel brings a chunk
   kMajorityOfOwnRegion,    // each region votes on a linearizable key by itself
-  kStandInAbroad,          // a hint goes to a fallback node in another region
+  kFallbackAbroad,         // a hint goes to a fallback node in another region
   kDrainUnsent,            // the nodes of a drained region leave without sending their last writes
   kCount
 };
@@ -247,7 +247,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "waits-abroad",
                         "book-misses-parcel",
                         "majority-of-own-region",
-                        "stand-in-abroad",
+                        "fallback-abroad",
                         "drain-unsent"};
 
 constexpr bool IsOfRegions(PlantedBug bug) { return bug >= PlantedBug::kCoordinatorNotesAlone; }

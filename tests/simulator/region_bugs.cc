@@ -46,7 +46,9 @@ bool RegionBugs::PlantInVerb(storage::StoreVerb* verb, std::vector<storage::Stor
 
 NodeId RegionBugs::ReceiverOf(NodeId to, const wire::PeerMessage& message) const {
   const auto* const write = std::get_if<wire::WriteRequest>(&message);
-  if (bug_ != PlantedBug::kStandInAbroad || write == nullptr || write->hint_for.IsNone()) return to;
+  if (bug_ != PlantedBug::kFallbackAbroad || write == nullptr || write->hint_for.IsNone()) {
+    return to;
+  }
   const NodeId last_founder{to.high, plan_.founders};
   return IsFar(last_founder) ? last_founder : to;
 }
