@@ -12,7 +12,7 @@
 #include <pugixml.hpp>
 
 #include "base/check.h"
-#include "tools/backup/store/encryption.h"
+#include "tools/backup/store/s3_signature.h"
 #include "tools/migrate/url.h"
 
 namespace eddy::tools {
@@ -28,8 +28,7 @@ constexpr long kS3StalledBytesPerSecond = 1024;
 constexpr int kS3FewAttempts = 3;
 constexpr size_t kS3ErrorTextMax = 300;
 
-// libcurl 7.88 signs the path and the query exactly as given, so both must already be in
-// the canonical form of Signature Version 4: escaped, sorted, and with "=" after every name.
+// In the form that SignS3Request requires.
 std::string CanonicalS3Url(const S3Config& config, const S3Request& request) {
   std::string url = config.bucket_url + "/";
   for (const char c : request.key) url += c == '/' ? "/" : Escaped({&c, 1});
@@ -42,13 +41,10 @@ std::string CanonicalS3Url(const S3Config& config, const S3Request& request) {
 
 using CurlHeaders = std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)>;
 
-CurlHeaders S3HeadersOf(const S3Config& config, const S3Request& request) {
-  std::vector<std::string> lines = request.headers;
-  // S3 checks the body against this header, which libcurl 7.88 does not add.
-  lines.push_back("x-amz-content-sha256: " + Sha256Hex(request.body));
-  if (!config.session_token.empty()) {
-    lines.push_back("x-amz-security-token: " + config.session_token);
-  }
+CurlHeaders S3HeadersOf(const S3Config& config, const S3Request& request, std::string_view url) {
+  std::vector<std::string> lines =
+      SignS3Request(config, request.method, url, request.body, std::chrono::system_clock::now());
+  lines.insert(lines.end(), request.headers.begin(), request.headers.end());
   if (request.method == "PUT") lines.emplace_back("content-type: application/octet-stream");
   if (request.method == "POST") lines.emplace_back("content-type: application/xml");
   curl_slist* list = nullptr;
@@ -135,19 +131,17 @@ Result<S3Response> S3Client::Send(const S3Request& request) {
 S3Client::Attempt S3Client::Perform(const S3Request& request) {
   CURL* const curl = curl_.get();
   Attempt attempt;
-  const CurlHeaders headers = S3HeadersOf(config_, request);
+  const std::string url = CanonicalS3Url(config_, request);
+  const CurlHeaders headers = S3HeadersOf(config_, request, url);
   S3Download download{.body = &attempt.response.body, .bytes_max = request.response_bytes_max};
   std::array<char, CURL_ERROR_SIZE> message = {};
   const auto stall_seconds = static_cast<long>(config_.stall_timeout.count());
 
-  curl_easy_setopt(curl, CURLOPT_URL, CanonicalS3Url(config_, request).c_str());
+  curl_easy_setopt(curl, CURLOPT_URL, url.c_str());
   curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request.method.c_str());
   curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
   curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers.get());
   curl_easy_setopt(curl, CURLOPT_USERAGENT, "eddyctl");
-  curl_easy_setopt(curl, CURLOPT_AWS_SIGV4, fmt::format("aws:amz:{}:s3", config_.region).c_str());
-  curl_easy_setopt(curl, CURLOPT_USERNAME, config_.access_key.c_str());
-  curl_easy_setopt(curl, CURLOPT_PASSWORD, config_.secret_key.c_str());
   if (!config_.ca_bundle.empty()) {
     curl_easy_setopt(curl, CURLOPT_CAINFO, config_.ca_bundle.c_str());
     curl_easy_setopt(curl, CURLOPT_CAPATH, nullptr);

@@ -1,0 +1,21 @@
+// Amazon's Signature Version 4. libcurl has it too, but its versions disagree about the query: 8.14
+// signs an escaped "+" as a space, which breaks prefixes and continuation tokens. Pure.
+#pragma once
+
+#include <chrono>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tools/backup/store/s3_config.h"
+
+namespace eddy::tools {
+
+// The header lines that authenticate the request, "host" included. Requires a URL with a path, in
+// the canonical form: escaped, with sorted parameters and "=" after every name. The request must
+// have no other header that begins with "x-amz-".
+std::vector<std::string> SignS3Request(const S3Config& config, std::string_view method,
+                                       std::string_view url, std::string_view body,
+                                       std::chrono::system_clock::time_point now);
+
+}  // namespace eddy::tools
