@@ -118,7 +118,11 @@ class Shell {
   void Begin() {
     completing = &options_;
     rl_readline_name = "eddyctl";
-    rl_completion_entry_function = NextCompletion;
+    // Recent versions of libedit add a space only after the completions of this function.
+    rl_attempted_completion_function = [](const char* word, int /*start*/, int /*end*/) {
+      rl_attempted_completion_over = 1;
+      return rl_completion_matches(word, NextCompletion);
+    };
     // Words are what SplitWords splits at.
     static char breaks[] = " \t\n";
     rl_completer_word_break_characters = breaks;
