@@ -12,6 +12,7 @@ import sys
 import unittest
 
 SKIPPED = 77
+NO_TESTS_RAN = 5  # unittest's exit code since Python 3.12
 
 
 class Tally:
@@ -65,7 +66,7 @@ def main():
         print(f"skipped: {reason}")
         tally.skip("(all cases)", reason)
     except SystemExit as ended:
-        if ended.code:
+        if ended.code and not (tally.used_unittest and ended.code == NO_TESTS_RAN):
             return ended.code
     if tally.passed:
         return 0

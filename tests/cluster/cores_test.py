@@ -134,11 +134,11 @@ class CoresTest(unittest.TestCase):
 
     def test_mistakes_are_named(self):
         zones = "--name n1 --seeds n1@a:7401/a,n2@b:7401/b,n3@c:7401/c "
-        for flags, why in (("--cores 2", "seeds of 3 zones"), (zones + "--cores 0", "1 to 64"), (zones + "--cores 2 --http-port 7500", "ports"),
+        for flags, why in (("--cores 2", "seeds of 3 zones"), (zones + "--cores 0", "1 (to|-) 64"), (zones + "--cores 2 --http-port 7500", "ports"),
                            (zones + "--cores 16 --memory-limit 256MiB", "share of memory_limit")):
             ended = subprocess.run((harness.EDDYD, "--check-config", *flags.split()), capture_output=True, text=True, env=harness.daemon_environment())
             self.assertEqual(ended.returncode, harness.BAD_CONFIG)
-            self.assertIn(why, ended.stderr)
+            self.assertRegex(ended.stderr, why)
 
 
 if __name__ == "__main__":

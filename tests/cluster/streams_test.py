@@ -11,6 +11,7 @@ import redis
 
 import harness
 from harness import Cluster, RespClient
+from redis_servers import needs_redis_7_0
 from types_test import RedisServer
 
 COMMANDS = 3000
@@ -90,6 +91,7 @@ class StreamsTest(unittest.TestCase):
         self.addCleanup(client.close)
         return client
 
+    @needs_redis_7_0
     def test_answers_as_redis_does(self):
         seed = int(os.environ.get("EDDY_SEED", "1"))
         draw = random.Random(seed)

@@ -196,7 +196,10 @@ TEST(HttpDoor, WhatIsCodedInAWayThatItCannotUndoIsRefusedAndNotStored) {
         fmt::format("PUT /kv/b/k HTTP/1.1\r\nHost: n1\r\nTransfer-Encoding: {}\r\n\r\n"
                     "2\r\nab\r\n0\r\n\r\n",
                     codings));
-    EXPECT_THAT(client.sent, StartsWith("HTTP/1.1 501 ")) << codings;
+    // llhttp itself refuses a repeated "chunked" as malformed.
+    const bool is_malformed = std::string_view(codings).starts_with("chunked") &&
+                              client.sent.starts_with("HTTP/1.1 400 ");
+    EXPECT_TRUE(is_malformed || client.sent.starts_with("HTTP/1.1 501 ")) << client.sent;
     EXPECT_TRUE(client.closed);
     EXPECT_TRUE(front.waiting.empty()) << codings;
   }
