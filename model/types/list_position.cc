@@ -1,5 +1,6 @@
 #include "model/types/list_position.h"
 
+#include <algorithm>
 #include <cstdint>
 
 #include "base/bytes.h"
@@ -21,8 +22,22 @@ std::string At(uint64_t number) {
 }  // namespace
 
 std::string FirstPosition() { return At(kMiddle); }
-std::string PositionBefore(std::string_view first) { return At(NumberOf(first) - 1); }
-std::string PositionAfter(std::string_view last) { return At(NumberOf(last) + 1); }
+
+std::string PositionBefore(std::string_view first, uint64_t step) {
+  return At(NumberOf(first) - step);
+}
+
+std::string PositionAfter(std::string_view last, uint64_t step) {
+  return At(NumberOf(last) + step);
+}
+
+uint64_t PositionStep(size_t value_bytes, size_t elements) {
+  constexpr size_t kBytesPerNumber = 128;  // so a chunk has about 8 KiB
+  constexpr size_t kNumbersPerChunk = 64;
+  constexpr size_t kDenseFrom = 65'536;  // elements; up to there a list gets about 5,000 chunks
+  const size_t step = std::min(value_bytes / kBytesPerNumber, kDenseFrom / (elements + 1));
+  return std::clamp<size_t>(step, 1, kNumbersPerChunk);
+}
 
 std::string PositionBetween(std::string_view before, std::string_view after) {
   constexpr char kHalf = '\x80';

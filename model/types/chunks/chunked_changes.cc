@@ -18,6 +18,8 @@ using lattice::Sibling;
 
 // One command moves the elements of so many full chunks.
 constexpr size_t kChunksMovedMax = 64;
+// Of elements that the key's own record takes while its list has chunks.
+constexpr size_t kListRootBytes = 4096;
 
 }  // namespace
 
@@ -160,7 +162,9 @@ ChunkedKey::Rows::value_type* ChunkedKey::PlaceOf(const Sibling& added, bool cle
   if (IsStreamEntry(added.field)) return PlaceOfEntry(IdOfEntry(added.field), changes);
   if (IsPendingEntry(added.field)) return PlaceOfPending(added.field, changes);
   if (!HasName(added)) {
-    if (HasRoom(*own, limits_.elements, changes)) return own;
+    // Once a list has chunks, its commands read them anyway, and a full record only costs writes.
+    const bool is_full = levels_ > 0 && own->second.contents.bytes >= kListRootBytes;
+    if (!is_full && HasRoom(*own, limits_.elements, changes)) return own;
     levels_ = std::max(levels_, 1U);
     return RowOf(ChunkOfPosition(NameIn(added)));
   }

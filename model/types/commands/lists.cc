@@ -21,9 +21,10 @@ void Push(const Call& call, bool left, bool if_present) {
   std::string position;
   if (const Element* end = call.key.End(left)) position = end->name;
   for (const std::string_view value : call.arguments()) {
+    const uint64_t step = PositionStep(value.size(), call.key.size());
     position = position.empty() ? FirstPosition()
-               : left           ? PositionBefore(position)
-                                : PositionAfter(position);
+               : left           ? PositionBefore(position, step)
+                                : PositionAfter(position, step);
     call.key.Set(Type::kList, position, std::string(value));
   }
   call.reply.Integer(static_cast<int64_t>(call.key.size()));

@@ -794,6 +794,20 @@ TEST(ChunkedKey, AnAddReadsAndWritesAFewRecordsHoweverLargeTheSet) {
   EXPECT_LE(most, 130u) << "elements, the expiry and the book";
 }
 
+TEST(ChunkedKey, AQueueOfLargeJobsReadsAndWritesSmallRecords) {
+  constexpr size_t kBacklog = 200;
+  constexpr size_t kJobs = 500;
+  const auto job = [](size_t number) { return std::to_string(number) + std::string(1000, 'x'); };
+  ChunkedReplica replica(1, {});
+  for (size_t i = 0; i < kBacklog; ++i) replica.Run({"LPUSH", job(i)});
+  for (size_t i = 0; i < kBacklog + kJobs; ++i) {
+    if (i == kBacklog) replica.bytes = 0;
+    replica.Run({"LPUSH", job(kBacklog + i)});
+    EXPECT_EQ(ReplyReader(replica.Run({"RPOP"})).Next()->text, job(i));
+  }
+  EXPECT_LT(replica.bytes / kJobs, 24'000u);
+}
+
 TEST(ChunkedKey, TheMiddleOfAListTakesAFewRecordsHoweverLongItIs) {
   ChunkedReplica list(1, ChunkLimits());
   for (int i = 0; i < 20'000; ++i) list.Run({"RPUSH", std::to_string(i)});

@@ -29,5 +29,16 @@ TEST(ListPosition, GoesOnBehindConcurrentElementsOfOnePosition) {
   EXPECT_GT(PositionBetween(one, one), one);
 }
 
+TEST(ListPosition, LargeValuesAddABoundedNumberOfChunks) {
+  constexpr size_t kElements = 1'000'000;
+  uint64_t skipped = 0;
+  for (size_t elements = 0; elements < kElements; ++elements) {
+    ASSERT_EQ(PositionStep(100, elements), 1u);
+    skipped += PositionStep(size_t{1} << 20, elements) - 1;
+  }
+  EXPECT_EQ(PositionStep(size_t{1} << 20, 0), 64u);
+  EXPECT_LT(skipped / 64, 5000u);
+}
+
 }  // namespace
 }  // namespace eddy::types
