@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/prefetch.h"
 #include "storage/key.h"
 #include "storage/lifetime.h"
 
@@ -61,6 +62,14 @@ std::optional<size_t> Census::BucketOf(std::string_view key) const {
 bool Census::IsInCache(std::string_view key) const {
   const std::optional<size_t> bucket = BucketOf(key);
   return bucket && settings_.buckets[*bucket].is_cache;
+}
+
+void Census::Fetch(std::span<const std::string_view> keys) const {
+  for (const std::string_view key : keys) {
+    const std::optional<Counts>& counts = counts_[PartitionOf(TokenOfKey(key))];
+    if (!counts || counts->tallies.empty()) continue;
+    Prefetch(counts->tallies.data(), sizeof(counts->tallies.front()));
+  }
 }
 
 std::optional<WallTime> Census::Change(std::string_view key, Before before,

@@ -16,6 +16,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -50,6 +51,9 @@ class Census {
   // A row has changed in a way that is not known; or any number of them may have.
   void Forget(std::string_view key);
   void ForgetAll();
+
+  // Prefetches what Change needs for these keys.
+  void Fetch(std::span<const std::string_view> keys) const;
 
   // Whether the encoded key is in a bucket with a size limit, as of the last settings.
   bool IsInCache(std::string_view key) const;

@@ -94,13 +94,17 @@ Store::Place Store::PlaceOf(const StoreVerb& verb, std::string* hint_key) {
 
 void Store::Expect(std::span<const StoreVerb> verbs) const {
   std::array<std::string_view, kExpectedMax> keys;
+  std::array<std::string_view, kExpectedMax> written;
   size_t count = 0;
+  size_t writes = 0;
   for (const StoreVerb& verb : verbs.first(std::min(verbs.size(), kExpectedMax))) {
-    const bool has_record = !verb.hint_owner && verb.key.size() > sizeof(uint64_t);
-    if (has_record) keys[count++] = verb.key;
+    if (verb.hint_owner || verb.key.size() <= sizeof(uint64_t)) continue;
+    keys[count++] = verb.key;
+    if (!std::holds_alternative<ReadVerb>(verb.action)) written[writes++] = verb.key;
   }
   cache_.Fetch(std::span(keys).first(count));
-  if (trees_ != nullptr) trees_->Fetch(std::span(keys).first(count));
+  if (trees_ != nullptr) trees_->Fetch(std::span(written).first(writes));
+  census_.Fetch(std::span(written).first(writes));
 }
 
 bool Store::Execute(StoreVerb* verb, Tier tier, std::vector<StoreResult>* results) {
