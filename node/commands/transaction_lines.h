@@ -3,12 +3,15 @@
 // it: a transaction may begin before its turn. Part of the node, on its thread.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <iterator>
 #include <list>
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace eddy::node {
 
@@ -37,6 +40,17 @@ class TransactionLines {
     if (!line->second.empty()) return was_first ? line->second.front() : 0;
     lines_.erase(line);
     return 0;
+  }
+  // Those that wait behind the transaction, in their order, and so many at most.
+  std::vector<uint64_t> Behind(uint64_t transaction, size_t most) const {
+    std::vector<uint64_t> behind;
+    const auto place = places_.find(transaction);
+    if (place == places_.end()) return behind;
+    const auto& [line, entry] = place->second;
+    for (auto next = std::next(entry); next != line->second.end() && behind.size() < most; ++next) {
+      behind.push_back(*next);
+    }
+    return behind;
   }
   // Ends the line if it is this transaction's turn, and returns all that were in it.
   std::list<uint64_t> Dissolve(uint64_t transaction) {

@@ -27,6 +27,9 @@ constexpr Duration kAskAgainAfter = std::chrono::milliseconds(20);
 // A script whose commands depend on earlier replies needs a trial for each. After so many, it is
 // quicker to read the whole collection, on which all guesses are right.
 constexpr size_t kTrialsBeforeCopy = 16;
+// Of a group. They keep it far below the limits of a single transaction.
+constexpr size_t kSharedKeysMax = 1024;
+constexpr size_t kFollowersBytesMax = size_t{1} << 20;
 
 std::string EncodedKeyOf(const TransactionOp::Key& key) {
   return storage::EncodeKey(
@@ -69,6 +72,35 @@ Status TransactionOp::AddKey(std::string_view name) {
   places_.emplace(key.name, keys_.size());
   keys_.push_back(std::move(key));
   return {};
+}
+
+bool TransactionOp::MayGroup() const {
+  // A lock records the reply to one resendable command. Keys of other buckets have different
+  // replicas, so one that is unavailable would hold up programs that do not need it.
+  return grouping_ == Grouping::kOpen && tries_ == 0 && !across_buckets_ &&
+         !coordination_.origin.command && coordination_.bucket.starts_with(ring::kTogetherPrefix);
+}
+
+bool TransactionOp::Lead(TransactionOp* follower) {
+  const size_t bytes = followers_bytes_ + follower->program_.size();
+  if (!MayGroup() || !follower->MayGroup() || bytes > kFollowersBytesMax ||
+      keys_.size() + follower->keys_.size() > kSharedKeysMax ||
+      follower->coordination_.deadline < coordination_.deadline) {
+    return false;
+  }
+  if (followers_.empty()) own_keys_ = keys_.size();
+  followers_.push_back(follower->id());
+  followers_bytes_ = bytes;
+  follower->grouping_ = Grouping::kFollows;
+  for (const Key& key : follower->keys_) {
+    if (places_.try_emplace(key.name, keys_.size()).second) keys_.push_back(key);
+  }
+  return true;
+}
+
+std::vector<uint64_t> TransactionOp::DropFollowers() {
+  for (; keys_.size() > own_keys_; keys_.pop_back()) places_.erase(keys_.back().name);
+  return std::exchange(followers_, {});
 }
 
 void TransactionOp::Begin(std::string record, WallTime now) {

@@ -95,6 +95,16 @@ class TransactionOp {
   // runs.
   Status AddKey(std::string_view name);
 
+  // Group commit. A follower does nothing itself: its program runs after this one's in the same
+  // try, and has the same outcome. False: the two cannot share a try.
+  bool Lead(TransactionOp* follower);
+  const std::vector<uint64_t>& followers() const { return followers_; }
+  bool follows() const { return grouping_ == Grouping::kFollows; }
+  // After a try that has written nothing: gives up its followers and their keys. Each of them is
+  // then to be told to GoAlone.
+  std::vector<uint64_t> DropFollowers();
+  void GoAlone() { grouping_ = Grouping::kAlone; }
+
   // Whether it may well change something, so that its record is made while it looks; otherwise it
   // is made when it is needed, and who only reads leaves none.
   void ExpectWrites(bool expected) { expects_writes_ = expected; }
@@ -140,7 +150,9 @@ class TransactionOp {
 
  private:
   enum class Step : uint8_t { kIdle, kAsked, kDone };
+  enum class Grouping : uint8_t { kOpen, kFollows, kAlone };
 
+  bool MayGroup() const;
   // Whether the key takes part in this phase.
   bool IsOfPhase(const Key& key) const;
   void Enter(Phase phase);
@@ -161,6 +173,11 @@ class TransactionOp {
   std::vector<Key> keys_;
   std::map<std::string, size_t, std::less<>> places_;  // in keys_, by name
   size_t seen_bytes_ = 0;
+
+  Grouping grouping_ = Grouping::kOpen;
+  std::vector<uint64_t> followers_;
+  size_t own_keys_ = 0;         // the first of keys_, while it has followers
+  size_t followers_bytes_ = 0;  // of their programs
 
   Phase phase_ = Phase::kEnded;
   std::string record_;

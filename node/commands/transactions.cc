@@ -23,6 +23,10 @@ namespace {
 // then, and the others are met by whoever needs them.
 constexpr Duration kRestsFor = std::chrono::seconds(2);
 constexpr size_t kRestingMax = 64 * 1024;
+// Of one group. Its programs may run several times, and the node does nothing else meanwhile.
+constexpr size_t kFollowersMax = 63;
+constexpr Duration kFollowersTimeMax = std::chrono::milliseconds(20);
+constexpr size_t kFollowersReplyBytesMax = size_t{4} << 20;
 
 // The part of a key that says in which slot it lies, if it can say so of another key, too.
 std::string_view TagOf(std::string_view bucket, std::string_view key) {
@@ -121,7 +125,11 @@ void Transactions::Begin(OpContext& context, EditQueue::Edit&& edit,
 
 void Transactions::BeginIfWaiting(OpContext& context, uint64_t id) {
   TransactionOp* const transaction = running_.Find(id);
-  if (transaction != nullptr && transaction->tries() == 0) Try(context, *transaction);
+  if (transaction == nullptr || transaction->tries() > 0 || transaction->follows()) return;
+  for (const uint64_t behind : lines_.Behind(id, kFollowersMax)) {
+    if (TransactionOp* const follower = running_.Find(behind)) transaction->Lead(follower);
+  }
+  Try(context, *transaction);
 }
 
 bool Transactions::AddOrigin(uint64_t id, const Origin& origin) {
@@ -208,6 +216,9 @@ void Transactions::RunProgram(OpContext& context, TransactionOp& transaction) {
     });
     output = executor_.programs().runner()(
         {.program = transaction.program(), .keys = &overlay, .now = transaction.now()});
+    if (!RunFollowers(transaction, output, &overlay)) {
+      return transaction.Refuse({Code::kBusy, "the node is busy; try again"});
+    }
   }
   if (!overlay.lacking().empty()) {
     for (const std::string& key : overlay.lacking()) {
@@ -228,6 +239,24 @@ void Transactions::RunProgram(OpContext& context, TransactionOp& transaction) {
                       "them in one transaction or script"});
 }
 
+bool Transactions::RunFollowers(const TransactionOp& transaction, const ProgramOutput& own,
+                                types::Overlay* overlay) {
+  Duration took = own.took;
+  size_t reply_bytes = own.reply.size();
+  for (const uint64_t id : transaction.followers()) {
+    if (took > kFollowersTimeMax || reply_bytes > kFollowersReplyBytesMax) return false;
+    TransactionOp& follower = *running_.Find(id);
+    overlay->set_seed(Hash64(transaction.record(), id));
+    follower.output() = executor_.programs().runner()(
+        {.program = follower.program(), .keys = overlay, .now = transaction.now()});
+    // That has undone the others too.
+    if (overlay->taken_back()) return false;
+    took += follower.output().took;
+    reply_bytes += follower.output().reply.size();
+  }
+  return true;
+}
+
 void Transactions::End(OpContext& context, TransactionOp& transaction) {
   const MonotonicTime now = context.now.monotonic;
   if (const auto known = finishers_.find(transaction.record()); known != finishers_.end()) {
@@ -237,25 +266,54 @@ void Transactions::End(OpContext& context, TransactionOp& transaction) {
     Finish(context,
            FinishOp(now, transaction.record(), transaction.committed(), transaction.HeldKeys()));
   }
-  if (!transaction.reply()) {
+  const std::optional<wire::ClientReply>& reply = transaction.reply();
+  const bool has_failed = !reply || (reply->error && reply->error->code != Code::kUnknownOutcome);
+  // The failure of a group may be due to only one of its programs, so each gets a try of its own.
+  const bool splits = has_failed && !transaction.followers().empty();
+  if (splits) Split(now, transaction);
+  if (!reply || splits) {
     // Two that pause alike would meet again.
     constexpr uint32_t kDoublings = 6;
     const uint64_t most = uint64_t{1'000} << std::min(transaction.tries(), kDoublings);
     return transaction.PauseUntil(now + Duration(node_.random.Below(most)));
   }
-  for (wire::Publication& publication : transaction.output().published) {
-    if (transaction.committed()) context.effects.published.push_back(std::move(publication));
-  }
-  const wire::ClientReply& reply = *transaction.reply();
-  node_.operations.recent().End(transaction.origins().front().request, transaction.id(), reply);
-  for (const Origin& origin : transaction.origins()) {
-    AnswerAndCount(context, origin, wire::ClientReply(reply));
+  Answer(context, transaction, *reply, transaction.committed());
+  for (const uint64_t id : transaction.followers()) {
+    TransactionOp& follower = *running_.Find(id);
+    wire::ClientReply its{.error = reply->error,
+                          .needed = reply->needed,
+                          .answered = reply->answered,
+                          .primaries = reply->primaries};
+    if (!its.error) its.result = std::move(follower.output().reply);
+    Answer(context, follower, its, transaction.committed());
+    lines_.Leave(id);
+    running_.Erase(id);
   }
   const uint64_t id = transaction.id();
   const auto finisher = finishers_.find(transaction.record());
   const bool holds_keys = finisher != finishers_.end() && !transaction.HeldKeys().empty();
   running_.Erase(id);
   holds_keys ? lines_.Replace(id, finisher->second) : BeginIfWaiting(context, lines_.Leave(id));
+}
+
+void Transactions::Split(MonotonicTime now, TransactionOp& group) {
+  const bool is_line_dissolved = lines_.Behind(group.id(), 1).empty();
+  for (const uint64_t id : group.DropFollowers()) {
+    TransactionOp& follower = *running_.Find(id);
+    follower.GoAlone();
+    if (is_line_dissolved) follower.PauseUntil(now);
+  }
+}
+
+void Transactions::Answer(OpContext& context, TransactionOp& transaction,
+                          const wire::ClientReply& reply, bool committed) {
+  for (wire::Publication& publication : transaction.output().published) {
+    if (committed) context.effects.published.push_back(std::move(publication));
+  }
+  node_.operations.recent().End(transaction.origins().front().request, transaction.id(), reply);
+  for (const Origin& origin : transaction.origins()) {
+    AnswerAndCount(context, origin, wire::ClientReply(reply));
+  }
 }
 
 // --- Requests to the keys and the record
@@ -328,11 +386,12 @@ void Transactions::NoteWrite(MonotonicTime now, const wire::WriteRequest& reques
 void Transactions::Tick(OpContext& context) {
   const MonotonicTime now = context.now.monotonic;
   for (const uint64_t id : running_.Ids()) {
-    TransactionOp& transaction = *running_.Find(id);
-    if (!transaction.again_at()) {
-      GoOn(context, transaction);
-    } else if (now >= *transaction.again_at()) {
-      Try(context, transaction);
+    TransactionOp* const transaction = running_.Find(id);
+    if (transaction == nullptr || transaction->follows()) continue;
+    if (!transaction->again_at()) {
+      GoOn(context, *transaction);
+    } else if (now >= *transaction->again_at()) {
+      Try(context, *transaction);
     }
   }
   for (const uint64_t id : finishing_.Ids()) GoOnToFinish(context, id);

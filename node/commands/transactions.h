@@ -55,7 +55,13 @@ class Transactions {
   void Try(OpContext& context, TransactionOp& transaction);
   void GoOn(OpContext& context, TransactionOp& transaction);
   void RunProgram(OpContext& context, TransactionOp& transaction);
+  // After the transaction's own program. False: they cannot all run in this try.
+  bool RunFollowers(const TransactionOp& transaction, const ProgramOutput& own,
+                    types::Overlay* overlay);
   void End(OpContext& context, TransactionOp& transaction);
+  void Split(MonotonicTime now, TransactionOp& group);
+  void Answer(OpContext& context, TransactionOp& transaction, const wire::ClientReply& reply,
+              bool committed);
   void Finish(OpContext& context, FinishOp&& finish);
   void GoOnToFinish(OpContext& context, uint64_t id);
   void Send(OpContext& context, uint64_t id, std::vector<Ask>&& asks, Duration left);

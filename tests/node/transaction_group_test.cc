@@ -1,0 +1,101 @@
+// Scripts of a colocated linearizable database that wait for one key commit together.
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/limits.h"
+#include "base/words.h"
+#include "model/types/reply.h"
+#include "tests/node/bench.h"
+
+namespace eddy::node {
+namespace {
+
+class TransactionGroupTest : public ::testing::Test {
+ protected:
+  using Words = std::vector<std::string_view>;
+  using Replies = std::vector<std::string>;
+
+  static BucketTable Linearizable() {
+    BucketTable buckets;
+    for (const char* const name : {"redis:1", "spread"}) {
+      EXPECT_TRUE(buckets.Set(name, {.consistency = Consistency::kLinearizable}).has_value());
+    }
+    return buckets;
+  }
+
+  // A script is named after its own key, and answers the next number of the key "count".
+  TransactionGroupTest() {
+    bench_.node().SetProgramRunner([](const ProgramInput& input) -> ProgramOutput {
+      const std::string count = input.keys->Run("count", PackWords(Words{"INCR"}));
+      input.keys->Run(input.program, PackWords(Words{"INCR"}));
+      if (input.program == "strays") {
+        input.keys->Run(std::string(kKeyBytesMax + 1, 'k'), PackWords(Words{"GET"}));
+      }
+      if (input.program == "stopped") {
+        input.keys->TakeBack();
+        return {.reply = "stopped"};
+      }
+      return {.reply = std::to_string(types::ReplyReader(count).Next()->number),
+              .took = std::chrono::milliseconds(input.program == "slow" ? 100 : 0)};
+    });
+  }
+
+  // The first script begins at once, and the others wait for it.
+  Replies Run(const std::string& bucket, const Words& scripts) {
+    std::vector<uint64_t> tickets;
+    for (const std::string_view script : scripts) {
+      const Words words = {kProgramCommand, script, "count", script};
+      tickets.push_back(bench_.Submit({.bucket = bucket,
+                                       .key = "count",
+                                       .action = wire::EditAction{.words = PackWords(words)}}));
+    }
+    for (int step = 0; step < 100; ++step) {
+      bench_.Sync();
+      bench_.Advance(std::chrono::milliseconds(1));
+    }
+    Replies replies;
+    for (const uint64_t ticket : tickets) {
+      const wire::ClientReply* const reply = bench_.Reply(ticket);
+      replies.push_back(reply == nullptr ? "none" : (reply->error ? "error" : reply->result));
+    }
+    return replies;
+  }
+  // Each script and each commit counts as one.
+  uint64_t Activity() { return bench_.node().pause_state(bench_.now()).activity; }
+
+  Bench bench_{1, {}, Linearizable()};
+};
+
+TEST_F(TransactionGroupTest, ScriptsThatHaveWaitedShareACommit) {
+  const uint64_t before = Activity();
+  EXPECT_EQ(Run("redis:1", {"a", "b", "c", "d"}), (Replies{"1", "2", "3", "4"}));
+  EXPECT_EQ(Activity() - before, 4u + 2u);
+  EXPECT_EQ(Run("redis:1", {"a"}), Replies{"5"});
+}
+
+TEST_F(TransactionGroupTest, ScriptsOfASpreadBucketCommitSeparately) {
+  const uint64_t before = Activity();
+  EXPECT_EQ(Run("spread", {"a", "b", "c", "d"}), (Replies{"1", "2", "3", "4"}));
+  EXPECT_EQ(Activity() - before, 4u + 4u);
+}
+
+TEST_F(TransactionGroupTest, AScriptThatFailsDoesNotFailTheOthers) {
+  EXPECT_EQ(Run("redis:1", {"a", "b", "strays", "c"}), (Replies{"1", "2", "error", "3"}));
+  EXPECT_EQ(Run("redis:1", {"a", "strays", "b"}), (Replies{"4", "error", "5"}));
+}
+
+TEST_F(TransactionGroupTest, AScriptThatIsTakenBackDoesNotUndoTheOthers) {
+  EXPECT_EQ(Run("redis:1", {"a", "b", "stopped", "c"}), (Replies{"1", "2", "stopped", "3"}));
+  EXPECT_EQ(Run("redis:1", {"a", "stopped", "b"}), (Replies{"4", "stopped", "5"}));
+}
+
+TEST_F(TransactionGroupTest, SlowScriptsDoNotRunInOneStretch) {
+  const uint64_t before = Activity();
+  EXPECT_EQ(Run("redis:1", {"a", "slow", "slow"}), (Replies{"1", "2", "3"}));
+  EXPECT_EQ(Activity() - before, 3u + 3u + 1u) << "one try of the group is aborted";
+}
+
+}  // namespace
+}  // namespace eddy::node
