@@ -38,6 +38,14 @@ void Node::Unblock(Now now, uint64_t ticket) {
   core_->Resume(context);
 }
 
+void Node::BeginGroups(Now now) {
+  OpContext context = core_->Context(now);
+  core_->commands().executor().BeginGroups(context);
+  core_->Resume(context);
+}
+
+bool Node::has_groups() const { return core_->commands().executor().has_groups(); }
+
 void Node::Receive(Now now, NodeId from, wire::PeerMessage&& message) {
   core_->Receive(now, from, std::move(message));
 }

@@ -166,6 +166,11 @@ class Node {
   void Block(Now now, uint64_t ticket, wire::ClientRequest request, Duration wait_max);
   // Nobody waits for it any longer: it is answered soon, as it may have been already.
   void Unblock(Now now, uint64_t ticket);
+  // Programs wait for this call, so that those which arrive together share one batch
+  // (node/commands/program_lines.h). While has_groups(), the caller is to submit the input that it
+  // has at hand, and then to call this.
+  void BeginGroups(Now now);
+  bool has_groups() const;
   // A message from a member, none of the cluster's own (node/cluster/messages.h). Anything
   // malformed is counted and dropped.
   void Receive(Now now, NodeId from, wire::PeerMessage&& message);

@@ -109,11 +109,18 @@ void Shard::BeginTurn() {
   BeginWaiting();
   BeginLargeReads();
   AnswerRefused();
+  if (has_groups_) BeginGroups();
   if (std::exchange(arrived_, false)) {
     store_.TakeArrived(&results_);
     CompleteResults();
   }
   store_.ExecuteBackground(&results_);
+}
+
+void Shard::BeginGroups() {
+  if (tracer_.on()) tracer_.Before(node_.effects());
+  node_.BeginGroups(host_.now());
+  LookAtBegun();
 }
 
 bool Shard::RunEffects() {
@@ -169,6 +176,9 @@ bool Shard::CompleteResults() {
 }
 
 void Shard::EndTurn() {
+  // Groups begin with the next turn, because the clients that this one has answered may have sent
+  // more scripts already.
+  has_groups_ = node_.has_groups();
   if (!latencies_.any_ended()) return;
   // Not the turn's own time, which is that of its beginning.
   latencies_.EndTurn(

@@ -106,7 +106,7 @@ class Shard {
   // Something is left to do at once; and: nothing waits here but the node's own timers.
   bool HasMore() const {
     return admission_.HasNext() || forwarded_.HasNext() || store_.turns().has_background() ||
-           (large_read_ended_ && large_reads_.waiting() > 0);
+           (large_read_ended_ && large_reads_.waiting() > 0) || has_groups_;
   }
   bool IsIdle() const { return requests_waiting() == 0 && store_.turns().idle(); }
   void Tick(Now now);
@@ -172,6 +172,7 @@ class Shard {
   void Refuse(const wire::ClientRequest& request, Front::Done done, Door door, MonotonicTime since,
               Error error);
   void BeginWaiting();
+  void BeginGroups();
   void RefuseWaitedTooLong(MonotonicTime now);
   void RefuseForMemory(Admission::Request&& waited);
   Error NoteNoMemory();
@@ -213,6 +214,7 @@ class Shard {
   bool large_read_ended_ = false;           // in this turn
   storage::TreeKeeper trees_;
   storage::ChangeLog changes_;
+  bool has_groups_ = false;  // the node had at the end of the last turn
   bool arrived_ = false;
   StoreRunner store_;
   node::Node node_;

@@ -1,11 +1,13 @@
 #include "node/commands/blocking_runs.h"
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/words.h"
+#include "storage/record_codec.h"
 
 namespace eddy::node {
 
@@ -58,6 +60,20 @@ void BlockingRuns::PutToSleep(OpContext& context, Run& run) {
     room_.Sleep(request.id(), room_.Find(request.id())->keys, output.rivals);
     return true;
   });
+}
+
+void BlockingRuns::MarkDrained(Run& run) {
+  // Any other program may delete a stream, whose readers must wake up for their error.
+  if (!std::ranges::all_of(run.requests, &Run::Request::may_wait)) return;
+  const auto drains = [](const Run::Key& key, const types::ChunkEdit& edit) {
+    return !key.large && edit.added.empty() &&
+           edit.dropped.size() == storage::SiblingsIn(key.opened.record);
+  };
+  for (Run::Key& key : run.keys()) key.is_drained = drains(key, {});
+  for (const auto& [name, edit] : run.outcome.changes) {
+    Run::Key& key = run.KeyNamed(name);
+    key.is_drained = drains(key, edit);
+  }
 }
 
 void BlockingRuns::NoteTaken(const Run& run) {

@@ -19,6 +19,8 @@ class BlockingRuns {
   bool DismissLeaving(OpContext& context, Run& run);
   // Answers and removes the requests that have found nothing. They sleep until a key changes.
   void PutToSleep(OpContext& context, Run& run);
+  // Before the run's write: marks the keys that will hold nothing, so that it wakes nobody in vain.
+  static void MarkDrained(Run& run);
   // The run's write has begun. It wakes the next clients when it ends.
   void NoteTaken(const Run& run);
 

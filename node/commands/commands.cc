@@ -87,7 +87,7 @@ void Commands::TakeInbox(OpContext& context) {
     }
     for (const auto& [key, holder] : executor_.TakeHeld()) transactions_.Meet(context, key, holder);
     if (room_.HasChanged()) blocking_.Wake(context);
-    if (executor_.HasDue()) executor_.BeginDue(context);
+    if (executor_.HasUngrouped()) executor_.BeginUngrouped(context);
     if (inbox.opened.empty()) continue;
     OpenedKey opened = std::move(inbox.opened.back());
     inbox.opened.pop_back();

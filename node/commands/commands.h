@@ -71,7 +71,7 @@ class Commands {
 
  private:
   bool HasWork(const OpContext& context) const {
-    return context.inbox.HasResults() || executor_.HasHandovers() || executor_.HasDue() ||
+    return context.inbox.HasResults() || executor_.HasHandovers() || executor_.HasUngrouped() ||
            room_.HasChanged();
   }
   void TakeInbox(OpContext& context);

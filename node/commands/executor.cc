@@ -56,6 +56,20 @@ size_t UnexpectedBytes(const Run& run, const std::vector<RecordChange>& changes)
   return added - std::min(added, expected);
 }
 
+// Programs that undo each other, such as a push and a pop, leave no batch to carry their receipts.
+// If this node died after answering the pop, the push would be resent and take effect again.
+bool LosesReceipts(Run& group) {
+  const auto may_be_resent = [](const Run::Request& request) {
+    return static_cast<bool>(request.edit.coordination.origin.command);
+  };
+  const auto is_edited = [](Run::Key& key) {
+    return key.large != nullptr && !key.large->chunked->Edits().empty();
+  };
+  return group.outcome.grows && group.outcome.changes.empty() &&
+         std::ranges::any_of(group.requests, may_be_resent) &&
+         std::ranges::none_of(group.keys(), is_edited);
+}
+
 }  // namespace
 
 Executor::Executor(const Services& services, WaitingRoom* room)
@@ -112,7 +126,8 @@ void Executor::BeginProgram(OpContext& context, Coordination&& coordination, std
   node_.operations.recent().Begin(request.id(), run->id(), {}, true);
   run->requests.push_back(std::move(request));
   Run& inserted = runs_.Insert(*std::move(run));
-  if (lines_.Enter(inserted)) OpenKeys(context, inserted);
+  // A vote records the reply to one request, so linearizable buckets form no groups.
+  inserted.coordination().one_order ? OpenKeys(context, inserted) : lines_.Enter(inserted);
 }
 
 Result<Run> Executor::RunFor(const Run::Request& program) const {
@@ -126,7 +141,7 @@ Result<Run> Executor::RunFor(const Run::Request& program) const {
   return run;
 }
 
-void Executor::BeginDue(OpContext& context) {
+void Executor::BeginUngrouped(OpContext& context) {
   for (Run::Request& request : std::exchange(ungrouped_, {})) {
     node_.operations.recent().Forget(request.id());
     auto run = runs_.full() ? std::unexpected(TooManyQueued()) : RunFor(request);
@@ -139,6 +154,9 @@ void Executor::BeginDue(OpContext& context) {
     run->requests.push_back(std::move(request));
     OpenKeys(context, runs_.Insert(*std::move(run)));
   }
+}
+
+void Executor::BeginGroups(OpContext& context) {
   for (const uint64_t run : lines_.TakeDue()) OpenKeys(context, *runs_.Find(run));
 }
 
@@ -359,7 +377,7 @@ void Executor::AddKeys(OpContext& context, Run& run,
 
 void Executor::Conclude(OpContext& context, Run& run) {
   // A full disk accepts some programs and refuses others.
-  if (run.is_group() && node_.no_room) return Ungroup(context, run);
+  if (run.is_group() && (node_.no_room || LosesReceipts(run))) return Ungroup(context, run);
   blocking_.PutToSleep(context, run);
   if (run.requests.empty()) {
     Release(context, run, true);
@@ -419,6 +437,7 @@ void Executor::Write(OpContext& context, Run& run) {
   if (!is_refused && chunks_.ReadCleared(context, run)) return;
 
   run.stage = Run::Stage::kWriting;
+  BlockingRuns::MarkDrained(run);
   for (auto& [name, edit] : run.outcome.changes) {
     Run::Key& key = run.KeyNamed(name);
     changes.push_back({key.key, std::move(edit), std::move(key.opened)});
@@ -468,7 +487,7 @@ void Executor::Take(OpContext& context, EndedPart&& part) {
     return error ? End(context, *run, part.reply) : Write(context, *run);
   }
   for (const Run::Key& key : run->keys()) {
-    room_.Change(key.key);
+    if (error || !key.is_drained) room_.Change(key.key);
     if (!is_stored) chunks_.Doubt(key.key);
   }
   for (Run::Request& request : run->requests) {

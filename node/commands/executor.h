@@ -77,9 +77,12 @@ class Executor {
 
   // Runs the scripts that have waited for the writes of others, as far as those have ended.
   void ResumeGated(OpContext& context);
-  // Programs whose turn has come with the end of a run.
-  bool HasDue() const { return !ungrouped_.empty() || lines_.HasDue(); }
-  void BeginDue(OpContext& context);
+  // Programs that have left a group, and get a run of their own.
+  bool HasUngrouped() const { return !ungrouped_.empty(); }
+  void BeginUngrouped(OpContext& context);
+  // Begins a run for each line whose turn has come.
+  void BeginGroups(OpContext& context);
+  bool has_groups() const { return lines_.HasDue(); }
 
   // For node/commands/transactions.h.
   bool HasHandovers() const { return !spread_.empty() || !held_.empty(); }
@@ -144,7 +147,7 @@ class Executor {
   ProgramLines lines_;
   ProgramEvaluator programs_;
   BlockingRuns blocking_;
-  std::vector<Run::Request> ungrouped_;  // until BeginDue
+  std::vector<Run::Request> ungrouped_;  // until BeginUngrouped
   std::vector<Spread> spread_;
   std::vector<Held> held_;
 };

@@ -28,12 +28,10 @@ bool HaveSameTerms(const Coordination& a, const Coordination& b) {
 
 }  // namespace
 
-bool ProgramLines::Enter(const Run& run) {
-  // A vote records the reply to one request.
-  if (run.coordination().one_order) return true;
-  const auto [line, is_new] = lines_.try_emplace(run.coordination().key, run.id());
-  if (!is_new) line->second.waiting.push_back(run.id());
-  return is_new;
+void ProgramLines::Enter(const Run& run) {
+  const auto [line, is_new] = lines_.try_emplace(run.coordination().key);
+  line->second.waiting.push_back(run.id());
+  if (is_new) due_.push_back(line->first);
 }
 
 void ProgramLines::Leave(const Run& run) {

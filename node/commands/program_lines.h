@@ -1,7 +1,7 @@
-// Group commit for the programs of eventually consistent buckets. Of the programs that name the
-// same key first, one run is under way at a time. Those that arrive meanwhile wait in line, and
-// then become a single run, which shares one read and one write (docs/internals/decisions/command-
-// executor.md).
+// Group commit for the programs of eventually consistent buckets. Programs that name the same key
+// first wait in one line, which has one run under way at a time. When its turn comes, all that wait
+// in it become a single run, which shares one read and one write
+// (docs/internals/decisions/command-executor.md).
 //
 // A program that waits here holds no key and has read nothing. It may be passed by any other
 // command, because a connection sends a program only when its earlier commands have ended. Part of
@@ -26,8 +26,8 @@ class ProgramLines {
   ProgramLines(const Services& services, OperationTable<Run>* runs)
       : node_(services), runs_(*runs) {}
 
-  // True: the run may begin now. Otherwise TakeDue or TakeLate returns it, or it joins another run.
-  bool Enter(const Run& run);
+  // TakeDue or TakeLate returns the run, or it joins another one.
+  void Enter(const Run& run);
   // The run has ended. Does nothing unless it is the one that a line waits for.
   void Leave(const Run& run);
 
@@ -39,7 +39,7 @@ class ProgramLines {
 
  private:
   struct Line {
-    uint64_t running = 0;  // 0: it has ended, and the line is due
+    uint64_t running = 0;  // 0: none, and the line is due
     std::deque<uint64_t> waiting = {};
   };
 

@@ -83,6 +83,7 @@ class Run {
     bool held = false;
     std::unique_ptr<LargeKey> large = {};
     std::optional<Digest> guessed = {};  // the record on which the outcome rests
+    bool is_drained = false;             // the run's write leaves nothing in it to wait for
   };
   struct Request {
     EditQueue::Edit edit;  // of a program, `words` are its bytes

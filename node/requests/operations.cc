@@ -60,8 +60,9 @@ bool Operations::AnyPlacedBefore(uint64_t epoch) {
 }
 
 void Operations::Remember(PutOp& op) {
+  const bool has_run = op.HasWaitingRun();
   if (!op.TakeOutcomeNews()) return;
-  if (op.outcome() != PutOp::Outcome::kNotDone) on_write_(op.key());
+  if (!has_run && op.outcome() != PutOp::Outcome::kNotDone) on_write_(op.key());
   RecentWrite* recent = recent_.Find(op.request());
   if (recent == nullptr || recent->op != op.id()) return;
   const bool late = recent->state == RecentWrite::State::kUnknown;

@@ -40,7 +40,8 @@ class Operations {
   using Operation = std::variant<GetOp, PutOp, ElectOp, ChunkScan, ForwardOp, DigestRead,
                                  ServedRead, ServedDigests, ServedWrite, ServedLease, LeaseRow,
                                  OutcomeOp, ServedOutcome, RollbackOp>;
-  // Called with an encoded key as soon as every read finds a write of this node there.
+  // Called with an encoded key as soon as every read finds a write of this node there. Not for
+  // the batch of a run, which knows better which of its keys are worth a look.
   using WriteListener = std::function<void(const std::string&)>;
 
   Operations(const NodeOptions& options, uint32_t first_generation, WriteListener on_write)

@@ -98,6 +98,10 @@ class PutOp {
   void StopLingering(MonotonicTime now) { coordination_.deadline = now; }
 
   Outcome outcome() const { return outcome_; }
+  // Whether the executor's run that has begun it still waits for the outcome.
+  bool HasWaitingRun() const {
+    return batch_ && coordination_.origin.program != 0 && told_ == Outcome::kOpen;
+  }
   // Whether the outcome is another one than when this was asked last, or the operation reopened.
   bool TakeOutcomeNews() { return std::exchange(told_, outcome_) != outcome_; }
   uint64_t epoch() const { return coordination_.epoch; }

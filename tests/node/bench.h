@@ -133,6 +133,7 @@ class Bench {
       for (gossip::SendPacket& packet : theirs.packets) packets_.push_back(std::move(packet));
       for (gossip::Event& event : theirs.sightings) sightings_.push_back(std::move(event));
       Execute(&theirs.verbs);
+      if (node_->has_groups()) node_->BeginGroups(now());
       node_->TakeEffects(&effects);
       Keep(&effects.sends);
       for (ClientAnswer& answer : effects.answers) {
@@ -140,7 +141,7 @@ class Bench {
         answers_.emplace(answer.ticket, std::move(answer.reply));
       }
       Execute(&effects.verbs);
-    } while (!theirs.empty() || !effects.empty());
+    } while (!theirs.empty() || !effects.empty() || node_->has_groups());
   }
   // Until it is released, the store does nothing.
   void HoldStore() { store_held_ = true; }

@@ -253,6 +253,28 @@ TEST_F(ExecutorTest, CallsAWaitingClientAndTakesNothingUntilItAsksAgain) {
   EXPECT_EQ(ValuesOf("doing"), Values{"job"});
 }
 
+TEST_F(ExecutorTest, CallsTheNextClientOnlyIfAPopHasLeftSomething) {
+  program_ = [this](const ProgramInput& input) -> ProgramOutput {
+    if (const auto job = Call(input, "todo", {"LPOP"})) return {.reply = *job};
+    return {.reply = {}, .waits_as = std::string(input.program), .rivals = "lists"};
+  };
+  const auto take = [&](uint64_t client) {
+    Wait(peers_[0], client);
+    Settle();
+    return Told(peers_[0]);
+  };
+  for (uint64_t client = 1; client <= 3; ++client) {
+    take(client);
+    bench_.Advance(std::chrono::milliseconds(1));
+  }
+  Do("todo", {"RPUSH", "first", "second"});
+  EXPECT_EQ(Told(peers_[0]), std::vector{wire::Waiting::kOver});
+  EXPECT_EQ(std::ranges::count(take(1), wire::Waiting::kOver), 1);
+  EXPECT_EQ(std::ranges::count(take(2), wire::Waiting::kOver), 0);
+  Do("todo", {"RPUSH", "third"});
+  EXPECT_EQ(Told(peers_[0]), std::vector{wire::Waiting::kOver});
+}
+
 TEST_F(ExecutorTest, ClientsThatBeginToWaitTogetherShareTheirReads) {
   constexpr size_t kClients = 300;
   UseMove();
@@ -316,6 +338,30 @@ TEST_F(ProgramGroupTest, ProgramsThatHaveWaitedShareABatchAndAreAnsweredAfterIt)
   EXPECT_EQ(AcknowledgeBatches(), 1u);
   EXPECT_EQ(RepliesTo(tickets), (Values{"a", "b", "c", "d"}));
   EXPECT_EQ(ValuesOf("doing"), (Values{"a", "b", "c", "d"}));
+}
+
+TEST_F(ProgramGroupTest, ProgramsThatArriveInOneTurnShareABatch) {
+  const std::vector<uint64_t> tickets = {1001, 1002, 1003};
+  for (const uint64_t ticket : tickets) bench_.node().Submit(bench_.now(), ticket, Program());
+  EXPECT_EQ(AcknowledgeBatches(), 1u);
+  EXPECT_EQ(RepliesTo(tickets), (Values{"a", "b", "c"}));
+}
+
+TEST_F(ProgramGroupTest, AForwardedPushLeavesAReceiptEvenIfItsGroupPopsTheElement) {
+  program_ = [this](const ProgramInput& input) {
+    const Words words = input.program == "push" ? Words{"RPUSH", "job"} : Words{"LPOP"};
+    return ProgramOutput{.reply = Call(input, "new", words).value_or("pushed")};
+  };
+  wire::ClientRequest push = Command("new", {kProgramCommand, "push", tag_ + "new"});
+  push.deadline = std::chrono::seconds(2);
+  bench_.node().Receive(
+      bench_.now(), peers_[1],
+      wire::ForwardRequest{.op = 1, .request = push, .command = {.id = {7, 1}, .done_below = 1}});
+  const uint64_t pop = bench_.Submit(Command("new", {kProgramCommand, "pop", tag_ + "new"}));
+  AnswerReads();
+  EXPECT_EQ(bench_.Reply(pop), nullptr) << "no other node knows that the push has run";
+  Settle();
+  EXPECT_EQ(RepliesTo({pop}), Values{"job"});
 }
 
 TEST_F(ProgramGroupTest, AProgramThatIsTakenBackDoesNotUndoTheOthers) {
@@ -386,11 +432,8 @@ TEST_F(ProgramGroupTest, AProgramInLineIsRefusedAtItsDeadline) {
 
 TEST_F(ProgramGroupTest, BlockingProgramsThatFindNothingSleepWhileTheOthersTake) {
   for (uint64_t client = 1; client <= 5; ++client) Wait(peers_[1], client);
-  EXPECT_EQ(AcknowledgeBatches(), 1u);
   AnswerReads();
-  const auto told = Told(peers_[1]);
-  EXPECT_EQ(std::ranges::count(told, wire::Waiting::kBegun), 1);
-  EXPECT_EQ(std::ranges::count(told, wire::ClientReply().waiting), 1) << "the group is not durable";
+  EXPECT_EQ(Told(peers_[1]), std::vector{wire::Waiting::kBegun}) << "the group is not durable";
   EXPECT_EQ(AcknowledgeBatches(), 1u);
   EXPECT_EQ(ValuesOf("doing"), (Values{"a", "b", "c", "d"}));
 }

@@ -468,7 +468,13 @@ void SimNode::SendAll(std::vector<wire::Send>* sends) {
 void SimNode::Perform() {
   do {
     PerformEffects();
-  } while (server_->Serve());
+  } while (server_->Serve() || BeginGroups());
+}
+
+bool SimNode::BeginGroups() {
+  if (!node_->has_groups()) return false;
+  node_->BeginGroups(ProcessNow());
+  return true;
 }
 
 void SimNode::PerformEffects() {

@@ -242,6 +242,8 @@ class SimNode {
   void MakeServer();
   void Perform();
   void PerformEffects();
+  // False: no program waits for that.
+  bool BeginGroups();
   void SendAll(std::vector<wire::Send>* sends);
   // Sends the cluster's view, or the node's report, on its way to the other one where it is news.
   void ExchangeViews();
