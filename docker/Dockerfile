@@ -34,8 +34,8 @@ WORKDIR /src
 COPY dev ./
 RUN ./dev setup --for-build
 COPY . .
-# --build-arg PRESET=pgo compiles eddyd twice more, and runs a benchmark on loopback in between.
-ARG PRESET=release
+# pgo compiles eddyd twice more, and runs a benchmark on loopback in between. --build-arg PRESET=release skips that.
+ARG PRESET=pgo
 RUN ./dev build --preset "$PRESET" --programs \
  && install -s -D -t /programs "build/$PRESET/bin/eddyd" "build/$PRESET/bin/eddyctl"
 

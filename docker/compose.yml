@@ -33,6 +33,7 @@ x-image: &image
     context: ..
     dockerfile: docker/Dockerfile
     target: eddy
+    args: {PRESET: release}  # quicker to build than the default, pgo
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]

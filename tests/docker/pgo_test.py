@@ -1,4 +1,4 @@
-"""The package that `./dev deb --preset pgo` builds has the profile-guided eddyd, and that program passes tests with real processes."""
+"""The package that `./dev deb` builds has the profile-guided eddyd, and that program passes tests with real processes."""
 
 import filecmp
 import glob
@@ -19,7 +19,7 @@ class ProfileGuidedTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.folder = cls.enterClassContext(tempfile.TemporaryDirectory())
-        must("./dev", "deb", "--preset", "pgo", seconds=3600)
+        must("./dev", "deb", seconds=3600)
         package = max(glob.glob(os.path.join(ROOT, "build/release/eddy_*.deb")), key=os.path.getmtime)
         must("dpkg-deb", "-x", package, cls.folder)
         cls.bin = os.path.join(cls.folder, "usr/bin")
