@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <utility>
 
 #include <fmt/core.h>
@@ -104,8 +105,12 @@ bool VotedChunks::NeedsRun(const OpenedKey& opened, std::span<const EditQueue::E
 
 std::vector<EditQueue::Edit> VotedChunks::SplitOff(std::vector<EditQueue::Edit>* edits) {
   const EditQueue::Edit& first = edits->front();
+  std::set<RequestId> commands = {first.coordination.origin.command.id};
   auto end = std::next(edits->begin());
   for (size_t bytes = 0; end != edits->end() && !UsesContext(first); ++end) {
+    // A command and its resend may arrive together. The second must find the outcome of the first.
+    const wire::CommandId& command = end->coordination.origin.command;
+    if (command && !commands.insert(command.id).second) break;
     bytes += end->words.size();
     if (bytes > kVoteBytesMax || UsesContext(*end) || Restores(*end) != Restores(first)) break;
   }

@@ -10,6 +10,7 @@
 #include "model/types/chunks/chunks.h"
 #include "model/types/command.h"
 #include "model/types/reply.h"
+#include "node/commands/voted_chunks.h"
 #include "storage/key.h"
 #include "tests/node/bench.h"
 
@@ -436,6 +437,16 @@ TEST_F(ProgramGroupTest, BlockingProgramsThatFindNothingSleepWhileTheOthersTake)
   EXPECT_EQ(Told(peers_[1]), std::vector{wire::Waiting::kBegun}) << "the group is not durable";
   EXPECT_EQ(AcknowledgeBatches(), 1u);
   EXPECT_EQ(ValuesOf("doing"), (Values{"a", "b", "c", "d"}));
+}
+
+TEST(VotedChunks, ACommandAndItsResendDoNotShareAVote) {
+  std::vector<EditQueue::Edit> edits;
+  for (const uint64_t command : {1u, 0u, 0u, 2u, 1u, 3u}) {
+    Origin& origin = edits.emplace_back().coordination.origin;
+    if (command != 0) origin.command.id = {7, command};
+  }
+  EXPECT_EQ(VotedChunks::SplitOff(&edits).size(), 2u);
+  EXPECT_EQ(edits.size(), 4u);
 }
 
 class GuessedChunksTest : public ExecutorTest {
