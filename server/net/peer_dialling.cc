@@ -39,14 +39,20 @@ void PeerTransport::TickDials(MonotonicTime now) {
       return other.connection != nullptr && other.doors.host == seed.host &&
              other.doors.peer == seed.port;
     });
-    const bool ours =
-        i < options_.seeds_dialled || now >= *began_at_ + options_.dial_out_of_turn_after;
-    if (ours && !connected) Dial(&seed, now);
+    // A member's seed is dialled only in case the member has moved there.
+    const Link* const member = MemberOf(seed);
+    if (connected || (member != nullptr &&
+                      (member->connection != nullptr || member->target.HasAddressOf(seed)))) {
+      continue;
+    }
+    const bool is_first = i < options_.seeds_dialled && member == nullptr;
+    if (is_first || now >= *began_at_ + options_.dial_out_of_turn_after) Dial(&seed, now);
   }
 }
 
 void PeerTransport::Dial(Target* target, MonotonicTime now) {
   target->dialling = true;
+  target->connection = nullptr;
   // Half of the pause is drawn, so that nodes that started together do not dial together.
   const auto half = static_cast<uint64_t>(target->backoff.count()) / 2;
   target->dial_at = now + Duration(half + random_.Below(half + 1));
@@ -71,6 +77,7 @@ void PeerTransport::Dial(Target* target, MonotonicTime now) {
         const std::unique_ptr<Lookup> owned(static_cast<Lookup*>(request->data));
         PeerTransport* self = owned->transport;
         --self->lookups_;
+        if (!owned->target->dialling) return uv_freeaddrinfo(found);  // cancelled
         if (status != 0) {
           self->DialFailed(owned->target, uv_strerror(status));
         } else if (!self->closing_) {
@@ -109,12 +116,26 @@ bool PeerTransport::DialNext(Target* target) {
   return true;
 }
 
-bool PeerTransport::IsMember(const Target& seed) const {
-  return std::ranges::any_of(links_, [&](const auto& entry) {
+void PeerTransport::CancelDial(Target* target) {
+  if (!std::exchange(target->dialling, false)) return;
+  if (target->connection != nullptr) std::exchange(target->connection, nullptr)->Close("");
+}
+
+bool PeerTransport::PrefersOwnDial(NodeId caller) {
+  const auto found = links_.find(caller);
+  if (found == links_.end() || !Smaller(caller)) return false;
+  Link& link = found->second;
+  const TcpConnection* const own = link.target.dialling ? link.target.connection : nullptr;
+  // Only once, because the caller may have moved from an address that accepts and never answers.
+  return own != nullptr && own->open() && !std::exchange(link.ignored, true);
+}
+
+const PeerTransport::Link* PeerTransport::MemberOf(const Target& seed) const {
+  const auto found = std::ranges::find_if(links_, [&](const auto& entry) {
     const Target& member = entry.second.target;
-    return member.is_member &&
-           (member.name == seed.name || (member.host == seed.host && member.port == seed.port));
+    return member.is_member && (member.name == seed.name || member.HasAddressOf(seed));
   });
+  return found == links_.end() ? nullptr : &found->second;
 }
 
 void PeerTransport::DialFailed(Target* target, std::string_view why) {
@@ -123,7 +144,7 @@ void PeerTransport::DialFailed(Target* target, std::string_view why) {
   if (target->is_seed && members_ > 0) {
     // A member is dialled as such, too, and whoever is none is not missed: it has left, or never
     // came.
-    if (target->told || IsMember(*target)) return;
+    if (target->told || MemberOf(*target) != nullptr) return;
     target->told = true;
     log_.Log(handler_->clock(), fmt::format("dial {}", target->name), LogLevel::kWarning,
              fmt::format("{} at {} port {} is a seed, but is not a member and cannot be reached: "

@@ -111,6 +111,9 @@ class PeerSession final : public Session {
     if (link_ == nullptr && frame.kind == wire::FrameKind::kHello) {
       const auto hello = wire::DecodeHello(frame.payload);
       if (!hello) return std::unexpected(hello.error());
+      // The caller closes the connection when it has the other one, or has waited long enough.
+      ended_ = dialled_ == nullptr && transport_->PrefersOwnDial(hello->node);
+      if (ended_) return {};
       auto link = transport_->OnHello(connection_, dialled_, *hello);
       if (!link) return std::unexpected(std::move(link.error()));
       link_ = *link;
@@ -471,7 +474,10 @@ Result<PeerTransport::Link*> PeerTransport::OnHello(TcpConnection* connection, T
   const auto of_smaller = [&](bool ours) { return ours == Smaller(theirs.node); };
   const bool ours = dialled != nullptr;
   if (link.connection != nullptr && of_smaller(link.ours) && !of_smaller(ours)) return nullptr;
-  if (!ours) SayHello(connection);
+  if (!ours) {
+    SayHello(connection);
+    CancelDial(&link.target);
+  }
 
   if (link.connection != nullptr) {
     // Theirs is newer: the old one may have died without our kernel knowing yet.
@@ -481,6 +487,7 @@ Result<PeerTransport::Link*> PeerTransport::OnHello(TcpConnection* connection, T
   }
   link.connection = connection;
   link.ours = ours;
+  link.ignored = false;
   link.target.backoff = options_.redial_min;
   if (dialled != nullptr) dialled->backoff = options_.redial_min;
   link.asked = false;

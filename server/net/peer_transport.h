@@ -8,8 +8,12 @@
 // not dial past each other; and the seeds, by their addresses, which is how a node finds others
 // before it knows of any. Whoever is not dialled by the one whose turn it is, because an address
 // has changed, say, is dialled by the other after a while. Of a name with several addresses each is
-// tried in turn, until the node that is meant answers. Where two connections of one pair meet,
-// that which the smaller id dialled stays.
+// tried in turn, until the node that is meant answers.
+//
+// Replacing a connection fails the requests on it, so two members that dial each other agree on
+// one connection before either uses it. If the smaller id's dial has connected, that node leaves
+// the other's hello unanswered. Otherwise it cancels its dial. Where two connections of one pair
+// meet nevertheless, that which the smaller id dialled stays.
 #pragma once
 
 #include <uv.h>
@@ -162,9 +166,13 @@ class PeerTransport {
     // Between the beginning of a dial and its hello or its failure.
     bool dialling = false;
     std::vector<sockaddr_storage> untried;  // of its addresses, in this dial; the last comes next
-    const TcpConnection* connection = nullptr;  // to the one that is being tried
+    TcpConnection* connection = nullptr;    // to the one that is being tried
     MonotonicTime dial_at;
     Duration backoff{};
+
+    bool HasAddressOf(const Target& other) const {
+      return host == other.host && port == other.port;
+    }
   };
   // Another node, as the transport sees it. Never removed, so that it may be pointed to.
   struct Link {
@@ -177,7 +185,8 @@ class PeerTransport {
     bool answers_nodes = false;    // takes admin calls of nodes
     // Set once hellos are exchanged.
     TcpConnection* connection = nullptr;
-    bool ours = false;  // we dialled it
+    bool ours = false;     // we dialled it
+    bool ignored = false;  // one of its hellos was left unanswered since the last connection
     LargestWaiting largest;
     MonotonicTime down_since;
     // Something that wants an answer was sent, and nothing heard since.
@@ -221,10 +230,13 @@ class PeerTransport {
   // Dials the next address, if there is one left.
   bool DialNext(Target* target);
   void DialFailed(Target* target, std::string_view why);
-  // Whether one of the known members is meant.
-  bool IsMember(const Target& seed) const;
+  static void CancelDial(Target* target);
+  // The known member that has the seed's name or address; null: there is none.
+  const Link* MemberOf(const Target& seed) const;
 
   // From sessions.
+  // Whether the hello of a caller is to stay unanswered, because this node's own dial comes first.
+  bool PrefersOwnDial(NodeId caller);
   // Null: this connection is one too many, and is to be closed without a word.
   Result<Link*> OnHello(TcpConnection* connection, Target* dialled, const wire::Hello& theirs);
   bool IsMeant(const Target& dialled, const wire::Hello& theirs) const;

@@ -187,6 +187,7 @@ class TcpConnection final : public Outlet {
   // Of the two ends, as "host:port"; empty before the connection is made.
   std::string local_address() const { return AddressOf(&uv_tcp_getsockname); }
   std::string peer_address() const { return AddressOf(&uv_tcp_getpeername); }
+  bool open() const { return stage_ == Stage::kOpen; }
   bool closed() const { return stage_ == Stage::kClosed; }
   bool closed_by_peer() const { return input_ended_ || was_reset_; }
   size_t unsent_bytes() const override {

@@ -133,6 +133,68 @@ TEST_F(PeerTransportTest, ConnectsEachPairOnceAndLearnsDoors) {
   EXPECT_EQ(b->DoorsOf(*a).native, 1234);
 }
 
+// A connection that replaces another one fails the requests that are under way.
+TEST_F(PeerTransportTest, AMemberThatIsAlsoASeedIsConnectedOnce) {
+  const std::vector<ring::Member> members = {MemberOf(seeds_[0]), MemberOf(seeds_[1])};
+  for (int order = 0; order < 2; ++order) {
+    std::swap(seeds_[0], seeds_[1]);
+    Peer* a = Start(0);
+    Peer* b = Start(1);
+    for (Peer* peer : {a, b}) peer->transport->SetCluster(Digest{1, 1}, members);
+    ASSERT_TRUE(Connect(a, b));
+    for (int i = 0; i < 500; ++i) loop_.Step();
+    for (Peer* peer : {a, b}) EXPECT_EQ(peer->transport->counters().connections_made, 1u);
+    for (Peer* peer : {a, b}) Stop(peer);
+  }
+}
+
+TEST_F(PeerTransportTest, MembersThatDialEachOtherAreConnectedOnce) {
+  const std::vector<ring::Member> members = {MemberOf(seeds_[0]), MemberOf(seeds_[1])};
+  for (int lead = -4; lead <= 4; ++lead) {
+    SCOPED_TRACE(lead);
+    Peer* first = Start(0, "test", {seeds_[lead < 0 ? 0 : 1]}, {.dial_out_of_turn_after = {}});
+    Peer* second = Start(0, "test", {seeds_[lead < 0 ? 1 : 0]}, {.dial_out_of_turn_after = {}});
+    first->transport->SetCluster(Digest{1, 1}, members);
+    for (int i = 0; i < std::abs(lead); ++i) loop_.Step();
+    second->transport->SetCluster(Digest{1, 1}, members);
+    ASSERT_TRUE(Connect(first, second));
+    for (int i = 0; i < 500; ++i) loop_.Step();
+    for (const Peer* peer : {first, second}) {
+      EXPECT_EQ(peer->transport->counters().connections_made, 1u);
+      EXPECT_THAT(peer->log.all, testing::Not(HasSubstr("cannot reach")));
+    }
+    for (Peer* peer : {first, second}) Stop(peer);
+  }
+}
+
+TEST_F(PeerTransportTest, AnAddressThatAcceptsAndNeverAnswersKeepsNoMemberOut) {
+  if (IdOf(seeds_[1].name) < IdOf(seeds_[0].name)) std::swap(seeds_[0], seeds_[1]);
+  const int silent = ::socket(AF_INET, SOCK_STREAM, 0);
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  ASSERT_EQ(::bind(silent, reinterpret_cast<sockaddr*>(&address), sizeof(address)), 0);
+  ASSERT_EQ(::listen(silent, 64), 0);
+  socklen_t size = sizeof(address);
+  ASSERT_EQ(::getsockname(silent, reinterpret_cast<sockaddr*>(&address), &size), 0);
+  std::vector<ring::Member> members = {MemberOf(seeds_[0]), MemberOf(seeds_[1])};
+  members[1].doors.peer = ntohs(address.sin_port);
+  Peer* smaller = Start(0, "test", {seeds_[0]});
+  Peer* moved = Start(0, "test", {seeds_[1]});
+  for (Peer* peer : {smaller, moved}) peer->transport->SetCluster(Digest{1, 1}, members);
+  EXPECT_TRUE(Connect(smaller, moved));
+  ::close(silent);
+}
+
+TEST_F(PeerTransportTest, FindsAMemberAtTheAddressOfItsSeed) {
+  std::vector<ring::Member> members = {MemberOf(seeds_[0]), MemberOf(seeds_[1])};
+  for (ring::Member& member : members) member.doors.peer = FreePeerPort();
+  Peer* a = Start(0);
+  Peer* b = Start(1);
+  for (Peer* peer : {a, b}) peer->transport->SetCluster(Digest{1, 1}, members);
+  EXPECT_TRUE(Connect(a, b));
+}
+
 TEST_F(PeerTransportTest, DeliversMessagesInOrderBothWays) {
   Peer* a = Start(0);
   Peer* b = Start(1);
