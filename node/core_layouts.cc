@@ -84,7 +84,8 @@ void Node::Core::ReportProgress(OpContext& context) {
   const uint64_t newest = history.newest().version();
   const ring::LayoutProgress told = history.ProgressOf(id());
   ring::LayoutProgress& reached = report_.progress;
-  draining_ = draining_ && operations_.AnyPlacedBefore(topology.epoch());
+  draining_ = draining_ && (operations_.AnyPlacedBefore(topology.epoch()) ||
+                            commands_.executor().AnyPlacedBefore(topology.epoch()));
   // Data does not move away from the only node that knows that another region may lack it.
   if (!draining_ && !regions_.has_gap()) {
     reached.acked = newest;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 #include <utility>
 
 #include "base/prefetch.h"
@@ -169,6 +170,18 @@ std::vector<EditQueue::Edit> EditQueue::TakeBack(const std::string& key) {
   if (found.empty()) return {};
   size_ -= found.mapped().size();
   return std::move(found.mapped());
+}
+
+bool EditQueue::AnyPlacedBefore(uint64_t epoch) const {
+  const auto has_older = [epoch](std::span<const Edit> edits) {
+    return std::ranges::any_of(edits,
+                               [&](const Edit& edit) { return edit.coordination.epoch < epoch; });
+  };
+  return std::ranges::any_of(std::views::values(aside_), has_older) ||
+         std::ranges::any_of(std::views::values(waiting_), [&](const Waiting& waiting) {
+           return has_older(std::span(waiting.served).subspan(waiting.taken)) ||
+                  has_older(waiting.later);
+         });
 }
 
 const Coordination* EditQueue::Next(const std::string& key) const {

@@ -99,6 +99,8 @@ class EditQueue {
 
   // Whether nobody holds the key or waits for it.
   bool IsFree(const std::string& key) const { return !waiting_.contains(key); }
+  // Whether an edit waits that an older topology has placed.
+  bool AnyPlacedBefore(uint64_t epoch) const;
   // Those that wait, for whatever.
   size_t size() const { return size_; }
 
@@ -129,7 +131,7 @@ class EditQueue {
   struct ByToken {
     size_t operator()(const std::string& key) const { return storage::TokenOfKey(key); }
   };
-  using WaitingKeys = std::unordered_map<std::string, Waiting, ByToken>;  // lookup only
+  using WaitingKeys = std::unordered_map<std::string, Waiting, ByToken>;  // order never shows
 
   // The next read serves who has waited for it.
   void Serve(WaitingKeys::iterator key);

@@ -570,6 +570,11 @@ void Executor::SendReads(const Peers& peers, Effects* effects) {
   queue_.NoteSent();
 }
 
+bool Executor::AnyPlacedBefore(uint64_t epoch) const {
+  const auto is_older = [&](uint64_t run) { return runs_.Find(run)->coordination().epoch < epoch; };
+  return queue_.AnyPlacedBefore(epoch) || std::ranges::any_of(runs_.Ids(), is_older);
+}
+
 size_t Executor::CountScripts() {
   size_t scripts = 0;
   for (const uint64_t id : runs_.Ids()) {

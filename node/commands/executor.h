@@ -98,6 +98,9 @@ class Executor {
   size_t queued() const { return queue_.size(); }
   const OperationTable<Run>& runs() const { return runs_; }
   bool Has(uint64_t run) { return runs_.Find(run) != nullptr; }
+  // Whether a command has not ended that an older topology has placed. It may have no operation in
+  // flight, and still write to the replicas of that topology.
+  bool AnyPlacedBefore(uint64_t epoch) const;
   // Scripts and EXECs in progress, not counting blocking commands.
   size_t CountScripts();
 

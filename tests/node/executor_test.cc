@@ -11,6 +11,7 @@
 #include "model/types/command.h"
 #include "model/types/reply.h"
 #include "node/commands/voted_chunks.h"
+#include "ring/layout_change.h"
 #include "storage/key.h"
 #include "tests/node/bench.h"
 
@@ -429,6 +430,28 @@ TEST_F(ProgramGroupTest, AProgramInLineIsRefusedAtItsDeadline) {
   EXPECT_EQ(bench_.Reply(ticket)->error->code, Code::kTimeout);
   Settle();
   EXPECT_EQ(ValuesOf("doing"), Values{"a"});
+}
+
+// Data begins to move when all nodes have acknowledged, so a later write could miss a new replica.
+TEST_F(ProgramGroupTest, ANewLayoutIsAcknowledgedOnlyWhenProgramsInLineHaveWritten) {
+  Node& node = bench_.node();
+  // The server's clock may tick between the turn that ends a group and the one that begins the next.
+  node.Submit(bench_.now(), 1001, Program());
+  ring::LayoutHistory layouts = *bench_.cluster().layouts();
+  const ring::LayoutChange join{.kind = ring::LayoutChange::Kind::kJoin,
+                                .member = *LayoutOf(4).Find(Bench::Peer(4))};
+  const auto plan = ring::PlanLayout({.members = *ring::MembersAfter(layouts.newest(), {&join, 1}),
+                                      .previous = &layouts.newest()});
+  ASSERT_TRUE(layouts.Add(plan->layout).has_value());
+  bench_.cluster().Receive(bench_.now(), peers_[0], wire::LayoutNews{.history = layouts.Encode()});
+  node.Follow(bench_.now(), bench_.cluster().View());
+  node.Tick(bench_.now());
+  EXPECT_EQ(node.report().progress.acked, 1u);
+
+  Settle();
+  bench_.Advance(std::chrono::milliseconds(5));
+  EXPECT_EQ(RepliesTo({1001}), Values{"a"});
+  EXPECT_EQ(node.report().progress.acked, 2u);
 }
 
 TEST_F(ProgramGroupTest, BlockingProgramsThatFindNothingSleepWhileTheOthersTake) {
