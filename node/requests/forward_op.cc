@@ -154,6 +154,14 @@ bool ForwardOp::OnForwardReply(OpContext& context, PeerIndex from, wire::Forward
                            from, std::move(reply));
     return true;
   }
+  // The leader may have been replaced during its vote. Only once, because the outcome of a command
+  // with a long reply stays unknown.
+  if (error && error->code == Code::kUnknownOutcome && routing_.is_recorded &&
+      !origin_.command.repeated && context.now.monotonic < deadline_) {
+    context.router.Resend(context, {origin_, std::move(request_), deadline_, std::move(routing_)},
+                          true);
+    return true;
+  }
   // One that was asked after it may do better.
   if (not_done && tried != &tries_.back()) return false;
   if (not_done && OthersAreLeft(context)) return TryNext(context);

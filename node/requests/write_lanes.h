@@ -26,6 +26,7 @@ struct Routing {
   std::optional<wire::ClientReply> refusal = {};
   bool redirected = false;   // by a node that does not lead the key
   uint64_t leader_life = 0;  // of the node that it is forwarded to, if the write has an id
+  bool is_recorded = false;  // its key keeps that id with the outcome, so it may simply be resent
 };
 
 struct ParkedWrite {

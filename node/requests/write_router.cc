@@ -223,7 +223,8 @@ void WriteRouter::Refused(OpContext& context, ParkedWrite&& write, PeerIndex by,
   Park(context, std::move(write), {});
 }
 
-void WriteRouter::Identify(PeerIndex to, Origin* origin, Routing* routing) {
+void WriteRouter::Identify(PeerIndex to, const Target& target, Origin* origin, Routing* routing) {
+  routing->is_recorded = target.linearizable;
   routing->leader_life = leadership_.LifeOf(to);
   if (!origin->command) origin->command = command_ids_.Open();
 }

@@ -52,7 +52,7 @@ class WriteRouter {
   // The node that the write was forwarded to has not done it.
   void Refused(OpContext& context, ParkedWrite&& write, PeerIndex by, wire::ForwardReply&& reply);
   // Gives a write that is about to be forwarded its id, unless it has one.
-  void Identify(PeerIndex to, Origin* origin, Routing* routing);
+  void Identify(PeerIndex to, const Target& target, Origin* origin, Routing* routing);
   // The write's leader has failed. `may_be_done`: the first try may have taken effect.
   void Resend(OpContext& context, ParkedWrite&& write, bool may_be_done);
   // Every answer has to be reported here.

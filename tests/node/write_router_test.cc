@@ -18,6 +18,8 @@ class WriteRouting : public ::testing::Test {
  protected:
   static constexpr uint64_t kConnection = 7;
 
+  explicit WriteRouting(BucketTable buckets = {}) : bench_(5, {}, std::move(buckets)) {}
+
   // Chooses a key of which this node is the replica in that place; 3: it is none.
   void Start(size_t own_place) {
     bench_.GrantLeases();
@@ -81,7 +83,7 @@ class WriteRouting : public ::testing::Test {
     return !replies.empty() && replies.back().redirected;
   }
 
-  Bench bench_{5};
+  Bench bench_;
   std::string key_;
   std::vector<NodeId> replicas_;
   uint64_t term_ = 0;
@@ -206,6 +208,53 @@ TEST_F(WriteRouting, ResignsWhenItStops) {
   EXPECT_TRUE(IsRedirected(5));
   EXPECT_EQ(bench_.Sent<wire::LeaderNotice>(replicas_[1]).back().fitness, wire::Fitness::kAbsent);
   EXPECT_TRUE(bench_.node().hands_over());
+}
+
+TEST_F(WriteRouting, PassesOnAnUnknownOutcomeOfAnEventualBucket) {
+  bench_.UpgradeAll();
+  Start(3);
+  AnnounceAll();
+  const uint64_t ticket = bench_.Submit(Push("a"));
+  Refuse(0, SentTo(0).at(0), Code::kUnknownOutcome);
+  ASSERT_NE(bench_.Reply(ticket), nullptr);
+  EXPECT_EQ(bench_.Reply(ticket)->error->code, Code::kUnknownOutcome);
+}
+
+class LinearizableRouting : public WriteRouting {
+ protected:
+  static BucketTable Linearizable() {
+    BucketTable buckets;
+    EXPECT_TRUE(buckets.Set("b", {.consistency = Consistency::kLinearizable}).has_value());
+    return buckets;
+  }
+
+  LinearizableRouting() : WriteRouting(Linearizable()) {
+    bench_.UpgradeAll();
+    Start(3);
+    AnnounceAll();
+  }
+};
+
+TEST_F(LinearizableRouting, ResendsACommandWhoseLeaderWasReplacedDuringItsVote) {
+  const uint64_t ticket = bench_.Submit(Push("a"));
+  const wire::ForwardRequest first = SentTo(0).at(0);
+  Announce(replicas_[0], wire::Fitness::kAbsent);
+  Refuse(0, first, Code::kUnknownOutcome);
+  ASSERT_EQ(bench_.Reply(ticket), nullptr);
+  const wire::ForwardRequest second = SentTo(1).at(0);
+  EXPECT_EQ(second.command.id, first.command.id);
+  EXPECT_TRUE(second.command.repeated);
+  Confirm(1, second);
+  ASSERT_NE(bench_.Reply(ticket), nullptr);
+  EXPECT_FALSE(bench_.Reply(ticket)->error);
+}
+
+TEST_F(LinearizableRouting, PassesOnTheSecondUnknownOutcome) {
+  const uint64_t ticket = bench_.Submit(Push("a"));
+  Refuse(0, SentTo(0).at(0), Code::kUnknownOutcome);
+  Refuse(0, SentTo(0).at(0), Code::kUnknownOutcome);
+  ASSERT_NE(bench_.Reply(ticket), nullptr);
+  EXPECT_EQ(bench_.Reply(ticket)->error->code, Code::kUnknownOutcome);
 }
 
 }  // namespace
