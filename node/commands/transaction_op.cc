@@ -166,7 +166,11 @@ void TransactionOp::Ran(const std::map<std::string, std::string>& words, Program
 
 void TransactionOp::Refuse(Error error) {
   // Of what was only begun it is known that nothing comes.
-  if (error.code == Code::kUnknownOutcome) error.code = Code::kUnavailable;
+  if (error.code == Code::kUnknownOutcome) {
+    error = {Code::kUnavailable,
+             "too few replicas confirmed a step of the transaction in time; try again, or run "
+             "'eddyctl status'"};
+  }
   if (!error.text.starts_with("nothing ")) error.text = "nothing written: " + error.text;
   refused_ = std::move(error);
   if (phase_ == Phase::kRunning) Enter(Phase::kLooking);

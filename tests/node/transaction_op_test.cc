@@ -172,6 +172,15 @@ TEST_F(TransactionOpTest, AsksForALostVerdictAgain) {
   EXPECT_EQ(op_.reply()->error->code, Code::kUnknownOutcome);
 }
 
+TEST_F(TransactionOpTest, ALockOfUnknownOutcomeDoesNotSuggestThatTheTransactionMayBeStored) {
+  Run({{"a", set_}});
+  Answer(Asks()[0], {.error = Error{Code::kUnknownOutcome, "the write may be stored"}}, seconds(5));
+  EXPECT_THAT(Asks(seconds(5)), IsEmpty());
+  EXPECT_EQ(op_.reply()->error->code, Code::kUnavailable);
+  EXPECT_THAT(op_.reply()->error->text, testing::StartsWith("nothing written"));
+  EXPECT_THAT(op_.reply()->error->text, testing::Not(testing::HasSubstr("may be stored")));
+}
+
 TEST_F(TransactionOpTest, SaysThatItsCoordinatorIsThereStill) {
   Run({{"a", set_}});
   EXPECT_THAT(Brief(Asks()), ElementsAre("EDDY.HOLD a"));
