@@ -91,6 +91,7 @@ enum class PlantedBug : uint8_t {
   kBatchSplit,       // a store accepts or refuses each record of a batch by itself
   kPopUnreported,    // a blocking pop takes an element and answers that its time is over
   kGroupRepeats,  // a program gets the reply of an equal one before it in its group, and is not run
+  kCommitRepeats,      // likewise, among the programs that share a linearizable commit
   kGuessAnswered,      // a program that runs again is answered with what it has made of its guesses
   kBatchTorn,          // now and then a transaction loses its last command
   kDoneIsBusy,         // now and then a write that was done is answered with TRYAGAIN
@@ -212,6 +213,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "batch-split",
                         "pop-unreported",
                         "group-repeats",
+                        "commit-repeats",
                         "guess-answered",
                         "batch-torn",
                         "done-is-busy",

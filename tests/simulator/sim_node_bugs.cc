@@ -401,7 +401,10 @@ node::ProgramOutput SimNode::Run(const node::ProgramInput& input) {
     return {.reply = {}, .waits_as = std::string(input.program), .rivals = "blind"};
   }
   const bool follows_its_like = !input.keys->edits().empty() && input.program == last_program_;
-  if (setting_.bug == PlantedBug::kGroupRepeats && follows_its_like) return {.reply = last_reply_};
+  const bool is_linearizable = setting_.plan->redis && setting_.plan->redis->linearizable();
+  const PlantedBug repeats =
+      is_linearizable ? PlantedBug::kCommitRepeats : PlantedBug::kGroupRepeats;
+  if (setting_.bug == repeats && follows_its_like) return {.reply = last_reply_};
   node::ProgramOutput output = server_->RunProgram(input);
   const bool runs_again = std::exchange(last_seed_, input.keys->seed()) == input.keys->seed();
   if (setting_.bug == PlantedBug::kGuessAnswered && runs_again && last_reply_.contains("Job")) {
