@@ -33,10 +33,9 @@ std::string PositionAfter(std::string_view last, uint64_t step) {
 
 uint64_t PositionStep(size_t value_bytes, size_t elements) {
   constexpr size_t kBytesPerNumber = 128;  // so a chunk has about 8 KiB
-  constexpr size_t kNumbersPerChunk = 64;
-  constexpr size_t kDenseFrom = 65'536;  // elements; up to there a list gets about 5,000 chunks
+  constexpr size_t kDenseFrom = 65'536;    // elements; up to there a list gets about 5,000 chunks
   const size_t step = std::min(value_bytes / kBytesPerNumber, kDenseFrom / (elements + 1));
-  return std::clamp<size_t>(step, 1, kNumbersPerChunk);
+  return std::clamp<size_t>(step, 1, kPositionsPerChunk);
 }
 
 std::string PositionBetween(std::string_view before, std::string_view after) {

@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "base/limits.h"
+#include "model/types/list_position.h"
 
 namespace eddy::types {
 
@@ -17,7 +18,6 @@ constexpr std::array<unsigned, kChunkLevelsMax> kBitsOfLevel = {9, 13};
 constexpr char kPendingChunk = 'd';
 constexpr size_t kPendingSeriesBytes = 4;
 constexpr uint8_t kListChunk = 'l';
-constexpr unsigned kPositionBits = 6;
 constexpr unsigned kChunkNumberBits = 32;
 
 std::string NameOfChunk(uint8_t level, uint32_t number) {
@@ -70,7 +70,7 @@ std::vector<std::string> RelativesOf(std::string_view chunk) {
 std::string ChunkOfPosition(std::string_view position) {
   std::string chunk;
   AppendU8(&chunk, kListChunk);
-  AppendBigEndian64(&chunk, ByteReader(position).BigEndian64() >> kPositionBits);
+  AppendBigEndian64(&chunk, ByteReader(position).BigEndian64() / kPositionsPerChunk);
   return chunk;
 }
 
