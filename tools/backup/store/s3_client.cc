@@ -44,7 +44,7 @@ using CurlHeaders = std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)>;
 CurlHeaders S3HeadersOf(const S3Config& config, const S3Request& request, std::string_view url) {
   std::vector<std::string> lines =
       SignS3Request(config, request.method, url, request.body, std::chrono::system_clock::now());
-  lines.insert(lines.end(), request.headers.begin(), request.headers.end());
+  if (!request.range.empty()) lines.push_back("range: bytes=" + request.range);
   if (request.method == "PUT") lines.emplace_back("content-type: application/octet-stream");
   if (request.method == "POST") lines.emplace_back("content-type: application/xml");
   curl_slist* list = nullptr;

@@ -20,7 +20,7 @@ struct S3Request {
   std::string method;
   std::string key = {};  // with the prefix; empty for the bucket itself
   std::map<std::string, std::string> query = {};
-  std::vector<std::string> headers = {};
+  std::string range = {};  // "FIRST-LAST", in bytes; empty for the whole object
   std::string_view body = {};
   size_t response_bytes_max = size_t{16} << 20;
   // Error codes that the caller handles, such as "NoSuchKey". They are returned as responses.

@@ -148,10 +148,8 @@ class S3ObjectWriter final : public ObjectWriter {
                                         .expected_errors = {"NoSuchUpload"}});
     if (response && !response->error.empty()) {
       // An earlier attempt has completed the upload, unless somebody has aborted it.
-      return WithoutResponse(
-          client_.Send({.method = "GET",
-                        .key = key_,
-                        .headers = {fmt::format("range: bytes={0}-{0}", bytes_ - 1)}}));
+      return WithoutResponse(client_.Send(
+          {.method = "GET", .key = key_, .range = fmt::format("{0}-{0}", bytes_ - 1)}));
     }
     pugi::xml_document document;
     const auto result =
@@ -203,7 +201,7 @@ class S3Store final : public ObjectStore {
   Result<std::string> Read(const std::string& name, uint64_t offset, size_t bytes) override {
     S3Request request{.method = "GET",
                       .key = KeyOf(name),
-                      .headers = {fmt::format("range: bytes={}-{}", offset, offset + bytes - 1)},
+                      .range = fmt::format("{}-{}", offset, offset + bytes - 1),
                       .expected_errors = {"NoSuchKey", "InvalidRange"}};
     request.response_bytes_max += bytes;
     auto response = client_.Send(request);
