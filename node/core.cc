@@ -146,7 +146,7 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
       origin.awaited_regions = 0;  // the coordinator waits
       operations_.recent().HandedOn(request.id, *to);
       if (resender_.Covers(origin, request, bucket, placed->quorum)) {
-        router.Identify(*to, target, &origin, &routing);
+        router.Identify(*to, target, request.key, &origin, &routing);
       }
       return forward(*to);
     }

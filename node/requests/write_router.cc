@@ -223,10 +223,13 @@ void WriteRouter::Refused(OpContext& context, ParkedWrite&& write, PeerIndex by,
   Park(context, std::move(write), {});
 }
 
-void WriteRouter::Identify(PeerIndex to, const Target& target, Origin* origin, Routing* routing) {
+void WriteRouter::Identify(PeerIndex to, const Target& target, std::string_view key, Origin* origin,
+                           Routing* routing) {
   routing->is_recorded = target.linearizable;
   routing->leader_life = leadership_.LifeOf(to);
-  if (!origin->command) origin->command = command_ids_.Open();
+  if (origin->command) return;
+  origin->command =
+      target.linearizable ? command_ids_.Open(Hash64(key, target.token)) : command_ids_.Next();
 }
 
 void WriteRouter::Resend(OpContext& context, ParkedWrite&& write, bool may_be_done) {

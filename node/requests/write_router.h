@@ -10,6 +10,7 @@
 #include <map>
 #include <optional>
 #include <span>
+#include <string_view>
 #include <vector>
 
 #include "base/status.h"
@@ -52,7 +53,8 @@ class WriteRouter {
   // The node that the write was forwarded to has not done it.
   void Refused(OpContext& context, ParkedWrite&& write, PeerIndex by, wire::ForwardReply&& reply);
   // Gives a write that is about to be forwarded its id, unless it has one.
-  void Identify(PeerIndex to, const Target& target, Origin* origin, Routing* routing);
+  void Identify(PeerIndex to, const Target& target, std::string_view key, Origin* origin,
+                Routing* routing);
   // The write's leader has failed. `may_be_done`: the first try may have taken effect.
   void Resend(OpContext& context, ParkedWrite&& write, bool may_be_done);
   // Every answer has to be reported here.

@@ -1,9 +1,15 @@
-// Numbers the commands that this node forwards for its clients, and knows below which number all
-// have their replies. Part of the node, on its thread.
+// Numbers the commands that this node forwards for its clients. A linearizable key records the
+// outcome of each (storage/outcomes.h) and has room for few, so a command also tells its key which
+// earlier ones have their replies: all of the same series below CommandId::done_below.
+//
+// One slow command holds that mark back. So each key has its own mark, and the commands behind a
+// slow one go on in another series. Part of the node, on its thread.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
-#include <deque>
+#include <map>
+#include <utility>
 
 #include "wire/peer_message.h"
 
@@ -14,21 +20,29 @@ class CommandIds {
   // `life` differs with each start of the process.
   explicit CommandIds(uint64_t life) : life_(life) {}
 
-  wire::CommandId Open() {
-    closed_.push_back(false);
-    return {.id = {life_, first_ + closed_.size() - 1}, .done_below = first_};
-  }
-  // The command is never sent again. Ignores one that is closed.
-  void Close(const wire::CommandId& command) {
-    if (command.id.sequence < first_) return;
-    closed_[command.id.sequence - first_] = true;
-    for (; !closed_.empty() && closed_.front(); ++first_) closed_.pop_front();
-  }
+  // For an eventually consistent bucket, whose receipts expire by themselves.
+  wire::CommandId Next() { return {.id = {life_, ++sequence_}}; }
+  // For a linearizable key with this hash. Close has to follow, at the latest at its deadline.
+  wire::CommandId Open(uint64_t key_hash);
+  // The command is never sent again. Ignores one that is not open.
+  void Close(const wire::CommandId& command);
 
  private:
+  // A series takes no commands while a slow one holds back so many outcomes, unless it is the last.
+  static constexpr size_t kHeldBackMax = 16;
+  static constexpr uint64_t kSeriesMax = 4;
+
+  // The commands of one key and series, from the oldest open one on.
+  struct Window {
+    std::map<uint64_t, bool> is_closed;  // by sequence
+    size_t closed = 0;
+  };
+  using Windows = std::map<std::pair<uint64_t, uint64_t>, Window>;  // by key hash and series
+
   const uint64_t life_;
-  std::deque<bool> closed_;  // from the oldest open command on, which its deadline ends
-  uint64_t first_ = 1;
+  uint64_t sequence_ = 0;
+  Windows windows_;
+  std::map<uint64_t, Windows::iterator> open_;  // by sequence
 };
 
 }  // namespace eddy::node
