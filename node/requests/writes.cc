@@ -102,7 +102,9 @@ bool Writes::Repeat(OpContext& context, Coordination* retry, RecentWrite* recent
   const Coordination& coordination = *retry;
   if (recent->state == RecentWrite::State::kUnknown && coordination.one_order) {
     // The key itself says what has become of it.
-    if (!retry->repeats_since) retry->repeats_since = context.now.monotonic - wire::kDeadlineMax;
+    if (!retry->repeats_since && !coordination.origin.command) {
+      retry->repeats_since = context.now.monotonic - wire::kDeadlineMax;
+    }
     node_.operations.recent().Forget(coordination.origin.request);
     return false;
   }
