@@ -152,6 +152,10 @@ const Effects& Node::effects() const { return core_->effects; }
 bool Node::Ready(std::string_view* reason) const { return core_->Ready(reason); }
 lattice::History Node::history() const { return core_->lease.history(); }
 size_t Node::operations_in_flight() const { return core_->operations(); }
+
+bool Node::runs_commands() const {
+  return core_->commands().size() + core_->commands().executor().queued() > 0;
+}
 std::array<TableSize, Node::kTables> Node::Tables() const { return core_->Tables(); }
 size_t Node::background_in_flight() const { return core_->background.in_flight(); }
 std::optional<MonotonicTime> Node::equal_since() const {

@@ -238,6 +238,8 @@ class Node {
   lattice::History history() const;
   // Of requests and of what others ask of this node; what nobody waits for is apart.
   size_t operations_in_flight() const;
+  // Whether a command, script or transaction has not ended, whichever node its client is at.
+  bool runs_commands() const;
   size_t background_in_flight() const;
   // Each is within its bound after every call, or the node is wrong.
   static constexpr size_t kTables = 10;

@@ -118,7 +118,9 @@ class Shard {
   // otherwise wait for the space that eviction frees.
   void RefuseWrites(std::optional<Error> why, bool spares_caches);
   // Of those that clients wait for; and of all that the node has begun.
-  bool AllAnswered() const { return tickets_out_ == 0 && blocked_.empty(); }
+  bool AllAnswered() const {
+    return tickets_out_ == 0 && blocked_.empty() && !node_.runs_commands();
+  }
   bool AllEnded() const {
     return node_.operations_in_flight() == 0 && requests_waiting() == 0 && blocked_.empty();
   }

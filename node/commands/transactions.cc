@@ -323,6 +323,8 @@ void Transactions::Send(OpContext& context, uint64_t id, std::vector<Ask>&& asks
     const RequestId name{~node_.lease.lease().boot, ++asked_};
     asks_.emplace(asked_, Ask{.about = ask.about, .tries = ask.tries});
     ask.request.id = name;
+    // Otherwise the key would keep the outcome of each step, and send them all with every vote.
+    ask.request.done_below = asks_.begin()->first;
     // Zero would be the node's default.
     ask.request.deadline = std::max(left, Duration(1));
     node_.router.Coordinate(context.now,

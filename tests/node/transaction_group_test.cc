@@ -75,6 +75,30 @@ TEST_F(TransactionGroupTest, ScriptsThatHaveWaitedShareACommit) {
   EXPECT_EQ(Run("redis:1", {"a"}), Replies{"5"});
 }
 
+TEST_F(TransactionGroupTest, AKeyDoesNotCollectTheOutcomesOfSteps) {
+  bench_.UpgradeAll();
+  const auto stored_bytes = [&] {
+    const uint64_t token = ring::TokenOf("redis:1", "count").value;
+    return bench_.store()
+        .Peek(storage::EncodeKey({token, "redis:1", "count"}), storage::Tier::kDisk)
+        .size();
+  };
+  Run("redis:1", {"a"});
+  const size_t first = stored_bytes();
+  for (int i = 0; i < 20; ++i) Run("redis:1", {"a"});
+  EXPECT_LT(stored_bytes(), 2 * first);
+}
+
+// A stop waits for that, because the clients of other nodes would lose their commands.
+TEST_F(TransactionGroupTest, ANodeRunsCommandsUntilItsTransactionsHaveEnded) {
+  const Words words = {kProgramCommand, "a", "count", "a"};
+  bench_.Submit(
+      {.bucket = "redis:1", .key = "count", .action = wire::EditAction{.words = PackWords(words)}});
+  EXPECT_TRUE(bench_.node().runs_commands());
+  EXPECT_EQ(Run("redis:1", {"b"}), Replies{"2"});
+  EXPECT_FALSE(bench_.node().runs_commands());
+}
+
 TEST_F(TransactionGroupTest, ScriptsOfASpreadBucketCommitSeparately) {
   const uint64_t before = Activity();
   EXPECT_EQ(Run("spread", {"a", "b", "c", "d"}), (Replies{"1", "2", "3", "4"}));
