@@ -4,6 +4,7 @@
 // and it takes a new actor.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -31,6 +32,11 @@ class ActorLease {
 
   // This store may have forgotten something: nothing minted so far may be extended.
   void BeginHistory() { history_.begin = next_; }
+  // This node may have missed another one's Paxos round. A write in an earlier round of its own
+  // would be refused and have an unknown outcome, so each linearizable key has to begin a new one.
+  void EndRounds() { rounds_begin_ = next_; }
+  // A round whose dot lies in this history may be continued.
+  lattice::History rounds() const { return {std::max(history_.begin, rounds_begin_)}; }
 
   // The block to make durable next (half of the present one is used up, or the actor is new), once:
   // the caller writes its row, then calls Extend. Nullopt: nothing to do.
@@ -49,6 +55,7 @@ class ActorLease {
   storage::Lease lease_;
   lattice::History history_;
   uint64_t next_;
+  uint64_t rounds_begin_ = 0;
   bool asked_ = false;
 };
 

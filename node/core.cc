@@ -517,6 +517,7 @@ void Node::Core::NoteConnectionChanged(PeerIndex peer) {
 void Node::Core::PeerUp(Now now, PeerIndex peer) {
   OpContext context = Context(now);
   peers.Up(peer);
+  if (topology.IsMember(peer)) lease.EndRounds();
   NoteConnectionChanged(peer);
   hangs.Heard(now.monotonic, peer);
   receipts.PeerUp(now.monotonic, peer);

@@ -7,10 +7,9 @@
 namespace eddy::node {
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::FailureNotice& notice) {
-  // The sender has done without this node, whose Paxos rounds may therefore be outdated. A write in
-  // such a round would have an unknown outcome; a new history makes each key begin another one.
+  // The sender has done without this node.
   if (notice.kind == wire::FailureNotice::Kind::kHung && notice.node == id()) {
-    return lease.BeginHistory();
+    return lease.EndRounds();
   }
   hangs.Receive(context, from, notice);
   resender_.Receive(context, notice);

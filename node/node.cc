@@ -83,7 +83,7 @@ PauseState Node::pause_state(Now now) const {
   return core_->commands().PauseStateAt(now.monotonic);
 }
 void Node::NoRoom(bool refused, bool caches_too) {
-  core_->no_room = refused;
+  if (std::exchange(core_->no_room, refused) && !refused) core_->lease.EndRounds();
   core_->UpdateStanding();
   core_->background.evictor().NoRoom(refused, caches_too);
 }

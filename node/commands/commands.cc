@@ -18,6 +18,8 @@ void Commands::Begin(OpContext& context, Coordination&& coordination, wire::Edit
                         "another node may have run the command; read the key before you repeat it"},
                        0, 0);
   }
+  // The first try may have failed because this node's round is outdated.
+  if (coordination.origin.command.repeated) executor_.reader().Outbid(coordination.key, 1);
   if (SpansKeys(kind) && !coordination.origin.waits_since) ++scripts_begun_;
   if (auto* const program = std::get_if<ProgramCommand>(&kind)) {
     return executor_.BeginProgram(context, std::move(coordination), std::string(program->program),

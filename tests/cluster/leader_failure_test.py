@@ -85,6 +85,21 @@ class LeaderFailureTest(unittest.TestCase):
     def test_a_killed_leader_of_a_linearizable_database_causes_no_error(self):
         self.assert_kill_is_invisible(LINEARIZABLE)
 
+    def test_a_leader_that_returns_from_an_orderly_stop_can_write_linearizable_keys(self):
+        leader = leader_of(self.cluster, f"redis:{LINEARIZABLE}")
+        other = next(node for node in self.cluster.nodes if node is not leader)
+        keys = [f"restart:{number}" for number in range(20)]
+
+        def increment_all(node):
+            with redis.Redis(node.address, STANDALONE, LINEARIZABLE, socket_timeout=SECONDS) as client:
+                return {client.incr(key) for key in keys}
+
+        self.assertEqual(increment_all(leader), {1})
+        self.assertEqual(leader.stop(), harness.OK)
+        self.assertEqual(increment_all(other), {2})
+        leader.restart()
+        self.assertEqual(increment_all(leader), {3})
+
     def test_a_command_outlasts_a_hung_leader_of_a_linearizable_database(self):
         leader = leader_of(self.cluster, f"redis:{LINEARIZABLE}")
         other = next(node for node in self.cluster.nodes if node is not leader)

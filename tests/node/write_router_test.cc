@@ -220,15 +220,15 @@ TEST_F(WriteRouting, PassesOnAnUnknownOutcomeOfAnEventualBucket) {
   EXPECT_EQ(bench_.Reply(ticket)->error->code, Code::kUnknownOutcome);
 }
 
+BucketTable LinearizableBucket() {
+  BucketTable buckets;
+  EXPECT_TRUE(buckets.Set("b", {.consistency = Consistency::kLinearizable}).has_value());
+  return buckets;
+}
+
 class LinearizableRouting : public WriteRouting {
  protected:
-  static BucketTable Linearizable() {
-    BucketTable buckets;
-    EXPECT_TRUE(buckets.Set("b", {.consistency = Consistency::kLinearizable}).has_value());
-    return buckets;
-  }
-
-  LinearizableRouting() : WriteRouting(Linearizable()) {
+  LinearizableRouting() : WriteRouting(LinearizableBucket()) {
     bench_.UpgradeAll();
     Start(3);
     AnnounceAll();
@@ -255,6 +255,54 @@ TEST_F(LinearizableRouting, PassesOnTheSecondUnknownOutcome) {
   Refuse(0, SentTo(0).at(0), Code::kUnknownOutcome);
   ASSERT_NE(bench_.Reply(ticket), nullptr);
   EXPECT_EQ(bench_.Reply(ticket)->error->code, Code::kUnknownOutcome);
+}
+
+// A write in a round that another node has outbid would have an unknown outcome.
+class LinearizableLeader : public WriteRouting {
+ protected:
+  LinearizableLeader() : WriteRouting(LinearizableBucket()) {
+    Start(0);
+    EXPECT_TRUE(PushBeginsRound());
+    EXPECT_FALSE(PushBeginsRound());
+  }
+
+  bool PushBeginsRound() {
+    bench_.Submit(Push("a"));
+    return BeginsRound();
+  }
+  // The second replica agrees to everything.
+  bool BeginsRound() {
+    const auto prepares = bench_.Sent<wire::ReadRequest>(replicas_[1]);
+    for (const auto& prepare : prepares) {
+      bench_.Receive(replicas_[1], wire::ReadReply{.op = prepare.op, .same = true});
+    }
+    bench_.Sync();
+    for (const auto& vote : bench_.Sent<wire::WriteRequest>(replicas_[1])) {
+      bench_.Receive(replicas_[1], wire::WriteReply{.op = vote.op});
+    }
+    bench_.Sync();
+    return !prepares.empty();
+  }
+};
+
+TEST_F(LinearizableLeader, BeginsANewRoundAfterItWasNotConnectedWithAMember) {
+  bench_.PeerDown(replicas_[2]);
+  bench_.PeerUp(replicas_[2]);
+  EXPECT_TRUE(PushBeginsRound());
+  EXPECT_FALSE(PushBeginsRound());
+}
+
+TEST_F(LinearizableLeader, BeginsANewRoundAfterItsDiskWasFull) {
+  bench_.node().NoRoom(true, true);
+  bench_.node().NoRoom(false, true);
+  EXPECT_TRUE(PushBeginsRound());
+}
+
+TEST_F(LinearizableLeader, BeginsANewRoundForAResentCommand) {
+  bench_.Receive(replicas_[2],
+                 wire::ForwardRequest{
+                     .op = 9, .request = Push("a"), .command = {.id = {1, 1}, .repeated = true}});
+  EXPECT_TRUE(BeginsRound());
 }
 
 }  // namespace
