@@ -241,6 +241,7 @@ void WriteRouter::Resend(OpContext& context, ParkedWrite&& write, bool may_be_do
   if (!command.repeated && write.deadline - write.origin.since > usual / 2) {
     write.deadline = std::max(write.deadline, context.now.monotonic + 2 * usual);
   }
+  if (command.repeated) command_ids_.KeepOutcome(command);
   if (may_be_done) {
     command.repeated = true;
   } else {
@@ -251,7 +252,10 @@ void WriteRouter::Resend(OpContext& context, ParkedWrite&& write, bool may_be_do
 }
 
 void WriteRouter::Answered(const Origin& origin, const wire::ClientReply& reply) {
-  if (origin.command && !origin.forwarder) command_ids_.Close(origin.command);
+  if (origin.command && !origin.forwarder) {
+    if (origin.command.repeated && reply.error) command_ids_.KeepOutcome(origin.command);
+    command_ids_.Close(origin.command);
+  }
   leadership_.End(origin.ticket);
   lanes_.Leave(origin.position, !reply.error || reply.error->code == Code::kUnknownOutcome);
 }

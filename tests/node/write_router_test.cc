@@ -257,6 +257,18 @@ TEST_F(LinearizableRouting, PassesOnTheSecondUnknownOutcome) {
   EXPECT_EQ(bench_.Reply(ticket)->error->code, Code::kUnknownOutcome);
 }
 
+// The second try may arrive last, and must not run again.
+TEST_F(LinearizableRouting, LeavesTheKeyTheOutcomeOfACommandWhoseResendWasLost) {
+  bench_.Submit(Push("a"));
+  const wire::CommandId command = SentTo(0).at(0).command;
+  bench_.PeerDown(replicas_[0]);
+  ASSERT_EQ(SentTo(1).size(), 1u);
+  bench_.PeerDown(replicas_[1]);
+  Confirm(2, SentTo(2).at(0));
+  bench_.Submit(Push("b"));
+  EXPECT_NE(SentTo(2).at(0).command.id.client, command.id.client);
+}
+
 // A write in a round that another node has outbid would have an unknown outcome.
 class LinearizableLeader : public WriteRouting {
  protected:
