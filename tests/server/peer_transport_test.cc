@@ -68,19 +68,6 @@ class Peer final : public PeerHandler {
   const MonotonicTime* const time_;
 };
 
-// A port that nobody listens on: one that the system gave and took back.
-uint16_t FreePeerPort() {
-  const int fd = ::socket(AF_INET, SOCK_STREAM, 0);
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  CHECK(::bind(fd, reinterpret_cast<sockaddr*>(&address), sizeof(address)) == 0);
-  socklen_t size = sizeof(address);
-  CHECK(::getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size) == 0);
-  ::close(fd);
-  return ntohs(address.sin_port);
-}
-
 class PeerTransportTest : public testing::Test {
  protected:
   void SetUp() override {
@@ -95,6 +82,21 @@ class PeerTransportTest : public testing::Test {
   }
   void TearDown() override {
     while (!peers_.empty()) Stop(peers_.back().get());
+    for (const int fd : reserved_) ::close(fd);
+  }
+
+  // A port that nobody listens on. It stays bound, or the system could give it to another socket.
+  uint16_t FreePeerPort() {
+    const int fd = reserved_.emplace_back(::socket(AF_INET, SOCK_STREAM, 0));
+    sockaddr_in address{};
+    address.sin_family = AF_INET;
+    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    CHECK(::bind(fd, reinterpret_cast<sockaddr*>(&address), sizeof(address)) == 0);
+    const int on = 1;
+    CHECK(::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) == 0);
+    socklen_t size = sizeof(address);
+    CHECK(::getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size) == 0);
+    return ntohs(address.sin_port);
   }
 
   Peer* Start(size_t self, std::string cluster, std::vector<Seed> seeds, PeerOptions options = {}) {
@@ -118,6 +120,7 @@ class PeerTransportTest : public testing::Test {
   MonotonicTime time_{std::chrono::hours(1)};
   bool time_runs_ = true;
   TestLoop loop_;
+  std::vector<int> reserved_;
   std::vector<Seed> seeds_;
   std::vector<std::unique_ptr<Peer>> peers_;
 };
@@ -169,21 +172,13 @@ TEST_F(PeerTransportTest, MembersThatDialEachOtherAreConnectedOnce) {
 
 TEST_F(PeerTransportTest, AnAddressThatAcceptsAndNeverAnswersKeepsNoMemberOut) {
   if (IdOf(seeds_[1].name) < IdOf(seeds_[0].name)) std::swap(seeds_[0], seeds_[1]);
-  const int silent = ::socket(AF_INET, SOCK_STREAM, 0);
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  ASSERT_EQ(::bind(silent, reinterpret_cast<sockaddr*>(&address), sizeof(address)), 0);
-  ASSERT_EQ(::listen(silent, 64), 0);
-  socklen_t size = sizeof(address);
-  ASSERT_EQ(::getsockname(silent, reinterpret_cast<sockaddr*>(&address), &size), 0);
   std::vector<ring::Member> members = {MemberOf(seeds_[0]), MemberOf(seeds_[1])};
-  members[1].doors.peer = ntohs(address.sin_port);
+  members[1].doors.peer = FreePeerPort();
+  ASSERT_EQ(::listen(reserved_.back(), 64), 0);
   Peer* smaller = Start(0, "test", {seeds_[0]});
   Peer* moved = Start(0, "test", {seeds_[1]});
   for (Peer* peer : {smaller, moved}) peer->transport->SetCluster(Digest{1, 1}, members);
   EXPECT_TRUE(Connect(smaller, moved));
-  ::close(silent);
 }
 
 TEST_F(PeerTransportTest, FindsAMemberAtTheAddressOfItsSeed) {
