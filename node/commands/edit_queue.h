@@ -131,7 +131,7 @@ class EditQueue {
   struct ByToken {
     size_t operator()(const std::string& key) const { return storage::TokenOfKey(key); }
   };
-  using WaitingKeys = std::unordered_map<std::string, Waiting, ByToken>;  // order never shows
+  using WaitingKeys = std::unordered_map<std::string, Waiting, ByToken>;  // lookup only, or any_of
 
   // The next read serves who has waited for it.
   void Serve(WaitingKeys::iterator key);

@@ -435,7 +435,7 @@ TEST_F(ProgramGroupTest, AProgramInLineIsRefusedAtItsDeadline) {
 // Data begins to move when all nodes have acknowledged, so a later write could miss a new replica.
 TEST_F(ProgramGroupTest, ANewLayoutIsAcknowledgedOnlyWhenProgramsInLineHaveWritten) {
   Node& node = bench_.node();
-  // The server's clock may tick between the turn that ends a group and the one that begins the next.
+  // The server may tick between the turn that ends a group and the one that begins the next.
   node.Submit(bench_.now(), 1001, Program());
   ring::LayoutHistory layouts = *bench_.cluster().layouts();
   const ring::LayoutChange join{.kind = ring::LayoutChange::Kind::kJoin,
