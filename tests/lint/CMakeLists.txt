@@ -9,7 +9,7 @@ set_tests_properties(lint_include_table lint_source_rules lint_format lint_doc_l
 
 # The linters of each language, on the files that are not in exempt_files.txt.
 foreach(linter clang_tidy flake8 mypy shellcheck eslint)
-  eddy_python_test(lint_new_${linter} SCRIPT linters_test.py ARGS ${CMAKE_BINARY_DIR} ${linter} TIMEOUT 3600)
+  eddy_python_test(lint_new_${linter} SCRIPT linters_test.py ARGS ${CMAKE_BINARY_DIR} ${linter} TIMEOUT 1800)
   set_tests_properties(lint_new_${linter} PROPERTIES LABELS lint)
 endforeach()
 set_tests_properties(lint_new_clang_tidy PROPERTIES COST 400)

@@ -9,5 +9,5 @@ target_compile_definitions(simulator_test PRIVATE EDDY_SCENARIOS="${CMAKE_SOURCE
 eddy_allocator(simulator_test)
 # Both builds must be of the same sources: `./dev test` sees to it.
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  eddy_python_test(sim_compilers_test SCRIPT compilers_test.py TIMEOUT 900)
+  eddy_python_test(sim_compilers_test SCRIPT compilers_test.py)
 endif()
