@@ -38,6 +38,12 @@ void Node::Unblock(Now now, uint64_t ticket) {
   core_->Resume(context);
 }
 
+bool Node::HasWaited(uint64_t ticket) const {
+  const auto& clients = core_->commands().blocking().clients().clients();
+  const auto client = clients.find(ticket);
+  return client != clients.end() && client->second.has_waited;
+}
+
 void Node::BeginGroups(Now now) {
   OpContext context = core_->Context(now);
   core_->commands().executor().BeginGroups(context);

@@ -166,6 +166,8 @@ class Node {
   void Block(Now now, uint64_t ticket, wire::ClientRequest request, Duration wait_max);
   // Nobody waits for it any longer: it is answered soon, as it may have been already.
   void Unblock(Now now, uint64_t ticket);
+  // Whether a leader has found nothing for it, so that it sees every write from now on.
+  bool HasWaited(uint64_t ticket) const;
   // Programs wait for this call, so that those which arrive together share one batch
   // (node/commands/program_lines.h). While has_groups(), the caller is to submit the input that it
   // has at hand, and then to call this.

@@ -30,6 +30,8 @@ class Front {
   virtual uint64_t Block(wire::ClientRequest request, Duration wait_max, Done done) = 0;
   // Nobody waits for it any longer: `done` is called soon.
   virtual void Unblock(uint64_t ticket) = 0;
+  // As node::Node::HasWaited.
+  virtual bool HasWaited(uint64_t /*ticket*/) { return false; }
   // A page of the keys that this node holds. `listed` is called at most once (not when the node
   // stops first), perhaps from inside.
   using Listed = std::move_only_function<void(wire::KeyListReply)>;

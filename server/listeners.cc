@@ -58,6 +58,7 @@ class Listeners::PortFront final : public Front {
     return backend_.shard->Block(std::move(request), wait_max, std::move(done));
   }
   void Unblock(uint64_t ticket) override { backend_.shard->Unblock(ticket); }
+  bool HasWaited(uint64_t ticket) override { return backend_.shard->node().HasWaited(ticket); }
   bool RunsInSeveralRegions(std::string_view bucket) override {
     return backend_.shard->node().RunsInSeveralRegions(bucket);
   }

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "server/resp/resp_pipeline.h"
 #include "server/resp/resp_transaction.h"
+#include "server/resp/resp_wait.h"
 
 namespace eddy::server {
 
@@ -43,7 +44,7 @@ std::string RespClientLine(const RespClient& client, const RespChannels& channel
   if (client.is_monitor) flags += 'O';
   if (channels.CountOf(&client) > 0) flags += 'P';
   if (in_multi) flags += 'x';
-  if (client.waits != nullptr) flags += 'b';
+  if (client.waits != nullptr && client.waits->IsBlocked()) flags += 'b';
   if (client.no_evict) flags += 'e';
   if (client.no_touch) flags += 'T';
   if (flags.empty()) flags = "N";

@@ -19,6 +19,7 @@
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_cluster.h"
 #include "server/resp/resp_handlers.h"
+#include "server/resp/resp_wait.h"
 
 namespace eddy::server {
 
@@ -61,8 +62,9 @@ std::string ServerSection(const RespInfoFacts& facts) {
 
 std::string ClientsSection(const RespInfoFacts& facts) {
   const auto& clients = facts.clients.clients();
-  const auto blocked = std::ranges::count_if(
-      clients, [](const auto& client) { return client.second->waits != nullptr; });
+  const auto blocked = std::ranges::count_if(clients, [](const auto& client) {
+    return client.second->waits != nullptr && client.second->waits->IsBlocked();
+  });
   return fmt::format("connected_clients:{}\r\nmaxclients:{}\r\nblocked_clients:{}\r\n",
                      clients.size(), facts.clients.clients_max, blocked);
 }

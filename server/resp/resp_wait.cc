@@ -59,6 +59,12 @@ void RespWait::Begin() {
   GoOn();
 }
 
+bool RespWait::IsBlocked() const {
+  return std::ranges::all_of(sources_, [&](const Source& source) {
+    return source.ticket && front_.HasWaited(*source.ticket);
+  });
+}
+
 void RespWait::GoApart() {
   const auto words = *UnpackWords(program_.commands[0]);
   const RespCommand& command = *FindRespCommand(words);

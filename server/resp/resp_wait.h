@@ -30,6 +30,9 @@ struct RespWait : std::enable_shared_from_this<RespWait> {
            Duration wait_max, RespPipeline::Finish finish);
 
   void Begin();
+  // Whether the leaders of all its keys have found nothing. Only then is the client shown as
+  // blocked: before that, a write can still come first, and XREAD with "$" would skip it.
+  bool IsBlocked() const;
   // Ends the wait with this error, or, without one, as if its time were over. An element that was
   // already taken for the client is still delivered, because it would be lost otherwise.
   void Unblock(std::string error);

@@ -112,6 +112,16 @@ TEST_F(RespBlockingTest, ItsTimeIsOverWithoutAnArray) {
   EXPECT_EQ(Send(""), "_\r\n");
 }
 
+TEST_F(RespBlockingTest, AClientCountsAsBlockedOnceEveryLeaderHasFoundNothing) {
+  Send("XREAD BLOCK 0 STREAMS a $\r\n");
+  front_.blocked().at(1).has_waited = false;
+  EXPECT_THAT(Send(&other_, "INFO clients\r\n"), HasSubstr("blocked_clients:0\r\n"));
+  EXPECT_THAT(Send(&other_, "CLIENT LIST ID 1\r\n"), HasSubstr("flags=N "));
+  front_.blocked().at(1).has_waited = true;
+  EXPECT_THAT(Send(&other_, "INFO clients\r\n"), HasSubstr("blocked_clients:1\r\n"));
+  EXPECT_THAT(Send(&other_, "CLIENT LIST ID 1\r\n"), HasSubstr("flags=b "));
+}
+
 TEST_F(RespBlockingTest, AnotherClientMayEndIt) {
   EXPECT_EQ(Send(&other_, "CLIENT UNBLOCK 1\r\n"), ":0\r\n");
   Send("BLPOP a 0\r\n");
