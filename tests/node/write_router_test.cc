@@ -317,5 +317,28 @@ TEST_F(LinearizableLeader, BeginsANewRoundForAResentCommand) {
   EXPECT_TRUE(BeginsRound());
 }
 
+// A blocking pop has a request id besides its command id, so the leader remembers the first try.
+TEST_F(LinearizableLeader, AsksTheKeyForTheOutcomeOfAResentProgramThatItRemembersAsUnknown) {
+  bench_.node().SetProgramRunner([&](const ProgramInput& input) {
+    input.keys->Run(key_, PackWords(std::vector<std::string_view>{"LPOP"}));
+    return ProgramOutput{.reply = "popped"};
+  });
+  wire::ForwardRequest forward{.op = 9, .request = Push("a"), .command = {.id = {1, 1}}};
+  forward.request.id = {.client = 5, .sequence = 1};
+  forward.request.action =
+      wire::EditAction{PackWords(std::vector<std::string_view>{kProgramCommand, "pop", key_})};
+  const auto reply = [&] { return bench_.Sent<wire::ForwardReply>(replicas_[2]).at(0).reply; };
+  bench_.Receive(replicas_[2], forward);
+  bench_.Sync();
+  ASSERT_EQ(bench_.Sent<wire::WriteRequest>(replicas_[1]).size(), 1u);
+  bench_.Advance(forward.request.deadline);
+  ASSERT_EQ(reply().error.value().code, Code::kUnknownOutcome);
+
+  forward.command.repeated = true;
+  bench_.Receive(replicas_[2], forward);
+  EXPECT_TRUE(BeginsRound());
+  EXPECT_EQ(reply().result, "popped");
+}
+
 }  // namespace
 }  // namespace eddy::node
