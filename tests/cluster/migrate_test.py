@@ -246,10 +246,11 @@ class RedisTest(Importing):
         server = RedisServer()
         with server as theirs:
             theirs.ask("SET", "text", "two apples")
-            with socket.socket() as free:
-                free.bind(("127.0.0.1", 0))
-                port = free.getsockname()[1]
-            theirs.ask("CONFIG", "SET", "tls-cert-file", certificate, "tls-key-file", key, "tls-auth-clients", "no", "tls-port", port)
+            with socket.socket() as reserved:  # so that no other test takes the port before Redis listens
+                reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+                reserved.bind(("127.0.0.1", 0))
+                port = reserved.getsockname()[1]
+                theirs.ask("CONFIG", "SET", "tls-cert-file", certificate, "tls-key-file", key, "tls-auth-clients", "no", "tls-port", port)
             url = "rediss://127.0.0.1:%d" % port
             self.assertNotEqual(self.node.ctl("import", url).returncode, harness.OK)
             os.environ["SSL_CERT_FILE"] = certificate
