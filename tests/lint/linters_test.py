@@ -68,7 +68,7 @@ def clang_tidy(root, build):
     included = {name for path in sources for _, _, name in tree.Source(root, path).includes()}
     groups = [*compiled_together(build, sources), *([path] for path in paths if path.endswith(".h") and path not in included)]
     # At low priority, because it keeps every core busy and would starve the tests that run beside it.
-    command = ["nice", "clang-tidy-19", "--quiet", "--checks=-bugprone-suspicious-include",  # the sources of a group are included
+    command = ["nice", "clang-tidy-22", "--quiet", "--checks=-bugprone-suspicious-include",  # the sources of a group are included
                "--header-filter=(^|/)(" + "|".join(map(re.escape, paths)) + ")$"]
     flags = ["-std=c++23", "-xc++", "-w", *preprocessor_flags(build)]
 
