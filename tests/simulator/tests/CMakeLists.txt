@@ -9,5 +9,7 @@ target_compile_definitions(simulator_test PRIVATE EDDY_SCENARIOS="${CMAKE_SOURCE
 eddy_allocator(simulator_test)
 # Both builds must be of the same sources: `./dev test` sees to it.
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  eddy_python_test(sim_compilers_test SCRIPT compilers_test.py)
+  # The simulator runs seeds on every core. Machines with several cores begin at seed 1601.
+  eddy_python_test(sim_compilers_test SCRIPT compilers_test.py ARGS 1..60 PROCESSORS 2)
+  eddy_python_test(sim_compilers_cores_test SCRIPT compilers_test.py ARGS 1601..1660 PROCESSORS 2)
 endif()

@@ -5,7 +5,6 @@ import os
 import subprocess
 import sys
 
-SEEDS = ["1..60", "1601..1660"]  # several cores to a machine are simulated from seed 1601 on
 OURS = os.path.join(os.environ["EDDY_BIN"], "eddy-sim")
 THEIRS = os.path.join(os.environ["EDDY_ROOT"], "build", "clang", "bin", "eddy-sim")
 
@@ -28,5 +27,4 @@ def compare(seeds):
     print(f"{ours['runs']} seeds, {ours['events']} events, trace hash {ours['trace_hash']} with both")
 
 
-for each in SEEDS:
-    compare(each)
+compare(sys.argv[1])
