@@ -61,7 +61,7 @@ def compiled_together(build, sources):
 
 
 def clang_tidy(root, build):
-    """Most of clang-tidy's time goes into library headers, so it reads the new sources of one unit together."""
+    """Parsing library headers takes much of clang-tidy's time, so it reads the new sources of one unit together."""
     paths = new_files(root, "c++")
     sources = [path for path in paths if path.endswith(".cc")]
     # A header is checked with a new source that includes it, and otherwise by itself.

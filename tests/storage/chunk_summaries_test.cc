@@ -37,7 +37,8 @@ class ChunkSummariesTest : public StoreTest {
   bool Begin() { return Execute(1, SummaryVerb{}).front().summaries_missing; }
 
   void BuildMissing() {
-    const auto page = Execute(1, ScanVerb{.end = {}, .summaries = Summaries::kToo}, {}, "");
+    const auto page =
+        Execute(1, ScanVerb{.end = {}, .summaries = Summaries::kToo}, Durability::kSync, "");
     for (const ScannedRow& row : page.front().rows) {
       Execute(2, SummaryVerb{SummaryVerb::Step::kRewrite}, Durability::kSync, row.key);
     }
@@ -50,7 +51,7 @@ class ChunkSummariesTest : public StoreTest {
     std::vector<ScannedRow> rows;
     for (std::string from = KeyOfChunk(kKey, std::string(1, '\0')); !from.empty();) {
       const ScanVerb scan{.end = KeyBehindChunks(kKey), .rows_max = 3, .summaries = summaries};
-      StoreResult page = Execute(1, scan, {}, from).front();
+      StoreResult page = Execute(1, scan, Durability::kSync, from).front();
       rows.insert(rows.end(), page.rows.begin(), page.rows.end());
       from = page.next;
     }
@@ -140,7 +141,7 @@ TEST_F(ChunkSummariesTest, AreNoRecordsForOtherScans) {
   Begin();
   AddMember(1);
   Settle();
-  EXPECT_EQ(Execute(1, ScanVerb{.end = {}}, {}, "").front().rows.size(), 1U);
+  EXPECT_EQ(Execute(1, ScanVerb{.end = {}}, Durability::kSync, "").front().rows.size(), 1U);
 }
 
 TEST_F(ChunkSummariesTest, ACorruptOneNamesItsChunkAndSaysNothingOfIt) {

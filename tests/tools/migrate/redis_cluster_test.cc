@@ -5,7 +5,7 @@
 namespace eddy::tools {
 namespace {
 
-const client::Address kAskedRedis{.host = "seed", .port = 7000};
+client::Address AskedRedis() { return {.host = "seed", .port = 7000}; }
 
 constexpr std::string_view kRedisNodesReply =
     "aaa :7000@17000 myself,master - 0 0 3 connected 0-99 200 [7->-bbb] [16383-<-bbb]\n"
@@ -13,10 +13,10 @@ constexpr std::string_view kRedisNodesReply =
     "ccc 10.0.0.3:7002@17002 slave bbb 0 17 2 connected\n";
 
 TEST(RedisClusterReply, ListsTheSlotsOfEachNode) {
-  const auto nodes = ParseRedisNodes(kRedisNodesReply, kAskedRedis, false).value();
+  const auto nodes = ParseRedisNodes(kRedisNodesReply, AskedRedis(), false).value();
   ASSERT_EQ(nodes.size(), 3U);
   EXPECT_TRUE(nodes[0].is_self);
-  EXPECT_EQ(nodes[0].address, kAskedRedis);
+  EXPECT_EQ(nodes[0].address, AskedRedis());
   EXPECT_EQ(nodes[0].epoch, "3");
   EXPECT_EQ(nodes[0].owned.count(), 101U);
   EXPECT_EQ(nodes[0].migrating.at(7), "bbb");
@@ -25,25 +25,25 @@ TEST(RedisClusterReply, ListsTheSlotsOfEachNode) {
   EXPECT_TRUE(nodes[1].owned[100] && nodes[1].owned[199] && nodes[1].owned[16383]);
   EXPECT_TRUE((nodes[0].owned & nodes[1].owned).none());
   EXPECT_TRUE(nodes[2].owned.none());
-  EXPECT_EQ(ParseRedisNodes(kRedisNodesReply, kAskedRedis, true)->at(1).address.host, "b.example");
+  EXPECT_EQ(ParseRedisNodes(kRedisNodesReply, AskedRedis(), true)->at(1).address.host, "b.example");
 }
 
 TEST(RedisClusterReply, ThatIsMalformedIsAnError) {
   for (const std::string slots : {"16384", "9-3", "x", "[->-bbb]", "-1"}) {
     const std::string line = "aaa :7000@17000 myself,master - 0 0 3 connected " + slots;
-    EXPECT_FALSE(ParseRedisNodes(line, kAskedRedis, false)) << slots;
+    EXPECT_FALSE(ParseRedisNodes(line, AskedRedis(), false)) << slots;
   }
-  EXPECT_FALSE(ParseRedisNodes("", kAskedRedis, false));
+  EXPECT_FALSE(ParseRedisNodes("", AskedRedis(), false));
 }
 
 TEST(RedisClusterReply, RedirectsToAnotherNode) {
-  const auto moved = ParseRedisRedirect("MOVED 3999 10.0.0.2:6379", kAskedRedis).value();
+  const auto moved = ParseRedisRedirect("MOVED 3999 10.0.0.2:6379", AskedRedis()).value();
   EXPECT_EQ(moved.address, (client::Address{"10.0.0.2", 6379}));
   EXPECT_FALSE(moved.needs_asking);
-  const auto ask = ParseRedisRedirect("ASK 3999 :7001", kAskedRedis).value();
+  const auto ask = ParseRedisRedirect("ASK 3999 :7001", AskedRedis()).value();
   EXPECT_EQ(ask.address, (client::Address{"seed", 7001}));
   EXPECT_TRUE(ask.needs_asking);
-  EXPECT_FALSE(ParseRedisRedirect("CLUSTERDOWN The cluster is down", kAskedRedis));
+  EXPECT_FALSE(ParseRedisRedirect("CLUSTERDOWN The cluster is down", AskedRedis()));
 }
 
 }  // namespace
