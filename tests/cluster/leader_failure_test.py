@@ -1,4 +1,4 @@
-"""Clients of the other nodes see no error when a key leader is killed, and expiry events outlast a restart."""
+"""Clients of the other nodes see no error when a key leader is killed or stopped, and expiry events outlast a restart."""
 
 import json
 import signal
@@ -53,10 +53,11 @@ class LeaderFailureTest(unittest.TestCase):
         cls.cluster = cls.enterClassContext(harness.Cluster(flags=FLAGS, environment=PATIENT))
         assert cls.cluster.nodes[0].ctl("bucket", "create", f"redis:{LINEARIZABLE}", "consistency=linearizable").returncode == harness.OK
 
-    def assert_kill_is_invisible(self, database):
+    def assert_restart_is_invisible(self, database, end):
+        """`end`: ends the process of the node that it is given."""
         leader = leader_of(self.cluster, f"redis:{database}")
         others = [node for node in self.cluster.nodes if node is not leader]
-        workers = [Worker(others[number % 2], database, f"worker{number}") for number in range(4)]
+        workers = [Worker(others[number % 2], database, f"{self.id()}:{number}") for number in range(4)]
 
         def wait_for_progress():
             before = [worker.rounds for worker in workers]
@@ -67,7 +68,7 @@ class LeaderFailureTest(unittest.TestCase):
             worker.start()
         try:
             wait_for_progress()
-            leader.kill()
+            end(leader)
             wait_for_progress()
             leader.restart()
             wait_for_progress()
@@ -80,10 +81,13 @@ class LeaderFailureTest(unittest.TestCase):
         self.assertEqual([int(returned.get(f"{worker.name}:count")) for worker in workers], [3 * worker.rounds for worker in workers])
 
     def test_a_killed_leader_of_an_eventual_database_causes_no_error(self):
-        self.assert_kill_is_invisible(0)
+        self.assert_restart_is_invisible(0, harness.Node.kill)
 
     def test_a_killed_leader_of_a_linearizable_database_causes_no_error(self):
-        self.assert_kill_is_invisible(LINEARIZABLE)
+        self.assert_restart_is_invisible(LINEARIZABLE, harness.Node.kill)
+
+    def test_an_orderly_stop_of_the_leader_of_a_linearizable_database_causes_no_error(self):
+        self.assert_restart_is_invisible(LINEARIZABLE, lambda leader: self.assertEqual(leader.stop(), harness.STOPPED))
 
     def test_a_leader_that_returns_from_an_orderly_stop_can_write_linearizable_keys(self):
         leader = leader_of(self.cluster, f"redis:{LINEARIZABLE}")
