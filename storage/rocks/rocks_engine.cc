@@ -17,6 +17,7 @@
 #include "storage/rocks/rocks_cache.h"
 #include "storage/rocks/rocks_compactor.h"
 #include "storage/rocks/rocks_directory.h"
+#include "storage/rocks/rocks_log_padding.h"
 #include "storage/rocks/rocks_open.h"
 #include "storage/rocks/rocks_options.h"
 #include "storage/rocks/rocks_salvage.h"
@@ -95,11 +96,13 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::Open(const RocksEngineOptions&
                             "least {}",
                             options.memory_limit_bytes, kMemoryLimitBytesMin));
   }
+  std::unique_ptr<rocksdb::Env> env = MakeLogPaddingEnv();
   std::shared_ptr<Watch> watch;
   std::shared_ptr<RocksRecovery> recovery;
   const auto rewriter = std::make_shared<TableRewriter>();
   const auto make_options = [&] {
     RocksOptions rocks = MakeRocksOptions(options.memory_limit_bytes, options.draw, options.sizes);
+    rocks.database.env = env.get();
     rocks.database.create_if_missing = options.create_if_missing;
     for (rocksdb::ColumnFamilyOptions& space : rocks.spaces) {
       space.compaction_filter_factory = rewriter;
@@ -122,6 +125,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::Open(const RocksEngineOptions&
   std::unique_ptr<RocksEngine> engine(new RocksEngine(std::move(mended->families),
                                                       mended->memtables, watch, recovery,
                                                       *std::move(synced), mended->news));
+  engine->env_ = std::move(env);
   if (options.with_compactor) {
     engine->compactor_ =
         std::make_unique<RocksCompactor>(engine->families_.get(), rewriter.get(), recovery.get());

@@ -93,6 +93,7 @@ class RocksEngine final : public Engine {
 
   rocksdb::ColumnFamilyHandle* HandleOf(Space space) const { return families_->Of(space); }
 
+  std::unique_ptr<rocksdb::Env> env_;  // null where nothing is written
   const std::unique_ptr<Families> families_;
   rocksdb::DB* const db_;                            // of families_
   const std::shared_ptr<TokenMemtables> memtables_;  // of Space::kData

@@ -230,7 +230,7 @@ Result<LogFindings> LookAtLogs(const std::string& directory) {
     Result<std::string> bytes = ReadBytes(log, hole.begin, hole.end);
     if (!bytes.has_value()) return std::unexpected(bytes.error());
     const size_t in_block = hole.begin % kLogBlockBytes;
-    if (auto mended = MendBatches(*std::move(bytes), in_block)) {
+    if (auto mended = MendBatches(*std::move(bytes), in_block, hole.to_the_end)) {
       findings.rotted = true;
       findings.doubtful.merge(mended->doubtful);
       findings.changes.push_back({log, hole.begin, std::move(mended->bytes)});

@@ -67,12 +67,14 @@ class Rows final : public rocksdb::WriteBatch::Handler {
 
 }  // namespace
 
-std::optional<MendedBatches> MendBatches(std::string bytes, size_t in_block) {
+std::optional<MendedBatches> MendBatches(std::string bytes, size_t in_block, bool ends_log) {
   MendedBatches mended;
   std::string payload;
   bool open = false;     // a batch whose last fragment is still to come
   bool doubted = false;  // something of it was put right
-  for (size_t at = 0; at < bytes.size();) {
+  // Padding may follow the last batch (storage/rocks/rocks_log_padding.h).
+  const size_t end = ends_log ? bytes.find_last_not_of('\0') + 1 : bytes.size();
+  for (size_t at = 0; at < end;) {
     const size_t left = LeftInBlock(in_block + at);
     if (left < kLogHeaderBytes) {
       at += left;

@@ -22,9 +22,9 @@ struct MendedBatches {
 };
 
 // `bytes`: from the first fragment of a bad batch, `in_block` bytes behind the beginning of a
-// block, to the next sound batch, or to the end of the file. nullopt: more than one byte of a
-// fragment is wrong, or something is missing.
-std::optional<MendedBatches> MendBatches(std::string bytes, size_t in_block);
+// block, to the next sound batch, or to the end of the file if `ends_log`. nullopt: more than one
+// byte of a fragment is wrong, or something is missing.
+std::optional<MendedBatches> MendBatches(std::string bytes, size_t in_block, bool ends_log);
 
 // An empty batch that fills `bytes` bytes which begin `in_block` bytes behind the beginning of a
 // block, so that whoever reads the log comes to what follows. `sequence`: of the next row. Requires

@@ -1,0 +1,18 @@
+// Makes frequent small syncs of the write-ahead log cheaper. A sync of a file that has grown must
+// also write the file system's metadata, so the log is padded with zeros that later records
+// overwrite (docs/internals/decisions/group-commit.md). RocksDB's recovery skips zeros.
+//
+// Padding writes each byte twice, so a log is padded only while its syncs are small. Checkpoints
+// get no padding from an open log. Any thread.
+#pragma once
+
+#include <memory>
+
+#include <rocksdb/env.h>
+
+namespace eddy::storage {
+
+// For DBOptions::env. It must outlive the database.
+std::unique_ptr<rocksdb::Env> MakeLogPaddingEnv();
+
+}  // namespace eddy::storage
