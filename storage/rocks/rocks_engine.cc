@@ -55,6 +55,14 @@ class RocksEngine::Watch final : public rocksdb::EventListener {
     if (status->IsCorruption()) health_.damaged = ToError(*status);
   }
 
+  // These run on the threads that do the work.
+  void OnFlushBegin(rocksdb::DB* /*db*/, const rocksdb::FlushJobInfo& /*info*/) override {
+    CountNothing();
+  }
+  void OnCompactionBegin(rocksdb::DB* /*db*/, const rocksdb::CompactionJobInfo& /*info*/) override {
+    CountNothing();
+  }
+
   // What a read has met.
   void OnReadError(const Error& error) {
     if (error.code != Code::kCorruption) return;

@@ -8,6 +8,8 @@
 #include <cstring>
 #include <new>
 
+#include "base/prefetch.h"
+
 namespace eddy::storage {
 
 namespace {
@@ -23,6 +25,7 @@ constexpr int kStepsMax = 3;
 // Of the stops on one lane one in so many is on the next.
 constexpr uint32_t kStopsPerLane = 4;
 constexpr size_t kLanes = 8;
+constexpr size_t kRowBytesUsual = 4 * kCacheLineBytes;
 
 // Followed in memory by what RocksDB calls an entry: key, sequence number and value.
 struct Row {
@@ -317,7 +320,7 @@ class TokenMemtable::Iterator final : public MemTableRep::Iterator {
   void Next() override {
     row_ = row_->next.load(std::memory_order_acquire);
     // By the time that this row is used up the next one has come from memory.
-    __builtin_prefetch(row_->next.load(std::memory_order_relaxed));
+    Prefetch(row_->next.load(std::memory_order_relaxed), kRowBytesUsual);
   }
   void Prev() override { row_ = row_->previous.load(std::memory_order_acquire); }
   void Seek(const rocksdb::Slice& key, const char* entry) override {
