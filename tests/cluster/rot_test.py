@@ -12,6 +12,11 @@ KEYS = 3000
 MEND_SECONDS = 90
 
 
+def size_without_padding(log):
+    with open(log, "rb") as file:
+        return len(file.read().rstrip(b"\0"))
+
+
 def flip(path, offset):
     with open(path, "r+b") as file:
         file.seek(offset)
@@ -85,8 +90,8 @@ class RotTest(unittest.TestCase):
             self.fill(cluster)
             n1, n2, n3 = cluster.nodes
             n3.kill()
-            logs = sorted(glob.glob(os.path.join(n3.directory, "*.log")), key=os.path.getsize)
-            size = os.path.getsize(logs[-1])
+            logs = sorted(glob.glob(os.path.join(n3.directory, "*.log")), key=size_without_padding)
+            size = size_without_padding(logs[-1])
             self.assertGreater(size, 100_000)
             # One wrong byte is put right, and costs nothing.
             flip(logs[-1], size // 3)
@@ -97,8 +102,8 @@ class RotTest(unittest.TestCase):
 
             self.fill(cluster)
             n3.kill()
-            logs = sorted(glob.glob(os.path.join(n3.directory, "*.log")), key=os.path.getsize)
-            self.assertGreater(os.path.getsize(logs[-1]), 100_000)
+            logs = sorted(glob.glob(os.path.join(n3.directory, "*.log")), key=size_without_padding)
+            self.assertGreater(size_without_padding(logs[-1]), 100_000)
             lose(logs[-1], 10_000)
             n2.stop()
             n3.start()
