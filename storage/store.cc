@@ -460,7 +460,14 @@ Result<std::optional<Store::Stored>> Store::Load(const Place& place, Fetch* fetc
     remembered_since = **since;
     record = *row;
   }
-  if (record.empty()) return Stored();
+  if (record.empty()) {
+    // Scripts and blocking pops name the same absent keys again and again. The misses of plain
+    // reads are not kept, because they would evict records.
+    if (place.space == Space::kData && verb == nullptr && there == nullptr) {
+      cache_.Put(place.key, "", 0);
+    }
+    return Stored();
+  }
   if (place.space == Space::kData && !known) Cache(place.key, record, remembered_since);
   return Stored{record, remembered_since};
 }

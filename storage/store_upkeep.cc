@@ -196,7 +196,7 @@ bool Store::LookAgain(const std::string& key, Fetch* fetch, std::optional<Digest
     return true;
   }
   RecordCache::Found cached;
-  if (cache_.Find(key, &cached) && !cached.is_outline) {
+  if (cache_.Find(key, &cached) && !cached.is_outline && !cached.record.empty()) {
     *sound = RecordDigest(cached.record);
     census_.Forget(key);
     StageRecord(Place{Space::kData, key}, std::string(cached.record), cached.remembered_since,

@@ -22,6 +22,20 @@ TEST_F(StoreCacheTest, ACachedRecordIsFoundWithoutTheEngineAndIsTheOneWrittenLas
               ElementsAre("4 applied io"));
 }
 
+TEST_F(StoreCacheTest, AKeyThatAScriptHasMissedIsKnownAsAbsentUntilItIsWritten) {
+  store_.emplace(&engine_, Lease{kSelf, 0, 1000, 0}, nullptr, 64 * 1024);
+  EXPECT_EQ(store_->Peek(kKey, Tier::kCache), "");
+  engine_.FailCall(MemoryEngine::Call::kGet, 1, kBadDisk);
+  EXPECT_THAT(Brief(Execute(1, ReadVerb{})), ElementsAre("1 applied"));
+
+  const std::string record = EncodeRecord(PeersRecord(1, "a"));
+  std::vector<StoreResult> results;
+  StoreVerb repair{.id = 2, .key = kKey, .action = JoinVerb{record}, .background = true};
+  EXPECT_TRUE(store_->Execute(&repair, Tier::kCache, &results));
+  Settle();
+  EXPECT_EQ(store_->Peek(kKey, Tier::kCache), record);
+}
+
 TEST_F(StoreCacheTest, ARecordThatWasRemovedIsCachedNoMore) {
   store_.emplace(&engine_, Lease{kSelf, 0, 1000, 0}, nullptr, 64 * 1024);
   const std::string record = EncodeRecord(PeersRecord(1, "a"));
