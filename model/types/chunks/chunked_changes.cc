@@ -21,6 +21,18 @@ constexpr size_t kChunksMovedMax = 64;
 // Of elements that the key's own record takes while its list has chunks.
 constexpr size_t kListRootBytes = 4096;
 
+// Whether adding it cannot change how the other siblings of its record count.
+bool CountsByItself(const Sibling& sibling) {
+  return !IsElement(sibling) || HasPosition(sibling) || IsStreamEntry(sibling.field);
+}
+
+void AddToRecordContents(const Contents& more, Contents* contents) {
+  contents->Add(more);
+  contents->until = std::min(contents->until, more.until);
+  contents->written_at = std::max(contents->written_at, more.written_at);
+  contents->last_entry = std::max(contents->last_entry, more.last_entry);
+}
+
 }  // namespace
 
 void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
@@ -30,13 +42,16 @@ void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
   std::vector<size_t> places;
   uint64_t difference = 0;  // zero if members are only renewed
   for (const Sibling& sibling : changes.added) difference += FingerprintOf(sibling);
+  bool only_appends = std::ranges::all_of(changes.added, CountsByItself);
   for (const Dot& dot : changes.dropped) {
     const auto place = std::ranges::lower_bound(record.siblings(), dot, {}, &Sibling::dot);
     places.push_back(static_cast<size_t>(place - record.siblings().begin()));
     difference -= FingerprintOf(*place);
+    only_appends &= !IsElement(*place);
     if (dot.actor != terms_.author.actor) dropped.push_back(dot);
   }
   bytes_added_ += changes.bytes;
+  if (only_appends) AddToRecordContents(ContentsOf(changes.added, terms_.now), &contents);
   const Record before = excerpt.whole() ? Record() : record;
   record.Edit(terms_.author, places, std::move(changes.added));
   if (row == own_row()) {
@@ -45,14 +60,16 @@ void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
     book_->NoteChange();
   }
   changed_uncounted_ |= row != own_row() && !book_->whole();
+  if (only_appends) {
+    if (row != own_row() && book_->whole()) book_->Set(row->first, contents);
+    return;
+  }
   if (excerpt.whole() || book_->order().IsDeferred(row->first)) return Recount(row);
 
   // What was not read counts as it did.
   const Contents after = ContentsOf(record.siblings(), terms_.now);
   contents.Subtract(ContentsOf(before.siblings(), terms_.now));
-  contents.Add(after);
-  contents.until = std::min(contents.until, after.until);
-  contents.written_at = std::max(contents.written_at, after.written_at);
+  AddToRecordContents(after, &contents);
   if (HasSeveralTypes(contents.counts)) return Recount(row);
   book_->Set(row->first, contents);
   if (!book_->ordered()) return;

@@ -314,7 +314,9 @@ void ChunkedKey::Finish(Elements* key) {
 
 std::optional<std::string> ChunkedKey::RunByRanks(std::span<const std::string_view> words,
                                                   uint64_t random) {
-  book_->order().Set("", ByScore(Elements(root().record(), terms_.now)));
+  if (!root_index().by_score)
+    root_index_->by_score = ByScore(Elements(root().record(), terms_.now));
+  book_->order().Set("", *root_index().by_score);
   OrderedKey ordered{book_->order()};
   std::string reply;
   for (;;) {

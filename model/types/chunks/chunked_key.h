@@ -142,6 +142,7 @@ class ChunkedKey {
     std::vector<uint64_t> names;  // the hashes of those that have one, by place
     std::vector<Seen> ends;       // of a list: the first and the last
     uint64_t renewals = 0;  // by how much the fingerprints of its elements exceed their states
+    std::optional<std::vector<Ranked>> by_score;  // once a command has needed ranks
   };
   struct Changes {
     std::vector<lattice::Dot> dropped = {};
@@ -210,6 +211,7 @@ class ChunkedKey {
   std::optional<std::string> RunOnEntries(std::span<const std::string_view> words, uint64_t random);
   // Requires that its chunks are here.
   void GatherEntries(const StreamRange& range, std::vector<Seen>* seen);
+  void GatherLastEntry(std::vector<Seen>* seen);
   Rows::value_type* PlaceOfEntry(StreamId id, const ChangesOf& changes);
   // Of its pending entries (chunked_pending.cc). The siblings that these chunks, which are here,
   // and the key's own record hold, by field and dot.

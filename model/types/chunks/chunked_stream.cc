@@ -2,6 +2,7 @@
 // on what is pending, so it is run to find out, and again with those that it has asked for.
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 
 #include <fmt/format.h>
 
@@ -58,6 +59,7 @@ std::optional<std::string> ChunkedKey::RunOnEntries(std::span<const std::string_
 }
 
 void ChunkedKey::GatherEntries(const StreamRange& range, std::vector<Seen>* seen) {
+  if (range == kLastEntry) return GatherLastEntry(seen);
   std::vector<Seen> within;
   const auto take = [&](Rows::value_type* row) {
     for (const lattice::Sibling& sibling : row->second.record().siblings()) {
@@ -75,6 +77,24 @@ void ChunkedKey::GatherEntries(const StreamRange& range, std::vector<Seen>* seen
                            : a.sibling->field < b.sibling->field;
   });
   seen->insert(seen->end(), within.begin(), end);
+}
+
+void ChunkedKey::GatherLastEntry(std::vector<Seen>* seen) {
+  std::optional<Seen> last;
+  StreamId last_id;
+  const auto take = [&](Rows::value_type* row) {
+    if (row->second.contents.last_entry < last_id) return;
+    // Entries are mostly in the order of their dots.
+    for (const auto& sibling : std::views::reverse(row->second.record().siblings())) {
+      if (!IsStreamEntry(sibling.field) || (last && sibling.field <= last->sibling->field))
+        continue;
+      last = Seen{&sibling, row};
+      last_id = IdOfEntry(sibling.field);
+    }
+  };
+  for (const std::string& chunk : book_->ChunksOf(kLastEntry)) take(RowOf(chunk));
+  take(own_row());
+  if (last) seen->push_back(*last);
 }
 
 ChunkedKey::Rows::value_type* ChunkedKey::PlaceOfEntry(StreamId id, const ChangesOf& changes) {
