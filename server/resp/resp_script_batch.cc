@@ -57,11 +57,13 @@ void BringOneByOne(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch, s
 
 RespSteps BringBatch(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch) {
   if (batch->scripts.size() == 1) co_return BringOneByOne(std::move(way), std::move(batch), 0, {});
-  RespProgram program = batch->program;
-  program.commands = batch->scripts;
   std::vector<std::string> keys;
   for (const auto& named : batch->keys) keys.insert(keys.end(), named.begin(), named.end());
-  const auto replies = co_await way.Ask(RespRequestOf(program, keys));
+  // Each script carries its source, so they are lent instead of copied.
+  std::swap(batch->program.commands, batch->scripts);
+  wire::ClientRequest request = RespRequestOf(batch->program, keys);
+  std::swap(batch->program.commands, batch->scripts);
+  const auto replies = co_await way.Ask(std::move(request));
   const wire::ClientReply& reply = replies[0];
   // Nothing was done, for a reason that may lie with one of them, or with their number.
   const bool is_refused =
