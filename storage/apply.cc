@@ -164,9 +164,13 @@ VotedChange AsItIs(const Voted& before) {
 // No request can have changed the key before.
 bool IsUnwritten(const Voted& key) { return key.accepted.round.number == 0 && key.record.empty(); }
 
+// What a key has been asked before it got a list is in none.
+Outcomes FirstOutcomes(const Voted& key, WallTime now) {
+  return Outcomes(IsUnwritten(key) ? WallTime() : now);
+}
+
 std::string WithOutcome(const Voted& before, Outcome outcome, uint64_t done_below) {
-  // What a key has been asked before it got a list is in none.
-  const Outcomes none(IsUnwritten(before) ? WallTime() : outcome.at);
+  const Outcomes none = FirstOutcomes(before, outcome.at);
   Outcomes noted =
       before.outcomes.empty() ? none : Outcomes::Decode(before.outcomes).value_or(none);
   noted.Add(std::move(outcome), done_below);
@@ -185,8 +189,12 @@ Result<VotedChange> Hold(EditVerb* edit, const HoldWords& hold, const Voted& bef
     before.holder == hold.transaction ? answer.Status("OK") : answer.Bulk(before.holder);
     return change;
   }
-  if (!hold.command.IsNone()) {
-    const auto done = ReplyToCommand(before.outcomes, hold.command, hold.repeated, edit->terms.now);
+  Result<Outcomes> outcomes = hold.commands.empty() || before.outcomes.empty()
+                                  ? FirstOutcomes(before, hold.now)
+                                  : Outcomes::Decode(before.outcomes);
+  if (!outcomes.has_value()) return std::unexpected(outcomes.error());
+  for (const HoldWords::Command& command : hold.commands) {
+    const auto done = outcomes->ReplyTo(command.id, command.repeated, edit->terms.now);
     if (!done.has_value() || done->has_value()) {
       answer.Integer(done.has_value() ? 1 : 0);
       if (done.has_value()) answer.Bulk(**done);
@@ -210,15 +218,15 @@ Result<VotedChange> Hold(EditVerb* edit, const HoldWords& hold, const Voted& bef
   }
   change.holder = hold.transaction;
   change.held = *std::move(held);
-  if (!hold.command.IsNone()) {
-    change.outcomes = WithOutcome(before,
-                                  {.request = hold.command,
-                                   .at = hold.now,
-                                   .reply = std::string(hold.reply),
-                                   .state = StateOfCommand(hold.repeated),
-                                   .tentative = true},
-                                  hold.done_below);
+  for (const HoldWords::Command& command : hold.commands) {
+    outcomes->Add({.request = command.id,
+                   .at = hold.now,
+                   .reply = std::string(command.reply),
+                   .state = StateOfCommand(command.repeated),
+                   .tentative = true},
+                  command.done_below);
   }
+  if (!hold.commands.empty()) change.outcomes = outcomes->Encode();
   answer.Status("OK");
   return change;
 }

@@ -37,15 +37,15 @@ std::string PackHold(const HoldWords& hold) {
   const std::string_view name = kHolds[static_cast<size_t>(hold.mode)];
   const std::string now = std::to_string(hold.now.time_since_epoch().count());
   std::vector<std::string_view> words{name, hold.transaction, hold.version, now, hold.words};
-  std::string command;
-  if (!hold.command.IsNone()) {
-    AppendU64(&command, hold.command.client);
-    AppendVarint(&command, hold.command.sequence);
-    AppendVarint(&command, hold.done_below);
-    AppendVarint(&command, hold.repeated ? 1 : 0);
-    AppendBytes(&command, hold.reply);
-    words.emplace_back(command);
+  std::string commands;
+  for (const HoldWords::Command& command : hold.commands) {
+    AppendU64(&commands, command.id.client);
+    AppendVarint(&commands, command.id.sequence);
+    AppendVarint(&commands, command.done_below);
+    AppendVarint(&commands, command.repeated ? 1 : 0);
+    AppendBytes(&commands, command.reply);
   }
+  if (!commands.empty()) words.emplace_back(commands);
   return PackWords(words);
 }
 
@@ -74,11 +74,14 @@ std::optional<HoldWords> HoldIn(std::span<const std::string_view> words) {
                  static_cast<HoldWords::Mode>(name - kHolds.begin())};
   if (words.size() == 5) return hold;
   ByteReader reader(words[5]);
-  hold.command = {reader.U64(), reader.Varint()};
-  hold.done_below = reader.Varint();
-  hold.repeated = reader.Varint() != 0;
-  hold.reply = reader.Bytes();
-  return reader.AtEnd() ? std::optional(hold) : std::nullopt;
+  while (reader.ok() && !reader.AtEnd()) {
+    hold.commands.push_back({.id = {reader.U64(), reader.Varint()},
+                             .done_below = reader.Varint(),
+                             .repeated = reader.Varint() != 0,
+                             .reply = reader.Bytes()});
+  }
+  if (!reader.ok()) return std::nullopt;
+  return hold;
 }
 
 std::optional<SettleWords> SettleIn(std::span<const std::string_view> words) {

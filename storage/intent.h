@@ -8,6 +8,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/ids.h"
 #include "base/time.h"
@@ -18,8 +19,9 @@ namespace eddy::storage {
 // what `words` make of it at `now`.
 //
 // Answers a status where it is held, the holder as a string where that is another one, and null
-// where the key has another version. If `command` has taken effect before, it holds nothing, and
-// answers the integer 1 followed by the recorded reply as a string, or 0 if that is unknown.
+// where the key has another version. If one of `commands` has taken effect before, it holds
+// nothing, and answers the integer 1 followed by the recorded reply as a string, or 0 if that is
+// unknown.
 struct HoldWords {
   // The store runs only the first. The others are for a key with chunks, and its leader runs them.
   enum class Mode : uint8_t {
@@ -27,18 +29,21 @@ struct HoldWords {
     kChunks,
     kTrial,  // holds nothing, and answers the list of the commands' replies instead of a status
   };
+  // A command that may be resent (wire::CommandId). `reply` is recorded as its outcome if the
+  // transaction commits.
+  struct Command {
+    RequestId id;
+    uint64_t done_below = 0;
+    bool repeated = false;
+    std::string_view reply = {};
+  };
 
   std::string_view transaction;
   std::string_view version;
   WallTime now;
   std::string_view words;  // packed
   Mode mode = Mode::kRecord;
-  // Not none: the command that the transaction serves (wire::CommandId). `reply` is recorded as
-  // its outcome if the transaction commits.
-  RequestId command = {};
-  uint64_t done_below = 0;
-  bool repeated = false;
-  std::string_view reply = {};
+  std::vector<Command> commands = {};  // those that the transaction serves, each once
 };
 // Lets it go, unless another one holds it: as it is, or as it was to become. Answers a status.
 struct SettleWords {

@@ -112,8 +112,21 @@ void Outcomes::Add(Outcome outcome, uint64_t done_below) {
 }
 
 void Outcomes::Settle(bool committed) {
-  if (kept_.empty() || !std::exchange(kept_.back().tentative, false)) return;
-  if (!committed) kept_.pop_back();
+  if (!committed) std::erase_if(kept_, [](const Outcome& each) { return each.tentative; });
+  for (Outcome& each : kept_) each.tentative = false;
+}
+
+Result<std::optional<std::string>> Outcomes::ReplyTo(RequestId command, bool repeated,
+                                                     WallTime now) const {
+  const Outcome* const done = Find(command);
+  if (done != nullptr && !done->reply.empty()) return done->reply;
+  if (done != nullptr) {
+    return Fail(Code::kUnknownOutcome, "the command took effect, but its reply was not kept");
+  }
+  if (!repeated || !MayHaveEvicted(now)) return std::nullopt;
+  return Fail(
+      Code::kUnknownOutcome,
+      "the key's previous leader may have run the command; read the key before you repeat it");
 }
 
 Result<std::optional<std::string>> ReplyToCommand(std::string_view outcomes, RequestId command,
@@ -121,15 +134,7 @@ Result<std::optional<std::string>> ReplyToCommand(std::string_view outcomes, Req
   if (!Outcomes::HasCommands(outcomes)) return std::nullopt;
   const Result<Outcomes> list = Outcomes::Decode(outcomes);
   if (!list.has_value()) return std::unexpected(list.error());
-  const Outcome* const done = list->Find(command);
-  if (done != nullptr && !done->reply.empty()) return done->reply;
-  if (done != nullptr) {
-    return Fail(Code::kUnknownOutcome, "the command took effect, but its reply was not kept");
-  }
-  if (!repeated || !list->MayHaveEvicted(now)) return std::nullopt;
-  return Fail(
-      Code::kUnknownOutcome,
-      "the key's previous leader may have run the command; read the key before you repeat it");
+  return list->ReplyTo(command, repeated, now);
 }
 
 }  // namespace eddy::storage

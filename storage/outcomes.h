@@ -69,9 +69,13 @@ class Outcomes {
   bool MayHaveForgotten(WallTime sent_at, WallTime now) const;
   // Likewise, for a command that is being resent.
   bool MayHaveEvicted(WallTime now) const;
+  // nullopt: the command has not taken effect. kUnknownOutcome where the list cannot tell, or lacks
+  // the reply. `repeated`: it was resent.
+  [[nodiscard]] Result<std::optional<std::string>> ReplyTo(RequestId command, bool repeated,
+                                                           WallTime now) const;
   // `done_below`: the same client has the answers of all requests with a lesser sequence.
   void Add(Outcome outcome, uint64_t done_below);
-  // Keeps or drops the tentative outcome, if there is one.
+  // Keeps or drops the tentative outcomes.
   void Settle(bool committed);
 
  private:
@@ -82,8 +86,7 @@ class Outcomes {
   std::vector<Outcome> kept_;        // oldest first
 };
 
-// The reply that the encoded list has for a command; nullopt: the command has not taken effect.
-// kUnknownOutcome where the list cannot tell, or lacks the reply. `repeated`: it was resent.
+// Outcomes::ReplyTo, of an encoded list.
 [[nodiscard]] Result<std::optional<std::string>> ReplyToCommand(std::string_view outcomes,
                                                                 RequestId command, bool repeated,
                                                                 WallTime now);

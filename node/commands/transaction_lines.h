@@ -3,6 +3,7 @@
 // it: a transaction may begin before its turn. Part of the node, on its thread.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -13,15 +14,38 @@
 #include <utility>
 #include <vector>
 
+#include "base/time.h"
+
 namespace eddy::node {
 
 class TransactionLines {
  public:
+  enum class Advice : uint8_t { kWait, kBegin, kRefuse };
+
   // True: it is the transaction's turn.
-  bool Enter(const std::string& key, uint64_t transaction) {
+  bool Enter(MonotonicTime now, const std::string& key, uint64_t transaction) {
     const auto line = lines_.try_emplace(key).first;
-    places_[transaction] = {line, line->second.insert(line->second.end(), transaction)};
-    return line->second.size() == 1;
+    std::list<uint64_t>& ids = line->second.ids;
+    places_[transaction] = {line, ids.insert(ids.end(), transaction), now};
+    return ids.size() == 1;
+  }
+  // The transaction has shown that its line is not stuck.
+  void NoteProgress(MonotonicTime now, uint64_t transaction) {
+    const auto place = places_.find(transaction);
+    if (place != places_.end()) place->second.line->second.progress_at = now;
+  }
+  // For a transaction that has not begun. If its line has made no progress for a quarter of its
+  // time, the first one may be stuck on a key that this one does not need. In a line that is only
+  // long, beginning would cause conflicts, and beginning late an unknown outcome.
+  Advice Advise(MonotonicTime now, uint64_t transaction, MonotonicTime deadline) const {
+    const auto found = places_.find(transaction);
+    if (found == places_.end()) return Advice::kBegin;
+    const Place& place = found->second;
+    const auto quarter = (deadline - place.since) / 4;
+    if (now >= std::max(place.since, place.line->second.progress_at) + quarter) {
+      return Advice::kBegin;
+    }
+    return now < deadline - quarter ? Advice::kWait : Advice::kRefuse;
   }
   // The transaction has ended, and this operation releases its keys. It takes over its place.
   void Replace(uint64_t transaction, uint64_t finish) {
@@ -34,11 +58,11 @@ class TransactionLines {
   uint64_t Leave(uint64_t id) {
     const auto place = places_.extract(id);
     if (place.empty()) return 0;
-    const auto [line, entry] = place.mapped();
-    const bool was_first = entry == line->second.begin();
-    line->second.erase(entry);
-    if (!line->second.empty()) return was_first ? line->second.front() : 0;
-    lines_.erase(line);
+    std::list<uint64_t>& ids = place.mapped().line->second.ids;
+    const bool was_first = place.mapped().entry == ids.begin();
+    ids.erase(place.mapped().entry);
+    if (!ids.empty()) return was_first ? ids.front() : 0;
+    lines_.erase(place.mapped().line);
     return 0;
   }
   // Those that wait behind the transaction, in their order, and so many at most.
@@ -46,8 +70,8 @@ class TransactionLines {
     std::vector<uint64_t> behind;
     const auto place = places_.find(transaction);
     if (place == places_.end()) return behind;
-    const auto& [line, entry] = place->second;
-    for (auto next = std::next(entry); next != line->second.end() && behind.size() < most; ++next) {
+    const auto end = place->second.line->second.ids.end();
+    for (auto next = std::next(place->second.entry); next != end && behind.size() < most; ++next) {
       behind.push_back(*next);
     }
     return behind;
@@ -55,17 +79,22 @@ class TransactionLines {
   // Ends the line if it is this transaction's turn, and returns all that were in it.
   std::list<uint64_t> Dissolve(uint64_t transaction) {
     const auto place = places_.find(transaction);
-    if (place == places_.end() || place->second.line->second.front() != transaction) return {};
-    std::list<uint64_t> all = std::move(lines_.extract(place->second.line).mapped());
+    if (place == places_.end() || place->second.line->second.ids.front() != transaction) return {};
+    std::list<uint64_t> all = std::move(lines_.extract(place->second.line).mapped().ids);
     for (const uint64_t id : all) places_.erase(id);
     return all;
   }
 
  private:
-  using Lines = std::map<std::string, std::list<uint64_t>, std::less<>>;  // by encoded key
+  struct Line {
+    std::list<uint64_t> ids;
+    MonotonicTime progress_at = MonotonicTime::min();
+  };
+  using Lines = std::map<std::string, Line, std::less<>>;  // by encoded key
   struct Place {
     Lines::iterator line;
     std::list<uint64_t>::iterator entry;
+    MonotonicTime since;
   };
 
   Lines lines_;

@@ -13,7 +13,6 @@
 #include "node/commands/finish_op.h"
 #include "ring/token.h"
 #include "storage/chunk_log.h"
-#include "storage/intent.h"
 #include "storage/key.h"
 #include "storage/outcomes.h"
 
@@ -75,10 +74,10 @@ Status TransactionOp::AddKey(std::string_view name) {
 }
 
 bool TransactionOp::MayGroup() const {
-  // A lock records the reply to one resendable command. Keys of other buckets have different
-  // replicas, so one that is unavailable would hold up programs that do not need it.
+  // Keys of other buckets have different replicas, so one that is unavailable would hold up
+  // programs that do not need it.
   return grouping_ == Grouping::kOpen && tries_ == 0 && !across_buckets_ &&
-         !coordination_.origin.command && coordination_.bucket.starts_with(ring::kTogetherPrefix);
+         coordination_.bucket.starts_with(ring::kTogetherPrefix);
 }
 
 bool TransactionOp::Lead(TransactionOp* follower) {
@@ -88,8 +87,16 @@ bool TransactionOp::Lead(TransactionOp* follower) {
       follower->coordination_.deadline < coordination_.deadline) {
     return false;
   }
+  // A resend looks for its outcome in its own first key, and must come after its first try.
+  const wire::CommandId& command = follower->coordination_.origin.command;
+  const auto is_same = [&](const Follower& other) { return other.command.id == command.id; };
+  if (command &&
+      (follower->keys_.front().name != keys_.front().name ||
+       coordination_.origin.command.id == command.id || std::ranges::any_of(followers_, is_same))) {
+    return false;
+  }
   if (followers_.empty()) own_keys_ = keys_.size();
-  followers_.push_back(follower->id());
+  followers_.push_back({.id = follower->id(), .command = command});
   followers_bytes_ = bytes;
   follower->grouping_ = Grouping::kFollows;
   for (const Key& key : follower->keys_) {
@@ -98,9 +105,24 @@ bool TransactionOp::Lead(TransactionOp* follower) {
   return true;
 }
 
-std::vector<uint64_t> TransactionOp::DropFollowers() {
+std::vector<TransactionOp::Follower> TransactionOp::DropFollowers() {
   for (; keys_.size() > own_keys_; keys_.pop_back()) places_.erase(keys_.back().name);
   return std::exchange(followers_, {});
+}
+
+std::vector<storage::HoldWords::Command> TransactionOp::Commands() const {
+  std::vector<storage::HoldWords::Command> commands;
+  const auto add = [&](const wire::CommandId& command, std::string_view reply) {
+    if (!command) return;
+    commands.push_back(
+        {.id = command.id,
+         .done_below = command.done_below,
+         .repeated = command.repeated,
+         .reply = reply.size() <= storage::Outcomes::kCommandReplyBytesMax ? reply : ""});
+  };
+  add(coordination_.origin.command, output_.reply);
+  for (const Follower& follower : followers_) add(follower.command, follower.output.reply);
+  return commands;
 }
 
 void TransactionOp::Begin(std::string record, WallTime now) {
@@ -157,10 +179,11 @@ void TransactionOp::Ran(const std::map<std::string, std::string>& words, Program
   for (const auto& [name, of_key] : words) keys_[places_.at(name)].words = of_key;
   // The first key records the outcome of a command. One that was resent needs that even if it
   // writes nothing now, because its first try may have.
-  const wire::CommandId& command = coordination_.origin.command;
-  expects_writes_ = !words.empty() || command.repeated;
+  const auto commands = Commands();
+  expects_writes_ =
+      !words.empty() || std::ranges::any_of(commands, &storage::HoldWords::Command::repeated);
   if (!expects_writes_) return Enter(Phase::kLookingAgain);
-  if (command && keys_.front().words.empty()) keys_.front().words = types::PackEdits({});
+  if (!commands.empty() && keys_.front().words.empty()) keys_.front().words = types::PackEdits({});
   Enter(made_ == Step::kDone ? Phase::kHolding : Phase::kMaking);
 }
 
@@ -192,19 +215,12 @@ Ask TransactionOp::AskOf(size_t place) const {
   if (phase_ != Phase::kHolding) {
     return {place, LookAt(key.bucket, key.client_key, phase_ == Phase::kLookingAgain), tries_};
   }
-  const wire::CommandId command = place == 0 ? coordination_.origin.command : wire::CommandId();
-  const storage::HoldWords hold{
-      .transaction = record_,
-      .version = key.version,
-      .now = now_,
-      .words = key.words,
-      .mode = key.trial ? Mode::kChunks : Mode::kRecord,
-      .command = command.id,
-      .done_below = command.done_below,
-      .repeated = command.repeated,
-      .reply = output_.reply.size() <= storage::Outcomes::kCommandReplyBytesMax
-                   ? std::string_view(output_.reply)
-                   : ""};
+  storage::HoldWords hold{.transaction = record_,
+                          .version = key.version,
+                          .now = now_,
+                          .words = key.words,
+                          .mode = key.trial ? Mode::kChunks : Mode::kRecord};
+  if (place == 0) hold.commands = Commands();
   return {place, EditOf(key.bucket, key.client_key, storage::PackHold(hold)), tries_};
 }
 
@@ -254,6 +270,9 @@ std::vector<Ask> TransactionOp::TakeAsks(MonotonicTime now) {
 void TransactionOp::EndPhase() {
   switch (phase_) {
     case Phase::kLooking:
+      // The run that found more keys may have guessed replies too. Trying those now saves a run.
+      Enter(Phase::kTrying);
+      break;
     case Phase::kCopying:
       phase_ = Phase::kRunning;
       break;
@@ -364,7 +383,10 @@ void TransactionOp::AnsweredByKey(MonotonicTime now, size_t place, wire::ClientR
     conflict_ |= !key.trial->Learn(reply.result);
   } else if (phase_ == Phase::kHolding) {
     conflict_ |= value->kind != types::ReplyKind::kStatus;
-    if (value->kind == types::ReplyKind::kInteger) recorded_ = RecordedIn(reply);
+    if (value->kind != types::ReplyKind::kInteger) return;
+    // The answer does not say which command of a group it is about, so each has to ask alone.
+    if (!followers_.empty()) return Refuse({Code::kBusy, "a command was resent; try again"});
+    recorded_ = RecordedIn(reply);
   } else if (value->kind != types::ReplyKind::kStatus) {
     conflict_ |= storage::VersionAt(value->text) != key.version;
   } else if (value->text > record_) {

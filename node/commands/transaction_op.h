@@ -29,6 +29,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -38,6 +39,7 @@
 #include "node/commands/key_trial.h"
 #include "node/operation.h"
 #include "node/program.h"
+#include "storage/intent.h"
 
 namespace eddy::node {
 
@@ -60,6 +62,11 @@ class TransactionOp {
     std::optional<KeyTrial> trial = {};
     std::string version = {};  // storage::VersionAt, of `record` as it was seen
     bool is_copied = false;    // `record` has been asked for with all elements
+  };
+  struct Follower {
+    uint64_t id = 0;
+    wire::CommandId command;
+    ProgramOutput output = {};  // of this try
   };
   enum class Phase : uint8_t {
     kLooking,
@@ -98,12 +105,14 @@ class TransactionOp {
   // Group commit. A follower does nothing itself: its program runs after this one's in the same
   // try, and has the same outcome. False: the two cannot share a try.
   bool Lead(TransactionOp* follower);
-  const std::vector<uint64_t>& followers() const { return followers_; }
+  std::span<Follower> followers() { return followers_; }
   bool follows() const { return grouping_ == Grouping::kFollows; }
   // After a try that has written nothing: gives up its followers and their keys. Each of them is
-  // then to be told to GoAlone.
-  std::vector<uint64_t> DropFollowers();
-  void GoAlone() { grouping_ = Grouping::kAlone; }
+  // then to be told to StopFollowing.
+  std::vector<Follower> DropFollowers();
+  void StopFollowing(bool may_regroup) {
+    grouping_ = may_regroup ? Grouping::kOpen : Grouping::kAlone;
+  }
 
   // Whether it may well change something, so that its record is made while it looks; otherwise it
   // is made when it is needed, and who only reads leaves none.
@@ -153,6 +162,8 @@ class TransactionOp {
   enum class Grouping : uint8_t { kOpen, kFollows, kAlone };
 
   bool MayGroup() const;
+  // What its first key is to record, for itself and its followers. Borrowed.
+  std::vector<storage::HoldWords::Command> Commands() const;
   // Whether the key takes part in this phase.
   bool IsOfPhase(const Key& key) const;
   void Enter(Phase phase);
@@ -175,7 +186,7 @@ class TransactionOp {
   size_t seen_bytes_ = 0;
 
   Grouping grouping_ = Grouping::kOpen;
-  std::vector<uint64_t> followers_;
+  std::vector<Follower> followers_;
   size_t own_keys_ = 0;         // the first of keys_, while it has followers
   size_t followers_bytes_ = 0;  // of their programs
 

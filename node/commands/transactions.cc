@@ -116,11 +116,9 @@ void Transactions::Begin(OpContext& context, EditQueue::Edit&& edit,
   transaction.ExpectWrites(!across_buckets || SomeStepWrites(transaction.program()));
   node_.operations.recent().Begin(edit.coordination.origin.request, transaction.id(), {}, true);
   TransactionOp& inserted = running_.Insert(std::move(transaction));
-  if (across_buckets || lines_.Enter(edit.coordination.key, inserted.id())) {
-    return Try(context, inserted);
+  if (across_buckets || lines_.Enter(context.now.monotonic, edit.coordination.key, inserted.id())) {
+    Try(context, inserted);
   }
-  // The one before it may be stuck on a key that this one does not need.
-  inserted.PauseUntil(context.now.monotonic + context.Left(edit.coordination.deadline) / 4);
 }
 
 void Transactions::BeginIfWaiting(OpContext& context, uint64_t id) {
@@ -130,6 +128,21 @@ void Transactions::BeginIfWaiting(OpContext& context, uint64_t id) {
     if (TransactionOp* const follower = running_.Find(behind)) transaction->Lead(follower);
   }
   Try(context, *transaction);
+}
+
+void Transactions::ReviewWaiting(OpContext& context, TransactionOp& transaction) {
+  using Advice = TransactionLines::Advice;
+  const uint64_t id = transaction.id();
+  const Advice advice =
+      lines_.Advise(context.now.monotonic, id, transaction.coordination().deadline);
+  if (advice == Advice::kWait) return;
+  if (advice == Advice::kBegin) return BeginIfWaiting(context, id);
+  context.counters.Add(Count::kRefusedBusy);
+  const Error busy{Code::kBusy,
+                   "nothing written: too many transactions wait for its first key; try again"};
+  Answer(context, transaction, {.error = busy}, false);
+  running_.Erase(id);
+  BeginIfWaiting(context, lines_.Leave(id));
 }
 
 bool Transactions::AddOrigin(uint64_t id, const Origin& origin) {
@@ -239,20 +252,21 @@ void Transactions::RunProgram(OpContext& context, TransactionOp& transaction) {
                       "them in one transaction or script"});
 }
 
-bool Transactions::RunFollowers(const TransactionOp& transaction, const ProgramOutput& own,
+bool Transactions::RunFollowers(TransactionOp& transaction, const ProgramOutput& own,
                                 types::Overlay* overlay) {
   Duration took = own.took;
   size_t reply_bytes = own.reply.size();
-  for (const uint64_t id : transaction.followers()) {
+  for (TransactionOp::Follower& follower : transaction.followers()) {
     if (took > kFollowersTimeMax || reply_bytes > kFollowersReplyBytesMax) return false;
-    TransactionOp& follower = *running_.Find(id);
-    overlay->set_seed(Hash64(transaction.record(), id));
-    follower.output() = executor_.programs().runner()(
-        {.program = follower.program(), .keys = overlay, .now = transaction.now()});
+    overlay->set_seed(Hash64(transaction.record(), follower.id));
+    follower.output =
+        executor_.programs().runner()({.program = running_.Find(follower.id)->program(),
+                                       .keys = overlay,
+                                       .now = transaction.now()});
     // That has undone the others too.
     if (overlay->taken_back()) return false;
-    took += follower.output().took;
-    reply_bytes += follower.output().reply.size();
+    took += follower.output.took;
+    reply_bytes += follower.output.reply.size();
   }
   return true;
 }
@@ -268,9 +282,15 @@ void Transactions::End(OpContext& context, TransactionOp& transaction) {
   }
   const std::optional<wire::ClientReply>& reply = transaction.reply();
   const bool has_failed = !reply || (reply->error && reply->error->code != Code::kUnknownOutcome);
-  // The failure of a group may be due to only one of its programs, so each gets a try of its own.
   const bool splits = has_failed && !transaction.followers().empty();
-  if (splits) Split(now, transaction);
+  if (splits || !has_failed) lines_.NoteProgress(now, transaction.id());
+  if (splits) {
+    // An error may be due to only one of the programs, so each gets a try of its own. After a mere
+    // conflict only the first goes alone, or the line could not catch up.
+    for (const TransactionOp::Follower& follower : transaction.DropFollowers()) {
+      running_.Find(follower.id)->StopFollowing(/*may_regroup=*/!reply);
+    }
+  }
   if (!reply || splits) {
     // Two that pause alike would meet again.
     constexpr uint32_t kDoublings = 6;
@@ -278,8 +298,9 @@ void Transactions::End(OpContext& context, TransactionOp& transaction) {
     return transaction.PauseUntil(now + Duration(node_.random.Below(most)));
   }
   Answer(context, transaction, *reply, transaction.committed());
-  for (const uint64_t id : transaction.followers()) {
+  for (auto& [id, command, output] : transaction.followers()) {
     TransactionOp& follower = *running_.Find(id);
+    follower.output() = std::move(output);
     wire::ClientReply its{.error = reply->error,
                           .needed = reply->needed,
                           .answered = reply->answered,
@@ -294,15 +315,6 @@ void Transactions::End(OpContext& context, TransactionOp& transaction) {
   const bool holds_keys = finisher != finishers_.end() && !transaction.HeldKeys().empty();
   running_.Erase(id);
   holds_keys ? lines_.Replace(id, finisher->second) : BeginIfWaiting(context, lines_.Leave(id));
-}
-
-void Transactions::Split(MonotonicTime now, TransactionOp& group) {
-  const bool is_line_dissolved = lines_.Behind(group.id(), 1).empty();
-  for (const uint64_t id : group.DropFollowers()) {
-    TransactionOp& follower = *running_.Find(id);
-    follower.GoAlone();
-    if (is_line_dissolved) follower.PauseUntil(now);
-  }
 }
 
 void Transactions::Answer(OpContext& context, TransactionOp& transaction,
@@ -390,7 +402,9 @@ void Transactions::Tick(OpContext& context) {
   for (const uint64_t id : running_.Ids()) {
     TransactionOp* const transaction = running_.Find(id);
     if (transaction == nullptr || transaction->follows()) continue;
-    if (!transaction->again_at()) {
+    if (transaction->tries() == 0) {
+      ReviewWaiting(context, *transaction);
+    } else if (!transaction->again_at()) {
       GoOn(context, *transaction);
     } else if (now >= *transaction->again_at()) {
       Try(context, *transaction);

@@ -52,14 +52,13 @@ class Transactions {
   Status AddKey(TransactionOp& transaction, std::string_view name) const;
   // Does nothing unless it is a transaction that waits in line.
   void BeginIfWaiting(OpContext& context, uint64_t id);
+  void ReviewWaiting(OpContext& context, TransactionOp& transaction);
   void Try(OpContext& context, TransactionOp& transaction);
   void GoOn(OpContext& context, TransactionOp& transaction);
   void RunProgram(OpContext& context, TransactionOp& transaction);
   // After the transaction's own program. False: they cannot all run in this try.
-  bool RunFollowers(const TransactionOp& transaction, const ProgramOutput& own,
-                    types::Overlay* overlay);
+  bool RunFollowers(TransactionOp& transaction, const ProgramOutput& own, types::Overlay* overlay);
   void End(OpContext& context, TransactionOp& transaction);
-  void Split(MonotonicTime now, TransactionOp& group);
   void Answer(OpContext& context, TransactionOp& transaction, const wire::ClientReply& reply,
               bool committed);
   void Finish(OpContext& context, FinishOp&& finish);

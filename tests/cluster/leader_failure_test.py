@@ -1,5 +1,6 @@
 """Clients of the other nodes see no error when a key leader is killed or stopped, and expiry events outlast a restart."""
 
+import concurrent.futures
 import json
 import signal
 import threading
@@ -13,6 +14,7 @@ LINEARIZABLE = 5
 SECONDS = 90
 FLAGS = ("--standalone-port", str(STANDALONE))
 PATIENT = {"EDDY_LIMITS_DEADLINE_MS": "30000"}
+COUNT_BOTH = "redis.call('INCR', KEYS[2]) return redis.call('INCR', KEYS[1])"
 TAKE = "local job = redis.call('LMOVE', KEYS[1], KEYS[2], 'LEFT', 'RIGHT') redis.call('INCR', KEYS[3]) return job"
 
 
@@ -88,6 +90,28 @@ class LeaderFailureTest(unittest.TestCase):
 
     def test_an_orderly_stop_of_the_leader_of_a_linearizable_database_causes_no_error(self):
         self.assert_restart_is_invisible(LINEARIZABLE, lambda leader: self.assertEqual(leader.stop(), harness.STOPPED))
+
+    def test_forwarded_scripts_that_share_a_linearizable_commit_run_once_when_the_leader_is_killed(self):
+        leader = leader_of(self.cluster, f"redis:{LINEARIZABLE}")
+        others = [node for node in self.cluster.nodes if node is not leader]
+        counts, stopping = [], threading.Event()
+
+        def count(node):
+            client = redis.Redis(node.address, STANDALONE, LINEARIZABLE, socket_timeout=SECONDS)
+            while not stopping.is_set():
+                counts.append(client.eval(COUNT_BOTH, 2, "shared:count", "shared:copy"))
+
+        with concurrent.futures.ThreadPoolExecutor(16) as pool:
+            clients = [pool.submit(count, node) for node in others * 8]
+            try:
+                for step in (leader.kill, leader.restart, stopping.set):
+                    enough = len(counts) + 200
+                    wait_until(lambda: len(counts) > enough or any(client.done() for client in clients), "the scripts", SECONDS)
+                    step()
+            finally:
+                stopping.set()
+        self.assertEqual([client.exception() for client in clients], [None] * len(clients))
+        self.assertEqual(sorted(counts), list(range(1, len(counts) + 1)))
 
     def test_a_leader_that_returns_from_an_orderly_stop_can_write_linearizable_keys(self):
         leader = leader_of(self.cluster, f"redis:{LINEARIZABLE}")

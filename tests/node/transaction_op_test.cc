@@ -79,6 +79,57 @@ class TransactionOpTest : public ::testing::Test {
   TransactionOp op_;
 };
 
+TEST_F(TransactionOpTest, TriesItsGuessesBeforeItRunsAgainWithMoreKeys) {
+  for (const Ask& ask : Asks()) Answer(ask, ask.about == Ask::kRecord ? Says('+') : Says('$'));
+  EXPECT_THAT(Asks(), IsEmpty());
+  op_.BeginTrial("b");
+  op_.TrialOf("b")->Run(set_, "guess");
+  ASSERT_TRUE(op_.AddKey("c").has_value());
+  op_.LookOn();
+  Answer(Asks().at(0), Says('$'));
+  EXPECT_EQ(Asks().at(0).request.key, "b");
+  EXPECT_EQ(op_.phase(), TransactionOp::Phase::kTrying);
+}
+
+TEST(TransactionOp, AGroupRecordsTheReplyOfEachForwardedCommandOnce) {
+  const auto forwarded = [](uint64_t sequence, std::string_view key) {
+    Coordination coordination;
+    coordination.bucket = "redis:1";
+    coordination.deadline = kBegin + seconds(5);
+    coordination.origin.command = {.id = {7, sequence}};
+    TransactionOp op(coordination, {}, "program", false);
+    EXPECT_TRUE(op.AddKey(key).has_value());
+    return op;
+  };
+  TransactionOp first = forwarded(1, "a");
+  TransactionOp second = forwarded(2, "a");
+  TransactionOp resent = forwarded(2, "a");
+  TransactionOp elsewhere = forwarded(3, "b");
+  EXPECT_TRUE(first.Lead(&second));
+  EXPECT_FALSE(first.Lead(&resent));
+  EXPECT_FALSE(first.Lead(&elsewhere)) << "its resend would ask another key";
+
+  first.Begin("2", WallTime());
+  for (const Ask& ask : first.TakeAsks(kBegin)) first.Answered(kBegin, ask, Says('$'));
+  EXPECT_THAT(first.TakeAsks(kBegin), IsEmpty());
+  first.followers()[0].output.reply = "two";
+  first.Ran({{"a", PackWords(std::vector<std::string_view>{"INCR"})}}, {.reply = "one"});
+  const Ask lock = first.TakeAsks(kBegin).at(0);
+  const auto words = *UnpackWords(std::get<wire::EditAction>(lock.request.action).words);
+  const auto commands = storage::HoldIn(words)->commands;
+  ASSERT_EQ(commands.size(), 2u);
+  EXPECT_EQ(commands[0].reply, "one");
+  EXPECT_EQ(commands[1].reply, "two");
+  EXPECT_EQ(commands[1].id, (RequestId{7, 2}));
+
+  wire::ClientReply known;
+  types::ReplyWriter(&known.result).Integer(1);
+  types::ReplyWriter(&known.result).Bulk("two");
+  first.Answered(kBegin, lock, std::move(known));
+  EXPECT_THAT(first.TakeAsks(kBegin), IsEmpty());
+  EXPECT_EQ(first.reply()->error->code, Code::kBusy) << "the reply may be another command's";
+}
+
 TEST_F(TransactionOpTest, TwoKeysTakeFourRounds) {
   std::vector<Ask> asks = Asks();
   EXPECT_THAT(Brief(asks), ElementsAre("EDDY.BEGIN 2", "EDDY.LOOK a", "EDDY.LOOK b"));

@@ -92,6 +92,7 @@ enum class PlantedBug : uint8_t {
   kPopUnreported,    // a blocking pop takes an element and answers that its time is over
   kGroupRepeats,  // a program gets the reply of an equal one before it in its group, and is not run
   kCommitRepeats,      // likewise, among the programs that share a linearizable commit
+  kGroupUnrecorded,    // a shared linearizable commit records only its first command
   kGuessAnswered,      // a program that runs again is answered with what it has made of its guesses
   kBatchTorn,          // now and then a transaction loses its last command
   kDoneIsBusy,         // now and then a write that was done is answered with TRYAGAIN
@@ -214,6 +215,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "pop-unreported",
                         "group-repeats",
                         "commit-repeats",
+                        "group-unrecorded",
                         "guess-answered",
                         "batch-torn",
                         "done-is-busy",
@@ -258,6 +260,7 @@ constexpr bool IsOfRegions(PlantedBug bug) { return bug >= PlantedBug::kCoordina
 inline constexpr std::array kBugsOfScenarios = {
     PlantedBug::kScriptUnvoted,     PlantedBug::kHolderHidden,    PlantedBug::kReservedForEver,
     PlantedBug::kResignationUntold, PlantedBug::kAddSkipsPresent, PlantedBug::kReceiptsDropped,
-    PlantedBug::kRevocationUntold,  PlantedBug::kResendUnnamed,   PlantedBug::kFallbackAtOnce};
+    PlantedBug::kRevocationUntold,  PlantedBug::kResendUnnamed,   PlantedBug::kFallbackAtOnce,
+    PlantedBug::kGroupUnrecorded};
 
 }  // namespace eddy::sim

@@ -18,7 +18,7 @@ using std::chrono::milliseconds;
 bool IsWord(std::string_view word) {
   return !word.empty() && std::ranges::all_of(word, [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-           c == '_' || c == '.';
+           c == '_' || c == '.' || c == ':';
   });
 }
 
@@ -92,7 +92,7 @@ bool ScenarioParser::ParseSetting(Words& words, uint32_t line) {
   } else if (words.Accept("spares")) {
     while (!words.AtEnd()) {
       scenario_.spares.push_back(words.Take("a name"));
-      if (!IsWord(scenario_.spares.back())) words.Wrong("a name is of letters, digits and - _ .");
+      if (!IsWord(scenario_.spares.back())) words.Wrong("a name is of letters, digits and - _ . :");
     }
   } else if (words.Accept("machine")) {
     ParseCores(words);
@@ -140,7 +140,7 @@ void ScenarioParser::ParseBucket(Words& words) {
   if (!scenario_.placements.empty()) return words.Wrong("buckets come before the first place");
   BucketPlan bucket;
   bucket.name = words.Take("the bucket's name");
-  if (!IsWord(bucket.name)) words.Wrong("a bucket's name is of letters, digits and - _ .");
+  if (!IsWord(bucket.name)) words.Wrong("a bucket's name is of letters, digits and - _ . :");
   node::BucketProperties& has = bucket.properties;
   while (!words.AtEnd() && words.wrong().empty()) {
     const std::string word = words.Take("a property");
@@ -187,7 +187,7 @@ void ScenarioParser::ParsePlacement(Words& words, uint32_t line) {
   while (!words.AtEnd()) {
     placement.nodes.push_back(words.Take("a name"));
     const std::string& name = placement.nodes.back();
-    if (!IsWord(name)) words.Wrong("a name is of letters, digits and - _ .");
+    if (!IsWord(name)) words.Wrong("a name is of letters, digits and - _ . :");
     if (std::ranges::count(placement.nodes, name) > 1) {
       words.Wrong(fmt::format("'{}' is named twice", name));
     }
@@ -281,7 +281,7 @@ KeyName ScenarioParser::TakeKey(Words& words) {
   }
   if (!IsWord(name.key) || !IsWord(name.bucket)) {
     words.Wrong(fmt::format(
-        "a key is KEY or BUCKET/KEY, of letters, digits and - _ . alone; not {}", Quoted(word)));
+        "a key is KEY or BUCKET/KEY, of letters, digits and - _ . : alone; not {}", Quoted(word)));
   }
   const bool known = std::ranges::any_of(
       scenario_.buckets, [&](const BucketPlan& bucket) { return bucket.name == name.bucket; });

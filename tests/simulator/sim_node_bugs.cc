@@ -136,6 +136,7 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
       }
       return true;
     case PlantedBug::kHoldsAnyVersion:
+    case PlantedBug::kGroupUnrecorded:
     case PlantedBug::kLetGoAsItWas:
     case PlantedBug::kCommitUnwritten:
       if (auto* edit = std::get_if<storage::EditVerb>(&verb->action)) {
@@ -225,6 +226,11 @@ void SimNode::PlantInTransaction(const std::string& key, std::string* packed) {
     if (!hold) return;
     const std::string version = storage::VersionAt(RecordOf(key));
     hold->version = version;
+    *packed = storage::PackHold(*hold);
+  } else if (setting_.bug == PlantedBug::kGroupUnrecorded) {
+    auto hold = storage::HoldIn(*words);
+    if (!hold || hold->commands.size() < 2) return;
+    hold->commands.resize(1);
     *packed = storage::PackHold(*hold);
   } else if (setting_.bug == PlantedBug::kLetGoAsItWas) {
     const auto settle = storage::SettleIn(*words);

@@ -302,5 +302,19 @@ TEST_F(VotedStoreTest, AChangeOfWhatWasReadFailsOnceItIsAnother) {
   EXPECT_THAT(Values(), ElementsAre("b"));
 }
 
+TEST(Outcomes, AllOfATransactionStayOrGoTogether) {
+  for (const bool committed : {false, true}) {
+    Outcomes outcomes;
+    for (uint64_t i = 1; i <= 3; ++i) {
+      outcomes.Add({{1, i}, WallTime(), "reply", Outcome::State::kCommand, /*tentative=*/i > 1}, 0);
+    }
+    outcomes.Settle(committed);
+    outcomes.Settle(false);  // the next transaction
+    EXPECT_NE(outcomes.Find({1, 1}), nullptr);
+    EXPECT_EQ(outcomes.Find({1, 2}) != nullptr, committed);
+    EXPECT_EQ(outcomes.Find({1, 3}) != nullptr, committed);
+  }
+}
+
 }  // namespace
 }  // namespace eddy::storage
