@@ -28,6 +28,7 @@ from local_cluster import READY_SECONDS, Process, cpu_seconds
 WORKLOADS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "apps")
 PYTHON = "/usr/bin/python3"  # another one in the PATH does not see Debian's packages
 STORES = ("redis", "redis-wait", "eddy", "eddy-other", "linearizable")
+LINEARIZABLE = "consistency=linearizable"
 
 # A workload takes the arguments `work|produce HOST PORT STEP REPLICAS`. For each line on its stdin the producer enqueues STEP jobs, and
 # waits for REPLICAS replicas after each. The worker prints a line whenever it has finished STEP jobs.
@@ -80,16 +81,13 @@ def start_redis(options: argparse.Namespace, running: contextlib.ExitStack, repl
     return Store(servers, master, min(replicas, 1))
 
 
-def start_eddy(options: argparse.Namespace, running: contextlib.ExitStack, consistency: str) -> tuple[Store, Store]:
-    """The cluster as seen through the leader of database 0, and through another node."""
+def start_eddy(options: argparse.Namespace, running: contextlib.ExitStack, properties: str) -> tuple[Store, Store]:
+    """The cluster as seen through the leader of database 0, and through another node. `properties`: of its bucket."""
     servers = running.enter_context(Eddy(options, running.enter_context(folder_of(options)), "sync",
                                          settings={"EDDY_DOORS_STANDALONE": str(REDIS_PORT)}))
     hosts = [servers.host(k) for k in (1, 2, 3)]
-    if consistency != "eventual":
-        done = subprocess.run([os.path.join(options.bin, "eddyctl"), "bucket", "create", "redis:0", f"consistency={consistency}",
-                               "--node", hosts[0]], capture_output=True, text=True)
-        if done.returncode:
-            fail(f"no {consistency} database: {done.stderr.strip()}")
+    if properties:
+        servers.create_bucket("redis:0", *properties.split())
 
     def masters() -> set[str]:
         return {ask(host, "sentinel", "get-master-addr-by-name", "mymaster").partition("\n")[0] for host in hosts}
@@ -105,8 +103,16 @@ def start_stores(options: argparse.Namespace, running: contextlib.ExitStack) -> 
         if name.startswith("redis"):
             stores[name] = start_redis(options, running, 2 if name == "redis-wait" else 0)
         else:
-            leader, other = start_eddy(options, running, "linearizable" if name == "linearizable" else "eventual")
+            leader, other = start_eddy(options, running, LINEARIZABLE if name == "linearizable" else "")
             stores[name] = other if name == "eddy-other" else leader
+    for folder in options.build:
+        other_build = argparse.Namespace(**{**vars(options), "bin": folder})
+        check_programs(other_build, "eddyd", "eddyctl")
+        stores[f"eddy in {folder}"] = start_eddy(other_build, running, "")[0]
+        if "linearizable" in options.store:
+            stores[f"linearizable in {folder}"] = start_eddy(other_build, running, LINEARIZABLE)[0]
+    for properties in options.bucket:
+        stores[properties] = start_eddy(options, running, properties)[0]
     return stores
 
 
@@ -118,7 +124,7 @@ class Workload:
 
         def spawn(role: str, **pipes: Any) -> Process:
             command = [*APPS[name].command, role, store.host, str(REDIS_PORT), str(STEP), str(store.replicas)]
-            process: Process = clients.spawn(f"{name}-{label}-{role}", command, bufsize=0, **pipes)
+            process: Process = clients.spawn(f"{name}-{store.host}-{role}", command, bufsize=0, **pipes)
             return process
 
         self.producer = spawn("produce", stdin=subprocess.PIPE)
@@ -187,6 +193,10 @@ def main(arguments: list[str]) -> None:
     parser.add_argument("--store", type=list_of(str, STORES), help=f"{','.join(STORES)} [all; with --quick redis,eddy]")
     parser.add_argument("--rounds", type=positive, help="how often each row is measured [3]")
     parser.add_argument("--seconds", type=positive, default=2, help="of a measurement [2]")
+    parser.add_argument("--build", metavar="DIR", action="append", default=[],
+                        help="also measure the build whose eddyd and eddyctl are in DIR; may be repeated")
+    parser.add_argument("--bucket", metavar="PROPERTIES", action="append", default=[],
+                        help="also measure a database with these properties, such as 'n=1 r=1 w=1'; may be repeated")
     options = parser.parse_args(arguments)
     options.rounds = options.rounds or (1 if options.quick else 3)
     options.store = list(dict.fromkeys(options.store or (("redis", "eddy") if options.quick else STORES)))

@@ -3,10 +3,8 @@ and how long the first command on a large collection takes after all nodes were 
 
 import argparse
 import contextlib
-import os
 import resource
 import socket
-import subprocess
 import time
 from collections.abc import Iterable, Iterator
 
@@ -92,9 +90,7 @@ def sorted_sets(options: argparse.Namespace, servers: Eddy) -> dict[str, object]
 
 
 def linearizable_queue(options: argparse.Namespace, servers: Eddy) -> dict[str, object]:
-    create = [os.path.join(options.bin, "eddyctl"), "bucket", "create", "redis", "consistency=linearizable", "--node", servers.host(1)]
-    if (done := subprocess.run(create, capture_output=True, text=True)).returncode:
-        fail("no linearizable bucket: " + done.stderr.strip())
+    servers.create_bucket("redis", "consistency=linearizable")
     sizes = {"short": SMALL, "long": options.backlog}
     for key, backlog in sizes.items():
         fill(servers, batches("RPUSH", key, backlog))

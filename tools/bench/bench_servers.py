@@ -91,6 +91,11 @@ class Eddy(Servers):
             self.group.add()
         return self.group.nodes[k - 1].start(*(["--enable-fault-injection"] if k == self.can_be_slowed else []), *flags)
 
+    def create_bucket(self, name: str, *properties: str) -> None:
+        create = [os.path.join(self.bin, "eddyctl"), "bucket", "create", name, *properties, "--node", self.node]
+        if (done := subprocess.run(create, capture_output=True, text=True)).returncode:
+            fail(f"cannot create the bucket {name}: {done.stderr.strip()}")
+
     def slow_down(self, milliseconds):
         """What that node and each other one send each other takes so much longer, each way; 0: no longer."""
         others = [k for k in range(1, len(self.processes) + 1) if k != self.can_be_slowed]
