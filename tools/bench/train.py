@@ -12,7 +12,8 @@ sys.dont_write_bytecode = True
 from bench_commands import COMMANDS, FILLS, Cell, load_of  # noqa: E402
 from bench_console import check_programs, fail, folder_of, parser_of, run, say  # noqa: E402
 from bench_load import load  # noqa: E402
-from bench_servers import Eddy  # noqa: E402
+from bench_servers import RESP_PORT, Eddy  # noqa: E402
+from train_queues import run_queues  # noqa: E402
 
 PATIENT = {"EDDY_LIMITS_DEADLINE_MS": "30000"}
 KEYS = 20_000
@@ -39,10 +40,21 @@ def other_commands(nodes: Eddy) -> None:
             commands.play()
 
 
+def job_queues(nodes: Eddy) -> None:
+    """In an eventual and in a linearizable colocated database."""
+    nodes.create_bucket("redis:2", "consistency=linearizable")
+    addresses = [(nodes.host(k), RESP_PORT) for k in (1, 2, 3)]
+    try:
+        run_queues(addresses, database=1, rounds=900)
+        run_queues(addresses, database=2, rounds=150)
+    except OSError as error:
+        fail(f"a job queue failed: {error}")
+
+
 def main(arguments: list[str]) -> None:
     options = parser_of("train.py", __doc__).parse_args(arguments)
     check_programs(options, "eddyd", "eddyctl")
-    for durability, loads in (("os", (get_and_set, other_commands)), ("sync", (get_and_set,))):
+    for durability, loads in (("os", (get_and_set, other_commands)), ("sync", (get_and_set, job_queues))):
         say(options, f"three nodes with durability {durability}")
         with folder_of(options) as folder, Eddy(options, folder, durability, settings=PATIENT) as nodes:
             for each in loads:
