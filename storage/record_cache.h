@@ -1,7 +1,7 @@
 // Records that were read or written lately, as bytes, in front of the engine: a write reads what it
 // merges with, and the engine's skip lists, blocks and checksums cost ten times what the merge
 // does. Holds what the engine holds or nothing; an empty record means that there is no row.
-// Whoever changes a row behind the store's back has to Erase it.
+// Code that changes a row without the store must call Erase.
 //
 // Bounded in bytes, its own tables included. Those grow with what is kept, each of many parts by
 // itself, so that few records lie close together and none waits while a million others move. When
