@@ -146,6 +146,14 @@ groups:
           summary: "{{ $labels.instance }} has corrupt records on its disk"
           description: "The other replicas serve those keys. Restart or replace any replica that is down, because the repair needs all of them. If it happens again, replace the disk."
 
+      - alert: EddyClockWrong
+        expr: eddy_clock_error_seconds > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "the clock of {{ $labels.instance }} is wrong by {{ $value }} seconds"
+          description: "The node uses the time of the other machines meanwhile, and removes no expired keys. Set its clock, and check that NTP runs there."
+
       - alert: EddyReplicasUnproven
         expr: eddy_equal_seconds_ago > 6 * 3600
         for: 10m

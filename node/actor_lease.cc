@@ -4,8 +4,8 @@
 
 namespace eddy::node {
 
-ActorLease::ActorLease(storage::Lease lease, lattice::History history)
-    : lease_(lease), history_(history), next_(lease.begin + 1) {}
+ActorLease::ActorLease(storage::Lease lease, lattice::History history, uint64_t round_floor)
+    : lease_(lease), history_(history), next_(lease.begin + 1), round_floor_(round_floor) {}
 
 std::optional<uint64_t> ActorLease::Mint(uint64_t count) {
   if (!Holds(count)) return std::nullopt;

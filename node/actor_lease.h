@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 #include "base/random.h"
 #include "model/record/record.h"
@@ -16,7 +17,7 @@ namespace eddy::node {
 
 class ActorLease {
  public:
-  ActorLease(storage::Lease lease, lattice::History history);
+  ActorLease(storage::Lease lease, lattice::History history, uint64_t round_floor = 0);
 
   // A fresh dot's counter, or the first of so many; nullopt while the next block is not durable
   // yet.
@@ -37,6 +38,14 @@ class ActorLease {
   void EndRounds() { rounds_begin_ = next_; }
   // A round whose dot lies in this history may be continued.
   lattice::History rounds() const { return {std::max(history_.begin, rounds_begin_)}; }
+  // A removed key forgets its Paxos rounds, and its next round must still have a greater number,
+  // because fencing tokens are such numbers. So every member learns the greatest number before keys
+  // are removed, stores it, and tells it to the nodes that start. New rounds exceed it.
+  uint64_t round_floor() const { return round_floor_; }
+  // True: it has risen.
+  bool RaiseRoundFloor(uint64_t round) {
+    return std::exchange(round_floor_, std::max(round_floor_, round)) < round;
+  }
 
   // The block to make durable next (half of the present one is used up, or the actor is new), once:
   // the caller writes its row, then calls Extend. Nullopt: nothing to do.
@@ -57,6 +66,7 @@ class ActorLease {
   uint64_t next_;
   uint64_t rounds_begin_ = 0;
   bool asked_ = false;
+  uint64_t round_floor_;
 };
 
 // As a witness: whether `announced` may be granted, given what was witnessed of its actor before

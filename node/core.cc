@@ -49,7 +49,7 @@ Node::Core::Core(NodeOptions options, BucketTable bucket_table, ring::Member sel
     : peers(identity.node),
       topology(Alone(std::move(self), options.partition_bits), &peers),
       budget(options.background),
-      lease(identity.lease, identity.history),
+      lease(identity.lease, identity.history, identity.round_floor),
       receipts(identity.resend.revoked),
       journal(lease.lease().boot, identity.resend.single_copy_buckets),
       outbox(lease.lease().boot, std::move(identity.outbox)),
@@ -137,6 +137,8 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
                                      .token = token.value,
                                      .sloppy = sloppy,
                                      .linearizable = bucket.one_order(),
+                                     .colocated = request.bucket.starts_with(ring::kTogetherPrefix),
+                                     .overwrites = Writes::Overwrites(bucket, request),
                                      .damaged = damaged,
                                      .no_room = no_room,
                                      .known = known};
@@ -207,12 +209,20 @@ void Node::Core::CoordinateWrite(OpContext& context, const BucketProperties& buc
   }
   if (auto* const edit = std::get_if<wire::EditAction>(&request.action)) {
     commands_.Begin(context, std::move(coordination), std::move(*edit));
-  } else if (!coordination.one_order) {
-    writes_.Begin(context, bucket, std::move(coordination), std::move(request));
-  } else if (auto command = writes_.AsCommand(coordination, request)) {
-    commands_.Begin(context, std::move(coordination), *std::move(command));
+    return;
+  }
+  // An overwrite takes its turn, or it would land between a command's read and its write.
+  const bool takes_turn = !commands_.executor().IsFree(coordination.key) &&
+                          Writes::Overwrites(bucket, request) && !coordination.repeats_since;
+  if (!coordination.one_order && !takes_turn) {
+    return writes_.Begin(context, bucket, std::move(coordination), std::move(request));
+  }
+  auto command = writes_.AsCommand(coordination, request);
+  if (!command) return AnswerError(context, coordination.origin, command.error(), 0, 0);
+  if (takes_turn) {
+    commands_.Begin(context, std::move(coordination), wire::EditAction{std::move(command->words)});
   } else {
-    AnswerError(context, coordination.origin, command.error(), 0, 0);
+    commands_.Begin(context, std::move(coordination), *std::move(command));
   }
 }
 
@@ -262,6 +272,7 @@ void Node::Core::Receive(Now now, NodeId from, wire::PeerMessage&& message) {
   const bool was_reachable = peers.Reachable(*peer);
   peers.Heard(*peer);
   if (!was_reachable && peers.Reachable(*peer) && view_.all_upgraded) {
+    commands_.blocking().NoteNewLeaders();
     context.Send(*peer,
                  wire::FailureNotice{.kind = wire::FailureNotice::Kind::kHung, .node = from});
   }

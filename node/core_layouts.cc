@@ -23,6 +23,8 @@ void Node::Core::Follow(Now now, cluster::View view) {
   Believe(now.monotonic, view);
   view_ = std::move(view);
   background.FollowUpgrade(view_.all_upgraded);
+  background.reaper().DoubtClock(view_.doubts_clock);
+  commands_.blocking().NoteNewLeaders();
   journal.Enable(view_.all_upgraded);
   if (view_.layouts) FollowLayouts(context);
   UpdateStanding();
@@ -46,6 +48,7 @@ void Node::Core::BelieveSilentNeighbours(MonotonicTime now) {
     const auto peer = peers.Find(id);
     const bool is_neighbour = peer && std::ranges::count(topology.neighbours(), *peer) > 0;
     if (is_neighbour && gossip::IsDoubt(liveness) && !regions_.HasJustAnswered(now, *peer)) {
+      if (peers.Reachable(*peer)) commands_.blocking().NoteNewLeaders();
       peers.Believe(*peer, liveness);
     }
   }

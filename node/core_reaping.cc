@@ -33,6 +33,7 @@ void Node::Core::PassFence(MonotonicTime now, PeerIndex asker, uint64_t id, uint
 }
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::QuietRequest& request) {
+  leases_.RaiseRoundFloor(context, request.round_floor);
   const bool same = topology.settled() && topology.newest().version() == request.version;
   if (!same) {
     context.Send(from, wire::QuietReply{.op = request.op, .quiet = false});
@@ -80,7 +81,10 @@ void Node::Core::TickReaping(OpContext& context) {
     commands_.unsettled().AskForRound(context, key, 0);
   }
   const auto begun = background.reaper().Tick(context, QuietEpoch());
-  if (begun) PassFence(context.now.monotonic, kSelf, begun->id, begun->version);
+  if (begun) {
+    leases_.RaiseRoundFloor(context, background.reaper().round_floor());
+    PassFence(context.now.monotonic, kSelf, begun->id, begun->version);
+  }
   const auto lives = [&](uint64_t op) {
     if (Background::IsMine(op)) return background.Lives(op);
     if (Regions::IsMine(op)) return regions_.Lives(op);

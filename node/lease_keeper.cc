@@ -105,14 +105,23 @@ void LeaseKeeper::Receive(OpContext& context, PeerIndex from,
   // Before it is durable: of two twins that announce at once only the first may hear yes.
   witnessed_.insert_or_assign(announced.actor, lease_of_peer);
   const uint64_t op = node_.operations.NextId();
-  node_.operations.Make<ServedLease>(context, op, from, announced);
+  node_.operations.Make<ServedLease>(context, op, from, announced, node_.lease.round_floor());
 }
 
 void LeaseKeeper::Receive(OpContext& context, PeerIndex from, const wire::LeaseAnswer& answer) {
+  RaiseRoundFloor(context, answer.round_floor);
   if (answer.op != announcement_) return context.counters.Add(Count::kLateReplies);
   if (!answer.granted) return LoseActor(context);
   witnesses_[from].granted = true;
   Confirm(context);
+}
+
+void LeaseKeeper::RaiseRoundFloor(OpContext& context, uint64_t round) {
+  if (!node_.lease.RaiseRoundFloor(round)) return;
+  context.effects.verbs.push_back(
+      storage::StoreVerb{.id = kNobodyWaits,
+                         .key = storage::RoundFloorRowKey(),
+                         .action = storage::PutMetaVerb{storage::RoundFloorRowValue(round)}});
 }
 
 void LeaseKeeper::FollowMembers(OpContext& context) {

@@ -32,6 +32,8 @@ class LeaseKeeper {
   void LoseActor(OpContext& context);
   void Announce(OpContext& context, PeerIndex to);
   void FollowMembers(OpContext& context);
+  // See ActorLease::round_floor.
+  void RaiseRoundFloor(OpContext& context, uint64_t round);
   void Tick(OpContext& context);
 
  private:

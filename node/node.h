@@ -60,6 +60,8 @@ struct NodeOptions {
   // How long a starting node waits for its peers to confirm its lease before it goes on without
   // them.
   Duration lease_wait = std::chrono::seconds(1);
+  // How long a blocked client waits for its leader to confirm that it has left.
+  Duration leave_wait = std::chrono::milliseconds(250);
   size_t operations_max = 64 * 1024;       // in flight; beyond: kBusy
   size_t recent_requests_max = 64 * 1024;  // remembered for retries
   size_t value_bytes_max = 16 * 1024 * 1024;

@@ -21,7 +21,10 @@ void Answer(OpContext& context, const Origin& origin, wire::ClientReply&& reply)
     return context.inbox.await_regions.push_back({origin, std::move(reply)});
   }
   reply.id = origin.request;
-  if (origin.command.repeated && !origin.forwarder && reply.error &&
+  // A blocking command that its bucket does not support was refused at the first try too.
+  const bool is_unsupported =
+      origin.waits_since && reply.error && reply.error->code == Code::kUnsupported;
+  if (origin.command.repeated && !origin.forwarder && reply.error && !is_unsupported &&
       reply.error->code != Code::kUnknownOutcome) {
     // The refusal is only about the last try.
     context.counters.Add(Count::kUnknownOutcomes);

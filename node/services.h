@@ -39,6 +39,11 @@ struct Services {
   Operations& operations;
   Fences& fences;
   Random& random;
+
+  // For types::EditTerms.
+  bool WritesNotes(const BucketProperties& bucket) const {
+    return !bucket.one_order() && view.common_format >= storage::kFormatOfNotes;
+  }
 };
 
 }  // namespace eddy::node

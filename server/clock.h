@@ -5,6 +5,7 @@
 #include <chrono>
 
 #include "base/time.h"
+#include "node/cluster/cluster_clock.h"
 #include "server/net/fault_table.h"
 
 namespace eddy::server {
@@ -19,7 +20,16 @@ class TurnClock {
   // `faults` may shift the wall clock; it outlives this.
   explicit TurnClock(const FaultTable* faults = nullptr) : faults_(faults) {}
 
+  // From now on, Read gives the time that the members agree on. `cluster` outlives all reads.
+  void Follow(const cluster::ClusterClock* cluster) { cluster_ = cluster; }
+
   Now Read() {
+    Now now = ReadOwn();
+    if (cluster_ != nullptr) now.wall = cluster_->TimeAt(now);
+    return now;
+  }
+  // This machine's clocks, right or wrong.
+  Now ReadOwn() {
     if (stale_) {
       stale_ = false;
       now_.monotonic = Moment();
@@ -35,6 +45,7 @@ class TurnClock {
 
  private:
   const FaultTable* const faults_;
+  const cluster::ClusterClock* cluster_ = nullptr;
   bool stale_ = true;
   Now now_;
 };

@@ -72,7 +72,10 @@ class Listeners {
 
   // Applies users, keyspace events and functions. Requires that the shard has the new buckets.
   void Follow(const cluster::Settings& settings);
-  void Follow(const cluster::View& view) { resp_clients_.all_upgraded = view.all_upgraded; }
+  void Follow(const cluster::View& view) {
+    resp_clients_.all_upgraded = view.all_upgraded;
+    resp_clients_.common_format = view.common_format;
+  }
   // Applies changed rights to the open connections.
   void ReviewConnections(const RevokedUsers& revoked);
 

@@ -117,6 +117,7 @@ Process::Process(Config config, LogSink* log, Options options)
 Process::~Process() {
   Close();
   loop_.Run();
+  clock_.Follow(nullptr);
   // First, because the callbacks of its unanswered requests refer to the other parts.
   shard_.reset();
 }
@@ -207,6 +208,7 @@ void Process::MakeNode(DataDirectory::Claimed claimed, MonotonicTime started_at)
   inspector_.emplace(loop_.uv(), directory_.engine());
   cluster_.emplace(ClusterOptionsOf(config_, claimed.partition_bits), self, claimed.identity,
                    random_.Fork());
+  clock_.Follow(&cluster_->clock());
   view_ = cluster_->views();
   listeners_->Follow(cluster_->View());
   settings_version_ = cluster_->settings().version();
@@ -338,7 +340,7 @@ void Process::RunClusterEffects() {
 void Process::Tick() {
   const Now moment = now();
   first_user_.Tick(moment, &*cluster_);
-  cluster_->Tick(moment);
+  cluster_->Tick(clock_.ReadOwn());
   shard_->Tick(moment);
   peers_->Tick(moment.monotonic);
   admin_->Tick(moment);
@@ -380,7 +382,7 @@ bool Process::HasRoomForReply(NodeId forwarder) {
 
 void Process::OnPeerUp(NodeId peer) {
   listeners_->shard_interest().Forget(peer);
-  cluster_->PeerUp(now(), peer);
+  cluster_->PeerUp(clock_.ReadOwn(), peer);
   shard_->node().PeerUp(now(), peer);
 }
 
@@ -394,7 +396,7 @@ void Process::OnPeerMessage(NodeId from, wire::PeerMessage&& message) {
   if (const auto* publication = std::get_if<wire::Publication>(&message)) {
     listeners_->Receive(from, *publication);
   } else if (cluster::IsOfCluster(message)) {
-    cluster_->Receive(now(), from, std::move(message));
+    cluster_->Receive(clock_.ReadOwn(), from, std::move(message));
     // At once: a command of the same turn would go by settings that the cluster has left behind.
     ExchangeViews();
   } else {
@@ -447,7 +449,7 @@ void Process::Reload() {
 void Process::BeginStop(Shutdown::Then then) {
   TellServiceManager("STOPPING=1");
   shutdown_.Begin(clock(), then);
-  cluster_->BeginStop(now());
+  cluster_->BeginStop(clock_.ReadOwn());
   shard_->node().BeginStop();
   admin_->change_hub().Stop(now());
   listeners_->StopConsuming();

@@ -65,6 +65,7 @@ Result<std::string> ApplyPut(PutVerb* put, std::string_view stored, uint64_t rem
   }
   const lattice::History history{std::max(put->history.begin, remembered_since)};
   const WallTime at = put->sibling.timestamp.wall();
+  put->sibling.timestamp = types::TimestampAfterStrings(*record, put->sibling.timestamp);
   const uint32_t siblings_before = LiveSiblings(*record, at);
   record->Put(seen, std::move(put->sibling), history);
   *siblings = LiveSiblings(*record, at);
@@ -438,7 +439,7 @@ Result<std::string> JoinRecords(JoinVerb* join, std::string_view stored, const D
   if (join->record == stored) return std::move(join->record);
   if (IsVoted(join->record) || IsVoted(stored)) return JoinVoted(join->record, stored);
   const auto note_held = [&] {
-    if (join->overwrites && SiblingsIn(stored) > 0) applied->held = stored;
+    if (join->overwrites) applied->held = stored;
   };
   if (join->record.empty()) {
     note_held();
@@ -459,6 +460,20 @@ Result<std::string> JoinRecords(JoinVerb* join, std::string_view stored, const D
   note_held();
   joined->Join(*other);
   return EncodeRecord(*joined);
+}
+
+std::string RaiseOwnPut(const Dot& put, Timestamp timestamp, std::string encoded) {
+  Result<Record> record = DecodeRecord(encoded);
+  if (!record.has_value()) return encoded;
+  std::vector<lattice::Sibling> siblings = record->siblings();
+  for (size_t place = 0; place < siblings.size(); ++place) {
+    const lattice::Sibling& sibling = record->siblings()[place];
+    if (types::IsString(sibling) && sibling.dot.actor == put.actor && sibling.dot >= put &&
+        !types::RankOf(*record, sibling).IsDerived()) {
+      siblings[place].timestamp = std::max(sibling.timestamp, timestamp);
+    }
+  }
+  return EncodeRecord(*Record::FromParts(record->context(), std::move(siblings), record->marks()));
 }
 
 }  // namespace
@@ -494,6 +509,12 @@ Result<std::string> Apply(StoreVerb* verb, std::string_view stored, uint64_t rem
   if (auto* remove = std::get_if<RemoveVerb>(&verb->action)) return ApplyRemove(*remove, stored);
   auto& join = std::get<JoinVerb>(verb->action);
   if (join.replaces) return std::move(join.record);
+  if (join.raise.counter != 0) {
+    Result<std::string> joined = JoinRecords(&join, stored, newest, applied);
+    if (!joined.has_value()) return joined;
+    return RaiseOwnPut({newest.actor, join.raise.counter}, join.raise.timestamp,
+                       *std::move(joined));
+  }
   if (!IsVoted(join.record) || verb->background) return JoinRecords(&join, stored, newest, applied);
   // Somebody counts the votes.
   Result<std::string> joined = JoinVoted(join.record, stored);

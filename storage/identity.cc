@@ -26,6 +26,8 @@ constexpr std::string_view kVotesRow = "votes";
 constexpr std::string_view kSettingsRow = "settings";
 constexpr std::string_view kLayoutLogRow = "layout-log";
 constexpr std::string_view kUpgradedRow = "upgraded";
+constexpr std::string_view kCommonFormatRow = "common-format";
+constexpr std::string_view kRoundFloorRow = "round-floor";
 constexpr std::string_view kWitnessRows = "witness/";
 constexpr std::string_view kWitnessRowsEnd = "witness0";  // '0' follows '/'
 
@@ -248,15 +250,19 @@ Result<Identity> OpenIdentity(Engine* engine, const Owner& owner, Random* random
     if (!identity.damaged.empty()) {
       batch.push_back(Write{Space::kMeta, std::string(kSummariesRow), std::nullopt});
     }
+    std::string round_floor;
     for (const auto& [row, value] :
          {std::pair(kLayoutsRow, &identity.layouts), std::pair(kVotesRow, &identity.votes),
           std::pair(kSettingsRow, &identity.settings),
           std::pair(kLayoutLogRow, &identity.layout_log),
-          std::pair(kUpgradedRow, &identity.upgraded)}) {
+          std::pair(kUpgradedRow, &identity.upgraded),
+          std::pair(kCommonFormatRow, &identity.common_format),
+          std::pair(kRoundFloorRow, &round_floor)}) {
       Result<std::optional<std::string>> stored = ReadRow(engine, row);
       if (!stored.has_value()) return std::unexpected(stored.error());
       *value = std::move(*stored).value_or("");
     }
+    identity.round_floor = ByteReader(round_floor).U64();
     const Result<std::optional<uint64_t>> read = ReadClean(engine);
     if (!read.has_value()) return std::unexpected(read.error());
     clean = *read;
@@ -366,6 +372,16 @@ std::string LayoutsRowKey() { return std::string(kLayoutsRow); }
 std::string LayoutsRowValue(std::string layouts) { return Sealed(kLayoutsRow, std::move(layouts)); }
 std::string UpgradedRowKey() { return std::string(kUpgradedRow); }
 std::string UpgradedRowValue(std::string peers) { return Sealed(kUpgradedRow, std::move(peers)); }
+std::string CommonFormatRowKey() { return std::string(kCommonFormatRow); }
+std::string CommonFormatRowValue(std::string format) {
+  return Sealed(kCommonFormatRow, std::move(format));
+}
+std::string RoundFloorRowKey() { return std::string(kRoundFloorRow); }
+std::string RoundFloorRowValue(uint64_t floor) {
+  std::string value;
+  AppendU64(&value, floor);
+  return Sealed(kRoundFloorRow, std::move(value));
+}
 std::string LayoutLogRowKey() { return std::string(kLayoutLogRow); }
 std::string LayoutLogRowValue(std::string log) { return Sealed(kLayoutLogRow, std::move(log)); }
 std::string FormatRowKey() { return std::string(kFormatRow); }

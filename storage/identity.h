@@ -14,6 +14,8 @@
 //   settings          what was decided beside the layouts (node/cluster/settings_book.h)
 //   layout-log        who has ordered the layouts (node/cluster/layout_log.h); may be missing
 //   upgraded          peers that run 0.2 or later (node/cluster/upgraded_peers.h); may be missing
+//   common-format     the newest format that all members read (node/cluster/common_format.h)
+//   round-floor       u64: the greatest Paxos round of any removed key (node/actor_lease.h)
 //   witness/<actor>   a lease that another node announced (node/actor_lease.h)
 //   damaged/<range>   tokens for which this replica does not answer (storage/damage.h)
 //   summaries         every chunk has its summary (storage/chunk_summaries.h)
@@ -41,7 +43,7 @@
 namespace eddy::storage {
 
 // The newest that is read. A directory has the least that its rows need.
-inline constexpr uint32_t kFormatVersion = 11;
+inline constexpr uint32_t kFormatVersion = 12;
 inline constexpr uint32_t kFormatFounded = 1;
 // With the row `settings`; and where that is of a later format than the first.
 inline constexpr uint32_t kFormatOfSettings = 2;
@@ -61,6 +63,8 @@ inline constexpr uint32_t kFormatOfSummaries = 9;
 inline constexpr uint32_t kFormatOfResends = 10;
 // With a layout that has regions, or the rows of storage/outbox_rows.h.
 inline constexpr uint32_t kFormatOfRegions = 11;
+// With a string that has notes (model/types/string_notes.h).
+inline constexpr uint32_t kFormatOfNotes = 12;
 
 // Counters are leased in blocks of this size: one durable write per so many dots, and as many
 // numbers lost per crash.
@@ -91,6 +95,8 @@ struct Identity {
   std::string settings = {};
   std::string layout_log = {};
   std::string upgraded = {};
+  std::string common_format = {};
+  uint64_t round_floor = 0;
   std::vector<TokenRange> damaged = {};
   // Partitions whose hash trees the store knows from the start: whoever restores them
   // (storage/kept_trees.h) says so here.
@@ -144,6 +150,10 @@ std::string LayoutLogRowKey();
 std::string LayoutLogRowValue(std::string log);
 std::string UpgradedRowKey();
 std::string UpgradedRowValue(std::string peers);
+std::string CommonFormatRowKey();
+std::string CommonFormatRowValue(std::string format);
+std::string RoundFloorRowKey();
+std::string RoundFloorRowValue(uint64_t floor);
 std::string FormatRowKey();
 std::string FormatRowValue(uint32_t format);
 std::string SettingsRowKey();

@@ -9,6 +9,8 @@
 #include "base/ids.h"
 #include "model/record/sibling_bytes.h"
 #include "model/types/chunks/chunked_fields.h"
+#include "model/types/number.h"
+#include "model/types/string_notes.h"
 #include "storage/record_codec.h"
 #include "storage/voted.h"
 
@@ -46,6 +48,7 @@ class KeyVisibility {
     if (sibling.field.empty() && sibling.chain != 0) {
       has_counter_ = true;
     } else if (sibling.field.empty()) {
+      has_several_strings_ |= string_until_.has_value();
       if (string_until_ && sibling.timestamp < string_written_) return;
       string_until_ = sibling.expires_at;
       string_written_ = sibling.timestamp;
@@ -53,6 +56,18 @@ class KeyVisibility {
       key_until_ = std::max(key_until_.value_or(Lifetime::kEnded), sibling.expires_at);
     } else if (sibling.field == types::kBookField || kElementTags.contains(sibling.field.front())) {
       elements_until_ = std::max(elements_until_, sibling.expires_at);
+    } else {
+      has_origin_note_ |= sibling.field == types::kOriginNoteField;
+      has_expiry_note_ |= sibling.field == types::kExpiryNoteField;
+    }
+  }
+
+  // Notes name values by their dots, which takes decoding.
+  void ApplyNotes(std::string_view encoded) {
+    const bool is_string = string_until_ || has_counter_;
+    if (!is_string || !(has_expiry_note_ || (has_origin_note_ && has_several_strings_))) return;
+    if (const auto record = DecodeOutline(encoded)) {
+      string_until_ = types::ExpiryOfString(*record, types::WinningString(*record));
     }
   }
 
@@ -69,6 +84,9 @@ class KeyVisibility {
   std::optional<WallTime> string_until_;
   Timestamp string_written_;
   bool has_counter_ = false;
+  bool has_several_strings_ = false;
+  bool has_origin_note_ = false;
+  bool has_expiry_note_ = false;
   std::optional<WallTime> key_until_;
   WallTime elements_until_ = Lifetime::kEnded;
 };
@@ -101,10 +119,27 @@ Lifetime LifetimeOf(std::string_view encoded, bool is_chunk) {
     written = std::max(written, parsed.view.timestamp);
     if (is_chunk && last_expiry == Lifetime::kNever) break;
   }
+  key.ApplyNotes(encoded);
   const WallTime until = is_chunk ? last_expiry : key.until();
   return {.visible_until = until,
           .garbage_at = has_fields ? until : last_expiry,
           .written_at = written.wall()};
+}
+
+bool HasNotes(std::string_view encoded) {
+  if (!HasFields(encoded)) return false;
+  if (IsVoted(encoded)) return HasNotes(DecodeVoted(encoded)->record);
+  ByteReader reader(encoded.substr(1));
+  SkipContext(&reader);
+  uint64_t siblings = reader.Varint();
+  for (std::string_view rest = reader.rest(); siblings > 0; --siblings) {
+    const auto [bytes, actor_index, sibling] = lattice::ParseSibling(rest, true);
+    // Any other field belongs to a collection, which is not worth reading to its end.
+    if (bytes == 0 || !sibling.field.empty()) return types::IsNoteField(sibling.field);
+    if (sibling.chain != 0 && !types::TailOfAmount(sibling.value).empty()) return true;
+    rest.remove_prefix(bytes);
+  }
+  return false;
 }
 
 }  // namespace eddy::storage

@@ -25,4 +25,7 @@ struct Lifetime {
 
 Lifetime LifetimeOf(std::string_view encoded, bool is_chunk);
 
+// Whether it is a string with notes (model/types/string_notes.h), which needs kFormatOfNotes.
+bool HasNotes(std::string_view encoded);
+
 }  // namespace eddy::storage

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "model/record/sibling_bytes.h"
 #include "model/types/chunks/chunks.h"
+#include "model/types/string_notes.h"
 #include "storage/chunk_log.h"
 #include "storage/outcomes.h"
 #include "storage/record_patch.h"
@@ -282,7 +283,9 @@ Result<Record> Decode(std::string_view encoded, Values values) {
   // An edit mostly adds one, which must not move all others.
   siblings.reserve(head->siblings + (head->format == kPlainFormat ? 0 : 1));
   auto marks = ReadSiblings(*head, [&](SiblingView sibling, std::string_view /*bytes*/) {
-    if (values == Values::kLeftOut && sibling.chain == 0) sibling.value = {};
+    if (values == Values::kLeftOut && sibling.chain == 0 && !types::IsNoteField(sibling.field)) {
+      sibling.value = {};
+    }
     sibling.CopyTo(&siblings.emplace_back());
   });
   if (!marks) return Malformed();

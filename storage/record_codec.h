@@ -37,7 +37,7 @@ namespace eddy::storage {
 // The encoded form of the empty record is the empty string, so "absent" needs no case of its own.
 std::string EncodeRecord(const lattice::Record& record);
 [[nodiscard]] Result<lattice::Record> DecodeRecord(std::string_view encoded);
-// The same without the values, which are empty but for running totals: what a write must know of a
+// The same without the values, which are empty but for running totals and notes: what a write must know of a
 // record that it replaces, however large that is.
 [[nodiscard]] Result<lattice::Record> DecodeOutline(std::string_view encoded);
 

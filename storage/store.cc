@@ -14,6 +14,7 @@
 #include "storage/chunk_log.h"
 #include "storage/hint_key.h"
 #include "storage/key.h"
+#include "storage/lifetime.h"
 #include "storage/record_codec.h"
 #include "storage/scan.h"
 #include "storage/voted.h"
@@ -502,6 +503,7 @@ void Store::StageRecord(const Place& place, std::string record, uint64_t remembe
   if (damage_.any() && place.space == Space::kData) damage_.Replaced(place.key);
   wrote_unlogged_ = wrote_unlogged_ || logging == Logging::kUnlogged;
   NeedFormat(died_at ? kFormatOfDeathTimes : FormatNeeded(record));
+  if (format_ < kFormatOfNotes && HasNotes(record)) NeedFormat(kFormatOfNotes);
   if (format_ < kFormatOfEmptyKey && HasEmptyKey(place.space, place.key))
     NeedFormat(kFormatOfEmptyKey);
   // Its key, too, is one that older versions cannot read.

@@ -145,6 +145,13 @@ struct JoinVerb {
   bool replaces = false;
   // Results as for PutVerb, the first one with the joined record.
   bool shows_record = false;
+  // After the join, this put has at least that timestamp. So has a later put of the same actor that
+  // has replaced it (node/requests/overwrite.h).
+  struct Raise {
+    uint64_t counter = 0;  // of the put's dot, whose actor is this node's
+    Timestamp timestamp;
+  };
+  Raise raise = {};
 };
 
 // Removes the record if it is still the one with this digest. Result: kDurable, with the record

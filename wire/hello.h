@@ -126,6 +126,8 @@ struct NodeStatus {
   std::vector<std::string> regions = {};  // in the order in which they were added
   std::vector<RegionLink> links = {};
   std::vector<std::string> replaced_homes = {};  // whose commands its region sends elsewhere
+  // How far the node's clock is ahead of the majority's, or behind (negative); 0: it agrees.
+  int64_t clock_error_ms = 0;
 
   friend bool operator==(const NodeStatus&, const NodeStatus&) = default;
 };

@@ -188,7 +188,7 @@ Offset<flat::LeaseAnnouncement> ToBody(FlatBufferBuilder* builder, const LeaseAn
   return flat::CreateLeaseAnnouncement(*builder, &actor, lease.begin, lease.end, lease.boot);
 }
 Offset<flat::LeaseAnswer> ToBody(FlatBufferBuilder* builder, const LeaseAnswer& answer) {
-  return flat::CreateLeaseAnswer(*builder, answer.granted, answer.revoked_life);
+  return flat::CreateLeaseAnswer(*builder, answer.granted, answer.revoked_life, answer.round_floor);
 }
 Offset<flat::OutcomeRequest> ToBody(FlatBufferBuilder* builder, const OutcomeRequest& request) {
   Offset<flatbuffers::Vector<const flat::Id*>> replicas;
@@ -265,7 +265,8 @@ Offset<flat::LayoutNews> ToBody(FlatBufferBuilder* builder, const LayoutNews& ne
   const auto settings = ToBytes(builder, news.settings);
   const auto log = ToBytes(builder, news.log);
   return flat::CreateLayoutNews(*builder, history, stage, news.settings_next, settings, log,
-                                news.settings_format, news.reads_outcomes, news.counts_machines);
+                                news.settings_format, news.reads_outcomes, news.counts_machines,
+                                news.disk_format);
 }
 Offset<flat::GossipPacket> ToBody(FlatBufferBuilder* builder, const GossipPacket& packet) {
   const auto bytes = ToBytesAlways(builder, packet.bytes);
@@ -273,10 +274,11 @@ Offset<flat::GossipPacket> ToBody(FlatBufferBuilder* builder, const GossipPacket
 }
 Offset<flat::GossipState> ToBody(FlatBufferBuilder* builder, const GossipState& state) {
   const auto bytes = ToBytesAlways(builder, state.bytes);
-  return flat::CreateGossipState(*builder, state.answers, bytes, ToMilliseconds(state.wall));
+  return flat::CreateGossipState(*builder, state.answers, bytes, ToMilliseconds(state.wall),
+                                 static_cast<uint64_t>(state.asked_at.time_since_epoch().count()));
 }
 Offset<flat::QuietRequest> ToBody(FlatBufferBuilder* builder, const QuietRequest& request) {
-  return flat::CreateQuietRequest(*builder, request.version, request.fence);
+  return flat::CreateQuietRequest(*builder, request.version, request.fence, request.round_floor);
 }
 Offset<flat::QuietReply> ToBody(FlatBufferBuilder* builder, const QuietReply& reply) {
   return flat::CreateQuietReply(*builder, reply.quiet, reply.epoch);
@@ -471,7 +473,10 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::LeaseAnnouncement& flat) {
                            .boot = flat.boot()};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::LeaseAnswer& flat) {
-  return LeaseAnswer{.op = op, .granted = flat.granted(), .revoked_life = flat.revoked_life()};
+  return LeaseAnswer{.op = op,
+                     .granted = flat.granted(),
+                     .revoked_life = flat.revoked_life(),
+                     .round_floor = flat.round_floor()};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::OutcomeRequest& flat) {
   constexpr size_t kReplicasMax = 64;
@@ -610,7 +615,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::LayoutNews& flat) {
                     .log = std::string(log),
                     .settings_format = std::max(flat.settings_format(), uint8_t{1}),
                     .reads_outcomes = flat.reads_outcomes(),
-                    .counts_machines = flat.counts_machines()};
+                    .counts_machines = flat.counts_machines(),
+                    .disk_format = flat.disk_format()};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::GossipPacket& flat) {
   const std::string_view packet = FromBytes(flat.packet());
@@ -620,13 +626,18 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::GossipPacket& flat) {
 Result<PeerMessage> FromBody(uint64_t op, const flat::GossipState& flat) {
   const std::string_view state = FromBytes(flat.state());
   if (state.empty() || state.size() > kGossipStateBytesMax) return Malformed("gossip state");
-  return GossipState{.op = op,
-                     .answers = flat.answers(),
-                     .bytes = std::string(state),
-                     .wall = FromMilliseconds(flat.wall_ms())};
+  return GossipState{
+      .op = op,
+      .answers = flat.answers(),
+      .bytes = std::string(state),
+      .wall = FromMilliseconds(flat.wall_ms()),
+      .asked_at = MonotonicTime(Duration(static_cast<int64_t>(flat.asked_at_us() & INT64_MAX)))};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::QuietRequest& flat) {
-  return QuietRequest{.op = op, .version = flat.version(), .fence = flat.fence()};
+  return QuietRequest{.op = op,
+                      .version = flat.version(),
+                      .fence = flat.fence(),
+                      .round_floor = flat.round_floor()};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::QuietReply& flat) {
   return QuietReply{.op = op, .quiet = flat.quiet(), .epoch = flat.epoch()};

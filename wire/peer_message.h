@@ -174,6 +174,7 @@ struct LeaseAnswer {
   bool granted = false;
   // The last life of the receiver whose unreplicated batches the sender has revoked; 0: none.
   uint64_t revoked_life = 0;
+  uint64_t round_floor = 0;  // of the sender (node/actor_lease.h)
 
   friend bool operator==(const LeaseAnswer&, const LeaseAnswer&) = default;
 };
@@ -278,6 +279,7 @@ struct LayoutNews {
   uint8_t settings_format = 1;   // of settings, the newest that the sender reads
   bool reads_outcomes = false;   // of requests, in a record (storage/outcomes.h)
   bool counts_machines = false;  // in votes (node/cluster/decided.h)
+  uint32_t disk_format = 0;      // the newest that the sender reads; 0: 11 or older
 
   friend bool operator==(const LayoutNews&, const LayoutNews&) = default;
 };
@@ -332,7 +334,8 @@ struct GossipState {
   uint64_t op = 0;
   bool answers = false;
   std::string bytes;
-  WallTime wall;  // the sender's clock; the epoch: not told
+  WallTime wall;                // the sender's clock; the epoch: not told
+  MonotonicTime asked_at = {};  // by the asker's clock, which an answer repeats; zero: not told
 
   friend bool operator==(const GossipState&, const GossipState&) = default;
 };
@@ -345,6 +348,8 @@ struct QuietRequest {
   uint64_t op = 0;
   uint64_t version = 0;
   bool fence = false;
+  // Keys with Paxos rounds up to this number are about to be removed (node/actor_lease.h).
+  uint64_t round_floor = 0;
 
   friend bool operator==(const QuietRequest&, const QuietRequest&) = default;
 };

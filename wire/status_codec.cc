@@ -102,7 +102,7 @@ Offset<flat::NodeStatus> ToNodeStatus(FlatBufferBuilder* builder, const NodeStat
       status.data_bytes, status.operations_in_flight, members, owners, counters,
       status.equal_seconds_ago ? flatbuffers::Optional<uint64_t>(*status.equal_seconds_ago)
                                : flatbuffers::Optional<uint64_t>(flatbuffers::nullopt),
-      status.layout_newest, regions, links, replaced_homes);
+      status.layout_newest, regions, links, replaced_homes, status.clock_error_ms);
 }
 
 Result<NodeStatus> FromNodeStatus(const flat::NodeStatus& flat) {
@@ -141,6 +141,7 @@ Result<NodeStatus> FromNodeStatus(const flat::NodeStatus& flat) {
   }
   status.regions = FromRegionNames(flat.regions());
   status.replaced_homes = FromRegionNames(flat.replaced_homes());
+  status.clock_error_ms = flat.clock_error_ms();
   if (flat.links() != nullptr) {
     if (flat.links()->size() > ring::kRegionsMax * ring::kRegionsMax) return Malformed("status");
     for (const flat::RegionLink* link : *flat.links())

@@ -10,8 +10,8 @@ namespace eddy::lattice {
 
 namespace {
 
-// Of two siblings of one dot. One dot is one write, so both hold the same bytes. Rot or a forger
-// could break that; then the greater one wins, so that all replicas still agree.
+// Of two siblings of one dot. They differ if an overwrite has raised the timestamp or the expiry was
+// changed. The other fields break ties after corruption, so that all replicas still agree.
 bool Yields(const Sibling& mine, const Sibling& theirs) {
   const auto rank = [](const Sibling& sibling) {
     return std::tie(sibling.timestamp, sibling.expires_at, sibling.value, sibling.field,
@@ -109,6 +109,14 @@ void Record::Edit(const Author& author, std::span<const size_t> dropped,
   const auto place = std::ranges::lower_bound(siblings_, added.front().dot, {}, &Sibling::dot);
   siblings_.insert(place, std::make_move_iterator(added.begin()),
                    std::make_move_iterator(added.end()));
+}
+
+void Record::ChangeExpiry(const ExpiryChange& change) {
+  const auto sibling = std::ranges::lower_bound(siblings_, change.dot, {}, &Sibling::dot);
+  if (sibling == siblings_.end() || sibling->dot != change.dot) return;
+  // Otherwise a join would keep the copy with the later expiry.
+  if (change.expires_at < sibling->expires_at) ++sibling->timestamp.value;
+  sibling->expires_at = change.expires_at;
 }
 
 void Record::Extend(const Author& author, uint64_t first, uint64_t last) {

@@ -70,6 +70,11 @@ struct Mark {
   friend bool operator==(const Mark&, const Mark&) = default;
 };
 
+struct ExpiryChange {
+  Dot dot;
+  WallTime expires_at;
+};
+
 class Record {
  public:
   Record() = default;
@@ -108,6 +113,10 @@ class Record {
   // exactly what this replica holds: a context from elsewhere would claim that fields were removed
   // which this replica has never had. Dots as with Put.
   void Edit(const Author& author, std::span<const size_t> dropped, std::vector<Sibling> added);
+
+  // Gives a sibling another expiry under the same dot, so that whatever replaces or removes the
+  // sibling also ends the change. Does nothing if the sibling is gone.
+  void ChangeExpiry(const ExpiryChange& change);
 
   // The sibling that a reader of an `lww` bucket gets: the greatest by (timestamp, dot); null when
   // there is none, or when it has expired (what it won over does not come back). Time decides here

@@ -17,7 +17,7 @@ uint64_t Collection::bytes() const {
 
 bool HasParts(const lattice::Record& record) {
   return std::ranges::any_of(record.siblings(), [](const lattice::Sibling& sibling) {
-    return !sibling.field.empty() || sibling.chain != 0;
+    return !IsString(sibling) && !IsNoteField(sibling.field);
   });
 }
 

@@ -32,6 +32,7 @@ struct Collection {
 };
 
 // Whether siblings are parts of one value, which Elements reads, and not each a value of its own.
+// Values of their own may have notes (model/types/string_notes.h).
 bool HasParts(const lattice::Record& record);
 
 // Requires that the key has a collection.

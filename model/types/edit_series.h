@@ -8,6 +8,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "model/record/record.h"
 #include "model/types/elements.h"
@@ -27,12 +28,15 @@ class EditSeries {
   // The reply of a command, which looks or edits. Requires a known command.
   std::string Run(std::span<const std::string_view> words, uint64_t random);
   void Finish();
+  // As in Elements, of all commands. Complete after Finish.
+  const std::vector<lattice::ExpiryChange>& expiry_changes() const { return expiry_changes_; }
 
  private:
   lattice::Record* const record_;
   EditTerms terms_;
   std::optional<Elements> view_;  // with changes that are not in the record yet
   bool changed_ = false;
+  std::vector<lattice::ExpiryChange> expiry_changes_;
 };
 
 }  // namespace eddy::types

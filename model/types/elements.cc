@@ -29,6 +29,8 @@ constexpr auto kTags = std::to_array<std::pair<char, Type>>({{'h', Type::kHash},
                                                              {'x', Type::kStream}});
 // Until it has a dot.
 constexpr uint64_t kNewChain = UINT64_MAX;
+// Far longer than any write can be in flight.
+constexpr std::chrono::minutes kUndecidedAgeMax{10};
 
 char TagOf(Type type) {
   const auto found = std::ranges::find(kTags, type, &std::pair<char, Type>::second);
@@ -110,7 +112,9 @@ uint64_t Elements::state() const {
 uint64_t Elements::fingerprint() const {
   uint64_t sum = beyond_.state;
   for (const Sibling& sibling : record_.siblings()) {
-    if (!sibling.ExpiredAt(now_)) sum += FingerprintOf(sibling);
+    // A note may keep a string alive beyond its own expiry.
+    const bool is_noted = type_ == Type::kString && has_notes_;
+    if (is_noted || !sibling.ExpiredAt(now_)) sum += FingerprintOf(sibling);
   }
   return sum;
 }
@@ -139,7 +143,7 @@ void Elements::Read() {
 
 void Elements::FindType(std::span<const bool> empty) {
   expiries_.clear();
-  const Sibling* base = nullptr;
+  bool has_string = false;
   bool adds = false;
   std::array<bool, kTags.size()> there{};
   for (size_t i = 0; i < kTags.size(); ++i) {
@@ -152,21 +156,24 @@ void Elements::FindType(std::span<const bool> empty) {
     const char tag = TagOf(sibling);
     if (tag == '\0') {
       adds |= sibling.chain != 0;
-      const bool later = base == nullptr || sibling.timestamp >= base->timestamp;
-      if (sibling.chain == 0 && later) base = &sibling;
+      has_string |= sibling.chain == 0;
+      has_notes_ |= sibling.chain != 0 && !TailOfAmount(sibling.value).empty();
     } else if (tag == kExpiryTag) {
       until = std::max(until, sibling.expires_at);
       expiries_.push_back(place);
     } else {
       const auto of = std::ranges::find(kTags, tag, &std::pair<char, Type>::first);
+      has_notes_ |= of == kTags.end() && IsNoteField(sibling.field);
       if (of == kTags.end() || sibling.ExpiredAt(now_)) continue;
       const auto number = static_cast<size_t>(of - kTags.begin());
       there[number] |= !empty[number];
     }
   }
-  if (base != nullptr ? !base->ExpiredAt(now_) : adds) {
+  if (has_string) string_ = WinningString(record_);
+  const WallTime string_until = has_string || adds ? ExpiryOfString(record_, string_) : now_;
+  if (string_until > now_) {
     type_ = Type::kString;
-    if (base != nullptr) expires_at_ = base->expires_at;
+    expires_at_ = string_until;
   } else if (expiries_.empty() || until > now_) {
     const auto first = std::ranges::find(there, true);
     if (first != there.end()) {
@@ -186,7 +193,12 @@ void Elements::ReadElements(char tag) {
   for (size_t place = siblings.size(); place-- > 0;) {
     const Sibling& sibling = siblings[place];
     if (TagOf(sibling) != tag) {
-      if (TagOf(sibling) != kExpiryTag || tag == '\0') hidden_.push_back(place);
+      const bool belongs = tag == '\0' ? IsNoteField(sibling.field) : TagOf(sibling) == kExpiryTag;
+      if (!belongs) hidden_.push_back(place);
+      continue;
+    }
+    if (tag == '\0' && sibling.chain != 0 && !AddsTo(sibling, origin())) {
+      hidden_.push_back(place);
       continue;
     }
     const std::string_view name = std::string_view(sibling.field).substr(tag == '\0' ? 0 : 1);
@@ -214,23 +226,30 @@ void Elements::ReadElements(char tag) {
   }
 }
 
+const Sibling* Elements::BaseOf(const Element& element) const {
+  if (type_ == Type::kString) return string_;
+  const Sibling* base = nullptr;
+  for (size_t place = element.place; place != kNone; place = next_[place]) {
+    const Sibling& sibling = record_.siblings()[place];
+    if (sibling.chain != 0) continue;
+    if (base == nullptr || sibling.timestamp >= base->timestamp) base = &sibling;
+  }
+  return base;
+}
+
 bool Elements::Resolve(Element* element) {
   const std::vector<Sibling>& siblings = record_.siblings();
-  const Sibling* base = nullptr;
+  const Sibling* const base = BaseOf(*element);
   Amount sum;
   bool adds = false;
   for (size_t place = element->place; place != kNone; place = next_[place]) {
-    const Sibling& sibling = siblings[place];
-    if (sibling.chain != 0) {
-      adds = true;
-      sum += TotalOf(sibling);
-    } else if (base == nullptr || sibling.timestamp >= base->timestamp) {
-      base = &sibling;
-    }
+    if (siblings[place].chain == 0) continue;
+    adds = true;
+    sum += TotalOf(siblings[place]);
   }
-  if (base != nullptr && base->ExpiredAt(now_)) return false;
   if (base != nullptr) {
-    element->expires_at = base->expires_at;
+    element->expires_at = type_ == Type::kString ? expires_at_ : base->expires_at;
+    if (element->expires_at <= now_) return false;
     element->value = PlainValueOf(*base);
   }
   if (type_ == Type::kSortedSet) {
@@ -269,7 +288,10 @@ Amount Elements::TotalOf(const Sibling& part) const {
 std::optional<WallTime> Elements::expired_at() const {
   std::optional<WallTime> last;
   for (const Sibling& sibling : record_.siblings()) {
-    if (sibling.ExpiredAt(now_)) last = std::max(last, std::optional(sibling.expires_at));
+    if (IsNoteField(sibling.field)) continue;
+    const WallTime until =
+        sibling.field.empty() ? ExpiryOfString(record_, string_) : sibling.expires_at;
+    if (until <= now_) last = std::max(last, std::optional(until));
   }
   return type_ == Type::kNone ? last : std::nullopt;
 }
@@ -346,6 +368,38 @@ std::vector<const Elements::Element*> Elements::All() const {
 
 // --- Changes
 
+StringOrigin Elements::origin() const {
+  return string_ == nullptr ? StringOrigin() : RankOf(record_, *string_).origin;
+}
+
+bool Elements::IsStringProvisional() const {
+  return terms_->is_provisional && string_ != nullptr && string_->dot.actor == terms_->author.actor;
+}
+
+bool Elements::ContinuesOverwrite() const {
+  return type_ == Type::kString && IsStringProvisional() && !RankOf(record_, *string_).IsDerived();
+}
+
+std::vector<size_t> Elements::UndecidedStrings() const {
+  std::vector<size_t> places;
+  if (string_ == nullptr || overwrites_ || !Derives()) return places;
+  for (size_t place = 0; place < record_.siblings().size(); ++place) {
+    const Sibling& sibling = record_.siblings()[place];
+    if (IsString(sibling) && &sibling != string_ && !RankOf(record_, sibling).IsDerived() &&
+        sibling.timestamp.wall() + kUndecidedAgeMax > now_) {
+      places.push_back(place);
+    }
+  }
+  return places;
+}
+
+void Elements::AddNote(std::string_view field, std::string value, WallTime expires_at) {
+  Sibling& note = NewSibling(Type::kString, {});
+  note.field = field;
+  note.value = std::move(value);
+  note.expires_at = expires_at;
+}
+
 void Elements::Drop(Element* element) {
   dropped_.resize(record_.siblings().size());
   for (size_t place = element->place; place != kNone; place = next_[place]) dropped_[place] = true;
@@ -414,14 +468,17 @@ Sibling& Elements::Put(Element* element, Type type) {
 
 void Elements::SetString(std::string value, std::optional<WallTime> expires_at) {
   const WallTime usual = terms_->ttl.count() > 0 ? now_ + terms_->ttl : Sibling::kNever;
+  const bool is_derived = Derives() && !overwrites_ && !ContinuesOverwrite();
   Clear();
   type_ = Type::kString;
   expires_at_ = expires_at.value_or(usual);
   Element& element = Make({});
   Sibling& sibling = Put(&element, Type::kString);
   sibling.expires_at = element.expires_at = expires_at_;
+  sibling.timestamp = TimestampAfterStrings(record_, terms_->timestamp);
   element.value = Keep(value);
   sibling.value = std::move(value);
+  if (is_derived) AddNote(kOriginNoteField, EncodeOriginNote(origin()), expires_at_);
 }
 
 void Elements::Set(Type type, std::string_view name, std::string value, WallTime expires_at) {
@@ -447,9 +504,13 @@ void Elements::Renew(const Element* element) {
 }
 
 void Elements::Add(Type type, std::string_view name, const Amount& amount) {
+  if (Derives() && ContinuesOverwrite()) {
+    Amount sum = NumberIn(text()).value_or(Amount());
+    return SetString(FormatAmount(sum += amount), expires_at_);
+  }
   if (type != Type::kString || type_ != Type::kNone) {
     Begin(type);
-  } else if (terms_->ttl.count() > 0) {
+  } else if (terms_->ttl.count() > 0 || !UndecidedStrings().empty()) {
     SetString("0", std::nullopt);
   } else {
     Clear();
@@ -480,6 +541,7 @@ void Elements::Add(Type type, std::string_view name, const Amount& amount) {
   element.sum = added_.size();
   Sibling& sibling = NewSibling(type, element.name);
   sibling.value = EncodeAmount(total);
+  if (type == Type::kString && Derives()) sibling.value += EncodeIncrementNote(origin());
   sibling.chain = chain;
   if (type == Type::kSortedSet) {
     element.score += static_cast<double>(static_cast<long double>(amount.whole) + amount.fraction);
@@ -496,31 +558,40 @@ void Elements::Remove(const Element* element) {
   --size_;
 }
 
+void Elements::ExpireString(WallTime expires_at) {
+  Begin(Type::kString);
+  const std::vector<Sibling>& siblings = record_.siblings();
+  const bool by_note = WritesNotes() && !IsStringProvisional();
+  for (size_t place = 0; place < siblings.size(); ++place) {
+    const Sibling& sibling = siblings[place];
+    const bool is_replaced = &sibling == string_ ? !by_note : IsString(sibling) && !Derives();
+    if (is_replaced || sibling.field == kExpiryNoteField) dropped_[place] = true;
+  }
+  elements_[0].expires_at = expires_at;
+  if (by_note) return AddNote(kExpiryNoteField, EncodeExpiryNote(string_), expires_at);
+  // Writes the value again. Its increments stay beside it.
+  Sibling& sibling = Put(&elements_[0], Type::kString);
+  sibling.value = string_ == nullptr ? "0" : string_->value;
+  sibling.timestamp = TimestampAfterStrings(record_, terms_->timestamp);
+  sibling.expires_at = expires_at;
+  if (string_ == nullptr || !RankOf(record_, *string_).IsDerived()) return;
+  dropped_[static_cast<size_t>(string_ - siblings.data()) + 1] = true;
+  AddNote(kOriginNoteField, EncodeOriginNote(origin()), expires_at);
+}
+
+void Elements::ExpireField(const Element* field, WallTime expires_at) {
+  const Sibling* const base = field->added == kNone ? BaseOf(*field) : nullptr;
+  if (!terms_->writes_notes || base == nullptr) {
+    return Set(Type::kHash, field->name, std::string(field->value), expires_at);
+  }
+  Begin(Type::kHash);
+  const_cast<Element*>(field)->expires_at = expires_at;
+  expiry_changes_.push_back({base->dot, expires_at});
+}
+
 void Elements::Expire(WallTime expires_at) {
   expires_at_ = expires_at;
-  if (type_ == Type::kString) {
-    // The value with another expiry; what was added to it stays beside it.
-    Begin(Type::kString);
-    Element& element = elements_[0];
-    const Sibling* base = nullptr;
-    size_t parts = kNone;
-    for (size_t place = element.place; place != kNone;) {
-      const size_t next = next_[place];
-      const Sibling& sibling = record_.siblings()[place];
-      if (sibling.chain != 0) {
-        next_[place] = std::exchange(parts, place);
-      } else {
-        dropped_[place] = true;
-        if (base == nullptr || sibling.timestamp >= base->timestamp) base = &sibling;
-      }
-      place = next;
-    }
-    element.place = parts;
-    Sibling& sibling = Put(&element, Type::kString);
-    sibling.value = base == nullptr ? "0" : base->value;
-    sibling.expires_at = element.expires_at = expires_at;
-    return;
-  }
+  if (type_ == Type::kString) return ExpireString(expires_at);
   dropped_.resize(record_.siblings().size());
   for (const size_t place : expiries_) dropped_[place] = true;
   if (expiry_added_ != kNone) taken_back_[expiry_added_] = true;
@@ -537,6 +608,13 @@ void Elements::Finish(lattice::Record* record) {
   const bool changes = !dropped_.empty() || !added_.empty();
   if (!changes) return;
   if (size() == 0) Clear();
+  if (cleared_ && (type_ == Type::kNone || type_ == Type::kString)) {
+    const std::vector<size_t> undecided = UndecidedStrings();
+    // An expired value hides them for as long as they lose.
+    if (!undecided.empty() && type_ == Type::kNone) SetString({}, WallTime());
+    for (const size_t place : undecided) dropped_[place] = false;
+  }
+  for (const lattice::ExpiryChange& change : expiry_changes_) record->ChangeExpiry(change);
   std::pmr::vector<size_t> dropped(&arena_);
   for (size_t place = 0; place < dropped_.size(); ++place) {
     if (dropped_[place]) dropped.push_back(place);

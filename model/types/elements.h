@@ -10,6 +10,7 @@
 //   hyperloglog  'p'              registers (model/types/registers.h)
 //   stream       'x' part         entries, groups and what they have read (model/types/stream.h)
 //   any but a string   'e'        none; its expiry is that of the key
+//   string       'o', 't'         notes (model/types/string_notes.h)
 //
 // Concurrent changes merge by field: additions to one number add up, of two values of one field the
 // later shows, a removal takes what it has seen, registers join. Where replicas that were apart
@@ -35,6 +36,7 @@
 #include "model/record/record.h"
 #include "model/types/contents.h"
 #include "model/types/number.h"
+#include "model/types/string_notes.h"
 
 namespace eddy::types {
 
@@ -55,6 +57,12 @@ struct EditTerms {
   bool last_writer_wins = true;  // and readers are shown no other of several plain values
   // The number of the round (model/record/round.h) that begins with this change; 0: it begins none.
   uint64_t new_round = 0;
+  // Other nodes may write the key concurrently, and all of them read model/types/string_notes.h.
+  bool writes_notes = false;
+  // The author's dots are placeholders, so nothing may refer to them (model/types/overlay.h).
+  bool is_provisional = false;
+  // An earlier command of the same transaction or script has looked at the key.
+  bool has_read = false;
 };
 
 class Elements {
@@ -126,6 +134,9 @@ class Elements {
   // Changes. A key that is absent, or expired, begins anew. Elements stay where they are until
   // Finish. Each adds one fresh dot at most, and the first of a new key one more.
 
+  // The command replaces the key whatever it holds, as a plain SET or DEL does. Call it first. Any
+  // other change of a string is derived from the value that it has found.
+  void Overwrite() { overwrites_ = !terms_->has_read; }
   // The whole key. `expires_at`: nullopt: as long as the bucket's values live.
   void SetString(std::string value, std::optional<WallTime> expires_at);
   // Of a collection of this type, which the key has, or which it becomes.
@@ -139,6 +150,9 @@ class Elements {
   void Clear();
   // Requires that there is a key.
   void Expire(WallTime expires_at);
+  void ExpireField(const Element* field, WallTime expires_at);
+  // What ExpireField has changed without a new dot.
+  std::span<const lattice::ExpiryChange> expiry_changes() const { return expiry_changes_; }
   // All that there was has gone, also what was not looked at.
   bool cleared() const { return cleared_; }
 
@@ -153,6 +167,8 @@ class Elements {
   // `empty`: the types of which there are no elements after all.
   void FindType(std::span<const bool> empty);
   void ReadElements(char tag);
+  // The last sibling that has set the element; null: it has only increments.
+  const lattice::Sibling* BaseOf(const Element& element) const;
   // What its siblings come to; false: it has expired.
   bool Resolve(Element* element);
   Amount TotalOf(const lattice::Sibling& part) const;
@@ -161,6 +177,20 @@ class Elements {
   auto OrderOf(const Element* element) const;
   Element* Seek(std::string_view name) const;
   void Index(size_t element);
+
+  StringOrigin origin() const;
+  // A key that has notes keeps getting them, because a write without them could void them.
+  bool WritesNotes() const { return terms_->writes_notes || has_notes_; }
+  bool Derives() const { return WritesNotes() && terms_->last_writer_wins; }
+  // Whether the string was written by the transaction or script that is running.
+  bool IsStringProvisional() const;
+  // Likewise, and by a plain SET. What follows it is then a part of that SET.
+  bool ContinuesOverwrite() const;
+  // The places of plain SETs that lose to the string now, but whose coordinators may still raise
+  // them above it (node/requests/overwrite.h). A derived change must not drop them.
+  std::vector<size_t> UndecidedStrings() const;
+  void AddNote(std::string_view field, std::string value, WallTime expires_at);
+  void ExpireString(WallTime expires_at);
 
   void Begin(Type type);
   Element& Make(std::string_view name);
@@ -180,6 +210,9 @@ class Elements {
   bool cleared_ = false;
   Type type_ = Type::kNone;
   WallTime expires_at_ = lattice::Sibling::kNever;
+  const lattice::Sibling* string_ = nullptr;  // the winning one, also if it has expired
+  bool has_notes_ = false;
+  bool overwrites_ = false;
 
   // Most keys are small, and looked at for one command: their tables take no allocation.
   alignas(std::max_align_t) std::array<std::byte, 1024> room_;
@@ -197,6 +230,7 @@ class Elements {
   std::vector<lattice::Sibling> added_;
   std::pmr::vector<uint8_t> taken_back_{&arena_};  // of those
   size_t expiry_added_ = kNone;
+  std::vector<lattice::ExpiryChange> expiry_changes_;
 };
 
 }  // namespace eddy::types

@@ -68,7 +68,12 @@ std::string EncodeAmount(const Amount& amount) {
   return encoded.append(text, static_cast<size_t>(size));
 }
 
+std::string_view TailOfAmount(std::string_view encoded) {
+  return encoded.substr(std::min(encoded.find('\0', sizeof(uint64_t)), encoded.size()));
+}
+
 Amount DecodeAmount(std::string_view encoded) {
+  encoded.remove_suffix(TailOfAmount(encoded).size());
   ByteReader reader(encoded);
   Amount amount{.whole = static_cast<int64_t>(reader.U64())};
   if (!reader.ok()) return {};

@@ -29,6 +29,8 @@ struct Amount {
 std::string EncodeAmount(const Amount& amount);
 // Nothing for what EncodeAmount has not made.
 Amount DecodeAmount(std::string_view encoded);
+// An encoded amount may be followed by a tail that begins with a zero byte. Empty: it has none.
+std::string_view TailOfAmount(std::string_view encoded);
 
 // As Redis takes them: a whole 64-bit number without blanks, a '+' or leading zeros; and a decimal
 // number, which may be infinite but not NaN.

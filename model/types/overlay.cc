@@ -22,6 +22,7 @@ Overlay::Overlay(Records records, const EditTerms& terms, uint64_t random)
   // Nobody sees these dots: they only have to follow each other.
   terms_.author = {.actor = random_.NextId<ActorId>(), .history = {.begin = 1}};
   terms_.first_counter = 1;
+  terms_.is_provisional = true;
   seed_ = terms_.author.actor.low;
 }
 
@@ -71,6 +72,7 @@ std::vector<std::pair<std::string_view, ChunkEdit>> Overlay::Changes() {
   for (const auto& [key, dots] : dots_before_) {
     series_.at(key).Finish();
     ChunkEdit edit = EditBetween(dots, records_.find(key)->second, terms_.author.actor);
+    edit.expiry_changes = series_.at(key).expiry_changes();
     if (!edit.empty()) changes.emplace_back(key, std::move(edit));
   }
   return changes;

@@ -148,6 +148,7 @@ void RunRestore(const Call& call) {
     expires_at = origin + std::min(std::chrono::milliseconds(*ttl_ms), left);
   }
   call.reply.Status("OK");
+  if (options->replaces) call.key.Overwrite();
   if (call.key.type() != Type::kNone) call.key.Clear();
   if (!expires_at || *expires_at > call.key.now()) Restore(call, *payload, expires_at);
 }

@@ -8,13 +8,13 @@ namespace eddy::types {
 
 std::string VersionOf(const lattice::Record& record, WallTime now, bool last_writer_wins) {
   std::vector<lattice::Dot> shown;
-  if (last_writer_wins && !HasParts(record)) {
-    const lattice::Sibling* const last = record.LastWriter(now);
-    if (last != nullptr) shown.push_back(last->dot);
-    return VersionOf(shown);
-  }
+  const bool has_parts = HasParts(record);
+  const lattice::Sibling* const winner = WinningString(record);
   for (const lattice::Sibling& sibling : record.siblings()) {
-    if (!sibling.ExpiredAt(now)) shown.push_back(sibling.dot);
+    if (!has_parts && (last_writer_wins ? &sibling != winner : !IsString(sibling))) continue;
+    const WallTime until =
+        IsString(sibling) ? ExpiryOfString(record, &sibling) : sibling.expires_at;
+    if (until > now) shown.push_back(sibling.dot);
   }
   return VersionOf(shown);
 }

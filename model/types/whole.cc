@@ -1,12 +1,15 @@
 // A key as a whole, of whatever type, to be put under another name: EDDY.DUMP shows it, and
-// EDDY.LOAD makes one of what that has shown. EDDY.FINGERPRINT tells whether it has changed, and
-// EDDY.STATE, which version 0.1 uses, whether it has been written. Not for clients: doors make
-// RENAME, COPY, WATCH and the like of them.
+// EDDY.LOAD makes one of what that has shown. EDDY.REVISION tells whether it has changed. So do
+// EDDY.FINGERPRINT and EDDY.STATE, less exactly, which versions 0.2 and 0.1 use. Not for clients:
+// doors make RENAME, COPY, WATCH and the like of them.
 #include <algorithm>
 #include <array>
 #include <string>
 #include <utility>
 
+#include "base/bytes.h"
+#include "base/hash.h"
+#include "model/types/chunks/chunks.h"
 #include "model/types/list_position.h"
 #include "model/types/run.h"
 
@@ -60,6 +63,7 @@ void RunLoad(const Call& call) {
   const std::string_view type = call.words[1];
   const auto elements = call.words.subspan(3);
   call.reply.Status("OK");
+  call.key.Overwrite();
   if (call.key.type() != Type::kNone) call.key.Clear();
   std::string position = FirstPosition();
   for (size_t at = 0; at < elements.size(); ++at) {
@@ -92,6 +96,25 @@ void RunLoad(const Call& call) {
 void RunState(const Call& call) { call.reply.Bulk(std::to_string(call.key.state())); }
 void RunFingerprint(const Call& call) { call.reply.Bulk(std::to_string(call.key.fingerprint())); }
 
+// Unlike the fingerprint, it also changes with the expiry of a hash field, and with a write that was
+// undone. The prefix keeps it from being taken for a fingerprint.
+void RunRevision(const Call& call) {
+  const lattice::Record& record = call.key.record();
+  const Type type = call.key.type();
+  std::string history;
+  // The index of a large collection counts its changes. The context of a set or sorted set also
+  // grows when a member is added again, which is no change.
+  const bool is_large =
+      ChunkLevels(record.context()) > 0 && type != Type::kNone && type != Type::kString;
+  if (!is_large && type != Type::kSet && type != Type::kSortedSet) {
+    record.context().AppendTo(&history);
+    for (const lattice::Sibling& sibling : record.siblings()) {
+      AppendU64(&history, static_cast<uint64_t>(ExpiryMs(sibling.expires_at)));
+    }
+  }
+  call.reply.Bulk("r" + std::to_string(Hash64(history, call.key.fingerprint())));
+}
+
 }  // namespace
 
 std::span<const Command> WholeCommands() {
@@ -102,6 +125,7 @@ std::span<const Command> WholeCommands() {
       Step("EDDY.FINGERPRINT", 1, kReadOnly, Scope::kSize, kNoGrowth, kNoEvent, RunFingerprint),
       Step("EDDY.LOAD", 3, kStore, Scope::kSize, kAddsElements, Event('g', "restore", kAlways),
            RunLoad),
+      Step("EDDY.REVISION", 1, kReadOnly, Scope::kSize, kNoGrowth, kNoEvent, RunRevision),
       Step("EDDY.STATE", 1, kReadOnly, Scope::kSize, kNoGrowth, kNoEvent, RunState),
   });
   return kCommands;

@@ -10,7 +10,8 @@ Cluster::Cluster(Options options, ring::Member self, const storage::Identity& id
                  Random random)
     : members_max_(options.swim.members_max),
       membership_(options, self, identity, random.Fork()),
-      gossiper_(options, self, random.Fork()) {
+      gossiper_(options, self, random.Fork()),
+      format_(identity.common_format) {
   Publish();
 }
 
@@ -31,11 +32,16 @@ void Cluster::Receive(Now now, NodeId from, wire::PeerMessage message) {
         if constexpr (std::is_same_v<Body, wire::GossipPacket> ||
                       std::is_same_v<Body, wire::GossipState>) {
           gossiper_.Receive(context, from, body);
+          gossiper_.CompareClocks(now, layouts());
         } else if constexpr (kIsVote) {
           if (IsStranger(from)) return counters_.Add(Count::kRefusedStranger);
           membership_.Receive(context, from, body);
         } else if constexpr (kIsOfCluster<Body>) {
           membership_.Receive(context, from, body);
+          if constexpr (std::is_same_v<Body, wire::LayoutNews>) {
+            format_.Note(from, body.disk_format);
+            UpdateFormat();
+          }
         } else {
           counters_.Add(Count::kRefusedMalformed);
         }
@@ -56,6 +62,7 @@ void Cluster::Complete(Now now, const storage::StoreResult& result) {
   const bool written = result.record.has_value();
   const bool refused = !written && result.record.error().code == Code::kBusy;
   if (!written && !refused) counters_.Add(Count::kStoreErrors);
+  if (result.id == kFormatVerb) return format_.RowWritten(written);
   const auto row = result.id == kLayoutsVerb    ? Membership::Row::kLayouts
                    : result.id == kVotesVerb    ? Membership::Row::kVotes
                    : result.id == kLogVerb      ? Membership::Row::kLog
@@ -82,6 +89,7 @@ void Cluster::PeerDown(NodeId peer) {
 void Cluster::Tick(Now now) {
   Context context = ContextAt(now);
   gossiper_.Tick(context);
+  gossiper_.CompareClocks(now, layouts());
   GoWhenEmptied(now);
   membership_.Tick(context);
   WriteRows();
@@ -177,20 +185,32 @@ void Cluster::WriteRows() {
   if (auto peers = membership_.NextRow(Membership::Row::kUpgraded)) {
     write(kUpgradedVerb, storage::UpgradedRowKey(), storage::UpgradedRowValue(*std::move(peers)));
   }
+  if (auto format = format_.NextRow()) {
+    write(kFormatVerb, storage::CommonFormatRowKey(),
+          storage::CommonFormatRowValue(*std::move(format)));
+  }
   if (auto votes = membership_.NextRow(Membership::Row::kVotes)) {
     write(kVotesVerb, storage::VotesRowKey(), storage::VotesRowValue(*std::move(votes)));
   }
 }
 
+void Cluster::UpdateFormat() {
+  if (membership_.IsMember()) format_.Update(layouts()->newest(), id());
+}
+
 void Cluster::Publish() {
+  if (layouts_published_ != layout_changes() || views_ == 0) UpdateFormat();
   const std::string_view awaits = membership_.IsMember() ? "" : membership_.Awaits();
   if (layouts_published_ == layout_changes() && gossip_published_ == gossiper_.changes() &&
-      awaits_published_ == awaits) {
+      awaits_published_ == awaits && format_published_ == format_.value() &&
+      doubt_published_ == clock().is_doubtful()) {
     return;
   }
   layouts_published_ = layout_changes();
   gossip_published_ = gossiper_.changes();
   awaits_published_ = awaits;
+  format_published_ = format_.value();
+  doubt_published_ = clock().is_doubtful();
   ++views_;
 }
 
@@ -199,6 +219,8 @@ View Cluster::View() const {
   if (layouts() != nullptr) view.layouts = *layouts();
   view.all_read_outcomes = membership_.AllReadOutcomes();
   view.all_upgraded = membership_.AllUpgraded();
+  view.common_format = format_.value();
+  view.doubts_clock = clock().is_doubtful();
   if (swim() == nullptr) return view;
   for (const gossip::MemberState& known : swim()->Members()) {
     if (known.liveness != gossip::Liveness::kAlive && known.id != id()) {

@@ -18,6 +18,7 @@
 #include "base/random.h"
 #include "base/table_size.h"
 #include "base/time.h"
+#include "node/cluster/common_format.h"
 #include "node/cluster/context.h"
 #include "node/cluster/gossiper.h"
 #include "node/cluster/membership.h"
@@ -41,7 +42,7 @@ class Cluster {
   // A datagram from any address; likewise.
   void ReceivePacket(Now now, const gossip::Address& from, std::string_view packet);
   // Whether a store verb of this id is one of the cluster's; and its result.
-  static bool IsMine(uint64_t verb) { return verb >= kLayoutsVerb && verb <= kUpgradedVerb; }
+  static bool IsMine(uint64_t verb) { return verb >= kLayoutsVerb && verb <= kFormatVerb; }
   void Complete(Now now, const storage::StoreResult& result);
   // What the transport knows: whether messages to `peer` have a way now.
   void PeerUp(Now now, NodeId peer);
@@ -108,6 +109,9 @@ class Cluster {
   // Null: this process takes no part in gossip, since it has no peer door, or has just been made.
   const gossip::Swim* swim() const { return gossiper_.swim(); }
   std::chrono::milliseconds ClockAhead(NodeId peer) const { return gossiper_.ClockAhead(peer); }
+  // Receive, ReceivePacket, PeerUp, Tick and BeginStop take the time of this process's own clocks,
+  // and compare it with the others'. All else in the process goes by this clock.
+  const ClusterClock& clock() const { return gossiper_.clock(); }
 
   // Each is within its bound after every call, or the cluster is wrong.
   static constexpr size_t kTables = 4;
@@ -123,12 +127,14 @@ class Cluster {
   static constexpr uint64_t kSettingsVerb = kLayoutsVerb + 2;
   static constexpr uint64_t kLogVerb = kLayoutsVerb + 3;
   static constexpr uint64_t kUpgradedVerb = kLayoutsVerb + 4;
+  static constexpr uint64_t kFormatVerb = kLayoutsVerb + 5;
 
   Context ContextAt(Now now) { return {now, connected_, counters_, effects_}; }
   bool IsStranger(NodeId peer) const;
   // After anything that may have changed what is to be written, or the view.
   void WriteRows();
   void Publish();
+  void UpdateFormat();
   // Whoever leaves goes when nothing is left with it.
   void GoWhenEmptied(Now now);
 
@@ -138,6 +144,7 @@ class Cluster {
   Effects effects_;
   Membership membership_;
   Gossiper gossiper_;
+  CommonFormat format_;
   Report report_;
 
   // Of the present view.
@@ -145,6 +152,8 @@ class Cluster {
   uint64_t layouts_published_ = 0;  // as layout_changes()
   uint64_t gossip_published_ = 0;   // as Gossiper::changes
   std::string awaits_published_;
+  uint32_t format_published_ = 0;
+  bool doubt_published_ = false;
 };
 
 }  // namespace eddy::cluster

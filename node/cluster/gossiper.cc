@@ -40,17 +40,37 @@ void Gossiper::Receive(Context& context, NodeId from, const wire::GossipPacket& 
 
 void Gossiper::Receive(Context& context, NodeId from, const wire::GossipState& state) {
   if (!Begin(context.now)) return;
-  CompareClocks(context, from, state);
+  ReportClock(context, from, state);
   if (state.answers) {
     static_cast<void>(swim_->FinishSync(context.now.monotonic, state.bytes));  // counted there
   } else if (auto answer = swim_->AnswerSync(context.now.monotonic, state.bytes)) {
-    context.Send(from, wire::GossipState{
-                           .answers = true, .bytes = *std::move(answer), .wall = context.now.wall});
+    context.Send(from, wire::GossipState{.answers = true,
+                                         .bytes = *std::move(answer),
+                                         .wall = context.now.wall,
+                                         .asked_at = state.asked_at});
   }
+  ReadClock(context, from, state);
   Perform(context);
 }
 
-void Gossiper::CompareClocks(Context& context, NodeId peer, const wire::GossipState& state) {
+void Gossiper::ReadClock(Context& context, NodeId peer, const wire::GossipState& state) {
+  if (state.wall == WallTime()) return;  // an older version
+  std::optional<MonotonicTime> asked_at;
+  if (state.answers && state.asked_at != MonotonicTime()) {
+    asked_at = state.asked_at;
+  } else if (const auto asked = asked_.find(peer); state.answers && asked != asked_.end()) {
+    // Version 0.2 does not say which question it answers.
+    asked_at = context.now.monotonic - std::chrono::abs(context.now.wall - asked->second);
+  }
+  clock_.Note(context.now, peer, state.wall, asked_at);
+  // At once, because the peer may have set its clock together with the others.
+  if (!state.answers && clock_.IsToBeAsked(peer) && context.now.monotonic >= ask_back_at_[peer]) {
+    ask_back_at_[peer] = context.now.monotonic + kIntroduceEvery;
+    Introduce(context, peer);
+  }
+}
+
+void Gossiper::ReportClock(Context& context, NodeId peer, const wire::GossipState& state) {
   const int64_t there = state.wall.time_since_epoch().count();
   if (there == 0) return;  // an older version
   // What makes no sense as a time must not overflow either.
@@ -79,7 +99,9 @@ void Gossiper::PeerUp(Context& context, NodeId peer) {
 
 void Gossiper::Introduce(Context& context, NodeId peer) {
   asked_[peer] = context.now.wall;
-  context.Send(peer, wire::GossipState{.bytes = swim_->SyncBytes(), .wall = context.now.wall});
+  context.Send(peer, wire::GossipState{.bytes = swim_->SyncBytes(),
+                                       .wall = context.now.wall,
+                                       .asked_at = context.now.monotonic});
 }
 
 void Gossiper::IntroduceNext(Context& context) {
@@ -87,7 +109,7 @@ void Gossiper::IntroduceNext(Context& context) {
   introduce_at_ = context.now.monotonic + kIntroduceEvery;
   const auto unknown = context.NextAfter(introduced_, [&](NodeId peer) {
     const gossip::MemberState* known = swim_->Find(peer);
-    return known == nullptr || !known->IsHere();
+    return known == nullptr || !known->IsHere() || clock_.IsToBeAsked(peer);
   });
   if (!unknown) return;
   introduced_ = *unknown;
@@ -97,6 +119,9 @@ void Gossiper::IntroduceNext(Context& context) {
 void Gossiper::Tick(Context& context) {
   if (!Begin(context.now)) return;
   if (context.now.monotonic >= swim_->NextWake()) swim_->Tick(context.now.monotonic);
+  if (clock_.TakeJump(context.now)) {
+    for (const NodeId peer : context.connected) Introduce(context, peer);
+  }
   IntroduceNext(context);
   Perform(context);
 }

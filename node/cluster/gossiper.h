@@ -15,8 +15,10 @@
 #include "base/random.h"
 #include "base/time.h"
 #include "gossip/swim.h"
+#include "node/cluster/cluster_clock.h"
 #include "node/cluster/context.h"
 #include "node/cluster/options.h"
+#include "ring/layout_history.h"
 #include "ring/member.h"
 #include "wire/peer_message.h"
 
@@ -36,8 +38,14 @@ class Gossiper {
   void PeerDown(NodeId peer) {
     clocks_off_.erase(peer);
     asked_.erase(peer);
+    ask_back_at_.erase(peer);
   }
   void Tick(Context& context);
+  // Call it after Tick and after a message. `layouts` may be null.
+  void CompareClocks(Now now, const ring::LayoutHistory* layouts) {
+    clock_.Update(now, layouts == nullptr ? nullptr : &layouts->newest(), id_);
+  }
+  const ClusterClock& clock() const { return clock_; }
   // Tells the others that this node goes by its own will.
   void SayGoodbye(Context& context);
 
@@ -57,13 +65,13 @@ class Gossiper {
   // introduced them to each other may have been lost.
   static constexpr Duration kIntroduceEvery = std::chrono::seconds(1);
 
-  // Far beyond what a message can take that still counts for anything.
-  static constexpr std::chrono::milliseconds kClockFarOff{10'000};
+  static constexpr std::chrono::milliseconds kClockFarOff = ClusterClock::kTolerance;
 
   // False: it takes no part.
   bool Begin(Now now);
   // The peer says what time it has.
-  void CompareClocks(Context& context, NodeId peer, const wire::GossipState& state);
+  void ReadClock(Context& context, NodeId peer, const wire::GossipState& state);
+  void ReportClock(Context& context, NodeId peer, const wire::GossipState& state);
   void Introduce(Context& context, NodeId peer);
   void IntroduceNext(Context& context);
   void Perform(Context& context);
@@ -79,8 +87,10 @@ class Gossiper {
   NodeId introduced_;  // the last one
   uint64_t changes_ = 0;
   std::map<NodeId, std::chrono::milliseconds> clocks_off_;
-  std::map<NodeId, WallTime> asked_;  // who was told all last, and when
-  gossip::Effects found_;             // scratch
+  std::map<NodeId, WallTime> asked_;             // who was told all last, and when
+  std::map<NodeId, MonotonicTime> ask_back_at_;  // not sooner, or two nodes could ask for ever
+  ClusterClock clock_;
+  gossip::Effects found_;  // scratch
 };
 
 }  // namespace eddy::cluster

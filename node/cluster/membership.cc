@@ -465,7 +465,8 @@ wire::LayoutNews Membership::News(Detail detail) const {
           .log = log_told_,
           .settings_format = Settings::kFormat,
           .reads_outcomes = true,
-          .counts_machines = true};
+          .counts_machines = true,
+          .disk_format = storage::kFormatVersion};
 }
 
 bool Membership::AllReadOutcomes() const { return AllUpgraded() || AllAreAmong(outcome_readers_); }

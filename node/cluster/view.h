@@ -31,6 +31,10 @@ struct View {
   bool all_read_outcomes = false;
   // Every member runs 0.2 or later. Messages and records that 0.1 cannot read wait for this.
   bool all_upgraded = false;
+  // The newest disk format that every member reads; 0: not known.
+  uint32_t common_format = 0;
+  // This node's wall clock may be wrong, so it removes nothing (node/cluster/cluster_clock.h).
+  bool doubts_clock = false;
   // What this node waits for while it is none, for people.
   std::string awaits;
   // The others of whom gossip says anything but that they are alive.

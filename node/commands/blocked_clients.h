@@ -9,8 +9,9 @@
 //     └── something is there ──▶ answer                                                  ▼
 //                                                                               answer: nothing
 //
-// A client that leaves is answered only when the leader has confirmed that, or is gone, because a
-// leader of version 0.1 takes elements by itself. Part of the node, on its thread.
+// A client that leaves waits only briefly for the leader to confirm that, because the leader may be
+// frozen. While a member runs version 0.1 it waits until the leader has confirmed or is gone, because
+// such a leader takes elements by itself. Part of the node, on its thread.
 #pragma once
 
 #include <cstddef>
@@ -34,6 +35,7 @@ class BlockedClients {
     wire::ClientRequest request;
     MonotonicTime since;
     MonotonicTime until = MonotonicTime::max();
+    MonotonicTime leaves_until = MonotonicTime::max();  // while it leaves
     Stage stage = Stage::kAsks;
     PeerIndex at = kSelf;     // where he waits, or leaves
     bool has_waited = false;  // so a refusal is no answer to him any more

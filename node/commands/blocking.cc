@@ -136,8 +136,12 @@ void Blocking::EndClients(OpContext& context, const std::vector<uint64_t>& ticke
 void Blocking::TakeLeave(OpContext& context, const std::vector<uint64_t>& tickets) {
   std::map<PeerIndex, wire::WaitNotice> notices;
   for (const uint64_t ticket : tickets) {
+    BlockedClients::Client& client = *clients_.Find(ticket);
+    if (client.stage != BlockedClients::Stage::kLeaves && node_.view.all_upgraded) {
+      client.leaves_until = context.now.monotonic + node_.options.leave_wait;
+      leaves_.emplace_back(client.leaves_until, ticket);
+    }
     clients_.Become(ticket, BlockedClients::Stage::kLeaves);
-    const BlockedClients::Client& client = *clients_.Find(ticket);
     notices[client.at].requests.push_back(client.request.id);
   }
   for (auto& [at, notice] : notices) {
@@ -147,6 +151,19 @@ void Blocking::TakeLeave(OpContext& context, const std::vector<uint64_t>& ticket
       continue;
     }
     for (const RequestId request : notice.requests) LeaveRoom(context, std::nullopt, request);
+  }
+}
+
+void Blocking::EndLeaves(OpContext& context) {
+  while (!leaves_.empty() && leaves_.front().first <= context.now.monotonic) {
+    const auto [until, ticket] = leaves_.front();
+    leaves_.pop_front();
+    const BlockedClients::Client* const client = clients_.Find(ticket);
+    if (client == nullptr || client->stage != BlockedClients::Stage::kLeaves ||
+        client->leaves_until != until) {
+      continue;
+    }
+    Take(context, {.id = client->request.id, .waiting = wire::Waiting::kOver});
   }
 }
 
@@ -168,6 +185,7 @@ void Blocking::LeaderFailed(OpContext& context, PeerIndex peer) {
 }
 
 void Blocking::Tick(OpContext& context) {
+  EndLeaves(context);
   if (clients_.empty() && room_.empty()) return;
   const MonotonicTime now = context.now.monotonic;
   if (room_.closed()) {

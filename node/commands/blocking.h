@@ -9,7 +9,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "node/commands/blocked_clients.h"
@@ -59,6 +61,8 @@ class Blocking {
   void EndClients(OpContext& context, const std::vector<uint64_t>& tickets);
   // Asks the nodes where these wait to let them go.
   void TakeLeave(OpContext& context, const std::vector<uint64_t>& tickets);
+  // Goes on without the confirmations that are overdue.
+  void EndLeaves(OpContext& context);
   // Asks again where nothing was heard, and moves clients to new leaders.
   void Review(OpContext& context);
   // Tells each leader who waits there, in case a message was lost.
@@ -69,7 +73,8 @@ class Blocking {
   const Services node_;
   WaitingRoom& room_;
   BlockedClients clients_;
-  bool leaders_changed_ = false;  // since the last review
+  std::deque<std::pair<MonotonicTime, uint64_t>> leaves_;  // until when, and the ticket; ascending
+  bool leaders_changed_ = false;                           // since the last review
   MonotonicTime review_at_;
   uint32_t reviews_ = 0;
 };

@@ -116,10 +116,13 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
   } else if (large.book != nullptr) {
     large.book->TakeBack();
   }
+  const BucketProperties& properties = node_.buckets.Find(run.coordination().bucket);
   types::EditTerms terms{.timestamp = context.clock.Tick(context.now.wall),
                          .now = context.now.wall,
-                         .ttl = node_.buckets.Find(run.coordination().bucket).ttl,
-                         .random = node_.random.Next()};
+                         .ttl = properties.ttl,
+                         .random = node_.random.Next(),
+                         .last_writer_wins = properties.conflict == Conflict::kLastWriter,
+                         .writes_notes = node_.WritesNotes(properties)};
   types::ChunkLimits limits = node_.options.chunks;
   limits.chunks_pending = node_.view.all_upgraded;
   limits.linearizable = linearizable;

@@ -98,7 +98,7 @@ class EditQueue {
   const std::map<std::string, std::vector<Edit>>& aside() const { return aside_; }
 
   // Whether nobody holds the key or waits for it.
-  bool IsFree(const std::string& key) const { return !waiting_.contains(key); }
+  bool IsFree(const std::string& key) const { return waiting_.empty() || !waiting_.contains(key); }
   // Whether an edit waits that an older topology has placed.
   bool AnyPlacedBefore(uint64_t epoch) const;
   // Those that wait, for whatever.

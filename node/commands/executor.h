@@ -95,6 +95,8 @@ class Executor {
   // Must be called before the node's effects are taken.
   void SendReads(const Peers& peers, Effects* effects);
 
+  // Whether no command runs on the encoded key, or waits for it.
+  bool IsFree(const std::string& key) const { return queue_.IsFree(key); }
   size_t queued() const { return queue_.size(); }
   const OperationTable<Run>& runs() const { return runs_; }
   bool Has(uint64_t run) { return runs_.Find(run) != nullptr; }

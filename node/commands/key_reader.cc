@@ -77,7 +77,7 @@ void KeyReader::ReadAlone(OpContext& context, Coordination read, uint64_t run) {
       std::max<uint64_t>(promised ? promised.mapped() : 0, read.new_round ? 1 : 0);
   auto& made =
       operations.Make<ElectOp>(std::move(read), lattice::Dot{node_.lease.actor(), *counter},
-                               node_.lease.rounds(), greater_than);
+                               node_.lease.rounds(), greater_than, node_.lease.round_floor());
   operations.Settle(id, made, made.Begin(context));
 }
 

@@ -53,7 +53,8 @@ Result<std::vector<ProgramEvaluator::GuessedKey>> ProgramEvaluator::Evaluate(
   const types::EditTerms terms{.timestamp = context.clock.Tick(context.now.wall),
                                .now = context.now.wall,
                                .ttl = bucket.ttl,
-                               .last_writer_wins = bucket.conflict == Conflict::kLastWriter};
+                               .last_writer_wins = bucket.conflict == Conflict::kLastWriter,
+                               .writes_notes = node_.WritesNotes(bucket)};
   types::Overlay overlay(*std::move(records), terms, run.requests.front().random);
   for (const Run::Key& key : run.keys()) {
     if (key.large) overlay.Add(key.client_key, &*key.large->chunked);

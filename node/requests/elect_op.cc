@@ -29,8 +29,11 @@ bool ElectOp::Begin(OpContext& context) {
                                      coordination_.quorum.w, coordination_.quorum.n,
                                      placement().Fewest(reachable), placement().MachinesNote()));
   }
-  const uint64_t least = std::max(refused_ + 1, context.clock.Tick(context.now.wall).value);
+  const uint64_t least =
+      std::max({refused_ + 1, round_floor_ + 1, context.clock.Tick(context.now.wall).value});
   round_.number = (least + Round::kStep - 1) / Round::kStep * Round::kStep;
+  // Or the next lock could begin with the same number, and would have to try again.
+  if (coordination_.new_round) context.clock.Observe({round_.number}, context.now.wall);
   asked_ |= PlaceBit(placement().PlaceOf(kSelf));
   context.effects.verbs.push_back(storage::StoreVerb{
       .id = coordination_.op,
@@ -86,7 +89,9 @@ void ElectOp::AskAll(OpContext& context) {
 
 bool ElectOp::Take(std::string record) {
   const auto theirs = storage::DecodeVoted(record);
-  if (!theirs || theirs->promised != round_) {
+  // The proposer alone would make it a later round, but a fencing token is only the number.
+  if (!theirs || theirs->promised != round_ ||
+      (coordination_.new_round && theirs->accepted.round.number >= round_.number)) {
     if (theirs) refused_ = std::max(refused_, theirs->promised.number);
     return false;
   }

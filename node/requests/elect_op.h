@@ -24,10 +24,11 @@ class ElectOp {
   // This node is an owner of the key. `proposer`: a fresh dot. `greater_than`: the number of a
   // round that some owner has promised; 0: none is known, and this node may go on with its own.
   ElectOp(Coordination coordination, const lattice::Dot& proposer, lattice::History history,
-          uint64_t greater_than)
+          uint64_t greater_than, uint64_t round_floor)
       : coordination_(std::move(coordination)),
         round_{0, proposer},
         history_(history),
+        round_floor_(round_floor),
         refused_(greater_than) {}
 
   // True from any of these: the operation has ended.
@@ -51,6 +52,7 @@ class ElectOp {
   Coordination coordination_;
   lattice::Round round_;
   const lattice::History history_;
+  const uint64_t round_floor_;  // as in ActorLease
 
   PlaceMask asked_ = 0;
   PlaceMask promised_ = 0;

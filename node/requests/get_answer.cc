@@ -94,9 +94,14 @@ void GetOp::AnswerJoin(OpContext& context) {
                                Hash64(coordination_.key, coordination_.op ^ time));
     return Answer(context, coordination_.origin, std::move(reply));
   }
-  if (storage::HasFields(encoded_) && types::HasParts(*join_)) {
-    return AnswerParts(context, std::move(reply));
-  }
+  if (!storage::HasFields(encoded_)) return AnswerValues(context, *join_, std::move(reply));
+  if (types::HasParts(*join_)) return AnswerParts(context, std::move(reply));
+  const bool one_wins = coordination_.conflict == Conflict::kLastWriter && !action_.all_siblings;
+  AnswerValues(context, types::WithNotesApplied(*join_, one_wins), std::move(reply));
+}
+
+void GetOp::AnswerValues(OpContext& context, const lattice::Record& values,
+                         wire::ClientReply&& reply) {
   const auto show = [&](const lattice::Sibling& sibling) {
     context.clock.Observe(sibling.timestamp, context.now.wall);
     wire::ShownSibling& shown = reply.siblings.emplace_back(
@@ -110,18 +115,18 @@ void GetOp::AnswerJoin(OpContext& context) {
   if (action_.only) {
     // Whoever has seen one replaces one.
     const lattice::Dot dot = *action_.only;
-    const auto sibling = std::ranges::find(join_->siblings(), dot, &lattice::Sibling::dot);
+    const auto sibling = std::ranges::find(values.siblings(), dot, &lattice::Sibling::dot);
     lattice::CausalContext one;
-    if (sibling != join_->siblings().end() && !sibling->ExpiredAt(context.now.wall)) {
+    if (sibling != values.siblings().end() && !sibling->ExpiredAt(context.now.wall)) {
       show(*sibling);
       one.Add({dot.actor, dot.counter - 1, dot.counter});
     }
     return AnswerSeen(context, std::move(reply), one);
   }
   if (coordination_.conflict == Conflict::kLastWriter && !action_.all_siblings) {
-    if (const auto* winner = join_->LastWriter(context.now.wall)) show(*winner);
+    if (const auto* winner = values.LastWriter(context.now.wall)) show(*winner);
   } else {
-    for (const lattice::Sibling& sibling : join_->siblings()) {
+    for (const lattice::Sibling& sibling : values.siblings()) {
       if (!sibling.ExpiredAt(context.now.wall)) show(sibling);
     }
   }

@@ -6,6 +6,7 @@
 
 #include <fmt/core.h>
 
+#include "node/requests/overwrite.h"
 #include "storage/intent.h"
 #include "storage/record_codec.h"
 #include "storage/voted.h"
@@ -61,7 +62,9 @@ bool GetOp::OnStore(OpContext& context, storage::StoreResult&& result) {
   Replica& replica = replicas_[self];
   if (result.stage == storage::Stage::kDurable) {
     // Our own share of writing back.
-    if (replica.writing_back) WrittenBack(self, result.record.has_value());
+    if (replica.writing_back) {
+      WrittenBack(self, result.record.has_value(), result.record.value_or(""));
+    }
     return Progress(context);
   }
   // The others may not have the edits that this node has just made, so they cannot replace it.
@@ -116,7 +119,7 @@ void GetOp::Answered(OpContext& context, size_t place, bool taken) {
 bool GetOp::OnWriteReply(OpContext& context, PeerIndex from, const wire::WriteReply& reply) {
   const size_t place = PlaceOf(from);
   if (place == candidates_.size() || !replicas_[place].writing_back) return false;
-  WrittenBack(place, !reply.error);
+  WrittenBack(place, !reply.error, reply.held);
   return Progress(context);
 }
 
@@ -173,12 +176,18 @@ void GetOp::GiveUpWaiting(OpContext& context) {
   }
 }
 
-void GetOp::WrittenBack(size_t place, bool done) {
+void GetOp::WrittenBack(size_t place, bool done, std::string held) {
   Replica& replica = replicas_[place];
   replica.writing_back = false;
   replica.holds = replica.sent;
   // One that cannot be written to is not asked to hold the join again.
-  if (!done) Become(place, State::kFailed);
+  if (!done) return Become(place, State::kFailed);
+  if (phase_ == Phase::kAnswered || rejoins_left_ == 0 || !join_ || !HidesOverwrite(*join_, held)) {
+    return;
+  }
+  --rejoins_left_;
+  const bool was_sent_all = replica.sent == digest_;
+  if (Take(place, std::move(held)) && was_sent_all) replica.holds = digest_;
 }
 
 PlaceMask GetOp::HoldersOfJoin() const {
@@ -532,11 +541,14 @@ void GetOp::Repair(OpContext& context, size_t place, bool wait) {
   if (!wait) replica.holds = digest_;
   const uint64_t op = wait ? coordination_.op : 0;
   const PeerIndex member = candidates_[place];
+  const bool asks_what_it_held = wait && rejoins_left_ > 0 && !coordination_.one_order &&
+                                 coordination_.conflict == Conflict::kLastWriter && join_ &&
+                                 ShowsOverwrite(*join_);
   if (member == kSelf) {
     storage::StoreVerb verb{.id = op,
                             .key = coordination_.key,
                             .durability = coordination_.durability,
-                            .action = storage::JoinVerb{encoded_}};
+                            .action = storage::JoinVerb{encoded_, asks_what_it_held}};
     if (IsStandIn(place)) context.HintHere(OwnerBehind(), &verb);
     context.effects.verbs.push_back(std::move(verb));
     return;
@@ -548,7 +560,8 @@ void GetOp::Repair(OpContext& context, size_t place, bool wait) {
                                   .record = encoded_,
                                   .durability = static_cast<uint8_t>(coordination_.durability),
                                   .budget = context.options.deadline_max,
-                                  .hint_for = hint_for});
+                                  .hint_for = hint_for,
+                                  .overwrites = asks_what_it_held});
 }
 
 bool GetOp::Progress(OpContext& context) {

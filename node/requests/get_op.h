@@ -175,7 +175,8 @@ class GetOp {
   // Sends the join to every replica that answered and is behind; `wait`: the answer waits for them.
   void RepairAllBehind(OpContext& context, bool wait);
   void Repair(OpContext& context, size_t place, bool wait);
-  void WrittenBack(size_t place, bool done);
+  // `held`: what the replica had before, if it was asked for that.
+  void WrittenBack(size_t place, bool done, std::string held = {});
   bool Progress(OpContext& context);
   void AnswerJoin(OpContext& context);
   // Of a linearizable bucket: ends, to begin anew when a vote has settled what was read, or when no
@@ -184,6 +185,7 @@ class GetOp {
   // Whether that is not to be waited for.
   bool LooksAtOnce() const;
   // Where the siblings are parts of one value: that, as a reader sees it.
+  void AnswerValues(OpContext& context, const lattice::Record& values, wire::ClientReply&& reply);
   void AnswerParts(OpContext& context, wire::ClientReply&& reply);
   // With what the reader has seen now. In a linearizable bucket that is marked by what the reply
   // shows, so that it can be the condition of a write.
@@ -215,6 +217,10 @@ class GetOp {
   MonotonicTime heirs_until_;        // from then on they do
   MonotonicTime waits_since_;
   std::optional<MonotonicTime> hedge_at_;
+
+  // How often the join may still grow by a concurrent SET that a write-back finds. Without a limit,
+  // a read of a key that several nodes set all the time would never end.
+  uint8_t rejoins_left_ = 3;
 
   bool met_overload_ = false;  // a replica has refused the read as overloaded
 

@@ -11,7 +11,9 @@
 #include <string>
 #include <string_view>
 
+#include "base/hybrid_clock.h"
 #include "model/record/dot.h"
+#include "model/record/record.h"
 
 namespace eddy::node {
 
@@ -23,11 +25,13 @@ struct Overwrite {
   size_t unanswered = 0;  // replicas, other than the coordinator, that have not acknowledged it
 };
 
+// It mints no dot, so it cannot undo a write that has replaced this one in the meantime.
 struct SecondRound {
-  // It mints no dot, so it cannot undo a write that has replaced this one in the meantime.
   std::string record;
-  // It assumes that the unanswered replicas hold a string that the others have reported. Their
-  // replies would tell.
+  // With this timestamp the put outranks the strings that may have been acknowledged before it. A
+  // later put of the same coordinator that has replaced it needs that timestamp too.
+  std::optional<Timestamp> raised_to;
+  // It assumes that the unanswered replicas hold such a string too. Their replies would tell.
   bool is_guess = false;
 };
 
@@ -35,5 +39,13 @@ struct SecondRound {
 // needed.
 std::optional<SecondRound> CompleteOverwrite(const Overwrite& overwrite,
                                              std::span<const std::string> held);
+
+// Whether the value that `read` shows is a plain put, whose coordinator may not have finished.
+bool ShowsOverwrite(const lattice::Record& read);
+
+// Whether a replica that held this record when `read` reached it had a winning string first. The
+// put that `read` shows may then be raised later. A reader who returned it now would let clients
+// see the put, the winner, and the put again.
+bool HidesOverwrite(const lattice::Record& read, std::string_view held);
 
 }  // namespace eddy::node

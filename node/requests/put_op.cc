@@ -240,7 +240,9 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
   context.peers.Answered(kSelf);
   context.heard = {kSelf, begun_at_};
   if (AwaitsStore()) return OnStoreLate(result);
-  if (std::exchange(own_first_round_open_, false)) return false;
+  // The first round may become durable after the second one has been applied.
+  const bool is_applied = result.stage == storage::Stage::kApplied && result.record;
+  if (!is_applied && std::exchange(own_first_round_open_, false)) return false;
   if (!result.record) {
     if (!replicated_) {
       Error error = std::move(result.record.error());
@@ -250,6 +252,7 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
       if (!as_it_is) error.code = Code::kUnavailable;
       return NotDone(context, std::move(error));
     }
+    if (std::exchange(raises_, false)) Replicate(context);
     // The other replicas have a write that this one could not send to other regions.
     if (outbox_mark_) context.outbox.BeginLife();
     own_failure_ = fmt::format(" (this node: {})", result.record.error().text);
@@ -257,6 +260,11 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
   }
   if (batch_ && !batch_->TakeResult(&result)) return false;
   if (result.stage == storage::Stage::kDurable) return settled(true);
+  if (std::exchange(raises_, false)) {
+    record_ = *std::move(result.record);
+    Replicate(context);
+    return Progress(context);
+  }
   context.peers.Took(kSelf, Work::kWrite, context.now.monotonic - coordination_.origin.since,
                      context.now.monotonic);
   if (batch_) {
@@ -501,7 +509,7 @@ bool PutOp::OnTick(OpContext& context) {
   const bool over = context.now.monotonic >= coordination_.deadline;
   const bool tired = replicated_ && patient_ && outcome_ == Outcome::kOpen &&
                      context.now.monotonic >= context.FallbackAt(sent_at_, coordination_.deadline);
-  if (!over && !tired) return guess_at_ && context.now.monotonic >= *guess_at_ && Progress(context);
+  if (!over && !tired) return guesses_ && Progress(context);
   patient_ = false;
   // A hint that is kept here brings no quorum nearer, and most of those who are slow answer yet:
   // with large values under way it would double the work that they are slow with.
@@ -530,15 +538,17 @@ bool PutOp::OnTick(OpContext& context) {
 }
 
 bool PutOp::Progress(OpContext& context) {
+  if (raises_) return false;
   // Most calls come before any answer, or while no replica has failed.
   const bool has_answers = (owners_.acked | stand_ins_.acked) != 0;
   const bool has_failures =
       (owners_.acked | owners_.asked) != PlaceBit(placement().replicas.size()) - 1;
   if (outcome_ == Outcome::kOpen && has_answers && Suffices(owners_.acked, CountedStandIns())) {
     if (auto again = held_.empty() ? std::nullopt : PlanSecondRound()) {
-      if (again->is_guess && AwaitsOtherReplicas(context)) return false;
-      return WriteAgain(context, std::move(again->record));
+      guesses_ = again->is_guess && AwaitsOtherReplicas(context);
+      return !guesses_ && WriteAgain(context, *std::move(again));
     }
+    guesses_ = false;
     outcome_ = Outcome::kDone;
     done_at_ = context.now.monotonic;
     known_.owners = static_cast<uint8_t>(placement().replicas.size());
@@ -571,22 +581,23 @@ std::optional<SecondRound> PutOp::PlanSecondRound() const {
       held_);
 }
 
-bool PutOp::AwaitsOtherReplicas(const OpContext& context) {
-  const MonotonicTime now = context.now.monotonic;
-  // A slow replica may about double the time that the write has taken.
-  if (!guess_at_) guess_at_ = now + std::max(now - sent_at_, context.options.hedge_min);
-  return owners_.asked != 0 && patient_ && now < *guess_at_;
+bool PutOp::AwaitsOtherReplicas(const OpContext& context) const {
+  for (size_t place = 0; patient_ && place < placement().replicas.size(); ++place) {
+    const PeerIndex owner = placement().replicas[place];
+    const bool may_answer = context.peers.Reachable(owner) && !context.peers.Suspect(owner);
+    if ((owners_.asked & PlaceBit(place)) != 0 && owner != kSelf && may_answer) return true;
+  }
+  return false;
 }
 
-bool PutOp::WriteAgain(OpContext& context, std::string record) {
-  if (is_delete_ && storage::HasChunks(record)) {
+bool PutOp::WriteAgain(OpContext& context, SecondRound round) {
+  if (is_delete_ && storage::HasChunks(round.record)) {
     DeleteChunks(context);
     return true;
   }
-  record_ = std::move(record);
-  overwrite_.reset();
+  record_ = std::move(round.record);
+  const lattice::Dot put = *std::exchange(overwrite_, std::nullopt);
   held_.clear();
-  guess_at_.reset();
   writes_again_ = true;
   own_first_round_open_ =
       ((own_stands_in_ ? stand_ins_ : owners_).asked & PlaceBit(own_place_)) != 0;
@@ -594,6 +605,13 @@ bool PutOp::WriteAgain(OpContext& context, std::string record) {
   kept_here_ = busy_ = refused_ = 0;
   next_stand_in_ = 0;
   patient_ = true;
+  if (round.raised_to) {
+    raises_ = true;
+    StoreHere(context, {.action = storage::JoinVerb{.record = record_,
+                                                    .shows_record = true,
+                                                    .raise = {put.counter, *round.raised_to}}});
+    return false;
+  }
   StoreHere(context, {.action = storage::JoinVerb{record_}});
   Replicate(context);
   return Progress(context);

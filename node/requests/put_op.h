@@ -166,9 +166,9 @@ class PutOp {
   bool Progress(OpContext& context);
   std::optional<SecondRound> PlanSecondRound() const;
   // Whether a second round that rests on a guess still waits for replies that would settle it.
-  bool AwaitsOtherReplicas(const OpContext& context);
+  bool AwaitsOtherReplicas(const OpContext& context) const;
   // Begins the second round of an overwrite; true: the operation has ended.
-  bool WriteAgain(OpContext& context, std::string record);
+  bool WriteAgain(OpContext& context, SecondRound round);
   // Hands a delete to the key leader, which removes the chunks too and then answers.
   void DeleteChunks(OpContext& context);
   // A write that has not looked at the key was about a collection that lies in several records.
@@ -190,7 +190,8 @@ class PutOp {
   // Of an overwrite in its first round: this node's last dot, and what replicas have reported.
   std::optional<lattice::Dot> overwrite_;
   std::vector<std::string> held_;
-  std::optional<MonotonicTime> guess_at_;
+  bool guesses_ = false;  // so the second round waits for further replies
+  bool raises_ = false;   // so the second round goes to the others when the store has applied it
   bool writes_again_ = false;
   bool own_first_round_open_ = false;  // the next result of the store belongs to the first round
   // Where this node stands: as an owner, or in the first owner's stead. Always the first one's,

@@ -118,8 +118,8 @@ bool ServedWrite::OnStore(OpContext& context, const storage::StoreResult& result
 }
 
 ServedLease::ServedLease(OpContext& context, uint64_t op, PeerIndex from,
-                         const wire::LeaseAnnouncement& announced)
-    : from_(from), their_op_(announced.op) {
+                         const wire::LeaseAnnouncement& announced, uint64_t round_floor)
+    : from_(from), their_op_(announced.op), round_floor_(round_floor) {
   context.effects.verbs.push_back(
       storage::StoreVerb{.id = op,
                          .key = storage::WitnessRowKey(announced.actor),
@@ -134,7 +134,8 @@ bool ServedLease::OnStore(OpContext& context, const storage::StoreResult& result
   context.Send(from_, wire::LeaseAnswer{
                           .op = their_op_,
                           .granted = true,
-                          .revoked_life = context.receipts.RevokedLife(context.peers.IdOf(from_))});
+                          .revoked_life = context.receipts.RevokedLife(context.peers.IdOf(from_)),
+                          .round_floor = round_floor_});
   return true;
 }
 

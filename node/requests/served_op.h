@@ -65,12 +65,13 @@ class ServedWrite {
 class ServedLease {
  public:
   ServedLease(OpContext& context, uint64_t op, PeerIndex from,
-              const wire::LeaseAnnouncement& announced);
+              const wire::LeaseAnnouncement& announced, uint64_t round_floor);
   bool OnStore(OpContext& context, const storage::StoreResult& result);
 
  private:
   PeerIndex from_;
   uint64_t their_op_;
+  uint64_t round_floor_;
 };
 
 }  // namespace eddy::node

@@ -5,13 +5,15 @@
 
 namespace eddy::node {
 
-std::optional<uint64_t> WriteLanes::Enter(LanePosition* position, PeerIndex coordinator) {
+std::optional<uint64_t> WriteLanes::Enter(LanePosition* position, PeerIndex coordinator,
+                                          bool overwrites) {
   if (position->lane == 0 || position->entered) return 0;
   if (parked_.contains(position->lane)) return std::nullopt;
   const auto [found, is_new] = lanes_.try_emplace(position->lane);
   Lane& lane = found->second;
   if (is_new) lane = {.coordinator = coordinator, .round = ++serial_};
-  if (lane.coordinator != coordinator) return std::nullopt;
+  if (lane.coordinator != coordinator || (lane.has_overwrite && !overwrites)) return std::nullopt;
+  lane.has_overwrite = overwrites;
   ++lane.in_flight;
   position->entered = true;
   return lane.round;

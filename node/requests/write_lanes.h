@@ -44,8 +44,9 @@ class WriteLanes {
     *position = {.lane = lane, .serial = ++serial_};
   }
   // Returns the lane's round, which grows whenever the lane has been empty; nullopt: the write has
-  // to be parked. Outside a lane the round is 0.
-  std::optional<uint64_t> Enter(LanePosition* position, PeerIndex coordinator);
+  // to be parked. Outside a lane the round is 0. Other writes wait for one that `overwrites`,
+  // because it may lose to an earlier value until its second round (node/requests/overwrite.h).
+  std::optional<uint64_t> Enter(LanePosition* position, PeerIndex coordinator, bool overwrites);
   // Does nothing unless the write has entered.
   void Leave(const LanePosition& position, bool took_effect);
   // A write that has entered leaves. Its lane rests until `not_before`, or until Wake.
@@ -65,6 +66,7 @@ class WriteLanes {
   struct Lane {
     uint32_t in_flight = 0;
     PeerIndex coordinator;
+    bool has_overwrite = false;
     uint64_t round = 0;
     uint64_t last_effective = 0;  // the greatest serial that has taken effect
   };

@@ -40,6 +40,13 @@ bool MayStandIn(const WriteRouter::Target& target) {
   return target.sloppy && target.placement.IsStandIn(kSelf);
 }
 
+bool NeedsLeader(const WriteRouter::Target& target, const wire::ClientRequest& request) {
+  if (target.linearizable || std::holds_alternative<wire::EditAction>(request.action)) return true;
+  if (target.colocated) return !std::holds_alternative<wire::RestoreAction>(request.action);
+  // A delete has no rank, so it would not remove a value that the leader derives meanwhile.
+  return target.overwrites && std::holds_alternative<wire::DeleteAction>(request.action);
+}
+
 bool WasTakenHere(const WriteRouter::Target& target) {
   return target.known != nullptr && target.known->state != RecentWrite::State::kHandedOn;
 }
@@ -81,8 +88,7 @@ Result<bool> ReadsHere(const OpContext& context, const Origin& origin, const Pla
 std::optional<PeerIndex> WriteRouter::Route(OpContext& context, const Target& target,
                                             Origin* origin, wire::ClientRequest* request,
                                             MonotonicTime deadline, Routing* routing) {
-  const bool needs_leader =
-      target.linearizable || std::holds_alternative<wire::EditAction>(request->action);
+  const bool needs_leader = NeedsLeader(target, *request);
   std::optional<PeerIndex> to;
   if (origin->forwarder) {
     to = AcceptForwarded(context, target, *origin, *routing, needs_leader);
@@ -100,7 +106,8 @@ std::optional<PeerIndex> WriteRouter::Route(OpContext& context, const Target& ta
                     &origin->position);
     }
     const bool hands_over = needs_leader && *to == kSelf && !leadership_.MayLead(target.placement);
-    const auto round = hands_over ? std::nullopt : lanes_.Enter(&origin->position, *to);
+    const auto round =
+        hands_over ? std::nullopt : lanes_.Enter(&origin->position, *to, target.overwrites);
     if (!round) {
       Park(context, {*origin, std::move(*request), deadline, std::move(*routing)},
            hands_over ? RestOf(context, *origin) : Duration{});

@@ -1,8 +1,8 @@
 // Chooses the node that coordinates a write. A command that depends on the key's value goes to the
-// key leader (node/leadership.h). A plain write stays here if this node is a healthy replica, and
-// goes to a quick replica otherwise. A write waits here during a handover, and when sending it
-// would reorder its connection's writes (node/requests/write_lanes.h). Part of the node, on its
-// thread.
+// key leader (node/leadership.h), and so does every write to a colocated database. Any other put
+// stays here if this node is a healthy replica, and goes to a quick replica otherwise. A write waits
+// here during a handover, and when sending it would reorder its connection's writes
+// (node/requests/write_lanes.h). Part of the node, on its thread.
 #pragma once
 
 #include <cstddef>
@@ -35,6 +35,8 @@ class WriteRouter {
     uint64_t token = 0;
     bool sloppy = false;
     bool linearizable = false;
+    bool colocated = false;
+    bool overwrites = false;             // as in Writes::Overwrites
     bool damaged = false;                // this replica has lost records near the key
     bool no_room = false;                // this node's disk is full
     const RecentWrite* known = nullptr;  // an earlier try of the same request

@@ -33,6 +33,13 @@ bool Writes::OnlyDeletes(const wire::ClientRequest& request) {
                : std::holds_alternative<wire::DeleteAction>(request.action);
 }
 
+bool Writes::Overwrites(const BucketProperties& bucket, const wire::ClientRequest& request) {
+  if (bucket.conflict != Conflict::kLastWriter || bucket.one_order()) return false;
+  if (const auto* put = std::get_if<wire::PutAction>(&request.action)) return put->context.empty();
+  const auto* const remove = std::get_if<wire::DeleteAction>(&request.action);
+  return remove != nullptr && remove->context.empty();
+}
+
 void Writes::Begin(OpContext& context, const BucketProperties& bucket, Coordination&& coordination,
                    wire::ClientRequest&& request) {
   if (auto* put = std::get_if<wire::PutAction>(&request.action)) {

@@ -26,6 +26,9 @@ class Writes {
   // Whether the request can only remove data, so that a closed bucket takes it.
   static bool OnlyDeletes(const wire::ClientRequest& request);
 
+  // Whether the request replaces the key whatever it holds, like Redis's plain SET and DEL.
+  static bool Overwrites(const BucketProperties& bucket, const wire::ClientRequest& request);
+
   // Both require a put, delete or restore.
   void Begin(OpContext& context, const BucketProperties& bucket, Coordination&& coordination,
              wire::ClientRequest&& request);

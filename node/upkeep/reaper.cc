@@ -294,6 +294,7 @@ Reaper::Reaper(const Setting& setting, const Scrubber& scrubber, Duration after)
             }) {}
 
 void Reaper::Empty(OpContext& context, Found found, std::string_view encoded) {
+  if (doubts_clock_) return;
   if (found.expired) context.counters.Add(Count::kKeysExpired);
   if (storage::IsVoted(encoded)) return expired_.push_back(std::move(found.key));
   const std::string tombstone = TombstoneOf(encoded);
@@ -379,6 +380,13 @@ bool Reaper::StartRow(OpContext& context) {
   return true;
 }
 
+void Reaper::DoubtClock(bool doubts) {
+  if (std::exchange(doubts_clock_, doubts) || !doubts) return;
+  GiveUp();
+  to_release_.clear();
+  mode_ = Mode::kWaiting;
+}
+
 void Reaper::OnPeerDown(PeerIndex peer) {
   if ((step_ == Step::kAsking || step_ == Step::kFencing) && epochs_.contains(peer)) GiveUp();
 }
@@ -405,14 +413,15 @@ void Reaper::BeginRound(OpContext& context, Step step) {
     epochs_[other];
     context.Send(other, wire::QuietRequest{.op = round_,
                                            .version = topology.newest().version(),
-                                           .fence = step == Step::kFencing});
+                                           .fence = step == Step::kFencing,
+                                           .round_floor = round_floor_});
   }
 }
 
 std::optional<Reaper::Begun> Reaper::Tick(OpContext& context, std::optional<uint64_t> epoch) {
   quiet_ = epoch.has_value();
   if (step_ == Step::kIdle) return std::nullopt;
-  if (!epoch || !AllAreHere(context) || !setting_.all_upgraded) {
+  if (!epoch || !AllAreHere(context) || !setting_.all_upgraded || doubts_clock_) {
     GiveUp();
     return std::nullopt;
   }

@@ -73,6 +73,10 @@ class Reaper final : public Activity {
   void OnQuietReply(PeerIndex from, uint64_t id, std::optional<uint64_t> epoch);
   // Keys of linearizable buckets that hold only what has expired: a change of each is to clear it.
   std::vector<std::string> TakeExpired() { return std::exchange(expired_, {}); }
+  // The greatest Paxos round of any key that it has found dead (ActorLease::round_floor).
+  uint64_t round_floor() const { return round_floor_; }
+  // While this node's clock may be wrong, it takes nothing for dead.
+  void DoubtClock(bool doubts);
   // The rounds. `epoch`: of this node. Gives the fence that this node has to pass itself.
   struct Begun {
     uint64_t id = 0;
@@ -155,6 +159,8 @@ class Reaper final : public Activity {
   GarbageScan scan_;
   Mode mode_ = Mode::kWaiting;  // of the pass
   bool release_wanted_ = false;
+  bool doubts_clock_ = false;
+  uint64_t round_floor_ = 0;
   bool quiet_ = false;                       // this node keeps nothing for others
   std::optional<MonotonicTime> blocked_at_;  // since then nothing can be reaped
   uint64_t planned_survey_ = 0;

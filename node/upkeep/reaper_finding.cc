@@ -6,6 +6,7 @@
 #include "base/words.h"
 #include "model/record/record.h"
 #include "model/types/chunks/chunked_key.h"
+#include "model/types/collection.h"
 #include "model/types/elements.h"
 #include "node/requests/inbox.h"
 #include "node/upkeep/reaper.h"
@@ -36,11 +37,11 @@ bool GoesAsItIs(std::string_view encoded) {
 
 // Whether nothing in a record has been alive since `dead_since`. Clocks differ, so what has only
 // just expired is alive.
-bool IsDead(std::string_view encoded, WallTime dead_since) {
+bool IsDead(std::string_view encoded, WallTime dead_since, Conflict conflict) {
   const auto record = storage::DecodeRecord(encoded);
   if (!record) return false;
   if (storage::IsVoted(encoded)) {
-    // When its row is gone, the next round must have a greater number, which is a time.
+    // Round numbers are times. Removing a row whose round lies ahead would make all rounds do so.
     const auto voted = storage::DecodeVoted(encoded);
     if (!voted->holder.empty()) return false;
     if (Timestamp{voted->promised.number}.wall() >= dead_since) return false;
@@ -48,6 +49,10 @@ bool IsDead(std::string_view encoded, WallTime dead_since) {
     return false;
   }
   if (!storage::HasFields(encoded)) return AllExpire(*record, dead_since);
+  if (!types::HasParts(*record)) {
+    const bool one_wins = conflict == Conflict::kLastWriter;
+    return AllExpire(types::WithNotesApplied(*record, one_wins), dead_since);
+  }
   return types::Elements(*record, dead_since).type() == types::Type::kNone;
 }
 
@@ -79,6 +84,7 @@ bool Reaper::MayRelease(const OpContext& context, const BucketProperties& bucket
 }
 
 Reaper::Mode Reaper::ModeNow(const OpContext& context) const {
+  if (doubts_clock_) return Mode::kWaiting;
   if (release_wanted_ && scrubber_.all_counted()) return Mode::kReleasingAtOnce;
   if (after_ == Duration{}) return Mode::kWaiting;
   if (!blocked_at_) return Mode::kReaping;
@@ -239,6 +245,9 @@ bool Reaper::Examine(OpContext& context, size_t rank, storage::ScannedRow* row,
               .kind = kind};
   if (std::ranges::count(found.owners, kSelf) == 0) return false;
   if (mode_ != Mode::kReaping && !MayRelease(context, bucket)) return false;
+  if (const auto voted = storage::DecodeVoted(*row->record)) {
+    round_floor_ = std::max(round_floor_, voted->promised.number);
+  }
   found.key = std::move(row->key);
   std::ranges::sort(found.owners);
   if (mode_ != Mode::kReaping) {
@@ -253,7 +262,8 @@ bool Reaper::Examine(OpContext& context, size_t rank, storage::ScannedRow* row,
 
 bool Reaper::MayGo(OpContext& context, const std::string& key, const std::string& record,
                    const std::string& next, WallTime dead_since) {
-  const bool dead = IsDead(record, dead_since);
+  const bool dead =
+      IsDead(record, dead_since, setting_.buckets.Find(storage::BucketIn(key)).conflict);
   const auto tend = [&](std::string own) {
     // A region that is away may have extended the key's life.
     if (setting_.topology.spans_regions() && !AllAreHere(context)) return;

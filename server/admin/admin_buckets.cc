@@ -148,10 +148,13 @@ class BucketCounter {
     if (std::exchange(state_, CountedKey::kCounted) == CountedKey::kNotYet) ++usage.keys;
     size_t values = 0;
     for (const lattice::Sibling& sibling : record.siblings()) {
-      if (sibling.ExpiredAt(now_)) continue;
+      const bool is_string = types::IsString(sibling);
+      const WallTime until =
+          is_string ? types::ExpiryOfString(record, &sibling) : sibling.expires_at;
+      if (until <= now_ || types::IsNoteField(sibling.field)) continue;
       // The first byte of a field is its type tag; the element's name follows.
       usage.bytes += sibling.value.size() + (sibling.field.empty() ? 0 : sibling.field.size() - 1);
-      if (sibling.field.empty() && sibling.chain == 0) ++values;
+      if (is_string) ++values;
     }
     if (values > 1) ++usage.keys_with_siblings;
   }

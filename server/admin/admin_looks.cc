@@ -67,19 +67,24 @@ Json Describe(const lattice::Record& record, std::string_view encoded, WallTime 
         {{"actor", interval.actor.ToHex()}, {"after", interval.after}, {"last", interval.last}});
   }
   Json siblings = Json::array();
+  size_t notes = 0;  // which show in the expiries of the values
   for (const lattice::Sibling& sibling : record.siblings()) {
     if (siblings.size() == kDescribedMax) break;
+    if (!has_parts && types::IsNoteField(sibling.field)) {
+      ++notes;
+      continue;
+    }
     Json shown = DotOf(sibling.dot.actor, sibling.dot.counter);
     shown["time_ms"] = Milliseconds(sibling.timestamp.wall());
-    if (sibling.expires_at != lattice::Sibling::kNever) {
-      shown["expires_at_ms"] = Milliseconds(sibling.expires_at);
-    }
+    const WallTime until =
+        types::IsString(sibling) ? types::ExpiryOfString(record, &sibling) : sibling.expires_at;
+    if (until != lattice::Sibling::kNever) shown["expires_at_ms"] = Milliseconds(until);
     shown["bytes"] = sibling.value.size();
     if (has_parts) SetField(sibling, key.type(), &shown);
     siblings.push_back(std::move(shown));
   }
   const Digest digest = storage::RecordDigest(encoded);
-  const size_t left_out = record.siblings().size() - siblings.size();
+  const size_t left_out = record.siblings().size() - siblings.size() - notes;
   Json described = {{"digest", IdToHex(digest.high, digest.low)},
                     {"bytes", encoded.size()},
                     {"context", std::move(context)},
@@ -172,7 +177,7 @@ AdminAnswer PageOfSiblings(storage::Engine* engine, const LookSubject& subject,
     // Elements, and what was added to a number, are nothing that somebody has to resolve.
     const auto siblings =
         std::ranges::count_if(record->siblings(), [&](const lattice::Sibling& each) {
-          return each.field.empty() && each.chain == 0 && !each.ExpiredAt(subject.now);
+          return types::IsString(each) && types::ExpiryOfString(*record, &each) > subject.now;
         });
     if (std::cmp_less(siblings, least->value_or(2))) return true;
     keys.push_back({{"bucket_base64", EncodeBase64(key->bucket, Base64::kStandard)},

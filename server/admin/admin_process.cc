@@ -54,7 +54,7 @@ AdminAnswer ShowProcess(const ProcessSubject& process, const Json& /*none*/) {
       {"software", Software()},
       {"protocol", wire::kProtocolVersion},
       {"pid", getpid()},
-      {"wall_ms", process.now.wall.time_since_epoch().count()},
+      {"wall_ms", (process.now.wall + process.cluster.clock().error()).time_since_epoch().count()},
       {"uptime_seconds", (process.now.monotonic - process.started_at) / std::chrono::seconds(1)},
       {"data_dir", process.config.data_dir},
       {"disk", on_disk ? DiskJson(process.config.data_dir) : Json()},

@@ -193,6 +193,7 @@ wire::NodeStatus Monitor::Status() const {
   status.partitions = node.layout().partition_count();
   AddMembersToStatus(parts_, &status);
   AddRegionsToStatus(parts_, context_.clock.Read(), &status);
+  status.clock_error_ms = parts_.cluster.clock().error().count();
   const storage::EngineEstimate estimate = parts_.engine.Estimate();
   status.keys_estimate = estimate.data_keys;
   status.data_bytes = estimate.data_bytes;

@@ -251,6 +251,10 @@ std::string NodeMetrics(const ProcessContext& context, const MonitoredParts& par
              client_memory.bytes_max());
   page.Gauge("eddy_requests_parked", "Client requests that are waiting for memory.",
              parts.shard.requests_waiting());
+  page.Gauge("eddy_clock_error_seconds",
+             "How far this node's clock is from the time that most machines agree on. 0 while the "
+             "difference is below 10 s.",
+             static_cast<uint64_t>(std::abs(parts.cluster.clock().error().count() / 1000)));
   AddConnections(&page, parts);
   AddBackgroundWork(&page, parts);
   AddAnswerTimes(&page, parts.shard.node(), context.clock.Read());

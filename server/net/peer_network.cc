@@ -121,7 +121,7 @@ void PeerNetwork::OnDatagram(const gossip::Address& from, std::string_view bytes
 
 void PeerNetwork::Deliver(const gossip::Address& from, std::string_view bytes) {
   if (const auto busy = SenderOfBusyDatagram(bytes)) return on_busy_(*busy);
-  cluster_->ReceivePacket(clock_.Read(), from, bytes);
+  cluster_->ReceivePacket(clock_.ReadOwn(), from, bytes);
 }
 
 void PeerNetwork::Publish(const ring::Layout& layout, wire::Publication publication,

@@ -114,8 +114,9 @@ class RespClients {
   std::shared_ptr<RespProgramDoor>& program_door() { return program_door_; }
   // The databases that are known not to be linearizable: a program there stays in one hash slot.
   std::set<uint32_t> eventual_databases;
-  bool all_upgraded = false;  // as in cluster::View
-  size_t clients_max = 0;     // of one port, for INFO
+  bool all_upgraded = false;   // as in cluster::View
+  uint32_t common_format = 0;  // likewise
+  size_t clients_max = 0;      // of one port, for INFO
 
   void CountCommand() { ++commands_total_; }
   uint64_t commands_total() const { return commands_total_; }

@@ -17,7 +17,7 @@
 
 namespace eddy::server {
 
-// A key that must be as it was when its client looked: by EDDY.FINGERPRINT or EDDY.STATE.
+// A key that must be as it was when its client looked: by EDDY.REVISION or an older command.
 struct RespWatched {
   std::string key;
   std::string state;

@@ -150,7 +150,7 @@ class ProgramRun final : LuaHost {
       const auto agrees = [&](std::string_view command) {
         return keys_.Run(watched.key, PackWords({&command, 1})) == watched.state;
       };
-      return agrees("EDDY.FINGERPRINT") || agrees("EDDY.STATE");
+      return agrees("EDDY.REVISION") || agrees("EDDY.FINGERPRINT") || agrees("EDDY.STATE");
     });
   }
 

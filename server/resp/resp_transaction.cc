@@ -15,6 +15,7 @@
 #include "server/resp/resp_eval.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_steps.h"
+#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -34,10 +35,15 @@ RespTransaction& TransactionOf(RespClient* client) {
   return *client->transaction;
 }
 
+// The most exact one that every member knows.
+std::string_view WatchCommandFor(const RespClients& clients) {
+  if (clients.common_format >= storage::kFormatOfNotes) return "EDDY.REVISION";
+  return clients.all_upgraded ? "EDDY.FINGERPRINT" : "EDDY.STATE";
+}
+
 // The connection may be gone before the keys are read, so it holds the transaction itself.
 RespSteps Watch(RespSteps::Way way, std::shared_ptr<RespTransaction> transaction,
-                std::vector<std::string> keys, bool all_upgraded) {
-  const std::string_view command = all_upgraded ? "EDDY.FINGERPRINT" : "EDDY.STATE";
+                std::vector<std::string> keys, std::string_view command) {
   std::vector<wire::ClientRequest> looks;
   for (const std::string& key : keys) looks.push_back(way.Command(key, {command}));
   const auto states = co_await way.Ask(std::move(looks));
@@ -156,7 +162,7 @@ static void RespRunWatch(const RespCall& call) {
   TransactionOf(&call.client).watched_in.insert(call.client.database);
   for (const std::string_view key : keys) call.client.transaction->watched_bytes += key.size();
   RunSteps(call, Watch, call.client.transaction, std::vector<std::string>(keys.begin(), keys.end()),
-           call.clients.all_upgraded);
+           WatchCommandFor(call.clients));
 }
 
 static void RespRunUnwatch(const RespCall& call) {

@@ -2,6 +2,18 @@
 rule_files: [../../docker/alerts.yml]
 evaluation_interval: 1m
 tests:
+  - name: one clock is wrong
+    interval: 1m
+    input_series:
+      - {series: 'eddy_clock_error_seconds{instance="n1"}', values: '0x5'}
+      - {series: 'eddy_clock_error_seconds{instance="n2"}', values: '0 7200x4'}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: EddyClockWrong
+        exp_alerts: [{exp_labels: {severity: warning, instance: n2},
+                      exp_annotations: {summary: "the clock of n2 is wrong by 7200 seconds",
+                                        description: "The node uses the time of the other machines meanwhile, and removes no expired keys. Set its clock, and check that NTP runs there."}}]
+
   - name: one node is down
     interval: 1m
     input_series:

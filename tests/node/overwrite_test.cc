@@ -85,6 +85,28 @@ TEST(CompleteOverwrite, OutranksAStringThatAMajorityHadFirst) {
   }
 }
 
+TEST(CompleteOverwrite, OutranksDifferentStringsThatHidItAtAMajority) {
+  const auto other =
+      With({}, {.dot = {{8, 3}, 1}, .timestamp = AtMillisecond(300), .value = "old"});
+  // Only the lesser one can have been acknowledged, or have replaced a string that was.
+  EXPECT_EQ(Planned(NewValue(), {StringAt(200), other}, 0)->raised_to,
+            Timestamp{AtMillisecond(200).value + 1});
+}
+
+TEST(CompleteOverwrite, OutranksAStringBehindWhichReadRepairHasBroughtIt) {
+  lattice::Record repaired = StringAt(200);
+  repaired.Join(NewValue());
+  EXPECT_TRUE(Planned(NewValue(), {repaired, StringAt(200)}, 0)->raised_to);
+}
+
+TEST(CompleteOverwrite, SpreadsADeleteThatItHasMissed) {
+  lattice::Record deleted = StringAt(200);
+  deleted.Delete(deleted.context());
+  lattice::Record lagging = StringAt(200);
+  lagging.Join(*storage::DecodeRecord(Planned(NewValue(), {deleted}, 1)->record));
+  EXPECT_EQ(lagging.siblings(), NewValue().siblings());
+}
+
 TEST(CompleteOverwrite, LeavesAConcurrentStringToItsTimestamp) {
   EXPECT_FALSE(Planned(NewValue(), {StringAt(101)}, 0));
 }
@@ -160,10 +182,28 @@ TEST_F(OverwriteAtANode, LearnsFromTheLastReplicaThatAStringIsConcurrent) {
 TEST_F(OverwriteAtANode, OutranksAStringIfTheLastReplicaIsSlow) {
   Set();
   ReportLaterString();
-  EXPECT_FALSE(bench_.HasSent<wire::WriteRequest>(Bench::Peer(2)));
-  bench_.Advance(NodeOptions().hedge_min);
+  bench_.Advance(NodeOptions().hedge_max);
+  EXPECT_FALSE(bench_.HasSent<wire::WriteRequest>(Bench::Peer(2))) << "a guess may be wrong";
+  bench_.Advance(NodeOptions().stand_in_after);
   const auto again = bench_.Sent<wire::WriteRequest>(Bench::Peer(2)).at(0);
   EXPECT_EQ(storage::DecodeRecord(again.record)->LastWriter({})->value, "new");
+}
+
+TEST_F(OverwriteAtANode, IsNotShownToAReaderWhoseOwnReplicaHadAWinnerFirst) {
+  const uint64_t ticket =
+      bench_.Submit({.bucket = "redis", .key = "k", .action = wire::GetAction{}});
+  const NodeId asked = Bench::Peer(bench_.HasSent<wire::ReadRequest>(Bench::Peer(2)) ? 2 : 3);
+  const wire::ReadRequest read = bench_.Sent<wire::ReadRequest>(asked).at(0);
+  bench_.Receive(asked, wire::WriteRequest{.key = read.key,
+                                           .record = storage::EncodeRecord(StringAt(101)),
+                                           .budget = std::chrono::seconds(1)});
+  bench_.Receive(asked,
+                 wire::ReadReply{.op = read.op, .record = storage::EncodeRecord(NewValue())});
+  bench_.Sync();
+  ASSERT_EQ(bench_.Reply(ticket), nullptr) << "the winner is on one replica only";
+  bench_.Receive(asked, wire::WriteReply{.op = read.op});
+  ASSERT_NE(bench_.Reply(ticket), nullptr);
+  EXPECT_EQ(bench_.Reply(ticket)->siblings.at(0).value, "old");
 }
 
 TEST_F(OverwriteAtANode, IsToldOnlyWhatItHasNotSeen) {

@@ -21,6 +21,7 @@ eddy_library(eddy_sim
           member_judge.cc
           cache_judge.cc
           range_judge.cc
+          expiry_judge.cc history_judge.cc token_judge.cc worker_judge.cc
           region_bugs.cc region_judge.cc region_plan.cc region_world.cc
           redis_clients.cc redis_protocol.cc redis_workload.cc sim_server.cc
           workload.cc ${generated}

@@ -20,6 +20,15 @@ using std::chrono::milliseconds;
 // Where a code says that nothing was done. The others leave it open.
 bool SaysNotDone(Code code) { return code != Code::kUnknownOutcome && code != Code::kTimeout; }
 
+// The store stamps a put later than the values that it finds.
+Timestamp StoredTimestamp(const AppliedWrite& applied) {
+  const auto record = storage::DecodeOutline(applied.record);
+  CHECK(record.has_value());
+  const auto stored =
+      std::ranges::find(record->siblings(), applied.sibling->dot, &lattice::Sibling::dot);
+  return stored == record->siblings().end() ? applied.sibling->timestamp : stored->timestamp;
+}
+
 }  // namespace
 
 Checker::Checker(World* world, const Plan& plan, const std::vector<SimKey>& keys)
@@ -278,7 +287,7 @@ void Checker::Applied(NodeIndex at, uint64_t life, const AppliedWrite& applied) 
   }
   Write write{.dot = sibling.dot,
               .operation = *number,
-              .timestamp = sibling.timestamp,
+              .timestamp = StoredTimestamp(applied),
               .expires_at = sibling.expires_at,
               .seen = operation.seen};
   // The newest dot of the key is in what the record has seen, but is not replaced: it is not listed
@@ -305,6 +314,23 @@ void Checker::Applied(NodeIndex at, uint64_t life, const AppliedWrite& applied) 
                      operation.attempts));
   }
   operation.coordinators.push_back(coordinator);
+}
+
+void Checker::Raised(std::string_view encoded_key, const lattice::Sibling& put) {
+  const auto named = key_by_encoded_.find(encoded_key);
+  if (named == key_by_encoded_.end()) return;
+  std::vector<Write>& writes = keys_[named->second].writes;
+  const auto write = std::ranges::find(writes, put.dot, &Write::dot);
+  if (write == writes.end() || write->timestamp == put.timestamp) return;
+  const Timestamp below{put.timestamp.value - 1};
+  const bool outranks_another = std::ranges::any_of(writes, [&](const Write& other) {
+    return other.dot != put.dot &&
+           (other.timestamp == below || std::ranges::count(other.raised, below) > 0);
+  });
+  if (!outranks_another) {
+    Fail(fmt::format("{}: raised, but not just above another write", Name(write->operation)));
+  }
+  write->raised.push_back(put.timestamp);
 }
 
 // Who resolves nothing cannot make a key grow without end.

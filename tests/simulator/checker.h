@@ -7,7 +7,8 @@
 //
 //   Dots are unique.             A dot names one write for ever.
 //   No value from nowhere.       A sibling shown carries the value, time, expiry that its dot was
-//                                given, on the key it was written to.
+//                                given, on the key it was written to. A put without a context may
+//                                raise its time, but only to just above that of another write.
 //   Seen is shown or replaced.   A reply's context never covers a write that is neither shown nor
 //                                expired, unless some client issued a write or delete that had seen
 //                                it. That is how an amnesiac replica would give itself away, and it
@@ -104,6 +105,7 @@ class Checker {
   void Ended(uint64_t operation);
 
   void Applied(NodeIndex at, uint64_t life, const AppliedWrite& write);
+  void Raised(std::string_view key, const lattice::Sibling& put);
   // Nobody needs this tombstone, or record whose values have expired, any more: from now on what it
   // has seen is gone without a word.
   void Reaped(std::string_view key, std::string_view tombstone);
@@ -178,8 +180,9 @@ class Checker {
     uint64_t operation = 0;
     Timestamp timestamp;
     WallTime expires_at = lattice::Sibling::kNever;
-    lattice::CausalContext seen;  // what it replaced where it was applied
-    bool replaced = false;        // some write or delete that had seen it was issued
+    lattice::CausalContext seen;         // what it replaced where it was applied
+    std::vector<Timestamp> raised = {};  // in second rounds, each just above another write's
+    bool replaced = false;               // some write or delete that had seen it was issued
   };
 
   // What a client was told, which later reads must agree with.

@@ -125,18 +125,13 @@ void Checker::CheckShown(uint64_t number, const Operation& operation,
   if (!ShowsAll(operation) && reply.siblings.size() > 1) {
     Fail(fmt::format("{}: shows {} values of an lww bucket", Name(number), reply.siblings.size()));
   }
-  // An overwrite outranks what it has missed (node/requests/overwrite.h).
-  const auto may_be_raised = [&](const Write& write) {
-    return operations_[write.operation].blind &&
-           BucketOf(operation.key).conflict == node::Conflict::kLastWriter;
-  };
   for (size_t i = 0; i < reply.siblings.size(); ++i) {
     const wire::ShownSibling& sibling = reply.siblings[i];
     const Write* write = Find(operation.key, sibling.dot);
     if (write == nullptr || OperationOfValue(sibling.value) != write->operation ||
         sibling.value.size() != operations_[write->operation].value_bytes ||
-        sibling.timestamp < write->timestamp ||
-        (sibling.timestamp > write->timestamp && !may_be_raised(*write)) ||
+        (sibling.timestamp != write->timestamp &&
+         std::ranges::count(write->raised, sibling.timestamp) == 0) ||
         sibling.expires_at != write->expires_at) {
       return Fail(fmt::format("{}: shows {}, which was never written so", Name(number),
                               Describe(sibling.dot)));
@@ -212,9 +207,10 @@ void Checker::CheckLastWriter(uint64_t number, const Operation& operation,
   const WallTime fastest = Fastest(world_->now);
   const bool expired = std::ranges::any_of(key.expiring, [&](uint32_t index) {
     const Write& write = key.writes[index];
+    const Timestamp latest =
+        write.raised.empty() ? write.timestamp : std::ranges::max(write.raised);
     return write.expires_at <= fastest && seen.Covers(write.dot) &&
-           (operations_[write.operation].blind ||  // its timestamp may have been raised
-            !WinsOver(greatest->timestamp, greatest->dot, write.timestamp, write.dot));
+           !WinsOver(greatest->timestamp, greatest->dot, latest, write.dot);
   });
   if (!expired) {
     Fail(fmt::format("{}: claims to have seen {} ({}), which no client replaced, and shows nothing",

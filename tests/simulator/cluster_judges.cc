@@ -19,8 +19,10 @@ namespace eddy::sim {
 bool Cluster::HasFormed(bool patient) const {
   constexpr Duration kPatience = std::chrono::seconds(5);
   if (!patient && world_.now > VirtualTime(kPatience)) return true;
-  return KnowEachOther() &&
-         std::ranges::all_of(nodes_, [](const auto& node) { return node->ready(); });
+  return KnowEachOther() && std::ranges::all_of(nodes_, [&](const auto& node) {
+           return node->ready() &&
+                  (plan_.focus.empty() || !plan_.AllConnected() || node->KnowsVersions());
+         });
 }
 
 void Cluster::AskEdits() {

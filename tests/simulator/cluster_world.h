@@ -46,6 +46,9 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   void Sent(NodeIndex from, NodeId to, wire::PeerMessage message) override;
   void Answered(NodeIndex at, uint64_t ticket, wire::ClientReply reply) override;
   void Applied(NodeIndex at, const AppliedWrite& write) override;
+  void Raised(std::string_view key, const lattice::Sibling& put) override {
+    checker_.Raised(key, put);
+  }
   void Reaped(NodeIndex at, std::string_view key, std::string_view tombstone) override;
   void Learnt(NodeIndex at, const ring::LayoutHistory& layouts) override;
   void Learnt(NodeIndex at, const cluster::Settings& settings) override;

@@ -153,6 +153,11 @@ bool Faults::Inject(Fault fault) {
     case Fault::kRot:
       return target_->Rot(active.node);
     case Fault::kClockJump: {
+      if (plan_.focus == kFocusWrongClock) {
+        active.node = NodeIndex{static_cast<uint8_t>(plan_.seed % plan_.nodes)};
+        target_->node(active.node).SetSkew(std::chrono::hours(random_.Chance(1, 2) ? 2 : -2));
+        break;
+      }
       if (plan_.clock_skew_max.count() == 0) return false;
       const int64_t most_ms = plan_.clock_skew_max.count();
       node.SetSkew(milliseconds(
@@ -237,6 +242,8 @@ void Faults::Undo(const Active& active) {
       return target_->node(active.node).SlowDisk(false);
     case Fault::kDiskFull:
       return target_->node(active.node).FillDisk(false);
+    case Fault::kClockJump:
+      return target_->node(active.node).SetSkew({});
     case Fault::kLostReplies:
       return target_->LoseReplies(false);
     case Fault::kStorm:

@@ -300,6 +300,20 @@ void Focus(std::string_view focus, Random* random, const PlanOptions& options, P
   if (const auto kind = std::ranges::find(kFaultNames, focus); kind != kFaultNames.end()) {
     focused.faults.every[static_cast<size_t>(kind - kFaultNames.begin())] = milliseconds(500);
   }
+  auto& every = focused.faults.every;
+  if (focus == kFocusFreeze) {
+    every[static_cast<size_t>(Fault::kPause)] = seconds(2);
+    focused.faults.lasts = {seconds(9), seconds(14)};
+  }
+  Random clocks(plan->seed ^ 0x636c6f63);
+  if (focus == kFocusWrongClock) {
+    focused.node.reap_after = milliseconds(clocks.Between(100, 2'000));
+    every[static_cast<size_t>(Fault::kClockJump)] = milliseconds(500);
+  } else if (clocks.Chance(1, 2)) {
+    // No guarantee of a focused run depends on the clocks.
+    focused.clock_skew_max = milliseconds(clocks.Between(1, 4'000));
+    every[static_cast<size_t>(Fault::kClockJump)] = seconds(1);
+  }
   *plan = std::move(focused);
 }
 

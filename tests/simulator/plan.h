@@ -139,7 +139,9 @@ struct RedisPlan {
 // name of that kind, or one of these.
 inline constexpr std::string_view kFocusNone = "none";
 inline constexpr std::string_view kFocusOverload = "overload";  // nodes take few operations at once
-inline constexpr std::string_view kFocusAny = "any";            // only in PlanOptions: it is drawn
+inline constexpr std::string_view kFocusWrongClock = "wrong-clock";  // one is two hours off
+inline constexpr std::string_view kFocusFreeze = "freeze";  // pauses that outlast failure detection
+inline constexpr std::string_view kFocusAny = "any";        // only in PlanOptions: it is drawn
 // All that a run can have; those that matter most are there several times.
 inline constexpr auto kFocuses = std::to_array<std::string_view>(
     {kFocusNone,     kFocusNone,   kFocusNone,        kFocusOverload,
@@ -147,7 +149,8 @@ inline constexpr auto kFocuses = std::to_array<std::string_view>(
      "clean-stop",   "clean-stop", "rolling-restart", "rolling-restart",
      "leave",        "slow-node",  "slow-disk",       "power-loss",
      "kill",         "pause",      "split",           "one-way",
-     "clog",         "reset",      "io-error"});
+     "clog",         "reset",      "io-error",        kFocusWrongClock,
+     kFocusFreeze});
 
 // A cluster of several regions (tests/simulator/region_plan.h).
 struct RegionPlan {
@@ -219,7 +222,7 @@ struct Plan {
   // Whether all running nodes see each other throughout.
   bool AllConnected() const {
     return HandsOver() || focus == kFocusNone || focus == kFocusOverload || focus == "disk-full" ||
-           focus == "slow-node" || focus == "slow-disk";
+           focus == "slow-node" || focus == "slow-disk" || focus == kFocusWrongClock;
   }
   // Whether preference lists change in this run.
   bool MembersChange() const {

@@ -113,6 +113,12 @@ enum class PlantedBug : uint8_t {
   kResendUnnamed,      // a command is sent to a linearizable key again without its id
   kReturnUnheard,      // a node goes on leading the keys that a restarted peer has taken back
   kFallbackAtOnce,     // a fallback node replaces a replica that is only slow
+  kDerivedIsNew,       // a value that a command derives from the key ranks like a new SET
+  kExpiryIsValue,      // a change of the expiry writes the value again
+  kTokensRounded,      // several Paxos rounds give the same fencing token
+  kRoundFloorLost,     // a node does not remember the rounds of removed keys
+  kOwnClockTrusted,    // a node goes by its own clock, whatever the others' say
+  kLeaveAwaited,       // a blocked client moves or times out only when its leader confirms that
   // From here on they need a world with regions.
   kCoordinatorNotesAlone,  // only the coordinator notes a write in its outbox
   kConfirmsEarlierLife,    // a restarted coordinator's word clears the notes of its earlier life
@@ -236,6 +242,12 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "resend-unnamed",
                         "return-unheard",
                         "fallback-at-once",
+                        "derived-is-new",
+                        "expiry-is-value",
+                        "tokens-rounded",
+                        "round-floor-lost",
+                        "own-clock-trusted",
+                        "leave-awaited",
                         "coordinator-notes-alone",
                         "confirms-earlier-life",
                         "parcel-acked-early",
@@ -261,6 +273,6 @@ inline constexpr std::array kBugsOfScenarios = {
     PlantedBug::kScriptUnvoted,     PlantedBug::kHolderHidden,    PlantedBug::kReservedForEver,
     PlantedBug::kResignationUntold, PlantedBug::kAddSkipsPresent, PlantedBug::kReceiptsDropped,
     PlantedBug::kRevocationUntold,  PlantedBug::kResendUnnamed,   PlantedBug::kFallbackAtOnce,
-    PlantedBug::kGroupUnrecorded};
+    PlantedBug::kGroupUnrecorded,   PlantedBug::kRoundFloorLost};
 
 }  // namespace eddy::sim

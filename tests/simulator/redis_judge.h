@@ -63,12 +63,18 @@ std::unique_ptr<RedisJudge> MakeBatchJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeCounterJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeFeedJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeMemberJudge(RedisContext* context);
-// These two require context->ordered().
+// These three require context->ordered().
 std::unique_ptr<RedisJudge> MakePipelineJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeOverwriteJudge(RedisContext* context);
+std::unique_ptr<RedisJudge> MakeHistoryJudge(RedisContext* context);
+// Requires that, or a run whose only faults are partitions.
+std::unique_ptr<RedisJudge> MakeExpiryJudge(RedisContext* context);
+// Requires a run whose only faults are frozen processes.
+std::unique_ptr<RedisJudge> MakeWorkerJudge(RedisContext* context);
 // Requires a plan with a cache.
 std::unique_ptr<RedisJudge> MakeCacheJudge(RedisContext* context);
-// Requires a linearizable database.
+// These two require a linearizable database.
+std::unique_ptr<RedisJudge> MakeTokenJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeRangeJudge(RedisContext* context);
 // Requires a run without faults.
 std::unique_ptr<RedisJudge> MakeQueueJudge(RedisContext* context);

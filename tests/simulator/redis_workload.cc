@@ -18,6 +18,12 @@ RedisWorkload::RedisWorkload(Setting setting, Random random)
       if (random_.Chance(1, 2)) judges_.push_back(make(this));
     }
   }
+  if (ordered() && random_.Chance(2, 3)) judges_.push_back(MakeHistoryJudge(this));
+  if (plan().focus == "split" || plan().focus == kFocusWrongClock) {
+    judges_.push_back(MakeExpiryJudge(this));
+  }
+  if (plan().focus == kFocusFreeze) judges_.push_back(MakeWorkerJudge(this));
+  if (plan().redis->linearizable() && random_.Chance(1, 2)) judges_.push_back(MakeTokenJudge(this));
   if (plan().focus == kFocusNone) judges_.push_back(MakeQueueJudge(this));
   if (plan().seed % 3 == 0) judges_.push_back(MakeMemberJudge(this));
   if (plan().redis->cache) judges_.push_back(MakeCacheJudge(this));

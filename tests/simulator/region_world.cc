@@ -337,6 +337,8 @@ void RegionWorld::Review() {
     if (world_.now < heal_at_) return;
     world_.trace.Tell(world_.now, "all faults end");
     faults_.Heal();
+    // A node whose clock is wrong removes no tombstones, so the clocks that are behind catch up.
+    for (NodeIndex at; at.value < plan_.nodes; ++at.value) At(at).SetSkew(plan_.clock_skew_max);
     phase_ = Phase::kHealing;
     return;
   }

@@ -15,7 +15,7 @@ enum class Rule : uint8_t {
   kRefusals,      // a retriable error means that nothing changed
   kOrder,         // a connection's commands on one key take effect in order
   kOverwrites,    // SET replaces all that was acknowledged before it
-  kLinearizable,  // read-modify-write commands, while all nodes see each other
+  kLinearizable,  // all commands on a key, while all nodes see each other
   kHandover,      // the same through orderly stops and changes of members
   kWaiting,       // blocked clients are served soon, and in the order of their arrival
   kFeed,          // a change feed covers every change
@@ -24,11 +24,13 @@ enum class Rule : uint8_t {
   kCounts,        // DBSIZE is exact at rest
   kChunks,        // a linearizable collection changes atomically, whichever chunks it lies in
   kOnce,          // a command takes effect once, also if it is resent after its leader's crash
+  kExpiries,      // changing an expiry restores no value, and one wrong clock expires no key
+  kTokens,        // fencing tokens increase
 };
-inline constexpr size_t kRules = 15;
+inline constexpr size_t kRules = 17;
 inline constexpr std::array<std::string_view, kRules> kRuleNames = {
-    "elements",   "batches",      "moves",    "refusals", "order",
-    "overwrites", "linearizable", "handover", "waiting",  "feed",
-    "additions",  "evictions",    "counts",   "chunks",   "once"};
+    "elements",     "batches",  "moves",   "refusals", "order",     "overwrites",
+    "linearizable", "handover", "waiting", "feed",     "additions", "evictions",
+    "counts",       "chunks",   "once",    "expiries", "tokens"};
 
 }  // namespace eddy::sim

@@ -39,6 +39,14 @@ SimNode::SimNode(const Setting& setting, Random random)
 SimNode::~SimNode() = default;
 
 Now SimNode::ProcessNow() const {
+  Now now = MachineNow();
+  if (cluster_ && setting_.bug != PlantedBug::kOwnClockTrusted) {
+    now.wall = cluster_->clock().TimeAt(now);
+  }
+  return now;
+}
+
+Now SimNode::MachineNow() const {
   const Duration read = clock_.Read(world_->now);
   const auto wall_ms = std::chrono::duration_cast<milliseconds>(read) + skew_;
   return Now{MonotonicTime(read - started_at_), kWallAtStart + wall_ms};
@@ -107,6 +115,7 @@ bool SimNode::Start() {
     options.recent_requests_max = node::NodeOptions().recent_requests_max;
   }
   if (setting_.bug == PlantedBug::kFallbackAtOnce) options.stand_in_after = Duration{};
+  if (setting_.bug == PlantedBug::kLeaveAwaited) options.leave_wait = seconds(3600);
   if (setting_.bug == PlantedBug::kSlowAskedFirst) options.slack = seconds(3600);
   node_ = std::make_unique<node::Node>(options, buckets_, member_, cluster_->View(),
                                        *std::move(identity), random_.Fork());
@@ -216,7 +225,7 @@ void SimNode::Rebirth(bool lost) {
 void SimNode::BeginStop() {
   CHECK(running());
   stopping_ = true;
-  cluster_->BeginStop(ProcessNow());
+  cluster_->BeginStop(MachineNow());
   node_->BeginStop();
   server_->BeginStop();
   Perform();
@@ -350,7 +359,7 @@ void SimNode::Receive(NodeId from, wire::PeerMessage message) {
   CHECK(!IsOld() || !IsOfResending(message));
   PlantInMessage(from, &message);
   if (cluster::IsOfCluster(message)) {
-    cluster_->Receive(ProcessNow(), from, std::move(message));
+    cluster_->Receive(MachineNow(), from, std::move(message));
   } else {
     node_->Receive(ProcessNow(), from, std::move(message));
   }
@@ -359,13 +368,13 @@ void SimNode::Receive(NodeId from, wire::PeerMessage message) {
 
 void SimNode::ReceiveDatagram(const gossip::Address& from, std::string_view bytes) {
   CHECK(running());
-  cluster_->ReceivePacket(ProcessNow(), from, bytes);
+  cluster_->ReceivePacket(MachineNow(), from, bytes);
   Perform();
 }
 
 void SimNode::PeerUp(NodeId peer) {
   CHECK(running());
-  cluster_->PeerUp(ProcessNow(), peer);
+  cluster_->PeerUp(MachineNow(), peer);
   node_->PeerUp(ProcessNow(), peer);
   Perform();
 }
@@ -385,7 +394,7 @@ void SimNode::OnEvent(const Event& event) {
     case Event::Kind::kTick:
       // A sooner one took its place.
       if (world_->now < tick_at_) return;
-      cluster_->Tick(ProcessNow());
+      cluster_->Tick(MachineNow());
       node_->Tick(ProcessNow());
       server_->Tick();
       CheckTables();
@@ -420,6 +429,7 @@ void SimNode::ExchangeViews() {
     settings_told_ = settings().version();
     views_.push_back({.view = cluster_->View(), .buckets = {}});
     views_.back().view.all_upgraded &= !IsOld();
+    if (IsOld()) views_.back().view.common_format = 0;
     if (other_buckets) views_.back().buckets = BucketsNow();
     ScheduleMine(Draw(setting_.plan->views), Event::Kind::kView);
   }
@@ -457,7 +467,10 @@ void SimNode::TakeReport() {
 void SimNode::SendAll(std::vector<wire::Send>* sends) {
   for (wire::Send& send : *sends) {
     std::move(send).Unfold([&](NodeId to, wire::PeerMessage message) {
-      if (auto* news = std::get_if<wire::LayoutNews>(&message)) news->counts_machines &= !IsOld();
+      if (auto* news = std::get_if<wire::LayoutNews>(&message); news != nullptr && IsOld()) {
+        news->counts_machines = false;
+        news->disk_format = 0;
+      }
       if (!PlantInSend(to, &message)) return;
       to = region_bugs_.ReceiverOf(to, message);
       setting_.listener->Sent(setting_.index, to, std::move(message));

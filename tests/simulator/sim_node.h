@@ -59,6 +59,8 @@ class SimNodeListener {
   virtual void SentAdmin(NodeIndex from, NodeId to, AdminMessage message) = 0;
   virtual void Answered(NodeIndex at, uint64_t ticket, wire::ClientReply reply) = 0;
   virtual void Applied(NodeIndex at, const AppliedWrite& write) = 0;
+  // The coordinator of a put has raised its timestamp (node/requests/overwrite.h).
+  virtual void Raised(std::string_view /*key*/, const lattice::Sibling& /*put*/) {}
   // A tombstone is dropped for ever.
   virtual void Reaped(NodeIndex at, std::string_view key, std::string_view tombstone) = 0;
   // What the process knows of the layouts has changed.
@@ -139,6 +141,10 @@ class SimNode {
   const ring::LayoutHistory* layouts() const { return running() ? cluster_->layouts() : nullptr; }
   // Nothing is left to do about layouts: one is live, and whatever this node holds is its own.
   bool Settled() const;
+  // The node has heard that all members run this version.
+  bool KnowsVersions() const {
+    return running() && views_.empty() && cluster_->View().common_format != 0;
+  }
   // The process has found that the other one is well.
   bool Believes(NodeId other) const;
   // Changes of the cluster wait here.
@@ -227,7 +233,8 @@ class SimNode {
             .background_rows = 4};
   }
 
-  // Now as this process sees it.
+  // Now by the machine's own clocks, and by the time that the process has agreed on with the others.
+  Now MachineNow() const;
   Now ProcessNow() const;
   Duration Draw(const Span& span);
   Duration DrawDisk(const Span& span);

@@ -6,6 +6,7 @@
 
 #include "base/words.h"
 #include "model/types/chunks/chunk_edit.h"
+#include "model/types/reply.h"
 #include "node/operation.h"
 #include "storage/hint_key.h"
 #include "storage/identity.h"
@@ -25,6 +26,7 @@ std::string SimNode::MemberName(const Plan& plan, uint32_t index, PlantedBug bug
 
 void SimNode::PlantInIdentity(storage::Identity* identity) {
   if (setting_.bug == PlantedBug::kForgetHistory) identity->history.begin = 1;
+  if (setting_.bug == PlantedBug::kRoundFloorLost) identity->round_floor = 0;
   if (setting_.bug == PlantedBug::kSettingsForgotten) identity->settings.clear();
   if (setting_.bug == PlantedBug::kLayoutsForgotten) {
     identity->layouts.clear();
@@ -80,6 +82,16 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
           const auto record = storage::DecodeRecord(other);
           other = storage::EncodeRecord(*lattice::Record::FromParts(record->context(), {}));
         }
+      }
+      return true;
+    case PlantedBug::kDerivedIsNew:
+      if (auto* edit = std::get_if<storage::EditVerb>(&verb->action)) {
+        edit->terms.last_writer_wins = false;
+      }
+      return true;
+    case PlantedBug::kExpiryIsValue:
+      if (auto* edit = std::get_if<storage::EditVerb>(&verb->action)) {
+        if (UnpackWords(edit->words)->front().contains("EXPIRE")) edit->terms.writes_notes = false;
       }
       return true;
     case PlantedBug::kLeaderUnsynced:
@@ -289,6 +301,9 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
   if (setting_.bug == PlantedBug::kRevocationUntold) {
     if (auto* answer = std::get_if<wire::LeaseAnswer>(message)) answer->revoked_life = 0;
   }
+  if (setting_.bug == PlantedBug::kRoundFloorLost) {
+    if (auto* answer = std::get_if<wire::LeaseAnswer>(message)) answer->round_floor = 0;
+  }
   if (setting_.bug == PlantedBug::kResendUnnamed) {
     auto* forward = std::get_if<wire::ForwardRequest>(message);
     if (forward != nullptr && forward->command.repeated) forward->command = {};
@@ -430,6 +445,16 @@ node::ProgramOutput SimNode::Run(const node::ProgramInput& input) {
 
 bool SimNode::PlantInAnswer(uint64_t ticket, wire::ClientReply* reply) {
   if (setting_.bug == PlantedBug::kNoAnswer) return !random_.Chance(1, 500);
+  if (setting_.bug == PlantedBug::kTokensRounded) {
+    // No other integer of a reply is as large.
+    constexpr int64_t kTokenMin = int64_t{1} << 44;
+    const auto value = types::ReplyReader(reply->result).Next();
+    if (value && value->number >= kTokenMin && value->number < 2 * kTokenMin) {
+      const int64_t rounded = value->number & ~int64_t{0xffff};
+      reply->result.clear();
+      types::ReplyWriter(&reply->result).Integer(rounded);
+    }
+  }
   if (setting_.bug == PlantedBug::kTwoAnswers && !SimServer::IsMine(ticket) &&
       random_.Chance(1, 500)) {
     setting_.listener->Answered(setting_.index, ticket, *reply);

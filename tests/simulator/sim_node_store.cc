@@ -78,6 +78,7 @@ bool SimNode::WatchedTurns::Run(storage::StoreVerb* verb, storage::Fetch* fetch,
                                                    .saw_all = true,
                                                    .record = join->record});
   }
+  const storage::JoinVerb::Raise raise = join != nullptr ? join->raise : storage::JoinVerb::Raise();
   const bool reads = std::holds_alternative<storage::ReadVerb>(verb->action);
   const bool stands_in = verb->hint_owner.has_value();
   const std::string key = verb->key;
@@ -88,6 +89,12 @@ bool SimNode::WatchedTurns::Run(storage::StoreVerb* verb, storage::Fetch* fetch,
   const Setting& setting = node_->setting_;
   if (setting.bug == PlantedBug::kErrorIsAbsent && reads && !result.record) {
     result.record = std::string();
+  }
+  if (raise.counter != 0 && result.record) {
+    const Result<lattice::Record> record = storage::DecodeOutline(*result.record);
+    for (const lattice::Sibling& each : record->siblings()) {
+      if (each.timestamp == raise.timestamp) setting.listener->Raised(key, each);
+    }
   }
   if (coordinated && result.record) {
     setting.listener->Applied(setting.index, AppliedWrite{.key = key,

@@ -48,7 +48,16 @@ bool IsChangedSince(lattice::CausalContext backup, const lattice::CausalContext&
 
 Type TypeShown(const Record& record, WallTime now) {
   if (types::HasParts(record)) return types::Elements(record, now).type();
-  return record.siblings().empty() ? Type::kNone : Type::kString;
+  return types::WinningString(record) == nullptr ? Type::kNone : Type::kString;
+}
+
+// Whether the cluster has a string that was written after the backup's, and independently of it. A
+// join would not always keep it, because a value from SET NX or a script ranks below a plain SET.
+bool IsLaterString(const Record& there, const Record& backup) {
+  const Sibling* const present = types::WinningString(there);
+  const Sibling* const saved = types::WinningString(backup);
+  return present != nullptr && saved != nullptr && present->timestamp > saved->timestamp &&
+         !there.context().Covers(saved->dot) && !backup.context().Covers(present->dot);
 }
 
 // What the cluster holds of a key that is not large, as far as the reply shows it.
@@ -89,16 +98,19 @@ std::optional<Record> Restore::LivePartOf(const Work& work) const {
                        (work.chunks_follow && types::ChunkedKey::ShowsChunks(record, now));
     return lives ? std::optional(record) : std::nullopt;
   }
+  const bool one_won = options_.buckets_then.LastWriterWins(work.bucket);
+  const Record values = types::WithNotesApplied(record, one_won);
   std::vector<Sibling> live;
-  if (options_.buckets_then.LastWriterWins(work.bucket)) {
+  if (one_won) {
     // What it won over is not seen again, not even when the winner has expired.
-    const Sibling* const winner = record.LastWriter(now);
+    const Sibling* const winner = values.LastWriter(now);
     if (winner == nullptr) return std::nullopt;
     if (options_.buckets_now.LastWriterWins(work.bucket)) return record;
     live.push_back(*winner);
   } else {
-    std::ranges::copy_if(record.siblings(), std::back_inserter(live),
+    std::ranges::copy_if(values.siblings(), std::back_inserter(live),
                          [&](const Sibling& sibling) { return !sibling.ExpiredAt(now); });
+    if (!live.empty() && !std::ranges::all_of(record.siblings(), types::IsString)) return record;
   }
   if (live.empty()) return std::nullopt;
   return Record::FromParts(record.context(), std::move(live), record.marks());
@@ -188,12 +200,15 @@ void Restore::Compare(const WorkPointer& work, const Record& there) {
   if (type_there != Type::kNone && !merges && !HasSeenAllOf(work->record.context(), there)) {
     return Skip(work, same ? &RestoreCounts::there : &RestoreCounts::newer);
   }
+  if (options_.buckets_now.LastWriterWins(work->bucket) && IsLaterString(there, work->record)) {
+    return Skip(work, &RestoreCounts::newer);
+  }
   Record joined = there;
   joined.Join(work->record);
   // Each part counts for itself.
   const bool one_wins =
       options_.buckets_now.LastWriterWins(work->bucket) && !types::HasParts(joined);
-  const Sibling* const winner = one_wins ? joined.LastWriter(WallTime{}) : nullptr;
+  const Sibling* const winner = one_wins ? types::WinningString(joined) : nullptr;
   const bool more = std::ranges::any_of(joined.siblings(), [&](const Sibling& sibling) {
     return !holds(sibling) && (!one_wins || &sibling == winner);
   });
@@ -205,9 +220,11 @@ void Restore::Compare(const WorkPointer& work, const Record& there) {
     if (options_.over_deletes) {
       // As writes that have seen the delete.
       const bool has_parts = types::HasParts(work->record);
-      work->record = ReturnedRecord(
-          joined.context(),
-          has_parts ? SettledSiblings(work->record, now) : work->record.siblings(), now);
+      work->record =
+          ReturnedRecord(joined.context(),
+                         has_parts ? SettledSiblings(work->record, now)
+                                   : types::WithNotesApplied(work->record, one_wins).siblings(),
+                         now);
     }
   }
   there.Includes(work->record) ? Skip(work, outcome) : Write(work, outcome);

@@ -50,6 +50,11 @@ std::optional<ChunkEdit> ReadChunkEdit(std::string_view packed) {
     mark.chain = reader.Varint();
     mark.total = reader.Bytes();
   }
+  while (reader.ok() && !reader.AtEnd()) {
+    const lattice::Dot dot = ReadEditedDot(&reader);
+    const WallTime::duration expiry(static_cast<WallTime::rep>(reader.U64()));
+    edit.expiry_changes.push_back({dot, std::max(WallTime(expiry), WallTime())});
+  }
   return reader.AtEnd() && edit.levels <= kChunkLevelsMax ? std::optional(std::move(edit))
                                                           : std::nullopt;
 }
@@ -105,6 +110,10 @@ std::string PackChunkEdit(const ChunkEdit& edit) {
     AppendVarint(&packed, mark.chain);
     AppendBytes(&packed, mark.total);
   }
+  for (const auto& [dot, expires_at] : edit.expiry_changes) {
+    AppendEditedDot(&packed, dot);
+    AppendU64(&packed, static_cast<uint64_t>(expires_at.time_since_epoch().count()));
+  }
   const std::string dots = std::to_string(edit.added.size());
   return PackWords(std::vector<std::string_view>{kChunkEdit, dots, packed});
 }
@@ -120,7 +129,9 @@ void EditChunk(std::span<const std::string_view> words, const EditTerms& terms,
   if (!edit || edit->added.size() > terms.dots) return;
   std::ranges::sort(edit->dropped);
   const bool adds = std::ranges::any_of(edit->added, &ChunkEdit::Added::adds);
-  if (adds || !edit->dropped.empty()) {
+  if (!edit->expiry_changes.empty()) {
+    for (const auto& change : edit->expiry_changes) excerpt->ReadAll().ChangeExpiry(change);
+  } else if (adds || !edit->dropped.empty()) {
     excerpt->Read([&](const lattice::SiblingView& sibling) {
       const auto is_of = [&](const ChunkEdit::Added& each) { return each.field == sibling.field; };
       return std::ranges::binary_search(edit->dropped, sibling.dot) ||
@@ -148,12 +159,16 @@ void EditChunk(std::span<const std::string_view> words, const EditTerms& terms,
     sibling.expires_at = each.expires_at;
     sibling.value = each.value;
     sibling.field = each.field;
-    if (!each.adds) continue;
+    if (!each.adds) {
+      if (each.field.empty()) sibling.timestamp = TimestampAfterStrings(*record, terms.timestamp);
+      continue;
+    }
     sibling.chain = sibling.dot.counter;
     const size_t own = OwnTotal(*record, each.field, terms.author);
     if (own == SIZE_MAX || std::ranges::find(dropped, own) != dropped.end()) continue;
     Amount total = DecodeAmount(siblings[own].value);
     sibling.value = EncodeAmount(total += DecodeAmount(each.value));
+    sibling.value += TailOfAmount(each.value);
     sibling.chain = siblings[own].chain;
     dropped.push_back(own);
   }

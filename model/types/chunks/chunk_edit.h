@@ -34,8 +34,11 @@ struct ChunkEdit {
   // How far the running totals among the dropped siblings had come. A total that has grown since
   // then keeps only what was added later.
   std::vector<lattice::Mark> marks = {};
+  std::vector<lattice::ExpiryChange> expiry_changes = {};
 
-  bool empty() const { return levels == 0 && dropped.empty() && added.empty(); }
+  bool empty() const {
+    return levels == 0 && dropped.empty() && added.empty() && expiry_changes.empty();
+  }
 };
 
 // What `author` has made of a record that had the siblings `before`.

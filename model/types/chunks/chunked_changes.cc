@@ -36,13 +36,14 @@ void AddToRecordContents(const Contents& more, Contents* contents) {
 }  // namespace
 
 void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
-  auto& [excerpt, contents, dropped] = row->second;
+  auto& [excerpt, contents, dropped, expiry_changes] = row->second;
   Record& record = excerpt.record();
   changed_ = true;
   std::vector<size_t> places;
   uint64_t difference = 0;  // zero if members are only renewed
   for (const Sibling& sibling : changes.added) difference += FingerprintOf(sibling);
-  bool only_appends = std::ranges::all_of(changes.added, CountsByItself);
+  bool only_appends =
+      changes.expiry_changes.empty() && std::ranges::all_of(changes.added, CountsByItself);
   for (const Dot& dot : changes.dropped) {
     const auto place = std::ranges::lower_bound(record.siblings(), dot, {}, &Sibling::dot);
     places.push_back(static_cast<size_t>(place - record.siblings().begin()));
@@ -54,11 +55,16 @@ void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
   if (only_appends) AddToRecordContents(ContentsOf(changes.added, terms_.now), &contents);
   const Record before = excerpt.whole() ? Record() : record;
   record.Edit(terms_.author, places, std::move(changes.added));
+  for (const lattice::ExpiryChange& change : changes.expiry_changes) {
+    record.ChangeExpiry(change);
+    expiry_changes.push_back(change);
+  }
   if (row == own_row()) {
     root_index_.reset();
   } else if (difference != 0) {
     book_->NoteChange();
   }
+  if (!changes.expiry_changes.empty() && book_ != nullptr) book_->NoteChange();
   changed_uncounted_ |= row != own_row() && !book_->whole();
   if (only_appends) {
     if (row != own_row() && book_->whole()) book_->Set(row->first, contents);
@@ -130,7 +136,7 @@ bool ChunkedKey::MoveElements() {
   return true;
 }
 
-void ChunkedKey::Scatter(bool cleared) {
+void ChunkedKey::Scatter(bool cleared, std::span<const lattice::ExpiryChange> expiry_changes) {
   ChangesOf changes;
   if (cleared) {
     ClearAll();
@@ -139,6 +145,12 @@ void ChunkedKey::Scatter(bool cleared) {
     for (const auto& [dot, row] : origins_) {
       while (left != view_.siblings().end() && left->dot < dot) ++left;
       if (left == view_.siblings().end() || left->dot != dot) changes[row].dropped.push_back(dot);
+    }
+    for (const lattice::ExpiryChange& change : expiry_changes) {
+      for (const auto& [dot, row] : std::ranges::equal_range(
+               origins_, change.dot, {}, [](const auto& origin) { return origin.first; })) {
+        changes[row].expiry_changes.push_back(change);
+      }
     }
   }
   std::vector<const Sibling*> added;
@@ -246,7 +258,8 @@ std::vector<ChunkedKey::Edit> ChunkedKey::Edits() {
   Mark();
   std::vector<Edit> edits;
   for (const auto& [chunk, row] : rows_) {
-    Edit edit{.chunk = chunk, .edit = {.dropped = row.dropped}};
+    Edit edit{.chunk = chunk,
+              .edit = {.dropped = row.dropped, .expiry_changes = row.expiry_changes}};
     if (chunk.empty() && levels_ > levels_before_) edit.edit.levels = levels_;
     for (const Sibling& sibling : row.record().siblings()) {
       if (sibling.dot.actor != terms_.author.actor) continue;

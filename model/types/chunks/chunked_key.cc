@@ -60,6 +60,7 @@ ChunkedKey::ChunkedKey(Record root, ChunkBook* book, const ChunkLimits& limits,
   // Nobody sees these dots: they only have to follow each other.
   terms_.author = {.actor = Random(terms.random).NextId<ActorId>(), .history = {.begin = 1}};
   terms_.first_counter = 1;
+  terms_.is_provisional = true;
   Row& own = rows_[""];
   own.contents = ContentsOf(root.siblings(), terms_.now);
   own.excerpt = lattice::Excerpt(std::move(root));
@@ -278,6 +279,7 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
       reach.figures == 0 ? std::vector<std::string>() : WordsForView(words, reach, skipped_);
   const std::vector<std::string_view> instead(for_view.begin(), for_view.end());
   std::string reply = RunOn(instead.empty() ? words : instead, &key, random);
+  terms_.has_read = true;
   if (MannerOf(words) == Manner::kLooks) return reply;
   // Also if it has expired, or its chunks would show again once its own record is deleted.
   if (levels_ > 0 && WordIs(words.front(), "DEL")) key.Clear();
@@ -308,7 +310,7 @@ std::optional<std::string> ChunkedKey::WhyNoMore(const Elements& key) const {
 
 void ChunkedKey::Finish(Elements* key) {
   key->Finish(&view_);
-  Scatter(key->cleared());
+  Scatter(key->cleared(), key->expiry_changes());
   terms_.first_counter += terms_.dots;
 }
 

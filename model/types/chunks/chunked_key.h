@@ -127,6 +127,7 @@ class ChunkedKey {
     lattice::Excerpt excerpt = {};
     Contents contents = {};                  // of all of it
     std::vector<lattice::Dot> dropped = {};  // of those that it came with
+    std::vector<lattice::ExpiryChange> expiry_changes = {};
 
     const lattice::Record& record() const { return excerpt.record(); }
   };
@@ -148,6 +149,7 @@ class ChunkedKey {
     std::vector<lattice::Dot> dropped = {};
     std::vector<lattice::Sibling> added = {};
     size_t bytes = 0;  // of those
+    std::vector<lattice::ExpiryChange> expiry_changes = {};
   };
   using ChangesOf = std::map<Rows::value_type*, Changes>;
 
@@ -235,7 +237,7 @@ class ChunkedKey {
   // --- What they change (chunked_changes.cc).
 
   // Gives the rows what was made of the view. `cleared`: and all that was there before has gone.
-  void Scatter(bool cleared);
+  void Scatter(bool cleared, std::span<const lattice::ExpiryChange> expiry_changes);
   void ClearAll();
   void ClearChunks();
   // In a linearizable bucket: moves some elements to chunks if the key's own record has far too

@@ -22,7 +22,9 @@ bool IsThere(const Elements& key) { return key.type() != Type::kNone; }
 
 void RunDel(const Call& call) {
   call.reply.Integer(IsThere(call.key) ? 1 : 0);
-  if (IsThere(call.key)) call.key.Clear();
+  if (!IsThere(call.key)) return;
+  call.key.Overwrite();
+  call.key.Clear();
 }
 
 void RunExists(const Call& call) { call.reply.Integer(IsThere(call.key) ? 1 : 0); }
@@ -160,7 +162,7 @@ void ExpireFields(const Call& call, ExpiryUnit unit) {
       call.key.Remove(element);
     } else {
       call.reply.Integer(1);
-      call.key.Set(Type::kHash, field, std::string(element->value), *when);
+      call.key.ExpireField(element, *when);
     }
   }
 }
@@ -182,7 +184,7 @@ void RunHPersist(const Call& call) {
       call.reply.Integer(kLivesForEver);
     } else {
       call.reply.Integer(1);
-      call.key.Set(Type::kHash, field, std::string(element->value));
+      call.key.ExpireField(element, kNever);
     }
   }
 }

@@ -142,6 +142,9 @@ void RunSet(const Call& call) {
     call.reply.Status("OK");
   }
   if (refused) return;
+  const bool reads =
+      options.if_absent || options.if_present || options.test || options.get || options.keep_ttl;
+  if (!reads) call.key.Overwrite();
   const bool keeps = options.keep_ttl && IsThere(call);
   call.key.SetString(std::string(call.words[1]), keeps ? call.key.expires_at() : *expires_at);
 }

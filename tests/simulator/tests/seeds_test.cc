@@ -61,6 +61,18 @@ TEST(Seeds, KeepEveryPromiseWithACache) {
   EXPECT_GT(evicted, 100u);
 }
 
+TEST(Seeds, KeepEveryPromiseWithAWrongClockOrAFrozenNode) {
+  for (const std::string_view focus : {kFocusWrongClock, kFocusFreeze}) {
+    for (uint64_t seed = 1; seed <= 15; ++seed) {
+      RunOptions options;
+      options.plan.seed = seed;
+      options.plan.focus = focus;
+      ASSERT_EQ(RunWorld(options).violation, "")
+          << "eddy-sim --focus " << focus << " --seed " << seed;
+    }
+  }
+}
+
 TEST(Seeds, KeepEveryPromiseAcrossRegions) {
   std::map<std::string, uint64_t> counters;
   for (uint64_t seed = 1; seed <= 60; ++seed) {

@@ -59,6 +59,19 @@ def collect(n1, n2):
     return [{"bucket": "redis", "key": key, "values": [shows]} for key, shows in written.items()]
 
 
+def derive(node):
+    """Strings with notes, in the versions that write them."""
+    with node.resp() as client:
+        client.ask("SET", "appended", "a")
+        client.ask("APPEND", "appended", "b")
+        client.ask("SET", "extended", "still here", "PX", 2000)
+        client.ask("PEXPIREAT", "extended", NEVER_MS)
+        client.ask("SET", "shortened", "gone")
+        client.ask("PEXPIRE", "shortened", 1)
+    shown = {"appended": ["ab"], "extended": ["still here"], "shortened": []}
+    return [{"bucket": "redis", "key": key, "values": values} for key, values in shown.items()]
+
+
 def log(node):
     """A stream of more entries than lie in one record, as that version shows it; nothing where it has none."""
     try:
@@ -126,7 +139,7 @@ def write(cluster):
             records.append({"bucket": "redis", "key": "", "values": ["the empty key"]})
         except harness.RespError:
             pass  # 0.1 has none
-    records += collect(n1, n2) + log(n1) + queue(n1, n2)
+    records += collect(n1, n2) + derive(n1) + log(n1) + queue(n1, n2)
     for number in range(100):
         records += put(n1 if number % 2 else n2, "item:%d" % number, "value of %d" % number)
     assert n1.ctl("repair", "--all", "--wait").returncode == harness.OK
