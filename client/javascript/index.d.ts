@@ -6,8 +6,8 @@ export type Data = string | Uint8Array;
 export interface ClientOptions {
   user?: string;
   password?: string;
-  /** Enables TLS. `{}` trusts the system's certificate authorities, `{ ca }` the cluster's; `cert` and `key` log in. */
-  tls?: SecureContextOptions;
+  /** Enables TLS. `true` trusts the system's certificate authorities, `{ ca }` the cluster's; `cert` and `key` log in. */
+  tls?: SecureContextOptions | boolean;
   /** Limits a request with all its retries. The default is 10,000. */
   timeoutMs?: number;
   /** A node that is silent for this long has failed, and the client tries another. The default is 2,000. */

@@ -52,6 +52,27 @@ await test("bad input is refused at once", async () => {
   assert.deepEqual(await plan(), []);
 });
 
+await test("what cannot be stored as it was meant is refused before any request", async () => {
+  await plan();
+  for (const value of [["x", "y"], { length: 2 }, new Uint16Array([300]), 7, null, "\ud800"]) {
+    await assert.rejects(proxied.put("js", "key", value), TypeError);
+    await assert.rejects(proxied.put("js", value, "value"), TypeError);
+    await assert.rejects(proxied.putMany("js", [{ key: "first", value: "good" }, { key: "key", value }]), TypeError);
+    assert.throws(() => proxied.transaction().put("js", "key", value), TypeError);
+  }
+  for (const options of [{ ttl: 1 }, { ttlMs: null }, { ttlMs: 0 }, { ttlMs: "1h" }, { if_absent: true }, { ifAbsent: "no" }, "context"]) {
+    await assert.rejects(proxied.put("js", "key", "value", options), TypeError);
+    await assert.rejects(proxied.delete("js", "key", options), TypeError);
+    await assert.rejects(proxied.update("js", "key", () => "value", options), TypeError);
+    await assert.rejects(proxied.getMany("js", ["key"], options), TypeError);
+    await assert.rejects(proxied.changes("js", options), TypeError);
+    assert.throws(() => proxied.transaction().put("js", "key", "value", options), TypeError);
+    assert.throws(() => new Client(nodes, options), TypeError);
+  }
+  assert.throws(() => proxied.transaction().command("js", "key", "SADD", ["x", "y"]), TypeError);
+  assert.deepEqual(await plan(), []);
+});
+
 await test("quorums reach the node", async () => {
   await proxied.update("js", "quorum", () => "1", { r: 3, pr: 0, w: 1, pw: 1, sloppy: false });
   assert.deepEqual(await plan(), ["GET /kv/js/quorum?r=3&pr=0&sloppy=false", "PUT /kv/js/quorum?w=1&pw=1&sloppy=false"]);

@@ -89,6 +89,19 @@ class PythonTest(unittest.TestCase):
         self.assertRaises(TypeError, self.proxied.get_many, "py", "key")
         self.assertEqual(proxy.requests, [])
 
+    def test_what_cannot_be_stored_as_it_was_meant_is_refused_before_any_request(self):
+        for value in (["x", "y"], {"x": 1}, None, True):
+            self.assertRaises(TypeError, self.proxied.put, "py", "key", value)
+            self.assertRaises(TypeError, self.proxied.transaction().command, "py", "key", "SADD", value)
+        for ttl, error in ((0, ValueError), (-1, ValueError), (True, TypeError), ("1", TypeError)):
+            self.assertRaises(error, self.proxied.put, "py", "key", "value", ttl=ttl)
+        self.assertRaises(TypeError, Client, nodes, tls="ca.crt")
+        self.assertEqual(proxy.requests, [])
+
+    def test_tls_true_trusts_only_the_systems_authorities(self):
+        with Client(nodes, tls=True, **PATIENT) as client:
+            self.assertIn("trust the cluster's CA", str(self.error_of(client.get, "py", "key")))
+
     def test_quorums_reach_the_node(self):
         self.proxied.update("py", "quorum", lambda _: "1", r=3, pr=0, w=1, pw=1, sloppy=False)
         self.assertEqual(proxy.requests, ["GET /kv/py/quorum?r=3&pr=0&sloppy=false", "PUT /kv/py/quorum?w=1&pw=1&sloppy=false"])

@@ -1,5 +1,6 @@
 "use strict";
 
+const { bytesOf } = require("./arguments.js");
 const { Cluster } = require("./cluster.js");
 const { bytesIn, jsonOf, quote, target } = require("./encoding.js");
 const { errorOf } = require("./errors.js");
@@ -43,6 +44,7 @@ class Client extends Keys {
   }
 
   async *keys(bucket, prefix = "") {
+    if (prefix !== null) bytesOf(prefix, "the prefix");
     let after;
     do {
       const response = await this.#cluster.send({ method: "GET", path: target(`/kv/${quote(bucket)}/`, { limit: 1000, prefix, after }) });

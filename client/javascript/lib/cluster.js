@@ -5,9 +5,11 @@ const http = require("node:http");
 const https = require("node:https");
 const { performance } = require("node:perf_hooks");
 const { setTimeout: sleep } = require("node:timers/promises");
+const { checkOptions } = require("./arguments.js");
 const { EddyError, errorOf } = require("./errors.js");
 
 const PORT = 7480;
+const OPTIONS = ["user", "password", "tls", "timeoutMs", "attemptTimeoutMs"];
 // The http- codes are responses without JSON: from a node that has too many connections, or from a proxy.
 const MAY_BE_STORED = new Set(["unknown-outcome", "http-502", "http-504"]);
 const WORTH_RETRYING = new Set(["unavailable", "busy", "timeout", "corruption", "io", "http-503", ...MAY_BE_STORED]);
@@ -114,7 +116,8 @@ class Cluster {
   #agent;
   #timeoutMs;
 
-  constructor(nodes, { user, password, tls, timeoutMs = 10_000, attemptTimeoutMs = 2_000 } = {}) {
+  constructor(nodes, options) {
+    const { user, password, tls, timeoutMs = 10_000, attemptTimeoutMs = 2_000 } = checkOptions(options, OPTIONS);
     this.#agent = new (tls ? https : http).Agent({ ...tls, keepAlive: true });
     const auth = user || password ? `${user ?? ""}:${password ?? ""}` : undefined;
     // Each client prefers another node, which spreads the load.

@@ -1,8 +1,10 @@
 // How names and values appear in URLs and in JSON.
 "use strict";
 
+const { bytesOf } = require("./arguments.js");
+
 function quote(name) {
-  return Buffer.from(name)
+  return bytesOf(name, "a bucket's or key's name")
     .toString("latin1")
     .replace(/[^A-Za-z0-9\-._~]/g, (byte) => "%" + byte.charCodeAt(0).toString(16).padStart(2, "0").toUpperCase());
 }

@@ -3,6 +3,7 @@
 "use strict";
 
 const { setTimeout: sleep } = require("node:timers/promises");
+const { checkOptions } = require("./arguments.js");
 const { WORTH_RETRYING } = require("./cluster.js");
 const { bytesIn, entryFromJson, jsonOf, quote, target } = require("./encoding.js");
 const { EddyError, errorOf } = require("./errors.js");
@@ -41,7 +42,8 @@ class ChangeFeed {
   #closed = false;
   #next = serial(() => this.#nextChange());
 
-  constructor(cluster, bucket, { prefix, key, since } = {}, onClose) {
+  constructor(cluster, bucket, options, onClose) {
+    const { prefix, key, since } = checkOptions(options, ["prefix", "key", "since"]);
     this.#cluster = cluster;
     this.#bucket = bucket;
     this.#filter = { prefix, key: checkKey(key) };

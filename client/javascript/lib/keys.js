@@ -1,11 +1,17 @@
 // The operations on keys, which clients and sessions share.
 "use strict";
 
+const { bytesOf, checkOptions } = require("./arguments.js");
 const { entryFromJson, jsonOf, quote, target, wholeMs } = require("./encoding.js");
 const { BatchError, EddyError, conflict, errorOf } = require("./errors.js");
 
 const ATTEMPTS = 64;
 const CONCURRENCY = 16;
+
+const READ_OPTIONS = ["r", "pr", "sloppy"];
+const DELETE_OPTIONS = ["context", "ifVersion", "w", "pw", "sloppy"];
+const PUT_OPTIONS = ["ttlMs", "ifAbsent", ...DELETE_OPTIONS];
+const UPDATE_OPTIONS = ["ttlMs", "attempts", "w", "pw", ...READ_OPTIONS];
 
 function checkKey(key) {
   // Without a key, a request would be about the whole bucket.
@@ -18,10 +24,12 @@ const versionOf = (response) => response.headers.etag?.replaceAll('"', "");
 const contextOf = (response) => response.headers["x-eddy-context"];
 
 // Starts nothing after the first failure, because during an outage every further key would wait for its own timeout.
-async function batch(iterable, { concurrency = CONCURRENCY }, operation) {
+// `prepare` checks an item, so that a mistake is found before anything is written, and returns the item's operation.
+async function batch(iterable, options, names, prepare) {
+  const { concurrency = CONCURRENCY, ...shared } = checkOptions(options, ["concurrency", ...names]);
   if (typeof iterable === "string" || iterable instanceof Uint8Array) throw new TypeError("give a list of keys, not one key");
   if (!(concurrency >= 1)) throw new RangeError("concurrency must be at least 1");
-  const items = [...iterable];
+  const items = [...iterable].map((item) => prepare(item, shared));
   const results = Array(items.length).fill(new EddyError("skipped", "not tried, because another key of the batch had failed"));
   const errors = [];
   let next = 0;
@@ -29,7 +37,7 @@ async function batch(iterable, { concurrency = CONCURRENCY }, operation) {
     while (errors.length === 0 && next < items.length) {
       const index = next++;
       try {
-        results[index] = await operation(items[index]);
+        results[index] = await items[index]();
       } catch (error) {
         errors.push((results[index] = error));
       }
@@ -49,7 +57,8 @@ class Keys {
     this.#send = send;
   }
 
-  async get(bucket, key, { r, pr, sloppy } = {}) {
+  async get(bucket, key, options) {
+    const { r, pr, sloppy } = checkOptions(options, READ_OPTIONS);
     const read = (dot) => this.#send({ method: "GET", path: target(pathOf(bucket, key), { r, pr, sloppy, dot }) });
     for (const pause = this.#cluster.pauses(); await pause(); ) {
       const response = await read();
@@ -70,15 +79,18 @@ class Keys {
     throw new EddyError("busy", "the key's siblings kept changing while they were read: try again");
   }
 
-  async put(bucket, key, value, { ttlMs, ...options } = {}) {
-    return this.#write("PUT", pathOf(bucket, key), Buffer.from(value), options, ttlMs === undefined ? undefined : `${wholeMs(ttlMs)}ms`);
+  async put(bucket, key, value, options) {
+    const { ttlMs, ...rest } = checkOptions(options, PUT_OPTIONS);
+    const ttl = ttlMs === undefined ? undefined : `${wholeMs(ttlMs)}ms`;
+    return this.#write("PUT", pathOf(bucket, key), bytesOf(value, "the value"), rest, ttl);
   }
 
-  async delete(bucket, key, options = {}) {
-    return this.#write("DELETE", pathOf(bucket, key), undefined, options);
+  async delete(bucket, key, options) {
+    return this.#write("DELETE", pathOf(bucket, key), undefined, checkOptions(options, DELETE_OPTIONS));
   }
 
-  async update(bucket, key, merge, { ttlMs, attempts = ATTEMPTS, r, pr, w, pw, sloppy } = {}) {
+  async update(bucket, key, merge, options) {
+    const { ttlMs, attempts = ATTEMPTS, r, pr, w, pw, sloppy } = checkOptions(options, UPDATE_OPTIONS);
     let failure;
     for (const pause = this.#cluster.pauses(attempts); await pause(); ) {
       const { values, context } = await this.get(bucket, key, { r, pr, sloppy });
@@ -95,18 +107,24 @@ class Keys {
     throw failure;
   }
 
-  getMany(bucket, keys, options = {}) {
-    return batch(keys, options, (key) => this.get(bucket, key, options));
+  getMany(bucket, keys, options) {
+    return batch(keys, options, READ_OPTIONS, (key, shared) => () => this.get(bucket, key, shared));
   }
 
-  putMany(bucket, writes, options = {}) {
-    return batch(writes, options, ({ key, value, ...own }) => this.put(bucket, key, value, { ...options, ...own }));
+  putMany(bucket, writes, options) {
+    return batch(writes, options, PUT_OPTIONS, (write, shared) => {
+      const { key, value, ...own } = checkOptions(write, ["key", "value", ...PUT_OPTIONS]);
+      bytesOf(key, "a key");
+      bytesOf(value, "a value");
+      return () => this.put(bucket, key, value, { ...shared, ...own });
+    });
   }
 
-  deleteMany(bucket, keys, options = {}) {
-    return batch(keys, options, (item) => {
-      const { key, ...own } = item.key === undefined ? { key: item } : item;
-      return this.delete(bucket, key, { ...options, ...own });
+  deleteMany(bucket, keys, options) {
+    return batch(keys, options, DELETE_OPTIONS, (item, shared) => {
+      const { key, ...own } = checkOptions(item?.key === undefined ? { key: item } : item, ["key", ...DELETE_OPTIONS]);
+      bytesOf(key, "a key");
+      return () => this.delete(bucket, key, { ...shared, ...own });
     });
   }
 

@@ -2,13 +2,19 @@
 /* eslint-disable no-dupe-class-members */ // Debian 12's ESLint takes all private methods for one.
 "use strict";
 
+const { bytesOf, checkOptions } = require("./arguments.js");
 const { bytesIn, jsonOf, wholeMs } = require("./encoding.js");
 const { EddyError, conflict, errorOf } = require("./errors.js");
 const { ATTEMPTS, Keys } = require("./keys.js");
 
-const base64 = (data) => Buffer.from(data).toString("base64");
+const base64 = (data) => bytesOf(data, "a bucket, key or value").toString("base64");
 const keyFields = (bucket, key) => ({ bucket_base64: base64(bucket), key_base64: base64(key) });
 const nameOf = (bucket, key) => `${base64(bucket)} ${base64(key)}`;
+
+function wordOf(word) {
+  if (typeof word === "number" || typeof word === "bigint") return String(word);
+  return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytesOf(word, "an argument that is no number"));
+}
 
 function replyOf(answer) {
   if (Array.isArray(answer)) return answer.map(replyOf);
@@ -31,7 +37,8 @@ class Transaction {
     this.#cluster = cluster;
   }
 
-  static async run(cluster, steps, { attempts = ATTEMPTS } = {}) {
+  static async run(cluster, steps, options) {
+    const { attempts = ATTEMPTS } = checkOptions(options, ["attempts"]);
     let failure;
     for (const pause = cluster.pauses(attempts); await pause(); ) {
       const transaction = new Transaction(cluster);
@@ -62,8 +69,10 @@ class Transaction {
     return this.#read.get(name).value;
   }
 
-  put(bucket, key, value, { ttlMs } = {}) {
-    this.#write(bucket, key, Buffer.from(value), { value_base64: base64(value), ttl_ms: ttlMs === undefined ? undefined : wholeMs(ttlMs) });
+  put(bucket, key, value, options) {
+    const { ttlMs } = checkOptions(options, ["ttlMs"]);
+    const bytes = bytesOf(value, "the value");
+    this.#write(bucket, key, bytes, { value_base64: base64(bytes), ttl_ms: ttlMs === undefined ? undefined : wholeMs(ttlMs) });
   }
 
   delete(bucket, key) {
@@ -71,12 +80,13 @@ class Transaction {
   }
 
   command(bucket, key, command, ...args) {
-    const words = args.map((word) => (word instanceof Uint8Array ? new TextDecoder("utf-8", { fatal: true }).decode(word) : String(word)));
+    const words = args.map(wordOf);
     // The node omits the replies of SET and DEL in upper case, which is how it runs puts and deletes.
     this.#write(bucket, key, COMMANDED, { command: [command.toLowerCase(), ...words] });
   }
 
-  check(bucket, key, { version, value, exists }) {
+  check(bucket, key, condition) {
+    const { version, value, exists } = checkOptions(condition, ["version", "value", "exists"]);
     this.#requireOpen();
     if ([version, value, exists].filter((given) => given !== undefined).length !== 1) {
       throw new TypeError("give exactly one of version, value and exists");

@@ -108,7 +108,7 @@ class Client(_Keys):
     `timeout` limits a request with all its retries, in seconds. A node that is silent for `attempt_timeout` has failed.
     Any number of threads can share a client. A forked child can keep using it, and opens its own connections."""
 
-    def __init__(self, nodes: str | Sequence[str], *, user: str = "", password: str = "", tls: ssl.SSLContext | None = None,
+    def __init__(self, nodes: str | Sequence[str], *, user: str = "", password: str = "", tls: ssl.SSLContext | bool | None = None,
                  timeout: float = 10.0, attempt_timeout: float = 2.0):
         self._inner = _BlockingAsyncClient(nodes, user=user, password=password, tls=tls, timeout=timeout, attempt_timeout=attempt_timeout)
 

@@ -35,11 +35,16 @@ _IDLE_CONNECTIONS_MAX = 64
 
 
 def to_bytes(data: Data) -> bytes:
-    return data.encode() if isinstance(data, str) else bytes(memoryview(data))
+    if isinstance(data, str):
+        return data.encode()
+    try:
+        return bytes(memoryview(data))
+    except TypeError:
+        raise TypeError(f"expected str or bytes, not {type(data).__name__}: encode it first, such as with json.dumps") from None
 
 
 def quote(name: Data) -> str:
-    return urllib.parse.quote(name, safe="")
+    return urllib.parse.quote(to_bytes(name), safe="")
 
 
 def target(path: str, **parameters: Data | int | None) -> str:
@@ -144,6 +149,8 @@ class Node:
         if request.method in ("PUT", "POST"):
             headers["Content-Length"] = str(len(request.body))
         for name, text in headers.items():
+            if not isinstance(text, str):
+                raise TypeError(f"{name} must be the str that the client returned, not {type(text).__name__}")
             # Contexts and session tokens often come back from a browser.
             if not (text.isascii() and text.isprintable()):
                 raise EddyError("invalid-argument", f"{name} has a character that no token has: pass the token unchanged")
@@ -166,8 +173,14 @@ class Node:
 class Cluster:
     """Safe for any number of threads and tasks."""
 
-    def __init__(self, runtime: Runtime, nodes: str | Sequence[str], user: str, password: str, tls: ssl.SSLContext | None,
+    def __init__(self, runtime: Runtime, nodes: str | Sequence[str], user: str, password: str, tls: ssl.SSLContext | bool | None,
                  timeout: float, attempt_timeout: float):
+        if isinstance(tls, bool):
+            tls = ssl.create_default_context() if tls else None
+        if tls is not None and not hasattr(tls, "wrap_socket"):
+            raise TypeError("tls must be True or an ssl.SSLContext, such as ssl.create_default_context(cafile=FILE)")
+        if not all(isinstance(text or "", str) for text in (user, password)):
+            raise TypeError("user and password must be str")
         self.runtime = runtime
         self.timeout = timeout
         self.attempt_timeout = attempt_timeout
@@ -176,7 +189,8 @@ class Cluster:
             raise ValueError("no node to talk to: give at least one")
         # Each client prefers another node, which spreads the load.
         random.shuffle(self._nodes)
-        self._login = {"Authorization": "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()} if user or password else {}
+        login = f"{user or ''}:{password or ''}"
+        self._login = {"Authorization": "Basic " + base64.b64encode(login.encode()).decode()} if user or password else {}
 
     def close(self) -> None:
         for node in self._nodes:

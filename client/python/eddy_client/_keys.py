@@ -6,6 +6,8 @@ import base64
 import dataclasses
 import inspect
 import json
+import math
+import numbers
 from typing import Any, Awaitable, Callable, Iterable, Mapping, Sequence, Tuple, TypeVar, Union, cast
 
 from ._cluster import Cluster, Data, Request, error_of, quote, target, to_bytes
@@ -60,6 +62,10 @@ def entry_from_json(shown: Mapping[str, Any]) -> Entry | None:
 
 
 def milliseconds(seconds: float) -> int:
+    if isinstance(seconds, bool) or not isinstance(seconds, numbers.Number):
+        raise TypeError(f"ttl must be a number of seconds, not {type(seconds).__name__}")
+    if not 0 < seconds < math.inf:
+        raise ValueError("ttl must be positive and finite; pass None for no expiry")
     return max(1, round(seconds * 1000))
 
 

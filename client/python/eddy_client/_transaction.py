@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import base64
 import json
-from typing import Any
+import numbers
+from typing import Any, cast
 
 from ._cluster import Cluster, Data, Request, error_of, to_bytes
 from ._errors import Conflict, EddyError
@@ -46,7 +47,7 @@ class AsyncTransaction:
     def command(self, bucket: str, key: Data, command: str, *arguments: Data | float) -> None:
         """Runs a single-key Redis command at the commit, such as command("bank", "bob", "INCRBY", 3)."""
         name = self._name(bucket, key)
-        words = [word.decode() if isinstance(word, bytes) else str(word) for word in arguments]
+        words = [_word(argument) for argument in arguments]
         # The node omits the replies of SET and DEL in upper case, which is how it runs puts and deletes.
         self._writes.append({**_key_fields(name), "command": [command.lower(), *words]})
         self._commanded.add(name)
@@ -98,6 +99,12 @@ class AsyncTransaction:
         self._writes.append({**_key_fields(name), **fields})
         self._written[name] = value
         self._commanded.discard(name)
+
+
+def _word(argument: Data | float) -> str:
+    if isinstance(argument, numbers.Number) and not isinstance(argument, bool):
+        return str(argument)
+    return to_bytes(cast(Data, argument)).decode()
 
 
 def _field(name: str, data: bytes) -> dict[str, Any]:

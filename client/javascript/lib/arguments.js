@@ -1,0 +1,64 @@
+// Checks what a program passes. JavaScript converts almost anything to bytes or to a number, and ignores unknown options, so without
+// these checks a mistake would store the wrong data.
+"use strict";
+
+const { isAnyArrayBuffer, isUint8Array } = require("node:util").types;
+
+const describe = (value) => (value === null ? "null" : Array.isArray(value) ? "an array" : `of type ${value?.constructor?.name ?? typeof value}`);
+
+function bytesOf(data, what) {
+  if (isUint8Array(data) || isAnyArrayBuffer(data)) return Buffer.from(data);
+  if (typeof data !== "string") {
+    throw new TypeError(`${what} must be a string or a Uint8Array, and is ${describe(data)}: encode it first, such as with JSON.stringify`);
+  }
+  if (/\p{Surrogate}/u.test(data)) throw new TypeError(`${what} has half of a surrogate pair, which UTF-8 cannot store`);
+  return Buffer.from(data);
+}
+
+const TEXT = ["a string", (value) => typeof value === "string"];
+const FLAG = ["true or false", (value) => typeof value === "boolean"];
+const COUNT = ["a whole number", Number.isInteger];
+const LIMIT = ["a number", (value) => typeof value === "number" && !Number.isNaN(value)];
+const DATA = ["a string or a Uint8Array", (value) => typeof value === "string" || isUint8Array(value)];
+const orNull = ([expected, test]) => [expected, (value) => value === null || test(value)];
+
+const KINDS = {
+  attemptTimeoutMs: LIMIT,
+  attempts: LIMIT,
+  concurrency: LIMIT,
+  context: orNull(TEXT),
+  exists: FLAG,
+  ifAbsent: orNull(FLAG),
+  ifVersion: TEXT,
+  key: orNull(DATA),
+  password: orNull(TEXT),
+  pr: orNull(COUNT),
+  prefix: orNull(DATA),
+  pw: orNull(COUNT),
+  r: orNull(COUNT),
+  since: orNull(TEXT),
+  sloppy: orNull(FLAG),
+  timeoutMs: LIMIT,
+  tls: ["true, or options such as { ca }", (value) => typeof value === "boolean" || (typeof value === "object" && !isUint8Array(value))],
+  ttlMs: ["a positive number of milliseconds", (value) => Number.isFinite(value) && value > 0],
+  user: orNull(TEXT),
+  value: DATA,
+  version: TEXT,
+  w: orNull(COUNT),
+};
+
+// Returns the options, which may be left out. Each must be one of `names`.
+function checkOptions(options, names) {
+  if (options === undefined) return {};
+  if (typeof options !== "object" || options === null || Array.isArray(options) || isUint8Array(options)) {
+    throw new TypeError(`the options must be an object with ${names.join(", ")}, and are ${describe(options)}`);
+  }
+  for (const [name, value] of Object.entries(options)) {
+    if (!names.includes(name)) throw new TypeError(`unknown option "${name}": there are ${names.join(", ")}`);
+    const [expected, test] = KINDS[name];
+    if (value !== undefined && !test(value)) throw new TypeError(`the option ${name} must be ${expected}`);
+  }
+  return options;
+}
+
+module.exports = { bytesOf, checkOptions };
