@@ -291,6 +291,7 @@ components:
               bucket_base64: {type: string, format: byte}
               keys: {type: integer, format: int64}
               bytes: {type: integer, format: int64}
+              stored_bytes: {type: integer, format: int64}
               keys_with_siblings: {type: integer, format: int64}
     ChangesNextResponse:
       type: object
@@ -379,6 +380,7 @@ components:
       type: object
       properties:
         member: {type: boolean}
+        identity: {type: string}
         versions: {type: array, items: {type: integer, format: int64}}
         reading: {type: integer, format: int64}
         orders: {type: array, items: {}}

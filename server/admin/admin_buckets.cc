@@ -107,7 +107,8 @@ class BucketCounter {
     if (!key || storage::HoldsTransactions(key->bucket)) return true;
     std::string encoded(row);
     if (!storage::UnsealRecord(place, &encoded)) return true;
-    if (const auto record = storage::DecodeRecord(encoded)) Count(*key, *record);
+    const auto record = storage::DecodeRecord(encoded);
+    if (record) Count(*key, *record, place.size() + encoded.size());
     return true;
   }
 
@@ -117,6 +118,7 @@ class BucketCounter {
       buckets.push_back({{"bucket_base64", EncodeBase64(name, Base64::kStandard)},
                          {"keys", usage.keys},
                          {"bytes", usage.bytes},
+                         {"stored_bytes", usage.stored_bytes},
                          {"keys_with_siblings", usage.keys_with_siblings}});
     }
     nlohmann::ordered_json page = {{"records", records_}, {"buckets", std::move(buckets)}};
@@ -130,10 +132,11 @@ class BucketCounter {
   struct Usage {
     uint64_t keys = 0;
     uint64_t bytes = 0;
+    uint64_t stored_bytes = 0;  // as bytes_max counts them
     uint64_t keys_with_siblings = 0;
   };
 
-  void Count(const storage::RecordKey& key, const lattice::Record& record) {
+  void Count(const storage::RecordKey& key, const lattice::Record& record, size_t stored_bytes) {
     const types::Elements elements(record, now_);
     const auto ends_key = [&](const lattice::Sibling& each) {
       return each.field == "e" &&
@@ -146,6 +149,7 @@ class BucketCounter {
     if (state_ == CountedKey::kExpired || elements.type() == types::Type::kNone) return;
     Usage& usage = usage_[std::string(key.bucket)];
     if (std::exchange(state_, CountedKey::kCounted) == CountedKey::kNotYet) ++usage.keys;
+    usage.stored_bytes += stored_bytes;
     size_t values = 0;
     for (const lattice::Sibling& sibling : record.siblings()) {
       if (sibling.ExpiredAt(now_)) continue;

@@ -15,8 +15,9 @@ namespace eddy::server {
 // page for the same ranges.
 //
 // The answer covers one page: `records` scanned; `buckets`, each with `bucket_base64`, `keys`,
-// `bytes` (values and element names) and `keys_with_siblings`; and `cursor` unless the scan is
-// complete. Deleted, expired and corrupt records are not counted.
+// `bytes` (values and element names), `stored_bytes` (as bytes_max counts them) and
+// `keys_with_siblings`; and `cursor` unless the scan is complete. Deleted, expired and corrupt
+// records are not counted.
 AdminAnswer CountBucketsPage(storage::Engine* engine, WallTime now,
                              const nlohmann::ordered_json& arguments);
 

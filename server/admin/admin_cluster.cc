@@ -55,6 +55,7 @@ AdminAnswer ShowCluster(const AdminSubject& subject, const Json& /*none*/) {
   if (layouts == nullptr) return answer;
   const ring::Layout& newest = layouts->newest();
   answer["member"] = newest.Find(node.id()) != nullptr;
+  answer["identity"] = IdToHex(newest.origin().high, newest.origin().low);
   answer["reading"] = node.layout().version();
   for (const ring::Layout& layout : layouts->live()) answer["versions"].push_back(layout.version());
   const auto replicas = ReplicasByMember(newest);

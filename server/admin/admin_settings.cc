@@ -175,8 +175,8 @@ Status CheckConsistency(const node::BucketTable& before, const node::BucketTable
     return Fail(Code::kInvalidArgument,
                 fmt::format("the consistency of bucket '{0}' cannot be changed from {1} to {2} "
                             "while it has keys (deleted ones count only while a member is down "
-                            "or not upgraded): drop the bucket first, or create another one with "
-                            "consistency={2} and copy the keys: 'eddyctl export --bucket {0} | "
+                            "or not upgraded): create another bucket with consistency={2} and the "
+                            "same regions, and copy the keys: 'eddyctl export --bucket {0} | "
                             "eddyctl import --into OTHER -'",
                             name, consistency_of(is), consistency_of(wanted)));
   }
