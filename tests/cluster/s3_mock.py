@@ -1,5 +1,6 @@
 """A small S3 server on loopback that checks signatures, lists three keys a page, and injects the faults that a test asks for."""
 
+import base64
 import hashlib
 import hmac
 import http.server
@@ -154,6 +155,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
         payload = hashlib.sha256(request.body).hexdigest()
         if self.headers["x-amz-content-sha256"] != payload:
             return error(400, "XAmzContentSHA256Mismatch")
+        # As a bucket with Object Lock does.
+        if request.method == "PUT" and self.headers["content-md5"] != base64.b64encode(hashlib.md5(request.body).digest()).decode():
+            return error(400, "InvalidRequest")
         required = {"host"} | {name.lower() for name in self.headers if name.lower().startswith("x-amz-")}
         canonical = "\n".join([
             request.method, quote(path, "/"), "&".join(f"{quote(name)}={quote(value)}" for name, value in sorted(request.query.items())),

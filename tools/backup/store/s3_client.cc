@@ -9,8 +9,10 @@
 
 #include <curl/curl.h>
 #include <fmt/format.h>
+#include <openssl/evp.h>
 #include <pugixml.hpp>
 
+#include "base/base64.h"
 #include "base/check.h"
 #include "tools/backup/store/s3_signature.h"
 #include "tools/migrate/url.h"
@@ -39,13 +41,27 @@ std::string CanonicalS3Url(const S3Config& config, const S3Request& request) {
   return url;
 }
 
+// A bucket with Object Lock refuses an upload without it. Empty if OpenSSL forbids MD5.
+std::string ContentMd5(std::string_view body) {
+  std::array<unsigned char, EVP_MAX_MD_SIZE> digest = {};
+  unsigned size = 0;
+  if (EVP_Digest(body.data(), body.size(), digest.data(), &size, EVP_md5(), nullptr) != 1) {
+    return {};
+  }
+  return EncodeBase64(std::string(digest.begin(), digest.begin() + size), Base64::kStandard);
+}
+
 using CurlHeaders = std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)>;
 
 CurlHeaders S3HeadersOf(const S3Config& config, const S3Request& request, std::string_view url) {
   std::vector<std::string> lines =
       SignS3Request(config, request.method, url, request.body, std::chrono::system_clock::now());
   if (!request.range.empty()) lines.push_back("range: bytes=" + request.range);
-  if (request.method == "PUT") lines.emplace_back("content-type: application/octet-stream");
+  if (request.method == "PUT") {
+    lines.emplace_back("content-type: application/octet-stream");
+    const std::string md5 = ContentMd5(request.body);
+    if (!md5.empty()) lines.push_back("content-md5: " + md5);
+  }
   if (request.method == "POST") lines.emplace_back("content-type: application/xml");
   curl_slist* list = nullptr;
   for (const std::string& line : lines) list = curl_slist_append(list, line.c_str());
@@ -204,7 +220,8 @@ int S3Client::AttemptsFor(const Attempt& attempt) const {
   const std::string& error = attempt.response.error;
   const bool temporary = (status >= 500 && status != 501) || status == 408 || status == 429 ||
                          error == "InternalError" || error == "SlowDown" ||
-                         error == "RequestTimeout" || error == "XAmzContentSHA256Mismatch";
+                         error == "RequestTimeout" || error == "XAmzContentSHA256Mismatch" ||
+                         error == "BadDigest";
   return temporary && !attempt.store_is_full() ? config_.attempts_max : 1;
 }
 
