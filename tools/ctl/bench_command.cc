@@ -166,8 +166,13 @@ Result<std::vector<LoadTarget>> TargetsOf(const GlobalOptions& global, Door door
   for (const client::Address& address : *addresses) {
     targets.push_back({.host = address.host, .port = address.port});
   }
-  if (door != Door::kResp) return targets;
-  const auto answers = AskStatusOfAll(global, *addresses);
+  if (door != Door::kResp && (door != Door::kNative || global.user.empty())) return targets;
+  // This also logs in once at each node, which limits how many new passwords it checks at a time.
+  GlobalOptions patient = global;
+  patient.member_timeout = global.timeout;
+  const auto answers = AskStatusOfAll(patient, *addresses);
+  if (const auto refusal = RefusalAmong(answers)) return std::unexpected(*refusal);
+  if (door == Door::kNative) return targets;
   for (size_t i = 0; i < targets.size(); i++) {
     if (!answers[i]) return std::unexpected(answers[i].error());
     for (const wire::MemberStatus& member : answers[i]->members) {
@@ -182,7 +187,10 @@ LoadOptions LoadOptionsOf(const GlobalOptions& global, const BenchOptions& bench
   LoadOptions options;
   options.door = cell.door;
   options.targets = targets;
-  options.cluster = global.cluster;
+  options.access = {.cluster = global.cluster,
+                    .user = global.user,
+                    .password = global.password,
+                    .tls = global.tls.get()};
   options.bucket = bench.bucket;
   options.connections = cell.connections;
   options.window = cell.depth;

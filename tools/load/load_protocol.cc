@@ -78,6 +78,8 @@ Code CodeOfResp(std::string_view text) {
                                                           {"TRYAGAIN", Code::kBusy},
                                                           {"TIMEOUT", Code::kTimeout},
                                                           {"EDDYUNKNOWN", Code::kUnknownOutcome},
+                                                          {"NOAUTH", Code::kDenied},
+                                                          {"NOPERM", Code::kDenied},
                                                           {"IOERR", Code::kIo}};
   for (const auto& [word, code] : kWords) {
     if (text.starts_with(word)) return code;

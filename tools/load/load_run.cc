@@ -194,7 +194,7 @@ class Load {
       }
     }
     if (now_ - swept_ >= kSweepEvery) Sweep();
-    return {};
+    return denied_;
   }
 
   // Woken at least now and then, so that a run ends also when nothing answers.
@@ -237,7 +237,7 @@ class Load {
     connection->since = now_;
     connection->attempts++;
     auto made =
-        LoadSocket::Connect(options_.targets[connection->target], options_.door, options_.cluster);
+        LoadSocket::Connect(options_.targets[connection->target], options_.door, options_.access);
     if (!made) return ConnectFailed(connection, made.error());
     connection->socket = std::move(*made);
     // Writable: connected, or refused.
@@ -261,7 +261,9 @@ class Load {
     connection->since = now_;
     connection->out.clear();
     connection->in_size = 0;
-    connection->waits_to_write = true;  // as Connect has asked for
+    connection->waits_to_write = false;
+    epoll_event event{.events = EPOLLIN, .data = {.ptr = connection}};
+    epoll_ctl(epoll_.get(), EPOLL_CTL_MOD, connection->socket->fd(), &event);
     connection->protocol = MakeLoadProtocol({.door = options_.door,
                                              .bucket = options_.bucket,
                                              .quorum = options_.quorum,
@@ -315,7 +317,7 @@ class Load {
       if (connection->up()) {
         Connected(connection);
       } else {
-        // Only the hello is waited for.
+        // Only the node's answer is waited for.
         epoll_event event{.events = EPOLLIN, .data = {.ptr = connection}};
         epoll_ctl(epoll_.get(), EPOLL_CTL_MOD, connection->socket->fd(), &event);
         return {};
@@ -331,17 +333,11 @@ class Load {
 
   // An error means that the connection cannot be used any further.
   Status Read(Connection* connection) {
-    const ssize_t count =
-        recv(connection->socket->fd(), connection->in.data() + connection->in_size,
-             connection->in.size() - connection->in_size, 0);
+    const size_t before = connection->in_size;
+    const Status received = connection->socket->Receive(&connection->in, &connection->in_size);
     now_ = ReadClock();
-    if (count < 0) {
-      if (errno == EAGAIN || errno == EINTR) return {};
-      return Fail(Code::kIo, fmt::format("the connection was lost: {}", std::strerror(errno)));
-    }
-    if (count == 0) return Fail(Code::kIo, "the node closed the connection");
+    if (!received || connection->in_size == before) return received;
     connection->heard = now_;
-    connection->in_size += static_cast<size_t>(count);
     size_t taken = 0;
     for (;;) {
       auto reply = connection->protocol->TakeReply(
@@ -367,6 +363,7 @@ class Load {
     }
     Slot& slot = connection->slots[reply.slot];
     if (reply.error) {
+      if (reply.error->code == Code::kDenied) denied_ = std::unexpected(*reply.error);
       Abandon(connection, &slot, LoadErrorClassOf(reply.error->code), reply.error->text);
       FreeSlot(connection, reply.slot);
       return {};
@@ -489,15 +486,10 @@ class Load {
   Status Flush(Connection* connection) {
     const int fd = connection->socket->fd();
     connection->protocol->EndTurn(&connection->out);
-    if (!connection->out.empty()) {
-      const ssize_t sent = send(fd, connection->out.data(), connection->out.size(), MSG_NOSIGNAL);
-      if (sent < 0 && errno != EAGAIN && errno != EINTR) {
-        return Fail(Code::kIo, fmt::format("the connection was lost: {}", std::strerror(errno)));
-      }
-      if (sent > 0) connection->out.erase(0, static_cast<size_t>(sent));
-    }
-    if (connection->waits_to_write == connection->out.empty()) {
-      connection->waits_to_write = !connection->out.empty();
+    if (const Status sent = connection->socket->Send(&connection->out); !sent) return sent;
+    const bool has_unsent = !connection->out.empty() || connection->socket->has_unsent();
+    if (connection->waits_to_write != has_unsent) {
+      connection->waits_to_write = has_unsent;
       epoll_event event{
           .events = EPOLLIN | (connection->waits_to_write ? uint32_t{EPOLLOUT} : uint32_t{0}),
           .data = {.ptr = connection}};
@@ -523,6 +515,7 @@ class Load {
   bool begun_ = false;                                 // all were up
   Status begun_failed_;                                // why they cannot be
   std::deque<std::pair<Connection*, uint32_t>> free_;  // slots without a request
+  Status denied_;  // a request was refused for lack of rights, which no repetition changes
   std::vector<Connection*> to_flush_;
   uint64_t outstanding_ = 0;  // requests without a reply
   // Of a fill: the keys that were refused, and when they are asked for again.

@@ -30,9 +30,9 @@ inline constexpr uint64_t kLoadOutstandingMax = 1'000'000;
 struct LoadOptions {
   Door door = Door::kNative;
   std::vector<LoadTarget> targets;  // connections are spread over them
-  std::string cluster;              // native only
-  std::string bucket;               // native only
-  wire::QuorumOptions quorum;       // native only
+  LoadAccess access;
+  std::string bucket;          // native only
+  wire::QuorumOptions quorum;  // native only
   uint32_t connections = 1;
   uint32_t window = 1;  // requests outstanding on each
   LoadMix mix{"get", LoadKind::kRead};

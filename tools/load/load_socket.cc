@@ -5,11 +5,13 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
+#include <array>
 #include <cerrno>
 #include <cstring>
 
 #include <fmt/format.h>
 
+#include "base/base64.h"
 #include "client/address.h"
 #include "wire/codec.h"
 #include "wire/frame.h"
@@ -28,7 +30,7 @@ std::unexpected<Error> FailErrno(const std::string& name, std::string_view what,
 }  // namespace
 
 Result<LoadSocket> LoadSocket::Connect(const LoadTarget& target, Door door,
-                                       std::string_view cluster) {
+                                       const LoadAccess& access) {
   const std::string name = client::ToString({.host = target.host, .port = target.port});
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
@@ -48,58 +50,135 @@ Result<LoadSocket> LoadSocket::Connect(const LoadTarget& target, Door door,
   if (failed != 0) return FailErrno(name, "cannot connect", failed);
   const int on = 1;
   setsockopt(fd.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-  return LoadSocket(std::move(fd), door, cluster, name);
+  const bool is_eddy = door == Door::kNative || door == Door::kResp;
+  LoadSocket made(std::move(fd), door, is_eddy ? access : LoadAccess(), name);
+  if (made.access_.tls != nullptr) {
+    made.tls_ =
+        std::make_unique<tls::Session>(*access.tls, tls::Session::Side::kDials, target.host);
+  }
+  return made;
 }
 
 Status LoadSocket::GoOn() {
+  constexpr size_t kSetupReadBytes = 4096;
+  Status status;
   if (state_ == State::kConnecting) {
     int failed = 0;
     socklen_t size = sizeof(failed);
     getsockopt(fd_.get(), SOL_SOCKET, SO_ERROR, &failed, &size);
     if (failed != 0) return FailErrno(name_, "cannot connect", failed);
-    if (door_ != Door::kNative) {
-      state_ = State::kUp;
-      return {};
-    }
-    state_ = State::kGreeting;
-    return SendHello();
+    state_ = State::kSecuring;
+  } else {
+    in_.resize(in_size_ + kSetupReadBytes);
+    status = Receive(&in_, &in_size_);
   }
-  return state_ == State::kGreeting ? TakeHello() : Status{};
+  std::string out;
+  if (status && state_ == State::kSecuring) {
+    if (tls_ == nullptr || tls_->ready()) Greet(&out);
+  } else if (in_size_ > 0) {
+    // A refusal says more than the closing of the connection that follows it.
+    const Status taken = door_ == Door::kNative ? TakeFrame(&out) : TakeAuthReply();
+    if (!taken) return taken;
+  }
+  // Some hundred bytes, which a new socket takes at once.
+  if (status) status = Send(&out);
+  if (status) return status;
+  const Code code = status.error().code == Code::kIo ? Code::kUnavailable : status.error().code;
+  return Fail(code, fmt::format("{}: {}{}", name_, status.error().text,
+                                code == Code::kUnavailable && door_ == Door::kNative
+                                    ? ": is it the native port?"
+                                    : ""));
 }
 
-Status LoadSocket::SendHello() {
-  std::string out;
-  wire::Encoder().AppendHello({.cluster = cluster_, .software = "eddyctl bench"}, &out);
-  // Some hundred bytes into a socket that nothing was written to: they fit.
-  if (send(fd_.get(), out.data(), out.size(), MSG_NOSIGNAL) == static_cast<ssize_t>(out.size())) {
+void LoadSocket::Greet(std::string* out) {
+  if (door_ != Door::kNative) return LogIn(out);
+  wire::Encoder().AppendHello({.cluster = access_.cluster, .software = "eddyctl bench"}, out);
+  state_ = State::kGreeting;
+}
+
+void LoadSocket::LogIn(std::string* out) {
+  const std::string& user = access_.user;
+  const std::string& password = access_.password;
+  state_ = user.empty() ? State::kUp : State::kLoggingIn;
+  if (user.empty()) return;
+  if (door_ != Door::kNative) {
+    *out += fmt::format("*3\r\n$4\r\nAUTH\r\n${}\r\n{}\r\n${}\r\n{}\r\n", user.size(), user,
+                        password.size(), password);
+    return;
+  }
+  wire::Encoder().AppendAdminRequest(
+      {.id = {.client = 1, .sequence = 1},
+       .call = "login",
+       .arguments = fmt::format(R"({{"user_base64":"{}","password_base64":"{}"}})",
+                                EncodeBase64(user, Base64::kStandard),
+                                EncodeBase64(password, Base64::kStandard))},
+      out);
+}
+
+// One frame at a time: nothing else comes before the next request.
+Status LoadSocket::TakeFrame(std::string* out) {
+  const auto frame = wire::ParseFrame({in_.data(), in_size_}, wire::kHelloPayloadBytesMax);
+  if (!frame) return Fail(frame.error().code, name_ + " is not a node's native port");
+  if (!*frame) return {};
+  in_size_ = 0;
+  if ((*frame)->kind == wire::FrameKind::kHello) {
+    LogIn(out);
     return {};
   }
-  return FailErrno(name_, "cannot send", errno);
-}
-
-Status LoadSocket::TakeHello() {
-  // Exactly this frame: nothing else comes before something is asked.
-  char buffer[4096];
-  const ssize_t count = recv(fd_.get(), buffer, sizeof(buffer), 0);
-  if (count < 0) {
-    if (errno == EAGAIN || errno == EINTR) return {};
-    return FailErrno(name_, "no hello", errno);
-  }
-  if (count == 0) {
-    return Fail(Code::kUnavailable,
-                fmt::format("{} closed the connection: is it the native port?", name_));
-  }
-  in_.append(buffer, static_cast<size_t>(count));
-  const auto frame = wire::ParseFrame(in_, wire::kHelloPayloadBytesMax);
-  if (!frame) return std::unexpected(frame.error());
-  if (!*frame) return {};
-  if ((*frame)->kind == wire::FrameKind::kHello) {
+  if ((*frame)->kind == wire::FrameKind::kAdminReply) {
+    const auto reply = wire::DecodeAdminReply((*frame)->payload);
+    if (!reply) return std::unexpected(reply.error());
+    if (reply->error) return std::unexpected(*reply->error);
     state_ = State::kUp;
-    in_ = {};
     return {};
   }
   const Result<Error> refusal = wire::DecodeRefusal((*frame)->payload);
   return std::unexpected(refusal ? *refusal : refusal.error());
+}
+
+Status LoadSocket::TakeAuthReply() {
+  const std::string_view in(in_.data(), in_size_);
+  const std::string_view line = in.substr(0, in.find("\r\n"));
+  if (line.size() == in.size()) return {};
+  if (line != "+OK") return Fail(Code::kDenied, fmt::format("{}: {}", name_, line));
+  state_ = State::kUp;
+  return {};
+}
+
+Status LoadSocket::Send(std::string* out) {
+  if (tls_ != nullptr) {
+    if (!out->empty()) tls_->Seal(*out);
+    out->clear();
+    tls_->TakeOutput(&sealed_);
+    out = &sealed_;
+  }
+  if (out->empty()) return {};
+  const ssize_t sent = send(fd_.get(), out->data(), out->size(), MSG_NOSIGNAL);
+  if (sent < 0 && errno != EAGAIN && errno != EINTR) {
+    return Fail(Code::kIo, fmt::format("the connection was lost: {}", std::strerror(errno)));
+  }
+  if (sent > 0) out->erase(0, static_cast<size_t>(sent));
+  return {};
+}
+
+Status LoadSocket::Receive(std::vector<char>* in, size_t* size) {
+  std::array<char, size_t{64} << 10> sealed;
+  const ssize_t count = tls_ == nullptr ? recv(fd_.get(), in->data() + *size, in->size() - *size, 0)
+                                        : recv(fd_.get(), sealed.data(), sealed.size(), 0);
+  if (count < 0) {
+    if (errno == EAGAIN || errno == EINTR) return {};
+    return Fail(Code::kIo, fmt::format("the connection was lost: {}", std::strerror(errno)));
+  }
+  if (count == 0) return Fail(Code::kIo, "the node closed the connection");
+  if (tls_ == nullptr) {
+    *size += static_cast<size_t>(count);
+    return {};
+  }
+  return tls_->Receive({sealed.data(), static_cast<size_t>(count)}, [&](std::string_view plain) {
+    if (in->size() < *size + plain.size()) in->resize(2 * (*size + plain.size()));
+    std::memcpy(in->data() + *size, plain.data(), plain.size());
+    *size += plain.size();
+  });
 }
 
 }  // namespace eddy::tools
