@@ -288,6 +288,14 @@ std::optional<wire::Frame> Connection::FrontFrame() {
       wire::ParseFrame({in_.get() + in_begin_, in_end_ - in_begin_},
                        ready_ ? wire::kPayloadBytesMax : wire::kHelloPayloadBytesMax);
   if (!frame) {
+    const std::string_view arrived(in_.get() + in_begin_, in_end_ - in_begin_);
+    const bool is_http = arrived.starts_with("HTTP");
+    if (!ready_ && (is_http || arrived.starts_with("-ERR") || arrived.starts_with("-NOA"))) {
+      BreakStream({frame.error().code,
+                   fmt::format("this port speaks {}: use the node's native port, {} by default",
+                               is_http ? "HTTP" : "the Redis protocol", kNativePortDefault)});
+      return std::nullopt;
+    }
     BreakStream(frame.error());
     return std::nullopt;
   }

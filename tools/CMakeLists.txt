@@ -29,6 +29,7 @@ eddy_library(eddy_tools
           migrate/riak_source.cc migrate/socket.cc migrate/url.cc
           migrate/content_encoding.cc migrate/name_spool.cc migrate/redis_cluster.cc migrate/redis_scan.cc migrate/redis_servers.cc
           migrate/source_file.cc
+          backup/collection_pager.cc ctl/bucket_losses.cc ctl/size_text.cc
           backup/load_commands.cc chaos/chaos_order.cc chaos/chaos_transactions.cc ctl/wrap.cc ctl/terminal_text.cc json_input.cc
           backup/backup_location.cc backup/backup_place.cc backup/folder_place.cc backup/repository.cc
           backup/repository_copy.cc backup/repository_place.cc
@@ -49,7 +50,7 @@ eddy_program(eddyctl
           ctl/import_command.cc ctl/import_delete.cc ctl/import_functions.cc ctl/import_run.cc ctl/inspect_command.cc ctl/key_commands.cc ctl/member_commands.cc ctl/repair_commands.cc
           ctl/compact_command.cc
           ctl/keys_command.cc ctl/restore_command.cc ctl/rotate_command.cc ctl/ring_command.cc ctl/settings_commands.cc ctl/shell_command.cc ctl/siblings_command.cc ctl/slow_command.cc ctl/task_commands.cc ctl/transaction_command.cc
-          ctl/occupied_buckets.cc ctl/restore_cluster.cc
+          ctl/bucket_usage.cc ctl/occupied_buckets.cc ctl/restore_cluster.cc
           ctl/top_command.cc ctl/top_keys.cc ctl/trace_command.cc ctl/transfers_command.cc ctl/user_commands.cc ctl/watch_command.cc
   LINKS eddy_tools eddy_access eddy_password eddy_rocks_engine)
 

@@ -18,6 +18,7 @@ eddy_python_test(chaos_test SCRIPT chaos_test.py TIMEOUT 600 COST 60 PROCESSORS 
 set_property(TEST chaos_test chaos_long_test APPEND PROPERTY LABELS chaos)
 eddy_python_test(bench_faults_test SCRIPT bench_faults_test.py COST 25)
 eddy_python_test(backup_s3_test SCRIPT backup_s3_test.py COST 20)
+eddy_python_test(backup_clusters_test SCRIPT backup_clusters_test.py)
 eddy_python_test(backup_test SCRIPT backup_test.py COST 15)
 eddy_python_test(regions_test SCRIPT regions_test.py TIMEOUT 600 COST 50)
 eddy_python_test(restore_test SCRIPT restore_test.py COST 30)

@@ -33,7 +33,7 @@ class CacheTest(CacheCase):
 
     def limit(self, bucket):
         limit = "bytes_max=%d" % (LIMIT_KEYS * len(VALUE))
-        wait_until(lambda: self.n1.ctl("bucket", "create", bucket, limit, "--wait").returncode == OK, "the limit to be accepted")
+        wait_until(lambda: self.n1.ctl("bucket", "create", bucket, limit, "--wait", "--yes").returncode == OK, "the limit to be accepted")
 
     def test_counts_follow_writes_deletes_and_expiry(self):
         client = self.client(self.n1, 1)

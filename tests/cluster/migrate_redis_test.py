@@ -3,7 +3,6 @@
 import gzip
 import json
 import os
-import pty
 import shlex
 import signal
 import subprocess
@@ -72,7 +71,7 @@ class ClusterTest(IntoOneNode):
         stale = [f"{{{tag}}}stale" for tag in range(18)]
         for name in stale:
             self.eddy.ask("SET", name, "x")
-        figures = self.run_import(self.masters[1].url, "--delete")
+        figures = self.run_import(self.masters[1].url, "--delete", "--yes")
         self.assertEqual((figures["stored"], figures["there"], figures["deleted"]), (len(self.names), 0, len(stale)))
         self.assertEqual(self.keys(), self.names)
 
@@ -144,7 +143,7 @@ class DeleteTest(IntoOneNode):
             self.eddy.ask("MSET", "ours", 1, "ours too", 2)
 
     def test_only_used_or_named_databases_are_touched(self):
-        figures = self.run_import(self.old.url, "--delete")
+        figures = self.run_import(self.old.url, "--delete", "--yes")
         self.assertEqual((figures["deleted"], self.keys(0), self.keys(1)), (2, {"kept"}, {"ours", "ours too"}))
         self.assertIn("Deleting keys that the source lacks: 2 in bucket redis\n", figures["said"])
         self.assertIn("Database 1 is left alone", figures["said"])
@@ -154,15 +153,9 @@ class DeleteTest(IntoOneNode):
         self.assertEqual(self.run_import(self.old.url + "/1", "--delete", "--yes")["deleted"], 2)
         self.assertEqual((self.keys(0), self.keys(1)), ({"kept"}, set()))
 
-    def test_at_a_terminal_the_count_comes_in_time_for_ctrl_c(self):
-        ours, theirs = pty.openpty()
-        command = [harness.EDDYCTL, "import", self.old.url, "--delete", "--node", self.node.address]
-        with open(ours, "rb") as terminal, subprocess.Popen(command, stdout=theirs, stderr=theirs) as importing:
-            os.close(theirs)
-            while b"Ctrl-C" not in terminal.readline():
-                pass
-            importing.send_signal(signal.SIGINT)
-            self.assertEqual(importing.wait(60), 130)
+    def test_without_a_confirmation_it_shows_the_keys_and_deletes_none(self):
+        error = self.run_import(self.old.url, "--delete", code=harness.PARTIAL)["error"]
+        self.assertRegex(error, r"--yes.* 2 keys \(2 B\)")
         self.assertEqual(self.keys(0), {"kept", "ours", "ours too"})
 
 

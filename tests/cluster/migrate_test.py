@@ -163,7 +163,7 @@ class RedisTest(Importing):
             finally:
                 stop.set()
                 application.join()
-            last = self.import_from(url, "--delete")
+            last = self.import_from(url, "--delete", "--yes")
             self.assertGreater(last["there"], 0)
             self.expect_the_same(theirs, slack_ms=2000)
 

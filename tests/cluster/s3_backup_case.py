@@ -55,6 +55,7 @@ class S3BackupCase(unittest.TestCase):
         out, err = process.communicate(timeout=120)
         self.assertEqual(process.returncode, code, (out, err))
         self.assertNotIn(s3_mock.SECRET_KEY.encode(), out + err)
+        self.assertNotRegex(err, b"Log in as|pass --ca", "no node has refused anything")
         self.assertEqual(os.listdir(self.work), [])
         return json.loads(out)
 

@@ -35,7 +35,7 @@ class SettingsTest(unittest.TestCase):
     def test_a_bucket_is_changed_everywhere_at_once_and_for_good(self):
         self.two_blind_writes("carts", "before")
         self.ask(self.n3, "get", "--bucket", "carts", "before", code=SIBLINGS)
-        self.ask(self.n2, "bucket", "create", "carts", "conflict=lww", "r=1")
+        self.ask(self.n2, "bucket", "create", "carts", "conflict=lww", "r=1", "--yes")
         for node in self.cluster.nodes:
             harness.wait_until(lambda node=node: self.version(node) == 1, "the settings to arrive")
         self.assertEqual(self.ask(self.n3, "get", "--bucket", "carts", "before").strip(), "b")
@@ -124,10 +124,10 @@ class SettingsTest(unittest.TestCase):
         self.assertIn("export --bucket carts", said)
         self.assertIn("pass --yes", self.ask(self.n1, "bucket", "create", "carts", "n=2", code=USAGE))
         self.assertIn("did you mean 'conflict'?", self.ask(self.n1, "bucket", "create", "carts", "conflct=lww", code=USAGE))
-        self.assertIn("bucket create carts", self.ask(self.n1, "bucket", "set", "carts", "r=1", code=USAGE))
+        self.assertIn("bucket create crats", self.ask(self.n1, "bucket", "set", "crats", "r=1", code=USAGE))
         self.assertIn("KEY=VALUE", self.ask(self.n1, "bucket", "create", "carts", "lww", code=USAGE))
         self.ask(self.n1, "bucket", "create", "carts")
-        self.assertIn("bucket set carts", self.ask(self.n1, "bucket", "create", "carts", code=REFUSED))
+        self.assertIn("bucket set carts", self.ask(self.n1, "bucket", "create", "carts", "r=2", code=REFUSED))
         self.assertIn("cannot be changed", self.ask(self.n1, "bucket", "defaults", "consistency=linearizable", code=USAGE))
         # Of two who have seen the same, the second is told.
         change = '{"changes": [{"name": "bucket/carts", "value": {"r": 1}, "seen": 1}]}'

@@ -1,6 +1,6 @@
 eddy_test(tools_test
   SOURCES backup_encryption_test.cc backup_fetch_test.cc backup_manifest_test.cc backup_place_test.cc backup_reader_test.cc
-          bench_report_test.cc bucket_settings_test.cc bundle_test.cc chaos_judge_test.cc chaos_order_test.cc chaos_plan_test.cc
+          bench_report_test.cc bucket_losses_test.cc bucket_settings_test.cc bundle_test.cc chaos_judge_test.cc chaos_order_test.cc chaos_plan_test.cc
           chaos_queue_judge_test.cc
           chaos_report_test.cc export_test.cc import_test.cc json_input_test.cc json_lines_test.cc json_reader_test.cc
           key_chooser_test.cc line_reader_test.cc load_commands_test.cc load_mix_test.cc load_protocol_test.cc
@@ -11,6 +11,9 @@ eddy_test(tools_test
   LINKS eddy_tools eddy_rdb)
 eddy_python_test(cli_bench_test SCRIPT cli_bench_test.py COST 10)
 eddy_python_test(cert_test SCRIPT cert_test.py)
+eddy_python_test(cli_export_test SCRIPT cli_export_test.py)
+eddy_python_test(cli_risks_test SCRIPT cli_risks_test.py)
+eddy_python_test(cli_secured_test SCRIPT cli_secured_test.py)
 eddy_python_test(cli_safety_test SCRIPT cli_safety_test.py)
 eddy_python_test(cli_test SCRIPT cli_test.py)
 eddy_python_test(shell_test SCRIPT shell_test.py)

@@ -38,7 +38,7 @@ BackupManifest MakeManifest(Random* random) {
   manifest.software = "eddyctl \"1\"\n";
   manifest.cluster = "Kreis \xC3\xBC " + MakeName(random);
   manifest.layout_version = random->Next();
-  manifest.layout = MakeDigest(random);
+  manifest.identity = MakeDigest(random);
   manifest.partitions = static_cast<uint32_t>(random->Next());
   for (uint64_t i = 0; i < random->Below(4); ++i) {
     BackupNode node{.name = MakeName(random) + std::to_string(i),

@@ -42,7 +42,10 @@ struct PlaceFixture {
     if (Status locked = place->LockForCreate(); !locked) return locked;
     BackupManifest manifest;
     manifest.id = BackupIdAt(WallTime(std::chrono::seconds(++backups)));
+    manifest.identity = identity;
+    manifest.without = without;
     manifest.nodes.emplace_back().name = "n1";
+    manifest.nodes[0].id = node;
     const auto writer = std::move(place->Begin(manifest.id, place->List().value()).value());
     const auto sink = std::move(writer->SinkFor("n1").value());
     for (const std::string& name : names) {
@@ -84,6 +87,9 @@ struct PlaceFixture {
 
   TempDir directory;
   BackupLocation location;
+  Digest identity = Hash128("first");
+  NodeId node{.high = 1, .low = 1};
+  std::vector<std::string> without;
   int backups = 0;
   int files_written = 0;
 };
@@ -110,6 +116,36 @@ TEST_P(BackupPlaceLayout, PruneKeepsSharedFilesAndFreesTheRest) {
   EXPECT_EQ(place_.CountWholeBackups(), 1u);
   EXPECT_THAT(place_.PathsWith("old.sst"), testing::IsEmpty());
   EXPECT_EQ(place_.Prune(5).value().freed_bytes, 0u);
+}
+
+TEST_P(BackupPlaceLayout, PruneKeepsTheLastAndTheLastCompleteBackupOfEachCluster) {
+  ASSERT_TRUE(place_.Create({"superseded.sst"}));
+  ASSERT_TRUE(place_.Create({"complete.sst"}));
+  place_.without = {"n2"};
+  ASSERT_TRUE(place_.Create({"incomplete.sst"}));
+  ASSERT_TRUE(place_.Create({"last.sst"}));
+  place_.identity = Hash128("second");
+  place_.without = {};
+  ASSERT_TRUE(place_.Create({"empty.sst"}));
+  ASSERT_TRUE(place_.Create({"empty.sst"}));
+  EXPECT_EQ(place_.Prune(1).value().spared.size(), 2u);
+  EXPECT_EQ(place_.CountWholeBackups(), 3u);
+  EXPECT_THAT(place_.PathsWith("complete.sst"), testing::SizeIs(1));
+  EXPECT_THAT(place_.PathsWith("last.sst"), testing::SizeIs(1));
+}
+
+TEST_P(BackupPlaceLayout, BackupsWithoutAnIdentityAreToldApartByTheirNodes) {
+  place_.identity = {};
+  ASSERT_TRUE(place_.Create({"lost.sst"}));
+  place_.node.high = uint64_t{2} << 60;
+  ASSERT_TRUE(place_.Create({"before-upgrade.sst"}));
+  place_.identity = Hash128("second");
+  ASSERT_TRUE(place_.Create({"upgraded.sst"}));
+  place_.node.high = uint64_t{3} << 60;
+  ASSERT_TRUE(place_.Create({"replaced.sst"}));
+  ASSERT_TRUE(place_.Prune(1));
+  EXPECT_EQ(place_.CountWholeBackups(), 2u);
+  EXPECT_THAT(place_.PathsWith("lost.sst"), testing::SizeIs(1));
 }
 
 TEST_P(BackupPlaceLayout, PruneCanBeInterruptedAfterEveryStep) {

@@ -17,6 +17,21 @@ class RestoreSettingsTest : public ::testing::Test {
                                  {"user/default", R"("off")"}};
 };
 
+TEST_F(RestoreSettingsTest, APlacementIsReducedToTheRegionsThatAreLeft) {
+  const SettingValues backup = {{"bucket/jobs", R"({"regions":"eu,us","home":"eu","w_regions":2})"},
+                                {"bucket/redis", R"({"regions":"eu"})"}};
+  const SettingsPlan plan =
+      PlanSettings(backup, {.is_new = true, .regions = {{"us", 2}, {"asia", 3}}}, {});
+  EXPECT_EQ(plan.before_keys,
+            (SettingValues{{"bucket/jobs", R"({"regions":"us:2","w_regions":1})"}}));
+  EXPECT_TRUE(plan.Withholds("redis:3"));
+  EXPECT_FALSE(plan.Withholds("jobs"));
+  EXPECT_FALSE(plan.Withholds("other"));
+  // Without its properties, the bucket would reach asia too.
+  EXPECT_TRUE(PlanSettings(backup, {.regions = {{"us", 2}, {"asia", 3}}}, {.keep = true})
+                  .Withholds("jobs"));
+}
+
 TEST_F(RestoreSettingsTest, ANewClusterGetsAllAndWhatWouldStopTheRestoreComesLast) {
   const SettingsPlan plan = PlanSettings(backup_, {.is_new = true}, {});
   SettingValues before = backup_;

@@ -30,12 +30,17 @@ std::unexpected<Error> SystemError(const std::string& what, const std::string& p
 struct FoundBackup {
   std::string path;
   Result<BackupManifest> manifest;
+  std::string cluster_id = {};  // see IdentifyClusters; empty without a manifest
 };
 
 struct BackupList {
   std::vector<FoundBackup> backups;   // oldest first, that is by the names of their directories
   std::vector<std::string> partials;  // paths, likewise
 };
+
+// Gives the backups of each cluster one `cluster_id`: eight digits of the identity in the oldest of
+// them, or of the id of its first node if it has no identity.
+void IdentifyClusters(BackupList* list);
 
 // kInvalidArgument when there is no such directory. `directory` may also be a backup itself.
 [[nodiscard]] Result<BackupList> ListBackups(const std::string& directory);

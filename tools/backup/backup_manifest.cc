@@ -144,7 +144,7 @@ BackupManifest ManifestOf(const Json& object, std::string* wrong) {
   manifest.cluster = members.Text("cluster");
   Members layout(members.Take("layout"), "\"layout\"", wrong);
   manifest.layout_version = layout.Number("version");
-  manifest.layout = layout.Hash("digest");
+  manifest.identity = layout.Hash("digest");
   const uint64_t partitions = layout.Number("partitions");
   if (partitions > UINT32_MAX) layout.Note("\"partitions\"");
   manifest.partitions = static_cast<uint32_t>(partitions);
@@ -187,6 +187,19 @@ uint64_t BackupManifest::bytes() const {
   return bytes;
 }
 
+bool BackupManifest::IsOfSameCluster(const BackupManifest& other) const {
+  if (identity != Digest() && other.identity != Digest()) return identity == other.identity;
+  return std::ranges::any_of(nodes, [&](const BackupNode& node) {
+    return std::ranges::count(other.nodes, node.id, &BackupNode::id) > 0;
+  });
+}
+
+bool BackupManifest::complete() const {
+  return without.empty() && std::ranges::none_of(nodes, [](const BackupNode& node) {
+           return node.rows && node.rows->bad > 0;
+         });
+}
+
 std::optional<BackupRows> BackupManifest::rows() const {
   BackupRows sum;
   for (const BackupNode& node : nodes) {
@@ -218,7 +231,7 @@ std::string EncodeManifest(const BackupManifest& manifest) {
       {"cluster", manifest.cluster},
       {"layout",
        {{"version", manifest.layout_version},
-        {"digest", HexOf(manifest.layout)},
+        {"digest", HexOf(manifest.identity)},
         {"partitions", manifest.partitions}}},
       {"nodes", std::move(nodes)},
       {"without", manifest.without}};

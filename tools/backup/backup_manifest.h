@@ -58,12 +58,16 @@ struct BackupManifest {
   std::string software;
   std::string cluster;
   uint64_t layout_version = 0;
-  Digest layout;
+  Digest identity;  // of the cluster: the digest of its first layout; zero if it is not known
   uint32_t partitions = 0;
   std::vector<BackupNode> nodes;
   std::vector<std::string> without;  // members that were left out on purpose
 
   uint64_t bytes() const;
+  // By the identities, or if one is not known, by whether they have a node in common.
+  bool IsOfSameCluster(const BackupManifest& other) const;
+  // No member was left out, and no row is known to be corrupt.
+  bool complete() const;
   // Absent where one node's are.
   std::optional<BackupRows> rows() const;
   friend bool operator==(const BackupManifest&, const BackupManifest&) = default;

@@ -67,6 +67,7 @@ class LocalBackup {
 struct PruneOptions {
   size_t keep = 1;  // at least 1
   bool dry_run = false;
+  std::string forget = {};  // the id of a cluster whose backups are all removed
   // Hears how many of how many steps are done; false ends the pruning with kUnavailable.
   std::function<bool(uint64_t done, uint64_t total)> progress;
 };
@@ -74,6 +75,7 @@ struct PruneOptions {
 struct PruneReport {
   std::vector<std::string> kept;     // paths, oldest first
   std::vector<std::string> removed;  // likewise, interrupted backups included
+  std::vector<FoundBackup> spared;   // kept only because they are the last of their cluster
   uint64_t freed_bytes = 0;
   std::vector<std::string> warnings;
 };
@@ -98,9 +100,9 @@ class BackupPlace {
   // Forgets interrupted backups, by their paths, once a later one is complete.
   [[nodiscard]] virtual Status RemovePartials(const std::vector<std::string>& partials) = 0;
 
-  // Removes all but the newest backups. Removes nothing while a backup is being made (kConflict),
-  // or if a backup that would stay has a damaged manifest or lacks a file (kCorruption). If it is
-  // interrupted, every backup that is still listed is whole.
+  // Removes the backups that PlanPrune chooses. Removes nothing while a backup is being made
+  // (kConflict), or if a backup that would stay has a damaged manifest or lacks a file
+  // (kCorruption). If it is interrupted, every backup that is still listed is whole.
   [[nodiscard]] virtual Result<PruneReport> Prune(const PruneOptions& options) = 0;
 };
 
@@ -113,13 +115,18 @@ bool IsBackupId(std::string_view name);
 struct PrunePlan {
   BackupList kept;
   BackupList removed;
+  std::vector<FoundBackup> spared;  // as in PruneReport
 
   PruneReport Report() const;
 };
-// Keeps the newest `keep` backups, and interrupted ones that are newer than all of them, because
-// the next `create` reuses their files. Backups that were renamed are in neither part. kCorruption
-// if one of the kept backups has an unreadable manifest.
-[[nodiscard]] Result<PrunePlan> PlanPrune(const BackupList& list, size_t keep);
+// Keeps the newest `keep` backups, the newest backup of each cluster, and the newest complete one
+// of each cluster. Also keeps interrupted backups that are newer than all others, because the next
+// `create` reuses their files. Backups that were renamed are in neither part. kCorruption if one of
+// the newest has an unreadable manifest, and kWrongCluster if any has a newer format.
+[[nodiscard]] Result<PrunePlan> PlanPrune(const BackupList& list, const PruneOptions& options);
+// The newest readable backup of each cluster but this one, newest first.
+std::vector<FoundBackup> LastBackupsOfOtherClusters(const BackupList& list,
+                                                    const std::string& cluster_id);
 // Why nothing is pruned when a backup that would stay lacks this file.
 std::unexpected<Error> KeptBackupIsDamaged(const FoundBackup& backup, const std::string& file);
 

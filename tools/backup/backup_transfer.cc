@@ -44,7 +44,6 @@ class Channel {
                   fmt::format("another node, {}, answers at its address", hello.node_name));
     }
     source_.software = hello.software;
-    source_.layout = hello.layout;
     return {};
   }
 

@@ -8,7 +8,6 @@
 #include <string>
 #include <vector>
 
-#include "base/hash.h"
 #include "base/ids.h"
 #include "base/status.h"
 #include "client/address.h"
@@ -24,7 +23,6 @@ struct BackupSource {
   std::unique_ptr<BackupFetch> fetch;
   // As the node says, once it was reached.
   std::string software = {};
-  Digest layout = {};
 };
 
 // `rate`: bytes a second of all together; 0: as fast as can be. `progress` is called often; an

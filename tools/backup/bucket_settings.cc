@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <set>
+#include <sstream>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -118,6 +119,39 @@ BucketSettings::BucketSettings(const Own& own) : defaults_(BuiltInProperties()) 
     Values values = Overlaid(Of(bucket), properties);
     (bucket.empty() ? defaults_ : named_[bucket]) = std::move(values);
   }
+}
+
+std::string BucketSettings::ParentOf(std::string_view bucket) {
+  return std::string(IsRedisDatabase(bucket) ? kRedisBucket : "");
+}
+
+std::string BucketSettings::TextOf(std::string_view bucket, std::string_view property) const {
+  std::string text = Find(Of(bucket), property);
+  std::erase(text, '"');
+  return text;
+}
+
+uint64_t BucketSettings::NumberOf(std::string_view bucket, std::string_view property) const {
+  const std::string text = TextOf(bucket, property);
+  uint64_t number = 0;
+  std::from_chars(text.data(), text.data() + text.size(), number);
+  return number;
+}
+
+std::vector<BucketSettings::RegionShare> BucketSettings::RegionsOf(std::string_view bucket) const {
+  std::string text = TextOf(bucket, "regions");
+  std::erase(text, ' ');
+  std::vector<RegionShare> shares;
+  std::istringstream parts(text);
+  for (std::string part; std::getline(parts, part, ',');) {
+    const size_t colon = part.find(':');
+    RegionShare share{.region = part.substr(0, colon), .n = NumberOf(bucket, "n")};
+    if (colon != std::string::npos) {
+      std::from_chars(part.data() + colon + 1, part.data() + part.size(), share.n);
+    }
+    shares.push_back(std::move(share));
+  }
+  return shares;
 }
 
 BucketSettings::Own BucketSettings::OwnProperties() const {

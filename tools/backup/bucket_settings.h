@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <string>
 #include <string_view>
@@ -32,6 +33,10 @@ class BucketSettings {
   // Of a node's answer to config.show. Throws what the JSON library throws where it is not one.
   explicit BucketSettings(const nlohmann::ordered_json& shown);
 
+  // The bucket whose properties this one inherits: "redis" for the other Redis databases, and
+  // otherwise the empty name of the defaults.
+  static std::string ParentOf(std::string_view bucket);
+
   // Whether anything is known of them.
   bool known() const { return !defaults_.empty(); }
   const Values& Of(std::string_view bucket) const;
@@ -42,6 +47,20 @@ class BucketSettings {
   // How long a value lives that says nothing of it; zero: for ever.
   std::chrono::milliseconds TtlOf(std::string_view bucket) const;
   bool ValuesExpire(std::string_view bucket) const { return TtlOf(bucket).count() > 0; }
+
+  // The value without its quotes; empty if it is not set.
+  std::string TextOf(std::string_view bucket, std::string_view property) const;
+  // 0 if it is not set.
+  uint64_t NumberOf(std::string_view bucket, std::string_view property) const;
+
+  struct RegionShare {
+    std::string region;
+    uint64_t n = 0;  // replicas there
+
+    friend bool operator==(const RegionShare&, const RegionShare&) = default;
+  };
+  // The regions to which the bucket is restricted; empty if it is not.
+  std::vector<RegionShare> RegionsOf(std::string_view bucket) const;
 
   // The fewest properties that give these settings.
   Own OwnProperties() const;

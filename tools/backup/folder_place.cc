@@ -160,7 +160,11 @@ class FolderPlace final : public BackupPlace {
  public:
   explicit FolderPlace(std::string directory) : directory_(std::move(directory)) {}
 
-  Result<BackupList> List() override { return ListBackups(directory_); }
+  Result<BackupList> List() override {
+    auto list = ListBackups(directory_);
+    if (list) IdentifyClusters(&*list);
+    return list;
+  }
   std::string PathOf(const std::string& id) const override { return directory_ + "/" + id; }
 
   Result<std::unique_ptr<LocalBackup>> Open(const FoundBackup& backup) override {
@@ -201,7 +205,7 @@ class FolderPlace final : public BackupPlace {
     if (!lock) return std::unexpected(lock.error());
     const auto list = List();
     if (!list) return std::unexpected(list.error());
-    const auto plan = PlanPrune(*list, options.keep);
+    const auto plan = PlanPrune(*list, options);
     if (!plan) return std::unexpected(plan.error());
     for (const FoundBackup& backup : plan->kept.backups) {
       if (Status whole = HasAllFiles(backup); !whole) return std::unexpected(whole.error());

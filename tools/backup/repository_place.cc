@@ -161,7 +161,7 @@ class RepositoryPlace final : public BackupPlace {
     if (!manifests) return std::unexpected(manifests.error());
     const auto list = ListOf(*manifests);
     if (!list) return std::unexpected(list.error());
-    const auto plan = PlanPrune(*list, options.keep);
+    const auto plan = PlanPrune(*list, options);
     if (!plan) return std::unexpected(plan.error());
     PruneReport report = plan->Report();
     const auto garbage = FindGarbage(plan->kept, *manifests);
@@ -208,6 +208,7 @@ class RepositoryPlace final : public BackupPlace {
       list.backups.push_back({.path = std::move(path), .manifest = std::move(manifest)});
     }
     if (Status fits = CheckKey(list, objects); !fits) return std::unexpected(fits.error());
+    IdentifyClusters(&list);
     return list;
   }
 

@@ -4,11 +4,13 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include "base/bytes.h"
 #include "base/figures.h"
 #include "node/cluster/settings.h"
+#include "ring/region.h"
 #include "server/auth/acl/user.h"
 #include "tools/json_input.h"
 
@@ -19,10 +21,6 @@ namespace {
 constexpr std::string_view kBucketSettings = "bucket/";
 constexpr std::string_view kUserSettings = "user/";
 constexpr std::string_view kLibrarySettings = "redis/library/";
-
-bool IsBucketSetting(std::string_view name) {
-  return name == kDefaultsSetting || name.starts_with(kBucketSettings);
-}
 
 // A change of the bucket reaches these: the Redis databases inherit from database 0.
 std::vector<std::string> WithHeirs(const std::string& bucket) {
@@ -83,12 +81,62 @@ BucketSettings::Values PropertiesToAdd(const std::string& bucket, const BucketSe
   return added;
 }
 
+using RegionShare = BucketSettings::RegionShare;
+
+// The backup's properties, with each placement reduced to what these regions can meet.
+BucketSettings::Own FitToRegions(BucketSettings::Own buckets,
+                                 const std::map<std::string, size_t>& regions) {
+  if (regions.empty()) return buckets;
+  const BucketSettings wanted(buckets);
+  for (auto& [bucket, own] : buckets) {
+    const std::vector<RegionShare> shares = wanted.RegionsOf(bucket);
+    std::vector<std::string> kept;
+    bool fits = true;
+    for (const RegionShare& share : shares) {
+      const size_t members = regions.contains(share.region) ? regions.at(share.region) : 0;
+      fits = fits && share.n <= members;
+      if (members == 0) continue;
+      kept.push_back(fmt::format("{}:{}", share.region, std::min<uint64_t>(share.n, members)));
+    }
+    if (!fits) own["regions"] = fmt::format("\"{}\"", fmt::join(kept, ","));
+    if (!fits && kept.empty()) own.erase("regions");
+    const std::string home = wanted.TextOf(bucket, "home");
+    if (!home.empty() && home != "none" && !regions.contains(home)) own.erase("home");
+    const size_t stored_in = kept.empty() ? regions.size() : kept.size();
+    if (wanted.NumberOf(bucket, "w_regions") > stored_in) {
+      own["w_regions"] = std::to_string(stored_in);
+    }
+  }
+  return buckets;
+}
+
+// Whether the bucket, placed by `now`, would be stored in a region that `then` keeps it from.
+bool LeavesItsRegions(const std::string& bucket, const BucketSettings& then,
+                      const BucketSettings& now, const RestoreTarget& target) {
+  const auto names = [&](const BucketSettings& settings, const std::string& region) {
+    const std::vector<RegionShare> shares = settings.RegionsOf(bucket);
+    return shares.empty() || std::ranges::count(shares, region, &RegionShare::region) > 0;
+  };
+  return std::ranges::any_of(target.regions, [&](const auto& region) {
+    return names(now, region.first) && !names(then, region.first);
+  });
+}
+
 void PlanBuckets(const SettingValues& backup, const RestoreTarget& target,
                  const SettingsScope& scope, SettingsPlan* plan) {
-  const BucketSettings::Own named = BucketPropertiesIn(backup);
+  const BucketSettings original(BucketPropertiesIn(backup));
+  const BucketSettings::Own named = FitToRegions(BucketPropertiesIn(backup), target.regions);
   const BucketSettings wanted(named);
-  BucketSettings::Own own = BucketPropertiesIn(target.settings);
-  const BucketSettings before(own);
+  const BucketSettings::Own own_before = BucketPropertiesIn(target.settings);
+  const BucketSettings before(own_before);
+  BucketSettings::Own own = own_before;
+  const bool names_regions =
+      target.regions.size() != 1 || !ring::StoredRegionName(target.regions.begin()->first).empty();
+  const auto escapes = [&](const std::string& bucket, const BucketSettings& placed) {
+    const bool is_placed_here =
+        (!bucket.empty() && own_before.contains(bucket)) || !before.RegionsOf(bucket).empty();
+    return !is_placed_here && LeavesItsRegions(bucket, original, placed, target);
+  };
   std::set<std::string> buckets = {scope.bucket};
   if (scope.bucket.empty()) {
     for (const auto& [bucket, properties] : named) buckets.insert(bucket);
@@ -104,6 +152,8 @@ void PlanBuckets(const SettingValues& backup, const RestoreTarget& target,
     const bool is_named = in_backup != named.end();
     const bool is_meant = is_named || !scope.bucket.empty();
     if (scope.keep || !is_meant || std::ranges::any_of(reached, is_occupied)) continue;
+    // If it were created, the next restore would take that for the operator's decision.
+    if (names_regions && escapes(bucket, wanted)) continue;
     const BucketSettings::Values added =
         PropertiesToAdd(bucket, wanted, is_named ? &in_backup->second : nullptr, own);
     const bool creates = is_named && !bucket.empty() && !own.contains(bucket);
@@ -120,8 +170,13 @@ void PlanBuckets(const SettingValues& backup, const RestoreTarget& target,
   }
   const BucketSettings after(own);
   plan->added = after.DifferencesFrom(before, scope.bucket);
-  plan->differences = wanted.DifferencesFrom(after, scope.bucket);
+  plan->differences = original.DifferencesFrom(after, scope.bucket);
+  if (scope.bucket.empty()) buckets.insert("redis");
   for (const std::string& bucket : buckets) {
+    const bool escaped = escapes(bucket, after);
+    plan->withheld[bucket] = escaped && names_regions;
+    if (escaped && names_regions) continue;
+    if (escaped) plan->unrestricted.push_back(bucket);
     // A bucket that only the cluster names is taken as its operator made it.
     const bool is_meant = bucket == scope.bucket || named.contains(bucket);
     if (is_meant && wanted.Linearizable(bucket) && !after.Linearizable(bucket)) {
@@ -143,6 +198,9 @@ void PlanOthers(const SettingValues& backup, const RestoreTarget& target,
       const bool last = name == kDefaultUserSetting && scope.needs_default;
       (last ? plan->after_keys : plan->before_keys).emplace(name, value);
       plan->added.push_back(SettingInWords(name));
+      if (!target.is_new && name.starts_with(kUserSettings) && NeedsLogin(target.settings)) {
+        plan->readmitted.push_back(SettingInWords(name));
+      }
     } else {
       plan->differences.push_back(SettingInWords(name) + " is only in the backup");
       plan->can_add = true;
@@ -151,6 +209,16 @@ void PlanOthers(const SettingValues& backup, const RestoreTarget& target,
 }
 
 }  // namespace
+
+bool IsBucketSetting(std::string_view name) {
+  return name == kDefaultsSetting || name.starts_with(kBucketSettings);
+}
+
+bool SettingsPlan::Withholds(std::string_view bucket) const {
+  auto found = withheld.find(bucket);
+  if (found == withheld.end()) found = withheld.find(BucketSettings::ParentOf(bucket));
+  return found != withheld.end() && found->second;
+}
 
 Result<StoredSettings> DecodeSettingsRow(std::string_view row) {
   if (row.empty()) return StoredSettings{};

@@ -4,6 +4,10 @@
 //   a bucket property      is added if the bucket has no keys
 //   a default property     is added if the cluster is new
 //   any other setting      is added if the cluster is new, or on request
+//
+// `regions`, `home` and `w_regions` are reduced to what the cluster's regions can meet. The keys of
+// a bucket that was restricted to some regions are withheld if they would reach another named
+// region, unless the cluster's operator has placed that bucket.
 #pragma once
 
 #include <cstdint>
@@ -36,10 +40,14 @@ BucketSettings::Own BucketPropertiesIn(const SettingValues& settings);
 void SetBucketProperties(const BucketSettings::Own& buckets, SettingValues* settings);
 bool HasUsers(const SettingValues& settings);
 
+bool IsBucketSetting(std::string_view name);
+
 struct RestoreTarget {
   SettingValues settings = {};
   bool is_new = false;                  // it has no keys, and is not the cluster that was backed up
   std::set<std::string> occupied = {};  // buckets that have keys
+  // By region, the members that hold data. Empty: every placement is taken to be possible.
+  std::map<std::string, size_t> regions = {};
 };
 
 struct SettingsScope {
@@ -61,8 +69,16 @@ struct SettingsPlan {
   std::vector<std::string> differences = {};  // that remain
   // Buckets that were linearizable and will not be; the empty name stands for the defaults.
   std::vector<std::string> weakened = {};
+  // Users that SettingsScope::add brings back to a cluster that requires a login.
+  std::vector<std::string> readmitted = {};
   bool can_add = false;     // SettingsScope::add would add more
   bool stays_open = false;  // the backup needed a login, and the cluster will not
+  // Buckets that lose their restriction to regions, because the cluster names no region.
+  std::vector<std::string> unrestricted = {};
+  // For the defaults and each bucket with properties, whether its keys are not restored.
+  std::map<std::string, bool, std::less<>> withheld = {};
+
+  bool Withholds(std::string_view bucket) const;
 };
 
 SettingsPlan PlanSettings(const SettingValues& backup, const RestoreTarget& target,

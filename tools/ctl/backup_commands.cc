@@ -30,6 +30,7 @@
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
+#include "tools/ctl/confirm.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"
 #include "tools/ctl/session.h"
@@ -84,7 +85,8 @@ class Creation {
     if (Status asked = AskCluster(); !asked) return global_.output.Fail(asked.error());
     CatchInterrupt();
     if (Status begun = Begin(); !begun) {
-      return global_.output.Fail(begun.error(), ExitCodeAfterInterrupt(begun.error()));
+      return global_.output.FailOutsideCluster(begun.error(),
+                                               ExitCodeAfterInterrupt(begun.error()));
     }
     BackupCut cut{.id = manifest_.id, .supersede = run_.supersede, .nodes = {}};
     for (const BackupSource& source : sources_) cut.nodes.push_back(source.address);
@@ -98,11 +100,13 @@ class Creation {
     if (made) made = ReadRows();
     if (made) made = Finish();
     if (made) return Report();
-    return global_.output.Fail(
-        made.error(), ExitCodeAfterInterrupt(made.error()),
-        {fmt::format("The backup is incomplete, and is listed as {}{}. The next `backup create` "
-                     "reuses the files stored so far.",
-                     path_, kPartialSuffix)});
+    const ExitCode code = ExitCodeAfterInterrupt(made.error());
+    const std::vector<std::string> details = {
+        fmt::format("The backup is incomplete, and is listed as {}{}. The next `backup create` "
+                    "reuses the files stored so far.",
+                    path_, kPartialSuffix)};
+    return node_failed_ ? global_.output.Fail(made.error(), code, details)
+                        : global_.output.FailOutsideCluster(made.error(), code, details);
   }
 
  private:
@@ -117,6 +121,7 @@ class Creation {
     buckets_ = std::move(terms->buckets);
     manifest_.software = "eddyctl " + std::string(FullVersion());
     manifest_.cluster = status->cluster;
+    manifest_.identity = AskClusterIdentity(global_, *status);
     manifest_.layout_version = status->layout_version;
     manifest_.partitions = status->partitions;
     return ChooseNodes(*status);
@@ -133,7 +138,7 @@ class Creation {
                               "separate directory for each cluster",
                               run_.location.path, backup.manifest->cluster, manifest_.cluster));
     }
-    partials_ = list->partials;
+    earlier_ = *list;
     ChooseId(*list);
     auto writer = place_->Begin(manifest_.id, run_.full ? std::nullopt : std::optional(*list));
     if (!writer) return std::unexpected(writer.error());
@@ -221,7 +226,8 @@ class Creation {
     const bool place_failed = !alive || std::ranges::any_of(sources_, [](const auto& source) {
       return source.fetch->sink_failed();
     });
-    if (!fetched && fetched.error().code == Code::kUnavailable && !Interrupted() && !place_failed) {
+    node_failed_ = !fetched && !place_failed;
+    if (node_failed_ && fetched.error().code == Code::kUnavailable && !Interrupted()) {
       return Fail(fetched.error().code,
                   fetched.error().text +
                       "; start the node and try again, or skip it with --without (data that only "
@@ -256,7 +262,6 @@ class Creation {
         node.rows = checked->rows;
         flaws_.insert(flaws_.end(), checked->flaws.begin(), checked->flaws.end());
       }
-      manifest_.layout = source.layout;
       manifest_.nodes.push_back(std::move(node));
     }
     return {};
@@ -266,14 +271,26 @@ class Creation {
   Status Finish() {
     Status committed = writer_->Commit(manifest_, {{kBucketsFileName, buckets_.Encode()}});
     if (!committed) return committed;
-    if (Status removed = place_->RemovePartials(partials_); !removed) {
+    if (Status removed = place_->RemovePartials(earlier_.partials); !removed) {
       global_.output.Note(removed.error().text);
     }
     return {};
   }
 
+  // On the first backup of a cluster that has replaced another.
+  void WarnOfEarlierCluster() const {
+    if (earlier_.backups.empty()) return;
+    const FoundBackup& last = earlier_.backups.back();
+    if (!last.manifest || last.manifest->IsOfSameCluster(manifest_)) return;
+    global_.output.Aside(fmt::format(
+        "WARNING: the previous backup is of another cluster named {} (id {}). "
+        "If this cluster has lost that data, restore it: eddyctl backup restore {} --backup {}",
+        manifest_.cluster, last.cluster_id, run_.location.Words(), last.manifest->id));
+  }
+
   ExitCode Report() {
     const Output& output = global_.output;
+    WarnOfEarlierCluster();
     const auto rows = manifest_.rows();
     const auto ms =
         std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - began_).count();
@@ -332,7 +349,8 @@ class Creation {
   BackupManifest manifest_;
   BucketSettings buckets_;
   std::vector<wire::MemberStatus> members_;
-  std::vector<std::string> partials_;  // that were there before
+  BackupList earlier_;
+  bool node_failed_ = false;  // rather than the place
   std::string path_;
   std::vector<BackupSource> sources_;
   std::vector<BackupFlaw> flaws_;
@@ -360,6 +378,7 @@ Json ListObject(const BackupList& list) {
                        {"path", backup.path},
                        {"created", FormatWallTime(manifest.created_at)},
                        {"cluster", manifest.cluster},
+                       {"cluster_id", backup.cluster_id},
                        {"layout_version", manifest.layout_version},
                        {"bytes", manifest.bytes()},
                        {"nodes", std::move(nodes)},
@@ -373,21 +392,21 @@ ExitCode RunList(const GlobalOptions& global, const BackupLocation& location) {
   const auto place = OpenBackupPlace(location);
   if (!place) return output.Fail(place.error());
   const auto list = (*place)->List();
-  if (!list) return output.Fail(list.error());
+  if (!list) return output.FailOutsideCluster(list.error());
   const bool bad = std::ranges::any_of(
       list->backups, [](const FoundBackup& backup) { return !backup.manifest.has_value(); });
   if (output.json()) {
     output.Json(ListObject(*list));
   } else {
     std::vector<std::vector<std::string>> rows = {
-        {"backup", "cluster", "nodes", "rows", "size", ""}};
+        {"backup", "cluster", "nodes", "rows", "size", "cluster id", ""}};
     for (const FoundBackup& backup : list->backups) {
       if (!backup.manifest) continue;
       const BackupManifest& manifest = *backup.manifest;
       const auto counted = manifest.rows();
       rows.push_back({manifest.id, manifest.cluster, FormatCount(manifest.nodes.size()),
                       counted ? FormatCount(counted->records + counted->hints) : "not read",
-                      FormatBytes(manifest.bytes()),
+                      FormatBytes(manifest.bytes()), backup.cluster_id,
                       manifest.without.empty()
                           ? ""
                           : fmt::format("without {}", fmt::join(manifest.without, ", "))});
@@ -475,11 +494,11 @@ ExitCode RunVerify(const GlobalOptions& global, const VerifyRun& run) {
   const auto place = OpenBackupPlace(run.location);
   if (!place) return output.Fail(place.error());
   auto list = (*place)->List();
-  if (!list) return output.Fail(list.error());
+  if (!list) return output.FailOutsideCluster(list.error());
   std::vector<FoundBackup>& backups = list->backups;
   if (!run.all || backups.empty()) {
     auto found = ChooseBackup(run.location, *list, run.id);
-    if (!found) return output.Fail(found.error());
+    if (!found) return output.FailOutsideCluster(found.error());
     backups = {std::move(*found)};
   }
   CatchInterrupt();
@@ -491,7 +510,10 @@ ExitCode RunVerify(const GlobalOptions& global, const VerifyRun& run) {
       Progress progress("MiB", ShowsProgress(output));
       auto verified = Verify(place->get(), backup, &progress);
       progress.Hide();
-      if (!verified) return output.Fail(verified.error(), ExitCodeAfterInterrupt(verified.error()));
+      if (!verified) {
+        return output.FailOutsideCluster(verified.error(),
+                                         ExitCodeAfterInterrupt(verified.error()));
+      }
       flaws = std::move(*verified);
     } else {
       flaws.push_back({backup.path, backup.manifest.error().text});
@@ -526,28 +548,66 @@ struct PruneRun {
   BackupLocation location;
   size_t keep = 0;
   bool dry_run = false;
+  std::string forget;
+  bool yes = false;
 };
+
+// Why the cluster's backups are not removed; nullopt: they are.
+std::optional<ExitCode> ConfirmForgetting(const Output& output, BackupPlace* place,
+                                          const PruneRun& run) {
+  const auto list = place->List();
+  if (!list) return output.FailOutsideCluster(list.error());
+  std::vector<std::string> losses;
+  for (const FoundBackup& backup : list->backups) {
+    if (!backup.manifest || backup.cluster_id != run.forget) continue;
+    const auto rows = backup.manifest->rows();
+    losses.push_back(fmt::format("This removes {}, with {}{}.", backup.path,
+                                 rows ? Plural(rows->records, "row") + " in " : "",
+                                 FormatBytes(backup.manifest->bytes())));
+  }
+  if (losses.empty()) {
+    return output.Fail({Code::kInvalidArgument,
+                        fmt::format("no backup has the cluster id {}; to see the ids: eddyctl "
+                                    "backup list {}",
+                                    Quoted(run.forget), run.location.Words())});
+  }
+  if (run.dry_run) return std::nullopt;
+  return ConfirmLosses(output, run.yes, losses, "--dry-run to preview");
+}
 
 ExitCode RunPrune(const GlobalOptions& global, const PruneRun& run) {
   const Output& output = global.output;
   const auto place = OpenBackupPlace(run.location);
   if (!place) return output.Fail(place.error());
+  if (!run.forget.empty()) {
+    if (const auto ended = ConfirmForgetting(output, place->get(), run)) return *ended;
+  }
   CatchInterrupt();
   Progress progress("removed", ShowsProgress(output));
-  const auto report = (*place)->Prune(
-      {.keep = run.keep, .dry_run = run.dry_run, .progress = [&](uint64_t done, uint64_t total) {
-         progress.Update(done, total, done);
-         return !Interrupted();
-       }});
+  const auto report = (*place)->Prune({.keep = run.keep,
+                                       .dry_run = run.dry_run,
+                                       .forget = run.forget,
+                                       .progress = [&](uint64_t done, uint64_t total) {
+                                         progress.Update(done, total, done);
+                                         return !Interrupted();
+                                       }});
   progress.Hide();
-  if (!report) return output.Fail(report.error(), ExitCodeAfterInterrupt(report.error()));
+  if (!report) {
+    return output.FailOutsideCluster(report.error(), ExitCodeAfterInterrupt(report.error()));
+  }
+  for (const FoundBackup& backup : report->spared) {
+    output.Note(fmt::format(
+        "{} is kept, because it is the last {}backup of the cluster with id {}.", backup.path,
+        backup.manifest->complete() ? "complete " : "", backup.cluster_id));
+  }
+  const bool found_none = report->kept.empty() && report->removed.empty();
   for (const std::string& warning : report->warnings) output.Aside(warning);
   if (output.json()) {
     output.Json({{"kept", report->kept},
                  {"removed", report->removed},
                  {"freed_bytes", report->freed_bytes},
                  {"dry_run", run.dry_run}});
-  } else if (report->kept.empty()) {
+  } else if (found_none) {
     output.Line(fmt::format("there is no backup in {}", run.location.path));
   } else {
     for (const std::string& path : report->removed) {
@@ -557,12 +617,13 @@ ExitCode RunPrune(const GlobalOptions& global, const PruneRun& run) {
                             FormatBytes(report->freed_bytes),
                             run.dry_run ? "would be freed" : "freed"));
   }
-  return report->kept.empty() ? ExitCode::kNotFound : ExitCode::kOk;
+  return found_none ? ExitCode::kNotFound : ExitCode::kOk;
 }
 
 void AddPruneCommand(Verb backup) {
-  const Verb prune =
-      backup.Add("prune", "Remove all but the newest backups, and the files that only they use");
+  const Verb prune = backup.Add(
+      "prune",
+      "Remove all but the newest backups; the last complete backup of each cluster always stays");
   const auto run = std::make_shared<PruneRun>();
   AddLocationOptions(prune, "Backup directory or s3://BUCKET/PREFIX", &run->location);
   prune.Take("--keep", &run->keep, "Number of backups to keep")
@@ -570,6 +631,11 @@ void AddPruneCommand(Verb backup) {
       .Within(1, 1'000'000)
       .Value("COUNT");
   prune.Flag("--dry-run", &run->dry_run, "Show what would be removed, and remove nothing");
+  prune
+      .Take("--forget", &run->forget,
+            "Also remove all backups of the cluster with this id, which backup list shows")
+      .Value("CLUSTER_ID");
+  prune.Flag("--yes", &run->yes, "With --forget, do not ask for confirmation");
   prune.Does([run](const GlobalOptions& global) { return RunPrune(global, *run); });
 }
 

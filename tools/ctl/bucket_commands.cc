@@ -17,11 +17,16 @@
 
 #include "base/base64.h"
 #include "base/figures.h"
+#include "base/nearest.h"
 #include "base/table.h"
 #include "base/text.h"
+#include "ring/region.h"
 #include "tools/backup/json_lines.h"
 #include "tools/backup/key_source.h"
+#include "tools/backup/restore_settings.h"
 #include "tools/ctl/admin_json.h"
+#include "tools/ctl/bucket_losses.h"
+#include "tools/ctl/bucket_usage.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/each_member.h"
@@ -32,6 +37,7 @@
 #include "tools/ctl/replica_plan.h"
 #include "tools/ctl/session.h"
 #include "tools/ctl/settings_calls.h"
+#include "tools/ctl/size_text.h"
 #include "tools/ctl/staleness_calls.h"
 #include "tools/json_input.h"
 
@@ -77,40 +83,36 @@ Result<Json> WithProperties(Json properties, const std::vector<std::string>& wor
     }
     const Json value = ParseJsonInput(text, kArgumentJsonLimits).value_or(Json());
     properties[key] = value.is_number() || value.is_boolean() ? value : Json(text);
+    if (key == "bytes_max" && !value.is_number()) {
+      if (const auto bytes = ParseTypedSize(text)) properties[key] = SizeForNodes(*bytes);
+    }
   }
   return properties;
 }
 
-struct Usage {
-  uint64_t keys = 0;
-  uint64_t bytes = 0;     // of the values, each counted once
-  uint64_t siblings = 0;  // keys with several values
-};
-
-// Of every bucket that has keys.
-Result<std::map<std::string, Usage>> CountUsage(const GlobalOptions& global) {
-  const auto status = AskStatus(global);
-  if (!status) return std::unexpected(status.error());
-  auto client = OpenClient(global, Routing::kReplicas, 256);
-  if (!client) return std::unexpected(client.error());
-  CatchInterrupt();
-  Progress progress(
-      "keys", global.output.err_is_terminal() && !global.output.quiet() && !global.output.json());
-  KeysOfCluster keys(global, CurrentMembers(*status), "");
-  std::map<std::string, Usage> usage;
-  uint64_t read = 0;
-  const LivePass pass =
-      keys.ReadLive(client->get(), {}, [&](const ListedKey& key, const wire::ClientReply& found) {
-        Usage& of = usage[key.bucket];
-        ++of.keys;
-        of.bytes += insight::ValueBytesOf(found);
-        of.siblings += found.siblings.size() > 1 ? 1 : 0;
-        progress.Update(0, std::nullopt, ++read);
-      });
-  progress.Hide();
-  if (pass.error) return std::unexpected(*pass.error);
-  if (Interrupted()) return Fail(Code::kUnavailable, "interrupted");
-  return usage;
+// The nodes never see the name of a property that is only removed, so they cannot refuse a typo.
+Status CheckRemovedProperties(const GlobalOptions& global, const Json& properties,
+                              const std::vector<std::string>& words) {
+  for (const std::string& word : words) {
+    const std::string key = word.substr(0, word.find('='));
+    if (word != key + "=" || properties.contains(key)) continue;
+    const auto status = AskStatus(global);
+    if (!status) return std::unexpected(status.error());
+    const auto config = AskJson(global, AddressOfSelf(*status), "config.show", Json::object());
+    if (!config) return {};
+    std::vector<std::string> known;
+    for (const Json& setting : config->value("settings", Json::array())) {
+      if (setting.value("section", "") == kBucketDefaults)
+        known.push_back(setting.value("key", ""));
+    }
+    const auto nearest = Nearest(key, known);
+    if (known.empty() || std::ranges::count(known, key) > 0) continue;
+    return Fail(Code::kInvalidArgument,
+                fmt::format("a bucket has no {}; {}", Quoted(key),
+                            nearest ? fmt::format("did you mean '{}'?", *nearest)
+                                    : fmt::format("it has {}", fmt::join(known, ", "))));
+  }
+  return {};
 }
 
 struct BucketsWithData {
@@ -210,8 +212,9 @@ ExitCode ListBuckets(const GlobalOptions& global, const ListOptions& options) {
   } catch (const Json::exception&) {
     return output.Fail(kUnreadable);
   }
-  std::map<std::string, Usage> usage;
+  UsageByBucket usage;
   if (options.usage) {
+    CatchInterrupt();
     auto counted = CountUsage(global);
     if (!counted) return output.Fail(counted.error(), ExitCode::kPartial);
     usage = *std::move(counted);
@@ -228,14 +231,14 @@ ExitCode ListBuckets(const GlobalOptions& global, const ListOptions& options) {
   if (options.usage) rows[0].insert(rows[0].end(), {"keys", "bytes", "with siblings"});
   rows[0].emplace_back("properties");
   if (!options.usage) rows[0].emplace_back("has data");
-  if (!options.usage) rows.push_back({"(all others)", InWords(defaults), "-"});
+  if (!options.usage && !defaults.empty()) rows.push_back({"(all others)", InWords(defaults), "-"});
   for (const auto& [name, properties] : buckets) {
     Json object = Json::object();
     SetBytes("name", name, &object);
     object["properties"] = properties;
     std::vector<std::string> row = {IsUtf8(name) ? name : Quoted(name)};
     if (options.usage) {
-      const Usage& of = usage[name];
+      const BucketUsage& of = usage[name];
       object["keys"] = of.keys;
       object["bytes"] = of.bytes;
       object["keys_with_siblings"] = of.siblings;
@@ -285,40 +288,116 @@ struct BucketOptions {
   bool wait = false;
 };
 
-// Shows what moves for it, if data does, and asks before it has the setting changed. `is_meant`:
-// whose keys that is about.
+// The properties of all buckets, before and after `setting` gets `value`; null removes it.
+BucketChange ChangeOf(const wire::NodeStatus& status, const Json& settings,
+                      const std::string& setting, const Json& value) {
+  SettingValues values;
+  const Json stored = settings.value("values", Json::object());
+  for (const auto& [name, each] : stored.items()) {
+    if (IsBucketSetting(name)) values[name] = each.value("value", Json::object()).dump();
+  }
+  BucketChange change{.before = BucketPropertiesIn(values), .after = {}};
+  values.erase(setting);
+  if (!value.is_null()) values[setting] = ToText(value);
+  change.after = BucketPropertiesIn(values);
+  const auto members = DataMembersByRegion(status);
+  for (const std::string& region : status.regions) {
+    const std::string name = ring::ShownRegionName(region);
+    if (members.contains(name)) change.regions.push_back(name);
+  }
+  return change;
+}
+
+std::string SayUncounted(const Error& error) {
+  return fmt::format("This may delete keys, which could not be counted: {}.", error.text);
+}
+
+Result<std::vector<std::string>> CountLosses(const GlobalOptions& global, const Json& settings,
+                                             const std::string& setting, const Json& value) {
+  const auto status = AskStatus(global);
+  if (!status) return std::unexpected(status.error());
+  const BucketChange change = ChangeOf(*status, settings, setting, value);
+  if (!MayLoseData(change)) return std::vector<std::string>();
+  const auto usage = EstimateUsage(global, *status, BucketSettings(change.before));
+  if (!usage) return std::vector{SayUncounted(usage.error())};
+  return LossesOf(change, *usage);
+}
+
+// Properties that delete no stored key, but do delete the keys that are written from now on.
+void NoteLaterLosses(const Output& output, const Json& before, const Json& after) {
+  constexpr uint64_t kSmallLimitBytes = uint64_t{1} << 20;
+  const auto new_number = [&](const char* key) {
+    const Json value = after.value(key, Json());
+    const bool is_new = value.is_number_unsigned() && value != before.value(key, Json());
+    return is_new ? value.get<uint64_t>() : 0;
+  };
+  if (const uint64_t limit = new_number("bytes_max"); limit > 0 && limit < kSmallLimitBytes) {
+    output.Note(
+        fmt::format("bytes_max has no unit, so keys are evicted above {}.", FormatBytes(limit)));
+  }
+  if (const uint64_t ttl_ms = new_number("ttl_ms"); ttl_ms > 0) {
+    output.Note(fmt::format("Values that are written from now on expire after {}.",
+                            ttl_ms < 10'000 ? fmt::format("{} ms", FormatCount(ttl_ms))
+                                            : FormatSeconds(ttl_ms / 1000)));
+  }
+}
+
+// Shows what is lost and what moves, and asks before it has the setting changed. `is_meant`: the
+// buckets whose keys move.
 ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options,
-                       const std::string& setting, const SettingSeen& seen, const Json& properties,
+                       const Json& settings, const std::string& setting, const Json& properties,
                        const std::function<bool(const std::string&)>& is_meant,
                        const std::vector<std::string>& unused = {}) {
   const Output& output = global.output;
+  const SettingSeen seen = FindSetting(settings, setting);
+  if (Status known = CheckRemovedProperties(global, seen.value, options.properties); !known) {
+    return output.Fail(known.error());
+  }
+  std::vector<std::string> losses;
+  if (options.plan || !options.yes) {
+    auto counted = CountLosses(global, settings, setting, properties);
+    if (!counted) return output.Fail(counted.error());
+    losses = *std::move(counted);
+  }
   bool moves = false;
   bool has_keys = true;
   const auto changes = [&](const char* key) {
     return properties.value(key, Json()) != seen.value.value(key, Json());
   };
-  if (options.plan || ((changes("n") || changes("regions")) && unused.empty())) {
-    const auto plan = PlanSetting(global, setting, seen, properties, is_meant);
+  // The plan also checks the change, so that nobody confirms one that is then refused.
+  if (options.plan || !losses.empty() || ((changes("n") || changes("regions")) && unused.empty())) {
+    auto plan = PlanSetting(global, setting, seen, properties, is_meant, unused);
     if (!plan) return output.Fail(plan.error());
     moves = !plan->at("buckets").empty();
     has_keys = changes("n") || std::ranges::any_of(plan->at("buckets"), [](const Json& bucket) {
                  return bucket.at("keys") != 0;
                });
     if (options.plan && output.json()) {
+      if (!losses.empty()) (*plan)["losses"] = losses;
       output.Json(*plan);
     } else if (moves && !output.json() && (options.plan || (has_keys && !output.quiet()))) {
       PrintReplicaPlan(output, *plan);
-    } else if (options.plan) {
+    } else if (options.plan && losses.empty()) {
       output.Line("No data moves.");
     }
-    if (options.plan) return ExitCode::kOk;
   }
-  if (moves && has_keys) {
+  if (options.plan) {
+    for (const std::string& loss : losses) {
+      if (!output.json()) output.Line(loss);
+    }
+    NoteLaterLosses(output, seen.value, properties);
+    return ExitCode::kOk;
+  }
+  if (const auto ended = ConfirmLosses(output, options.yes, losses, "--plan to preview")) {
+    return *ended;
+  }
+  if (moves && has_keys && losses.empty()) {
     const auto ended = AskToGoOn(output, options.yes, "Make this change?", "--plan to preview");
     if (ended) return *ended;
   }
   const auto version = ChangeSetting(global, setting, seen, properties, unused);
   if (!version) return output.Fail(version.error());
+  NoteLaterLosses(output, seen.value, properties);
   // Until all members go by the new regions, a write could reach a disk in one of the old ones.
   if (changes("regions") && !moves) {
     if (Status ok = WaitForSettings(global, *version, false); !ok) return output.Fail(ok.error());
@@ -369,6 +448,14 @@ Result<std::vector<std::string>> VacantBuckets(const GlobalOptions& global, cons
   return std::vector(buckets.begin(), buckets.end());
 }
 
+// The bucket and its properties, for a proposed command.
+std::string ArgumentsOf(const BucketOptions& options) {
+  std::string words = options.plan ? "--plan " : "";
+  words += BucketArgument(options.bucket);
+  for (const std::string& property : options.properties) words += " " + ShellQuoted(property);
+  return words;
+}
+
 ExitCode CreateBucket(const GlobalOptions& global, const BucketOptions& options) {
   const Output& output = global.output;
   const auto settings = AskSettings(global);
@@ -377,8 +464,10 @@ ExitCode CreateBucket(const GlobalOptions& global, const BucketOptions& options)
   if (seen.there) {
     return output.Fail(
         {Code::kConflict,
-         fmt::format("bucket {} already exists; to change it: eddyctl bucket set {} KEY=VALUE",
-                     Quoted(options.bucket), BucketArgument(options.bucket))});
+         fmt::format("bucket {} already exists{}", Quoted(options.bucket),
+                     options.properties.empty()
+                         ? ""
+                         : "; to change it: eddyctl bucket set " + ArgumentsOf(options))});
   }
   const auto properties = WithProperties(Json::object(), options.properties);
   if (!properties) return output.Fail(properties.error());
@@ -387,13 +476,14 @@ ExitCode CreateBucket(const GlobalOptions& global, const BucketOptions& options)
     auto vacant = VacantBuckets(global, *settings, options.bucket);
     if (!vacant) return output.Fail(vacant.error());
     unused = *std::move(vacant);
-  } else if (properties->contains("n")) {
+  } else if (properties->contains("n") && options.bucket != "redis") {
+    // Not for redis, because the other databases inherit its n and may have keys.
     const auto empty = IsUnused(global, options.bucket);
     if (!empty) return output.Fail(empty.error());
     if (*empty) unused.push_back(options.bucket);
   }
   return ChangeBuckets(
-      global, options, SettingOf(options.bucket), seen, *properties,
+      global, options, *settings, SettingOf(options.bucket), *properties,
       [&](const std::string& bucket) { return bucket == options.bucket; }, unused);
 }
 
@@ -402,12 +492,18 @@ ExitCode SetBucket(const GlobalOptions& global, const BucketOptions& options) {
   const auto settings = AskSettings(global);
   if (!settings) return output.Fail(settings.error());
   const SettingSeen seen = FindSetting(*settings, SettingOf(options.bucket));
-  // Redis clients' own is there without being named.
-  if (!seen.there && options.bucket != "redis") {
-    return output.Fail({Code::kInvalidArgument,
-                        fmt::format("bucket {} has no properties of its own; to create it: eddyctl "
-                                    "bucket create {} KEY=VALUE",
-                                    Quoted(options.bucket), BucketArgument(options.bucket))});
+  // The Redis databases are there without being created. Another name without keys may be a typo.
+  if (!seen.there && options.bucket != "redis" &&
+      BucketSettings::ParentOf(options.bucket).empty()) {
+    const auto empty = IsUnused(global, options.bucket);
+    if (!empty) return output.Fail(empty.error());
+    if (*empty) {
+      return output.Fail(
+          {Code::kInvalidArgument,
+           fmt::format("bucket {} has no keys and no properties; to create it: eddyctl bucket "
+                       "create {}",
+                       Quoted(options.bucket), ArgumentsOf(options))});
+    }
   }
   const auto properties = WithProperties(seen.value, options.properties);
   if (!properties) return output.Fail(properties.error());
@@ -420,7 +516,7 @@ ExitCode SetBucket(const GlobalOptions& global, const BucketOptions& options) {
     unused = *std::move(vacant);
   }
   return ChangeBuckets(
-      global, options, SettingOf(options.bucket), seen, *properties,
+      global, options, *settings, SettingOf(options.bucket), *properties,
       [&](const std::string& bucket) { return bucket == options.bucket; }, unused);
 }
 
@@ -432,21 +528,43 @@ ExitCode SetDefaults(const GlobalOptions& global, const BucketOptions& options) 
   const auto properties = WithProperties(seen.value, options.properties);
   if (!properties) return output.Fail(properties.error());
   return ChangeBuckets(
-      global, options, kBucketDefaults, seen, *properties, [&](const std::string& bucket) {
+      global, options, *settings, kBucketDefaults, *properties, [&](const std::string& bucket) {
         return bucket != "redis" && !FindSetting(*settings, SettingOf(bucket)).there;
       });
 }
 
+std::string SayDrop(const GlobalOptions& global, const Json& settings, const std::string& bucket) {
+  const auto status = AskStatus(global);
+  if (!status) return SayUncounted(status.error());
+  const BucketSettings buckets(ChangeOf(*status, settings, SettingOf(bucket), Json()).before);
+  auto usage = EstimateUsage(global, *status, buckets);
+  const std::string held = usage ? SayKeys((*usage)[bucket].keys, (*usage)[bucket].bytes)
+                                 : fmt::format("not counted ({})", usage.error().text);
+  return fmt::format("This permanently deletes every key of bucket {} on all nodes: {}.",
+                     Quoted(bucket), held);
+}
+
+// The properties that a dropped bucket keeps: none, unless the other Redis databases inherit them
+// and would lose data without them.
+Json PropertiesAfterDrop(const GlobalOptions& global, const Json& settings,
+                         const std::string& bucket) {
+  if (bucket != "redis") return {};
+  const auto losses = CountLosses(global, settings, SettingOf(bucket), Json());
+  if (losses && losses->empty()) return {};
+  global.output.Note("The properties of redis stay, because other databases inherit them.");
+  Json kept = FindSetting(settings, SettingOf(bucket)).value;
+  kept.erase("closed");
+  return kept;
+}
+
 ExitCode DropBucket(const GlobalOptions& global, const BucketOptions& options) {
   const Output& output = global.output;
-  if (!options.yes) {
-    return output.Fail(ExitCode::kUsage, "invalid_argument",
-                       fmt::format("nothing was changed: this permanently deletes every key of {} "
-                                   "on all nodes; pass --yes to confirm",
-                                   options.bucket));
-  }
   const auto settings = AskSettings(global);
   if (!settings) return output.Fail(settings.error());
+  if (!options.yes) {
+    const std::string loss = SayDrop(global, *settings, options.bucket);
+    if (const auto ended = ConfirmLosses(output, false, {loss}, "keep the bucket")) return *ended;
+  }
   SettingSeen seen = FindSetting(*settings, SettingOf(options.bucket));
   // First nobody may write to it any more.
   Json closed = seen.value;
@@ -506,7 +624,9 @@ ExitCode DropBucket(const GlobalOptions& global, const BucketOptions& options) {
   }
   // Keys have as many replicas as before, also when they are written again.
   seen = {.value = closed, .version = *version, .there = true};
-  const auto dropped = ChangeSetting(global, SettingOf(options.bucket), seen, Json(), unused);
+  const auto dropped =
+      ChangeSetting(global, SettingOf(options.bucket), seen,
+                    PropertiesAfterDrop(global, *settings, options.bucket), unused);
   if (!dropped) return output.Fail(dropped.error());
   if (output.json()) {
     output.Json({{"bucket", options.bucket}, {"version", *dropped}, {"keys_deleted", keys}});
@@ -536,16 +656,17 @@ void AddBucketCommands(Verb app) {
     const auto options = std::make_shared<BucketOptions>();
     if (name != "defaults") verb.Take("NAME", &options->bucket, "The bucket").Required();
     if (name == "drop") {
-      verb.Flag("--yes", &options->yes, "Confirm that all its keys are to be deleted");
+      verb.Flag("--yes", &options->yes, "Do not ask for confirmation");
     } else {
       const Option properties = verb.Take("PROPERTY", &options->properties,
                                           "KEY=VALUE such as r=1, or bytes_max=10GiB for a cache "
                                           "that evicts keys; r= restores the default; "
                                           "'eddyctl config describe bucket' lists them");
       if (name != "create") Option(properties).Required();
-      verb.Flag("--plan", &options->plan, "Show which data would move, without changing anything");
+      verb.Flag("--plan", &options->plan,
+                "Show which data would be lost or moved, without changing anything");
       verb.Flag("--yes", &options->yes,
-                "Do not ask for confirmation when data has to move, as after changing n");
+                "Do not ask for confirmation when data would be lost or moved");
       verb.Flag("--wait", &options->wait, "Wait until the data has moved");
     }
     verb.Does([options, run](const GlobalOptions& global) { return run(global, *options); });

@@ -1,7 +1,10 @@
 // cert ca, node, client: the certificates of a cluster, as files on this machine.
+#include <arpa/inet.h>
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <cctype>
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -43,6 +46,18 @@ Status WriteNew(const std::string& path, const std::string& text, int mode) {
               error == EEXIST
                   ? fmt::format("{} already exists: move it away, or use another --dir", path)
                   : fmt::format("{} cannot be written: {}", path, std::strerror(error)));
+}
+
+// Empty if a client can match `host` with the address that it dials.
+std::string WhyNoHost(const std::string& host) {
+  in6_addr address{};
+  const bool is_name = !host.empty() && std::ranges::all_of(host, [](unsigned char c) {
+    return std::isalnum(c) != 0 || std::string_view("-_.*").contains(static_cast<char>(c));
+  });
+  if (is_name || inet_pton(AF_INET6, host.c_str(), &address) == 1) return {};
+  return fmt::format(
+      "{} is not a host name or an IP address: leave out any port, brackets and scheme",
+      Quoted(host));
 }
 
 std::string ReadAll(const std::string& path) {
@@ -117,6 +132,7 @@ void AddCertCommands(Verb app) {
       verb.Take("--host", &options->hosts,
                 "Host name or IP address at which the node is reached [NAME]; may be repeated")
           .List()
+          .Check(WhyNoHost)
           .Value("HOST");
     }
     if (name != "client") {

@@ -3,9 +3,11 @@
 #include "tools/ctl/change_commands.h"
 
 #include <algorithm>
+#include <cmath>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -16,6 +18,8 @@
 
 #include "base/figures.h"
 #include "base/table.h"
+#include "tools/ctl/bucket_usage.h"
+#include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/member_calls.h"
@@ -158,12 +162,61 @@ Json ChangesOf(const ChangeOptions& options) {
   return changes;
 }
 
-// Asks one member for a plan, and adds to it what the others know.
+// The share of the partitions whose first `n` replicas are all on these members.
+double ShareOnlyOn(const wire::NodeStatus& status, const std::set<std::string>& lost, uint64_t n) {
+  const size_t width = status.owners.size() / std::max(status.partitions, 1u);
+  if (width == 0 || n > lost.size()) return 0;
+  uint32_t count = 0;
+  for (size_t first = 0; first + width <= status.owners.size(); first += width) {
+    bool all = true;
+    for (size_t i = 0; i < std::min<uint64_t>(n, width); ++i) {
+      const uint32_t owner = status.owners[first + i];
+      all = all && owner < status.members.size() && lost.contains(status.members[owner].name);
+    }
+    count += all ? 1 : 0;
+  }
+  return static_cast<double>(count) / status.partitions;
+}
+
+// Adds a warning for each bucket that has keys only on the members that the plan removes. The
+// nodes themselves warn of the buckets of a lost region.
+void WarnOfLostKeys(const GlobalOptions& global, const wire::NodeStatus& status, Json* plan) {
+  std::set<std::string> lost;
+  for (const Json& member : plan->at("members")) {
+    if (member.at("change") == "removed") lost.insert(member.at("name").get<std::string>());
+  }
+  if (lost.empty() || status.regions.size() > 1) return;
+  const auto terms = AskTerms(global);
+  if (!terms) return;
+  const BucketSettings& buckets = terms->buckets;
+  const auto share_of = [&](const std::string& bucket) {
+    return ShareOnlyOn(status, lost, buckets.NumberOf(bucket, "n"));
+  };
+  bool may_lose = share_of("") > 0 || share_of("redis") > 0;
+  for (const auto& [bucket, own] : buckets.OwnProperties()) may_lose |= share_of(bucket) > 0;
+  if (!may_lose) return;
+  for (const auto& [bucket, usage] :
+       EstimateUsage(global, status, buckets).value_or(UsageByBucket())) {
+    const double share = share_of(bucket);
+    if (share == 0) continue;
+    const auto part = [&](uint64_t all) {
+      return static_cast<uint64_t>(std::ceil(share * static_cast<double>(all)));
+    };
+    plan->at("warnings")
+        .push_back(fmt::format(
+            "Bucket {} loses about {}, because {:.0f}% of its partitions have no other replica.",
+            Quoted(bucket), SayKeys(part(usage.keys), part(usage.bytes)), 100 * share));
+  }
+}
+
+// Asks one member for a plan, and adds to it what the others know. Counting the keys that would be
+// lost takes long, so it is left out of a change that is `confirmed` already.
 Result<Json> AskPlan(const GlobalOptions& global, const wire::NodeStatus& status,
-                     const std::string& call, const Json& arguments) {
+                     const std::string& call, const Json& arguments, bool confirmed = false) {
   auto plan = AskJson(global, AddressOfSelf(status), call, arguments);
   if (!plan) return std::unexpected(plan.error());
   try {
+    if (!confirmed) WarnOfLostKeys(global, status, &*plan);
     const auto bytes_of_replica = BytesOfReplica(global, status, *plan);
     return WithEstimates(*std::move(plan), bytes_of_replica);
   } catch (const Json::exception&) {
@@ -267,7 +320,7 @@ ExitCode CommitChanges(const GlobalOptions& global, const ChangeOptions& options
   const Output& output = global.output;
   const auto status = AskStatus(global);
   if (!status) return output.Fail(status.error());
-  const auto plan = AskPlan(global, *status, "cluster.plan", Json::object());
+  const auto plan = AskPlan(global, *status, "cluster.plan", Json::object(), options.yes);
   if (!plan) return output.Fail(plan.error());
   if (plan->at("changes").empty()) {
     return output.Fail({Code::kConflict,
@@ -352,7 +405,7 @@ ExitCode ChangeAtOnce(const GlobalOptions& global, const ImmediateChange& change
   const auto status = AskStatus(global);
   if (!status) return output.Fail(status.error());
   const Json arguments = {{"changes", change.changes}};
-  const auto plan = AskPlan(global, *status, "cluster.plan", arguments);
+  const auto plan = AskPlan(global, *status, "cluster.plan", arguments, change.yes && !change.plan);
   if (!plan) return output.Fail(plan.error());
   const ExitCode shown = ShowPlan(output, *plan, change.plan);
   if (change.plan || shown != ExitCode::kOk) return shown;

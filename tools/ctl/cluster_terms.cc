@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "tools/ctl/admin_json.h"
+#include "tools/ctl/member_calls.h"
 #include "tools/ctl/session.h"
 
 namespace eddy::tools {
@@ -56,6 +57,15 @@ Result<ClusterTerms> AskTerms(const GlobalOptions& global) {
   } catch (const Json::exception&) {
     return Fail(Code::kCorruption, "this version of eddyctl cannot read the node's reply");
   }
+}
+
+Digest AskClusterIdentity(const GlobalOptions& global, const wire::NodeStatus& status) {
+  const auto shown = AskJson(global, AddressOfSelf(status), "cluster.show", Json::object());
+  const Json text = shown ? shown->value("identity", Json()) : Json();
+  Digest identity;
+  const bool known =
+      text.is_string() && IdFromHex(text.get<std::string>(), &identity.high, &identity.low);
+  return known ? identity : Digest();
 }
 
 }  // namespace eddy::tools

@@ -4,10 +4,12 @@
 
 #include <chrono>
 
+#include "base/hash.h"
 #include "base/status.h"
 #include "base/time.h"
 #include "tools/backup/bucket_settings.h"
 #include "tools/ctl/command.h"
+#include "wire/hello.h"
 
 namespace eddy::tools {
 
@@ -30,5 +32,9 @@ struct ClusterTerms {
 // Of the first of the given nodes that answers.
 [[nodiscard]] Result<NodeClock> AskClock(const GlobalOptions& global);
 [[nodiscard]] Result<ClusterTerms> AskTerms(const GlobalOptions& global);
+
+// What tells this cluster from another of its name. Zero if the node is too old to say, or this
+// user may not ask.
+Digest AskClusterIdentity(const GlobalOptions& global, const wire::NodeStatus& status);
 
 }  // namespace eddy::tools

@@ -66,7 +66,7 @@ std::string CommandAgain::Text() const {
 std::string ClusterOptionsOf(Verb program) {
   std::string options;
   for (const GivenOption& option : program.Given()) {
-    const bool says_cluster = option.name == "--node" || option.name == "--cluster";
+    const bool says_cluster = std::ranges::count(kConnectionOptions, option.name) > 0;
     if (says_cluster && option.typed) options += TextOf(option);
   }
   return options;

@@ -2,8 +2,10 @@
 // it does what he asked for before, with every option that he gave.
 #pragma once
 
+#include <array>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -29,8 +31,12 @@ class CommandAgain {
   std::vector<std::string> without_;
 };
 
-// " --node n1": those of the program's options that say which cluster is asked, as they were typed;
-// what the environment says is there the next time, too.
+// The options without which a proposed command would reach another cluster, or be refused.
+inline constexpr std::array<std::string_view, 6> kConnectionOptions = {
+    "--node", "--cluster", "--ca", "--cert", "--user", "--password-file"};
+
+// " --node n1": those of them that were typed; what the environment says is there the next time,
+// too.
 std::string ClusterOptionsOf(Verb program);
 
 }  // namespace eddy::tools

@@ -1,16 +1,32 @@
-// Asking whoever types before something is changed that takes long to take back.
+// Asks the operator before a change that is hard to take back.
+//
+// A command that can delete data or open it to more readers calls ConfirmLosses with what it has
+// counted. tests/tools/cli_risks_test.py lists these commands.
 #pragma once
 
 #include <optional>
 #include <string>
+#include <vector>
 
+#include "base/status.h"
 #include "tools/ctl/exit_code.h"
 #include "tools/ctl/output.h"
 
 namespace eddy::tools {
 
-// Nothing: go on. Where nobody sits at the terminal, only with `yes`; `to_look` says what else
-// there is to do.
+// Shows `losses`, one sentence each, and asks at the terminal. Succeeds without a question if there
+// are none, or with `yes`. kInvalidArgument without a terminal, and kConflict if the answer is no.
+// `alternative` completes "pass --yes to confirm, or".
+[[nodiscard]] Status AskAboutLosses(const Output& output, bool yes,
+                                    const std::vector<std::string>& losses,
+                                    const std::string& alternative);
+
+// The same, and reports the failure. nullopt: the command may continue.
+std::optional<ExitCode> ConfirmLosses(const Output& output, bool yes,
+                                      const std::vector<std::string>& losses,
+                                      const std::string& alternative);
+
+// Likewise for a change whose plan has been printed.
 std::optional<ExitCode> AskToGoOn(const Output& output, bool yes, const std::string& question,
                                   const std::string& to_look);
 

@@ -86,6 +86,11 @@ class Demo {
     GlobalOptions ours = global;
     ours.cluster = ChaosCluster::kName;
     ours.nodes.clear();
+    // The login and the CA of a real cluster would be refused by the demo's nodes.
+    ours.user.clear();
+    ours.credential_words.clear();
+    for (const char* name : {"EDDY_USER", "EDDY_PASSWORD", "EDDY_CA", "EDDY_CERT"})
+      ::unsetenv(name);
     for (const client::Address& address : cluster_.AddressesOfMembers()) {
       ours.nodes.push_back(fmt::format("{}:{}", address.host, address.port));
     }

@@ -11,6 +11,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
@@ -36,7 +37,7 @@ constexpr const char* kFooter = R"(
 Exit codes:
   0 success                     5 unknown: the write may or may not be stored
   1 local failure, such as I/O  6 the key has siblings; use --all
-  2 invalid command line        7 partial result: import, export
+  2 invalid command line        7 partial result: import, export, restore
   3 key not found               8 a node is down or not ready
   4 unavailable, try again      9 refused: login, rights, wrong cluster, conflict
                                10 chaos: a guarantee was violated
@@ -181,6 +182,33 @@ std::string DidYouMean(const std::string& word, const std::vector<std::string>& 
   return nearest ? fmt::format("; did you mean {}?", *nearest) : std::string();
 }
 
+// For a word that is no subcommand of `verb`: a synonym, the same name elsewhere, or a typo.
+std::string SuggestCommand(const CommandTree& program, const Words& verb, const std::string& word) {
+  static constexpr std::pair<std::string_view, std::string_view> kSynonyms[] = {
+      {"set", "put"},    {"rm", "del"},      {"remove", "del"},  {"ls", "keys"},
+      {"list", "keys"},  {"scan", "keys"},   {"info", "status"}, {"ping", "health"},
+      {"rm", "drop"},    {"remove", "drop"}, {"delete", "drop"}, {"del", "drop"},
+      {"ls", "list"},    {"show", "list"},   {"add", "create"},  {"add", "set"},
+      {"create", "set"}, {"add", "join"},    {"remove", "leave"}};
+  const CommandTree& group = *FindVerb(program, verb);
+  const std::string path = verb.empty() ? "" : Joined(verb) + " ";
+  for (const auto& [typed, meant] : kSynonyms) {
+    if (word == typed && group.Find(std::string(meant)) != nullptr) {
+      return fmt::format("; did you mean {}{}?", path, meant);
+    }
+  }
+  if (program.Find(word) != nullptr) return fmt::format("; did you mean eddyctl {}?", word);
+  if (const auto nearest = Nearest(word, NamesOf(group.parts))) {
+    return fmt::format("; did you mean {}{}?", path, *nearest);
+  }
+  for (const CommandTree& other : program.parts) {
+    if (verb.empty() && other.Find(word) != nullptr) {
+      return fmt::format("; did you mean {} {}?", other.name, word);
+    }
+  }
+  return {};
+}
+
 bool StandsBehindDashes(std::span<char* const> words, std::string_view word) {
   bool behind = false;
   for (const char* each : words) {
@@ -206,9 +234,11 @@ std::string ExplainExtra(const CommandTree& program, const CommandLine::Reading&
                        DidYouMean(name, OptionsFor(program, read.verb)),
                        name.starts_with("--") ? "" : " (a value that begins with - goes after --)");
   }
-  if (read.verb.empty()) {
-    return fmt::format("unknown command {}{}", Quoted(WithoutPassword(word)),
-                       DidYouMean(word, NamesOf(program.parts)));
+  if (!FindVerb(program, read.verb)->parts.empty()) {
+    Words typed = read.verb;
+    typed.push_back(WithoutPassword(word));
+    return fmt::format("unknown command {}{}", Quoted(Joined(typed)),
+                       SuggestCommand(program, read.verb, word));
   }
   return fmt::format("unexpected argument {} for {}: put quotes around a value with spaces",
                      Quoted(WithoutPassword(word)), Joined(read.verb));
@@ -343,6 +373,10 @@ ExitCode Main(int argc, char** argv) {
     return UsageError(output, read.verb, ExplainExtra(program, read, words));
   }
   if (!read.wrong.empty()) return UsageError(output, read.verb, HidePasswords(read.wrong, words));
+  if (version && !read.verb.empty() && read.verb.front() != "version") {
+    return UsageError(output, read.verb,
+                      "nothing was done: --version prints the version, and takes no command");
+  }
   if (version) return ShowVersion(output);
   if (read.verb.empty()) {
     return UsageError(output, {}, "no command given: try eddyctl status");

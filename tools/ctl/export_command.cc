@@ -61,7 +61,17 @@ ExportEnd RunExport(const ExportRun& run, const Output& output, client::Client* 
       starved = more && *state == KeySource::State::kWaiting;
       if (more && !starved) keys.Take(std::move(key));
     }
-    if (client->in_flight() > 0) {
+    if (keys.HasLargeKey()) {
+      keys.ReadLargeKey([client](wire::ClientRequest request) {
+        wire::ClientReply answer;
+        answer.error = Error{Code::kUnavailable, "interrupted"};
+        if (Interrupted()) return answer;
+        client->Submit(std::move(request),
+                       [&](wire::ClientReply reply) { answer = std::move(reply); });
+        client->Drain();
+        return answer;
+      });
+    } else if (client->in_flight() > 0) {
       client->Poll(std::chrono::milliseconds(10));
     } else if (starved) {
       source->Wait();

@@ -240,7 +240,7 @@ class ImportCommand {
     if (const Status reached = ReachCluster(); !reached) return output_.Fail(reached.error());
     CatchInterrupt();
     if (const Status opened = OpenKeys(); !opened) {
-      return Interrupted() ? ExitCode::kInterrupted : output_.Fail(opened.error());
+      return Interrupted() ? ExitCode::kInterrupted : output_.FailOutsideCluster(opened.error());
     }
     if (const Status named = NameDatabaseZero(); !named) return output_.Fail(named.error());
     const bool of_lines = from_.lines.has_value();
@@ -254,7 +254,7 @@ class ImportCommand {
     progress.Hide();
     report.Close();
     // A file that cannot be read from its beginning on is a matter of one message.
-    if (end.read_error && end.next_line == 1) return output_.Fail(*end.read_error);
+    if (end.read_error && end.next_line == 1) return output_.FailOutsideCluster(*end.read_error);
     TakeExtras(&end);
     DeleteOthers(&end);
 
@@ -473,7 +473,7 @@ void AddImportCommand(Verb app) {
             "With redis://, also delete keys that the source no longer has, in the databases that "
             "it uses or that the URL names");
   verb.Flag("--yes", &run->yes,
-            "With --delete, do not pause at a terminal, and empty a named database even if the "
+            "With --delete, do not ask for confirmation, and empty a named database even if the "
             "source has no keys in it");
   verb.Flag("--no-functions", &run->skips_functions, "Do not load the source's function libraries");
   verb.Take("--source-ca", &run->source_tls.authority,

@@ -1,11 +1,9 @@
 #include "tools/ctl/import_delete.h"
 
-#include <chrono>
 #include <functional>
 #include <map>
 #include <optional>
 #include <set>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -14,6 +12,8 @@
 
 #include "base/figures.h"
 #include "tools/backup/key_source.h"
+#include "tools/ctl/bucket_losses.h"
+#include "tools/ctl/confirm.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"
 #include "tools/ctl/session.h"
@@ -45,6 +45,7 @@ class Deletion {
         if (Status kept = names_.Add(one.key); !kept) return kept;
         ++counts_[database];
         ++found_;
+        found_bytes_ += one.bytes;
       }
       compared += keys.size();
       progress.Update(compared, std::nullopt, compared);
@@ -83,6 +84,7 @@ class Deletion {
   }
 
   uint64_t found() const { return found_; }
+  uint64_t found_bytes() const { return found_bytes_; }
 
   // "2 in bucket redis and 1 in bucket redis:3"
   std::string FoundByBucket() const {
@@ -99,6 +101,7 @@ class Deletion {
   struct LiveKey {
     std::string key;
     std::string context;
+    uint64_t bytes = 0;
   };
 
   std::string BucketOf(uint64_t database) const {
@@ -134,7 +137,8 @@ class Deletion {
                                   .action = wire::GetAction{.values = false}};
       client_.Submit(std::move(request), [&live, &error, key](wire::ClientReply found) {
         if (found.error) error = std::move(found.error);
-        if (!found.siblings.empty()) live.push_back({key, std::move(found.context)});
+        const uint64_t bytes = insight::ValueBytesOf(found);
+        if (!found.siblings.empty()) live.push_back({key, std::move(found.context), bytes});
       });
     }
     client_.Drain();
@@ -182,18 +186,9 @@ class Deletion {
   NameSpool names_;                      // that were found, database after database
   std::map<uint64_t, uint64_t> counts_;  // of these names, by database
   uint64_t found_ = 0;
+  uint64_t found_bytes_ = 0;
   uint64_t deleted_ = 0;
 };
-
-// Not a question, because a script that runs in a terminal would wait for the answer for ever.
-void PauseBeforeDeleting(const Output& output) {
-  constexpr std::chrono::seconds kPause{5};
-  output.Aside(fmt::format("Starting in {} seconds. Press Ctrl-C to keep them.", kPause.count()));
-  const auto until = std::chrono::steady_clock::now() + kPause;
-  while (!Interrupted() && std::chrono::steady_clock::now() < until) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(20));
-  }
-}
 
 }  // namespace
 
@@ -223,10 +218,18 @@ Result<uint64_t> DeleteMissing(const GlobalOptions& global, const DeleteTerms& t
                     database));
   }
   if (deletion.found() == 0 || Interrupted()) return 0;
+  const std::string loss =
+      fmt::format("The keys were imported, and --delete removes {} that the source lacks: {}.",
+                  SayKeys(deletion.found(), deletion.found_bytes()), deletion.FoundByBucket());
+  const Status confirmed =
+      AskAboutLosses(output, terms.yes || terms.dry_run, {loss}, "--dry-run to preview");
+  if (Interrupted()) return 0;
+  if (!confirmed) {
+    return Fail(confirmed.error().code, "nothing was deleted: pass --yes to confirm. " + loss);
+  }
   output.Note(fmt::format("{} keys that the source lacks: {}",
                           terms.dry_run ? "Would delete" : "Deleting", deletion.FoundByBucket()));
   if (terms.dry_run) return deletion.found();
-  if (terms.shows_progress && !terms.yes) PauseBeforeDeleting(output);
   return deletion.Delete();
 }
 

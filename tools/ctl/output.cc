@@ -97,7 +97,9 @@ std::string Output::Typed(std::string_view text) const {
   constexpr std::string_view kProgram = "eddyctl ";
   std::string typed(text);
   // A command that says itself whom it asks is whole.
-  if (advice_options_.empty() || text.find("--node") != std::string_view::npos) return typed;
+  const std::string first_option = advice_options_.substr(0, advice_options_.find(' ', 1) + 1);
+  if (advice_options_.empty() || text.contains("--node") || text.contains(first_option))
+    return typed;
   for (size_t at = typed.find(kProgram); at != std::string::npos; at = typed.find(kProgram, at)) {
     at += kProgram.size();
     const size_t end =

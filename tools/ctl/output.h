@@ -61,6 +61,15 @@ class Output {
   // `details` are further lines, such as the next step. A refused login gets one by default.
   ExitCode Fail(const Error& error, ExitCode exit_code,
                 std::vector<std::string> details = {}) const;
+  // For an error that no node has sent, such as one of S3 or of an import's source: a refusal gets
+  // no advice about logging in to the cluster.
+  ExitCode FailOutsideCluster(const Error& error, ExitCode exit_code,
+                              const std::vector<std::string>& details = {}) const {
+    return Fail(exit_code, CodeName(error.code), error.text, details);
+  }
+  ExitCode FailOutsideCluster(const Error& error) const {
+    return FailOutsideCluster(error, ExitCodeOf(error.code));
+  }
   ExitCode Fail(ExitCode exit_code, std::string_view code_name, std::string_view text,
                 const std::vector<std::string>& details = {}) const;
 

@@ -68,12 +68,14 @@ void AddBytes(Json* list, uint64_t bytes, uint32_t partitions) {
 
 Result<Json> PlanSetting(const GlobalOptions& global, const std::string& name,
                          const SettingSeen& seen, const Json& value,
-                         const std::function<bool(const std::string&)>& is_meant) {
+                         const std::function<bool(const std::string&)>& is_meant,
+                         const std::vector<std::string>& unused) {
   const auto status = AskStatus(global);
   if (!status) return std::unexpected(status.error());
   const Json change = {{"name", name}, {"value", value}, {"seen", seen.version}};
-  const auto answer = AskJson(global, AddressOfSelf(*status), "settings.change",
-                              {{"changes", Json::array({change})}, {"plan", true}});
+  const auto answer =
+      AskJson(global, AddressOfSelf(*status), "settings.change",
+              {{"changes", Json::array({change})}, {"unused", unused}, {"plan", true}});
   if (!answer) return std::unexpected(answer.error());
   try {
     Json plan = {{"buckets", answer->at("replicas")}};

@@ -21,7 +21,8 @@ namespace eddy::tools {
 Result<nlohmann::ordered_json> PlanSetting(const GlobalOptions& global, const std::string& name,
                                            const SettingSeen& seen,
                                            const nlohmann::ordered_json& value,
-                                           const std::function<bool(const std::string&)>& is_meant);
+                                           const std::function<bool(const std::string&)>& is_meant,
+                                           const std::vector<std::string>& unused);
 
 void PrintReplicaPlan(const Output& output, const nlohmann::ordered_json& plan);
 

@@ -10,6 +10,7 @@
 
 #include "base/hash.h"
 #include "tools/ctl/admin_json.h"
+#include "tools/ctl/bucket_usage.h"
 #include "tools/ctl/occupied_buckets.h"
 #include "tools/ctl/settings_calls.h"
 #include "tools/json_input.h"
@@ -38,6 +39,10 @@ Status ClusterRestore::Read() {
 
 void ClusterRestore::Assume(const BucketSettings& buckets) {
   SetBucketProperties(buckets.OwnProperties(), &target_.settings);
+}
+
+void ClusterRestore::SetMembers(const wire::NodeStatus& status) {
+  target_.regions = DataMembersByRegion(status);
 }
 
 Result<bool> ClusterRestore::IsNew() const {
@@ -80,7 +85,19 @@ Status ClusterRestore::ApplyBeforeKeys() {
     const auto defaults = target_.settings.find(kDefaultsSetting);
     values[kDefaultsSetting] = defaults == target_.settings.end() ? "{}" : defaults->second;
   }
-  return Apply(values, plan_.after_keys.empty() ? "restore" : unfinished_);
+  const std::string by = plan_.after_keys.empty() ? "restore" : unfinished_;
+  Status applied = Apply(values, by);
+  if (applied || applied.error().code != Code::kInvalidArgument) return applied;
+  const size_t refused =
+      std::erase_if(values, [](const auto& setting) { return IsBucketSetting(setting.first); });
+  // No key follows, so nothing is left that a restricted `default` could stop.
+  if (plan_.after_keys.contains(kDefaultUserSetting)) {
+    values[kDefaultUserSetting] = plan_.after_keys.at(kDefaultUserSetting);
+  }
+  if (refused > 0 && !values.empty() && Apply(values, by)) {
+    applied.error().text += ". The users and functions were restored";
+  }
+  return applied;
 }
 
 Status ClusterRestore::ApplyAfterKeys() { return Apply(plan_.after_keys, "restore"); }

@@ -9,6 +9,7 @@
 #include "base/status.h"
 #include "tools/backup/restore_settings.h"
 #include "tools/ctl/command.h"
+#include "wire/hello.h"
 
 namespace eddy::tools {
 
@@ -24,12 +25,15 @@ class ClusterRestore {
   // Instead of Read, for a user who may only see the buckets.
   void Assume(const BucketSettings& buckets);
 
+  void SetMembers(const wire::NodeStatus& status);
+
   // `is_origin`: the backup was made of this very cluster.
   [[nodiscard]] Status Plan(const SettingValues& backup, const SettingsScope& scope,
                             bool is_origin);
   const SettingsPlan& plan() const { return plan_; }
 
-  // Each returns when every member that answers uses the new settings.
+  // Each returns when every member that answers uses the new settings. If the nodes refuse the
+  // bucket properties, ApplyBeforeKeys still restores the users and functions before it fails.
   [[nodiscard]] Status ApplyBeforeKeys();
   [[nodiscard]] Status ApplyAfterKeys();
 

@@ -35,6 +35,7 @@
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/command_again.h"
+#include "tools/ctl/confirm.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"
 #include "tools/ctl/restore_cluster.h"
@@ -62,6 +63,7 @@ struct RestoreRun {
   bool keep_settings = false;
   bool add_settings = false;
   bool plan = false;
+  bool yes = false;
   RestoreOptions options;
   Verb verb;
 };
@@ -100,12 +102,15 @@ class RestoreWork {
   }
 
   ExitCode Run() {
-    if (Status ready = Prepare(); !ready) return output_.Fail(ready.error());
+    if (Status found = FindStartAndSource(); !found)
+      return output_.FailOutsideCluster(found.error());
+    if (Status ready = ReachCluster(); !ready) return output_.Fail(ready.error());
     CatchInterrupt();
     if (local_ && (!run_.unverified || local_->is_copy())) {
       if (const auto failed = CheckFirst()) return *failed;
     }
     if (Status opened = OpenReader(); !opened) return output_.Fail(opened.error());
+    if (Status chosen = CheckOtherClusters(); !chosen) return output_.Fail(chosen.error());
     if (Status planned = PlanCluster(); !planned) return output_.Fail(planned.error());
     if (const auto ended = PrepareCluster()) return *ended;
     Send();
@@ -119,7 +124,7 @@ class RestoreWork {
   }
 
  private:
-  Status Prepare() {
+  Status FindStartAndSource() {
     if (run_.continue_from) {
       const auto token = TokenFrom(*run_.continue_from);
       if (!token) return std::unexpected(token.error());
@@ -127,7 +132,10 @@ class RestoreWork {
     } else {
       from_ = storage::FirstKeyOf(0);
     }
-    if (Status found = FindSource(); !found) return found;
+    return FindSource();
+  }
+
+  Status ReachCluster() {
     auto client = OpenClient(global_, Routing::kReplicas, run_.options.window + 1);
     if (!client) return std::unexpected(client.error());
     client_ = std::move(*client);
@@ -144,6 +152,31 @@ class RestoreWork {
       return std::ranges::find(directories_, member.id, &CopiedDirectory::node) !=
              directories_.end();
     });
+    // Every member may have been replaced since the backup.
+    if (!is_origin_ && manifest_ && manifest_->identity != Digest()) {
+      is_origin_ = manifest_->identity == AskClusterIdentity(global_, *status);
+    }
+    status_ = *status;
+    return {};
+  }
+
+  // A cluster that has come back empty goes on making backups, so the newest is not always meant.
+  Status CheckOtherClusters() {
+    if (others_.empty()) return {};
+    const BackupManifest& other = *others_.front().manifest;
+    const std::string advice =
+        fmt::format("the last backup of an earlier cluster (id {}) is {}. To restore that one: {}",
+                    others_.front().cluster_id, other.id,
+                    CommandAgain(run_.verb).With("--backup", other.id).Text());
+    const bool is_empty = !run_.continue_from && !reader_->Next();
+    if (is_empty) {
+      return Fail(Code::kConflict,
+                  fmt::format("nothing was restored: the newest backup, {}, has no keys, and {}",
+                              manifest_->id, advice));
+    }
+    reader_->Seek(from_);
+    output_.Aside(
+        fmt::format("This restores the newest backup, {}, but {}", manifest_->id, advice));
     return {};
   }
 
@@ -172,6 +205,7 @@ class RestoreWork {
     path_ = found->path;
     manifest_ = std::move(*found->manifest);
     cluster_ = manifest_->cluster;
+    if (run_.id.empty()) others_ = LastBackupsOfOtherClusters(*list, found->cluster_id);
     missing_ = manifest_->without;
     for (const BackupNode& node : manifest_->nodes) {
       directories_.push_back(
@@ -248,6 +282,7 @@ class RestoreWork {
   Status PlanCluster() {
     cluster_restore_.emplace(global_,
                              manifest_ ? manifest_->id : directories_.front().node.ToHex());
+    cluster_restore_->SetMembers(status_);
     SettingsScope scope{.bucket = run_.bucket,
                         .keep = run_.keep_settings,
                         .add = run_.add_settings,
@@ -264,6 +299,14 @@ class RestoreWork {
     // Settings are named in JSON, so a bucket with any other name has the defaults.
     scope.keep = scope.keep || !IsUtf8(scope.bucket);
     return cluster_restore_->Plan(settings, scope, is_origin_);
+  }
+
+  static std::string BucketInWords(const std::string& bucket) {
+    return bucket.empty() ? "every bucket without properties" : "bucket " + Quoted(bucket);
+  }
+
+  std::string RegionsInBackup(const std::string& bucket) const {
+    return "regions=" + run_.options.buckets_then.TextOf(bucket, "regions");
   }
 
   void SayList(std::string_view heading, const std::vector<std::string>& lines) const {
@@ -288,6 +331,19 @@ class RestoreWork {
           "WARNING: the backup restricts clients that do not log in as a user, and this cluster "
           "does not: anybody who can reach it can read the restored keys.");
     }
+    for (const std::string& bucket : plan.unrestricted) {
+      output_.Aside(fmt::format(
+          "WARNING: the backup restricts {} to {}. This cluster has no named regions, so all its "
+          "nodes may store those keys.",
+          BucketInWords(bucket), RegionsInBackup(bucket)));
+    }
+    for (const auto& [bucket, is_withheld] : plan.withheld) {
+      if (!is_withheld) continue;
+      output_.Aside(fmt::format(
+          "The backup restricts {} to {}, and this cluster would store it elsewhere, so its keys "
+          "are not restored. Restore them into a cluster that has one of those regions.",
+          BucketInWords(bucket), RegionsInBackup(bucket)));
+    }
     if (plan.can_add && !run_.keep_settings) {
       output_.Aside(fmt::format("To add what is only in the backup: {}",
                                 Again().Without("--plan").With("--add-settings").Text()));
@@ -298,6 +354,14 @@ class RestoreWork {
                           ExitCode::kInterrupted);
     }
     if (run_.plan) return ShowPlan();
+    if (run_.add_settings && !plan.readmitted.empty()) {
+      const std::string loss = fmt::format(
+          "This gives access to {}, with the passwords of the backup, although that access may "
+          "have been revoked on purpose.",
+          Listed(plan.readmitted));
+      if (const auto ended = ConfirmLosses(output_, run_.yes, {loss}, "--plan to preview"))
+        return ended;
+    }
     if (Status applied = cluster_restore_->ApplyBeforeKeys(); !applied) {
       return output_.Fail(
           {applied.error().code,
@@ -319,8 +383,8 @@ class RestoreWork {
     const std::string remedy =
         bucket.empty() ? "restore into a new cluster, or one bucket at a time with --bucket"
                        : fmt::format(
-                             "drop it ('eddyctl bucket drop --yes -- {}' deletes its keys) "
-                             "and restore again",
+                             "restore into a new cluster, or move the keys that it has here to "
+                             "another bucket first; 'eddyctl keys --bucket={}' lists them",
                              ShellQuoted(bucket));
     return output_.Fail(
         {Code::kConflict,
@@ -367,7 +431,7 @@ class RestoreWork {
       return output_.Fail({Code::kUnavailable, "interrupted: nothing was restored"},
                           ExitCode::kInterrupted);
     }
-    if (!loaded) return output_.Fail(loaded.error());
+    if (!loaded) return output_.FailOutsideCluster(loaded.error());
     const std::vector<BackupFlaw>& flaws = *loaded;
     if (flaws.empty()) return std::nullopt;
     for (const BackupFlaw& flaw : flaws) {
@@ -467,9 +531,11 @@ class RestoreWork {
   std::optional<BackupRecord> NextWanted() {
     while (!Interrupted()) {
       auto next = reader_->Next();
-      if (!next || run_.bucket.empty()) return next;
+      if (!next) return next;
       const auto named = storage::DecodeKey(next->key);
-      if (named && named->bucket == run_.bucket) return next;
+      if (!run_.bucket.empty() && (!named || named->bucket != run_.bucket)) continue;
+      if (!named || !cluster_restore_->plan().Withholds(named->bucket)) return next;
+      if (!named->IsChunk() && !next->record.IsTombstone()) ++withheld_;
     }
     return std::nullopt;
   }
@@ -486,7 +552,8 @@ class RestoreWork {
     ExitCode code = ExitCode::kOk;
     if (Interrupted()) {
       code = ExitCode::kInterrupted;
-    } else if (!complete_ || counts_.failed > 0 || !settings_left_ || LacksMachines()) {
+    } else if (!complete_ || counts_.failed > 0 || !settings_left_ || LacksMachines() ||
+               withheld_ > 0) {
       code = ExitCode::kPartial;
     } else if (reader_->flaw_count() > 0 || damaged_parts_ > 0) {
       code = ExitCode::kUnhealthy;
@@ -509,6 +576,7 @@ class RestoreWork {
                      {"deleted_since", counts_.deleted},
                      {"expired", counts_.expired},
                      {"failed", counts_.failed},
+                     {"withheld", withheld_},
                      {"settings_restored", cluster_restore_->plan().added},
                      {"settings_differ", cluster_restore_->plan().differences},
                      {"missing_nodes", missing_},
@@ -573,6 +641,7 @@ class RestoreWork {
     add(counts_.newer, "kept because they are newer");
     add(counts_.deleted, "deleted since the backup and not restored");
     add(counts_.tombstones, "deleted in the backup");
+    add(withheld_, "withheld because of their regions");
     add(counts_.expired, "skipped because they had expired");
     return text + fmt::format(", {} failed", FormatCount(counts_.failed));
   }
@@ -589,7 +658,10 @@ class RestoreWork {
   std::vector<CopiedDirectory> directories_;
   BucketSettings buckets_;            // as they were; of an old backup not known
   std::vector<std::string> missing_;  // members of which there is no directory
+  std::vector<FoundBackup> others_;   // the last of each other cluster, unless --backup chose
   StoredSettings stored_;
+  wire::NodeStatus status_;
+  uint64_t withheld_ = 0;   // keys
   bool is_origin_ = false;  // the cluster is the one that was backed up
   std::optional<ClusterRestore> cluster_restore_;
   Status settings_left_;        // why those that follow the keys are not restored
@@ -630,6 +702,7 @@ void AddRestoreCommand(Verb backup) {
       .Flag("--add-settings", &run->add_settings,
             "Add the backup's missing users and functions to a cluster that is in use")
       .Excludes(keep);
+  restore.Flag("--yes", &run->yes, "With --add-settings, do not ask before adding users");
   restore.Flag("--another-cluster", &run->another_cluster,
                "Allow restoring into a cluster with a different name");
   restore.Flag("--despite-damage", &run->despite_damage,

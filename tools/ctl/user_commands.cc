@@ -1,4 +1,5 @@
 // user list, set, drop: who may do what, for all nodes at once, in the words of Redis's ACL.
+#include <algorithm>
 #include <iostream>
 #include <memory>
 #include <sstream>
@@ -10,12 +11,17 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "base/figures.h"
 #include "base/table.h"
 #include "server/auth/acl/hashed/password.h"
 #include "server/auth/acl/hashed/typed_rules.h"
 #include "server/auth/acl/user.h"
 #include "tools/ctl/admin_json.h"
+#include "tools/ctl/bucket_usage.h"
+#include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
+#include "tools/ctl/confirm.h"
+#include "tools/ctl/session.h"
 #include "tools/ctl/settings_calls.h"
 
 namespace eddy::tools {
@@ -31,6 +37,7 @@ struct UserOptions {
   std::vector<std::string> rules;
   bool new_password = false;
   bool ask_password = false;
+  bool yes = false;
 };
 
 // Stored rules without their passwords, which the node may have hidden, and how many those are.
@@ -92,6 +99,41 @@ Result<access::User> UserBefore(const std::string& name, const SettingSeen& seen
   return access::User::Parse(rules);
 }
 
+bool NeedsNoPassword(const access::User& user) {
+  return user.on() && user.no_password() &&
+         !std::ranges::all_of(user.selectors(), &access::Selector::allows_no_command);
+}
+
+// Whether the change lets a client without any password do more than before.
+bool OpensAccess(const Json& settings, const access::User& before, const access::User& after,
+                 const std::vector<std::string>& rules) {
+  if (!NeedsNoPassword(after) || after == before) return false;
+  const std::string name(access::kDefaultUser);
+  const auto anonymous = UserBefore(name, FindSetting(settings, kUserPrefix + name));
+  if (anonymous && NeedsNoPassword(*anonymous) && anonymous->unlimited()) return false;
+  return !NeedsNoPassword(before) || std::ranges::any_of(rules, [](const std::string& rule) {
+    return rule.find_first_of("+~%&(") == 0 || LowerCase(rule).starts_with("all");
+  });
+}
+
+std::string SayOpening(const GlobalOptions& global, const std::string& name,
+                       const access::User& user) {
+  std::string text = fmt::format(
+      "Anybody who can reach the cluster can then act as user {} without a password: {}.",
+      Quoted(name), Shown(user.Stored()).first);
+  const auto status = AskStatus(global);
+  const auto terms = AskTerms(global);
+  if (!status || !terms) return text;
+  const auto usage = EstimateUsage(global, *status, terms->buckets);
+  if (!usage) return text;
+  BucketUsage all;
+  for (const auto& [bucket, held] : *usage) {
+    all.keys += held.keys;
+    all.bytes += held.bytes;
+  }
+  return text + fmt::format(" The cluster holds {}.", SayKeys(all.keys, all.bytes));
+}
+
 ExitCode SetUser(const GlobalOptions& global, const UserOptions& options) {
   const Output& output = global.output;
   const auto settings = AskSettings(global);
@@ -118,6 +160,11 @@ ExitCode SetUser(const GlobalOptions& global, const UserOptions& options) {
   const auto user =
       access::ApplyTypedRules(*before, std::vector<std::string_view>(rules.begin(), rules.end()));
   if (!user) return output.Fail(user.error());
+  if (!options.yes && OpensAccess(*settings, *before, *user, rules)) {
+    const auto ended = ConfirmLosses(output, false, {SayOpening(global, options.name, *user)},
+                                     "give the user a password with --new-password");
+    if (ended) return *ended;
+  }
   const auto version = ChangeSetting(global, setting, seen, user->Stored());
   if (!version) return output.Fail(version.error());
   const auto [shown, passwords] = Shown(user->Stored());
@@ -146,8 +193,7 @@ ExitCode DropUser(const GlobalOptions& global, const UserOptions& options) {
     return output.Fail(
         {Code::kInvalidArgument,
          "the user default cannot be dropped, because without its rules everybody could do "
-         "everything. To make every client log in: 'eddyctl user set default off'. To open the "
-         "cluster: 'eddyctl user set default reset on nopass allkeys allchannels allcommands'"});
+         "everything. To make every client log in: 'eddyctl user set default off'"});
   }
   const auto version = ChangeSetting(global, kUserPrefix + options.name, seen, Json());
   if (!version) return output.Fail(version.error());
@@ -176,6 +222,9 @@ void AddUserCommands(Verb app) {
       "'~@BUCKET/*' for the keys of another bucket");
   set.Flag("--new-password", &options->new_password, "Generate a password and print it once");
   set.Flag("--ask-password", &options->ask_password, "Read a password from standard input");
+  set.Flag("--yes", &options->yes,
+           "Do not ask for confirmation when clients without a password gain access");
+  set.TakeWordsWithDash();
   set.Does([options](const GlobalOptions& global) { return SetUser(global, *options); });
 
   const Verb drop = user.Add("drop", "Delete a user and close its connections");

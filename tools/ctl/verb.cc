@@ -4,6 +4,8 @@
 #include <cstdlib>
 #include <map>
 #include <optional>
+#include <set>
+#include <span>
 #include <type_traits>
 #include <utility>
 
@@ -77,10 +79,66 @@ CLI::Validator Silent(std::function<std::string(const std::string&)> wrong) {
   return CLI::Validator([wrong = std::move(wrong)](std::string& text) { return wrong(text); }, "");
 }
 
+// Put before a word that CLI11 must not read as an option. No argument can contain it.
+constexpr char kLiteralMark = '\0';
+
+void RemoveLiteralMark(std::string* word) {
+  if (word->starts_with(kLiteralMark)) word->erase(0, 1);
+}
+
+const CLI::Option* FindOptionOf(const CLI::App* verb, const std::string& name) {
+  for (; verb != nullptr; verb = verb->get_parent()) {
+    if (const CLI::Option* option = verb->get_option_no_throw(name)) return option;
+  }
+  return nullptr;
+}
+
+// Marks the words behind "--", which CLI11 would offer to the parent verb once the required
+// arguments are there, and the dashed arguments of `dash_verbs`.
+std::vector<std::string> MarkLiterals(const CLI::App* verb, std::span<const char* const> given,
+                                      const std::set<const CLI::App*>& dash_verbs) {
+  std::vector<std::string> words;
+  bool behind_dashes = false;
+  bool is_value = false;
+  for (const char* const text : given) {
+    const std::string word = text;
+    bool is_literal = behind_dashes;
+    if (behind_dashes || std::exchange(is_value, false)) {
+      // It is no option and no verb.
+    } else if (word == "--") {
+      behind_dashes = true;
+      continue;
+    } else if (word.size() > 1 && word.starts_with('-')) {
+      const CLI::Option* const option = FindOptionOf(verb, word);
+      is_value = option != nullptr && option->get_items_expected_max() > 0;
+      is_literal = option == nullptr && dash_verbs.contains(verb) && word[1] != '-' &&
+                   word != "-ojson" && word != "-otable";
+    } else {
+      for (const CLI::App* part : verb->get_subcommands(nullptr)) {
+        if (part->check_name(word)) verb = part;
+      }
+    }
+    words.push_back(is_literal ? kLiteralMark + word : word);
+  }
+  return words;
+}
+
+// Why help is not what was meant, although CLI11 has seen -h; empty if it is. Help exits with 0, so
+// a script would believe that its command was carried out.
+std::string WhyNoHelp(const std::vector<std::string>& words, bool has_arguments) {
+  if (std::ranges::count(words, "--help") > 0) return {};
+  if (std::ranges::count(words, "-h") == 0) {
+    return "unknown option that begins with -h (a value that begins with - goes after --)";
+  }
+  if (!has_arguments) return {};
+  return "nothing was done: -h shows the help, and takes no arguments; a host goes after --node";
+}
+
 }  // namespace
 
 struct Verb::Commands {
   std::map<const CLI::App*, Command> of;
+  std::set<const CLI::App*> dash_verbs;
 };
 
 // --- Option
@@ -146,6 +204,8 @@ Verb Verb::Add(const std::string& name, const std::string& about) const {
 void Verb::Alias(const std::string& name) const { app_->alias(name); }
 
 void Verb::RequirePart() const { app_->require_subcommand(1); }
+
+void Verb::TakeWordsWithDash() const { commands_->dash_verbs.insert(app_); }
 
 template <class T>
 Option Verb::Take(const std::string& names, T* into, const std::string& about) const {
@@ -228,6 +288,15 @@ CommandLine::Reading CommandLine::Read(int argc, const char* const* argv,
   // What nobody takes is left for whoever explains it.
   const std::function<void(CLI::App*)> prepare = [&](CLI::App* app) {
     app->allow_extras();
+    for (CLI::Option* option : app->get_options()) {
+      if (option->get_items_expected_max() == 0) continue;
+      option->transform(CLI::Validator(
+          [](std::string& word) {
+            RemoveLiteralMark(&word);
+            return std::string();
+          },
+          ""));
+    }
     for (CLI::App* part : app->get_subcommands(nullptr)) {
       part->fallthrough()->footer(verb_footer);
       prepare(part);
@@ -235,19 +304,30 @@ CommandLine::Reading CommandLine::Read(int argc, const char* const* argv,
   };
   prepare(app_.get());
   Reading reading;
+  const std::vector<std::string> words = MarkLiterals(
+      app_.get(), std::span(argv, static_cast<size_t>(argc)).subspan(1), commands_->dash_verbs);
   try {
-    app_->parse(argc, argv);
+    app_->parse(std::vector<std::string>(words.rbegin(), words.rend()));
   } catch (const CLI::CallForHelp&) {
     reading.asks_for_help = true;
   } catch (const CLI::ParseError& error) {
     reading.wrong = error.what();
   }
+  bool has_arguments = false;
   for (auto verbs = app_->get_subcommands(); !verbs.empty();
        verbs = verbs.front()->get_subcommands()) {
     reading.verb.push_back(verbs.front()->get_name());
+    for (const CLI::Option* option : verbs.front()->get_options()) {
+      has_arguments = has_arguments || (option->get_positional() && option->count() > 0);
+    }
   }
   reading.extras = app_->remaining(true);
-  std::erase(reading.extras, "--");
+  for (std::string& word : reading.extras) RemoveLiteralMark(&word);
+  if (reading.asks_for_help) {
+    reading.wrong = WhyNoHelp(words, has_arguments || !reading.extras.empty());
+    reading.asks_for_help = reading.wrong.empty();
+    reading.extras.clear();
+  }
   return reading;
 }
 

@@ -70,6 +70,9 @@ class Verb {
   void Alias(const std::string& name) const;
   // It does nothing by itself, but one of its parts must be named.
   void RequirePart() const;
+  // A word with one leading dash, such as the ACL rule -hdel, is an argument unless it is exactly
+  // one of the short options.
+  void TakeWordsWithDash() const;
 
   // Names are such as "-n,--count", or "FILE" for a word at its place. `*into` is what holds when
   // nothing is given. For strings, whole numbers, and vectors and optionals of these.

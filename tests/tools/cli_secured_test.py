@@ -1,0 +1,68 @@
+"""Every eddyctl command that talks to a node works on a cluster that requires TLS and a login."""
+
+import json
+import os
+import subprocess
+import unittest
+
+from cli_case import EDDYCTL, OK, REFUSED, Cluster, daemon_environment, wait_until
+
+BENCH = "bench --keys 50 --duration 100ms --warm-up 10ms --connections 4 --depth 4 --json --value-bytes 100,200000"
+
+
+class SecuredTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cluster = cls.enterClassContext(Cluster(1, flags=("--durability", "os"), start=False))
+        (node,) = cluster.nodes
+        cls.folder = cluster.folder
+        cls.anonymous = {"EDDY_NODE": node.address}
+        for words in ("ca --of test", f"node n1 --of test --host {node.address}", "client admin"):
+            cls.run_ctl("cert " + words, {}).check_returncode()
+        cls.anonymous["EDDY_CA"] = os.path.join(cls.folder, "ca.crt")
+        node.environment = {"EDDY_TLS_CLIENTS": "require", "EDDY_TLS_AUTHORITY": cls.anonymous["EDDY_CA"],
+                            "EDDY_TLS_CERTIFICATE": f"{cls.folder}/n1.crt", "EDDY_TLS_KEY": f"{cls.folder}/n1.key"}
+        node.start()
+        wait_until(lambda: cls.run_ctl("health", {}).returncode == OK, "the node to be ready")
+        cls.admin, cls.reader = (
+            {"EDDY_USER": name, "EDDY_PASSWORD": json.loads(cls.run_ctl(f"user set {name} {rules} --new-password --json", {}).stdout)[
+                "password"]} for name, rules in (("admin", "on allkeys allchannels allcommands"), ("reader", "on allkeys +@read")))
+        cls.run_ctl("user set default off", cls.admin).check_returncode()
+
+    @classmethod
+    def run_ctl(cls, command, login, stdin=b""):
+        return subprocess.run([EDDYCTL, *command.split()], input=stdin, capture_output=True, timeout=120, cwd=cls.folder,
+                              env=daemon_environment(**cls.anonymous, **login))
+
+    def done(self, command, login, stdin=b""):
+        ended = self.run_ctl(command, login, stdin)
+        self.assertEqual(ended.returncode, OK, ended)
+        return ended.stdout
+
+    def test_every_command_uses_the_login(self):
+        for command in ("put k v", "get k", "keys", "ring k", "explain k", "trace k", "status", "members", "region list", "transfers",
+                        "top --count 1", "slow", "bucket create bank consistency=linearizable", "txn --bucket bank --put a=1",
+                        "bucket set default bytes_max=2MB", "bucket list --usage", "bucket drop bank --yes", "settings diff", "history",
+                        "user list", "config effective", "log-level", "repair --all --wait", "compact status", "hints", "tasks",
+                        "siblings top", "cluster plan", "cluster wait", "backup create backups", "backup restore backups",
+                        "debug bundle"):
+            self.done(command, self.admin)
+        self.done("import - --into copy", self.admin, self.done("export", self.admin))
+        self.assertEqual(self.done("get k --bucket copy", self.admin), b"v")
+
+    def test_bench_logs_in_with_a_password_or_a_certificate(self):
+        for login in (self.admin, {"EDDY_CERT": "admin.crt"}):
+            rows = json.loads(self.done(BENCH, login))["rows"]
+            self.assertEqual({row["door"] for row in rows}, {"native", "resp"})
+            for row in rows:
+                self.assertFalse(row["errors"], row)
+
+    def test_bench_ends_at_a_refusal(self):
+        for login in ({}, self.reader, {**self.admin, "EDDY_PASSWORD": "wrong"}):
+            for door in ("native", "resp"):
+                ended = self.run_ctl(f"{BENCH} --door {door}", login)
+                self.assertEqual(ended.returncode, REFUSED, ended)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)

@@ -1,0 +1,99 @@
+#include "tools/ctl/bucket_losses.h"
+
+#include <algorithm>
+#include <cmath>
+
+#include <fmt/format.h>
+
+#include "base/figures.h"
+#include "tools/ctl/size_text.h"
+
+namespace eddy::tools {
+
+namespace {
+
+// The losses of one bucket that has keys.
+class BucketLosses {
+ public:
+  BucketLosses(const BucketChange& change, std::vector<std::string>* losses)
+      : before_(change.before), after_(change.after), regions_(change.regions), losses_(*losses) {}
+
+  void Add(const std::string& bucket, const BucketUsage& usage) {
+    AddEviction(bucket, usage);
+    if (usage.siblings > 0 && !before_.LastWriterWins(bucket) && after_.LastWriterWins(bucket)) {
+      losses_.push_back(fmt::format(
+          "Bucket {} holds {}, {} of them with siblings: conflict=lww discards all but the latest "
+          "value of each.",
+          Quoted(bucket), SayKeys(usage.keys, usage.bytes), FormatCount(usage.siblings)));
+    }
+    if (after_.NumberOf(bucket, "n") < before_.NumberOf(bucket, "n")) {
+      losses_.push_back(fmt::format("Bucket {} holds {}: n={} deletes some of their {} replicas.",
+                                    Quoted(bucket), SayKeys(usage.keys, usage.bytes),
+                                    after_.NumberOf(bucket, "n"), before_.NumberOf(bucket, "n")));
+    }
+    for (const std::string& region : regions_) {
+      const uint64_t was = ReplicasIn(before_, bucket, region);
+      const uint64_t is = ReplicasIn(after_, bucket, region);
+      if ((was == 0) == (is == 0)) continue;
+      losses_.push_back(fmt::format("Bucket {} holds {}: they are {} region {}{}.", Quoted(bucket),
+                                    SayKeys(usage.keys, usage.bytes),
+                                    is == 0 ? "deleted from" : "copied to", region,
+                                    is == 0 ? "" : ", which may not store them now"));
+    }
+  }
+
+ private:
+  void AddEviction(const std::string& bucket, const BucketUsage& usage) {
+    const uint64_t was = ParseTypedSize(before_.TextOf(bucket, "bytes_max")).value_or(0);
+    const uint64_t limit = ParseTypedSize(after_.TextOf(bucket, "bytes_max")).value_or(0);
+    if (limit == 0 || (was != 0 && limit >= was) || usage.stored_bytes <= limit) return;
+    const uint64_t excess = usage.stored_bytes - limit;
+    const double share = static_cast<double>(excess) / static_cast<double>(usage.stored_bytes);
+    const auto keys = static_cast<uint64_t>(std::ceil(share * static_cast<double>(usage.keys)));
+    losses_.push_back(fmt::format("Bucket {} holds {}: a limit of {} deletes about {} at once.",
+                                  Quoted(bucket), SayKeys(usage.keys, usage.stored_bytes),
+                                  FormatBytes(limit), SayKeys(keys, excess)));
+  }
+
+  uint64_t ReplicasIn(const BucketSettings& settings, const std::string& bucket,
+                      const std::string& region) const {
+    const auto shares = settings.RegionsOf(bucket);
+    if (shares.empty()) {
+      const bool is_stored = !settings.Linearizable(bucket) || region == regions_.front();
+      return is_stored ? settings.NumberOf(bucket, "n") : 0;
+    }
+    const auto share = std::ranges::find(shares, region, &BucketSettings::RegionShare::region);
+    return share == shares.end() ? 0 : share->n;
+  }
+
+  const BucketSettings before_;
+  const BucketSettings after_;
+  const std::vector<std::string>& regions_;
+  std::vector<std::string>& losses_;
+};
+
+}  // namespace
+
+std::string SayKeys(uint64_t keys, uint64_t bytes) {
+  return fmt::format("{} key{} ({})", FormatCount(keys), keys == 1 ? "" : "s", FormatBytes(bytes));
+}
+
+std::vector<std::string> LossesOf(const BucketChange& change, const UsageByBucket& usage) {
+  std::vector<std::string> losses;
+  BucketLosses finder(change, &losses);
+  for (const auto& [bucket, held] : usage) {
+    if (held.keys > 0) finder.Add(bucket, held);
+  }
+  return losses;
+}
+
+bool MayLoseData(const BucketChange& change) {
+  constexpr BucketUsage kWorst{.keys = 1, .bytes = 1, .stored_bytes = UINT64_MAX, .siblings = 1};
+  UsageByBucket usage = {{"", kWorst}, {"redis", kWorst}};
+  for (const auto* buckets : {&change.before, &change.after}) {
+    for (const auto& [bucket, properties] : *buckets) usage.emplace(bucket, kWorst);
+  }
+  return !LossesOf(change, usage).empty();
+}
+
+}  // namespace eddy::tools

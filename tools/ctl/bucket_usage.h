@@ -1,0 +1,29 @@
+// Counts the keys and bytes of every bucket. Each function reads all records, and blocks until it
+// has. One thread.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <string>
+
+#include "base/status.h"
+#include "tools/backup/bucket_settings.h"
+#include "tools/ctl/bucket_losses.h"
+#include "tools/ctl/command.h"
+#include "wire/hello.h"
+
+namespace eddy::tools {
+
+// By the name that people use for a region, its members that hold data.
+std::map<std::string, size_t> DataMembersByRegion(const wire::NodeStatus& status);
+
+// Reads each key with its quorum, so every member must answer.
+[[nodiscard]] Result<UsageByBucket> CountUsage(const GlobalOptions& global);
+
+// Has each member count its own records, which is much faster. While a member is down or data is
+// moving, the result is an estimate. Falls back to CountUsage if no member can count.
+[[nodiscard]] Result<UsageByBucket> EstimateUsage(const GlobalOptions& global,
+                                                  const wire::NodeStatus& status,
+                                                  const BucketSettings& buckets);
+
+}  // namespace eddy::tools
