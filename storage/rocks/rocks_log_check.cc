@@ -31,6 +31,7 @@ struct Hole {
   uint64_t last_before = 0;             // the last row before it
   std::optional<uint64_t> first_after;  // the first behind it, in this log or a later one
   bool to_the_end = false;              // of its log
+  bool may_be_padding = false;          // it is all zeros, to the end
 };
 
 // Finds the holes of all logs, told in their order.
@@ -58,13 +59,14 @@ class HoleFinder {
       at += bytes;
     }
     if (!file.eof()) return Fail(Code::kIo, fmt::format("cannot read {}", log.string()));
-    if ((bad_ || batch_) && !zeros) {
+    if ((bad_ || batch_) && at > sound_up_to_) {
       holes_.push_back({.log = log_,
                         .begin = sound_up_to_,
                         .end = at,
                         .last_before = last_row_,
                         .first_after = {},
-                        .to_the_end = true});
+                        .to_the_end = true,
+                        .may_be_padding = zeros});
     }
     ++log_;
     return {};
@@ -227,18 +229,24 @@ Result<LogFindings> LookAtLogs(const std::string& directory) {
   LogFindings findings;
   for (const Hole& hole : finder.holes()) {
     const fs::path& log = (*logs)[hole.log];
-    Result<std::string> bytes = ReadBytes(log, hole.begin, hole.end);
+    const uint64_t next = hole.last_before + 1;
+    const bool was_synced = synced ? *synced >= next : hole.first_after.has_value();
+    const bool missing = hole.first_after != next;
+    // Without any row before the zeros, only the tables can tell whether a synced one is missing.
+    const bool just_ends = !hole.first_after && (!was_synced || hole.last_before == 0);
+    if (hole.may_be_padding && (!missing || just_ends)) continue;
+    Result<std::string> bytes =
+        hole.may_be_padding ? std::string() : ReadBytes(log, hole.begin, hole.end);
     if (!bytes.has_value()) return std::unexpected(bytes.error());
     const size_t in_block = hole.begin % kLogBlockBytes;
-    if (auto mended = MendBatches(*std::move(bytes), in_block, hole.to_the_end)) {
+    if (auto mended = hole.may_be_padding
+                          ? std::nullopt
+                          : MendBatches(*std::move(bytes), in_block, hole.to_the_end)) {
       findings.rotted = true;
       findings.doubtful.merge(mended->doubtful);
       findings.changes.push_back({log, hole.begin, std::move(mended->bytes)});
       continue;
     }
-    const uint64_t next = hole.last_before + 1;
-    const bool was_synced = synced ? *synced >= next : hole.first_after.has_value();
-    const bool missing = hole.first_after != next;
     if (missing && !was_synced) {
       // The end of what there is, here and in all later logs.
       findings.changes.push_back({log, hole.begin, std::nullopt});

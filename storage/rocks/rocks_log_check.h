@@ -7,6 +7,9 @@
 //               what was on its way in any order, and what lies before the first gap is kept;
 //   filled      where it was synced, and so has rotted: what follows is sound and goes on, but what
 //               was lost could be anywhere, so all is damaged (storage/damage.h).
+//
+// Zeros at the end of a log are a hole too, rather than padding (rocks_log_padding.h), if the next
+// row is in no log although it was synced or later rows follow.
 #pragma once
 
 #include <cstdint>

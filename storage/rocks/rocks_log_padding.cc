@@ -129,6 +129,11 @@ class LogPaddingFileSystem final : public rocksdb::FileSystemWrapper {
     *file = std::make_unique<PaddedLog>(std::move(*file), padding);
     const std::scoped_lock lock(mutex_);
     std::erase_if(logs_, [](const auto& log) { return log.second.expired(); });
+    // Unlogged writes leave gaps between the rows of two logs. Behind zeros, such a gap would look
+    // like lost records (storage/rocks/rocks_log_check.h).
+    for (const auto& [name, log] : logs_) {
+      if (const auto older = log.lock()) older->Remove().PermitUncheckedError();
+    }
     logs_[path] = padding;
     return status;
   }

@@ -2,8 +2,8 @@
 // also write the file system's metadata, so the log is padded with zeros that later records
 // overwrite (docs/internals/decisions/group-commit.md). RocksDB's recovery skips zeros.
 //
-// Padding writes each byte twice, so a log is padded only while its syncs are small. Checkpoints
-// get no padding from an open log. Any thread.
+// Padding writes each byte twice, so a log is padded only while its syncs are small. A log loses
+// its padding when the next one begins, and checkpoints get none from an open log. Any thread.
 #pragma once
 
 #include <memory>

@@ -201,13 +201,14 @@ class TokenMemtable final : public rocksdb::MemTableRep {
 
 TokenMemtable::Place TokenMemtable::Find(uint64_t token) const {
   std::array<Ways, kLevels> path;
+  const auto table_at = [&](int at) -> Ways& { return path[static_cast<size_t>(at)]; };
   int level = 0;
   path[0] = root_;
   for (;;) {
-    std::atomic<Way>* way = &path[level][IndexAt(level, token)];
+    std::atomic<Way>* way = &table_at(level)[IndexAt(level, token)];
     const Way to = way->load(std::memory_order_acquire);
     if (Ways table = to.table(); table != nullptr) {
-      path[++level] = table;
+      table_at(++level) = table;
       continue;
     }
     if (to) return {way, level, to.row()};
@@ -215,7 +216,7 @@ TokenMemtable::Place TokenMemtable::Find(uint64_t token) const {
     // Nothing is there, so what comes next is behind one of the next ways.
     for (; level >= 0; --level) {
       for (size_t i = IndexAt(level, token) + 1; i < WaysAt(level); ++i) {
-        Way next = path[level][i].load(std::memory_order_acquire);
+        Way next = table_at(level)[i].load(std::memory_order_acquire);
         if (!next) continue;
         while (Ways table = next.table()) {
           do {

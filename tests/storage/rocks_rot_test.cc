@@ -19,6 +19,7 @@
 #include "storage/record_codec.h"
 #include "storage/rocks/rocks_engine.h"
 #include "storage/rocks/rocks_log_check.h"
+#include "storage/rocks/rocks_log_format.h"
 #include "storage/rocks/rocks_salvage.h"
 #include "tests/storage/data_files.h"
 #include "tests/storage/temp_dir.h"
@@ -415,6 +416,59 @@ TEST(Rot, InALogThatIsNotTheNewestKeepsNobodyFromOpening) {
       fs::remove_all(copy);
     }
   }
+}
+
+// Rows in several logs. The memtable of the meta rows keeps the older ones from going.
+class OlderLogTest : public testing::Test {
+ protected:
+  void WriteLogs(bool with_unlogged) {
+    const auto engine = OpenRocks(directory_ / "live", FileSizes());
+    ASSERT_TRUE(engine->Write({{Space::kMeta, "me", "n1"}}, Logging::kLogged).has_value());
+    for (int i = 0; i < 6000; ++i) {
+      rows_.Write(engine.get(), i, i + 1, 2000);
+      // Small syncs make the logs padded.
+      ASSERT_TRUE(i % 25 != 0 || engine->Sync().has_value());
+      ASSERT_TRUE(!with_unlogged || engine->Write({{Space::kMeta, "x", "y"}}, Logging::kUnlogged));
+    }
+    ASSERT_TRUE(engine->Sync().has_value());
+    WaitUntilIdle(engine.get());
+    CopyFiles(directory_ / "live", killed_);
+    const std::vector<fs::path> logs = FilesEndingWith(killed_, ".log");
+    ASSERT_GT(logs.size(), 1u);
+    older_ = logs.front();
+  }
+
+  TempDir directory_;
+  const fs::path killed_ = directory_ / "killed";
+  fs::path older_;
+  Rows rows_;
+};
+
+TEST_F(OlderLogTest, RecordsThatHaveTurnedIntoZerosAreDamage) {
+  ASSERT_NO_FATAL_FAILURE(WriteLogs(/*with_unlogged=*/false));
+  std::string header(kLogHeaderBytes, '\0');
+  std::ifstream(older_, std::ios::binary).read(header.data(), std::ssize(header));
+  for (const uint64_t from : {uint64_t{kLogHeaderBytes + FragmentLength(header)}, uint64_t{0}}) {
+    SCOPED_TRACE(from);
+    const fs::path copy = directory_ / std::to_string(from);
+    CopyFiles(killed_, copy);
+    Overwrite(copy / older_.filename(), from, fs::file_size(older_) - from);
+    EXPECT_EQ(LogsHaveRotted(copy), true);
+    const auto engine = OpenRocks(copy, FileSizes());
+    ASSERT_NE(engine, nullptr);
+    EXPECT_EQ(rows_.Check(engine.get()).damaged, kAllRanges);
+  }
+}
+
+TEST_F(OlderLogTest, PaddingIsNoDamage) {
+  ASSERT_NO_FATAL_FAILURE(WriteLogs(/*with_unlogged=*/false));
+  Overwrite(older_, fs::file_size(older_), kLogBlockBytes);
+  EXPECT_EQ(LogsHaveRotted(killed_), false);
+}
+
+TEST_F(OlderLogTest, UnloggedWritesBetweenTwoLogsAreNoDamage) {
+  ASSERT_NO_FATAL_FAILURE(WriteLogs(/*with_unlogged=*/true));
+  EXPECT_EQ(LogsHaveRotted(killed_), false);
 }
 
 // Tables keep their levels, so that nothing has to be compacted before writes go on.
