@@ -25,6 +25,15 @@ constexpr auto kEmptyCategories = std::to_array<std::string_view>(
 constexpr auto kAliases = std::to_array<std::pair<std::string_view, std::string_view>>(
     {{"allcommands", "+@all"}, {"nocommands", "-@all"}, {"allkeys", "~*"}, {"allchannels", "&*"}});
 
+// "redis", and "redis:0" to "redis:15". Other names that begin so are ordinary buckets.
+bool IsRedisDatabase(std::string_view bucket) {
+  static constexpr auto kNumbers = std::to_array<std::string_view>(
+      {"0", "1", "2", "3", "4", "5", "6", "7", "8", "9", "10", "11", "12", "13", "14", "15"});
+  return bucket == kRedisBucket ||
+         (bucket.starts_with(kRedisDatabasePrefix) &&
+          std::ranges::count(kNumbers, bucket.substr(kRedisDatabasePrefix.size())) > 0);
+}
+
 std::string_view WithoutAlias(std::string_view word) {
   for (const auto& [alias, rule] : kAliases) {
     if (WordIs(word, alias)) return rule;
@@ -218,7 +227,7 @@ bool Selector::CommandRule::Matches(const Command& command) const {
 
 bool Selector::KeyRule::MatchesBucket(std::string_view name) const {
   // As in Redis, a pattern applies to every database.
-  if (bucket == kRedisBucket) return name == kRedisBucket || name.starts_with(kRedisDatabasePrefix);
+  if (bucket == kRedisBucket) return IsRedisDatabase(name);
   return bucket == "*" || (!name.empty() && GlobMatches(bucket, name));
 }
 

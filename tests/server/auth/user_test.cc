@@ -45,6 +45,12 @@ TEST(User, KeysAreOfTheRedisBucketUnlessTheySayOtherwise) {
   const User user = Of("~cart:* %R~price:* ~@shop/* ~@log-*/today");
   EXPECT_TRUE(user.MayUse({"redis", "cart:7", Touch::kBoth}));
   EXPECT_FALSE(user.MayUse({"shop2", "cart:7", Touch::kReads}));
+  for (const char* database : {"redis:0", "redis:15"}) {
+    EXPECT_TRUE(user.MayUse({database, "cart:7", Touch::kBoth})) << database;
+  }
+  for (const char* bucket : {"redis:archive", "redis:", "redis:16", "redis:01", "redis:1x"}) {
+    EXPECT_FALSE(user.MayUse({bucket, "cart:7", Touch::kReads})) << bucket;
+  }
   EXPECT_TRUE(user.MayUse({"redis", "price:7", Touch::kReads}));
   EXPECT_FALSE(user.MayUse({"redis", "price:7", Touch::kBoth}));
   EXPECT_TRUE(user.MayUse({"shop", "anything", Touch::kWrites}));
