@@ -100,7 +100,12 @@ bool TransactionOp::Lead(TransactionOp* follower) {
   followers_bytes_ = bytes;
   follower->grouping_ = Grouping::kFollows;
   for (const Key& key : follower->keys_) {
-    if (places_.try_emplace(key.name, keys_.size()).second) keys_.push_back(key);
+    const auto [place, is_new] = places_.try_emplace(key.name, keys_.size());
+    if (is_new) {
+      keys_.push_back(key);
+    } else {
+      ++keys_[place->second].programs;
+    }
   }
   return true;
 }
@@ -108,6 +113,13 @@ bool TransactionOp::Lead(TransactionOp* follower) {
 std::vector<TransactionOp::Follower> TransactionOp::DropFollowers() {
   for (; keys_.size() > own_keys_; keys_.pop_back()) places_.erase(keys_.back().name);
   return std::exchange(followers_, {});
+}
+
+std::vector<TransactionOp::Follower> TransactionOp::DropFollowersAfter(size_t count) {
+  const auto first = followers_.begin() + static_cast<std::ptrdiff_t>(count);
+  std::vector<Follower> dropped(first, followers_.end());
+  followers_.erase(first, followers_.end());
+  return dropped;
 }
 
 std::vector<storage::HoldWords::Command> TransactionOp::Commands() const {
@@ -139,7 +151,7 @@ void TransactionOp::Begin(std::string record, WallTime now) {
   seen_bytes_ = 0;
   made_ = asked_verdict_ = Step::kIdle;
   beats_ = 0;
-  beat_open_ = conflict_ = may_be_committed_ = false;
+  beat_open_ = conflict_ = common_conflict_ = may_be_committed_ = false;
   refused_.reset();
   reply_.reset();
   again_at_.reset();
@@ -305,7 +317,10 @@ void TransactionOp::Answered(MonotonicTime now, const Ask& ask, wire::ClientRepl
   if (ask.about == Ask::kRecord) {
     AnsweredByRecord(now, std::move(reply));
   } else {
+    const bool had_conflict = std::exchange(conflict_, false);
     AnsweredByKey(now, ask.about, std::move(reply));
+    common_conflict_ |= conflict_ && keys_[ask.about].programs > followers_.size();
+    conflict_ |= had_conflict;
   }
 }
 

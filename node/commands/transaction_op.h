@@ -62,6 +62,7 @@ class TransactionOp {
     std::optional<KeyTrial> trial = {};
     std::string version = {};  // storage::VersionAt, of `record` as it was seen
     bool is_copied = false;    // `record` has been asked for with all elements
+    size_t programs = 1;       // of the group that name it
   };
   struct Follower {
     uint64_t id = 0;
@@ -107,9 +108,13 @@ class TransactionOp {
   bool Lead(TransactionOp* follower);
   std::span<Follower> followers() { return followers_; }
   bool follows() const { return grouping_ == Grouping::kFollows; }
+  // Whether this try has met a conflict on a key that all programs of the group name.
+  bool has_common_conflict() const { return common_conflict_; }
   // After a try that has written nothing: gives up its followers and their keys. Each of them is
   // then to be told to StopFollowing.
   std::vector<Follower> DropFollowers();
+  // While it runs: likewise for those after the first `count`. Their keys stay, and are only read.
+  std::vector<Follower> DropFollowersAfter(size_t count);
   void StopFollowing(bool may_regroup) {
     grouping_ = may_regroup ? Grouping::kOpen : Grouping::kAlone;
   }
@@ -203,8 +208,9 @@ class TransactionOp {
   uint64_t beats_ = 0;
   bool beat_open_ = false;
   MonotonicTime beat_at_;
-  MonotonicTime ask_at_;          // nothing before
-  bool conflict_ = false;         // others were in the way
+  MonotonicTime ask_at_;   // nothing before
+  bool conflict_ = false;  // others were in the way
+  bool common_conflict_ = false;
   std::optional<Error> refused_;  // nothing was done, and another try would be no better
   bool may_be_committed_ = false;
   std::optional<wire::ClientReply> recorded_;  // an earlier try of the command has ended so

@@ -22,6 +22,10 @@ namespace {
 // So long a key is held before another owner than its first one looks after it: most are let go by
 // then, and the others are met by whoever needs them.
 constexpr Duration kRestsFor = std::chrono::seconds(2);
+// Of the name of a record, which begins with a time and its coordinator's life.
+constexpr size_t kTimeDigits = 16;
+// Leaves time to a coordinator that lives, and only has no link to this node.
+constexpr Duration kOrphanPatience = FinishOp::kPatience / 10;
 constexpr size_t kRestingMax = 64 * 1024;
 // Of one group. Its programs may run several times, and the node does nothing else meanwhile.
 constexpr size_t kFollowersMax = 63;
@@ -173,7 +177,6 @@ Status Transactions::AddKey(TransactionOp& transaction, std::string_view name) c
 }
 
 void Transactions::Try(OpContext& context, TransactionOp& transaction) {
-  constexpr size_t kTimeDigits = 16;
   // Each try keeps the time of the first, so one that has tried for long waits for few others.
   const std::string time = transaction.record().empty()
                                ? fmt::format("{:016x}", context.clock.Tick(context.now.wall).value)
@@ -256,8 +259,12 @@ bool Transactions::RunFollowers(TransactionOp& transaction, const ProgramOutput&
                                 types::Overlay* overlay) {
   Duration took = own.took;
   size_t reply_bytes = own.reply.size();
+  size_t ran = 0;
   for (TransactionOp::Follower& follower : transaction.followers()) {
-    if (took > kFollowersTimeMax || reply_bytes > kFollowersReplyBytesMax) return false;
+    // The rest form the next group. A busy machine makes even short programs take long, and
+    // a commit for each of them would make it busier.
+    if (took > kFollowersTimeMax || reply_bytes > kFollowersReplyBytesMax) break;
+    ++ran;
     overlay->set_seed(Hash64(transaction.record(), follower.id));
     follower.output =
         executor_.programs().runner()({.program = running_.Find(follower.id)->program(),
@@ -267,6 +274,9 @@ bool Transactions::RunFollowers(TransactionOp& transaction, const ProgramOutput&
     if (overlay->taken_back()) return false;
     took += follower.output.took;
     reply_bytes += follower.output.reply.size();
+  }
+  for (const TransactionOp::Follower& follower : transaction.DropFollowersAfter(ran)) {
+    running_.Find(follower.id)->StopFollowing(/*may_regroup=*/true);
   }
   return true;
 }
@@ -282,8 +292,11 @@ void Transactions::End(OpContext& context, TransactionOp& transaction) {
   }
   const std::optional<wire::ClientReply>& reply = transaction.reply();
   const bool has_failed = !reply || (reply->error && reply->error->code != Code::kUnknownOutcome);
-  const bool splits = has_failed && !transaction.followers().empty();
-  if (splits || !has_failed) lines_.NoteProgress(now, transaction.id());
+  const bool is_group = !transaction.followers().empty();
+  // Each program would meet that conflict alone too. Against a busy rival, such as a leader that has
+  // returned, the line would then advance by one program with each try that it wins.
+  const bool splits = has_failed && is_group && (reply || !transaction.has_common_conflict());
+  if (is_group || !has_failed) lines_.NoteProgress(now, transaction.id());
   if (splits) {
     // An error may be due to only one of the programs, so each gets a try of its own. After a mere
     // conflict only the first goes alone, or the line could not catch up.
@@ -378,6 +391,7 @@ void Transactions::GoOnToFinish(OpContext& context, uint64_t id) {
   if (!finish.ended()) return;
   for (const std::string& key : finish.keys()) executor_.Resume(context, key);
   finishers_.erase(finish.record());
+  met_at_.erase(id);
   finishing_.Erase(id);
 }
 
@@ -385,6 +399,33 @@ void Transactions::Meet(OpContext& context, const std::string& key, std::string_
   const auto known = finishers_.find(holder);
   if (known != finishers_.end()) return finishing_.Find(known->second)->Meet(key);
   Finish(context, FinishOp(context.now.monotonic, std::string(holder), key));
+  if (const auto begun = finishers_.find(holder); begun != finishers_.end()) {
+    met_at_.emplace(begun->second, context.now.monotonic);
+  }
+}
+
+bool Transactions::IsOrphan(const OpContext& context, std::string_view record) const {
+  const auto may_have_begun = [&](uint64_t life) {
+    return life == 0 || record.substr(std::min(kTimeDigits, record.size()))
+                            .starts_with(fmt::format("-{:016x}-", life));
+  };
+  return !may_have_begun(node_.lease.lease().boot) &&
+         std::ranges::none_of(node_.topology.others(), [&](PeerIndex peer) {
+           return (context.peers.Reachable(peer) || context.peers.ConnectedButLeft(peer)) &&
+                  may_have_begun(context.router.leadership().LifeOf(peer));
+         });
+}
+
+// Waiting for a dead coordinator as for a slow one would take half of the deadline of every command
+// that needs its keys. An abort is always safe, because the record decides between it and a commit.
+void Transactions::AbortOrphans(OpContext& context) {
+  const MonotonicTime now = context.now.monotonic;
+  for (const auto& [id, met_at] : met_at_) {
+    FinishOp& finish = *finishing_.Find(id);
+    if (now >= met_at + kOrphanPatience && IsOrphan(context, finish.record())) {
+      finish.Conclude(now, /*committed=*/false, {});
+    }
+  }
 }
 
 void Transactions::NoteWrite(MonotonicTime now, const wire::WriteRequest& request) {
@@ -410,6 +451,7 @@ void Transactions::Tick(OpContext& context) {
       Try(context, *transaction);
     }
   }
+  AbortOrphans(context);
   for (const uint64_t id : finishing_.Ids()) GoOnToFinish(context, id);
   std::erase_if(resting_, [&](const auto& held) {
     if (now < held.second) return false;

@@ -56,13 +56,16 @@ class Transactions {
   void Try(OpContext& context, TransactionOp& transaction);
   void GoOn(OpContext& context, TransactionOp& transaction);
   void RunProgram(OpContext& context, TransactionOp& transaction);
-  // After the transaction's own program. False: they cannot all run in this try.
+  // After the transaction's own program. Drops those for which there is no time. False: one of them has undone the others.
   bool RunFollowers(TransactionOp& transaction, const ProgramOutput& own, types::Overlay* overlay);
   void End(OpContext& context, TransactionOp& transaction);
   void Answer(OpContext& context, TransactionOp& transaction, const wire::ClientReply& reply,
               bool committed);
   void Finish(OpContext& context, FinishOp&& finish);
   void GoOnToFinish(OpContext& context, uint64_t id);
+  // Whether the process that began the transaction is none of those that this node can reach.
+  bool IsOrphan(const OpContext& context, std::string_view record) const;
+  void AbortOrphans(OpContext& context);
   void Send(OpContext& context, uint64_t id, std::vector<Ask>&& asks, Duration left);
 
   const Services node_;
@@ -70,6 +73,7 @@ class Transactions {
   OperationTable<TransactionOp> running_;
   OperationTable<FinishOp> finishing_;
   std::map<std::string, uint64_t, std::less<>> finishers_;  // in `finishing_`, by record
+  std::map<uint64_t, MonotonicTime> met_at_;  // of those in `finishing_` that Meet has begun
   TransactionLines lines_;
   uint64_t finishes_begun_ = 0;
   uint64_t asked_ = 0;            // numbers the requests of this class

@@ -7,6 +7,7 @@
 #include "base/limits.h"
 #include "base/words.h"
 #include "model/types/reply.h"
+#include "node/commands/transaction_op.h"
 #include "tests/node/bench.h"
 
 namespace eddy::node {
@@ -115,10 +116,46 @@ TEST_F(TransactionGroupTest, AScriptThatIsTakenBackDoesNotUndoTheOthers) {
   EXPECT_EQ(Run("redis:1", {"a", "stopped", "b"}), (Replies{"4", "stopped", "5"}));
 }
 
+TEST_F(TransactionGroupTest, TheLockOfADeadCoordinatorIsReleasedWellWithinASecond) {
+  Coordination coordination;
+  coordination.bucket = "redis:1";
+  coordination.deadline = bench_.now().monotonic + std::chrono::seconds(5);
+  TransactionOp dead(coordination, {}, "", false);
+  ASSERT_TRUE(dead.AddKey("count"));
+  dead.Begin(
+      "0000000000000001-0000000000000001-1{redis:1}" + Linearizable().TransactionSuffix("redis:1"),
+      bench_.now().wall);
+  const auto run_round = [&] {
+    for (const Ask& ask : dead.TakeAsks(bench_.now().monotonic)) {
+      const uint64_t ticket = bench_.Submit(ask.request);
+      for (int step = 0; step < 10; ++step) {
+        bench_.Sync();
+        bench_.Advance(std::chrono::milliseconds(1));
+      }
+      ASSERT_NE(bench_.Reply(ticket), nullptr);
+      dead.Answered(bench_.now().monotonic, ask, wire::ClientReply(*bench_.Reply(ticket)));
+    }
+  };
+  run_round();
+  ASSERT_TRUE(dead.TakeAsks(bench_.now().monotonic).empty());
+  dead.Ran({{"count", types::PackEdits({})}}, {});
+  run_round();
+  // Each of these takes 100 ms.
+  EXPECT_EQ(Run("redis:1", {"a"}), Replies{"none"});
+  EXPECT_EQ(Run("redis:1", {"b"}), Replies{"2"});
+}
+
 TEST_F(TransactionGroupTest, SlowScriptsDoNotRunInOneStretch) {
   const uint64_t before = Activity();
   EXPECT_EQ(Run("redis:1", {"a", "slow", "slow"}), (Replies{"1", "2", "3"}));
-  EXPECT_EQ(Activity() - before, 3u + 3u + 1u) << "one try of the group is aborted";
+  EXPECT_EQ(Activity() - before, 3u + 3u);
+}
+
+TEST_F(TransactionGroupTest, TheScriptsBehindASlowOneStillShareACommit) {
+  const uint64_t before = Activity();
+  EXPECT_EQ(Run("redis:1", {"a", "b", "slow", "c", "d", "e"}),
+            (Replies{"1", "2", "3", "4", "5", "6"}));
+  EXPECT_EQ(Activity() - before, 6u + 3u);
 }
 
 }  // namespace

@@ -130,6 +130,28 @@ TEST(TransactionOp, AGroupRecordsTheReplyOfEachForwardedCommandOnce) {
   EXPECT_EQ(first.reply()->error->code, Code::kBusy) << "the reply may be another command's";
 }
 
+TEST(TransactionOp, AConflictIsCommonOnlyOnAKeyThatTheWholeGroupNames) {
+  Coordination coordination;
+  coordination.bucket = "redis:1";
+  coordination.deadline = kBegin + seconds(5);
+  TransactionOp first(coordination, {}, "program", false);
+  TransactionOp second(coordination, {}, "program", false);
+  ASSERT_TRUE(first.AddKey("a") && second.AddKey("a") && second.AddKey("b") && first.Lead(&second));
+  const std::string write = PackWords(std::vector<std::string_view>{"INCR"});
+  for (const std::string_view taken : {"a", "b"}) {
+    first.Begin("2", WallTime());
+    for (const Ask& ask : first.TakeAsks(kBegin)) first.Answered(kBegin, ask, Says('$'));
+    EXPECT_THAT(first.TakeAsks(kBegin), IsEmpty());
+    first.Ran({{"a", write}, {"b", write}}, {});
+    for (const Ask& ask : first.TakeAsks(kBegin)) {
+      first.Answered(kBegin, ask, Says(ask.request.key == taken ? '$' : '+'));
+    }
+    EXPECT_THAT(first.TakeAsks(kBegin), IsEmpty());
+    EXPECT_FALSE(first.reply().has_value());
+    EXPECT_EQ(first.has_common_conflict(), taken == "a");
+  }
+}
+
 TEST_F(TransactionOpTest, TwoKeysTakeFourRounds) {
   std::vector<Ask> asks = Asks();
   EXPECT_THAT(Brief(asks), ElementsAre("EDDY.BEGIN 2", "EDDY.LOOK a", "EDDY.LOOK b"));
