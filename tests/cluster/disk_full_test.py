@@ -237,7 +237,7 @@ class DiskFullTest(unittest.TestCase):
                 self.assertIsNotNone(client.ask("GET", "new59"))
 
     def test_a_write_to_a_cache_waits_for_eviction_on_a_disk_without_one_free_byte(self):
-        with harness.Cluster(1, start=False, environment={"EDDY_LIMITS_DEADLINE_MS": "20000"}) as cluster:
+        with harness.Cluster(1, start=False) as cluster:
             self.start_on_small_disks(cluster, reserve_percent=0)
             alone = cluster.nodes[0]
             self.create_cache(alone)

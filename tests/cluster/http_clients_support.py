@@ -31,7 +31,7 @@ def example(page, language):
 def cluster():
     """Three nodes that also accept TLS, with the linearizable bucket `bank` and the user `ann`, who may use the keys `ann*`.
     The folder resolves the JavaScript package, and has the CA in ca.crt."""
-    with harness.Cluster(start=False, environment={"EDDY_LIMITS_DEADLINE_MS": "20000"}) as nodes:
+    with harness.Cluster(start=False) as nodes:
         folder = pathlib.Path(nodes.folder)
         (folder / "node_modules").mkdir()
         (folder / "node_modules/eddy-client").symlink_to(ROOT / "client/javascript")

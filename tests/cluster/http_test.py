@@ -31,7 +31,7 @@ class Reply:
 class HttpTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster(3, environment={"EDDY_LIMITS_DEADLINE_MS": "25000"})  # for the largest values
+        cls.cluster = Cluster(3)
         cls.n1, cls.n2, cls.n3 = cls.cluster.nodes
 
     @classmethod

@@ -11,7 +11,7 @@ import unittest
 import harness
 import redis
 from harness import STANDALONE, wait_until
-from leader_failure_test import FLAGS, PATIENT, leader_of
+from leader_failure_test import FLAGS, leader_of
 from sentinel_clients_test import succeeds
 
 SECONDS = 180
@@ -91,7 +91,7 @@ client.on("reconnecting", () => console.error("error: the connection was closed"
 class JobQueuesTest(unittest.TestCase):
     def assert_every_job_runs_once(self, name, source, commands):
         """`commands`: from the program's path, those of the worker and of the producer."""
-        cluster = self.enterContext(harness.Cluster(flags=FLAGS, environment=PATIENT))
+        cluster = self.enterContext(harness.Cluster(flags=FLAGS))
         program = os.path.join(cluster.folder, name)
         with open(program, "w", encoding="utf-8") as file:
             file.write(source)

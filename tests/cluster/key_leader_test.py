@@ -50,8 +50,7 @@ class Counters:
 class KeyLeaderTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        patient = {"EDDY_LIMITS_DEADLINE_MS": "30000"}
-        cls.cluster = cls.enterClassContext(harness.Cluster(3, flags=("--enable-fault-injection",), environment=patient))
+        cls.cluster = cls.enterClassContext(harness.Cluster(3, flags=("--enable-fault-injection",)))
         bucket = "redis:%d" % LINEARIZABLE
         assert cls.cluster.nodes[0].ctl("bucket", "create", bucket, "consistency=linearizable").returncode == harness.OK
         cls.leader = cls.first_replica(bucket, "any")

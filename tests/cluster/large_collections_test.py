@@ -197,7 +197,7 @@ class LargeCollectionsTest(unittest.TestCase):
 
     def test_one_command_changes_ten_thousand_records_on_all_replicas(self):
         keys = [b"{tag}%d" % i for i in range(10_000)]
-        with Cluster(3, environment={"EDDY_LIMITS_DEADLINE_MS": "20000"}) as cluster, cluster.nodes[0].resp() as client:
+        with Cluster(3) as cluster, cluster.nodes[0].resp() as client:
             self.assertEqual(client.ask("EVAL", "for _, key in ipairs(KEYS) do redis.call('SET', key, 1) end return #KEYS", len(keys), *keys),
                              len(keys))
             self.assertEqual(client.ask("EXISTS", *keys), len(keys))

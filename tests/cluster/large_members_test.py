@@ -10,7 +10,7 @@ LARGE = [bytes([i]) * (16 << 20) for i in range(2)]
 class LargeMembersTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(3, flags=("--memory-limit", "256MiB"), environment={"EDDY_LIMITS_DEADLINE_MS": "25000"}))
+        cls.cluster = cls.enterClassContext(Cluster(3, flags=("--memory-limit", "256MiB")))
 
     def add(self, key, members):
         """The second addition writes the key's own record and a chunk in one turn."""

@@ -16,7 +16,7 @@ TIMEOUT = ("--timeout", "50s")
 class LargeSiblingsTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster(3, environment={"EDDY_LIMITS_DEADLINE_MS": "25000"})
+        cls.cluster = Cluster(3)
         cls.nodes = cls.cluster.nodes
         with tempfile.NamedTemporaryFile(dir=cls.cluster.folder, delete=False) as file:
             file.write(os.urandom(PHOTO_BYTES))

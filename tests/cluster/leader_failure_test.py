@@ -13,7 +13,6 @@ from harness import STANDALONE, wait_until
 LINEARIZABLE = 5
 SECONDS = 90
 FLAGS = ("--standalone-port", str(STANDALONE))
-PATIENT = {"EDDY_LIMITS_DEADLINE_MS": "30000"}
 COUNT_BOTH = "redis.call('INCR', KEYS[2]) return redis.call('INCR', KEYS[1])"
 TAKE = "local job = redis.call('LMOVE', KEYS[1], KEYS[2], 'LEFT', 'RIGHT') redis.call('INCR', KEYS[3]) return job"
 
@@ -52,7 +51,7 @@ class Worker(threading.Thread):
 class LeaderFailureTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(harness.Cluster(flags=FLAGS, environment=PATIENT))
+        cls.cluster = cls.enterClassContext(harness.Cluster(flags=FLAGS))
         assert cls.cluster.nodes[0].ctl("bucket", "create", f"redis:{LINEARIZABLE}", "consistency=linearizable").returncode == harness.OK
 
     def assert_restart_is_invisible(self, database, end):

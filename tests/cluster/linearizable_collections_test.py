@@ -21,7 +21,7 @@ def numbers(first, end):
 class LinearizableCollectionsTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster(3, environment={"EDDY_LIMITS_DEADLINE_MS": "30000"})
+        cls.cluster = Cluster(3)
         cls.addClassCleanup(cls.cluster.close)
         assert cls.cluster.nodes[0].ctl("bucket", "create", "redis", "consistency=linearizable").returncode == OK
         for node in cls.cluster.nodes:

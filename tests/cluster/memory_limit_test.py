@@ -19,7 +19,7 @@ class MemoryLimitTest(unittest.TestCase):
     @contextlib.contextmanager
     def nodes(self, count):
         flags = ("--memory-limit", "%dMiB" % LIMIT_MIB, "--durability", "os")
-        with harness.Cluster(count, flags=flags, start=False, environment={"EDDY_LIMITS_DEADLINE_MS": "25000"}) as cluster:
+        with harness.Cluster(count, flags=flags, start=False) as cluster:
             for node in cluster.nodes:
                 node.wrapper = HEAP_CAP
             cluster.start()
@@ -36,13 +36,9 @@ class MemoryLimitTest(unittest.TestCase):
                 for _ in range(100):
                     client.ask("GET", "small")
 
-        def read(number):
-            # A busy machine can keep a reader from reading for so long that the node closes it.
-            with contextlib.suppress(ConnectionError), nodes[number % len(nodes)].resp() as client:
-                return client.ask(*command)
-
         def reads_right(number):
-            return is_right(harness.wait_until(lambda: read(number), "a reply", 120))
+            with nodes[number % len(nodes)].resp() as client:
+                return is_right(client.ask(*command))
 
         with concurrent.futures.ThreadPoolExecutor(clients) as pool:
             self.assertTrue(all(pool.map(reads_right, range(clients))))

@@ -255,18 +255,11 @@ class QueuesTest(unittest.TestCase):
                 self.addCleanup(made.close)
                 return made
 
-            def pop(node):
-                """Who was on his way to wait when the owner died cannot know whether he was served, and asks again."""
-                while True:
-                    try:
-                        return client(node).blpop("queue", 60)
-                    except redis.ResponseError as error:
-                        self.assertIn("EDDYUNKNOWN", str(error))
             # One of them is the key's first owner.
             with concurrent.futures.ThreadPoolExecutor() as pool:
                 for dies in range(3):
                     asked, pushes = (node for node in range(3) if node != dies)
-                    waiting = [pool.submit(pop, asked) for _ in range(3)]
+                    waiting = [pool.submit(client(asked).blpop, "queue", 60) for _ in range(3)]
                     harness.wait_until(lambda: client(asked).info("clients")["blocked_clients"] == 3, "three clients to wait")
                     cluster.nodes[dies].kill()
                     with contextlib.suppress(redis.RedisError):

@@ -46,8 +46,6 @@ def stores(node, text):
 
 class RegionsCase(unittest.TestCase):
     def start(self, regions=TWO_REGIONS, environment=None, verdict="SAFE"):
-        # These tests check results, so a busy machine must not cause timeouts.
-        environment = {"EDDY_LIMITS_DEADLINE_MS": "10000", **(environment or {})}
         self.cluster = self.enterContext(harness.Cluster(len(regions), ("--enable-fault-injection",), False, environment=environment))
         for node, region in zip(self.cluster.nodes, regions):
             node.region = region

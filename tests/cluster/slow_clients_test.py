@@ -20,7 +20,7 @@ class SlowClientsTest(unittest.TestCase):
     def setUp(self):
         self.stack = self.enterContext(contextlib.ExitStack())
         flags = ("--memory-limit", "%dMiB" % LIMIT_MIB, "--durability", "os")
-        cluster = self.stack.enter_context(harness.Cluster(1, flags=flags, environment={"EDDY_LIMITS_DEADLINE_MS": "25000"}))
+        cluster = self.stack.enter_context(harness.Cluster(1, flags=flags))
         self.node = cluster.nodes[0]
         self.other = self.connect()
         self.other.ask("SET", "small", "x")

@@ -94,8 +94,7 @@ class Deployment:
         self.login = None  # (user, password)
         self.ca = None
         self.cores = 1
-        # The matrix checks results, not latency, so a busy machine must not cause timeouts.
-        self.settings = {"EDDY_LIMITS_DEADLINE_MS": "30000"}
+        self.settings = {}
         try:
             self.start(*self.nodes)
             self.wait_healthy()
