@@ -293,8 +293,8 @@ void Transactions::End(OpContext& context, TransactionOp& transaction) {
   const std::optional<wire::ClientReply>& reply = transaction.reply();
   const bool has_failed = !reply || (reply->error && reply->error->code != Code::kUnknownOutcome);
   const bool is_group = !transaction.followers().empty();
-  // Each program would meet that conflict alone too. Against a busy rival, such as a leader that has
-  // returned, the line would then advance by one program with each try that it wins.
+  // Each program would meet that conflict alone too. Against a busy rival, such as a leader that
+  // has returned, the line would then advance by one program with each try that it wins.
   const bool splits = has_failed && is_group && (reply || !transaction.has_common_conflict());
   if (is_group || !has_failed) lines_.NoteProgress(now, transaction.id());
   if (splits) {

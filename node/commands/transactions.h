@@ -56,7 +56,8 @@ class Transactions {
   void Try(OpContext& context, TransactionOp& transaction);
   void GoOn(OpContext& context, TransactionOp& transaction);
   void RunProgram(OpContext& context, TransactionOp& transaction);
-  // After the transaction's own program. Drops those for which there is no time. False: one of them has undone the others.
+  // After the transaction's own program. Drops those for which there is no time. False: one of
+  // them has undone the others.
   bool RunFollowers(TransactionOp& transaction, const ProgramOutput& own, types::Overlay* overlay);
   void End(OpContext& context, TransactionOp& transaction);
   void Answer(OpContext& context, TransactionOp& transaction, const wire::ClientReply& reply,
