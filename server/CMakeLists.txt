@@ -33,7 +33,7 @@ eddy_library(eddy_resp
           resp/resp_eddy.cc resp/resp_error.cc resp/resp_info.cc resp/resp_introspection.cc resp/resp_keyspace.cc resp/resp_many.cc
           resp/resp_parser.cc resp/resp_pipeline.cc resp/resp_pubsub.cc resp/resp_program.cc resp/resp_reply.cc resp/resp_scripts.cc resp/resp_session.cc resp/resp_steps.cc resp/resp_transaction.cc resp/resp_users.cc resp/resp_walk.cc
           resp/resp_secrets.cc
-          resp/resp_dump.cc resp/resp_snapshot.cc resp/resp_pause.cc resp/resp_sentinel.cc resp/resp_statistics.cc
+          resp/rdb_pager.cc resp/resp_dump.cc resp/resp_snapshot.cc resp/resp_pause.cc resp/resp_sentinel.cc resp/resp_statistics.cc
           resp/resp_geo.cc resp/resp_hyperloglog.cc resp/resp_lcs.cc resp/resp_monitors.cc resp/resp_move.cc resp/resp_slowlog.cc resp/resp_sort.cc resp/resp_streams.cc resp/resp_blocking.cc resp/resp_config.cc resp/resp_events.cc resp/resp_times.cc
           resp/resp_eval.cc resp/resp_functions.cc resp/resp_libraries.cc resp/resp_settings.cc
           resp/resp_caching.cc resp/resp_tracking.cc resp/resp_wait.cc
@@ -64,7 +64,7 @@ eddy_library(eddy_server
           data_directory.cc event_loop.cc listeners.cc reload.cc shutdown.cc admin/admin_router.cc net/exposure.cc net/peer_network.cc net/tls_gates.cc
           net/busy_beacon.cc
           admin/admin_compact.cc monitor/space_reclaimer.cc
-          large_reads.cc
+          large_reads.cc quorum_view.cc
           monitor/disk_monitor.cc monitor/monitor.cc monitor/node_events.cc monitor/node_metrics.cc monitor/readiness_log.cc
           admin/admin.cc admin/admin_changes.cc admin/region_checks.cc admin/admin_cluster.cc admin/admin_faults.cc admin/admin_hints.cc admin/admin_keys.cc
           admin/admin_looks.cc admin/admin_process.cc admin/admin_settings.cc admin/admin_slow.cc admin/admin_table.cc admin/admin_tasks.cc admin/cluster_answers.cc admin/member_rounds.cc admin/replica_moves.cc admin/settings_waits.cc

@@ -28,6 +28,9 @@ constexpr size_t kReservedPart = 8;
 constexpr size_t kWriteWindowBytesMin = 256 * 1024;
 // The window of writes grows by this part with each round of quick writes.
 constexpr size_t kWindowGrowthPart = 4;
+constexpr int kWriteTimesPerDeadline = 4;
+// Writing this much within one deadline, about a memtable, counts as load.
+constexpr size_t kLoadBytesMin = size_t{16} << 20;
 
 size_t WaitingBytesOf(const wire::ClientRequest& request) {
   return kHeldByAny + ValueBytesOf(request);
@@ -123,8 +126,9 @@ MonotonicTime Admission::ExpiryOf(const Request& request, Line line) const {
   if (!request.patient) return request.until;
   const Duration wait = request.until - request.since;
   if (line == Line::kForSpace) return request.since + kPatience * wait;
-  const bool is_held = writes_held_ && line != Line::kReads;
   const MonotonicTime moved_at = std::max(request.since, QueueOf(line).moved_at);
+  // The running writes have that much time, too.
+  const bool is_held = line != Line::kReads && (writes_held_ || IsLoaded(moved_at));
   return std::min(request.since + (line == Line::kLargeWrites ? kLargePatience : kPatience) * wait,
                   moved_at + (is_held ? kPatience * wait : wait));
 }
@@ -147,6 +151,8 @@ std::optional<Admission::Request> Admission::Next(MonotonicTime now) {
     next.charge = ChargeOf(next.request, line, cost);
     next.until = ExpiryOf(next, line);
     if (next.until > now) QueueOf(line).moved_at = now;
+    // Waiting only prolongs it: writes also pile up behind replicas that have failed.
+    if (next.until > now && line != Line::kReads && IsLoaded(now)) NoteLoad(now);
     return next;
   }
   return std::nullopt;
@@ -190,7 +196,14 @@ void Admission::WaitForSpace(NeedsSpace needs_space, MonotonicTime now) {
   QueueOf(Line::kWrites).moved_at = QueueOf(Line::kLargeWrites).moved_at = now;
 }
 
+void Admission::NoteLoad(MonotonicTime now) {
+  const Duration deadline =
+      kWriteTimesPerDeadline * std::min<Duration>(write_time_max_, std::chrono::days(1));
+  loaded_until_ = std::max(loaded_until_, now + kPatience * deadline);
+}
+
 void Admission::HoldWrites(bool held, MonotonicTime now) {
+  if (held) NoteLoad(now);
   if (std::exchange(writes_held_, held) && !held) {
     QueueOf(Line::kWrites).moved_at = QueueOf(Line::kLargeWrites).moved_at = now;
   }
@@ -203,6 +216,12 @@ Admission::Charge Admission::Began(const Request& request) {
   queue.running_bytes += charge.bytes;
   if (!IsApart(charge.line)) under_way_share_.Add(charge.bytes);
   costs_.Began(charge.cost);
+  if ((request.since - burst_since_) / kWriteTimesPerDeadline > write_time_max_) {
+    burst_since_ = request.since;
+    burst_bytes_ = 0;
+  }
+  burst_bytes_ += charge.cost.bytes();
+  if (burst_bytes_ >= kLoadBytesMin) NoteLoad(request.since);
   return charge;
 }
 

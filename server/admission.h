@@ -73,7 +73,8 @@ class Admission {
   };
   using NeedsSpace = std::function<bool(const wire::ClientRequest&)>;
 
-  // `write_time_max`: the window of writes shrinks while they take longer. `sizes` outlives it.
+  // `write_time_max`: a quarter of the default deadline. The window of writes shrinks while they
+  // take longer. `sizes` outlives it.
   Admission(size_t bytes_max, Duration write_time_max, const storage::RecordSizes* sizes);
 
   // Whether it may begin now. If not it is taken, and waits.
@@ -102,6 +103,9 @@ class Admission {
   void WaitForSpace(NeedsSpace needs_space, MonotonicTime now);
   // No write begins while this is true. Writes without a timeout wait kPatience deadlines for it.
   void HoldWrites(bool held, MonotonicTime now);
+  // Whether writes have lately been held, or have come so fast that compaction may stall any
+  // replica. Writes without a timeout then get kPatience deadlines, here and once they run.
+  bool IsLoaded(MonotonicTime now) const { return now < loaded_until_; }
   // While this is false, large writes do not begin.
   void AllowLargeWrites(bool allowed) { large_writes_allowed_ = allowed; }
 
@@ -133,6 +137,7 @@ class Admission {
   bool MayBegin(Line line) const;
   bool HasNext(Line line) const { return !QueueOf(line).waiting.empty() && MayBegin(line); }
   MonotonicTime ExpiryOf(const Request& request, Line line) const;
+  void NoteLoad(MonotonicTime now);
   void Park(Line line, Request&& request);
   Request TakeFirst(Line line);
   std::vector<Request> TakeIf(const std::function<bool(const Request&, Line)>& is_taken);
@@ -147,6 +152,10 @@ class Admission {
   bool writes_held_ = false;
   bool large_writes_allowed_ = true;
   MonotonicTime shrunk_at_;  // the window of writes
+  MonotonicTime loaded_until_ = MonotonicTime::min();
+  // Of the writes that have begun since then.
+  size_t burst_bytes_ = 0;
+  MonotonicTime burst_since_;
   // Large at first, because a start is when all clients come at once.
   size_t found_usual_ = kUsualBytesMax;
 };

@@ -4,8 +4,11 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "base/time.h"
 #include "ring/layout.h"
@@ -44,6 +47,18 @@ class Front {
   virtual wire::NodeStatus Status() = 0;
   // With the members' addresses that this client can reach (server/net/announcement.h).
   virtual wire::NodeStatus StatusFor(std::string_view /*client_address*/) { return Status(); }
+  // As in Status, but cheap enough for every PING.
+  virtual std::optional<std::string> WhyNotReady() {
+    wire::NodeStatus status = Status();
+    return status.ready ? std::nullopt : std::optional(std::move(status.reason));
+  }
+  // These two as in server/quorum_view.h.
+  virtual bool HasQuorum(std::string_view /*bucket*/) { return true; }
+  struct Leaders {
+    std::vector<NodeId> members;
+    bool is_certain = true;  // the quorum does not depend on members that are suspected
+  };
+  virtual Leaders LeadersOf(std::string_view /*bucket*/) { return {}; }
   // As Prometheus reads it (server/monitor/metrics.h).
   virtual std::string Metrics() = 0;
   virtual const ring::Layout& layout() = 0;

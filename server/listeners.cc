@@ -38,6 +38,10 @@ HttpHosts HostsOfHttp(const Config& config) {
   return HttpHosts(std::move(names));
 }
 
+bool IsReferral(const wire::Publication& publication) {
+  return publication.sharded && publication.channel == RespSentinel::kReferralChannel;
+}
+
 }  // namespace
 
 // Labels each request with the port on which it arrived, for the slow log and for traces.
@@ -69,6 +73,10 @@ class Listeners::PortFront final : public Front {
     backend_.admin->Run(std::move(request), std::move(answered));
   }
   void Publish(wire::Publication publication) override {
+    if (IsReferral(publication)) {
+      return backend_.peers->Publish(
+          layout(), publication, [&](NodeId peer) { return peer.ToHex() == publication.message; });
+    }
     const ShardInterest& interest = listeners_.shard_interest();
     // Loaded scripts travel like sharded messages, but every node needs them.
     const bool sharded = publication.sharded && publication.channel != RespScripts::kLoadChannel;
@@ -85,6 +93,17 @@ class Listeners::PortFront final : public Front {
         [this](NodeId member) { return backend_.peers->transport().AnnouncedBy(member); },
         [&] { return OriginOfClient(client_address, ReadLocalNetwork()); }, &status);
     return status;
+  }
+  std::optional<std::string> WhyNotReady() override { return backend_.monitor->WhyNotReady(); }
+  bool HasQuorum(std::string_view bucket) override {
+    const auto quorum = listeners_.QuorumOf(bucket, /*counts_suspects=*/true);
+    return quorum && quorum->HasQuorum();
+  }
+  Leaders LeadersOf(std::string_view bucket) override {
+    const auto quorum = listeners_.QuorumOf(bucket, /*counts_suspects=*/true);
+    const auto certain = listeners_.QuorumOf(bucket, /*counts_suspects=*/false);
+    if (!quorum || !certain) return {};
+    return {.members = quorum->Leaders(), .is_certain = !certain->Leaders().empty()};
   }
   std::string Metrics() override { return backend_.monitor->Metrics(); }
   const ring::Layout& layout() override { return backend_.shard->node().layout(); }
@@ -113,7 +132,11 @@ Listeners::Listeners(const ProcessContext& context, Options options)
       key_watch_(own_front_.get(), &resp_clients_.events(),
                  [this](wire::Publication publication) { Broadcast(std::move(publication)); }) {
   resp_clients_.channels().is_master_of = [this](std::string_view key) { return IsMasterOf(key); };
+  resp_clients_.warn = [this](const std::string& text) {
+    context_.log.Log(LogLevel::kWarning, text);
+  };
   resp_clients_.sentinel().names = SplitNames(context.config.sentinel_names);
+  resp_clients_.sentinel().port = context.config.sentinel;
   resp_clients_.clients_max =
       std::min<size_t>(options_.clients_max, context.config.connections_max);
   tcp_.loop = context.loop;
@@ -152,6 +175,8 @@ Status Listeners::Open() {
   ok = OpenRedisPort(RespPort::kCluster, "resp", config.resp);
   if (!ok) return ok;
   ok = OpenRedisPort(RespPort::kStandalone, "standalone", config.standalone);
+  if (!ok) return ok;
+  ok = OpenRedisPort(RespPort::kSentinel, "sentinel", config.sentinel);
   if (!ok) return ok;
   return OpenRedisPort(RespPort::kShard, "shard", config.shard.value_or(0));
 }
@@ -199,6 +224,21 @@ bool Listeners::IsMasterOf(std::string_view key) {
   return range != own_slots_.end() && range->first <= slot;
 }
 
+std::optional<QuorumView> Listeners::QuorumOf(std::string_view bucket, bool counts_suspects) const {
+  if (!view_.member || !view_.layouts) return std::nullopt;
+  const node::Node& node = backend_.shard->node();
+  // In the node's own copy the members of other regions have no weight.
+  const ring::Layout* const whole = view_.layouts->Find(node.layout().version());
+  const ring::Layout& layout = whole != nullptr ? *whole : node.layout();
+  std::vector<bool> reachable;
+  for (const ring::Member& member : layout.members()) {
+    const bool counts = counts_suspects || view_.LivenessOf(member.id) == gossip::Liveness::kAlive;
+    reachable.push_back(member.id == node.id() || (counts && node.Reachable(member.id)));
+  }
+  return QuorumView(layout, node.id(), std::move(reachable), bucket,
+                    backend_.shard->buckets().Find(bucket));
+}
+
 void Listeners::LogEviction(const TcpConnection& connection, size_t bytes,
                             std::string_view reason) {
   context_.limited_log.Log(
@@ -224,6 +264,8 @@ void Listeners::Serve(const Backend& backend) {
                             .hosts_of_orders = hosts});
   cache_feed_.emplace(&backend.admin->change_hub(), &resp_clients_.tracking());
   backend.shard->node().SetProgramRunner([this](const node::ProgramInput& input) {
+    // Several scripts in one turn are not one stall.
+    options_.input_age->Look(Moment());
     return RunRespProgram(
         {.front = own_front_.get(), .clients = &resp_clients_, .authority = options_.authority},
         input);
@@ -249,6 +291,11 @@ void Listeners::Follow(const cluster::Settings& settings) {
   }
 }
 
+void Listeners::Follow(const cluster::View& view) {
+  view_ = view;
+  resp_clients_.all_upgraded = view.all_upgraded;
+}
+
 void Listeners::ReviewConnections(const RevokedUsers& revoked) {
   native_.ReviewConnections(revoked);
   http_->ReviewConnections(revoked);
@@ -263,6 +310,7 @@ void Listeners::Receive(NodeId from, const wire::Publication& publication) {
   if (publication.kind != wire::Publication::Kind::kMessage) {
     return shard_interest().Receive(from, publication, context_.monotonic());
   }
+  if (IsReferral(publication)) return resp_clients_.sentinel().NoteReferral(context_.monotonic());
   Deliver(publication);
   if (publication.sharded && publication.channel != RespScripts::kLoadChannel &&
       resp_clients_.all_upgraded) {

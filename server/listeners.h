@@ -31,6 +31,7 @@
 #include "server/net/tcp_listener.h"
 #include "server/net/tls_gates.h"
 #include "server/process_context.h"
+#include "server/quorum_view.h"
 #include "server/resp/resp_clients.h"
 #include "server/shard.h"
 
@@ -72,7 +73,7 @@ class Listeners {
 
   // Applies users, keyspace events and functions. Requires that the shard has the new buckets.
   void Follow(const cluster::Settings& settings);
-  void Follow(const cluster::View& view) { resp_clients_.all_upgraded = view.all_upgraded; }
+  void Follow(const cluster::View& view);
   // Applies changed rights to the open connections.
   void ReviewConnections(const RevokedUsers& revoked);
 
@@ -114,11 +115,14 @@ class Listeners {
   Status OpenPort(ListenerOptions options, TcpListener::MakeSession make_session);
   std::unique_ptr<Session> MakeRedisSession(RespPort port, TcpConnection* connection);
   bool IsMasterOf(std::string_view key);
+  // nullopt: this node is not a member of a cluster.
+  std::optional<QuorumView> QuorumOf(std::string_view bucket, bool counts_suspects) const;
   void LogEviction(const TcpConnection& connection, size_t bytes, std::string_view reason);
 
   const ProcessContext context_;
   const Options options_;
   Backend backend_;
+  cluster::View view_;
 
   const std::unique_ptr<PortFront> native_front_;
   const std::unique_ptr<PortFront> http_front_;

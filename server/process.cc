@@ -271,7 +271,7 @@ ExitCode Process::Run() {
 void Process::RunTurn() {
   // Its threads have ended: what comes in the turn that closed everything is not begun.
   if (shutdown_.stage() == Shutdown::Stage::kClosed) return;
-  input_age_.Turn(clock());
+  input_age_.Look(Moment());
   listeners_->RunWoken();
   shard_->BeginTurn();
   do {
@@ -283,6 +283,7 @@ void Process::RunTurn() {
   } while (shard_->Commit());
   peers_->FollowLayouts();
   admin_->EndTurn();
+  input_age_.Look(Moment());
   listeners_->Flush();
   clock_.NextTurn();
   shard_->EndTurn();
@@ -366,11 +367,7 @@ void Process::Tick() {
   }
 }
 
-Duration Process::InputWaited() {
-  const MonotonicTime moment = clock();
-  input_age_.Turn(moment);
-  return input_age_.Most(moment);
-}
+Duration Process::InputWaited() { return input_age_.Waited(); }
 
 bool Process::HasRoomForReply(NodeId forwarder) {
   constexpr size_t kUnsentBytesMax = 1024 * 1024;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <functional>
+#include <span>
 #include <utility>
 
 #include <fmt/core.h>
@@ -62,6 +63,9 @@ node::NodeOptions OptionsOf(const Config& config, const MemoryPlan& plan, unsign
   return options;
 }
 
+// Of the writes that wait for the engine.
+size_t StoreBytesMax(const MemoryPlan& plan) { return plan.peers / 2; }
+
 storage::Identity WithTrees(storage::Identity identity, storage::Engine* engine,
                             storage::TreeKeeper* trees) {
   identity.trees = storage::RestoreTrees(engine, trees);
@@ -90,7 +94,7 @@ Shard::Shard(const Setting& setting, const ring::Member& self, cluster::View vie
       changes_({.bytes_max = plan_.changes}, random.Next()),
       store_(setting.loop, setting.engine,
              MakeStore(setting, &trees_, &changes_, &sizes_, identity),
-             StoreRunnerOptions{.limits = {.bytes_waiting_max = plan_.peers / 2},
+             StoreRunnerOptions{.limits = {.bytes_waiting_max = StoreBytesMax(plan_)},
                                 .bytes_read_max = plan_.peers / 4},
              [this] { arrived_ = true; }),
       node_(OptionsOf(config_, plan_, partition_bits), buckets_, self, std::move(view),
@@ -138,6 +142,7 @@ bool Shard::RunEffects() {
   for (const node::Crowded& crowded : effects_.crowded) ShowCrowded(crowded);
   for (wire::Publication& published : effects_.published) host_.Tell(std::move(published));
   for (node::ClientAnswer& answer : effects_.answers) Answer(std::move(answer));
+  RefuseVerbsWithoutRoom();
   Execute(&effects_.verbs);
   return true;
 }
@@ -150,7 +155,6 @@ void Shard::Execute(std::vector<storage::StoreVerb>* verbs) {
 bool Shard::Commit() {
   store_.Commit(&results_);
   const bool is_behind = store_.turns().is_behind();
-  if (is_behind) behind_at_ = clock();
   admission_.HoldWrites(is_behind, clock());
   forwarded_.HoldWrites(is_behind, clock());
   return CompleteResults();
@@ -237,8 +241,38 @@ void Shard::Receive(NodeId from, wire::PeerMessage&& message) {
   } else if (const auto* write = std::get_if<wire::WriteRequest>(&message)) {
     const size_t bytes = write->record.size();
     if (bytes >= Admission::kLargeRecordBytes) governor_.NoteRecord(bytes, clock());
+    if (store_.turns().is_behind()) return DeliverWhileBehind(from, std::move(message), bytes);
   }
   Deliver(from, std::move(message));
+}
+
+// The coordinator of a replica write asks again if the store is busy, whereas a write that this
+// node coordinates would fail. So replica writes leave the last third of the store's queue free.
+void Shard::DeliverWhileBehind(NodeId from, wire::PeerMessage&& write, size_t bytes) {
+  const bool has_room =
+      store_.turns().bytes_waiting() + replica_bytes_ < StoreBytesMax(plan_) / 3 * 2;
+  const size_t earlier = node_.effects().verbs.size();
+  Deliver(from, std::move(write));
+  if (has_room) {
+    replica_bytes_ += bytes;
+    return;
+  }
+  for (const storage::StoreVerb& verb : std::span(node_.effects().verbs).subspan(earlier)) {
+    if (std::holds_alternative<storage::JoinVerb>(verb.action)) verbs_without_room_.insert(verb.id);
+  }
+}
+
+void Shard::RefuseVerbsWithoutRoom() {
+  replica_bytes_ = 0;
+  if (verbs_without_room_.empty()) return;
+  std::erase_if(effects_.verbs, [&](const storage::StoreVerb& verb) {
+    return verbs_without_room_.contains(verb.id);
+  });
+  for (const uint64_t id : std::exchange(verbs_without_room_, {})) {
+    ++replica_writes_refused_;
+    results_.push_back(
+        {.id = id, .record = Fail(Code::kBusy, "writes wait for the disk: try again later")});
+  }
 }
 
 void Shard::PeerDown(NodeId peer, bool closed) {
@@ -290,26 +324,24 @@ void Shard::AnswerRefused() {
 
 void Shard::Submit(wire::ClientRequest&& request, Front::Done done, Door door) {
   const bool patient = request.deadline == Duration::zero();
-  if (const Duration waited = host_.InputWaited(); waited > Duration::zero()) {
-    const Duration wait =
-        request.deadline == Duration::zero() ? Duration(config_.deadline) : request.deadline;
-    if (wait <= waited) {
-      ++too_late_;
-      log_.Log(clock(), "too late", LogLevel::kWarning,
-               "this process stalled, and refused the requests whose deadline had passed: check "
-               "whether it was paused or its machine is swapping");
-      // Or its value would stay with the door, where nobody counts it.
-      const wire::ClientRequest late = std::move(request);
-      return Refuse(
-          late, std::move(done), door, host_.now().monotonic - waited,
-          Error{Code::kUnavailable,
-                "not done: this node stalled for longer than the request could wait; try again"});
-    }
-    request.deadline = wait - waited;
+  const Duration waited = host_.InputWaited();
+  if (waited >= (patient ? Duration(config_.deadline) : request.deadline) &&
+      waited > Duration::zero()) {
+    ++too_late_;
+    log_.Log(clock(), "too late", LogLevel::kWarning,
+             "this process stalled, and refused the requests whose deadline had passed: check "
+             "whether it was paused or its machine is swapping");
+    // Or its value would stay with the door, where nobody counts it.
+    const wire::ClientRequest late = std::move(request);
+    return Refuse(
+        late, std::move(done), door, host_.now().monotonic - waited,
+        Error{Code::kUnavailable,
+              "not done: this node stalled for longer than the request could wait; try again"});
   }
+  // The default deadline starts when the request does, as it does after a wait for admission.
+  if (!patient) request.deadline -= waited;
   const MonotonicTime since = clock();
-  const Duration wait =
-      request.deadline == Duration::zero() ? Duration(config_.deadline) : request.deadline;
+  const Duration wait = patient ? Duration(config_.deadline) : request.deadline;
   Admission::Request asked{std::move(request), std::move(done), since, since + wait, door, patient};
   if (admission_.Admit(&asked)) Begin(std::move(asked));
 }
@@ -442,10 +474,9 @@ void Shard::Begin(Admission::Request&& begun) {
                       .sketch = OperationSketch(begun.request, begun.door)};
   ++tickets_out_;
   NoteSize(begun.charge.cost.bytes());
-  // The next stall is likely, and a write that times out in it has an unknown outcome.
-  const Duration patience = Admission::kPatience * Duration(config_.deadline);
-  if (behind_at_ && begun.patient && begun.charge.is_write() && clock() < *behind_at_ + patience) {
-    begun.request.deadline = patience;
+  // Compaction may stall a replica, and a write that times out then has an unknown outcome.
+  if (begun.patient && begun.charge.is_write() && admission_.IsLoaded(clock())) {
+    begun.request.deadline = Admission::kPatience * Duration(config_.deadline);
   }
   if (!reads_.choices().empty()) reads_.Apply(&begun.request);
   if (tracer_.on()) TraceBegun(ticket, begun.request);

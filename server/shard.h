@@ -15,6 +15,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <unordered_map>
 #include <vector>
@@ -54,7 +55,7 @@ class ShardHost {
  public:
   virtual ~ShardHost() = default;
   virtual Now now() = 0;
-  // How long what has arrived in this turn may have waited, at most.
+  // How long a stall may have delayed the request that is being submitted.
   virtual Duration InputWaited() = 0;
   virtual void Send(const wire::Send& send) = 0;
   // Whether earlier replies have left, so that a large one can follow: to the node that has
@@ -146,6 +147,7 @@ class Shard {
   RequestMemory& memory() { return admission_.memory(); }
   uint64_t too_late() const { return too_late_; }
   uint64_t crowded_out() const { return crowded_out_; }
+  uint64_t replica_writes_refused() const { return replica_writes_refused_; }
 
  private:
   // Requests at the node, by ticket.
@@ -169,6 +171,8 @@ class Shard {
   MonotonicTime clock() { return host_.now().monotonic; }
   bool CompleteResults();
   void Deliver(NodeId from, wire::PeerMessage&& message);
+  void DeliverWhileBehind(NodeId from, wire::PeerMessage&& write, size_t bytes);
+  void RefuseVerbsWithoutRoom();
   void AnswerRefused();
   void Begin(Admission::Request&& begun);
   void Refuse(const wire::ClientRequest& request, Front::Done done, Door door, MonotonicTime since,
@@ -212,8 +216,11 @@ class Shard {
   LargeReads large_reads_;
   MemoryGovernor governor_;
   bool allows_large_ = true;
-  std::optional<MonotonicTime> behind_at_;  // when the store was last behind with its writes
-  bool large_read_ended_ = false;           // in this turn
+  // Of the replica writes that have arrived in this turn while the store is behind.
+  size_t replica_bytes_ = 0;
+  std::set<uint64_t> verbs_without_room_;
+  uint64_t replica_writes_refused_ = 0;
+  bool large_read_ended_ = false;  // in this turn
   storage::TreeKeeper trees_;
   storage::ChangeLog changes_;
   bool has_groups_ = false;  // the node had at the end of the last turn

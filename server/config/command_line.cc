@@ -38,7 +38,7 @@ Exit codes:
 struct Flags {
   std::optional<std::string> config_file, name, host, listen, zone, region, data_dir, cluster,
       seeds, durability, memory_limit, engine, pid_file, log_format, replaces;
-  std::optional<uint16_t> native, peer, resp, http, standalone, shard;
+  std::optional<uint16_t> native, peer, resp, http, standalone, sentinel, shard;
   std::optional<unsigned> cores;
   bool check = false;
   bool describe = false;
@@ -74,6 +74,8 @@ void Define(CLI::App* app, Flags* flags) {
   app->add_option("--standalone-port", flags->standalone,
                   "Port on which the cluster acts as one Redis server, usually 6379 (default: 0, "
                   "disabled)");
+  app->add_option("--sentinel-port", flags->sentinel,
+                  "Port that is only a Redis Sentinel, usually 26379 (default: 0, disabled)");
   app->add_option("--shard-port", flags->shard,
                   "Port to which Redis Cluster clients are directed (default: the Redis port plus "
                   "10000 if the standalone port is open; 0 disables it)");
@@ -123,6 +125,7 @@ void Apply(const Flags& flags, Config* config, std::vector<ConfigError>* errors)
   Override(flags.resp, &config->resp);
   Override(flags.http, &config->http);
   Override(flags.standalone, &config->standalone);
+  Override(flags.sentinel, &config->sentinel);
   Override(flags.shard, &config->shard);
   if (flags.seeds) {
     if (auto seeds = ParseSeeds(*flags.seeds)) {

@@ -284,6 +284,7 @@ std::vector<Section> SectionsOf(Config* config) {
         PortField("peer", &config->peer), PortField("resp", &config->resp),
         PortField("standalone", &config->standalone), PortField("shard", &config->shard),
         PortField("http", &config->http), TextField("http_names", &config->http_names),
+        PortField("sentinel", &config->sentinel),
         TextField("sentinel_names", &config->sentinel_names),
         SwitchField("trust_local", &config->trust_local),
         SwitchField("insecure", &config->insecure)}},
@@ -422,6 +423,7 @@ std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_
                                                          {"resp", config->resp},
                                                          {"http", config->http},
                                                          {"standalone", config->standalone},
+                                                         {"sentinel", config->sentinel},
                                                          {"shard", *config->shard}};
   for (size_t i = 0; i < std::size(doors); ++i) {
     for (size_t j = 0; j < i; ++j) {

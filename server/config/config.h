@@ -59,6 +59,7 @@ struct Config {
   uint16_t resp = 7379;
   uint16_t http = 7480;
   uint16_t standalone = 0;
+  uint16_t sentinel = 0;
   // Where not given: resp + kShardPortOffset if `standalone` is open, otherwise closed, so that a
   // configuration written for 0.1 opens no new port.
   static constexpr uint16_t kShardPortOffset = 10'000;

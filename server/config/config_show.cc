@@ -59,8 +59,11 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
      "Port of the HTTP API, web console, health checks and metrics. 0 disables it."},
     {"doors", "http_names",
      "Extra host names, separated by commas, that HTTP accepts when listening on loopback."},
+    {"doors", "sentinel",
+     "Port that is only a Redis Sentinel, usually 26379. The standalone port is one as well. 0 "
+     "disables it."},
     {"doors", "sentinel_names",
-     "Master names, separated by commas, that Sentinel clients are configured with."},
+     "Master names, separated by commas, that Sentinel clients may ask for."},
     {"doors", "trust_local",
      "Give local clients full access without a login, to recover from lost passwords."},
     {"doors", "insecure",

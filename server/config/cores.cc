@@ -15,13 +15,14 @@ namespace eddy::server {
 namespace {
 
 // Each port of a complete configuration, and what every further core adds to it.
-std::array<std::pair<uint16_t*, unsigned>, 6> PortsAndSteps(Config* node) {
+std::array<std::pair<uint16_t*, unsigned>, 7> PortsAndSteps(Config* node) {
   return {{{&node->native, kPortsPerCore},
            {&*node->peer, kPortsPerCore},
            {&node->resp, kPortsPerCore},
            {&node->http, kPortsPerCore},
            {&*node->shard, kPortsPerCore},
-           {&node->standalone, 1}}};
+           {&node->standalone, 1},
+           {&node->sentinel, 1}}};
 }
 
 std::array<std::pair<std::optional<uint16_t>*, unsigned>, 5> AnnouncedPortsAndSteps(Config* node) {

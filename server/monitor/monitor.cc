@@ -234,7 +234,7 @@ std::vector<wire::Counter> Monitor::Counters() const {
   add("store_disk_reads", store.disk_reads);
   add("store_commits", store.commits);
   add("store_syncs", store.syncs);
-  add("store_refused_busy", store.refused_busy);
+  add("store_refused_busy", store.refused_busy + shard.replica_writes_refused());
   add("hints_refused", shard.store().turns().hints().refused());
   add("store_refused_no_room", store.refused_no_room);
   add("now_disk_free_percent", disk_.free_percent());

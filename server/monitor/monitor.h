@@ -42,6 +42,8 @@ class Monitor {
   void Close() { watchdog_.reset(); }
 
   wire::NodeStatus Status() const;
+  // nullopt: the node is ready.
+  std::optional<std::string> WhyNotReady() const;
   // In Prometheus' text format.
   std::string Metrics() const;
 
@@ -58,8 +60,6 @@ class Monitor {
   void StartWatchdog();
   void MeasureDisk();
   void UpdateWriteRefusal();
-  // nullopt: the node is ready.
-  std::optional<std::string> WhyNotReady() const;
   std::vector<wire::Counter> Counters() const;
 
   const ProcessContext context_;

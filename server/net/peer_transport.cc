@@ -393,8 +393,6 @@ void PeerTransport::TickFaults(Link* link, MonotonicTime now) {
     SendNow(link, *message, &frame);
     options_.faults->NoteDelayedSent(frame.size());
   }
-  // How long it has waited in the gate, the gate knows.
-  if (options_.input_age != nullptr) options_.input_age->Use(std::nullopt);
   while (!link->connection->closed()) {
     auto message = link->in.Next(now);
     if (!message) break;

@@ -13,6 +13,8 @@
 
 namespace eddy::server {
 
+class InputAge;
+
 // A message that many connections send. It is in memory once, and is charged once.
 struct SharedOutput {
   std::string bytes;                  // constant once a connection has it
@@ -51,6 +53,8 @@ class Outlet {
   virtual std::string certified_name() const { return {}; }
   // So many bytes the session holds by now, besides what is in the buffers of this side.
   virtual void Hold(size_t /*bytes*/) {}
+  // For a session that submits requests after Consume has returned; null if nobody measures it.
+  virtual InputAge* input_age() { return nullptr; }
 };
 
 class Session {

@@ -12,6 +12,7 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
+#include "server/clock.h"
 
 namespace eddy::server {
 
@@ -46,6 +47,11 @@ void DetectVanishedPeer(uv_tcp_t* socket, std::chrono::seconds after) {
 size_t KernelUnsentBytes(uv_tcp_t* socket) {
   int bytes = 0;
   return ioctl(DescriptorOfSocket(socket), TIOCOUTQ, &bytes) == 0 ? static_cast<size_t>(bytes) : 0;
+}
+
+size_t KernelUnreadBytes(uv_tcp_t* socket) {
+  int bytes = 0;
+  return ioctl(DescriptorOfSocket(socket), FIONREAD, &bytes) == 0 ? static_cast<size_t>(bytes) : 0;
 }
 
 }  // namespace
@@ -104,6 +110,11 @@ TcpConnection::TcpConnection(TcpShared* shared, Duration hello_max, OnClosed on_
     : shared_(shared),
       hello_max_(hello_max),
       on_closed_(std::move(on_closed)),
+      age_(shared->input_age,
+           [this] {
+             return InputAge::Backlog{.unread_bytes = KernelUnreadBytes(&socket_),
+                                      .held_bytes = input_.size()};
+           }),
       input_share_(shared->memory == nullptr ? nullptr : &shared->memory->taken),
       session_share_(shared->memory == nullptr ? nullptr : &shared->memory->taken),
       client_share_(shared->client_memory == nullptr ? nullptr : shared->client_memory->account()) {
@@ -147,7 +158,7 @@ void TcpConnection::Connect(const sockaddr* address, std::unique_ptr<Session> se
 void TcpConnection::Start(std::unique_ptr<Session> session, MonotonicTime now) {
   session_ = std::move(session);
   stage_ = Stage::kOpen;
-  opened_at_ = input_moved_at_ = output_moved_at_ = drained_at_ = now;
+  opened_at_ = input_moved_at_ = output_moved_at_ = now;
   uv_tcp_nodelay(&socket_, 1);
   DetectVanishedPeer(&socket_, shared_->limits.vanished_max);
   SetReading();
@@ -306,12 +317,9 @@ void TcpConnection::OnRead(ssize_t size, const uv_buf_t* buffer) {
       return CloseAfterFlush();
     }
   }
-  if (sealed()) return OnSealed(bytes);
-  OnInput(buffer->base, static_cast<size_t>(size));
-  const bool emptied = static_cast<size_t>(size) < buffer->len;
-  if (emptied && input_.empty() && shared_->input_age != nullptr) {
-    drained_at_ = shared_->input_age->turn_at();
-  }
+  age_.BeginRead(Moment(), bytes.size());
+  sealed() ? OnSealed(bytes) : OnInput(bytes.data(), bytes.size());
+  age_.EndRead(input_.size());
 }
 
 void TcpConnection::CloseForError(int error) {
@@ -404,8 +412,9 @@ size_t TcpConnection::Consume(std::string_view input) {
     backlog_ = behind();
     return 0;
   }
-  if (shared_->input_age != nullptr) shared_->input_age->Use(drained_at_);
+  const InputAge::Scope scope = age_.Use();
   const size_t used = session_->Consume(input);
+  age_.Consumed(used);
   if (used > 0) consumed_any_ = consumed_since_check_ = true;
   backlog_ = used < input.size() && (used > 0 || unsent_bytes() > 0 || session_->awaiting());
   if (has_output()) QueueFlush();

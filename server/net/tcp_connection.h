@@ -183,6 +183,7 @@ class TcpConnection final : public Outlet {
   bool MayStart(size_t running) override;
   void NoteReply(size_t bytes) override { window_.NoteReply(bytes); }
   void Hold(size_t bytes) override;
+  InputAge* input_age() override { return shared_->input_age; }
 
   // Of the two ends, as "host:port"; empty before the connection is made.
   std::string local_address() const { return AddressOf(&uv_tcp_getsockname); }
@@ -265,8 +266,7 @@ class TcpConnection final : public Outlet {
   std::string close_reason_;
 
   InputBuffer input_;
-  // When the socket had been read empty, and all of that been used.
-  MonotonicTime drained_at_;
+  InputAge::Source age_;
   bool reading_ = false;
   bool stopped_ = false;  // StopConsuming
   bool input_ended_ = false;

@@ -1,5 +1,6 @@
 #include "server/resp/resp_channels.h"
 
+#include <algorithm>
 #include <array>
 #include <memory>
 #include <optional>
@@ -23,16 +24,20 @@ size_t SubscriptionBytes(std::string_view name) {
   return 2 * name.size() + kBytesOfEntries;
 }
 
+bool Hears(const RespClient& client, std::string_view channel) {
+  return client.port != RespPort::kSentinel || channel == RespSentinel::kSwitchMasterChannel;
+}
+
 // Sends what `write` writes to all of them; a larger message is encoded once per RESP version.
 // Returns how many were in the audience.
-int64_t PushToSubscribers(const std::set<RespClient*>& clients,
+int64_t PushToSubscribers(const std::set<RespClient*>& clients, std::string_view channel,
                           const RespChannels::Audience& audience, size_t message_bytes,
                           const RespPipeline::Write& write) {
   const bool copies = clients.size() == 1 || message_bytes < kSharedMessageBytesMin;
   int64_t receivers = 0;
   std::array<std::shared_ptr<SharedOutput>, 2> by_version;
   for (const RespClient* client : clients) {
-    if (audience != nullptr && !audience(*client)) continue;
+    if (!Hears(*client, channel) || (audience != nullptr && !audience(*client))) continue;
     ++receivers;
     if (copies) {
       client->pipeline->Push(write);
@@ -124,9 +129,16 @@ int64_t RespChannels::Receivers(std::string_view channel, bool sharded) const {
   size_t receivers = Subscribers(channel, sharded ? Kind::kSharded : Kind::kChannel);
   if (sharded) return static_cast<int64_t>(receivers);
   for (const auto& [pattern, clients] : names_[static_cast<size_t>(Kind::kPattern)]) {
-    if (GlobMatches(pattern, channel)) receivers += clients.size();
+    if (!GlobMatches(pattern, channel)) continue;
+    receivers += static_cast<size_t>(std::ranges::count_if(
+        clients, [&](const RespClient* client) { return Hears(*client, channel); }));
   }
   return static_cast<int64_t>(receivers);
+}
+
+bool RespChannels::IsReserved(std::string_view channel, bool sharded) {
+  if (!sharded) return RespSentinel::IsEventChannel(channel);
+  return channel == RespScripts::kLoadChannel || channel == RespSentinel::kReferralChannel;
 }
 
 std::string RespChannels::PublishedAs(const RespClient& by, std::string_view channel) {
@@ -155,24 +167,25 @@ int64_t RespChannels::DeliverTo(const Audience& audience, std::string_view chann
   int64_t receivers = 0;
   const Names& names = names_[static_cast<size_t>(sharded ? Kind::kSharded : Kind::kChannel)];
   if (const auto found = names.find(channel); found != names.end()) {
-    receivers +=
-        PushToSubscribers(found->second, audience, message.size(), [&](RespWriter* writer) {
-          writer->Push(3);
-          writer->Bulk(sharded ? "smessage" : "message");
-          writer->Bulk(channel);
-          writer->Bulk(message);
-        });
+    receivers += PushToSubscribers(found->second, channel, audience, message.size(),
+                                   [&](RespWriter* writer) {
+                                     writer->Push(3);
+                                     writer->Bulk(sharded ? "smessage" : "message");
+                                     writer->Bulk(channel);
+                                     writer->Bulk(message);
+                                   });
   }
   if (sharded) return receivers;
   for (const auto& [pattern, clients] : names_[static_cast<size_t>(Kind::kPattern)]) {
     if (!GlobMatches(pattern, channel)) continue;
-    receivers += PushToSubscribers(clients, audience, message.size(), [&](RespWriter* writer) {
-      writer->Push(4);
-      writer->Bulk("pmessage");
-      writer->Bulk(pattern);
-      writer->Bulk(channel);
-      writer->Bulk(message);
-    });
+    receivers +=
+        PushToSubscribers(clients, channel, audience, message.size(), [&](RespWriter* writer) {
+          writer->Push(4);
+          writer->Bulk("pmessage");
+          writer->Bulk(pattern);
+          writer->Bulk(channel);
+          writer->Bulk(message);
+        });
   }
   return receivers;
 }

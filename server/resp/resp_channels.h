@@ -28,6 +28,11 @@ class RespChannels {
   // The name under which a client's PUBLISH travels, so that it reaches subscribers of its port.
   static std::string PublishedAs(const RespClient& by, std::string_view channel);
 
+  // Channels on which only nodes publish: Sentinel's events, and those between nodes.
+  static bool IsReserved(std::string_view channel, bool sharded);
+  static constexpr std::string_view kReservedError =
+      "ERR this channel is reserved for Sentinel and the nodes; publish on another one";
+
   // Whether this node is the master of a key of database 0. Subscribers on the shard port get the
   // keyspace events of such keys only.
   std::function<bool(std::string_view key)> is_master_of;

@@ -27,6 +27,8 @@ void RespClients::Deliver(const wire::Publication& publication) {
     scripts_.Add(publication.message);
     return;
   }
+  // A client of an older node may have published it.
+  if (RespChannels::IsReserved(publication.channel, publication.sharded)) return;
   channels_.Deliver(publication.channel, publication.message, publication.sharded);
 }
 

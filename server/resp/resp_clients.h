@@ -36,7 +36,7 @@ struct RespTransaction;
 struct RespWait;
 
 // What REPLCONF has asked SYNC to send (resp_snapshot.cc).
-enum class RespTransfer : uint8_t { kNone, kAll, kFunctions };
+enum class RespTransfer : uint8_t { kNone, kReplica, kAll, kFunctions };
 
 // One connection, as its commands see and change it.
 struct RespClient {
@@ -53,8 +53,10 @@ struct RespClient {
   bool no_evict = false;
   bool no_touch = false;
   bool is_monitor = false;
-  bool replies_off = false;  // CLIENT REPLY
-  bool skips_reply = false;  // of the next command
+  bool asked_sentinel = false;  // it has sent a SENTINEL command
+  bool left_sentinel = false;   // it has sent a command that is not for a Sentinel
+  bool replies_off = false;     // CLIENT REPLY
+  bool skips_reply = false;     // of the next command
   RespTransfer transfer = RespTransfer::kNone;
   std::function<void()> on_resume = nullptr;  // see Session::Resume
   MonotonicTime connected_at;
@@ -102,6 +104,7 @@ class RespClients {
   RespMonitors& monitors() { return monitors_; }
   RespPause& pause() { return pause_; }
   RespSentinel& sentinel() { return sentinel_; }
+  const RespSentinel& sentinel() const { return sentinel_; }
   RespStatistics& statistics() { return statistics_; }
   const RespStatistics& statistics() const { return statistics_; }
   RespTimes& times() { return times_; }
@@ -114,8 +117,9 @@ class RespClients {
   std::shared_ptr<RespProgramDoor>& program_door() { return program_door_; }
   // The databases that are known not to be linearizable: a program there stays in one hash slot.
   std::set<uint32_t> eventual_databases;
-  bool all_upgraded = false;  // as in cluster::View
-  size_t clients_max = 0;     // of one port, for INFO
+  std::function<void(const std::string& text)> warn;  // in the node's log; may be null
+  bool all_upgraded = false;                          // as in cluster::View
+  size_t clients_max = 0;                             // of one port, for INFO
 
   void CountCommand() { ++commands_total_; }
   uint64_t commands_total() const { return commands_total_; }

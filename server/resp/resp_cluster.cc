@@ -11,6 +11,7 @@
 #include "ring/token.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_handlers.h"
+#include "server/resp/resp_health.h"
 
 namespace eddy::server {
 
@@ -90,6 +91,29 @@ RespRing LookAtRing(const RespCall& call) {
   return ring;
 }
 
+bool ServesSlots(const RespCall& call) { return RespUnhealthyText(&call.front, 0).empty(); }
+
+// False: the call has been answered with an error, on which cluster clients ask another node.
+bool MayListSlots(const RespCall& call) {
+  const std::string refusal = RespUnhealthyText(&call.front, 0);
+  if (!refusal.empty()) call.Error(refusal);
+  return refusal.empty();
+}
+
+// Each partition with the first of its walk that is not this node.
+std::vector<RespSlotRange> SlotRangesOfOthers(const ring::Layout& layout, NodeId self) {
+  std::vector<RespSlotRange> ranges;
+  for (uint32_t number = 0; number < layout.partition_count(); ++number) {
+    const ring::PartitionId partition{number};
+    const ring::SlotRange slots = ring::SlotsOf(partition, layout.partition_bits());
+    const auto walk = layout.Walk(partition);
+    const auto other = std::ranges::find_if(
+        walk, [&](ring::MemberIndex member) { return layout.member(member).id != self; });
+    if (other != walk.end()) ranges.push_back({slots.first, slots.last, {*other}});
+  }
+  return ranges;
+}
+
 }  // namespace
 
 std::vector<bool> RespReachable(const ring::Layout& layout, const wire::NodeStatus& status) {
@@ -132,13 +156,15 @@ std::vector<ring::SlotRange> RespOwnSlots(const ring::Layout& layout,
 std::string RespNodeId(NodeId id) { return id.ToHex() + "00000000"; }
 
 std::string RespClusterNodesText(const ring::Layout& layout, const wire::NodeStatus& status,
-                                 size_t replicas) {
+                                 size_t replicas, bool is_healthy) {
   const std::vector<bool> reachable = RespReachable(layout, status);
+  const std::vector<RespSlotRange> ranges = is_healthy ? RespSlotRanges(layout, status, replicas)
+                                                       : SlotRangesOfOthers(layout, status.node);
   std::vector<std::string> slots(layout.members().size());
   for (size_t index = 0; index < slots.size(); ++index) {
     // As one master has them: neighbouring ranges are one, whatever their replicas.
     std::vector<ring::SlotRange> own;
-    for (const RespSlotRange& range : RespSlotRanges(layout, status, replicas)) {
+    for (const RespSlotRange& range : ranges) {
       if (range.nodes.front().value != index) continue;
       if (!own.empty() && own.back().last + 1 == range.first) {
         own.back().last = range.last;
@@ -163,7 +189,7 @@ std::string RespClusterNodesText(const ring::Layout& layout, const wire::NodeSta
 }
 
 std::string RespClusterInfoText(const ring::Layout& layout, const wire::NodeStatus& status,
-                                size_t replicas) {
+                                size_t replicas, bool is_healthy) {
   const std::vector<bool> reachable = RespReachable(layout, status);
   const auto ranges = RespSlotRanges(layout, status, replicas);
   std::vector<bool> is_master(layout.members().size(), false);
@@ -174,15 +200,16 @@ std::string RespClusterInfoText(const ring::Layout& layout, const wire::NodeStat
   // What a client asks here is whether it may go on: that is for the node to say.
   return fmt::format(
       "cluster_enabled:1\r\ncluster_state:{}\r\ncluster_slots_assigned:{}\r\n"
-      "cluster_slots_ok:{}\r\ncluster_slots_pfail:0\r\ncluster_slots_fail:0\r\n"
+      "cluster_slots_ok:{}\r\ncluster_slots_pfail:0\r\ncluster_slots_fail:{}\r\n"
       "cluster_known_nodes:{}\r\ncluster_size:{}\r\ncluster_current_epoch:{}\r\n"
       "cluster_my_epoch:{}\r\ncluster_nodes_reachable:{}\r\n",
-      status.ready ? "ok" : "fail", ring::kSlots, ring::kSlots, known,
-      std::ranges::count(is_master, true), layout.version(), layout.version(),
-      std::ranges::count(reachable, true));
+      is_healthy ? "ok" : "fail", ring::kSlots, is_healthy ? ring::kSlots : 0,
+      is_healthy ? 0 : ring::kSlots, known, std::ranges::count(is_master, true), layout.version(),
+      layout.version(), std::ranges::count(reachable, true));
 }
 
 static void RespRunClusterSlots(const RespCall& call) {
+  if (!MayListSlots(call)) return;
   const RespRing ring = LookAtRing(call);
   RespWriter writer = call.pipeline.Answer();
   writer.Array(ring.ranges.size());
@@ -203,6 +230,7 @@ static void RespRunClusterSlots(const RespCall& call) {
 }
 
 static void RespRunClusterShards(const RespCall& call) {
+  if (!MayListSlots(call)) return;
   const RespRing ring = LookAtRing(call);
   const auto shards = Shards(ring.ranges);
   RespWriter writer = call.pipeline.Answer();
@@ -240,13 +268,13 @@ static void RespRunClusterShards(const RespCall& call) {
 }
 
 static void RespRunClusterNodes(const RespCall& call) {
-  call.pipeline.Answer().Verbatim(
-      RespClusterNodesText(call.front.layout(), StatusForCaller(call), call.options.replicas));
+  call.pipeline.Answer().Verbatim(RespClusterNodesText(call.front.layout(), StatusForCaller(call),
+                                                       call.options.replicas, ServesSlots(call)));
 }
 
 static void RespRunClusterInfo(const RespCall& call) {
-  call.pipeline.Answer().Verbatim(
-      RespClusterInfoText(call.front.layout(), StatusForCaller(call), call.options.replicas));
+  call.pipeline.Answer().Verbatim(RespClusterInfoText(call.front.layout(), StatusForCaller(call),
+                                                      call.options.replicas, ServesSlots(call)));
 }
 
 static void RespRunClusterMyId(const RespCall& call) {

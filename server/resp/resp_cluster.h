@@ -41,10 +41,11 @@ std::vector<bool> RespReachable(const ring::Layout& layout, const wire::NodeStat
 // A node's id in the 40 hexadecimal digits that Redis Cluster has for one.
 std::string RespNodeId(NodeId id);
 
-// The text of CLUSTER NODES and of CLUSTER INFO.
+// The text of CLUSTER NODES and of CLUSTER INFO. A node that is not healthy (resp_health.h) claims
+// no slots, and lists them with the members that have them if it is the one that is cut off.
 std::string RespClusterNodesText(const ring::Layout& layout, const wire::NodeStatus& status,
-                                 size_t replicas);
+                                 size_t replicas, bool is_healthy = true);
 std::string RespClusterInfoText(const ring::Layout& layout, const wire::NodeStatus& status,
-                                size_t replicas);
+                                size_t replicas, bool is_healthy = true);
 
 }  // namespace eddy::server

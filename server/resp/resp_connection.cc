@@ -13,6 +13,7 @@
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_handlers.h"
+#include "server/resp/resp_health.h"
 #include "server/resp/resp_info.h"
 
 namespace eddy::server {
@@ -139,6 +140,14 @@ std::optional<HelloOptions> ParseHello(const RespCall& call) {
   return options;
 }
 
+// Redis Cluster answers PING without a quorum, and its clients learn of that from CLUSTER commands.
+std::string RefusalOfPing(const RespCall& call) {
+  if (call.client.is_forwarded || call.client.port == RespPort::kSentinel) return {};
+  return call.client.port == RespPort::kStandalone
+             ? RespUnhealthyText(&call.front, call.client.database)
+             : RespNotReadyText(&call.front);
+}
+
 void RespRunPing(const RespCall& call) {
   if (call.arguments.size() > 2) return call.WrongArity();
   RespWriter writer = call.pipeline.Answer();
@@ -148,6 +157,8 @@ void RespRunPing(const RespCall& call) {
     writer.Array(2);
     writer.Bulk("pong");
     writer.Bulk(has_text ? call.arguments[1] : "");
+  } else if (const std::string refusal = RefusalOfPing(call); !refusal.empty()) {
+    writer.Error(refusal);
   } else if (has_text) {
     writer.Bulk(call.arguments[1]);
   } else {
@@ -213,7 +224,7 @@ void RespRunHello(const RespCall& call) {
   writer.Bulk("mode");
   writer.Bulk(RespModeOf(call.client.port));
   writer.Bulk("role");
-  writer.Bulk("master");
+  writer.Bulk(RespUnhealthyText(&call.front, call.client.database).empty() ? "master" : "replica");
   writer.Bulk("modules");
   writer.Array(0);
 }

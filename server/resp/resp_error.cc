@@ -11,6 +11,8 @@ namespace eddy::server {
 
 namespace {
 
+constexpr std::string_view kScriptQuote = "EDDYSCRIPT ";
+
 std::string_view RespErrorPrefix(Code code, bool starting) {
   switch (code) {
     case Code::kUnavailable:
@@ -48,6 +50,17 @@ std::string RespErrorText(const wire::ClientReply& reply, bool starting) {
     text += fmt::format(" (needed {}, answered {})", reply.needed, reply.answered);
   }
   return text;
+}
+
+void RespQuoteScriptReply(std::string* reply) {
+  if (reply->starts_with("-EDDY")) reply->insert(1, kScriptQuote);
+}
+
+void RespUnquoteScriptReply(std::string* replies, size_t start) {
+  const std::string_view reply = std::string_view(*replies).substr(start);
+  if (reply.starts_with('-') && reply.substr(1).starts_with(kScriptQuote)) {
+    replies->erase(start + 1, kScriptQuote.size());
+  }
 }
 
 std::string RespHalfDoneText(std::string_view error) {

@@ -10,6 +10,7 @@
 //   IOERR        nothing done: the store reported an error, or bytes that fail their checksum
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 
@@ -24,6 +25,12 @@ std::string RespErrorText(const wire::ClientReply& reply, bool starting);
 inline bool RespIsUnknownOutcome(std::string_view reply) {
   return reply.starts_with("-EDDYUNKNOWN ");
 }
+
+// A script may return any error, including those by which nodes signal to each other, such as
+// EDDYUNKNOWN and EDDYKEYS. The node that runs it quotes such a reply, and the client's node
+// removes the quote from the reply at `start` just before it leaves. An older node shows the quote.
+void RespQuoteScriptReply(std::string* reply);
+void RespUnquoteScriptReply(std::string* replies, size_t start);
 
 // The error of a command that has changed some keys, and then got this error for another one.
 std::string RespHalfDoneText(std::string_view error);

@@ -19,6 +19,7 @@
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_cluster.h"
 #include "server/resp/resp_handlers.h"
+#include "server/resp/resp_health.h"
 #include "server/resp/resp_wait.h"
 
 namespace eddy::server {
@@ -55,9 +56,11 @@ std::string ServerSection(const RespInfoFacts& facts) {
       "redis_version:{}\r\nredis_mode:{}\r\nserver_name:eddy\r\neddy_version:{}\r\nos:Linux\r\n"
       "arch_bits:{}\r\nprocess_id:{}\r\nrun_id:{}\r\ntcp_port:{}\r\nuptime_in_seconds:{}\r\n"
       "uptime_in_days:{}\r\n",
-      kRespRedisVersion, RespModeOf(facts.port), status.software, 8 * sizeof(void*), getpid(),
-      status.node.ToHex(), PortOf(status, facts.port), status.uptime_seconds,
-      status.uptime_seconds / 86400);
+      kRespRedisVersion, RespModeOf(facts.is_sentinel ? RespPort::kSentinel : facts.port),
+      status.software, 8 * sizeof(void*), getpid(), status.node.ToHex(),
+      facts.port == RespPort::kSentinel ? facts.clients.sentinel().port
+                                        : PortOf(status, facts.port),
+      status.uptime_seconds, status.uptime_seconds / 86400);
 }
 
 std::string ClientsSection(const RespInfoFacts& facts) {
@@ -174,6 +177,11 @@ std::string ErrorStatsSection(const RespInfoFacts& facts) {
 }
 
 std::string ReplicationSection(const RespInfoFacts& facts) {
+  // Clients know only two roles, and avoid a replica whose link is down.
+  if (!facts.is_healthy) {
+    return "role:slave\r\nmaster_link_status:down\r\nconnected_slaves:0\r\nmaster_repl_offset:"
+           "0\r\n";
+  }
   const auto others =
       std::ranges::count_if(facts.status.members, [&](const wire::MemberStatus& member) {
         return member.reachable && member.id != facts.status.node;
@@ -277,7 +285,10 @@ constexpr auto kSettings = std::to_array<std::pair<std::string_view, std::string
 std::string RespInfoText(const RespInfoFacts& facts, std::span<const std::string_view> sections) {
   std::string text;
   for (const auto& [name, section] : kSections) {
-    if (!IsWanted(name, sections)) continue;
+    const bool is_of_process =
+        section == ServerSection || section == ClientsSection || section == CpuSection;
+    if (!IsWanted(name, sections) || (facts.port == RespPort::kSentinel && !is_of_process))
+      continue;
     if (!text.empty()) text += "\r\n";
     text += fmt::format("# {}\r\n{}", name, section(facts));
   }
@@ -287,24 +298,30 @@ std::string RespInfoText(const RespInfoFacts& facts, std::span<const std::string
 static void RespRunInfo(const RespCall& call) {
   const auto sections = call.arguments.subspan(1);
   const wire::NodeStatus status = call.front.Status();
+  const bool is_healthy = RespUnhealthyText(&call.front, call.client.database).empty();
+  // StackExchange.Redis accepts a Sentinel only by its redis_mode. It sends SENTINEL MASTERS before
+  // INFO on every connection, but CLIENT and CONFIG only on those for data.
+  const bool is_sentinel = call.client.asked_sentinel && !call.client.left_sentinel;
   // A node that is starting can count nothing, and clients wait to hear that it has started.
-  if (!status.ready || !IsWanted(kKeyspace, sections)) {
-    return call.pipeline.Answer().Verbatim(
-        RespInfoText({status, call.clients, call.client.port, {}}, sections));
+  if (!status.ready || call.client.port == RespPort::kSentinel || !IsWanted(kKeyspace, sections)) {
+    return call.pipeline.Answer().Verbatim(RespInfoText(
+        {status, call.clients, call.client.port, {}, 1, is_healthy, is_sentinel}, sections));
   }
   const bool is_named = std::ranges::any_of(
       sections, [](std::string_view section) { return WordIs(section, kKeyspace); });
   call.clients.keyspace().Tell(
       &call.front, is_named,
-      [front = &call.front, clients = &call.clients, port = call.client.port,
-       answer = call.pipeline.AnswerLater(),
+      [front = &call.front, clients = &call.clients, port = call.client.port, is_healthy,
+       is_sentinel, answer = call.pipeline.AnswerLater(),
        names = std::vector<std::string>(sections.begin(), sections.end())](
           const RespKeyspace::Counts& keys) mutable {
         answer([&](RespWriter* writer) {
           const wire::NodeStatus now = front->Status();
           const std::vector<std::string_view> wanted(names.begin(), names.end());
-          writer->Verbatim(RespInfoText(
-              {now, *clients, port, keys, ShareOfKeys(port, front->layout(), now)}, wanted));
+          writer->Verbatim(
+              RespInfoText({now, *clients, port, keys, ShareOfKeys(port, front->layout(), now),
+                            is_healthy, is_sentinel},
+                           wanted));
         });
       });
 }

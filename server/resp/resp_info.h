@@ -19,7 +19,9 @@ struct RespInfoFacts {
   const RespClients& clients;
   RespPort port;  // on which the client asks
   const RespKeyspace::Counts& keys;
-  double share = 1;  // of the keys of database 0 that this port answers for
+  double share = 1;          // of the keys of database 0 that this port answers for
+  bool is_healthy = true;    // see server/resp/resp_health.h
+  bool is_sentinel = false;  // the client takes this node for a Sentinel
 };
 
 // The sections named. `all` and `everything` name them all; `default`, or no name, all but those

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "model/types/reply.h"
+#include "server/net/input_age.h"
 #include "server/resp/resp_clients.h"
 #include "server/resp/resp_error.h"
 #include "server/resp/resp_reply.h"
@@ -54,6 +55,7 @@ int64_t SumOf(const std::vector<std::string>& results) {
 RespPipeline::RespPipeline(Front* front, Outlet* outlet, const RespPipelineLimits& limits)
     : front_(front),
       outlet_(outlet),
+      input_age_(outlet->input_age()),
       limits_(limits),
       anchor_(std::make_shared<RespPipeline*>(this)),
       places_(1) {}
@@ -89,6 +91,7 @@ RespPipeline::Place& RespPipeline::PushPlace() {
   place.version = version_;
   place.silent = silent_;
   place.reply_of = command_;
+  if (input_age_ != nullptr) place.input_since = input_age_->since();
   return place;
 }
 
@@ -145,6 +148,7 @@ void RespPipeline::EndGathering() {
 }
 
 void RespPipeline::BeginAlone() {
+  const InputAge::Scope scope(input_age_, PlaceAt(alone_place_).input_since);
   auto run = std::exchange(alone_, nullptr);
   run([anchor = anchor_, number = alone_place_](const Write& write) {
     RespPipeline* const pipeline = *anchor;
@@ -323,6 +327,7 @@ void RespPipeline::Start(uint32_t index) {
 void RespPipeline::Submit(uint32_t index) {
   ++operations_submitted_;
   if (operations_[index].access == Access::kRead) ++reads_submitted_;
+  const InputAge::Scope scope(input_age_, PlaceAt(operations_[index].place).input_since);
   front_->Submit(std::move(operations_[index].request),
                  [anchor = anchor_, index](wire::ClientReply&& reply) {
                    if (RespPipeline* pipeline = *anchor) pipeline->OnReply(index, std::move(reply));
@@ -474,8 +479,12 @@ void RespPipeline::Review(Place* place, size_t start) {
   std::string& out = *outlet_->out();
   const std::string_view reply = std::string_view(out).substr(start);
   if (reply.empty()) return;
-  if (statistics_ != nullptr) statistics_->CountReply(place->reply_of, reply);
-  const bool is_lost = closes_on_unknown_ && reply.front() == '-' && RespIsUnknownOutcome(reply);
+  const bool is_error = reply.front() == '-';
+  const bool is_lost = is_error && closes_on_unknown_ && RespIsUnknownOutcome(reply);
+  if (is_error) RespUnquoteScriptReply(&out, start);
+  if (statistics_ != nullptr) {
+    statistics_->CountReply(place->reply_of, std::string_view(out).substr(start));
+  }
   if (is_lost) place->closes = true;
   if (is_lost || place->silent) out.resize(start);
 }

@@ -170,6 +170,7 @@ class RespPipeline {
     std::optional<size_t> streamed;
     std::optional<uint8_t> answered;  // the fewest replicas that acknowledged one of its writes
     size_t held_bytes = 0;
+    MonotonicTime input_since;  // as in InputAge::Scope
     const RespCommand* reply_of = nullptr;
     const RespCommand* command = nullptr;  // that takes since then; null: nobody asks how long
     MonotonicTime since;
@@ -236,6 +237,7 @@ class RespPipeline {
 
   Front* const front_;
   Outlet* const outlet_;
+  InputAge* const input_age_;  // may be null
   const RespPipelineLimits limits_;
   // Outlives this object in the callbacks of operations under way, which find it null then.
   const std::shared_ptr<RespPipeline*> anchor_;

@@ -1,4 +1,4 @@
-// The three ports that speak the Redis protocol. Clients decide at connect time whether a server is
+// The ports that speak the Redis protocol. Clients decide at connect time whether a server is
 // a cluster, so each port presents the same nodes in its own way (docs/develop/redis.md).
 #pragma once
 
@@ -13,10 +13,12 @@ enum class RespPort : uint8_t {
   kCluster,     // [doors] resp: a Redis Cluster in which every node answers for all keys
   kShard,       // the same, but SCAN and its kin cover only the slots that this node is master of
   kStandalone,  // one Redis server, whose database 0 is a colocated bucket of its own
+  kSentinel,    // only a Sentinel, without keys or the messages of applications
 };
 
 // As INFO and HELLO name it.
 constexpr std::string_view RespModeOf(RespPort port) {
+  if (port == RespPort::kSentinel) return "sentinel";
   return port == RespPort::kStandalone ? "standalone" : "cluster";
 }
 

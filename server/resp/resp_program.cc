@@ -4,6 +4,8 @@
 #include <array>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "base/words.h"
 #include "model/types/reply.h"
 #include "node/bucket.h"
@@ -26,8 +28,11 @@ constexpr std::string_view kListedCommand = "EDDY.LISTED";
 void FinishProgram(RespSteps::Way way, const RespProgramHost& host, const RespProgram& program,
                    const std::vector<std::string>& keys, const std::string& reply) {
   const auto pattern = RespPatternLackingIn(reply);
-  if (!pattern || program.listed.size() >= kListsMax) {
-    return way.Finish([&](RespWriter* writer) { writer->Raw(reply); });
+  if (!pattern) return way.Finish([&](RespWriter* writer) { writer->Raw(reply); });
+  if (program.listed.size() >= kListsMax) {
+    return way.Error(fmt::format(
+        "ERR nothing written: a transaction or script can list keys by {} patterns at most",
+        kListsMax));
   }
   auto visible =
       RespVisible(host.authority, {{program.user, program.from, true}, program.database});

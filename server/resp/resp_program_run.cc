@@ -14,6 +14,7 @@
 #include "node/bucket.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_blocking.h"
+#include "server/resp/resp_error.h"
 #include "server/resp/resp_eval.h"
 #include "server/resp/resp_program.h"
 #include "server/resp/resp_walk.h"
@@ -173,6 +174,10 @@ class ProgramRun final : LuaHost {
       RunOnListed(call);
     } else if (command.name.ends_with("PUBLISH")) {
       const bool sharded = command.name == "SPUBLISH";
+      if (RespChannels::IsReserved(words[1], sharded)) {
+        call.Error(RespChannels::kReservedError);
+        return door_.TakeReply();
+      }
       door_.Publish({.channel = RespChannels::PublishedAs(client_, words[1]),
                      .message = std::string(words[2]),
                      .sharded = sharded});
@@ -357,6 +362,7 @@ node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::Prog
     // A script has passed a limit, which takes back what came before it too.
     if (input.keys->taken_back()) return undone(reply);
   }
+  RespQuoteScriptReply(&output.reply);
   output.took = lua.now() - began;
   output.published = run.TakePublished();
   if (input.may_wait &&

@@ -112,6 +112,9 @@ void RespRunUnsubscribe(const RespCall& call) {
 
 void RespRunPublish(const RespCall& call) {
   const bool sharded = call.command.name == "SPUBLISH";
+  if (RespChannels::IsReserved(call.arguments[1], sharded)) {
+    return call.Error(RespChannels::kReservedError);
+  }
   const std::string channel = RespChannels::PublishedAs(call.client, call.arguments[1]);
   const std::string_view message = call.arguments[2];
   call.front.Publish({.channel = channel, .message = std::string(message), .sharded = sharded});

@@ -49,6 +49,8 @@ void BringOneByOne(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch, s
                            RespIsUnknownOutcome(std::string_view(replies).substr(start))) {
                          return way.Finish(write);
                        }
+                       // The pipeline does this for the first reply.
+                       if (start > 0) RespUnquoteScriptReply(&replies, start);
                        BringOneByOne(std::move(way), std::move(batch), next + 1,
                                      std::move(replies));
                      });

@@ -9,17 +9,25 @@
 #include <fmt/format.h>
 
 #include "base/glob.h"
-#include "ring/partition.h"
-#include "ring/token.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_cluster.h"
 #include "server/resp/resp_handlers.h"
+#include "server/resp/resp_health.h"
+#include "server/resp/resp_wait.h"
 
 namespace eddy::server {
 
 namespace {
 
-constexpr std::string_view kSwitchMasterChannel = "+switch-master";
+// A client can connect before the referral from its Sentinel arrives.
+constexpr Duration kReferralDelayMax = std::chrono::seconds(1);
+
+constexpr std::string_view kUnblockedByFailover =
+    "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)";
+constexpr std::string_view kNoSuchMaster = "ERR No such master with that name";
+constexpr std::string_view kSentinelWithoutQuorum =
+    "NOQUORUM this node is not ready or cannot reach a quorum, so it names no master; ask another "
+    "Sentinel";
 constexpr std::string_view kNoStandalonePort =
     "ERR no reachable node has a standalone port, to which Sentinel clients are directed: set "
     "standalone = 6379 in [doors]";
@@ -30,35 +38,40 @@ bool OffersStandalonePort(const wire::MemberStatus& member) {
   return member.reachable && member.doors.standalone != 0;
 }
 
-// Points into `status`; null if no reachable member has a standalone port.
-const wire::MemberStatus* SentinelMasterOf(const ring::Layout& layout,
-                                           const wire::NodeStatus& status) {
-  const std::string bucket = node::BucketTable::RedisBucket(node::BucketTable::kStandaloneDatabase);
-  const auto partition = ring::PartitionOf(ring::TokenOf(bucket, ""), layout.partition_bits());
-  const wire::MemberStatus* starting = nullptr;
-  for (const ring::MemberIndex index : layout.Walk(partition)) {
-    const auto member =
-        std::ranges::find(status.members, layout.member(index).id, &wire::MemberStatus::id);
-    if (member == status.members.end() || !OffersStandalonePort(*member)) continue;
-    if (member->id != status.node || status.ready) return &*member;
-    starting = &*member;
-  }
-  return starting;
+std::string BucketOfSentinel() {
+  return node::BucketTable::RedisBucket(node::BucketTable::kStandaloneDatabase);
 }
 
 // What the node that is asked tells this client.
 class SentinelView {
  public:
   explicit SentinelView(const RespCall& call)
-      : status_(call.front.StatusFor(call.client.peer_address)),
-        master_(SentinelMasterOf(call.front.layout(), status_)) {
-    if (master_ == nullptr) call.Error(kNoStandalonePort);
+      : call_(call),
+        status_(call.front.StatusFor(call.client.peer_address)),
+        master_(call.clients.sentinel().MasterIn(&call.front, status_)) {
+    call.client.asked_sentinel = true;
   }
   SentinelView(const SentinelView&) = delete;
   SentinelView& operator=(const SentinelView&) = delete;
 
-  // Null: the call has been answered.
+  // Null: this node can name none.
   const wire::MemberStatus* master() const { return master_; }
+  // The client is about to learn the master's address. Requires a master.
+  void Refer() const { call_.clients.sentinel().Refer(&call_.front, status_, master_->id); }
+
+  bool KnowsName() const {
+    return std::ranges::count(call_.clients.sentinel().names, call_.arguments[2]) > 0;
+  }
+  // These three answer the call if they return false.
+  bool CheckName() const { return Check(KnowsName(), kNoSuchMaster); }
+  bool CheckPorts() const {
+    const bool has_port = std::ranges::any_of(status_.members, OffersStandalonePort);
+    return Check(has_port || !status_.ready || !call_.front.HasQuorum(BucketOfSentinel()),
+                 kNoStandalonePort);
+  }
+  bool CheckMaster() const {
+    return CheckName() && CheckPorts() && Check(master_ != nullptr, kSentinelWithoutQuorum);
+  }
 
   std::vector<const wire::MemberStatus*> OtherSentinels() const {
     std::vector<const wire::MemberStatus*> others;
@@ -88,6 +101,12 @@ class SentinelView {
   }
 
  private:
+  bool Check(bool holds, std::string_view error) const {
+    if (!holds) call_.Error(error);
+    return holds;
+  }
+
+  const RespCall& call_;
   const wire::NodeStatus status_;
   const wire::MemberStatus* const master_;
 };
@@ -114,10 +133,74 @@ std::string SentinelAddress(const wire::MemberStatus& was, const wire::NodeStatu
 
 }  // namespace
 
+bool RespSentinel::IsEventChannel(std::string_view channel) {
+  // Each after a plus or a minus sign.
+  static constexpr auto kEvents = std::to_array<std::string_view>({"convert-to-slave",
+                                                                   "dup-sentinel",
+                                                                   "elected-leader",
+                                                                   "failover-detected",
+                                                                   "failover-end",
+                                                                   "failover-end-for-timeout",
+                                                                   "fix-slave-config",
+                                                                   "monitor",
+                                                                   "new-epoch",
+                                                                   "odown",
+                                                                   "promoted-slave",
+                                                                   "reboot",
+                                                                   "reset-master",
+                                                                   "role-change",
+                                                                   "sdown",
+                                                                   "selected-slave",
+                                                                   "sentinel",
+                                                                   "sentinel-address-switch",
+                                                                   "sentinel-address-update",
+                                                                   "slave",
+                                                                   "slave-reconf-done",
+                                                                   "slave-reconf-inprog",
+                                                                   "slave-reconf-sent",
+                                                                   "switch-master",
+                                                                   "tilt",
+                                                                   "try-failover"});
+  return (channel.starts_with('+') || channel.starts_with('-')) &&
+         std::ranges::count(kEvents, channel.substr(1)) > 0;
+}
+
+const wire::MemberStatus* RespSentinel::MasterIn(Front* front, const wire::NodeStatus& status) {
+  const Front::Leaders leaders = front->LeadersOf(BucketOfSentinel());
+  const wire::MemberStatus* master = nullptr;
+  for (const NodeId id : leaders.members) {
+    const auto member = std::ranges::find(status.members, id, &wire::MemberStatus::id);
+    if (member == status.members.end() || !OffersStandalonePort(*member)) continue;
+    master = &*member;
+    // This node is the last resort while it is not ready.
+    if (id != status.node || status.ready) break;
+  }
+  if (master == nullptr) return nullptr;
+  // A node that is cut off loses its peers one by one, and must not fail over between two of them.
+  const bool is_change = master->id != named_ && master->id != leaders.members.front();
+  if (is_change && !leaders.is_certain) return nullptr;
+  named_ = master->id;
+  return master;
+}
+
+void RespSentinel::Refer(Front* front, const wire::NodeStatus& status, NodeId master) {
+  const MonotonicTime now = front->now().monotonic;
+  if (std::exchange(refers_to_, master) == master && now < next_referral_) return;
+  next_referral_ = now + kReferEvery;
+  if (master == status.node) return NoteReferral(now);
+  front->Publish(
+      {.channel = std::string(kReferralChannel), .message = master.ToHex(), .sharded = true});
+}
+
+void RespSentinel::NoteReferral(MonotonicTime now) {
+  if (!referred_since_) referred_since_ = now - kReferralDelayMax;
+  referred_at_ = now;
+}
+
 void RespSentinel::NoteSubscription(Front* front, std::string_view pattern) {
-  if (master_ || !GlobMatches(pattern, kSwitchMasterChannel)) return;
+  if (announced_ || !GlobMatches(pattern, kSwitchMasterChannel)) return;
   const wire::NodeStatus status = front->Status();
-  if (const auto* master = SentinelMasterOf(front->layout(), status)) master_ = *master;
+  if (const auto* master = MasterIn(front, status)) announced_ = *master;
 }
 
 void RespSentinel::Tick(Front* front, const std::map<uint64_t, RespClient*>& clients,
@@ -125,26 +208,74 @@ void RespSentinel::Tick(Front* front, const std::map<uint64_t, RespClient*>& cli
   const MonotonicTime now = front->now().monotonic;
   if (now < next_check_) return;
   next_check_ = now + kCheckEvery;
-  if (channels->Receivers(kSwitchMasterChannel, false) == 0) return master_.reset();
-  const wire::NodeStatus status = front->Status();
-  const wire::MemberStatus* const master = SentinelMasterOf(front->layout(), status);
-  if (master == nullptr) return;
-  const auto before = std::exchange(master_, *master);
-  if (!before || before->id == master->id) return;
+  const bool has_subscribers = channels->Receivers(kSwitchMasterChannel, false) > 0;
+  if (!has_subscribers) announced_.reset();
+  if (!has_subscribers && refers_to_.IsNone() && !referred_since_) return;
 
+  const wire::NodeStatus status = front->Status();
+  const wire::MemberStatus* const master = MasterIn(front, status);
+  const NodeId id = master != nullptr ? master->id : NodeId();
+  // Two checks in a row must agree, so that links which fail together count as one event.
+  if (std::exchange(checked_, id) != id) return;
+  if (master == nullptr) {
+    const bool is_cut_off = !front->HasQuorum(BucketOfSentinel());
+    if (is_cut_off && now >= referred_at_ + kReferralsLast) DisconnectReferred(clients, *channels);
+    return;
+  }
+  if (id == refers_to_) {
+    Refer(front, status, id);
+  } else {
+    refers_to_ = {};
+  }
+  if (id == status.node) {
+    referred_at_ = now;
+  } else if (now >= referred_at_ + kReferralsLast) {
+    DisconnectReferred(clients, *channels);
+  }
+  if (!has_subscribers) return;
+  const auto before = std::exchange(announced_, *master);
+  if (!before || before->id == id) return;
+  if (channels->Subscribers(kSwitchMasterChannel, RespChannels::Kind::kChannel) > 0) {
+    Refer(front, status, id);
+  }
+  Announce(front, *before, clients, channels);
+}
+
+// As after a failover of Redis, the clients ask a Sentinel again when they reconnect.
+void RespSentinel::DisconnectReferred(const std::map<uint64_t, RespClient*>& clients,
+                                      const RespChannels& channels) {
+  const auto since = std::exchange(referred_since_, std::nullopt);
+  if (!since) return;
+  for (const auto& [id, client] : clients) {
+    RespPipeline& pipeline = *client->pipeline;
+    if (client->port != RespPort::kStandalone || client->connected_at < *since ||
+        client->asked_sentinel || pipeline.ending() || pipeline.closed()) {
+      continue;
+    }
+    const std::vector<std::string> subscribed = channels.Of(client, RespChannels::Kind::kChannel);
+    if (std::ranges::count(subscribed, kSwitchMasterChannel) > 0) continue;
+    // Commands in progress are answered first, so that none has an unknown outcome.
+    pipeline.AnswerAndClose({});
+    if (client->waits != nullptr) client->waits->Unblock(std::string(kUnblockedByFailover));
+  }
+}
+
+void RespSentinel::Announce(Front* front, const wire::MemberStatus& before,
+                            const std::map<uint64_t, RespClient*>& clients,
+                            RespChannels* channels) {
   // The addresses to announce depend on where a client is.
   std::set<std::string> hosts;
   for (const auto& [id, client] : clients) {
     if (channels->CountOf(client) == 0 || !hosts.emplace(HostOfClient(*client)).second) continue;
     const wire::NodeStatus seen = front->StatusFor(client->peer_address);
-    const wire::MemberStatus* const reachable = SentinelMasterOf(front->layout(), seen);
+    const wire::MemberStatus* const reachable = MasterIn(front, seen);
     if (reachable == nullptr) continue;
     const auto on_same_host = [host = HostOfClient(*client)](const RespClient& other) {
       return HostOfClient(other) == host;
     };
     for (const std::string& name : names) {
       channels->DeliverTo(on_same_host, kSwitchMasterChannel,
-                          fmt::format("{} {} {}", name, SentinelAddress(*before, seen),
+                          fmt::format("{} {} {}", name, SentinelAddress(before, seen),
                                       SentinelAddress(*reachable, seen)),
                           false);
     }
@@ -155,16 +286,34 @@ namespace {
 
 void RespRunRole(const RespCall& call) {
   RespWriter writer = call.pipeline.Answer();
-  writer.Array(3);
-  writer.Bulk("master");
-  writer.Integer(0);
-  writer.Array(0);
+  if (call.client.port == RespPort::kSentinel) {
+    const std::vector<std::string>& names = call.clients.sentinel().names;
+    writer.Array(2);
+    writer.Bulk("sentinel");
+    writer.Array(names.size());
+    for (const std::string& name : names) writer.Bulk(name);
+  } else if (RespUnhealthyText(&call.front, call.client.database).empty()) {
+    writer.Array(3);
+    writer.Bulk("master");
+    writer.Integer(0);
+    writer.Array(0);
+  } else {
+    // A replica without a master, which clients avoid.
+    writer.Array(5);
+    writer.Bulk("slave");
+    writer.Bulk("?");
+    writer.Integer(0);
+    writer.Bulk("connect");
+    writer.Integer(-1);
+  }
 }
 
 void RespRunSentinelAddress(const RespCall& call) {
   const SentinelView view(call);
-  if (view.master() == nullptr) return;
+  if (!view.CheckPorts()) return;
   RespWriter writer = call.pipeline.Answer();
+  if (!view.KnowsName() || view.master() == nullptr) return writer.NoArray();
+  view.Refer();
   writer.Array(2);
   writer.Bulk(view.master()->doors.host);
   writer.Bulk(std::to_string(view.master()->doors.standalone));
@@ -172,26 +321,32 @@ void RespRunSentinelAddress(const RespCall& call) {
 
 void RespRunSentinelMaster(const RespCall& call) {
   const SentinelView view(call);
-  if (view.master() == nullptr) return;
+  if (!view.CheckMaster()) return;
+  view.Refer();
   RespWriter writer = call.pipeline.Answer();
   WriteSentinelFields(view.FieldsOfMaster(call.arguments[2]), &writer);
 }
 
 void RespRunSentinelMasters(const RespCall& call) {
   const SentinelView view(call);
-  if (view.master() == nullptr) return;
-  const std::vector<std::string>& names = call.clients.sentinel().names;
+  if (!view.CheckPorts()) return;
   RespWriter writer = call.pipeline.Answer();
+  // Not an error, on which redis-py would not ask the next Sentinel.
+  if (view.master() == nullptr) return writer.Array(0);
+  view.Refer();
+  const std::vector<std::string>& names = call.clients.sentinel().names;
   writer.Array(names.size());
   for (const std::string& name : names) WriteSentinelFields(view.FieldsOfMaster(name), &writer);
 }
 
-// Clients check that a replica's ROLE is "slave", which no node's is.
-void RespRunSentinelReplicas(const RespCall& call) { call.pipeline.Answer().Array(0); }
+// Clients check that a replica's ROLE is "slave", which no healthy node's is.
+void RespRunSentinelReplicas(const RespCall& call) {
+  if (SentinelView(call).CheckName()) call.pipeline.Answer().Array(0);
+}
 
 void RespRunSentinelSentinels(const RespCall& call) {
   const SentinelView view(call);
-  if (view.master() == nullptr) return;
+  if (!view.CheckName() || !view.CheckPorts()) return;
   const auto others = view.OtherSentinels();
   RespWriter writer = call.pipeline.Answer();
   writer.Array(others.size());
@@ -202,7 +357,7 @@ void RespRunSentinelSentinels(const RespCall& call) {
 
 void RespRunSentinelCheckQuorum(const RespCall& call) {
   const SentinelView view(call);
-  if (view.master() == nullptr) return;
+  if (!view.CheckMaster()) return;
   call.pipeline.Answer().Simple(
       fmt::format("OK {} usable Sentinels. Quorum and failover authorization can be reached",
                   view.OtherSentinels().size() + 1));
@@ -214,15 +369,16 @@ std::span<const RespCommand> RespSentinelCommands() {
   using enum RespCommand::Flag;
   static constexpr auto kCommands = std::to_array<RespCommand>({
       {"ROLE", 1, kDoor | kFast | kAdmin, kNoKeys, RespRunRole, "server", "2.8.12",
-       "Returns master, because every node accepts writes."},
+       "Returns master if this node can serve requests, and otherwise slave."},
       {"SENTINEL", -2, kNoFlags, kNoKeys, nullptr, "server", "2.8.4",
        "Directs Sentinel clients to the standalone port of a live node."},
       {"SENTINEL|CKQUORUM", 3, kDoor, kNoKeys, RespRunSentinelCheckQuorum, "server", "2.8.4",
-       "Counts the reachable nodes that have a standalone port."},
+       "Checks that this node has the quorum to name a master."},
       {"SENTINEL|GET-MASTER-ADDR-BY-NAME", 3, kDoor, kNoKeys, RespRunSentinelAddress, "server",
-       "2.8.4", "Returns the address to connect to, for any name."},
+       "2.8.4",
+       "Returns the address to connect to, or null for an unknown name or without a quorum."},
       {"SENTINEL|MASTER", 3, kDoor, kNoKeys, RespRunSentinelMaster, "server", "2.8.4",
-       "Describes the node to connect to, for any name."},
+       "Describes the node to connect to."},
       {"SENTINEL|MASTERS", 2, kDoor, kNoKeys, RespRunSentinelMasters, "server", "2.8.4",
        "Describes the node to connect to, under each configured name."},
       {"SENTINEL|REPLICAS", 3, kDoor, kNoKeys, RespRunSentinelReplicas, "server", "5.0.0",

@@ -1,7 +1,12 @@
 // Every node plays a Redis Sentinel, so that software written for Sentinel finds a live node. The
 // master that it names is the standalone port of the leader of that port's database 0, which saves
-// a hop. It is only advice: every node accepts writes and calls itself master, so a client that
-// misses a change, or two Sentinels that disagree, lose nothing. Loop thread only.
+// a hop. Every node with a quorum accepts writes, so two Sentinels that disagree lose nothing. A
+// node without a quorum names no master.
+//
+// Commands such as PUBSUB NUMSUB and CLIENT LIST cover one node, so Sentinel clients have to end up
+// at one. A node that has named a master keeps sending it referrals. When the referrals to a node
+// stop and it is not the master, it disconnects the clients that have come since the first one.
+// Loop thread only.
 #pragma once
 
 #include <chrono>
@@ -12,6 +17,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/ids.h"
 #include "base/time.h"
 #include "server/front.h"
 #include "server/resp/resp_channels.h"
@@ -22,18 +28,47 @@ namespace eddy::server {
 class RespSentinel {
  public:
   static constexpr Duration kCheckEvery = std::chrono::milliseconds(200);
+  static constexpr Duration kReferEvery = std::chrono::milliseconds(600);
+  // Without a referral, until a node that is not the master disconnects its Sentinel clients.
+  static constexpr Duration kReferralsLast = std::chrono::seconds(2);
 
-  // The master's names in SENTINEL MASTERS and +switch-master. Other commands accept any name.
+  static constexpr std::string_view kSwitchMasterChannel = "+switch-master";
+  // A referral travels as a sharded message with the master's id, which older versions ignore.
+  static constexpr std::string_view kReferralChannel = "__eddy__:sentinel-referral";
+  // Whether Sentinel clients take a message on this channel for an event of their Sentinel.
+  static bool IsEventChannel(std::string_view channel);
+
   std::vector<std::string> names = {"mymaster"};
+  uint16_t port = 0;  // of RespPort::kSentinel
 
+  // Points into `status`; null if this node can name no master.
+  const wire::MemberStatus* MasterIn(Front* front, const wire::NodeStatus& status);
+  // A client is being directed to this member.
+  void Refer(Front* front, const wire::NodeStatus& status, NodeId master);
+  // Some node directs clients to this one.
+  void NoteReferral(MonotonicTime now);
   // A client is subscribing to this channel or pattern: a change from now on must reach it.
   void NoteSubscription(Front* front, std::string_view pattern);
-  // Publishes +switch-master to this node's subscribers when the master changes.
+  // Publishes +switch-master to this node's subscribers when the master changes, repeats referrals,
+  // and disconnects the clients of a former master.
   void Tick(Front* front, const std::map<uint64_t, RespClient*>& clients, RespChannels* channels);
 
  private:
-  std::optional<wire::MemberStatus> master_;  // known only while somebody subscribes
+  void Announce(Front* front, const wire::MemberStatus& before,
+                const std::map<uint64_t, RespClient*>& clients, RespChannels* channels);
+  void DisconnectReferred(const std::map<uint64_t, RespClient*>& clients,
+                          const RespChannels& channels);
+
+  NodeId named_;                                 // by the last MasterIn that found one
+  NodeId checked_;                               // the master at the last Tick
+  std::optional<wire::MemberStatus> announced_;  // known only while somebody subscribes
   MonotonicTime next_check_;
+
+  NodeId refers_to_;  // none: this node has directed no client to the current master
+  MonotonicTime next_referral_;
+  // The first and the last referral to this node.
+  std::optional<MonotonicTime> referred_since_;
+  MonotonicTime referred_at_;
 };
 
 }  // namespace eddy::server

@@ -1,5 +1,7 @@
 #include "server/resp/resp_session.h"
 
+#include <algorithm>
+#include <array>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -23,6 +25,19 @@ bool IsHttp(std::string_view word) { return WordIs(word, "POST") || WordIs(word,
 bool IsScript(std::span<const std::string_view> words) {
   const RespCommand* const command = words.empty() ? nullptr : FindRespCommand(words);
   return command != nullptr && RespIsScript(*command);
+}
+
+// What a client sends to learn about the master and to hear of changes.
+bool IsForSentinel(const RespCommand& command) {
+  static constexpr auto kNames = std::to_array<std::string_view>(
+      {"AUTH", "HELLO", "INFO", "PING", "PSUBSCRIBE", "PUNSUBSCRIBE", "QUIT", "RESET", "ROLE",
+       "SUBSCRIBE", "UNSUBSCRIBE"});
+  return command.name.starts_with("SENTINEL") || std::ranges::count(kNames, command.name) > 0;
+}
+
+bool IsOnSentinelPort(const RespCommand& command) {
+  return IsForSentinel(command) || command.name.starts_with("CLIENT") ||
+         command.name.starts_with("COMMAND");
 }
 
 class RespSession final : public Session {
@@ -130,11 +145,17 @@ class RespSession final : public Session {
 
   void RunKnown(const RespCommand* command, std::span<const std::string_view> words) {
     client_.last_command = command->name;
+    client_.left_sentinel = client_.left_sentinel || !IsForSentinel(*command);
     const RespCall call{*command, words, *front_, pipeline_, client_, *clients_, options_};
     const auto reject = [&] {
       RespSpoil(&client_);
       clients_->statistics().CountRejection(*command);
     };
+    if (client_.port == RespPort::kSentinel && !IsOnSentinelPort(*command)) {
+      reject();
+      return call.Error(fmt::format("ERR unknown command '{}': this port is only a Sentinel",
+                                    command->LowerName()));
+    }
     if (!command->TakesArguments(words.size())) {
       reject();
       return call.WrongArity();

@@ -1,6 +1,8 @@
 // SYNC, as `redis-cli --rdb` sends it: all databases of the port as an RDB file. The keys are read
-// one by one from a quorum, as fast as the client takes them, so the file is not of one moment. If
-// a key cannot be read, the connection closes before the end mark, and redis-cli fails.
+// one by one from a quorum, as fast as the client takes them, so the file is not of one moment. A
+// collection that is too large for one read is read in pages (server/resp/rdb_pager.h). If a key
+// cannot be read, the node logs its name and closes the connection before the end mark, so that
+// redis-cli fails.
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -13,9 +15,12 @@
 
 #include <fmt/format.h>
 
+#include "model/rdb/checksum.h"
 #include "model/rdb/encoder.h"
+#include "model/rdb/output.h"
 #include "model/types/reply.h"
 #include "server/insight/key_walk.h"
+#include "server/resp/rdb_pager.h"
 #include "server/resp/resp_dump.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_steps.h"
@@ -28,17 +33,18 @@ namespace {
 // Its client owns it through `on_resume`, so it ends with the connection.
 class RdbTransfer : public std::enable_shared_from_this<RdbTransfer> {
  public:
-  RdbTransfer(Front* front, RespClient* client, RespPipeline::Finish finish)
-      : front_(*front), client_(*client), finish_(std::move(finish)) {}
+  RdbTransfer(Front* front, RespClients* clients, RespClient* client, RespPipeline::Finish finish)
+      : front_(*front), clients_(*clients), client_(*client), finish_(std::move(finish)) {}
 
-  void Begin(const RespLibraries& libraries) {
+  void Begin() {
     client_.on_resume = [self = shared_from_this()] { self->Continue(); };
     // The mark ends the file. It must differ from the data, which may hold earlier marks.
     mark_ = LuaSha1(fmt::format("{} {} {}", front_.now().wall.time_since_epoch().count(),
                                 front_.moment().time_since_epoch().count(), client_.id));
     Send(fmt::format("$EOF:{}\r\n", mark_));
-    Send(file_.Begin());
-    for (const auto& [name, library] : libraries.all()) Send(file_.Library(library.code));
+    Write(file_.Begin());
+    for (const auto& [name, library] : clients_.libraries().all())
+      Write(file_.Library(library.code));
     if (client_.transfer == RespTransfer::kFunctions) return End();
     BeginDatabase();
     Continue();
@@ -57,13 +63,16 @@ class RdbTransfer : public std::enable_shared_from_this<RdbTransfer> {
 
   void Continue() {
     if (client_.pipeline->closed() || finish_ == nullptr) return;
-    if (failures_ > kFailuresMax) return client_.pipeline->Close();
+    if (failures_ > kFailuresMax) return GiveUp();
     while (!keys_.empty() && client_.outlet->MayStart(running_)) {
       ReadKey(std::move(keys_.front()));
       keys_.pop_front();
     }
     while (keys_.empty() && running_ == 0) {
-      if (!walk_->done()) {
+      if (!large_keys_.empty()) {
+        if (!client_.outlet->MayStart(0)) return;
+        ReadPage();
+      } else if (!walk_->done()) {
         ListKeys();
       } else if (++index_ < node::BucketTable::kRedisDatabases) {
         BeginDatabase();
@@ -101,7 +110,11 @@ class RdbTransfer : public std::enable_shared_from_this<RdbTransfer> {
 
   void TakePages() {
     const auto has_failed = [](const wire::ClientReply& page) { return page.error.has_value(); };
-    failures_ = std::ranges::any_of(pages_, has_failed) ? failures_ + 1 : 0;
+    if (const auto failed = std::ranges::find_if(pages_, has_failed); failed != pages_.end()) {
+      NoteFailure("the list of keys", failed->error->text);
+    } else {
+      failures_ = 0;
+    }
     walk_->Take(std::exchange(pages_, {}));
     for (auto& found : walk_->TakeFound()) keys_.push_back(std::move(found.key.key));
   }
@@ -110,8 +123,15 @@ class RdbTransfer : public std::enable_shared_from_this<RdbTransfer> {
     wire::ClientRequest request = RespSteps::Way::Command(database(), name, {"EDDY.DUMP"});
     Ask(std::move(request), [this, key = std::move(name)](const wire::ClientReply& reply) mutable {
       const auto first = types::ReplyReader(reply.result).Next();
-      if (reply.error || !first || first->kind == types::ReplyKind::kError) {
-        ++failures_;
+      // The command itself fails only for the size of the collection.
+      if (reply.error ? reply.error->code == Code::kTooLarge
+                      : first && first->kind == types::ReplyKind::kError) {
+        large_keys_.emplace_back(index_, std::move(key));
+        return;
+      }
+      if (reply.error || !first) {
+        NoteFailure("the key " + Quoted(key),
+                    reply.error ? reply.error->text : "the reply is empty");
         return keys_.push_front(std::move(key));
       }
       failures_ = 0;
@@ -120,8 +140,49 @@ class RdbTransfer : public std::enable_shared_from_this<RdbTransfer> {
       if (!dumped) return;
       dumped->database = index_;
       dumped->name = std::move(key);
-      Send(file_.Entry(*dumped));
+      Write(file_.Entry(*dumped));
     });
+  }
+
+  // Nothing else may be read meanwhile, because the pages form one entry of the file.
+  void ReadPage() {
+    const RdbPager& first = large_keys_.front();
+    Ask(RespSteps::Way::Command(database(), first.key(), first.command()),
+        [this](const wire::ClientReply& reply) {
+          RdbPager& pager = large_keys_.front();
+          const std::string what = "the key " + Quoted(pager.key());
+          if (reply.error) {
+            if (reply.error->code == Code::kTooLarge && pager.AskForLess()) return;
+            return NoteFailure(what, reply.error->text);
+          }
+          const Result<std::string> bytes = pager.Take(reply.result, front_.now().wall);
+          if (!bytes) {
+            NoteFailure(what, bytes.error().text);
+            return GiveUp();
+          }
+          failures_ = 0;
+          Write(*bytes);
+          if (pager.done()) large_keys_.pop_front();
+        });
+  }
+
+  void NoteFailure(std::string_view what, std::string_view why) {
+    ++failures_;
+    failure_ = fmt::format("{} of database {}: {}", what, index_, why);
+  }
+
+  void GiveUp() {
+    if (clients_.warn != nullptr) {
+      clients_.warn(fmt::format("the RDB file for the client {} is incomplete: cannot read {}",
+                                client_.peer_address, failure_));
+    }
+    client_.pipeline->Close();
+  }
+
+  // A part of the file.
+  void Write(std::string_view bytes) {
+    checksum_ = rdb::Checksum(bytes, checksum_);
+    Send(bytes);
   }
 
   void Send(std::string_view bytes) {
@@ -130,27 +191,36 @@ class RdbTransfer : public std::enable_shared_from_this<RdbTransfer> {
   }
 
   void End() {
-    Send(file_.End());
+    // The encoder's own checksum lacks the keys that were read in pages.
+    Write(file_.End().substr(0, 1));
+    std::string checksum;
+    rdb::PutLittleEndian(&checksum, checksum_, sizeof(checksum_));
+    Send(checksum);
     std::exchange(finish_, nullptr)([this](RespWriter* writer) { writer->Raw(mark_); });
   }
 
   Front& front_;
+  RespClients& clients_;
   RespClient& client_;
   RespPipeline::Finish finish_;  // null after End
   std::string mark_;
   rdb::FileEncoder file_;
+  uint64_t checksum_ = 0;
 
   uint32_t index_ = 0;  // of the database, as the client numbers it
   std::optional<insight::KeyWalk> walk_;
   std::vector<wire::ClientReply> pages_;
   std::deque<std::string> keys_;  // listed, and not yet requested
-  size_t running_ = 0;            // requests: either pages or keys
+  std::deque<RdbPager> large_keys_;
+  size_t running_ = 0;  // requests: either pages or keys
   size_t failures_ = 0;
+  std::string failure_;  // the last one
 };
 
 void RunReplConf(const RespCall& call) {
   const auto words = call.arguments;
   if (words.size() % 2 == 0) return call.SyntaxError();
+  call.client.transfer = std::max(call.client.transfer, RespTransfer::kReplica);
   for (size_t at = 1; at < words.size(); at += 2) {
     if (WordIs(words[at], "RDB-FILTER-ONLY")) {
       if (!WordIs(words[at + 1], "FUNCTIONS")) return call.SyntaxError();
@@ -163,15 +233,18 @@ void RunReplConf(const RespCall& call) {
 }
 
 void RunSync(const RespCall& call) {
-  // A replica would load the file and then never hear of another write.
-  if (call.client.transfer == RespTransfer::kNone) {
+  // A replica would load the file and then never hear of another write. Replicas send REPLCONF
+  // first, whereas `redis-cli --cluster backup` sends nothing but SYNC.
+  const bool is_cluster_backup =
+      call.client.transfer == RespTransfer::kNone && call.client.port != RespPort::kStandalone;
+  if (call.client.transfer <= RespTransfer::kReplica && !is_cluster_backup) {
     return call.Error(
         "ERR Eddy cannot feed a Redis replica; copy the data with redis-cli --rdb, version 6.2 or "
         "later");
   }
   call.pipeline.RunAlone([front = &call.front, client = &call.client,
                           clients = &call.clients](RespPipeline::Finish finish) {
-    std::make_shared<RdbTransfer>(front, client, std::move(finish))->Begin(clients->libraries());
+    std::make_shared<RdbTransfer>(front, clients, client, std::move(finish))->Begin();
   });
 }
 
@@ -200,7 +273,7 @@ std::span<const RespCommand> RespSnapshotCommands() {
       {"REPLCONF", -1, kDoor | kAdmin, kNoKeys, RunReplConf, "server", "3.0.0",
        "Prepares a SYNC for redis-cli --rdb."},
       {"SYNC", 1, kAdmin, kNoKeys, RunSync, "server", "1.0.0",
-       "Sends all keys as an RDB file, for redis-cli --rdb."},
+       "Sends all keys as an RDB file, for redis-cli --rdb and --cluster backup."},
   });
   return kCommands;
 }

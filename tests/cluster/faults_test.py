@@ -66,13 +66,15 @@ class FaultsTest(unittest.TestCase):
             harness.wait_until(lambda: write_all(client, {"k": "early"}), "a write within the short deadline")
             n1.signal(signal.SIGSTOP)
             try:
+                # The second waits in the node for the first.
+                client.send("GET", "k")
                 client.send("SET", "k", "stale")
                 # Which takes n2 longer than a request may take.
                 harness.wait_until(lambda: write_all(other, {"k": "new"}) and self.is_missed(n2, "n1"), "n1 to be missed")
             finally:
                 n1.signal(signal.SIGCONT)
-            with self.assertRaisesRegex(harness.RespError, "stalled for longer"):
-                client.receive()
+            for _ in range(2):
+                self.assertRaisesRegex(harness.RespError, "stalled for longer", client.receive)
             harness.wait_until(lambda: n1.get("k", "--bucket", "redis") == "new", "n1 to have read what it had missed")
             for node in cluster.nodes:
                 self.assertEqual(node.get("k", "--bucket", "redis"), "new")

@@ -4,6 +4,7 @@ A real redis-server is the reference."""
 import os
 import shutil
 import subprocess
+import tempfile
 import unittest
 
 import harness
@@ -31,8 +32,7 @@ def contents(server, key):
 class RedisTools(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(harness.Cluster(nodes=1, flags=("--standalone-port", str(STANDALONE)),
-                                                            environment={"EDDY_LIMITS_DEADLINE_MS": "30000"}))
+        cls.cluster = cls.enterClassContext(harness.Cluster(nodes=1, flags=("--standalone-port", str(STANDALONE))))
         cls.node = cls.cluster.nodes[0]
         cls.source = cls.enterClassContext(redis_servers.Server("redis-server", *STRICT))
         redis_data.fill(cls.source)
@@ -87,6 +87,56 @@ class RedisTools(unittest.TestCase):
             self.assertEqual(target.ask("FCALL", "f", 0), 1)
             target.ask("SELECT", 3)
             self.assertEqual((target.ask("DBSIZE"), target.ask("GET", 7)), (11, b"\x07" * 2**20))
+
+    def fill_large(self, client, key):
+        """Gives the key, which is named after its type, many small elements and 66 MiB in large ones."""
+        for number in range(300):
+            element = b"%d" % number + (bytes(2**20) if number % 4 == 0 and number < 264 else b"")
+            client.ask(*{"list": ("RPUSH", key, element), "set": ("SADD", key, element), "zset": ("ZADD", key, number / 7, element),
+                         "hash": ("HSET", key, number, element), "stream": ("XADD", key, f"{1 + number // 7}-{number}", "f", element)}[key])
+        client.ask("PEXPIREAT", key, redis_data.FOREVER_MS)
+
+    def test_collections_that_are_too_large_for_one_read_are_copied_in_pages(self):
+        path = os.path.join(self.cluster.folder, "large.rdb")
+        for key in ("list", "set", "zset", "hash", "stream"):
+            with self.subTest(key), redis_servers.Server("redis-server", *STRICT) as model:
+                self.client.ask("FLUSHALL")
+                for client in (self.client, model.client):
+                    self.fill_large(client, key)
+                    client.ask("SET", "small", "x")
+                    if key == "stream":
+                        client.ask("XGROUP", "CREATE", key, "workers", "1-0")
+                        client.ask("XREADGROUP", "GROUP", "workers", "ann", "COUNT", 3, "STREAMS", key, ">")
+                self.assertRaisesRegex(RespError, "up to 64 MB", self.client.ask, "DUMP", key)
+                subprocess.run(["redis-cli", "-h", self.node.address, "--rdb", path], check=True, capture_output=True, timeout=120)
+                with redis_servers.Server("redis-server", *STRICT, "--dir", self.cluster.folder, "--dbfilename", "large.rdb") as target:
+                    groups = [("XPENDING", key, "workers"), ("XINFO", "GROUPS", key)] if key == "stream" else []
+                    for command in (("DEBUG", "DIGEST"), ("PEXPIRETIME", key), *groups):
+                        self.assertEqual(target.ask(*command), model.ask(*command), command)
+
+    def test_the_log_names_a_large_key_that_changes_during_the_copy(self):
+        self.fill_large(self.client, "list")
+        with self.node.resp(STANDALONE) as copier:
+            copier.ask("REPLCONF", "rdb-only", 1)
+            copier.send("SYNC")
+            copier.file.read(2**20)
+            self.client.ask("LSET", "list", 0, "changed")
+            copier.file.read()
+        with open(self.node.log_path, encoding="utf-8") as log:
+            self.assertRegex(log.read(), "cannot read the key 'list' of database 0: it changed")
+
+    def test_redis_cli_makes_a_cluster_backup(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        with self.node.resp() as client:
+            client.ask("SET", "order", "paid")
+            self.addCleanup(self.node.ctl, "del", "order", "--bucket", "redis")
+            client.ask("REPLCONF", "listening-port", 6380)
+            self.assertRaisesRegex(RespError, "cannot feed a Redis replica", client.ask, "SYNC")
+        command = ["redis-cli", "--cluster", "backup", f"{self.node.address}:{RESP}", folder]
+        subprocess.run(command, check=True, capture_output=True, timeout=120)
+        name = next(name for name in os.listdir(folder) if name.endswith(".rdb"))
+        with redis_servers.Server("redis-server", "--dir", folder, "--dbfilename", name) as target:
+            self.assertEqual(target.ask("GET", "order"), b"paid")
 
     def test_only_a_user_who_may_read_all_keys_gets_the_file(self):
         self.assertRaisesRegex(RespError, "redis-cli --rdb", self.client.ask, "SYNC")

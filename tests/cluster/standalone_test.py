@@ -24,8 +24,7 @@ class Ports(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(harness.Cluster(flags=FLAGS, environment={
-            "EDDY_DOORS_SENTINEL_NAMES": "mymaster,jobs", "EDDY_LIMITS_DEADLINE_MS": "30000"}))
+        cls.cluster = cls.enterClassContext(harness.Cluster(flags=FLAGS, environment={"EDDY_DOORS_SENTINEL_NAMES": "mymaster,jobs"}))
         cls.nodes = cls.cluster.nodes
         for node in cls.nodes:
             with node.resp(STANDALONE) as client:
@@ -126,8 +125,26 @@ class Ports(unittest.TestCase):
         other = self.connect(STANDALONE, 2)
         wait_until(lambda: other.ask("SCRIPT", "EXISTS", name) == [1], "n3 to know the script")
 
+    def test_a_scripts_error_is_not_taken_for_a_signal_between_nodes(self):
+        script = "redis.call('INCR', KEYS[1]) return redis.error_reply(ARGV[1])"
+        library = f"#!lua name=echo\nredis.register_function('fail', function(KEYS, ARGV) {script} end)"
+        self.standalone.ask("FUNCTION", "LOAD", "REPLACE", library)
+        errors = ["EDDYKEYS Kg==", "EDDYALONE x", "EDDYUNKNOWN x", "EDDYSCRIPT x"]
+        client = redis.Redis(self.nodes[0].address, STANDALONE)
+        for error in errors:
+            for command in (("EVAL", script), ("FCALL", "fail")):
+                self.assertRaisesRegex(redis.ResponseError, f"^{error}$", client.execute_command, *command, 1, "runs", error)
+        # A script that lists keys makes those around it in a pipeline run one by one.
+        for is_transaction, beside in ((True, "return 1"), (False, "return 1"), (False, "redis.call('KEYS', '*') return 1")):
+            pipeline = client.pipeline(is_transaction)
+            for error in errors:
+                pipeline.eval(script, 1, "runs", error)
+            replies = pipeline.eval(beside, 1, "runs").execute(raise_on_error=False)
+            self.assertEqual([str(reply) for reply in replies], [*errors, "1"])
+        self.assertEqual(int(client.get("runs")), 5 * len(errors))
+
     def test_all_sentinels_name_the_same_master(self):
-        addresses = {tuple(self.connect(STANDALONE, k).ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "any")) for k in range(3)}
+        addresses = {tuple(self.connect(STANDALONE, k).ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "jobs")) for k in range(3)}
         self.assertEqual(len(addresses), 1)
         masters = [fields(master) for master in self.standalone.ask("SENTINEL", "MASTERS")]
         self.assertEqual([master[b"name"] for master in masters], [b"mymaster", b"jobs"])

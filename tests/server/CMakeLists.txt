@@ -2,7 +2,7 @@ eddy_test(server_test
   SOURCES admin_buckets_test.cc admin_looks_test.cc admin_process_test.cc admin_test.cc admission_test.cc authority_test.cc
           backup_keeper_test.cc change_desk_test.cc change_tail_test.cc client_memory_test.cc cluster_answers_test.cc
           cluster_buckets_test.cc command_line_test.cc config_test.cc disk_monitor_test.cc exposure_test.cc fault_table_test.cc
-          file_plan_test.cc gossip_door_test.cc http_changes_test.cc http_door_test.cc input_age_test.cc inspector_test.cc
+          file_plan_test.cc gossip_door_test.cc http_changes_test.cc http_door_test.cc input_age_test.cc quorum_view_test.cc inspector_test.cc
           json_input_test.cc key_lister_test.cc key_samples_test.cc key_tracer_test.cc log_sink_test.cc member_rounds_test.cc
           memory_plan_test.cc metrics_test.cc native_door_test.cc node_events_test.cc peer_transport_test.cc process_test.cc
           readiness_log_test.cc refusals_test.cc reload_test.cc request_history_test.cc shutdown_test.cc space_reclaimer_test.cc

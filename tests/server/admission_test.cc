@@ -189,6 +189,24 @@ TEST_F(AdmissionTest, WritesWaitWhileTheStoreIsBehind) {
   EXPECT_GT(admission_.Next(now_).value().until, now_);
 }
 
+TEST_F(AdmissionTest, AQueueThatStandsStillWaitsLongerOnlyUnderLoad) {
+  const auto write = [this](size_t count, Duration every) {
+    for (; count > 0; --count, now_ += every) admission_.Ended(Begin(Put("k", kFilling)));
+  };
+  write(100, seconds(1));
+  EXPECT_FALSE(admission_.IsLoaded(now_));
+  write(100, milliseconds(10));
+  EXPECT_TRUE(admission_.IsLoaded(now_));
+  const auto running = Begin(Put("filling", kFilling));
+  Admission::Request next = Put("k", 10);
+  next.patient = true;
+  EXPECT_FALSE(Admit(std::move(next)).has_value());
+  EXPECT_TRUE(admission_.TakeExpired(now_ + seconds(9)).empty());
+  EXPECT_EQ(admission_.TakeExpired(now_ + seconds(10)).size(), 1u);
+  EXPECT_FALSE(admission_.IsLoaded(now_ + seconds(10)));
+  admission_.Ended(running);
+}
+
 TEST_F(AdmissionTest, ASmallWriteIsChargedForTheRecordsThatItMakes) {
   Store("large", 5'000'000);
   const auto charged = [this](Admission::Request request) {

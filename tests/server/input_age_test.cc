@@ -10,68 +10,94 @@ using std::chrono::seconds;
 
 class InputAgeTest : public testing::Test {
  protected:
-  // The age after so much time in one gap.
-  Duration After(Duration gap) {
+  InputAgeTest() { age_.Look(now_); }
+
+  void Pass(Duration gap) {
     now_ += gap;
-    age_.Turn(now_);
-    return age_.Most(now_);
+    age_.Look(now_);
   }
+  // Reads so many bytes from the socket, and returns how long they count as having waited.
+  Duration Read(size_t bytes, bool consumes = true) {
+    backlog_.unread_bytes -= bytes;
+    source_.BeginRead(now_, bytes);
+    backlog_.held_bytes += bytes;
+    const Duration waited = Consume(consumes ? backlog_.held_bytes : 0);
+    source_.EndRead(backlog_.held_bytes);
+    return waited;
+  }
+  Duration Consume(size_t bytes) {
+    const InputAge::Scope scope = source_.Use();
+    backlog_.held_bytes -= bytes;
+    source_.Consumed(bytes);
+    return age_.Waited();
+  }
+  void Send(size_t bytes) { backlog_.unread_bytes += bytes; }
 
   MonotonicTime now_{seconds(1000)};
   InputAge age_;
+  InputAge::Backlog backlog_;
+  InputAge::Source source_{&age_, [this] { return backlog_; }};
 };
 
 TEST_F(InputAgeTest, IsNothingWhileTheLoopRuns) {
-  EXPECT_EQ(After({}), Duration::zero());
-  for (int i = 0; i < 100; ++i) EXPECT_EQ(After(milliseconds(5)), Duration::zero());
-  EXPECT_EQ(After(InputAge::kStallMin - Duration(1)), Duration::zero());
+  Send(10);
+  for (int i = 0; i < 100; ++i) Pass(InputAge::kStallMin - Duration(1));
+  EXPECT_EQ(Read(10), Duration::zero());
 }
 
-TEST_F(InputAgeTest, IsTheStallUntilTheKernelIsDrained) {
-  After({});
-  EXPECT_EQ(After(seconds(8)), seconds(8));
-  EXPECT_EQ(After(Duration::zero()), seconds(8)) << "more of the same turn";
-  EXPECT_EQ(After(milliseconds(5)), seconds(8) + milliseconds(5)) << "what was there is older now";
-  Duration since = milliseconds(5);
-  for (; since < InputAge::kDrained; since += milliseconds(5)) {
-    EXPECT_GT(After(milliseconds(5)), seconds(8));
+TEST_F(InputAgeTest, IsTheStallOnlyForWhatHadArrivedWhenItEnded) {
+  Send(20);
+  Pass(seconds(8));
+  Send(10);
+  EXPECT_EQ(Read(10), seconds(8));
+  EXPECT_EQ(age_.Waited(), Duration::zero()) << "for a request of the node's own";
+  for (int i = 0; i < 100; ++i) Pass(milliseconds(50));
+  EXPECT_EQ(Read(10), seconds(8));
+  EXPECT_EQ(Read(10), Duration::zero());
+}
+
+TEST_F(InputAgeTest, CountsForTheReadThatEndsTheStall) {
+  Send(10);
+  now_ += seconds(8);
+  EXPECT_EQ(Read(10), seconds(8));
+  Send(10);
+  EXPECT_EQ(Read(10), Duration::zero());
+}
+
+TEST_F(InputAgeTest, StaysWithInputThatTheSessionTakesLater) {
+  Send(20);
+  Pass(seconds(3));
+  Read(20, /*consumes=*/false);
+  EXPECT_EQ(Consume(10), seconds(3));
+  EXPECT_EQ(Consume(10), seconds(3));
+  Send(10);
+  EXPECT_EQ(Read(10), Duration::zero());
+}
+
+TEST_F(InputAgeTest, SlowTurnsDoNotAddUp) {
+  for (int i = 0; i < 50; ++i) Pass(milliseconds(250));
+  Send(10);
+  for (int i = 0; i < 50; ++i) Pass(milliseconds(250));
+  EXPECT_EQ(Read(10), milliseconds(250));
+}
+
+TEST_F(InputAgeTest, ASteadyStreamDoesNotInheritALongStall) {
+  Send(20);
+  Pass(seconds(3));
+  for (const Duration waited : {milliseconds(3000), milliseconds(3000), milliseconds(200)}) {
+    Send(10);
+    Pass(milliseconds(200));
+    EXPECT_EQ(Read(10), waited);
   }
-  EXPECT_EQ(After(milliseconds(5)), Duration::zero());
 }
 
-TEST_F(InputAgeTest, TwoStallsInARowAddUp) {
-  After({});
-  After(seconds(3));
-  EXPECT_EQ(After(seconds(1)), seconds(4));
-}
-
-TEST_F(InputAgeTest, AnOldStallIsForgotten) {
-  After({});
-  After(seconds(3));
-  for (int i = 0; i < 100; ++i) After(milliseconds(5));
-  EXPECT_EQ(After(seconds(1)), seconds(1));
-}
-
-TEST_F(InputAgeTest, IsNoMoreThanSinceTheSocketWasEmpty) {
-  After({});
-  After(seconds(3));
-  const MonotonicTime drained_at = age_.turn_at();
-  EXPECT_EQ(After(seconds(1)), seconds(4)) << "of a socket that nobody knows of";
-  age_.Use(drained_at);
-  EXPECT_EQ(age_.Most(now_), seconds(1)) << "it had been read empty after the first stall";
-  age_.Use(drained_at - seconds(10));
-  EXPECT_EQ(age_.Most(now_), seconds(4)) << "and no older than the stalls either";
-}
-
-// A client that sends one large value after the other, each of which takes the loop a while.
-TEST_F(InputAgeTest, DoesNotGrowWithEachTurnThatTakesLong) {
-  MonotonicTime drained_at = now_;
-  for (int i = 0; i < 50; ++i) {
-    After(milliseconds(400));
-    age_.Use(drained_at);
-    EXPECT_LE(age_.Most(now_), milliseconds(800)) << i;
-    drained_at = age_.turn_at();
-  }
+TEST_F(InputAgeTest, AQueuedRequestWaitsThroughLaterStallsOnly) {
+  Pass(seconds(5));
+  const MonotonicTime queued = age_.since();
+  Pass(seconds(3));
+  Pass(seconds(1));
+  const InputAge::Scope scope(&age_, queued);
+  EXPECT_EQ(age_.Waited(), seconds(3));
 }
 
 }  // namespace

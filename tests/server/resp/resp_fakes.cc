@@ -66,8 +66,16 @@ wire::NodeStatus FakeFront::Status() {
                               .weight = member.weight,
                               .doors = member.doors,
                               .reachable = !unreachable_.contains(index)});
+    status.members.back().doors.standalone = standalone_port;
   }
   return status;
+}
+
+Front::Leaders FakeFront::LeadersOf(std::string_view) {
+  Leaders leaders{.members = {}, .is_certain = is_quorum_certain};
+  if (!has_quorum) return leaders;
+  for (const size_t index : leader_order) leaders.members.push_back(layout_.members()[index].id);
+  return leaders;
 }
 
 void FakeFront::set_reachable(size_t member, bool reachable) {

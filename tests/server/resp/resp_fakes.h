@@ -39,6 +39,8 @@ class FakeFront final : public Front {
   void Admin(wire::AdminRequest, Answered) override { CHECK(false); }
   void Publish(wire::Publication) override {}
   wire::NodeStatus Status() override;
+  bool HasQuorum(std::string_view) override { return has_quorum; }
+  Leaders LeadersOf(std::string_view) override;
   std::string Metrics() override { return {}; }
   const ring::Layout& layout() override { return layout_; }
   Now now() override { return now_; }
@@ -72,6 +74,11 @@ class FakeFront final : public Front {
   const std::vector<wire::ClientRequest>& requests() const { return requests_; }
   size_t pending() const { return pending_.size(); }
   size_t pending_max() const { return pending_max_; }
+
+  uint16_t standalone_port = 0;  // of all members
+  bool has_quorum = true;
+  bool is_quorum_certain = true;
+  std::vector<size_t> leader_order = {0, 1, 2};
 
  private:
   struct Pending {

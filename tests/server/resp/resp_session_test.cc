@@ -369,7 +369,7 @@ TEST_F(RespSessionTest, AStartingNodeSaysThatItIsLoading) {
   front_.AnswerNext(Failure(Code::kUnavailable, "nothing done: this node is starting"));
   EXPECT_THAT(Ask({"GET", "a"}), StartsWith("-LOADING nothing done: this node is starting"));
   EXPECT_THAT(Ask({"INFO", "persistence"}), HasSubstr("loading:1\r\n"));
-  EXPECT_EQ(Ask({"PING"}), "+PONG\r\n");
+  EXPECT_EQ(Ask({"PING"}), "-LOADING this node is not ready: \r\n");
 }
 
 TEST_F(RespSessionTest, SaysHowManyKeysOfACommandFailedAndTheGravestWhy) {
