@@ -14,21 +14,22 @@ AdminAnswer StartCompaction(const ProcessSubject& process,
 }
 
 AdminAnswer ShowCompaction(const ProcessSubject& process, const nlohmann::ordered_json& /*none*/) {
-  using Json = nlohmann::ordered_json;
   if (process.reclaimer == nullptr) {
     return Fail(Code::kUnsupported,
                 "this node keeps its data in memory (engine = \"memory\") and has no files to "
                 "compact");
   }
   const storage::CompactionProgress& progress = process.reclaimer->progress();
-  return Json{{"running", process.reclaimer->phase() != SpaceReclaimer::Phase::kIdle},
-              {"requested", process.reclaimer->requested()},
-              {"bytes_total", progress.bytes_total},
-              {"bytes_checked", progress.bytes_checked},
-              {"bytes_freed", progress.bytes_freed},
-              {"files_rewritten", progress.files_rewritten},
-              {"file_bytes", process.engine.Usage().files_bytes},
-              {"error", progress.error ? Json(progress.error->text) : Json()}};
+  return nlohmann::ordered_json{
+      {"running", process.reclaimer->phase() != SpaceReclaimer::Phase::kIdle},
+      {"requested", process.reclaimer->requested()},
+      {"bytes_total", progress.bytes_total},
+      {"bytes_checked", progress.bytes_checked},
+      {"bytes_freed", progress.bytes_freed},
+      {"files_rewritten", progress.files_rewritten},
+      {"file_bytes", process.engine.Usage().files_bytes},
+      {"error",
+       progress.error ? nlohmann::ordered_json(progress.error->text) : nlohmann::ordered_json()}};
 }
 
 }  // namespace eddy::server

@@ -6,9 +6,7 @@
 
 namespace eddy::server {
 
-using Json = nlohmann::ordered_json;
-
-AdminAnswer ShowHints(const AdminSubject& subject, const Json& /*none*/) {
+AdminAnswer ShowHints(const AdminSubject& subject, const nlohmann::ordered_json& /*none*/) {
   struct Kept {
     storage::HintUsage usage;
     node::HintBook::Notes notes;
@@ -16,7 +14,7 @@ AdminAnswer ShowHints(const AdminSubject& subject, const Json& /*none*/) {
   std::map<NodeId, Kept> owners;
   for (const auto& [owner, usage] : subject.hints.usage()) owners[owner].usage = usage;
   for (const auto& [owner, notes] : subject.node.hint_book().notes()) owners[owner].notes = notes;
-  Json shown = Json::array();
+  nlohmann::ordered_json shown = nlohmann::ordered_json::array();
   for (const auto& [owner, kept] : owners) {
     shown.push_back({{"owner", owner.ToHex()},
                      {"keys", kept.usage.rows},
@@ -24,10 +22,10 @@ AdminAnswer ShowHints(const AdminSubject& subject, const Json& /*none*/) {
                      {"noted", kept.notes.noted},
                      {"delivered", kept.notes.delivered}});
   }
-  return Json{{"life", subject.node.life()},
-              {"bytes_max", subject.hints.bytes_max()},
-              {"refused", subject.hints.refused()},
-              {"owners", std::move(shown)}};
+  return nlohmann::ordered_json{{"life", subject.node.life()},
+                                {"bytes_max", subject.hints.bytes_max()},
+                                {"refused", subject.hints.refused()},
+                                {"owners", std::move(shown)}};
 }
 
 }  // namespace eddy::server

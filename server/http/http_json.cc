@@ -7,8 +7,6 @@
 
 namespace eddy::server {
 
-using Json = nlohmann::ordered_json;
-
 int HttpStatusOf(Code code) {
   switch (code) {
     case Code::kInvalidArgument:
@@ -35,11 +33,12 @@ int HttpStatusOf(Code code) {
   return 500;
 }
 
-Json ErrorObject(std::string_view code, std::string_view text) {
+nlohmann::ordered_json ErrorObject(std::string_view code, std::string_view text) {
   return {{"error", {{"code", code}, {"text", text}}}};
 }
 
-void SetBytesInJson(const std::string& name, std::string_view bytes, Json* object) {
+void SetBytesInJson(const std::string& name, std::string_view bytes,
+                    nlohmann::ordered_json* object) {
   const bool is_text =
       IsUtf8(bytes) && std::ranges::none_of(bytes, [](char c) {
         return static_cast<unsigned char>(c) < 0x20 && c != '\n' && c != '\r' && c != '\t';
@@ -51,11 +50,12 @@ void SetBytesInJson(const std::string& name, std::string_view bytes, Json* objec
   }
 }
 
-HttpReply JsonReply(int status, const Json& json) {
-  return {.status = status,
-          .type = kJsonType,
-          .body = json.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n",
-          .headers = {{"Cache-Control", "no-store"}}};
+HttpReply JsonReply(int status, const nlohmann::ordered_json& json) {
+  return {
+      .status = status,
+      .type = kJsonType,
+      .body = json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n",
+      .headers = {{"Cache-Control", "no-store"}}};
 }
 
 HttpReply RefuseInJson(int status, std::string_view text, Code code) {

@@ -79,17 +79,17 @@ Result<LineReader::State> LineReader::Next(Line* line) {
 }
 
 Result<LineReader::State> LineReader::Read() {
-  constexpr size_t kReadBytes = 256 * 1024;
+  constexpr size_t kLineReadBytes = 256 * 1024;
   pollfd readable{.fd = fd_, .events = POLLIN, .revents = 0};
   if (begun_.empty() && poll(&readable, 1, 0) == 0) return State::kWaiting;
   buffer_.erase(0, begin_);
   searched_ -= begin_;
   begin_ = 0;
   const size_t size = buffer_.size();
-  buffer_.resize(size + kReadBytes);
-  const ssize_t count = begun_.empty()
-                            ? read(fd_, buffer_.data() + size, kReadBytes)
-                            : static_cast<ssize_t>(begun_.copy(buffer_.data() + size, kReadBytes));
+  buffer_.resize(size + kLineReadBytes);
+  const ssize_t count =
+      begun_.empty() ? read(fd_, buffer_.data() + size, kLineReadBytes)
+                     : static_cast<ssize_t>(begun_.copy(buffer_.data() + size, kLineReadBytes));
   begun_.clear();
   buffer_.resize(size + static_cast<size_t>(std::max<ssize_t>(count, 0)));
   if (count < 0 && errno == EINTR) return State::kWaiting;

@@ -8,18 +8,17 @@
 
 namespace eddy::tools {
 
-using Json = nlohmann::ordered_json;
-
-std::vector<Result<Json>> AskEachJson(const GlobalOptions& global,
-                                      const std::vector<client::Address>& nodes,
-                                      const std::string& call, const Json& arguments) {
-  std::vector<Result<Json>> answers;
+std::vector<Result<nlohmann::ordered_json>> AskEachJson(const GlobalOptions& global,
+                                                        const std::vector<client::Address>& nodes,
+                                                        const std::string& call,
+                                                        const nlohmann::ordered_json& arguments) {
+  std::vector<Result<nlohmann::ordered_json>> answers;
   for (auto& said : AskAdminOfAll(global, nodes, call, arguments.dump())) {
     if (!said) {
       answers.emplace_back(std::unexpected(said.error()));
       continue;
     }
-    Json json = ParseNodeAnswer(*said);
+    nlohmann::ordered_json json = ParseNodeAnswer(*said);
     if (json.is_object()) {
       answers.emplace_back(std::move(json));
     } else {
@@ -29,8 +28,9 @@ std::vector<Result<Json>> AskEachJson(const GlobalOptions& global,
   return answers;
 }
 
-Result<Json> AskJson(const GlobalOptions& global, const client::Address& node,
-                     const std::string& call, const Json& arguments) {
+Result<nlohmann::ordered_json> AskJson(const GlobalOptions& global, const client::Address& node,
+                                       const std::string& call,
+                                       const nlohmann::ordered_json& arguments) {
   return std::move(AskEachJson(global, {node}, call, arguments).front());
 }
 

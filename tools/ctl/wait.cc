@@ -10,8 +10,7 @@ namespace eddy::tools {
 
 Result<Waited> WaitFor(const Output& output, std::string unit,
                        const std::function<Result<HowFar>()>& look) {
-  using Clock = std::chrono::steady_clock;
-  const Clock::time_point begun = Clock::now();
+  const std::chrono::steady_clock::time_point begun = std::chrono::steady_clock::now();
   CatchInterrupt();
   // Gone when this returns, so that what follows stands on a line of its own.
   Progress progress(std::move(unit), output.err_is_terminal() && !output.quiet() && !output.json());
@@ -20,7 +19,7 @@ Result<Waited> WaitFor(const Output& output, std::string unit,
     if (!far) return std::unexpected(far.error());
     progress.Update(far->done, far->total, far->done);
     if (far->ended || Interrupted()) {
-      const std::chrono::duration<double> took = Clock::now() - begun;
+      const std::chrono::duration<double> took = std::chrono::steady_clock::now() - begun;
       return Waited{.interrupted = !far->ended, .seconds = took.count()};
     }
     std::this_thread::sleep_for(kLookEvery);

@@ -110,7 +110,7 @@ Result<RedisReply> RedisClient::TakeAny() {
 }
 
 Result<RedisReply> RedisClient::TakeReply(int depth) {
-  constexpr int kDepthMax = 8;
+  constexpr int kReplyDepthMax = 8;
   const Result<std::string> line = socket_->Line();
   if (!line) return std::unexpected(line.error());
   const char kind = line->empty() ? '\0' : line->front();
@@ -126,7 +126,7 @@ Result<RedisReply> RedisClient::TakeReply(int depth) {
   const auto number = types::ParseInteger(rest);
   if (!number) return strange();
   if (kind == ':') return RedisReply{.kind = RedisReply::Kind::kNumber, .number = *number};
-  if ((kind != '$' && kind != '*') || depth > kDepthMax) return strange();
+  if ((kind != '$' && kind != '*') || depth > kReplyDepthMax) return strange();
   if (*number < 0) return RedisReply{};
   const auto size = static_cast<uint64_t>(*number);
   if (kind == '*') {

@@ -108,11 +108,11 @@ Status Socket::Send(std::string_view bytes) {
 }
 
 Result<bool> Socket::Fill() {
-  constexpr size_t kReadBytes = 256 * 1024;
+  constexpr size_t kSocketReadBytes = 256 * 1024;
   in_.erase(0, std::exchange(at_, 0));
   const size_t size = in_.size();
   while (in_.size() == size) {
-    std::string read(kReadBytes, '\0');
+    std::string read(kSocketReadBytes, '\0');
     const ssize_t count = recv(fd_.get(), read.data(), read.size(), 0);
     if (count == 0) return false;
     if (count < 0) {
