@@ -14,9 +14,9 @@ RUN apt-get update \
  && rm -rf /var/lib/apt/lists/* \
  && useradd --system --uid 7400 --user-group --no-create-home --shell /usr/sbin/nologin eddy \
  && install -d -o eddy -g eddy /var/lib/eddy /var/lib/eddy/data /etc/eddy/ca /etc/eddy/secrets
-# Others reach a node by its name; inside, doors are open at every address, since a container may get another one.
+# Others reach a node by its name. It listens on all IPv4 and IPv6 addresses, because a container may get another one.
 ENV EDDY_NODE_DATA_DIR=/var/lib/eddy/data \
-    EDDY_DOORS_LISTEN=0.0.0.0
+    EDDY_DOORS_LISTEN=::
 USER eddy
 WORKDIR /var/lib/eddy
 VOLUME /var/lib/eddy

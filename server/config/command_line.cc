@@ -14,6 +14,7 @@
 #include "server/config/config_show.h"
 #include "server/config/cores.h"
 #include "server/config/machine_memory.h"
+#include "server/net/exposure.h"
 #include "server/net/tls_gates.h"
 #include "server/version.h"
 
@@ -51,7 +52,7 @@ void Define(CLI::App* app, Flags* flags) {
   app->add_option("--host", flags->host,
                   "Address at which other nodes reach this node (default: from its seed entry)");
   app->add_option("--listen", flags->listen,
-                  "Address to listen on, such as 0.0.0.0 (default: the host)");
+                  "Address to listen on, such as 0.0.0.0, or :: for IPv6 too (default: the host)");
   app->add_option("--zone", flags->zone,
                   "Failure domain of this node, such as a rack or an availability zone (default: "
                   "from its seed entry)");
@@ -253,6 +254,7 @@ CommandLine ReadCommandLine(int argc, const char* const* argv,
   line.check_only = flags.check;
   if (errors.empty() && line.check_only) {
     if (const Status ok = CheckTlsFiles(line.config); !ok) errors.push_back({"", ok.error().text});
+    if (const Status ok = CheckExposure(line.config); !ok) errors.push_back({"", ok.error().text});
     if (const Status ok = FirstUser().Load(line.config); !ok)
       errors.push_back({"", ok.error().text});
   }

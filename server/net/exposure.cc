@@ -114,8 +114,8 @@ bool Exposure::LacksUsers(storage::Engine* engine) {
 Status Exposure::CheckStart(storage::Engine* engine) {
   if (config_.insecure != false || !beyond_machine_) return {};
   const bool to_peers = open_to_peers();
-  const bool to_clients =
-      !config_.trust_local && config_.first_password_file.empty() && LacksUsers(engine);
+  const bool to_clients = !config_.trust_local && config_.first_password_file.empty() &&
+                          engine != nullptr && LacksUsers(engine);
   if (!to_peers && !to_clients) return {};
   std::vector<std::string> steps;
   std::vector<std::string> variables;
@@ -140,6 +140,28 @@ Status Exposure::CheckStart(storage::Engine* engine) {
   for (size_t i = 0; i < steps.size(); ++i) text += fmt::format(" {}. {};", i + 1, steps[i]);
   text += " or, on a trusted network, set insecure = true (docs/operate/security.md)";
   return Fail(Code::kDenied, std::move(text));
+}
+
+Status CheckExposure(const Config& config) {
+  if (config.insecure != false) return {};
+  Authority authority([] { return Now{}; }, config.trust_local);
+  return Exposure(&config, &authority).CheckStart(nullptr);
+}
+
+std::optional<std::string> WarnOfListenFamily(const Config& config) {
+  sockaddr_storage listen{};
+  if (config.listen == config.host || config.listen == "::" ||
+      !NumericAddress(config.listen, 0, &listen)) {
+    return std::nullopt;
+  }
+  const std::vector<sockaddr_storage> own = AddressesToListenAt(config.host, 0);
+  if (own.empty() || std::ranges::count(own, listen.ss_family, &sockaddr_storage::ss_family) > 0)
+    return std::nullopt;
+  const bool is_ipv4 = listen.ss_family == AF_INET;
+  return fmt::format(
+      "other nodes and clients cannot connect to {}, which is an {} address, because listen = "
+      "\"{}\" accepts only {}: set listen = \"::\" in [doors] for both",
+      config.host, is_ipv4 ? "IPv6" : "IPv4", config.listen, is_ipv4 ? "IPv4" : "IPv6");
 }
 
 }  // namespace eddy::server

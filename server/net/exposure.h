@@ -2,6 +2,9 @@
 // of that: a warning, a refusal to start, or nothing. Loop thread only.
 #pragma once
 
+#include <optional>
+#include <string>
+
 #include "base/log.h"
 #include "base/status.h"
 #include "server/auth/authority.h"
@@ -20,7 +23,7 @@ class Exposure {
   void FollowConfig();
 
   // Fails if the node would be open and `insecure = false` forbids that; the text lists the steps
-  // that secure it. Reads the stored users from `engine`.
+  // that secure it. Reads the stored users from `engine`; if that is null, it checks only the peer port.
   [[nodiscard]] Status CheckStart(storage::Engine* engine);
   // Logs what is open, unless `insecure = true` accepts it.
   void Warn(LogSink* log) const;
@@ -38,5 +41,11 @@ class Exposure {
   Authority& authority_;
   const bool beyond_machine_;
 };
+
+// What CheckStart can tell from the configuration alone.
+[[nodiscard]] Status CheckExposure(const Config& config);
+// A warning if `listen` cannot accept connections to `host`, because it is of the other IP version.
+// Blocks for the lookup of names.
+std::optional<std::string> WarnOfListenFamily(const Config& config);
 
 }  // namespace eddy::server

@@ -51,9 +51,12 @@ Status GossipDoor::Open() {
   }
   int failed = 0;
   for (const sockaddr_storage& address : addresses) {
-    socket_ = new uv_udp_t;
-    CHECK(uv_udp_init(loop_, socket_) == 0);
+    auto opened = std::make_unique<uv_udp_t>();
+    failed = uv_udp_init_ex(loop_, opened.get(), address.ss_family);
+    if (failed != 0) continue;
+    socket_ = opened.release();
     socket_->data = this;
+    if (address.ss_family == AF_INET6) AllowBothFamilies(descriptor());
     failed = uv_udp_bind(socket_, reinterpret_cast<const sockaddr*>(&address), 0);
     // As TcpListener does it, so that both doors are at one address.
     if (failed != UV_EADDRNOTAVAIL && failed != UV_EAFNOSUPPORT) break;
@@ -69,8 +72,10 @@ Status GossipDoor::Open() {
         [](uv_udp_t* socket, ssize_t size, const uv_buf_t* buffer, const sockaddr* from, unsigned) {
           // Errors are echoes of what was sent to nobody; without a sender there was nothing.
           if (size < 0 || from == nullptr) return;
+          const sockaddr_storage sender = Unmapped(from);
           static_cast<GossipDoor*>(socket->data)
-              ->OnDatagram(std::string_view(buffer->base, static_cast<size_t>(size)), from);
+              ->OnDatagram(std::string_view(buffer->base, static_cast<size_t>(size)),
+                           reinterpret_cast<const sockaddr*>(&sender));
         });
   }
   if (failed == 0) return {};

@@ -38,7 +38,11 @@ std::vector<sockaddr_storage> AddressesOf(const addrinfo* found) {
 
 std::vector<sockaddr_storage> AddressesToListenAt(const std::string& host, uint16_t port) {
   sockaddr_storage numeric{};
-  if (NumericAddress(host, port, &numeric)) return {numeric};
+  if (NumericAddress(host, port, &numeric)) {
+    sockaddr_storage ipv4{};
+    if (host == "::" && NumericAddress("0.0.0.0", port, &ipv4)) return {numeric, ipv4};
+    return {numeric};
+  }
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = AI_PASSIVE;
@@ -49,7 +53,30 @@ std::vector<sockaddr_storage> AddressesToListenAt(const std::string& host, uint1
   return addresses;
 }
 
-bool IsLoopback(const sockaddr_storage& address) {
+sockaddr_storage Unmapped(const sockaddr* address) {
+  sockaddr_storage result{};
+  const bool is_ipv6 = address->sa_family == AF_INET6;
+  std::memcpy(&result, address, is_ipv6 ? sizeof(sockaddr_in6) : sizeof(sockaddr_in));
+  if (!is_ipv6) return result;
+  sockaddr_in6 ipv6{};
+  std::memcpy(&ipv6, address, sizeof(ipv6));
+  if (!IN6_IS_ADDR_V4MAPPED(&ipv6.sin6_addr)) return result;
+  sockaddr_in ipv4{};
+  ipv4.sin_family = AF_INET;
+  ipv4.sin_port = ipv6.sin6_port;
+  std::memcpy(&ipv4.sin_addr, &ipv6.sin6_addr.s6_addr[12], sizeof(ipv4.sin_addr));
+  result = {};
+  std::memcpy(&result, &ipv4, sizeof(ipv4));
+  return result;
+}
+
+void AllowBothFamilies(int descriptor) {
+  const int off = 0;
+  setsockopt(descriptor, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
+}
+
+bool IsLoopback(const sockaddr_storage& given) {
+  const sockaddr_storage address = Unmapped(reinterpret_cast<const sockaddr*>(&given));
   if (address.ss_family == AF_INET) return ntohl(V4(address).sin_addr.s_addr) >> 24 == 127;
   return address.ss_family == AF_INET6 && IN6_IS_ADDR_LOOPBACK(&V6(address).sin6_addr);
 }

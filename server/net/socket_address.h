@@ -16,11 +16,18 @@ bool NumericAddress(const std::string& host, uint16_t port, sockaddr_storage* ad
 // Those that getaddrinfo has found, in its order; none where it has found none.
 std::vector<sockaddr_storage> AddressesOf(const addrinfo* found);
 
-// Of a host to open a door at, a name of this machine included. Blocks for its lookup.
+// Of a host to open a door at, a name of this machine included. Blocks for its lookup. For "::"
+// the second address is 0.0.0.0, for a kernel without IPv6.
 std::vector<sockaddr_storage> AddressesToListenAt(const std::string& host, uint16_t port);
 
+// An IPv6 socket shows an IPv4 peer as ::ffff:a.b.c.d. This returns a.b.c.d for it, and any other
+// address unchanged.
+sockaddr_storage Unmapped(const sockaddr* address);
+// Lets an IPv6 socket serve IPv4 too, whatever the system's default is. Call it before bind.
+void AllowBothFamilies(int descriptor);
+
 // Whether nothing but this machine reaches the address.
-bool IsLoopback(const sockaddr_storage& address);
+bool IsLoopback(const sockaddr_storage& given);
 
 socklen_t SizeOf(const sockaddr_storage& address);
 bool SameAddress(const sockaddr_storage& a, const sockaddr_storage& b);

@@ -12,6 +12,7 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
+#include "server/net/socket_address.h"
 
 namespace eddy::server {
 
@@ -159,6 +160,7 @@ std::string TcpConnection::AddressOf(NameOf name_of) const {
   int size = sizeof(address);
   char host[INET6_ADDRSTRLEN] = "";
   if (name_of(&socket_, reinterpret_cast<sockaddr*>(&address), &size) != 0) return "";
+  address = Unmapped(reinterpret_cast<const sockaddr*>(&address));
   if (address.ss_family == AF_INET6) {
     const auto* v6 = reinterpret_cast<const sockaddr_in6*>(&address);
     uv_ip6_name(v6, host, sizeof(host));

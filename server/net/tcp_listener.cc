@@ -89,6 +89,7 @@ int TcpListener::OpenAt(const sockaddr_storage& address) {
   if (descriptor < 0) return uv_translate_sys_error(errno);
   const int on = 1;
   setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+  if (address.ss_family == AF_INET6) AllowBothFamilies(descriptor);
   int failed = 0;
   if (::bind(descriptor, reinterpret_cast<const sockaddr*>(&address), SizeOf(address)) != 0 ||
       ::listen(descriptor, kBacklog) != 0) {

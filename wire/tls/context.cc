@@ -1,8 +1,14 @@
 #include "wire/tls/context.h"
 
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <cerrno>
 #include <cstring>
 #include <limits>
+#include <system_error>
 #include <utility>
 
 #include <fmt/core.h>
@@ -53,6 +59,25 @@ SSL_TICKET_RETURN CheckExpiryInTicket(SSL*, SSL_SESSION* session, const unsigned
 
 int RefusePassphrase(char*, int, int, void*) { return -1; }
 
+// OpenSSL reports a file that it cannot open like a malformed one.
+Status CheckReadable(const std::string& file) {
+  struct stat about{};
+  int failed = 0;
+  if (::faccessat(AT_FDCWD, file.c_str(), R_OK, AT_EACCESS) != 0 ||
+      ::stat(file.c_str(), &about) != 0) {
+    failed = errno;
+  } else if (S_ISDIR(about.st_mode)) {
+    failed = EISDIR;
+  }
+  if (failed == 0) return {};
+  return Fail(
+      Code::kInvalidArgument,
+      fmt::format("{}: {}; {}", file, std::generic_category().message(failed),
+                  failed == EACCES
+                      ? "let the user that runs this program read the file and its directory"
+                      : "install the file, or correct its path"));
+}
+
 }  // namespace
 
 Result<std::unique_ptr<Context>> Context::Load(const Files& files, Trust trust) {
@@ -95,6 +120,10 @@ Result<Context::Owned> Context::Make() const {
   const auto wrong = [](const std::string& file, std::string_view what) {
     return Fail(Code::kInvalidArgument, fmt::format("{}: {} ({})", file, what, TakeOpenSslError()));
   };
+  for (const std::string* file : {&files_.authority, &files_.certificate, &files_.key}) {
+    if (file->empty() || (file == &files_.key && files_.certificate.empty())) continue;
+    if (Status readable = CheckReadable(*file); !readable) return std::unexpected(readable.error());
+  }
   if (!files_.authority.empty()) {
     if (SSL_CTX_load_verify_file(made, files_.authority.c_str()) != 1) {
       return wrong(

@@ -1,0 +1,38 @@
+"""`eddyd --check-config` refuses what a start would refuse, and names the cause."""
+
+import os
+import subprocess
+import tempfile
+import unittest
+
+import harness
+
+
+def check(*flags, **settings):
+    ended = subprocess.run((harness.EDDYD, "--check-config", *flags), env=harness.daemon_environment(**settings),
+                           capture_output=True, text=True, timeout=60)
+    return ended.returncode, ended.stderr
+
+
+class CheckConfigTest(unittest.TestCase):
+    def test_an_open_peer_port_contradicts_insecure_false(self):
+        flags = ("--name", "n1", "--seeds", "n1@127.0.0.1:7401")
+        self.assertEqual(check(*flags, EDDY_DOORS_INSECURE="false"), (harness.OK, ""))
+        code, text = check(*flags, "--listen", "0.0.0.0", EDDY_DOORS_INSECURE="false")
+        self.assertEqual(code, harness.BAD_CONFIG)
+        self.assertIn("EDDY_TLS_PEERS=require", text)
+
+    def test_a_tls_file_that_cannot_be_opened_is_not_called_malformed(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        for words in (("ca",), ("node", "n1", "--host", "127.0.0.1")):
+            subprocess.run((harness.EDDYCTL, "cert", *words, "--dir", folder), check=True, capture_output=True, timeout=60)
+        files = {"EDDY_TLS_AUTHORITY": "ca.crt", "EDDY_TLS_CERTIFICATE": "n1.crt", "EDDY_TLS_KEY": "n1.key"}
+        settings = {"EDDY_TLS_CLIENTS": "require", **{name: os.path.join(folder, file) for name, file in files.items()}}
+        self.assertEqual(check(**settings), (harness.OK, ""))
+        for name in files:
+            for path, cause in ((os.path.join(folder, "absent"), "No such file"), (folder, "Is a directory")):
+                self.assertIn(f"{path}: {cause}", check(**{**settings, name: path})[1])
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
