@@ -31,8 +31,10 @@ placement:
   nodeSelector: {}
   tolerations: []
 
-# How long a pod that is told to stop waits until the others can do without it.
-safeToStopSeconds: 300
+# How long a pod that is told to stop still accepts connections, while Kubernetes takes it out of the service.
+drainSeconds: 10
+# How long it then waits until the others can do without it. It stops anyway after that, so the default is a year.
+safeToStopSeconds: 31536000
 
 auth:
   user: admin

@@ -1,5 +1,7 @@
 {{- $name := include "eddy.name" . }}
 {{- $domain := include "eddy.podDomain" . }}
+{{- /* `helm upgrade --reuse-values` does not add values that an older chart lacked. */}}
+{{- $drainSeconds := ternary .Values.drainSeconds 10 (hasKey .Values "drainSeconds") | int }}
 {{- $seeds := list }}
 {{- range until (min 3 .Values.replicas | int) }}
 {{- $seeds = append $seeds (printf "%s-%d@%s-%d.%s:7401" $name . $name . $domain) }}
@@ -12,7 +14,8 @@ metadata:
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-nodes
-  # The seeds become ready only together. Updates still replace one pod at a time.
+  # The seeds become ready only together. An update replaces one pod at a time, but does not look at the pods that it
+  # has yet to replace, so the preStop hook waits for those.
   podManagementPolicy: Parallel
   minReadySeconds: 10
   selector:
@@ -22,7 +25,7 @@ spec:
       labels: {{- include "eddy.nodeLabels" . | nindent 8 }}
     spec:
       {{- include "eddy.pod" . | nindent 6 }}
-      terminationGracePeriodSeconds: {{ add .Values.safeToStopSeconds 60 }}
+      terminationGracePeriodSeconds: {{ add $drainSeconds .Values.safeToStopSeconds 60 }}
       {{- if .Values.placement.onePodPerMachine }}
       affinity:
         podAntiAffinity:
@@ -94,8 +97,12 @@ spec:
                 command:
                   - sh
                   - -c
-                  # No client depends on a node that is not ready.
-                  - eddyctl health || exit 0; eddyctl wait --safe-to-stop --max-wait {{ int .Values.safeToStopSeconds }}s
+                  - {{ .Files.Get "pre-stop.sh" | toJson }}
+                  - pre-stop.sh
+                  - "{{ $drainSeconds }}"
+                  - "{{ int .Values.safeToStopSeconds }}"
+                  # Not the number itself, because a change of the template restarts all pods.
+                  - "{{ min 3 .Values.replicas }}"
           volumeMounts:
             - {name: data, mountPath: /var/lib/eddy}
             - {name: tls, mountPath: /etc/eddy/tls, readOnly: true}
