@@ -265,6 +265,13 @@ void BucketTable::SetBefore(uint64_t since, const std::map<std::string, uint8_t>
   }
 }
 
+std::string_view BucketTable::LostWith(std::string_view bucket) const {
+  if (lost_.empty() || storage::HoldsTransactions(bucket)) return {};
+  auto found = lost_.find(bucket);
+  if (found == lost_.end()) found = lost_.find("");
+  return found == lost_.end() ? std::string_view() : found->second;
+}
+
 Digest BucketTable::ReplicasDigest() const {
   const auto kept = [](const BucketProperties& bucket) {
     constexpr uint8_t kOneOrder = 0x80;

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/hash.h"
@@ -152,6 +153,10 @@ class BucketTable {
   void SetBefore(uint64_t since, const std::map<std::string, uint8_t>& before,
                  const std::map<std::string, RegionShares>& regions_before = {});
   uint64_t replicas_since() const { return replicas_since_; }
+  // By bucket, the region that it was lost with, as in server/insight/lost_buckets.h.
+  void SetLost(std::map<std::string, std::string, std::less<>> lost) { lost_ = std::move(lost); }
+  // Empty unless the bucket is lost. A lost bucket takes only restored records.
+  std::string_view LostWith(std::string_view bucket) const;
   // Tells tables apart in which some bucket has another number of replicas or consistency.
   Digest ReplicasDigest() const;
   // The buckets whose keys the stores count, ascending: Redis's databases and the caches.
@@ -176,6 +181,7 @@ class BucketTable {
   std::map<std::string, BucketProperties, std::less<>> transactions_of_;
   BucketProperties transactions_{.consistency = Consistency::kLinearizable};
   uint64_t replicas_since_ = 0;
+  std::map<std::string, std::string, std::less<>> lost_;
 };
 
 }  // namespace eddy::node

@@ -93,6 +93,16 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
   if (auto ok = CheckEmptyKey(view_, request.key); !ok && request.IsWrite()) {
     return refuse(ok.error());
   }
+  // Only where a client's request arrives, because a restore causes requests between nodes.
+  if (const std::string_view region = buckets.LostWith(request.bucket);
+      !region.empty() && !origin.forwarder && origin.program != kNobodyAsks &&
+      !std::holds_alternative<wire::RestoreAction>(request.action)) {
+    return refuse({Code::kInvalidArgument,
+                   fmt::format("nothing done: bucket {} was lost with region {}, and refuses "
+                               "requests until it is restored or an operator accepts the loss: "
+                               "'eddyctl doctor' says how",
+                               request.bucket, region)});
+  }
   if (const auto* list = std::get_if<wire::ListAction>(&request.action)) {
     const Duration wait = std::max<Duration>(request.deadline, options_.deadline_default);
     return background.ListKeys(context, origin, std::move(request.bucket), request.quorum, *list,
@@ -476,9 +486,10 @@ void Node::Core::Complete(Now now, storage::StoreResult&& result) {
   bool lost_actor = false;
   if (!result.record) {
     const Code code = result.record.error().code;
+    const bool lacks_space = no_room && code == Code::kUnavailable && !result.damage;
     if (code == Code::kInvalidArgument) {
       counters.Add(Count::kRefusedMalformed);  // a record that somebody sent
-    } else if (code != Code::kBusy && code != Code::kTooLarge) {
+    } else if (code != Code::kBusy && code != Code::kTooLarge && !lacks_space) {
       counters.Add(Count::kStoreErrors);
     }
     // A twin wrote under our actor's name. One that was given up meanwhile cannot be lost again.

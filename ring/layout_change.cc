@@ -140,9 +140,13 @@ std::string Describe(const Layout& layout, const LayoutChange& change) {
       return fmt::format("{} gets weight {}", NameOf(layout, change.id), change.member.weight);
     case Kind::kZone:
       return fmt::format("{} gets zone '{}'", NameOf(layout, change.id), change.member.zone);
-    case Kind::kRenameRegion:
-      return fmt::format("the region of {} is renamed to {}", NameOf(layout, change.id),
-                         ShownRegionName(change.member.region));
+    case Kind::kRenameRegion: {
+      const Member* const member = layout.Find(change.id);
+      return fmt::format(
+          "{} is renamed to {}",
+          member != nullptr ? "region " + ShownRegionName(member->region) : "a region",
+          ShownRegionName(change.member.region));
+    }
   }
   return "an unknown change";
 }

@@ -55,7 +55,7 @@ add_custom_command(
   OUTPUT ${page}
   COMMAND ${CMAKE_COMMAND} -D PAGE=${CMAKE_CURRENT_SOURCE_DIR}/http/page -D OUT=${page} -P ${PROJECT_SOURCE_DIR}/tools/cmake/page.cmake
   DEPENDS ${page_files} ${PROJECT_SOURCE_DIR}/tools/cmake/page.cmake
-  COMMENT "Putting the page of the HTTP door together")
+  COMMENT "Assembling the web console")
 set_source_files_properties(${page} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # so that others need not wait for it
 
 eddy_library(eddy_server
@@ -63,6 +63,7 @@ eddy_library(eddy_server
           reader_pool.cc service_manager.cc shard.cc monitor/slow_operations.cc store_runner.cc sync_thread.cc watchdog.cc
           data_directory.cc event_loop.cc listeners.cc reload.cc shutdown.cc admin/admin_router.cc net/exposure.cc net/peer_network.cc net/tls_gates.cc
           net/busy_beacon.cc
+          admin/bucket_rules.cc admin/region_loss.cc
           admin/admin_compact.cc monitor/space_reclaimer.cc
           large_reads.cc
           monitor/disk_monitor.cc monitor/monitor.cc monitor/node_events.cc monitor/node_metrics.cc monitor/readiness_log.cc

@@ -4,11 +4,13 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "base/time.h"
 #include "ring/layout.h"
+#include "server/insight/bucket_rules.h"
 #include "wire/admin.h"
 #include "wire/client_message.h"
 #include "wire/hello.h"
@@ -44,6 +46,8 @@ class Front {
   virtual wire::NodeStatus Status() = 0;
   // With the members' addresses that this client can reach (server/net/announcement.h).
   virtual wire::NodeStatus StatusFor(std::string_view /*client_address*/) { return Status(); }
+  // Without the buckets' names. nullopt: the node knows no cluster.
+  virtual std::optional<insight::BucketRules> BucketRules() { return std::nullopt; }
   // As Prometheus reads it (server/monitor/metrics.h).
   virtual std::string Metrics() = 0;
   virtual const ring::Layout& layout() = 0;

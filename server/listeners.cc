@@ -86,6 +86,9 @@ class Listeners::PortFront final : public Front {
         [&] { return OriginOfClient(client_address, ReadLocalNetwork()); }, &status);
     return status;
   }
+  std::optional<insight::BucketRules> BucketRules() override {
+    return backend_.monitor->BucketRules();
+  }
   std::string Metrics() override { return backend_.monitor->Metrics(); }
   const ring::Layout& layout() override { return backend_.shard->node().layout(); }
   Now now() override { return listeners_.context_.clock.Read(); }

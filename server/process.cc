@@ -76,6 +76,22 @@ node::BucketTable BucketsOfCluster(const ProcessContext& context, const cluster:
   return buckets;
 }
 
+// A member's region is in the layout, and its configuration counts only when it joins.
+std::optional<std::string> WarnOfIgnoredRegion(const Config& config,
+                                               const cluster::Cluster& cluster) {
+  const ring::LayoutHistory* const layouts = cluster.layouts();
+  const ring::Member* const self =
+      layouts == nullptr ? nullptr : layouts->newest().Find(cluster.id());
+  if (self == nullptr || config.region.empty() ||
+      ring::StoredRegionName(config.region) == self->region) {
+    return std::nullopt;
+  }
+  return fmt::format(
+      "region = \"{}\" in [node] is ignored, because this node is a member of region {}: correct "
+      "the setting",
+      config.region, ring::ShownRegionName(self->region));
+}
+
 void AnnounceStart(const Config& config, LogSink* log) {
   WritePidFile(config.pid_file, log);
   TellServiceManager("READY=1");
@@ -159,6 +175,10 @@ std::optional<Process::Problem> Process::Start() {
   MakeNode(*std::move(claimed), started_at);
   loop_.Start(this);
   AnnounceStart(config_, &log_);
+  for (const auto& warning :
+       {WarnOfListenFamily(config_), WarnOfIgnoredRegion(config_, *cluster_)}) {
+    if (warning) log_.Log(LogLevel::kWarning, *warning);
+  }
   return std::nullopt;
 }
 
@@ -312,7 +332,9 @@ void Process::ExchangeViews() {
     listeners_->Follow(view);
     shard_->node().Follow(now(), std::move(view));
   }
-  cluster_->Follow(shard_->node().report());
+  if (region_loss_.Record(now(), config_, shard_->buckets(), &*cluster_, &random_)) {
+    cluster_->Follow(shard_->node().report());
+  }
 }
 
 void Process::RunClusterEffects() {

@@ -27,6 +27,7 @@
 #include "base/random.h"
 #include "node/cluster/cluster.h"
 #include "server/admin/admin_router.h"
+#include "server/admin/region_loss.h"
 #include "server/auth/authority.h"
 #include "server/auth/first_user.h"
 #include "server/clock.h"
@@ -149,6 +150,7 @@ class Process final : private EventLoop::Handler, private PeerHandler, private S
   std::optional<Shard> shard_;
   std::optional<Monitor> monitor_;
   std::optional<AdminRouter> admin_;
+  RegionLoss region_loss_;
 
   uint64_t settings_version_ = 0;  // that the shard and the listeners use
   uint64_t view_ = 0;              // which of cluster_->views() the shard uses

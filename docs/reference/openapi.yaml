@@ -946,6 +946,26 @@ paths:
             application/json: {schema: {$ref: "#/components/schemas/BucketsPageResponse"}}
         default: {$ref: "#/components/responses/Error"}
 
+  /admin/v1/buckets.rules:
+    post:
+      operationId: bucketsRules
+      tags: [admin]
+      summary: "Returns the live layouts, and the regions and quorums of each bucket in them."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                "bucket_names": {}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {type: object}}
+        default: {$ref: "#/components/responses/Error"}
+
   /admin/v1/buckets.stored:
     post:
       operationId: bucketsStored
@@ -1037,6 +1057,7 @@ paths:
               type: object
               properties:
                 "hot_keys": {type: boolean}
+                "bucket_names": {}
       responses:
         "200":
           description: The result.
@@ -1211,10 +1232,18 @@ paths:
         default: {$ref: "#/components/responses/Error"}
 
   /admin/v1/cluster.status:
-    get:
+    post:
       operationId: clusterStatus
       tags: [admin]
       summary: "Returns the health of the cluster and the status of every member."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                "bucket_names": {}
       responses:
         "200":
           description: The result.
@@ -1490,7 +1519,7 @@ paths:
     get:
       operationId: requestsHistory
       tags: [admin]
-      summary: "Request counts and latencies of the last hour on this node or on the member `node`."
+      summary: "Requests, latencies and resource usage of the last hour, here or on the member `node`."
       parameters:
         - {name: "node", in: query, schema: {type: string}}
       responses:

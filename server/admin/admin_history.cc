@@ -28,6 +28,11 @@ AdminAnswer ShowRequestHistory(const ProcessSubject& process,
       shown[std::string(kOperationNames[i])] = {{"took_below_us", counts.latencies},
                                                 {"failed", counts.failed}};
     }
+    if (const auto& resources = interval.resources) {
+      shown["processor_us"] = resources->processor_us;
+      shown["resident_bytes"] = resources->resident_bytes;
+      if (resources->disk_free_percent) shown["disk_free_percent"] = *resources->disk_free_percent;
+    }
     intervals.push_back(std::move(shown));
   }
   return nlohmann::ordered_json{{"intervals", std::move(intervals)}};

@@ -59,6 +59,7 @@ AdminAnswer ShowProcess(const ProcessSubject& process, const Json& /*none*/) {
       {"data_dir", process.config.data_dir},
       {"disk", on_disk ? DiskJson(process.config.data_dir) : Json()},
       {"resident_bytes", Known(ResidentBytes())},
+      {"processor_us", ProcessorMicroseconds()},
       {"open_files", Known(OpenFiles())},
       {"open_files_max", Known(OpenFilesMax())},
       {"clients_max", process.clients_max},

@@ -188,11 +188,13 @@ void AdminRouter::RunOnMembers(wire::AdminRequest request, Front::Answered answe
   };
   rounds_.Begin(
       std::move(asked->members), std::move(asked->questions), context_.clock.Read(), ask,
-      [&shard, status, request = std::move(request),
+      [this, &shard, status, request = std::move(request),
        answered = std::move(answered)](const std::vector<MemberAnswers>& answers) mutable {
-        answered(AnswerOfMembers(
-            {.status = status, .layout = shard.node().layout(), .buckets = shard.buckets()},
-            request, answers));
+        answered(AnswerOfMembers({.status = status,
+                                  .layout = shard.node().layout(),
+                                  .buckets = shard.buckets(),
+                                  .layouts = parts_.cluster.layouts()},
+                                 request, answers));
       });
 }
 

@@ -103,7 +103,8 @@ Result<SettingsChange> ReadChange(const Json& json) {
       change.name.starts_with(kUserPrefixName) && change.name.size() > kUserPrefixName.size();
   const bool of_events = change.name == kEventsName;
   const bool of_library = change.name.starts_with(kLibraryPrefixName);
-  if (!of_buckets && !of_users && !of_events && !of_library) {
+  const bool of_losses = change.name == insight::LostBuckets::kSetting;
+  if (!of_buckets && !of_users && !of_events && !of_library && !of_losses) {
     return Fail(
         Code::kInvalidArgument,
         fmt::format("there is no setting '{}'; there are {}, {}NAME, {}NAME and {}", change.name,
@@ -200,6 +201,37 @@ Status CheckUpgraded(const ProcessSubject& process, const SettingsOrder& order) 
   return {};
 }
 
+// A client may reopen lost buckets, and does so too when it drops one. Only nodes mark buckets.
+Status ReviewLostBuckets(const Settings& settings, SettingsOrder* order) {
+  const insight::LostBuckets recorded = LostBucketsOf(settings);
+  const auto own =
+      std::ranges::find(order->changes, insight::LostBuckets::kSetting, &SettingsChange::name);
+  if (own != order->changes.end()) {
+    const auto wanted = insight::LostBuckets::FromJson(ValueOf(own->value.value_or("")));
+    const auto is_recorded = [&](const std::string& name) { return recorded.Contains(name); };
+    const auto stays_open = [&](const auto& each) {
+      return !each.second.empty() || !wanted->Contains(each.first);
+    };
+    if (wanted && wanted->layout == recorded.layout &&
+        std::ranges::all_of(wanted->Names(), is_recorded) &&
+        std::ranges::all_of(recorded.regions, stays_open)) {
+      return {};
+    }
+    return Fail(
+        Code::kInvalidArgument,
+        "nothing was changed: a change of lost_buckets can only reopen buckets, as 'eddyctl "
+        "region accept-loss' does");
+  }
+  insight::LostBuckets lost = recorded;
+  for (const SettingsChange& change : order->changes) {
+    if (change.value || !change.name.starts_with(kBucketPrefixName)) continue;
+    lost.Reopen(change.name.substr(kBucketPrefixName.size()));
+  }
+  if (lost.regions != recorded.regions)
+    order->changes.push_back(ChangeOfLostBuckets(settings, lost));
+  return {};
+}
+
 SettingsChange NoteReplicasBefore(const Settings& settings, std::string value) {
   const Settings::Value* const now = settings.Find(Settings::kReplicasBeforeName);
   return {.name = std::string(Settings::kReplicasBeforeName),
@@ -283,6 +315,7 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
       if (!named) order.changes.push_back({.name = name, .value = std::move(text)});
     }
   }
+  if (Status ok = ReviewLostBuckets(settings, &order); !ok) return std::unexpected(ok.error());
   const auto next = settings.With(order);
   if (!next) return std::unexpected(next.error());
   const auto buckets = BucketsOf(*next);

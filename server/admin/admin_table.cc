@@ -11,6 +11,7 @@
 #include "server/admin/admin_process.h"
 #include "server/admin/admin_settings.h"
 #include "server/admin/admin_slow.h"
+#include "server/admin/bucket_rules.h"
 #include "server/admin/cluster_answers.h"
 #include "server/backup_keeper.h"
 
@@ -26,6 +27,7 @@ constexpr AdminArgument kKeyArgument{"key_base64", ArgumentKind::kBytes};
 constexpr AdminArgument kCursorArgument{"cursor", ArgumentKind::kBytes};
 constexpr AdminArgument kPartition{"partition", ArgumentKind::kNumber};
 constexpr AdminArgument kChanges{"changes", ArgumentKind::kOther};
+constexpr AdminArgument kBucketNames{"bucket_names", ArgumentKind::kOther};
 constexpr bool kLooks = false;
 constexpr bool kChangesIt = true;
 
@@ -72,6 +74,11 @@ constexpr std::array kTable = {
               "live keys and bytes per bucket on this node or on the member `node`, by pages",
               {{{"slots", ArgumentKind::kOther}, kCursorArgument, {"node"}}},
               Reveals::kAllKeys},
+    AdminCall{"buckets.rules",
+              ShowBucketRules,
+              kLooks,
+              "returns the live layouts, and the regions and quorums of each bucket in them",
+              {{kBucketNames}}},
     AdminCall{"buckets.stored",
               ListStoredKeys,
               kLooks,
@@ -97,7 +104,7 @@ constexpr std::array kTable = {
               &kClusterDoctorCall,
               kLooks,
               "lists problems of the cluster, with advice",
-              {{{"hot_keys", ArgumentKind::kOther}}}},
+              {{{"hot_keys", ArgumentKind::kOther}, kBucketNames}}},
     AdminCall{"cluster.events",
               &kClusterEventsCall,
               kLooks,
@@ -136,8 +143,11 @@ constexpr std::array kTable = {
               kChangesIt,
               "stages membership changes and returns the resulting plan",
               {{kChanges}}},
-    AdminCall{"cluster.status", &kClusterStatusCall, kLooks,
-              "returns the health of the cluster and the status of every member"},
+    AdminCall{"cluster.status",
+              &kClusterStatusCall,
+              kLooks,
+              "returns the health of the cluster and the status of every member",
+              {{kBucketNames}}},
     AdminCall{"cluster.tasks", &kClusterTasksCall, kLooks,
               "lists long-running tasks and data transfers on all members"},
     AdminCall{"cluster.transfers", ShowTransfers, kLooks,
@@ -197,11 +207,12 @@ constexpr std::array kTable = {
               {{kPartition}}},
     AdminCall{"repair.status", RepairStatus, kLooks,
               "shows when this node last found each partition equal on its replicas"},
-    AdminCall{"requests.history",
-              ShowRequestHistory,
-              kLooks,
-              "request counts and latencies of the last hour on this node or on the member `node`",
-              {{{"node"}}}},
+    AdminCall{
+        "requests.history",
+        ShowRequestHistory,
+        kLooks,
+        "requests, latencies and resource usage of the last hour, here or on the member `node`",
+        {{{"node"}}}},
     AdminCall{"requests.show", ShowRequests, kLooks,
               "returns latency histograms and failures of this node's client requests"},
     AdminCall{"settings.change",

@@ -15,6 +15,7 @@
 #include "base/version.h"
 #include "server/admin/admin_calls.h"
 #include "server/admin/admin_table.h"
+#include "server/admin/bucket_rules.h"
 #include "server/http/http_json.h"
 #include "server/insight/cluster_view.h"
 #include "server/insight/doctor.h"
@@ -97,9 +98,15 @@ Questions StatusQuestions(const ClusterSubject&, const Json&) {
 }
 
 // What a node says of its machine that people look at with its status.
-constexpr const char* kFiguresOfProcess[] = {"disk", "resident_bytes"};
+constexpr const char* kFiguresOfProcess[] = {"disk", "resident_bytes", "processor_us"};
 
-AdminAnswer StatusOfAll(const ClusterSubject& subject, const Json&,
+std::optional<insight::BucketRules> RulesOfSubject(const ClusterSubject& subject,
+                                                   const Json& arguments) {
+  return BucketRulesOf(subject.layouts, subject.layout.version(), subject.buckets,
+                       BucketNamingOf(arguments));
+}
+
+AdminAnswer StatusOfAll(const ClusterSubject& subject, const Json& arguments,
                         const std::vector<MemberAnswers>& answers) {
   insight::ClusterView view{
       .first = subject.status, .layout = subject.layout, .members = {}, .hints = {}};
@@ -111,8 +118,10 @@ AdminAnswer StatusOfAll(const ClusterSubject& subject, const Json&,
       view.hints.push_back(insight::ReadHints(member.member.name, *processes.back()));
     }
   }
-  const insight::Safety safety = insight::JudgeSafety(view.layout, view.members);
-  Json said = insight::ToJson(view, insight::Judge(view.layout, view.members), safety);
+  const insight::ClusterVerdict verdict =
+      insight::JudgeCluster(view.layout, view.members, RulesOfSubject(subject, arguments));
+  const insight::Safety& safety = verdict.safety;
+  Json said = insight::ToJson(view, verdict);
   said["said_by"] = subject.status.name;
   said["sentences"] = {{"serving", insight::SayServing(safety)},
                        {"kept", insight::SayKept(safety)},
@@ -140,7 +149,7 @@ Questions DoctorQuestions(const ClusterSubject&, const Json& arguments) {
   return questions;
 }
 
-AdminAnswer FindingsOfAll(const ClusterSubject& subject, const Json&,
+AdminAnswer FindingsOfAll(const ClusterSubject& subject, const Json& arguments,
                           const std::vector<MemberAnswers>& answers) {
   std::vector<insight::NodeFacts> nodes;
   for (const MemberAnswers& member : answers) {
@@ -159,7 +168,8 @@ AdminAnswer FindingsOfAll(const ClusterSubject& subject, const Json&,
     }
     nodes.push_back(std::move(node));
   }
-  return insight::ToJson(insight::Diagnose(nodes, FullVersion()));
+  return insight::ToJson(
+      insight::Diagnose(nodes, FullVersion(), RulesOfSubject(subject, arguments)));
 }
 
 // ---- cluster.events

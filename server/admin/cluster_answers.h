@@ -19,6 +19,7 @@
 #include "base/status.h"
 #include "node/bucket.h"
 #include "ring/layout.h"
+#include "ring/layout_history.h"
 #include "server/admin/admin_table.h"
 #include "server/admin/member_rounds.h"
 #include "wire/admin.h"
@@ -40,6 +41,7 @@ struct ClusterSubject {
   const wire::NodeStatus& status;
   const ring::Layout& layout;
   const node::BucketTable& buckets;
+  const ring::LayoutHistory* layouts = nullptr;  // null: the node knows no cluster
 };
 
 // The handler of a call about the whole cluster. `merge` gets each member's answers in the order of

@@ -110,10 +110,12 @@ Status CheckFormerRegion(const ring::Layout& before, const ring::Layout& after,
   const std::string shown = ShownRegionName(region.name());
   for (const auto& [name, bucket] : AllBucketsOf(buckets)) {
     if (is_renamed && std::ranges::count(RegionsNamedBy(*bucket), region.name()) > 0) {
+      // With other regions, a bucket without these properties is copied there or served there.
       return RefuseChange(fmt::format(
-          "{} names region {} in its regions or home: remove that with 'eddyctl bucket set', and "
-          "set it again after the rename",
-          SayBucket(name), shown));
+          "{} names region {} in its regions or home{}", SayBucket(name), shown,
+          before.regions().size() > 1
+              ? ", and a region cannot be renamed while a bucket depends on its name: keep the name"
+              : ": remove that with 'eddyctl bucket set', and set it again after the rename"));
     }
     if (!is_emptied || ReplicasIn(before, region, *bucket) == 0) continue;
     if (now != nullptr && CountRegionsOf(after, *bucket) == 0) {
@@ -141,10 +143,11 @@ void WarnOfLostRegion(const ring::Layout& before, const ring::Layout& after,
     const size_t replicas = ReplicasIn(before, region, *bucket);
     if (replicas == 0) continue;
     if (CountRegionsOf(before, *bucket) == 1) {
-      warnings->push_back(fmt::format(
-          "{} is stored only in region {}, and all its keys are lost. Give it other regions and "
-          "restore it from a backup.",
-          SayBucket(name), shown));
+      warnings->push_back(
+          fmt::format("{} is stored only in region {}, and all its keys are lost. It will refuse "
+                      "requests until "
+                      "you restore it from a backup or run 'eddyctl region accept-loss'.",
+                      SayBucket(name), shown));
     } else if (bucket->one_order() && 2 * replicas > bucket->QuorumSizeIn(region.name())) {
       warnings->push_back(
           fmt::format("{} has most of its replicas in region {}, and may lose acknowledged writes.",

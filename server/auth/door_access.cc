@@ -100,7 +100,9 @@ Status MayAsk(const wire::ClientRequest& request) {
 }
 
 // It shows no more than what each node says of itself to everybody.
-bool IsPublicCall(std::string_view call) { return call == "cluster.status"; }
+bool IsPublicCall(std::string_view call) {
+  return call == "cluster.status" || call == "buckets.rules";
+}
 
 bool NeedsNoCheck(const Authority* authority, const Caller& caller) {
   return authority == nullptr || authority->IsUnlimited(caller);
@@ -219,6 +221,12 @@ Status MayListKeys(Authority* authority, std::string_view user, std::string_view
   return authority->Check({user, from}, {.command = kKeys, .keys = {&use, 1}});
 }
 
+bool MayListKey(const Authority* authority, const Caller& caller, std::string_view bucket,
+                std::string_view key) {
+  const access::KeyUse use{.bucket = bucket, .key = key};
+  return authority == nullptr || authority->Allows(caller, {.command = kKeys, .keys = {&use, 1}});
+}
+
 Status MayFollow(Authority* authority, std::string_view user, const storage::ChangesWanted& wanted,
                  std::string_view from) {
   if (Status ok = BucketTable::IsForClients(wanted.bucket); !ok) return ok;
@@ -275,11 +283,14 @@ Status AuthorizeCall(Authority* authority, std::string_view user, wire::AdminReq
   const bool hides_keys =
       call->Takes("hot_keys") &&
       !authority->Allows(caller, AdminAccess("keys.top").WithKeys(nlohmann::ordered_json()));
-  if (!hides_passwords && !hides_keys && !call->Takes("by")) return {};
+  const bool hides_buckets = call->Takes("bucket_names") &&
+                             !authority->Allows(caller, AdminAccess("config.show").WithoutKeys());
+  if (!hides_passwords && !hides_keys && !hides_buckets && !call->Takes("by")) return {};
   AdminAnswer arguments = AdminArgumentsOf(*request);
   if (!arguments) return std::unexpected(arguments.error());
   if (hides_passwords) (*arguments)["passwords"] = false;
   if (hides_keys) (*arguments)["hot_keys"] = false;
+  if (hides_buckets) (*arguments)["bucket_names"] = false;
   if (call->Takes("by")) {
     std::string author = AuthorOf(caller, (*arguments)["by"]);
     (*arguments)["by"] = std::move(author);

@@ -123,7 +123,40 @@ Result<node::BucketTable> BucketsOf(const cluster::Settings& settings) {
       return std::unexpected(ok.error());
     }
   }
+  table.SetLost(LostBucketsOf(settings).regions);
   return table;
+}
+
+node::BucketProperties PropertiesIn(const ring::Layout& layout, const node::BucketTable& table,
+                                    node::BucketProperties bucket) {
+  if (layout.version() >= table.replicas_since()) return bucket;
+  bucket.n = bucket.n_before.value_or(bucket.n);
+  bucket.regions = bucket.regions_before.value_or(bucket.regions);
+  return bucket;
+}
+
+std::set<std::string> DistinctBuckets(const node::BucketTable& table) {
+  std::set<std::string> names = {""};
+  for (const auto& [name, properties] : table.named()) names.insert(name);
+  for (uint32_t database = 0; database <= node::BucketTable::kStandaloneDatabase; ++database) {
+    names.insert(node::BucketTable::RedisBucket(database));
+  }
+  return names;
+}
+
+insight::LostBuckets LostBucketsOf(const cluster::Settings& settings) {
+  const auto* const value = settings.Find(insight::LostBuckets::kSetting);
+  if (value == nullptr) return {};
+  return insight::LostBuckets::FromJson(Json::parse(value->text, nullptr, false))
+      .value_or(insight::LostBuckets());
+}
+
+cluster::SettingsChange ChangeOfLostBuckets(const cluster::Settings& settings,
+                                            const insight::LostBuckets& lost) {
+  const auto* const value = settings.Find(insight::LostBuckets::kSetting);
+  return {.name = std::string(insight::LostBuckets::kSetting),
+          .value = lost.ToJson().dump(-1, ' ', false, Json::error_handler_t::replace),
+          .seen = value == nullptr ? 0 : value->version};
 }
 
 std::map<std::string, uint8_t> ReplicasChanged(const node::BucketTable& before,

@@ -6,6 +6,7 @@
 //   replicas_before   {"carts":3}              what n was before it was changed last; by the empty
 //                                              name that of bucket_defaults
 //                     {"carts":{"n":3,"regions":"eu"}}      where its regions have changed
+//   lost_buckets      see server/insight/lost_buckets.h
 //
 // While nothing was ever decided, each node goes by its own configuration, which is also what the
 // first version is made of.
@@ -22,6 +23,7 @@
 #include "node/bucket.h"
 #include "node/cluster/settings.h"
 #include "server/config/config.h"
+#include "server/insight/lost_buckets.h"
 
 namespace eddy::server {
 
@@ -41,6 +43,16 @@ const node::BucketProperties& PropertiesNamed(const node::BucketTable& table,
 // The value of replicas_before for these buckets.
 std::string ReplicasBeforeSetting(const std::map<std::string, uint8_t>& changed,
                                   const node::BucketTable& before, const node::BucketTable& after);
+
+// The properties as they apply in this live layout, where n and regions may still be the former ones.
+node::BucketProperties PropertiesIn(const ring::Layout& layout, const node::BucketTable& table,
+                                    node::BucketProperties bucket);
+// The empty name for the defaults, the buckets with properties, and all Redis databases.
+std::set<std::string> DistinctBuckets(const node::BucketTable& table);
+
+insight::LostBuckets LostBucketsOf(const cluster::Settings& settings);
+cluster::SettingsChange ChangeOfLostBuckets(const cluster::Settings& settings,
+                                            const insight::LostBuckets& lost);
 
 // The buckets that follow from the settings. kInvalidArgument: the text names what makes no sense.
 Result<node::BucketTable> BucketsOf(const cluster::Settings& settings);

@@ -89,7 +89,7 @@ Result<Json> ReadQuery(const AdminCall& call, std::string_view query) {
     query.remove_prefix(std::min(query.size(), pair.size() + 1));
     const size_t equals = std::min(pair.find('='), pair.size());
     auto name = DecodePercent(pair.substr(0, equals));
-    auto text = DecodePercent(pair.substr(std::min(equals + 1, pair.size())));
+    auto text = DecodeQueryValue(name.value_or(""), pair.substr(std::min(equals + 1, pair.size())));
     if (!name || !text) {
       return Fail(Code::kInvalidArgument, "the query string has a '%' without two hex digits");
     }

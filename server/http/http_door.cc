@@ -21,6 +21,7 @@
 #include "server/http/http_kv.h"
 #include "server/http/http_page.h"
 #include "server/http/http_transaction.h"
+#include "server/insight/cluster_verdict.h"
 #include "server/insight/health.h"
 #include "server/insight/regions.h"
 #include "wire/admin.h"
@@ -130,7 +131,8 @@ HttpReply TellOf(Front* front, const HttpRequest& request, std::string_view clie
   }
   if (path == kStatusPath) {
     return {.type = "application/json",
-            .body = StatusJson(front->StatusFor(client_address), front->layout())};
+            .body = StatusJson(front->StatusFor(client_address), front->layout(),
+                               front->BucketRules())};
   }
   return TellReadiness(front->Status(), request.query());
 }
@@ -222,9 +224,17 @@ class HttpSession final : public Session {
     if (IsKeyWalk(request)) {
       auto wanted = ReadKeyWalk(request);
       if (!wanted) return Reply(wanted.error(), asked);
-      if (Status may = MayListKeys(authority, *user, wanted->bucket, from_); !may) {
-        return Reply(HttpDenied(may.error(), from_page), asked);
+      // A user with ~cart:* may search for the prefix cart:, and is shown only keys that it may read.
+      if (wanted->prefix.empty() ||
+          !MayListKey(authority, {*user, from_}, wanted->bucket, wanted->prefix)) {
+        if (Status may = MayListKeys(authority, *user, wanted->bucket, from_); !may) {
+          return Reply(HttpDenied(may.error(), from_page), asked);
+        }
       }
+      wanted->may_show = [this, authority, name = std::string(*user),
+                          bucket = wanted->bucket](std::string_view key) {
+        return MayListKey(authority, {name, from_}, bucket, key);
+      };
       asked_ = asked;
       walk_.emplace(*std::move(wanted), door_->front_->layout().partition_bits(),
                     door_->front_->now().monotonic);
@@ -469,8 +479,10 @@ std::string HttpDoor::FullReply() {
       false, false, {});
 }
 
-std::string StatusJson(const wire::NodeStatus& status, const ring::Layout& layout) {
-  const insight::Health health = insight::Judge(layout, insight::SeenBy(status, layout));
+std::string StatusJson(const wire::NodeStatus& status, const ring::Layout& layout,
+                       const std::optional<insight::BucketRules>& rules) {
+  const insight::Health health =
+      insight::JudgeCluster(layout, insight::SeenBy(status, layout), rules).health;
   nlohmann::ordered_json json = {
       {"cluster", status.cluster},
       {"software", status.software},

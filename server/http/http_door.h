@@ -74,6 +74,7 @@ class HttpDoor {
 };
 
 // `layout`: that reads go by at this node.
-std::string StatusJson(const wire::NodeStatus& status, const ring::Layout& layout);
+std::string StatusJson(const wire::NodeStatus& status, const ring::Layout& layout,
+                       const std::optional<insight::BucketRules>& rules = std::nullopt);
 
 }  // namespace eddy::server

@@ -71,8 +71,11 @@ HttpKeyPage::HttpKeyPage(KeysWanted wanted, unsigned partition_bits, MonotonicTi
     : until_(now + kTimeMax),
       walk_(
           {.bucket = std::move(wanted.bucket),
-           .filter = [prefix = std::move(wanted.prefix)](
-                         std::string_view key) { return key.starts_with(prefix); },
+           .filter =
+               [prefix = std::move(wanted.prefix),
+                may_show = std::move(wanted.may_show)](std::string_view key) {
+                 return key.starts_with(prefix) && (!may_show || may_show(key));
+               },
            .read = insight::KeyWalk::Read::kSiblings,
            .count = wanted.limit},
           insight::KeyWalk::Partitions{.bits = partition_bits, .range = {.begin = wanted.after}}) {}

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -26,6 +27,7 @@ struct KeysWanted {
   std::string prefix;
   uint64_t after = 0;  // a cursor of wire::ListAction
   size_t limit = kLimitDefault;
+  std::function<bool(std::string_view key)> may_show = {};  // null: all keys
 };
 // Requires IsKeyWalk.
 std::expected<KeysWanted, HttpReply> ReadKeyWalk(const HttpRequest& request);

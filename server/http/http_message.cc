@@ -141,6 +141,12 @@ std::optional<std::string> DecodePercent(std::string_view text) {
   return bytes;
 }
 
+std::optional<std::string> DecodeQueryValue(std::string_view name, std::string_view text) {
+  std::string value(text);
+  if (name == "bucket" || name == "key" || name == "prefix") std::ranges::replace(value, '+', ' ');
+  return DecodePercent(value);
+}
+
 Result<std::vector<std::pair<std::string, std::string>>> ReadQueryPairs(
     const HttpRequest& request, const std::vector<std::string>& known) {
   std::vector<std::pair<std::string, std::string>> pairs;
@@ -150,7 +156,7 @@ Result<std::vector<std::pair<std::string, std::string>>> ReadQueryPairs(
     query.remove_prefix(std::min(query.size(), pair.size() + 1));
     const size_t equals = std::min(pair.find('='), pair.size());
     auto name = DecodePercent(pair.substr(0, equals));
-    auto text = DecodePercent(pair.substr(std::min(equals + 1, pair.size())));
+    auto text = DecodeQueryValue(name.value_or(""), pair.substr(std::min(equals + 1, pair.size())));
     if (!name || !text) {
       return Fail(Code::kInvalidArgument, "the query string has a '%' without two hex digits");
     }

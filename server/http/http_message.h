@@ -55,6 +55,9 @@ std::string WithoutParameters(std::string_view value);
 
 // Percent-decodes; nothing where a '%' is not followed by two hex digits. '+' is itself.
 std::optional<std::string> DecodePercent(std::string_view text);
+// The same for the value of the query parameter `name`. In a bucket, key or prefix, '+' is a space,
+// as HTTP libraries encode it. Other values keep it, because they may be in Base64.
+std::optional<std::string> DecodeQueryValue(std::string_view name, std::string_view text);
 
 // What stands behind the '?', decoded and in its order. kInvalidArgument: one is not `known`, is
 // given twice, or cannot be decoded.

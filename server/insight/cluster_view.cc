@@ -121,7 +121,8 @@ std::string StateOf(const NodeView& view) {
                      standing.empty() ? "" : ", ", standing);
 }
 
-Json ToJson(const ClusterView& view, const Health& health, const Safety& safety) {
+Json ToJson(const ClusterView& view, const ClusterVerdict& verdict) {
+  const Health& health = verdict.health;
   Json nodes = Json::array();
   for (const NodeView& member : view.members) nodes.push_back(NodeObject(member));
   return {{"cluster", view.first.cluster},
@@ -129,7 +130,8 @@ Json ToJson(const ClusterView& view, const Health& health, const Safety& safety)
           {"headline", health.headline},
           {"advice", health.advice},
           {"failures_tolerated", health.failures_tolerated},
-          {"safety", SafetyObject(view, safety)},
+          {"safety", SafetyObject(view, verdict.safety)},
+          {"buckets", ToJson(verdict.buckets)},
           {"partitions", view.layout.partition_count()},
           {"partitions_impaired", health.partitions_impaired},
           {"layout_version", view.layout.version()},

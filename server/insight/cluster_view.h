@@ -10,6 +10,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include "ring/layout.h"
+#include "server/insight/cluster_verdict.h"
 #include "server/insight/health.h"
 #include "server/insight/safety.h"
 #include "wire/hello.h"
@@ -38,6 +39,6 @@ std::set<std::string> ReleasesIn(const std::vector<NodeView>& members);
 // "ready", "not ready" or "unreachable", with its standing.
 std::string StateOf(const NodeView& view);
 
-nlohmann::ordered_json ToJson(const ClusterView& view, const Health& health, const Safety& safety);
+nlohmann::ordered_json ToJson(const ClusterView& view, const ClusterVerdict& verdict);
 
 }  // namespace eddy::insight

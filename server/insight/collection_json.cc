@@ -8,7 +8,10 @@
 
 #include "base/base64.h"
 #include "base/text.h"
+#include "base/words.h"
 #include "model/types/number.h"
+#include "model/types/registers.h"
+#include "model/types/stream.h"
 
 namespace eddy::insight {
 
@@ -41,6 +44,48 @@ Json PairJson(const Element& element, types::Type type) {
   return pair;
 }
 
+Json StreamEntryJson(const types::Stream::Entry& entry) {
+  const auto words = UnpackWords(entry.element->value).value_or(std::vector<std::string_view>());
+  Json fields = Json::array();
+  for (size_t i = 0; i + 1 < words.size(); i += 2) {
+    fields.push_back(Json::array({BytesJson(words[i]), BytesJson(words[i + 1])}));
+  }
+  return {{"id", types::TextOf(entry.id)}, {"fields", std::move(fields)}};
+}
+
+Json StreamJson(const types::Collection& collection) {
+  // types::Stream reads the elements of a key, so they are put into an empty one.
+  const lattice::Record empty;
+  const types::EditTerms terms{.author = {.actor = {.high = 0, .low = 1}, .history = {}},
+                               .first_counter = 1,
+                               .dots = UINT32_MAX,
+                               .timestamp = {},
+                               .now = WallTime::min()};
+  types::Elements key(empty, terms);
+  for (const Element& each : collection.elements)
+    key.Set(types::Type::kStream, each.name, each.value);
+  const types::Stream stream(&key);
+  Json entries = Json::array();
+  for (const types::Stream::Entry& entry : stream.Range({}))
+    entries.push_back(StreamEntryJson(entry));
+  Json groups = Json::array();
+  for (const auto& [name, group] : stream.groups()) {
+    groups.push_back({{"name", BytesJson(name)},
+                      {"last_delivered_id", types::TextOf(group.last)},
+                      {"consumers", group.consumers.size()},
+                      {"pending", group.pending.size()}});
+  }
+  return {{"last_id", types::TextOf(stream.last())},
+          {"entries", std::move(entries)},
+          {"groups", std::move(groups)}};
+}
+
+Json HyperLogLogJson(const types::Collection& collection) {
+  types::Registers registers;
+  for (const Element& each : collection.elements) registers.Join(each.value);
+  return {{"count", registers.Estimate()}};
+}
+
 }  // namespace
 
 bool IsText(std::string_view bytes) {
@@ -51,6 +96,9 @@ bool IsText(std::string_view bytes) {
 
 Json ToJson(const types::Collection& collection, HashAs hash) {
   using enum types::Type;
+  if (collection.type == kStream && hash == HashAs::kObject) return StreamJson(collection);
+  if (collection.type == kHyperLogLog && hash == HashAs::kObject)
+    return HyperLogLogJson(collection);
   const auto& elements = collection.elements;
   if (collection.type == kHash && hash == HashAs::kObject &&
       std::ranges::all_of(elements, [](const Element& each) { return IsText(each.name); })) {

@@ -12,8 +12,10 @@
 #include "base/figures.h"
 #include "ring/machine.h"
 #include "ring/partition.h"
+#include "server/insight/cluster_verdict.h"
 #include "server/insight/diagnosis.h"
 #include "server/insight/doctor_access.h"
+#include "server/insight/doctor_config.h"
 #include "server/insight/doctor_keys.h"
 #include "server/insight/doctor_regions.h"
 
@@ -91,6 +93,18 @@ Advice AdviseSilent(const std::string& name, const std::vector<NodeFacts>& nodes
       Command("eddyctl cluster force-layout --lost {} --yes", fmt::join(silent, ","))};
 }
 
+// Whether the node that answers at the member's address is not that member.
+bool IsOtherNode(const NodeView& view) {
+  return view.status && !view.status->node.IsNone() && view.status->node != view.member.id;
+}
+
+Advice AdviseTakeOver(const std::string& name) {
+  return {
+      "if the data directory of {} still exists, restart the node with it; only if it is "
+      "permanently lost, let the new node take over: {}",
+      name, Command("eddyctl cluster replace {0} {0} --force --yes", name)};
+}
+
 void ExamineNodes(Diagnosis* diagnosis, std::string& good) {
   good = fmt::format("all {} nodes are up and ready", diagnosis->nodes().size());
   for (const NodeFacts& node : diagnosis->nodes()) {
@@ -101,6 +115,13 @@ void ExamineNodes(Diagnosis* diagnosis, std::string& good) {
     } else if (!node.view.status) {
       diagnosis->Problem(fmt::format("{}: {}", member.name, node.view.status.error().text),
                          AdviseSilent(member.name, diagnosis->nodes()));
+    } else if (IsOtherNode(node.view)) {
+      diagnosis->Problem(
+          fmt::format(
+              "the node at the address of {} does not have that member's data, and is not a member",
+              member.name),
+          node.view.status->name == member.name ? AdviseTakeOver(member.name)
+                                                : AdviseSilent(member.name, diagnosis->nodes()));
     } else if (!node.view.status->ready) {
       diagnosis->Problem(fmt::format("{} is not ready: {}", member.name, node.view.status->reason),
                          "check the node's log for the cause");
@@ -219,13 +240,14 @@ void ExamineDisks(Diagnosis* diagnosis, std::string& good) {
     const auto free = Figure(figures, "bytes_free");
     if (!bytes || !free || *bytes == 0) continue;
     known = true;
-    const auto percent =
-        static_cast<uint64_t>(static_cast<double>(*free) * 100 / static_cast<double>(*bytes));
+    // The node's own figure leaves out the blocks that are reserved for root, as df does.
+    const uint64_t percent = CounterOf(node.view, "now_disk_free_percent")
+                                 .value_or(static_cast<uint64_t>(static_cast<double>(*free) * 100 /
+                                                                 static_cast<double>(*bytes)));
     least_percent = std::min(least_percent, percent);
     if (percent >= kDiskPercentWarning || out_of_space) continue;
-    const std::string text =
-        fmt::format("{} has {} free of {} ({}%) at {}", name, FormatBytes(*free),
-                    FormatBytes(*bytes), percent, Text(node.process, "data_dir"));
+    const std::string text = fmt::format("{} has {} free ({}%) at {}", name, FormatBytes(*free),
+                                         percent, Text(node.process, "data_dir"));
     const Advice advice("free disk space, enlarge the disk, or move data to other nodes: {}",
                         Command("eddyctl cluster set-weight {} {}", name,
                                 std::max(node.view.member.weight / 2, 1U)));
@@ -257,6 +279,36 @@ void ExamineFiles(Diagnosis* diagnosis, std::string&) {
   }
 }
 
+void ExaminePendingChanges(Diagnosis* diagnosis) {
+  const std::vector<NodeFacts>& nodes = diagnosis->nodes();
+  std::set<std::string> askers;
+  for (const NodeFacts& node : nodes) {
+    if (!node.cluster) continue;
+    for (const Json& order : node.cluster->value("orders", Json::array())) {
+      diagnosis->Warning(fmt::format("{} has a pending membership change: {}",
+                                     node.view.member.name, order.get<std::string>()),
+                         "a majority of the members must be up to commit it");
+    }
+    for (const Json& asker : node.cluster->value("askers", Json::array())) {
+      if (!AsksForNewRegion(nodes, node, asker.get<std::string>()))
+        askers.insert(asker.get<std::string>());
+    }
+  }
+  for (const std::string& name : askers) {
+    const auto member =
+        std::ranges::find(nodes, name, [](const NodeFacts& node) { return node.view.member.name; });
+    if (member == nodes.end()) {
+      diagnosis->Warning(fmt::format("{} asks to join", name),
+                         {"to admit it, run: {}", Command("eddyctl cluster join {}", name)});
+    } else if (!IsOtherNode(member->view)) {  // which ExamineNodes reports
+      diagnosis->Warning(
+          fmt::format("a new node asks to join as {}, which is the name of a member", name),
+          member->view.status ? Advice("give the new node a name of its own")
+                              : AdviseTakeOver(name));
+    }
+  }
+}
+
 void ExamineLayout(Diagnosis* diagnosis, std::string& good) {
   std::set<uint64_t> reading;
   std::set<uint64_t> newest;
@@ -270,25 +322,12 @@ void ExamineLayout(Diagnosis* diagnosis, std::string& good) {
     const bool is_arbiter = member.weight == 0 && !member.region.empty();
     if (member.zone.empty() && !is_arbiter) without_zone.push_back(member.name);
     if (!is_arbiter) weight_of_zone[member.zone] += member.weight;
-    if (!node.view.status) continue;
+    if (!node.view.status || IsOtherNode(node.view)) continue;
     partitions = std::max<uint64_t>(partitions, node.view.status->partitions);
     reading.insert(node.view.status->layout_version);
     newest.insert(node.view.status->layout_newest);
-    for (const char* list : {"orders", "askers"}) {
-      if (!node.cluster || !node.cluster->contains(list)) continue;
-      for (const Json& name : node.cluster->at(list)) {
-        const std::string text = name.get<std::string>();
-        if (std::string_view(list) == "orders") {
-          diagnosis->Warning(
-              fmt::format("{} has a pending membership change: {}", member.name, text),
-              "a majority of the members must be up to commit it");
-        } else if (!AsksForNewRegion(diagnosis->nodes(), node, text)) {
-          diagnosis->Warning(fmt::format("{} asks to join", text),
-                             {"to admit it, run: {}", Command("eddyctl cluster join {}", text)});
-        }
-      }
-    }
   }
+  ExaminePendingChanges(diagnosis);
   if (!newest.empty() &&
       (reading.size() > 1 || newest.size() > 1 || *reading.begin() != *newest.rbegin())) {
     diagnosis->Warning(
@@ -344,85 +383,28 @@ void ExamineStandalonePorts(Diagnosis* diagnosis) {
   }
 }
 
-// What all nodes must be told alike, and what is worth a word where it is so.
-void ExamineConfiguration(Diagnosis* diagnosis, std::string& good) {
-  struct Seen {
-    std::map<std::string, std::vector<std::string>> nodes;  // by value
-  };
-  std::map<std::string, Seen> settings;
-  std::set<std::string> buckets;
-  size_t nodes = 0;
-  for (const NodeFacts& node : diagnosis->nodes()) {
-    if (!node.config) continue;
-    ++nodes;
-    const std::string& name = node.view.member.name;
-    for (const Json& setting : node.config->at("settings")) {
-      const std::string section = setting.at("section").get<std::string>();
-      const std::string key = setting.at("key").get<std::string>();
-      const Json& value = setting.at("value");
-      const bool alike = section.starts_with("bucket") || section == "limits" ||
-                         section == "background" || section == "storage" || key == "auto_join";
-      if (alike) settings[section + "." + key].nodes[value.dump()].push_back(name);
-      if (section == "storage" && key == "engine" && value == "memory") {
-        diagnosis->Warning(
-            fmt::format("{} keeps everything in memory", name),
-            "engine = \"memory\" is for tests: the node loses its data when it restarts");
-      }
-      if (section == "storage" && key == "durability" && value != "sync") {
-        diagnosis->Warning(
-            fmt::format("{} acknowledges writes before they are on its disk (durability = {})",
-                        name, value.dump()),
-            "set durability = \"sync\", unless you can accept losing the most recent writes when "
-            "several machines fail at once");
-      }
-      if (key == "anti_entropy_seconds" && value == 0) {
-        diagnosis->Warning(fmt::format("anti-entropy is turned off on {}", name),
-                           "set anti_entropy_seconds in [background], for example to 60");
-      }
-    }
-    for (const Json& differing : node.config->value("not_obeyed", Json::array())) {
-      diagnosis->Warning(
-          fmt::format("{}'s configuration is not obeyed: {}", name, differing.get<std::string>()),
-          {"the cluster-wide setting overrides it; remove it from the node's configuration, or "
-           "apply it to the whole cluster with '{}'",
-           Command("eddyctl bucket set")});
-    }
-    if (node.config->value("fault_injection", false)) {
-      diagnosis->Problem(
-          fmt::format("fault injection is enabled on {}: clients can break its network", name),
-          "restart it without --enable-fault-injection, unless this is a test cluster");
-    }
-  }
-  for (const auto& [setting, seen] : settings) {
-    size_t said = 0;
-    for (const auto& [value, names] : seen.nodes) said += names.size();
-    // A bucket that some know and others do not: those go by the defaults.
-    const bool missing = setting.starts_with("bucket.") && said < nodes;
-    if (seen.nodes.size() < 2 && !missing) continue;
-    std::vector<std::string> parts;
-    for (const auto& [value, names] : seen.nodes) {
-      parts.push_back(fmt::format("{} on {}", value, Listed(names)));
-    }
-    if (missing) parts.push_back("not set on the others");
-    const std::string text = fmt::format("{} is {}", setting, fmt::join(parts, ", "));
-    if (setting.starts_with("bucket") && setting.ends_with(".n")) {
-      diagnosis->Problem(text,
-                         "n decides which nodes are replicas of a key: set the same value on all "
-                         "nodes and restart them");
+// Standard buckets fail only together with nodes, which have their own findings.
+void ExamineBuckets(Diagnosis* diagnosis, const BucketRules& rules, std::string& good) {
+  std::vector<NodeView> views;
+  for (const NodeFacts& node : diagnosis->nodes()) views.push_back(node.view);
+  const std::vector<BucketVerdict> verdicts = JudgeBuckets(rules, views);
+  good = TroublesOf(verdicts, true).empty() ? "all are readable and writable"
+                                            : "not checked further until the nodes are back";
+  for (const BucketTrouble& trouble : TroublesOf(verdicts, false)) {
+    if (trouble.is_closed) {
+      good = trouble.text;
     } else {
-      diagnosis->Warning(text,
-                         "set the same value on all nodes, unless the difference is intended");
+      diagnosis->Problem(trouble.text, trouble.advice);
     }
   }
-  good = nodes == 0 ? "not checked: no node reported its configuration"
-                    : fmt::format("consistent on {} node{}", nodes, nodes == 1 ? "" : "s");
 }
 
 void ExamineReplicas(Diagnosis* diagnosis, std::string& good) {
   std::vector<std::string> unproven;
   std::optional<uint64_t> oldest;
+  std::map<std::string, std::vector<std::string>> hint_holders;  // by the replica that is ready
   for (const NodeFacts& node : diagnosis->nodes()) {
-    if (!node.view.status) continue;
+    if (!node.view.status || IsOtherNode(node.view)) continue;
     if (const auto ago = node.view.status->equal_seconds_ago) {
       oldest = std::max(oldest.value_or(0), *ago);
     } else {
@@ -434,18 +416,25 @@ void ExamineReplicas(Diagnosis* diagnosis, std::string& good) {
         return owner == other.view.member.name && other.view.ready();
       };
       if (std::ranges::none_of(diagnosis->nodes(), is_owner)) continue;
-      diagnosis->Warning(fmt::format("{} still holds hints for {}, which is ready",
-                                     node.view.member.name, owner.get<std::string>()),
-                         {"this is normal shortly after a node returns; otherwise check that the "
-                          "two nodes can reach each other: {}",
-                          Command("eddyctl members --node {}", node.view.member.doors.host)});
+      hint_holders[owner.get<std::string>()].push_back(node.view.member.name);
     }
+  }
+  for (const auto& [owner, holders] : hint_holders) {
+    const auto first =
+        std::ranges::find(diagnosis->nodes(), holders.front(),
+                          [](const NodeFacts& node) { return node.view.member.name; });
+    diagnosis->Warning(fmt::format("{} still hold{} hints for {}, which is ready", Listed(holders),
+                                   holders.size() == 1 ? "s" : "", owner),
+                       {"this is normal shortly after a node returns; otherwise check that the "
+                        "nodes can reach each other: {}",
+                        Command("eddyctl members --node {}", first->view.member.doors.host)});
   }
   if (!unproven.empty() && diagnosis->nodes().size() > 1) {
     diagnosis->Warning(
-        fmt::format("{} {} not completed an anti-entropy round since {} started", Listed(unproven),
-                    unproven.size() == 1 ? "has" : "have", unproven.size() == 1 ? "it" : "they"),
-        {"this is normal shortly after a start; '{}' shows the progress, and '{}' runs a repair "
+        fmt::format(
+            "{} {} not completed an anti-entropy round since the last start or membership change",
+            Listed(unproven), unproven.size() == 1 ? "has" : "have"),
+        {"this is normal shortly after either; '{}' shows the progress, and '{}' runs a repair "
          "now",
          Command("eddyctl repair status"), Command("eddyctl repair --all --wait")});
   } else if (oldest && *oldest > kUnprovenSecondsWarning) {
@@ -454,36 +443,56 @@ void ExamineReplicas(Diagnosis* diagnosis, std::string& good) {
         {"usually a replica is down; to list the partitions, run: {}",
          Command("eddyctl repair status --partitions")});
   }
-  good = oldest ? fmt::format("all verified in sync {} ago", FormatSeconds(*oldest))
+  good = oldest ? fmt::format("all verified in sync{} {} ago",
+                              HasRegions(diagnosis->nodes()) ? " within each region" : "",
+                              FormatSeconds(*oldest))
                 : "no replicas have been compared";
 }
 
-void ExamineNetwork(Diagnosis* diagnosis, std::string&) {
-  for (const NodeFacts& node : diagnosis->nodes()) {
-    if (!node.view.status) continue;
-    for (const wire::MemberStatus& seen : node.view.status->members) {
-      const auto is_it = [&](const NodeFacts& other) {
-        return other.view.member.id == seen.id && other.view.ready();
-      };
-      if (seen.region != node.view.member.region &&
-          IsLinkCut(diagnosis->nodes(), node.view.member.region, seen.region))
-        continue;
-      if (seen.reachable || std::ranges::none_of(diagnosis->nodes(), is_it)) continue;
-      diagnosis->Problem(
-          fmt::format("{} cannot reach {}, which is ready", node.view.member.name, seen.name),
-          {"check the network and the firewall between them: TCP and UDP on port {}",
-           seen.doors.peer});
-    }
-    uint64_t by_connection = 0;
-    for (const wire::Counter& counter : node.view.status->counters) {
-      if (counter.name == "gossip_answers_by_connection") by_connection = counter.value;
-    }
-    if (by_connection == 0) continue;
-    diagnosis->Warning(fmt::format("{} got {} answers to its probes by TCP only since it started",
-                                   node.view.member.name, by_connection),
-                       "if this number grows, UDP is blocked on the peer port: open it, so that "
-                       "failed nodes are detected sooner");
+void ExamineNetwork(Diagnosis* diagnosis, std::string& good) {
+  const std::vector<NodeFacts>& nodes = diagnosis->nodes();
+  if (!std::ranges::all_of(nodes, [](const NodeFacts& node) { return node.view.ready(); })) {
+    good = "the nodes that are ready reach each other";
   }
+  // Nodes that the same others cannot reach share one finding.
+  std::map<std::vector<std::string>, std::vector<const wire::MemberStatus*>> unreached;
+  for (const NodeFacts& target : nodes) {
+    const wire::MemberStatus& member = target.view.member;
+    std::vector<std::string> observers;
+    for (const NodeFacts& node : nodes) {
+      if (!node.view.status || !target.view.ready()) continue;
+      const auto& members = node.view.status->members;
+      const auto seen = std::ranges::find(members, member.id, &wire::MemberStatus::id);
+      if (seen == members.end() || seen->reachable) continue;
+      if (member.region != node.view.member.region &&
+          IsLinkCut(nodes, node.view.member.region, member.region)) {
+        good = "nodes reach each other, except between the regions above";
+      } else {
+        observers.push_back(node.view.member.name);
+      }
+    }
+    if (!observers.empty()) unreached[observers].push_back(&member);
+  }
+  for (const auto& [observers, targets] : unreached) {
+    std::vector<std::string> names;
+    for (const wire::MemberStatus* target : targets) names.push_back(target->name);
+    diagnosis->Problem(fmt::format("{} cannot reach {}, which {} ready", Listed(observers),
+                                   Listed(names), names.size() == 1 ? "is" : "are"),
+                       {"check the network and the firewall between them: TCP and UDP on port {}",
+                        targets.front()->doors.peer});
+  }
+  std::vector<std::string> by_tcp;
+  uint64_t answers = 0;
+  for (const NodeFacts& node : nodes) {
+    const uint64_t own = CounterOf(node.view, "gossip_answers_by_connection").value_or(0);
+    if (own > 0) by_tcp.push_back(node.view.member.name);
+    answers += own;
+  }
+  if (answers == 0) return;
+  diagnosis->Warning(fmt::format("{} got {} answers to probes by TCP only since {} started",
+                                 Listed(by_tcp), answers, by_tcp.size() == 1 ? "it" : "they"),
+                     "if this number grows, UDP is blocked on the peer port: open it, so that "
+                     "failed nodes are detected sooner");
 }
 
 // What one node's reads, or writes, usually take another one, in microseconds, and those of the
@@ -572,6 +581,26 @@ void ExamineSpeed(Diagnosis* diagnosis, std::string&) {
   }
 }
 
+void ExamineCluster(Diagnosis* diagnosis, const std::optional<BucketRules>& rules) {
+  if (ConcernsRegions(diagnosis->nodes())) {
+    diagnosis->Subject("regions", "", [&](std::string& good) { ExamineRegions(diagnosis, good); });
+  }
+  if (rules) {
+    diagnosis->Subject("buckets", "",
+                       [&](std::string& good) { ExamineBuckets(diagnosis, *rules, good); });
+  }
+  diagnosis->Subject("network", "every node reaches every other",
+                     [&](std::string& good) { ExamineNetwork(diagnosis, good); });
+  diagnosis->Subject("speed", "no node is much slower than the others",
+                     [&](std::string& good) { ExamineSpeed(diagnosis, good); });
+  diagnosis->Subject("keys", "no hot keys",
+                     [&](std::string& good) { ExamineKeys(diagnosis, good); });
+  diagnosis->Subject("clusters", "no contact from a separately bootstrapped cluster",
+                     [&](std::string& good) { ExamineClusters(diagnosis, good); });
+  diagnosis->Subject("replicas", "", [&](std::string& good) { ExamineReplicas(diagnosis, good); });
+  diagnosis->Subject("layout", "", [&](std::string& good) { ExamineLayout(diagnosis, good); });
+}
+
 }  // namespace
 
 std::string_view WeightName(Weight weight) {
@@ -596,22 +625,13 @@ void TakeProcess(Json process, milliseconds asked, milliseconds answered, NodeFa
   node->process = std::move(process);
 }
 
-std::vector<Finding> Diagnose(const std::vector<NodeFacts>& nodes, std::string_view version) {
+std::vector<Finding> Diagnose(const std::vector<NodeFacts>& nodes, std::string_view version,
+                              const std::optional<BucketRules>& rules) {
   Diagnosis diagnosis(nodes);
   diagnosis.Subject("nodes", "", [&](std::string& good) { ExamineNodes(&diagnosis, good); });
-  if (ConcernsRegions(nodes)) {
-    diagnosis.Subject("regions", "", [&](std::string& good) { ExamineRegions(&diagnosis, good); });
-  }
-  diagnosis.Subject("network", "every node reaches every other",
-                    [&](std::string& good) { ExamineNetwork(&diagnosis, good); });
-  diagnosis.Subject("speed", "no node is much slower than the others",
-                    [&](std::string& good) { ExamineSpeed(&diagnosis, good); });
-  diagnosis.Subject("keys", "no hot keys",
-                    [&](std::string& good) { ExamineKeys(&diagnosis, good); });
-  diagnosis.Subject("clusters", "no contact from a separately bootstrapped cluster",
-                    [&](std::string& good) { ExamineClusters(&diagnosis, good); });
-  diagnosis.Subject("replicas", "", [&](std::string& good) { ExamineReplicas(&diagnosis, good); });
-  diagnosis.Subject("layout", "", [&](std::string& good) { ExamineLayout(&diagnosis, good); });
+  // Before a node has bootstrapped or joined a cluster, there is none to examine.
+  if (nodes.size() != 1 || !IsLoneAndNotReady({nodes.front().view}))
+    ExamineCluster(&diagnosis, rules);
   diagnosis.Subject("clocks", "", [&](std::string& good) { ExamineClocks(&diagnosis, good); });
   diagnosis.Subject("disk", "", [&](std::string& good) { ExamineDisks(&diagnosis, good); });
   diagnosis.Subject("files", "open-file limits are high enough",

@@ -11,6 +11,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/status.h"
+#include "server/insight/bucket_rules.h"
 #include "server/insight/health.h"
 
 namespace eddy::insight {
@@ -50,7 +51,8 @@ struct Finding {
 };
 
 // In the order of the subjects; each subject has at least one. `version`: eddyctl's own.
-std::vector<Finding> Diagnose(const std::vector<NodeFacts>& nodes, std::string_view version);
+std::vector<Finding> Diagnose(const std::vector<NodeFacts>& nodes, std::string_view version,
+                              const std::optional<BucketRules>& rules = std::nullopt);
 
 // `problems`, `warnings`, and `findings` with weight, subject, text, advice and commands.
 nlohmann::ordered_json ToJson(const std::vector<Finding>& findings);

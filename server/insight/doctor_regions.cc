@@ -49,6 +49,9 @@ void ExamineRegionLink(Diagnosis* diagnosis, const RegionView& region,
                        const RegionView::Link& link) {
   const std::string from = ring::ShownRegionName(region.name);
   const std::string to = ring::ShownRegionName(link.to);
+  if (link.is_cut && link.to < region.name && IsLinkCut(diagnosis->nodes(), link.to, region.name)) {
+    return;  // the other direction has the finding
+  }
   if (link.is_cut) {
     return diagnosis->Problem(
         fmt::format("region {} does not reach {}, and the lag is {}", from, to,

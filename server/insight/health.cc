@@ -180,18 +180,25 @@ std::string_view VerdictName(Verdict verdict) {
   return "";
 }
 
+bool IsLoneAndNotReady(const std::vector<NodeView>& views) {
+  return views.size() == 1 && views.front().status && !views.front().ready();
+}
+
+std::set<NodeId> ReachedBy(const NodeView& view, const std::vector<NodeView>& views) {
+  std::set<NodeId> reached = {view.member.id};
+  for (const NodeView& other : views) {
+    if (other.ready() && SaysItReaches(view, other.member.id) &&
+        SaysItReaches(other, view.member.id)) {
+      reached.insert(other.member.id);
+    }
+  }
+  return reached;
+}
+
 std::set<std::set<NodeId>> WithinReach(const std::vector<NodeView>& views) {
   std::set<std::set<NodeId>> reach;
   for (const NodeView& view : views) {
-    if (!view.ready()) continue;
-    std::set<NodeId> reached = {view.member.id};
-    for (const NodeView& other : views) {
-      if (other.ready() && SaysItReaches(view, other.member.id) &&
-          SaysItReaches(other, view.member.id)) {
-        reached.insert(other.member.id);
-      }
-    }
-    reach.insert(std::move(reached));
+    if (view.ready()) reach.insert(ReachedBy(view, views));
   }
   if (reach.empty()) reach.insert(std::set<NodeId>());
   return reach;
@@ -254,10 +261,18 @@ Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views) {
                                                health.failures_tolerated == 1 ? "s" : "");
   health.verdict = Verdict::kDegraded;
   if (health.partitions_impaired > 0) health.verdict = Verdict::kImpaired;
-  if (health.partitions_impaired > unreadable) {
+  health.state = views.size() == 1 ? "the only node is ready"
+                                   : fmt::format("all {} nodes are ready", views.size());
+  if (!damaged.empty())
+    health.state = NodesThat(damaged, "repairing corrupt records from the other replicas");
+  if (!silent.empty() || cut || full) health.state = SayWhatFailed(views, cut);
+  if (IsLoneAndNotReady(views)) {
+    health.headline = fmt::format("NOT SAFE: {}, and knows no other member. It serves no requests.",
+                                  health.state);
+  } else if (health.partitions_impaired > unreadable) {
     const bool none_writable = writable == std::set<std::set<NodeId>>{std::set<NodeId>()};
     health.headline = fmt::format(
-        "NOT SAFE: {}. {}{}", SayWhatFailed(views, cut),
+        "NOT SAFE: {}. {}{}", health.state,
         none_writable
             ? "No node accepts writes other than deletes."
             : fmt::format("{} of {} partitions have fewer than {} of {} replicas that accept "
@@ -268,19 +283,17 @@ Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views) {
     health.headline = fmt::format(
         "NOT SAFE: {}. {} of {} partitions have fewer than {} of {} replicas{}, so quorum reads "
         "and writes of their keys can fail.",
-        SayWhatFailed(views, cut), health.partitions_impaired, layout.partition_count(), majority,
-        replicas, cut ? " within reach of some node" : "");
+        health.state, health.partitions_impaired, layout.partition_count(), majority, replicas,
+        cut ? " within reach of some node" : "");
   } else if (!silent.empty() || cut || full) {
-    health.headline = fmt::format("DEGRADED: {}. All keys are readable and writable. {}",
-                                  SayWhatFailed(views, cut), margin);
-  } else if (!damaged.empty()) {
     health.headline =
-        fmt::format("DEGRADED: {}. All nodes are ready.",
-                    NodesThat(damaged, "repairing corrupt records from the other replicas"));
+        fmt::format("DEGRADED: {}. All keys are readable and writable. {}", health.state, margin);
+  } else if (!damaged.empty()) {
+    health.headline = fmt::format("DEGRADED: {}. All nodes are ready.", health.state);
   } else if (health.failures_tolerated == 0) {
-    health.headline = fmt::format(
-        "WORKING, with nothing to spare: {} ready. One failure would make keys unavailable.",
-        views.size() == 1 ? "the only node is" : fmt::format("all {} nodes are", views.size()));
+    health.headline =
+        fmt::format("WORKING, with nothing to spare: {}. One failure would make keys unavailable.",
+                    health.state);
     health.advice.emplace_back(
         "Use at least three machines, so that each key has replicas on three of them.");
   } else {

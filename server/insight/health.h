@@ -46,7 +46,8 @@ std::string_view VerdictName(Verdict verdict);
 
 struct Health {
   Verdict verdict = Verdict::kImpaired;
-  std::string headline;             // one sentence
+  std::string headline;    // one sentence
+  std::string state = {};  // the clause of the headline about the nodes, such as "n3 is down"
   std::vector<std::string> advice;  // what to do, one sentence each
   // With the default n, and r and w majorities: how many more nodes may fail, whichever they are,
   // with every key still readable and writable.
@@ -54,6 +55,12 @@ struct Health {
   // Of which some node that is ready does not reach a majority of replicas that accept writes.
   uint32_t partitions_impaired = 0;
 };
+
+// Whether the only known member is not ready, as before a node has bootstrapped or joined a cluster.
+bool IsLoneAndNotReady(const std::vector<NodeView>& views);
+
+// The ready members that this one reaches and that reach it, itself included.
+std::set<NodeId> ReachedBy(const NodeView& view, const std::vector<NodeView>& views);
 
 // Those that are ready, as each of them reaches them (itself included, and only who says the same
 // of it): one set where all reach each other, more where the network between them is cut; one that
@@ -67,7 +74,7 @@ std::set<std::set<NodeId>> WritableWithinReach(const std::vector<NodeView>& view
 // reaches them, so those that it does count as ready.
 std::vector<NodeView> SeenBy(const wire::NodeStatus& status, const ring::Layout& layout);
 
-// `views` are all members of `layout`.
+// `views` are all members of `layout`. It assumes standard buckets; see cluster_verdict.h.
 Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views);
 
 }  // namespace eddy::insight

@@ -209,6 +209,7 @@ Health JudgeRegions(const ring::Layout& layout, const std::vector<NodeView>& vie
   Health health{.verdict = Verdict::kSafe, .failures_tolerated = UINT32_MAX};
   std::vector<std::string> faults;
   std::vector<std::string> serving;
+  std::vector<std::string> states;    // of the regions in which something has failed
   std::vector<std::string> verdicts;  // of the regions that are not safe by themselves
   for (const RegionView& region : regions) {
     const std::string name = ShownRegionName(region.name);
@@ -232,6 +233,8 @@ Health JudgeRegions(const ring::Layout& layout, const std::vector<NodeView>& vie
     for (const std::string& advice : part.advice) {
       if (std::ranges::count(health.advice, advice) == 0) health.advice.push_back(advice);
     }
+    if (part.verdict != Verdict::kSafe && !part.headline.starts_with("WORKING"))
+      states.push_back(fmt::format("in region {}, {}", name, part.state));
     if (part.verdict != Verdict::kImpaired) serving.push_back(name);
     if (part.verdict != Verdict::kSafe)
       verdicts.push_back(fmt::format("Region {} is {}", name, part.headline));
@@ -241,6 +244,10 @@ Health JudgeRegions(const ring::Layout& layout, const std::vector<NodeView>& vie
   if (health.failures_tolerated == UINT32_MAX) {
     health = {.advice = std::move(health.advice), .partitions_impaired = layout.partition_count()};
   }
+  states.insert(states.begin(), faults.begin(), faults.end());
+  health.state = states.empty() ? fmt::format("all {} nodes in {} regions are ready", views.size(),
+                                              regions.size())
+                                : fmt::to_string(fmt::join(states, "; "));
   if (health.verdict == Verdict::kSafe) {
     health.headline = fmt::format(
         "SAFE: all {} nodes in {} regions are ready. All keys are readable and writable. They stay "

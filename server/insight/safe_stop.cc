@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "ring/machine.h"
+#include "server/insight/cluster_verdict.h"
 
 namespace eddy::insight {
 
@@ -49,6 +50,20 @@ Status CheckSafeToStop(const ring::Layout& layout, std::vector<NodeView> views,
                     machine));
   }
   return {};
+}
+
+std::vector<std::string> WarnOfStop(const BucketRules& rules, std::vector<NodeView> views,
+                                    std::string_view machine) {
+  for (NodeView& view : views) {
+    if (ring::MachineOf(view.member.name) == machine)
+      view.status = Fail(Code::kUnavailable, "stopped");
+  }
+  std::vector<std::string> warnings;
+  for (const BucketTrouble& trouble : TroublesOf(JudgeBuckets(rules, views), false)) {
+    if (!trouble.is_closed)
+      warnings.push_back(fmt::format("while {} is down, {}", machine, trouble.text));
+  }
+  return warnings;
 }
 
 }  // namespace eddy::insight

@@ -1,11 +1,13 @@
 // Whether a machine can be stopped now, by what the members say of themselves. A pure function.
 #pragma once
 
+#include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/status.h"
 #include "ring/layout.h"
+#include "server/insight/bucket_rules.h"
 #include "server/insight/health.h"
 
 namespace eddy::insight {
@@ -15,5 +17,10 @@ namespace eddy::insight {
 // spare the machine, kInvalidArgument if it has no member. `views` are all current members.
 Status CheckSafeToStop(const ring::Layout& layout, std::vector<NodeView> views,
                        std::string_view machine);
+
+// The buckets that need the machine because of their own properties, such as n = 1. Waiting does not
+// help them.
+std::vector<std::string> WarnOfStop(const BucketRules& rules, std::vector<NodeView> views,
+                                    std::string_view machine);
 
 }  // namespace eddy::insight

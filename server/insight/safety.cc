@@ -41,39 +41,6 @@ uint32_t GroupsToSpare(const std::map<std::string, size_t>& groups, size_t neede
   return spare;
 }
 
-void Lower(const Tolerance& other, Tolerance* to) {
-  to->nodes = std::min(to->nodes, other.nodes);
-  to->zones = std::min(to->zones, other.zones);
-}
-
-// What may go of a preference list so that enough of it is left alive. `needed` says how many are
-// enough of so many, and holds for its members and for their machines alike.
-Tolerance ToleranceOf(const ring::Layout& layout, std::span<const ring::MemberIndex> list,
-                      const std::set<NodeId>& alive, size_t (*needed)(size_t)) {
-  struct Alive {
-    std::map<std::string, size_t> by_machine;
-    std::map<std::string, size_t> by_zone;
-  };
-  Alive members;
-  Alive machines;
-  std::set<std::string_view> all_machines;
-  for (const ring::MemberIndex index : list) {
-    const ring::Member& member = layout.member(index);
-    const std::string machine(*all_machines.insert(ring::MachineOf(member.name)).first);
-    if (!alive.contains(member.id)) continue;
-    ++members.by_machine[machine];
-    ++members.by_zone[ZoneOf(member)];
-    if (machines.by_machine.emplace(machine, 1).second) ++machines.by_zone[ZoneOf(member)];
-  }
-  const auto spare = [&](const Alive& of, size_t all) {
-    return Tolerance{.nodes = GroupsToSpare(of.by_machine, needed(all)),
-                     .zones = GroupsToSpare(of.by_zone, needed(all))};
-  };
-  Tolerance tolerance = spare(members, list.size());
-  Lower(spare(machines, all_machines.size()), &tolerance);
-  return tolerance;
-}
-
 std::string Plural(uint32_t count, std::string_view what) {
   return fmt::format("{} {}{}", count, what, count == 1 ? "" : "s");
 }
@@ -91,10 +58,51 @@ std::string SayTolerance(const Tolerance& tolerance, uint32_t zones, std::string
   return text;
 }
 
+std::string SayExcept(const std::string& buckets) {
+  return buckets.empty() ? "" : ", except in " + buckets;
+}
+
 }  // namespace
 
+void Tolerance::Lower(const Tolerance& other) {
+  nodes = std::min(nodes, other.nodes);
+  zones = std::min(zones, other.zones);
+}
+
+Tolerance ToleranceOf(const ring::Layout& layout, std::span<const ring::MemberIndex> list,
+                      const std::set<NodeId>& alive, Needed needed) {
+  if (needed.members == 0) return {.nodes = UINT32_MAX, .zones = UINT32_MAX};
+  struct Alive {
+    std::map<std::string, size_t> by_machine;
+    std::map<std::string, size_t> by_zone;
+  };
+  Alive members;
+  Alive machines;
+  for (const ring::MemberIndex index : list) {
+    const ring::Member& member = layout.member(index);
+    if (!alive.contains(member.id)) continue;
+    const std::string machine(ring::MachineOf(member.name));
+    const std::string zone = member.region + "/" + ZoneOf(member);
+    ++members.by_machine[machine];
+    ++members.by_zone[zone];
+    if (machines.by_machine.emplace(machine, 1).second) ++machines.by_zone[zone];
+  }
+  const auto spare = [&](const Alive& of, size_t least) {
+    return Tolerance{.nodes = GroupsToSpare(of.by_machine, least),
+                     .zones = GroupsToSpare(of.by_zone, least)};
+  };
+  Tolerance tolerance = spare(members, needed.members);
+  tolerance.Lower(spare(machines, needed.machines));
+  return tolerance;
+}
+
 Safety JudgeSafety(const ring::Layout& layout, const std::vector<NodeView>& views) {
-  if (SpansRegions(views)) return JudgeSafety(layout, ViewsIn(views, RegionOf(layout, views)));
+  if (SpansRegions(views)) {
+    const std::string region = RegionOf(layout, views);
+    Safety safety = JudgeSafety(layout, ViewsIn(views, region));
+    safety.region = ring::ShownRegionName(region);
+    return safety;
+  }
   Safety safety;
   // Reads and writes are served as far as each node reaches; kept is what is there, whoever reaches
   // it now.
@@ -113,7 +121,8 @@ Safety JudgeSafety(const ring::Layout& layout, const std::vector<NodeView>& view
     }
   }
   // One that shares nothing has nothing to be proven.
-  if (views.size() == 1) proven = true, safety.equal_seconds_ago = 0, safety.unproven.clear();
+  if (views.size() == 1 && views.front().ready())
+    proven = true, safety.equal_seconds_ago = 0, safety.unproven.clear();
   if (!proven) safety.equal_seconds_ago.reset();
   for (const NodeView& view : views) zones.insert(view.member.zone);
   zones.erase("");
@@ -122,8 +131,11 @@ Safety JudgeSafety(const ring::Layout& layout, const std::vector<NodeView>& view
   bool first = true;
   for (uint32_t i = 0; i < layout.partition_count(); i++) {
     const auto list = layout.PreferenceList(ring::PartitionId{i}, kReplicasDefault);
+    std::set<std::string_view> machines;
+    for (const ring::MemberIndex index : list)
+      machines.insert(ring::MachineOf(layout.member(index).name));
     const auto tolerance = [&](const std::set<NodeId>& alive, size_t (*needed)(size_t)) {
-      return ToleranceOf(layout, list, alive, needed);
+      return ToleranceOf(layout, list, alive, {needed(list.size()), needed(machines.size())});
     };
     const auto majority = [](size_t all) { return all / 2 + 1; };
     const Tolerance serving = tolerance(*reach.begin(), majority);
@@ -133,18 +145,19 @@ Safety JudgeSafety(const ring::Layout& layout, const std::vector<NodeView>& view
     if (first) safety.serving = serving, safety.kept = kept, safety.kept_proven = kept_proven;
     first = false;
     for (const std::set<NodeId>& reached : reach) {
-      Lower(tolerance(reached, majority), &safety.serving);
+      safety.serving.Lower(tolerance(reached, majority));
     }
-    Lower(kept, &safety.kept);
-    Lower(kept_proven, &safety.kept_proven);
+    safety.kept.Lower(kept);
+    safety.kept_proven.Lower(kept_proven);
   }
   return safety;
 }
 
 std::string SayServing(const Safety& safety) {
-  return safety.serving.nodes == 0 ? "no further node can fail without making keys unavailable"
-                                   : SayTolerance(safety.serving, safety.zones, "") +
-                                         " may fail, and all keys stay available";
+  return safety.serving.nodes == 0
+             ? "no further node can fail without making keys unavailable"
+             : SayTolerance(safety.serving, safety.zones, "") +
+                   " may fail, and all keys stay available" + SayExcept(safety.serving_except);
 }
 
 std::string SayKept(const Safety& safety) {
@@ -156,17 +169,19 @@ std::string SayKept(const Safety& safety) {
     text += fmt::format("; {} for data that is verified in sync",
                         SayTolerance(safety.kept_proven, safety.zones, ""));
   }
-  return text;
+  return safety.kept_except.empty() ? text : text + "; fewer for " + safety.kept_except;
 }
 
 std::string SayProven(const Safety& safety) {
   if (safety.equal_seconds_ago) {
-    return fmt::format("every partition was verified in sync on all its replicas {} ago",
+    return fmt::format("every partition was verified in sync on all its replicas{} {} ago",
+                       safety.region.empty() ? "" : " in region " + safety.region,
                        FormatSeconds(*safety.equal_seconds_ago));
   }
   return fmt::format(
-      "not verified in sync on {} since {} last started: 'eddyctl repair status' shows more",
-      fmt::join(safety.unproven, ", "), safety.unproven.size() == 1 ? "it" : "they");
+      "not verified in sync on {} since the last start or membership change: 'eddyctl repair "
+      "status' shows more",
+      fmt::join(safety.unproven, ", "));
 }
 
 std::string SayHints(const std::vector<HintsAt>& hints) {

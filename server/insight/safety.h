@@ -4,6 +4,8 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -18,8 +20,18 @@ struct Tolerance {
   uint32_t nodes = 0;
   uint32_t zones = 0;
 
+  void Lower(const Tolerance& other);
   friend bool operator==(const Tolerance&, const Tolerance&) = default;
 };
+
+// A quorum counts both the members and the machines that they run on.
+struct Needed {
+  size_t members = 0;
+  size_t machines = 0;
+};
+// What may fail of the members in `list` that are alive, so that enough of them remain.
+Tolerance ToleranceOf(const ring::Layout& layout, std::span<const ring::MemberIndex> list,
+                      const std::set<NodeId>& alive, Needed needed);
 
 // For keys with the default n, and r and w majorities. Only members that are ready count.
 struct Safety {
@@ -35,6 +47,10 @@ struct Safety {
   // is not known.
   std::optional<uint64_t> equal_seconds_ago;
   std::vector<std::string> unproven;  // the members that cannot say so
+  std::string region = {};            // that all this describes, if there are several
+  // The buckets that tolerate less than `serving` and `kept`, in words; see cluster_verdict.h.
+  std::string serving_except = {};
+  std::string kept_except = {};
 };
 
 Safety JudgeSafety(const ring::Layout& layout, const std::vector<NodeView>& views);

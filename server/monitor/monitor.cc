@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/admin/admin_calls.h"
+#include "server/admin/bucket_rules.h"
 #include "server/monitor/node_metrics.h"
 #include "server/monitor/process_figures.h"
 #include "server/version.h"
@@ -133,12 +134,18 @@ void Monitor::StartWatchdog() {
 void Monitor::Sample(MonotonicTime now) {
   refusals_.Look(now, wire::AddUp(parts_.shard.node().Counters(), parts_.cluster.Counters()));
   MeasureDisk();
+  if (parts_.engine.Health().refuses_writes && !disk_.out_of_space()) ++engine_failures_;
   if (reclaimer_ && parts_.shutdown.serving()) reclaimer_->Tick(now, disk_.refusal().has_value());
-  if (ResidentBytes().value_or(0) > *context_.config.memory_limit_bytes) {
+  const uint64_t resident_bytes = ResidentBytes().value_or(0);
+  if (resident_bytes > *context_.config.memory_limit_bytes) {
     ++memory_returns_;
     ReturnFreedMemory();
   }
-  request_history_.Tick(now, parts_.shard.latencies());
+  RequestHistory::Resources resources{.processor_us = ProcessorMicroseconds(),
+                                      .resident_bytes = resident_bytes};
+  if (context_.config.engine != EngineKind::kMemory)
+    resources.disk_free_percent = disk_.free_percent();
+  request_history_.Tick(now, parts_.shard.latencies(), resources);
 }
 
 void Monitor::Tick(MonotonicTime now) {
@@ -204,10 +211,17 @@ wire::NodeStatus Monitor::Status() const {
   return status;
 }
 
+std::optional<insight::BucketRules> Monitor::BucketRules() const {
+  return BucketRulesOf(parts_.cluster.layouts(), parts_.shard.node().layout().version(),
+                       parts_.shard.buckets(), BucketNaming::kHidden);
+}
+
 std::vector<wire::Counter> Monitor::Counters() const {
   const Shard& shard = parts_.shard;
   std::vector<wire::Counter> counters =
       wire::AddUp(shard.node().Counters(), parts_.cluster.Counters());
+  counters =
+      wire::AddUp(std::move(counters), {{.name = "store_errors", .value = engine_failures_}});
   const auto add = [&](std::string name, uint64_t value) {
     counters.push_back({.name = std::move(name), .value = value});
   };

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "server/insight/bucket_rules.h"
 #include "server/monitor/disk_monitor.h"
 #include "server/monitor/monitored_parts.h"
 #include "server/monitor/node_events.h"
@@ -42,6 +43,8 @@ class Monitor {
   void Close() { watchdog_.reset(); }
 
   wire::NodeStatus Status() const;
+  // Without the buckets' names.
+  std::optional<insight::BucketRules> BucketRules() const;
   // In Prometheus' text format.
   std::string Metrics() const;
 
@@ -73,6 +76,9 @@ class Monitor {
   Refusals refusals_;
   RequestHistory request_history_;
   uint64_t memory_returns_ = 0;
+  // Samples in which the engine took no writes although there was space. Refused writes are not
+  // store errors, so this keeps a failing disk visible.
+  uint64_t engine_failures_ = 0;
   std::unique_ptr<Watchdog> watchdog_;
 };
 

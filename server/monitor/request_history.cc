@@ -36,10 +36,15 @@ RequestHistory::Counts RequestsBetween(const RequestHistory::Counts& before,
 
 }  // namespace
 
-void RequestHistory::Tick(MonotonicTime now, const Latencies& latencies) {
+void RequestHistory::Tick(MonotonicTime now, const Latencies& latencies,
+                          const Resources& resources) {
   if (opened_at_ && now - *opened_at_ < kInterval) return;
   CountsByOperation totals = RequestTotals(latencies);
-  if (opened_at_) closed_.push_back(OpenInterval(now, totals));
+  if (opened_at_) {
+    Interval& closed = closed_.emplace_back(OpenInterval(now, totals));
+    closed.resources.emplace(resources).processor_us -= processor_us_at_opening_;
+  }
+  processor_us_at_opening_ = resources.processor_us;
   opened_at_ = now;
   totals_at_opening_ = std::move(totals);
   while (!closed_.empty() && now - closed_.front().to >= kRetention) closed_.pop_front();

@@ -1,4 +1,4 @@
-// The last hour of this node's client requests, in intervals of ten seconds, so that the web
+// The last hour of this node's client requests and resource usage, in intervals of ten seconds, so that the web
 // console has charts as soon as it is opened. Each interval keeps a coarse latency histogram rather
 // than percentiles, because only histograms can be added up across nodes. The history is in memory
 // and restarts empty. Loop thread only.
@@ -29,14 +29,22 @@ class RequestHistory {
   };
   using CountsByOperation = std::array<Counts, kOperationNames.size()>;
 
+  struct Resources {
+    uint64_t processor_us = 0;  // since the process started
+    uint64_t resident_bytes = 0;
+    std::optional<uint64_t> disk_free_percent = {};  // nullopt: the node has no files
+  };
+
   struct Interval {
     MonotonicTime from;
     MonotonicTime to;
     CountsByOperation operations;
+    // At its end, except that processor_us is what the interval used. Absent while it is open.
+    std::optional<Resources> resources = {};
   };
 
   // Closes the current interval once it is kInterval long. The first call starts the history.
-  void Tick(MonotonicTime now, const Latencies& latencies);
+  void Tick(MonotonicTime now, const Latencies& latencies, const Resources& resources);
 
   // Oldest first, without gaps. The last interval is still open and ends at `now`.
   std::vector<Interval> Read(MonotonicTime now, const Latencies& latencies) const;
@@ -47,6 +55,7 @@ class RequestHistory {
   std::deque<Interval> closed_;  // at most kRetention / kInterval
   std::optional<MonotonicTime> opened_at_;
   CountsByOperation totals_at_opening_;
+  uint64_t processor_us_at_opening_ = 0;
 };
 
 }  // namespace eddy::server

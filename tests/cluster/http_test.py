@@ -54,6 +54,31 @@ class HttpTest(unittest.TestCase):
     def stored(self, reply):
         self.assertEqual((reply.status, reply.body), (204, b""))
 
+    def test_a_plus_in_a_prefix_is_a_space(self):
+        for key in ("a%20b", "a+b"):
+            self.stored(self.put(self.n1, "/kv/plus/" + key, b"value"))
+        for prefix, key in (("a+", "a b"), ("a%2B", "a+b")):
+            self.assertEqual(self.listed("/kv/plus/?prefix=" + prefix), [key])
+
+    def test_a_user_lists_the_prefix_that_it_may_read(self):
+        for key in ("cart:1", "cart:10", "card"):
+            self.stored(self.put(self.n1, "/kv/redis/" + key, b"value"))
+            self.addCleanup(self.curl, self.n1, "/kv/redis/" + key, "-X", "DELETE")
+        self.assertEqual(self.n1.ctl("user", "set", "shop", "on", "~cart:", "~cart:?", "+@read", ">secret").returncode, harness.OK)
+        self.addCleanup(self.n1.ctl, "user", "drop", "shop")
+        self.assertEqual(self.listed("/kv/redis/?prefix=cart:", "-u", "shop:secret"), ["cart:1"])
+        for query in ("", "?prefix=car"):
+            self.assertEqual(self.curl(self.n1, "/kv/redis/" + query, "-u", "shop:secret").status, 403)
+
+    def listed(self, target, *flags):
+        keys, after = [], ""
+        while True:
+            page = self.curl(self.n1, target + after, *flags).json()
+            keys += [each["key"] for each in page["keys"]]
+            if "next" not in page:
+                return keys
+            after = "&after=" + page["next"]
+
     def test_a_value_goes_in_at_one_node_and_comes_out_at_another_byte_for_byte(self):
         value = bytes(range(256)) * 10
         self.stored(self.put(self.n1, "/kv/http/bytes", value))

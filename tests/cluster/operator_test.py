@@ -86,7 +86,7 @@ class OperatorTest(unittest.TestCase):
         found = self.ask_json("doctor")
         self.assertEqual({finding["subject"] for finding in found["findings"]},
                          {"nodes", "network", "replicas", "layout", "clocks", "disk", "files", "versions",
-                          "configuration", "speed", "keys", "clusters", "access"})
+                          "configuration", "speed", "keys", "clusters", "access", "buckets"})
         other = os.path.join(self.cluster.folder, "other.toml")
         with open(other, "w", encoding="utf-8") as file:
             file.write("[background]\nanti_entropy_seconds = 1\n[bucket_defaults]\nn = 5\n")

@@ -117,6 +117,38 @@ class PageTest(unittest.TestCase):
         picture(page, "phone")
         self.assertEqual(page.complaints(), [])
 
+    def test_every_type_is_readable_in_the_console_over_http_and_in_eddyctl(self):
+        stream = {"last_id": "7-0", "entries": [{"id": "7-0", "fields": [["fruit", "apples"], ["raw", {"base64": "/w=="}]]}],
+                  "groups": [{"name": "workers", "last_delivered_id": "7-0", "consumers": 1, "pending": 1}]}
+        cases = {"hash": (("HSET", "fruit", "apples"), {"fruit": "apples"}, "apples"), "set": (("SADD", "pears"), ["pears"], "pears"),
+                 "zset": (("ZADD", 5, "plums"), [["plums", 5]], "plums"), "list": (("RPUSH", "figs"), ["figs"], "figs"),
+                 "hyperloglog": (("PFADD", "a", "b"), {"count": 2}, "About 2 distinct elements"),
+                 "stream": (("XADD", "7-0", "fruit", "apples", "raw", b"\xff"), stream, "fruit apples")}
+        redis = self.enterContext(self.n1.resp())
+        redis.ask("SELECT", 9)
+        self.addCleanup(redis.ask, "DEL", *cases)
+        for key, (command, _, _) in cases.items():
+            redis.ask(command[0], key, *command[1:])
+        redis.ask("XGROUP", "CREATE", "stream", "workers", 0)
+        redis.ask("XREADGROUP", "GROUP", "workers", "ann", "STREAMS", "stream", ">")
+        page = self.open()
+        for key, (_, value, text) in cases.items():
+            self.assertEqual(json.loads(self.n1.get(key, "--bucket", "redis:9")), value)
+            self.assertEqual(page.run("ask('/kv/redis:9/%s')" % key), value)
+            page.run("lookUp('redis:9', '%s')" % key)
+            self.assertIn(text, page.text("#found"))
+        self.assertIn(["workers", "7-0", "1", "1"], cells(page, "#found"))
+        picture(page, "stream", whole=True)
+        self.assertEqual(page.complaints(), [])
+
+    def test_cpu_memory_and_disk_have_charts(self):
+        page = self.open()
+        for title, figure in (("CPU", "%"), ("Memory", "iB"), ("Disk free", "%")):
+            page.wait("[...document.querySelectorAll('#charts figcaption')].some((each) => "
+                      "each.innerText.startsWith('%s') && each.innerText.includes('%s'))" % (title, figure), "the chart of " + title)
+        self.assertTrue(page.run("$('regions').hidden"))
+        self.assertEqual(page.complaints(), [])
+
     def test_only_the_commands_field_of_a_finding_gets_a_copy_button(self):
         page = self.open()
         name = "'eddyctl bucket drop carts --yes' <a href=//x>"
@@ -251,6 +283,29 @@ class PageTest(unittest.TestCase):
             page.open("http://127.0.0.1:%d/" % server.server_port)
             page.wait("document.title.startsWith('refused,')", "the browser's refusal")
         self.assertNotIn("debug", self.n1.log())
+
+
+@unittest.skipUnless(find_chromium(), "there is no Chromium: ./dev setup installs it")
+class RegionsPageTest(unittest.TestCase):
+    def test_regions_are_shown_with_their_links_and_lag(self):
+        with Cluster(4, start=False) as cluster:
+            for node, region in zip(cluster.nodes, ("eu", "eu", "us", "us")):
+                node.region = region
+            cluster.start()
+            with Page() as page:
+                page.open(address(cluster.nodes[2]))
+
+                def links():
+                    return [(row[0], row[1], row[2].endswith(" s"), row[4]) for row in cells(page, "#regions")]
+
+                harness.wait_until(lambda: links() == [("eu", "us", True, "up"), ("us", "eu", True, "up")], "both links", every=0.25)
+                self.assertEqual(page.run("document.querySelectorAll('#regions svg .link').length"), 2)
+                self.assertEqual(page.run("['n3', 'n4'].map((name) => colourOf(name).hue)"), ["152", "302"])
+                picture(page, "regions", whole=True)
+                for node in cluster.nodes_in("eu"):
+                    node.kill()
+                harness.wait_until(lambda: [link[3] for link in links()] == ["down", "down"], "the links to be down", every=0.25)
+                self.assertEqual(page.complaints(), [])
 
 
 @unittest.skipUnless(find_chromium(), "there is no Chromium: ./dev setup installs it")

@@ -153,7 +153,7 @@ class SettingsTest(unittest.TestCase):
         self.ask(self.n1, "bucket", "set", "old", "conflict=siblings")
         self.two_blind_writes("old", "k")
         self.ask(self.n3, "get", "--bucket", "old", "k", code=SIBLINGS)
-        self.assertIn('n2\'s configuration is not obeyed: bucket.old.conflict = "lww"', self.ask(self.n1, "doctor"))
+        self.assertIn('the configuration of n1, n2 and n3 is not obeyed: bucket.old.conflict = "lww"', self.ask(self.n1, "doctor"))
         self.assertIn('n3  bucket.old.conflict = "lww"', self.ask(self.n1, "settings", "diff"))
 
     def test_a_dropped_bucket_leaves_nothing_and_its_name_is_free(self):

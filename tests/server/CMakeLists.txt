@@ -15,4 +15,5 @@ eddy_test(server_test
 add_subdirectory(auth)
 add_subdirectory(insight)
 add_subdirectory(script)
+add_subdirectory(verdict)
 add_subdirectory(resp)

@@ -16,7 +16,7 @@ using ::testing::Pair;
 
 class RequestHistoryTest : public ::testing::Test {
  protected:
-  RequestHistoryTest() { history_.Tick(now_, latencies_); }
+  RequestHistoryTest() { history_.Tick(now_, latencies_, resources_); }
 
   void Serve(Operation operation, Duration latency, Ending ending = Ending::kOk) {
     latencies_.Ended(operation, ending, now_ - latency);
@@ -24,13 +24,25 @@ class RequestHistoryTest : public ::testing::Test {
   }
   void Pass(Duration time) {
     now_ += time;
-    history_.Tick(now_, latencies_);
+    history_.Tick(now_, latencies_, resources_);
   }
 
   MonotonicTime now_ = MonotonicTime() + seconds(100);
   Latencies latencies_;
+  RequestHistory::Resources resources_{.processor_us = 500};
   RequestHistory history_;
 };
+
+TEST_F(RequestHistoryTest, AClosedIntervalHasTheResourcesThatItUsed) {
+  resources_ = {.processor_us = 700, .resident_bytes = 4096, .disk_free_percent = 40};
+  Pass(seconds(10));
+  const auto intervals = history_.Read(now_, latencies_);
+  ASSERT_EQ(intervals.size(), 2u);
+  EXPECT_EQ(intervals[0].resources->processor_us, 200u);
+  EXPECT_EQ(intervals[0].resources->resident_bytes, 4096u);
+  EXPECT_EQ(intervals[0].resources->disk_free_percent, 40u);
+  EXPECT_FALSE(intervals[1].resources.has_value());
+}
 
 TEST_F(RequestHistoryTest, EachRequestIsInExactlyOneInterval) {
   Serve(Operation::kGet, microseconds(100));

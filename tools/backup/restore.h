@@ -29,6 +29,7 @@
 
 #include "base/status.h"
 #include "model/record/record.h"
+#include "server/insight/lost_buckets.h"
 #include "tools/backup/backup_reader.h"
 #include "tools/backup/bucket_settings.h"
 #include "tools/backup/byte_window.h"
@@ -43,6 +44,7 @@ struct RestoreOptions {
   BucketSettings buckets_then = {};    // by which values were read when they were backed up
   BucketSettings buckets_now = {};     // of the cluster
   std::function<WallTime()> now = {};  // of the cluster; none: nothing has expired
+  insight::LostBuckets lost = {};  // they refuse reads, and hold only what a restore has written
   bool over_deletes = false;
   size_t part_bytes_max = wire::kRestoreRecordBytesMax;
   // After so many records in a row that could not be stored for want of a cluster, no more are

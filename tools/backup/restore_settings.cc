@@ -10,6 +10,7 @@
 #include "base/figures.h"
 #include "node/cluster/settings.h"
 #include "server/auth/acl/user.h"
+#include "server/insight/lost_buckets.h"
 #include "tools/json_input.h"
 
 namespace eddy::tools {
@@ -135,6 +136,7 @@ void PlanOthers(const SettingValues& backup, const RestoreTarget& target,
   const bool adds = !scope.keep && (target.is_new || scope.add);
   for (const auto& [name, value] : backup) {
     if (IsBucketSetting(name) || name == cluster::Settings::kReplicasBeforeName) continue;
+    if (name == insight::LostBuckets::kSetting) continue;
     const auto there = target.settings.find(name);
     if (there != target.settings.end()) {
       if (SameSetting(name, value, there->second)) continue;

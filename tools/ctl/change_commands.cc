@@ -307,7 +307,7 @@ ExitCode Found(const GlobalOptions& global, bool yes) {
   const auto status = AskStatus(global);
   if (!status) return output.Fail(status.error());
   if (!status->ready) {
-    output.Note(fmt::format("{} is {}.", status->name, status->reason));
+    output.Note(fmt::format("{} is not ready: {}.", status->name, status->reason));
     output.Note(
         fmt::format("If an offline node holds data of cluster '{}', this creates a second cluster "
                     "that lacks that data and that the first one refuses.",

@@ -15,6 +15,7 @@
 #include "server/insight/regions.h"
 #include "server/insight/safety.h"
 #include "tools/ctl/admin_json.h"
+#include "tools/ctl/bucket_rule_calls.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/session.h"
 
@@ -80,10 +81,13 @@ Paint PaintOf(insight::Verdict verdict) {
   return verdict == insight::Verdict::kDegraded ? Paint::kWarning : Paint::kBad;
 }
 
-void ShowCluster(const Output& output, const ClusterView& view, const insight::Health& health,
-                 const insight::Safety& safety) {
+void ShowCluster(const Output& output, const ClusterView& view,
+                 const insight::ClusterVerdict& verdict) {
+  const insight::Health& health = verdict.health;
+  const insight::Safety& safety = verdict.safety;
   output.Paragraph(PaintOf(health.verdict), health.headline);
   for (const std::string& advice : health.advice) output.Paragraph(output.Typed("  " + advice));
+  if (insight::IsLoneAndNotReady(view.members)) return;
   output.Line("");
   output.Paragraph("availability  " + insight::SayServing(safety));
   output.Paragraph("durability    " + insight::SayKept(safety));
@@ -108,7 +112,8 @@ void ShowCluster(const Output& output, const ClusterView& view, const insight::H
                               : ""));
 
   std::vector<std::vector<std::string>> rows = {{"node", "state", "host", "native resp http peer",
-                                                 "zone", "partitions", "records", "data", "up"}};
+                                                 "zone", "partitions", "est. records", "data",
+                                                 "up"}};
   if (mixed) rows.front().emplace_back("version");
   if (has_regions) rows.front().insert(rows.front().begin() + 4, "region");
   for (const insight::NodeView& member : view.members) {
@@ -130,21 +135,29 @@ void ShowCluster(const Output& output, const ClusterView& view, const insight::H
   for (const std::string& line : FormatTable(rows)) output.Line(line);
 }
 
+bool HasCutLink(const std::vector<insight::NodeView>& members) {
+  return std::ranges::any_of(
+      insight::DescribeRegions(members), [](const insight::RegionView& region) {
+        return std::ranges::any_of(region.links, &insight::RegionView::Link::is_cut);
+      });
+}
+
 ExitCode ShowStatus(const GlobalOptions& global) {
   const Output& output = global.output;
   const auto view = Look(global);
   if (!view) return output.Fail(view.error());
-  const insight::Health health = insight::Judge(view->layout, view->members);
-  const insight::Safety safety = insight::JudgeSafety(view->layout, view->members);
+  const insight::ClusterVerdict verdict = insight::JudgeCluster(
+      view->layout, view->members, AskBucketRules(global, view->first, view->members));
+  const insight::Health& health = verdict.health;
   if (output.json()) {
-    output.Json(insight::ToJson(*view, health, safety));
+    output.Json(insight::ToJson(*view, verdict));
   } else if (output.quiet()) {
     output.Line(health.headline);
   } else {
-    ShowCluster(output, *view, health, safety);
+    ShowCluster(output, *view, verdict);
   }
   const bool healthy = std::ranges::all_of(view->members, &insight::NodeView::ready) &&
-                       health.partitions_impaired == 0;
+                       health.partitions_impaired == 0 && !HasCutLink(view->members);
   return healthy ? ExitCode::kOk : ExitCode::kUnhealthy;
 }
 

@@ -11,6 +11,7 @@
 #include "base/version.h"
 #include "server/insight/doctor.h"
 #include "tools/ctl/admin_json.h"
+#include "tools/ctl/bucket_rule_calls.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/session.h"
 
@@ -36,12 +37,11 @@ Status ReadProcess(const GlobalOptions& global, insight::NodeFacts* node) {
   return {};
 }
 
-Result<std::vector<insight::NodeFacts>> Gather(const GlobalOptions& global) {
-  const auto status = AskStatus(global);
-  if (!status) return std::unexpected(status.error());
+Result<std::vector<insight::NodeFacts>> Gather(const GlobalOptions& global,
+                                               const wire::NodeStatus& status) {
   std::vector<insight::NodeFacts> nodes;
   std::vector<client::Address> addresses;
-  for (wire::MemberStatus& member : MembersByName(*status)) {
+  for (wire::MemberStatus& member : MembersByName(status)) {
     addresses.push_back(AddressOf(member));
     nodes.push_back({.view = {std::move(member), Fail(Code::kUnavailable, "")},
                      .process = {},
@@ -83,11 +83,15 @@ Paint PaintOf(insight::Weight weight) {
 
 ExitCode Doctor(const GlobalOptions& global) {
   const Output& output = global.output;
-  const auto nodes = Gather(global);
+  const auto status = AskStatus(global);
+  if (!status) return output.Fail(status.error());
+  const auto nodes = Gather(global, *status);
   if (!nodes) return output.Fail(nodes.error());
+  std::vector<insight::NodeView> views;
+  for (const insight::NodeFacts& node : *nodes) views.push_back(node.view);
   std::vector<insight::Finding> findings;
   try {
-    findings = insight::Diagnose(*nodes, FullVersion());
+    findings = insight::Diagnose(*nodes, FullVersion(), AskBucketRules(global, *status, views));
   } catch (const Json::exception&) {
     return output.Fail({Code::kCorruption, "this version of eddyctl cannot read a node's reply"});
   }

@@ -1,6 +1,7 @@
 // members: who belongs to the cluster, and how far it is with its changes.
 #include <algorithm>
 #include <cstdlib>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -95,11 +96,19 @@ ExitCode ShowMembers(const GlobalOptions& global) {
     for (const Json& order : shown->at("orders")) {
       output.Line("Pending: " + order.get<std::string>());
     }
+    std::map<std::string, std::vector<std::string>> new_regions;
     for (const Json& asker : shown->at("askers")) {
       const std::string name = asker.get<std::string>();
       const bool is_taken = std::ranges::any_of(
           members, [&](const Json& member) { return member.at("name") == name; });
-      if (is_taken) {
+      const std::string region = shown->value("asker_regions", Json::object()).value(name, "");
+      const bool adds_region =
+          !region.empty() && std::ranges::none_of(members, [&](const Json& member) {
+            return region_of(member) == region;
+          });
+      if (adds_region) {
+        new_regions[region].push_back(name);
+      } else if (is_taken) {
         output.Advice(
             fmt::format("{0} asks to join, but a member named {0} exists. If that member is "
                         "permanently lost, run 'eddyctl cluster replace {0} {0} --force'",
@@ -110,6 +119,10 @@ ExitCode ShowMembers(const GlobalOptions& global) {
                         "replace a member with 'eddyctl cluster replace' and both names",
                         ShellQuoted(name)));
       }
+    }
+    for (const auto& [region, names] : new_regions) {
+      output.Advice(fmt::format("Region {0} waits with {1}: 'eddyctl region add {0}' adds it.",
+                                region, Listed(names)));
     }
     return ExitCode::kOk;
   } catch (const Json::exception&) {

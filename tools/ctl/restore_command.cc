@@ -36,6 +36,7 @@
 #include "tools/ctl/command.h"
 #include "tools/ctl/command_again.h"
 #include "tools/ctl/interrupt.h"
+#include "tools/ctl/lost_bucket_calls.h"
 #include "tools/ctl/progress.h"
 #include "tools/ctl/restore_cluster.h"
 #include "tools/ctl/session.h"
@@ -109,6 +110,16 @@ class RestoreWork {
     if (Status planned = PlanCluster(); !planned) return output_.Fail(planned.error());
     if (const auto ended = PrepareCluster()) return *ended;
     Send();
+    if (complete_ && counts_.failed == 0 && !LacksMachines()) {
+      const auto restored =
+          BucketsRestored(run_.options.lost, LostBucketsIn(stored_.values), run_.bucket);
+      if (Status reopened = ReopenBuckets(global_, restored); !reopened) {
+        return output_.Fail({reopened.error().code,
+                             "the keys are restored, but the lost buckets are not reopened: " +
+                                 reopened.error().text},
+                            ExitCode::kPartial);
+      }
+    }
     // Until then the restore can be repeated by the same user.
     if (complete_ && counts_.failed == counts_.refused) {
       settings_left_ = cluster_restore_->ApplyAfterKeys();
@@ -259,6 +270,7 @@ class RestoreWork {
       cluster_restore_->Assume(terms->buckets);
       scope.keep = true;
     }
+    run_.options.lost = LostBucketsIn(cluster_restore_->current());
     const SettingValues settings = SettingsOfBackup();
     run_.options.buckets_then = BucketSettings(BucketPropertiesIn(settings));
     // Settings are named in JSON, so a bucket with any other name has the defaults.

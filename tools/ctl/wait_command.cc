@@ -14,6 +14,7 @@
 #include "ring/machine.h"
 #include "server/insight/safe_stop.h"
 #include "tools/ctl/admin_json.h"
+#include "tools/ctl/bucket_rule_calls.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/hint_commands.h"
 #include "tools/ctl/session.h"
@@ -52,6 +53,7 @@ class SafeStopWatch {
   }
 
   const std::string& machine() const { return machine_; }
+  const std::vector<std::string>& warnings() const { return warnings_; }
 
  private:
   Status LookAtMembers(std::vector<AskedMember>* answering) {
@@ -76,8 +78,10 @@ class SafeStopWatch {
             {.id = members[i].id, .name = members[i].name, .address = addresses[i]});
       views.push_back({members[i], std::move(answers[i])});
     }
-    if (Status safe = insight::CheckSafeToStop(*layout, std::move(views), machine_); !safe)
-      return safe;
+    if (Status safe = insight::CheckSafeToStop(*layout, views, machine_); !safe) return safe;
+    if (const auto rules = AskBucketRules(global_, *status, views)) {
+      warnings_ = insight::WarnOfStop(*rules, std::move(views), machine_);
+    }
     // A machine that is down already takes no hints, and stopping it changes nothing.
     if (answering->size() < members.size()) answering->clear();
     return {};
@@ -85,6 +89,7 @@ class SafeStopWatch {
 
   const GlobalOptions& global_;
   std::string machine_;
+  std::vector<std::string> warnings_;
   std::function<Result<HowFar>()> hints_;
   size_t holders_ = 0;  // that hints_ asks
 };
@@ -115,8 +120,12 @@ ExitCode WaitUntilSafeToStop(const GlobalOptions& global, const SafeStopOptions&
   }
   if (waited->interrupted) return ExitCode::kInterrupted;
   if (output.json()) {
-    output.Json({{"node", watch.machine()}, {"safe_to_stop", true}, {"seconds", waited->seconds}});
+    nlohmann::ordered_json answer = {
+        {"node", watch.machine()}, {"safe_to_stop", true}, {"seconds", waited->seconds}};
+    if (!watch.warnings().empty()) answer["warnings"] = watch.warnings();
+    output.Json(answer);
   } else {
+    for (const std::string& warning : watch.warnings()) output.Aside("Warning: " + warning);
     output.Line(fmt::format("{} is safe to stop", watch.machine()));
   }
   return ExitCode::kOk;

@@ -27,9 +27,10 @@ function tracePath(values, x, y) {
 }
 
 // `axis`: {from, to, tickMs, times}. `lines`: {name, kind, values}, with one value for each of `times`.
-function chart(title, axis, lines, format) {
+// The top of the scale is a round number of `unit`.
+function chart(title, axis, lines, format, unit = 1) {
   const highest = Math.max(0, ...lines.flatMap((line) => line.values));
-  const top = axisMaximum(highest);
+  const top = unit * axisMaximum(highest / unit);
   const share = (time) => (time - axis.from) / (axis.to - axis.from);
   const place = (element, time) => {
     element.style.left = `${100 * share(time)}%`;
@@ -76,7 +77,7 @@ function showTraffic() {
   if (!seen.status) return;
   const range = charts.range ?? fittingRange();
   const names = ring.held === null ? undefined : [ring.held];
-  say($('window'), ring.held === null ? 'all nodes' : `clients of ${ring.held}`);
+  say($('window'), ring.held === null ? 'all nodes' : `${ring.held} and its clients`);
   for (const [i, button] of [...$('ranges').children].entries()) button.setAttribute('aria-pressed', String(kRanges[i] === range));
 
   // Steps end at round times, so that a line keeps its shape as it moves. The newest step is left out
@@ -95,7 +96,8 @@ function showTraffic() {
     chart('Requests per second', axis, [{name: 'reads', kind: 'a', values: rates('get')}, {name: 'writes', kind: 'b', values: rates('put')},
       {name: 'deletes', kind: 'c', values: rates('delete')}, {name: 'errors', kind: 'd', values: failures}], rate),
     chart('Read latency', axis, percentiles('get'), took),
-    chart('Write latency', axis, percentiles('put'), took));
+    chart('Write latency', axis, percentiles('put'), took),
+    ...resourceCharts(axis, range.stepMs, names));
   for (const update of charts.readouts) update();
 }
 

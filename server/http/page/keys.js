@@ -13,6 +13,8 @@ function keyPath(bucket, key) {
 
 function showBytes(sibling) {
   if (sibling.value === undefined && sibling.value_base64 === undefined) return h('p', {class: 'quiet'}, `${bytes(sibling.bytes)}, too large to show`);
+  if (sibling.type === 'stream') return showStream(sibling.value);
+  if (sibling.type === 'hyperloglog') return h('p', {}, `About ${plural(sibling.value.count, 'distinct element')}`);
   if (typeof sibling.value === 'object') return showElements(sibling);
   const isText = sibling.value !== undefined;
   const whole = isText ? String(sibling.value) : hex(atob(sibling.value_base64));
@@ -29,6 +31,15 @@ function showElements(sibling) {
   return [h('div', {class: 'wide'}, h('table', {class: 'elements'}, h('tbody', {}, some.map((each, i) => h('tr', {},
     pairs ? [h('th', {scope: 'row'}, element(each[0])), h('td', {}, element(each[1]))] : [h('th', {scope: 'row'}, sibling.type === 'list' ? i : '·'), h('td', {}, element(each))]))))),
     list.length > some.length && h('p', {class: 'quiet'}, `The first ${count(some.length)} of ${plural(list.length, 'element')}`)];
+}
+function showStream({entries, groups, last_id: lastId}) {
+  const newest = entries.slice(-kElementsShownMax).reverse();
+  return [
+    entries.length > 0 && table([['Id'], ['Fields']], newest.map((entry) => [entry.id,
+      h('ul', {class: 'pairs'}, entry.fields.map(([name, value]) => h('li', {}, element(name), ' ', h('b', {}, element(value)))))])),
+    h('p', {class: 'quiet'}, `${newest.length < entries.length ? `The newest ${count(newest.length)} of ` : ''}${plural(entries.length, 'entry', 'entries')}; the last id is ${lastId}`),
+    groups.length > 0 && table([['Consumer group'], ['Last delivered'], ['Consumers', 'n'], ['Pending', 'n']],
+      groups.map((group) => [element(group.name), group.last_delivered_id, count(group.consumers), count(group.pending)]))];
 }
 
 function showSiblings(read) {
@@ -48,6 +59,7 @@ function holds(record) {
   if (record === null) return 'nothing';
   if (record.error) return `a corrupt record: ${record.error}`;
   if (record.type === 'none') return 'expired elements';
+  if (record.type === 'stream' || record.type === 'hyperloglog') return `a ${record.type}`;
   if (record.type && record.type !== 'string') return `a ${record.type} of ${plural(record.elements, 'element')}`;
   return record.siblings.length === 0 ? 'a tombstone' : record.type === 'string' ? 'a counter' :
     record.siblings.length === 1 ? 'one value' : `${record.siblings.length} siblings`;

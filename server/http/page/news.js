@@ -47,10 +47,13 @@ function notice(before, status) {
   noticed.splice(0, noticed.length - 100);
 }
 
+const settingName = (name) => ({bucket_defaults: 'bucket defaults', lost_buckets: 'lost buckets'}[name] ?? name.replace('/', ' '));
+// The nodes add replicas_before to a change that moves data.
+const isInternalSetting = (name) => name === 'replicas_before';
+
 function noteDecisions(made) {
-  const nameOf = (name) => (name === 'bucket_defaults' ? 'bucket defaults' : name.replace('/', ' '));
   decided.splice(0, decided.length, ...made.map((each) =>
-    ({at: each.at_ms, text: `${[...new Set(each.changes.map((change) => nameOf(change.name)))].join(', ')} changed${each.by ? ` by ${each.by}` : ''}`})));
+    ({at: each.at_ms, text: `${[...new Set(each.changes.map((change) => change.name).filter((name) => !isInternalSetting(name)).map(settingName))].join(', ')} changed${each.by ? ` by ${each.by}` : ''}`})));
 }
 
 // Those that started within a minute of each other together.

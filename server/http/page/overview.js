@@ -107,7 +107,7 @@ function figuresOf(node, replicas) {
   return {
     name: node.name, zone, share, state: stateOf(node) === 'well' ? 2 : 1, rate: perSecond(10, kOperations, [node.name]),
     reads: quantileOf('get'), writes: quantileOf('put'), records: node.keys_estimate, data: node.data_bytes,
-    disk: node.disk ? (100 * node.disk.bytes_free) / node.disk.bytes : null, memory: node.resident_bytes, up: node.uptime_seconds};
+    disk: node.disk ? node.counters.now_disk_free_percent : null, memory: node.resident_bytes, up: node.uptime_seconds};
 }
 function compareNodes(a, b) {
   if (sorting.by === null) return (a.state === 2) - (b.state === 2) || byName(a, b);
@@ -206,6 +206,7 @@ function showAll() {
   showSafety(status);
   showRing(status.nodes);
   showNodes(status);
+  showRegions(status);
   showEye(status);
   showSlow();
   showEvents(status);

@@ -24,7 +24,7 @@ async function lookAtRing(status) {
   const said = await call('status');
   ring.partitions = said.partitions;
   ring.owners = said.owners.map((index) => said.members[index].name);
-  ring.members = status.nodes.map((node) => ({name: node.name, zone: placeOf(status, node)}));
+  ring.members = status.nodes.map((node) => ({name: node.name, region: node.region, zone: placeOf(status, node)}));
   layoutSeen = version;
   lookAtLayout();
 }
@@ -35,6 +35,7 @@ every(() => (seen.silentSince ? 3 : 2), async () => {
     const before = seen.status;
     notice(seen.status, status);
     noteRequests(Date.now(), status.nodes);
+    noteResources(Date.now(), status.nodes);
     await lookAtRing(status);
     Object.assign(seen, {status, at: Date.now(), silentSince: 0});
     say($('cluster'), status.cluster);

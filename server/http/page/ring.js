@@ -24,11 +24,13 @@ function cell(from, to, outer, inner) {
 }
 
 // Zones have the hues of water, from green to violet; the nodes of one differ by how light they are.
+// Each region uses all hues, because the ring shows one region.
 function colourOf(name) {
-  const zones = [...new Set(ring.members.map((member) => member.zone))].sort();
-  const together = zones.length > 1 && zones.length < ring.members.length;
-  const groups = together ? zones : ring.members.map((member) => member.name);
   const member = ring.members.find((each) => each.name === name);
+  const neighbours = ring.members.filter((each) => each.region === member?.region);
+  const zones = [...new Set(neighbours.map((each) => each.zone))].sort();
+  const together = zones.length > 1 && zones.length < neighbours.length;
+  const groups = together ? zones : neighbours.map((each) => each.name);
   const group = groups.indexOf(together ? member?.zone : name);
   const mates = together ? ring.members.filter((each) => each.zone === member?.zone) : [];
   const place = together ? mates.indexOf(member) / Math.max(1, mates.length - 1) - 0.5 : ((group * 2) % 3) / 2 - 0.5;

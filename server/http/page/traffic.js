@@ -97,7 +97,10 @@ function quantile(counts, part) {
 
 async function loadHistory() {
   const answers = await callEachNode('requests.history');
-  for (const {node, at, answer} of answers.received) noteHistory(node, at, answer);
+  for (const {node, at, answer} of answers.received) {
+    noteHistory(node, at, answer);
+    noteResourceHistory(node, at, answer);
+  }
   $('history-note').replaceChildren(...(answers.refusal ?
     [h('p', {class: 'quiet'}, 'The charts start when you opened the console, because the history could not be read.'), whyNot(answers.refusal)] :
     missingNodes(answers)));

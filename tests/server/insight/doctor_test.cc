@@ -233,7 +233,7 @@ TEST(Doctor, SeesADiskThatFillsAndOneThatFails) {
   auto nodes = GoodNodes();
   (*nodes[0].process)["disk"]["bytes_free"] = 150U;
   Weight worst = Weight::kGood;
-  EXPECT_THAT(Complaints(nodes, "disk", &worst), HasSubstr("n1 has 150 B free of 1000 B (15%)"));
+  EXPECT_THAT(Complaints(nodes, "disk", &worst), HasSubstr("n1 has 150 B free (15%)"));
   EXPECT_EQ(worst, Weight::kWarning);
   (*nodes[0].process)["disk"]["bytes_free"] = 50U;
   (*nodes[1].process)["store_refuses"] = "an I/O error";
@@ -310,9 +310,44 @@ TEST(Doctor, SeesConfigurationsThatDifferAndWhatIsRisky) {
   (*nodes[0].config)["fault_injection"] = true;
   const std::string text = Complaints(nodes, "configuration");
   EXPECT_THAT(text, HasSubstr("in memory"));
-  EXPECT_THAT(text, HasSubstr("before they are on its disk"));
+  EXPECT_THAT(text, HasSubstr("before they are on disk"));
   EXPECT_THAT(text, HasSubstr("anti-entropy is turned off"));
-  EXPECT_THAT(text, HasSubstr("break its network"));
+  EXPECT_THAT(text, HasSubstr("break the network"));
+}
+
+TEST(Doctor, ReportsACauseOnceHoweverManyNodesAndSettingsItAffects) {
+  const auto findings_in = [](const std::vector<NodeFacts>& nodes) {
+    return std::ranges::count_if(Diagnose(nodes, "1.2"), [](const Finding& finding) {
+      return finding.weight != Weight::kGood;
+    });
+  };
+  auto nodes = GoodNodes();
+  for (int bucket = 0; bucket < 20; ++bucket) {
+    const std::string section = fmt::format("bucket.b{}", bucket);
+    for (const char* key : {"n", "r", "w"})
+      (*nodes[1].config)["settings"].push_back(Setting(section.c_str(), key, 2U));
+  }
+  EXPECT_EQ(findings_in(nodes), 1);
+  EXPECT_THAT(Complaints(nodes, "configuration"), HasSubstr("and 57 more"));
+
+  nodes = GoodNodes();
+  for (NodeFacts& node : nodes) {
+    (*node.config)["settings"][2]["value"] = "os";
+    (*node.config)["not_obeyed"] = {"bucket.a.r = 1", "bucket.b.r = 1"};
+    (*node.cluster)["askers"].push_back("n4");
+  }
+  EXPECT_EQ(findings_in(nodes), 3);
+
+  nodes = GoodNodes();
+  nodes[0].view.status->members[2].reachable = nodes[1].view.status->members[2].reachable = false;
+  EXPECT_EQ(Complaints(nodes, "network"), "n1 and n2 cannot reach n3, which is ready; ");
+}
+
+TEST(Doctor, UsesTheFreeSpaceThatTheReserveUses) {
+  auto nodes = GoodNodes();
+  (*nodes[0].process)["disk"]["bytes_free"] = 50U;
+  nodes[0].view.status->counters = {{"now_disk_free_percent", 74}};
+  EXPECT_THAT(Complaints(nodes, "disk"), IsEmpty());
 }
 
 TEST(Doctor, SeesTooFewFiles) {
@@ -339,7 +374,7 @@ TEST(Doctor, SeesNodesThatDoNotReachEachOther) {
   EXPECT_THAT(Complaints(nodes, "network"), HasSubstr("n1 cannot reach n3"));
   nodes = GoodNodes();
   nodes[0].view.status->counters.push_back({"gossip_answers_by_connection", 7});
-  EXPECT_THAT(Complaints(nodes, "network"), HasSubstr("7 answers to its probes by TCP"));
+  EXPECT_THAT(Complaints(nodes, "network"), HasSubstr("7 answers to probes by TCP"));
 }
 
 TEST(Doctor, NamesTheNodeThatIsSlowAndTheWayThatIs) {

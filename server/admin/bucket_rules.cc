@@ -1,0 +1,128 @@
+#include "server/admin/bucket_rules.h"
+
+#include <algorithm>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <nlohmann/json.hpp>
+
+#include "server/admin/replica_moves.h"
+#include "server/config/cluster_buckets.h"
+#include "server/insight/health.h"
+
+namespace eddy::server {
+
+namespace {
+
+// The regions that store the bucket with their numbers of replicas, the preferred one first.
+std::vector<insight::ReplicaGroup::Share> SharesOfBucket(const ring::Layout& layout,
+                                                         const node::BucketProperties& bucket) {
+  std::vector<insight::ReplicaGroup::Share> shares;
+  for (const ring::Layout::Region& region : layout.regions()) {
+    const size_t replicas = ReplicasIn(layout, region, bucket);
+    if (replicas > 0) shares.push_back({.region = region.name(), .replicas = replicas});
+  }
+  std::ranges::stable_sort(shares, {}, [&](const insight::ReplicaGroup::Share& share) {
+    const bool is_home = ring::ShownRegionName(share.region) == bucket.home;
+    return std::pair(!is_home,
+                     std::ranges::find(bucket.regions, share.region, &node::RegionShare::region));
+  });
+  return shares;
+}
+
+// False if the bucket asks for a quorum that these replicas can never give.
+bool ResolveGroup(const ring::Layout& layout, node::BucketProperties bucket, bool is_former,
+                  insight::ReplicaGroup* group) {
+  size_t wanted = 0;
+  size_t existing = 0;
+  for (insight::ReplicaGroup::Share& share : group->shares) {
+    wanted += share.replicas;
+    share.replicas = layout.FindRegion(share.region)->PreferenceList({}, share.replicas).size();
+    existing += share.replicas;
+  }
+  bucket.n = static_cast<uint8_t>(wanted);
+  bucket.n_before = bucket.n;
+  for (size_t members = 1; members <= existing; ++members) {
+    const auto quorum = is_former ? node::ResolveQuorumBefore(bucket, {}, members)
+                                  : node::ResolveQuorum(bucket, {}, members);
+    if (!quorum) return false;
+    group->quorums.push_back({.r = quorum->r, .w = quorum->w, .pr = quorum->pr, .pw = quorum->pw});
+  }
+  return true;
+}
+
+std::vector<insight::ReplicaGroup> GroupsOfBucket(const ring::Layout& layout,
+                                                  const node::BucketTable& table,
+                                                  const node::BucketProperties& now) {
+  const node::BucketProperties bucket = PropertiesIn(layout, table, now);
+  std::vector<insight::ReplicaGroup> groups;
+  for (insight::ReplicaGroup::Share& share : SharesOfBucket(layout, bucket)) {
+    if (groups.empty() || !bucket.one_order()) groups.emplace_back();
+    groups.back().shares.push_back(std::move(share));
+  }
+  const bool is_former = layout.version() < table.replicas_since();
+  for (insight::ReplicaGroup& group : groups) {
+    if (!ResolveGroup(layout, bucket, is_former, &group)) return {};
+  }
+  return groups;
+}
+
+insight::BucketClass ClassOfBucket(const std::vector<ring::Layout>& layouts,
+                                   const node::BucketTable& table, const std::string& name) {
+  const node::BucketProperties& bucket = PropertiesNamed(table, name);
+  insight::BucketClass rules{.linearizable = bucket.one_order(),
+                             .sloppy = bucket.sloppy && !bucket.one_order(),
+                             .has_home = node::BucketTable::HasHome(name, bucket),
+                             .closed = bucket.closed,
+                             .w_regions = bucket.w_regions,
+                             .lost_with = std::string(table.LostWith(name))};
+  rules.is_standard = bucket.n == insight::kReplicasDefault && bucket.regions.empty() &&
+                      !bucket.r && !bucket.w && bucket.pr == 0 && bucket.pw == 0 &&
+                      bucket.w_regions == 1 && !rules.linearizable && !rules.closed &&
+                      rules.lost_with.empty();
+  for (const ring::Layout& layout : layouts) {
+    rules.groups.push_back(GroupsOfBucket(layout, table, bucket));
+  }
+  return rules;
+}
+
+}  // namespace
+
+BucketNaming BucketNamingOf(const nlohmann::ordered_json& arguments) {
+  const auto names = arguments.find("bucket_names");
+  return names != arguments.end() && *names == false ? BucketNaming::kHidden : BucketNaming::kShown;
+}
+
+std::optional<insight::BucketRules> BucketRulesOf(const ring::LayoutHistory* layouts,
+                                                  uint64_t reading, const node::BucketTable& table,
+                                                  BucketNaming naming) {
+  if (layouts == nullptr) return std::nullopt;
+  insight::BucketRules rules;
+  for (const ring::Layout& layout : layouts->live()) {
+    if (layout.version() <= reading) rules.reading = rules.layouts.size();
+    rules.layouts.push_back(layout);
+  }
+  std::map<std::string, size_t> class_index;  // by the text of its rules
+  for (const std::string& name : DistinctBuckets(table)) {
+    insight::BucketClass own = ClassOfBucket(rules.layouts, table, name);
+    const auto [known, is_new] =
+        class_index.emplace(insight::ToJson(own).dump(), rules.classes.size());
+    if (is_new) rules.classes.push_back(std::move(own));
+    insight::BucketClass& buckets = rules.classes[known->second];
+    ++buckets.count;
+    if (naming == BucketNaming::kShown) buckets.names.push_back(name);
+  }
+  return rules;
+}
+
+AdminAnswer ShowBucketRules(const ProcessSubject& process,
+                            const nlohmann::ordered_json& arguments) {
+  const auto rules = BucketRulesOf(process.cluster.layouts(), process.node.layout().version(),
+                                   process.buckets, BucketNamingOf(arguments));
+  if (rules) return insight::ToJson(*rules);
+  return Fail(Code::kUnavailable, "this node is not a member of a cluster: ask one that is");
+}
+
+}  // namespace eddy::server

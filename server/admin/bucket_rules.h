@@ -1,0 +1,27 @@
+// The rules that this node applies to the requests of each bucket (server/insight/bucket_rules.h).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include <nlohmann/json_fwd.hpp>
+
+#include "node/bucket.h"
+#include "ring/layout_history.h"
+#include "server/admin/admin_process.h"
+#include "server/insight/bucket_rules.h"
+
+namespace eddy::server {
+
+enum class BucketNaming : uint8_t { kShown, kHidden };
+// By the argument `bucket_names`, which the port sets for a user who may not see them.
+BucketNaming BucketNamingOf(const nlohmann::ordered_json& arguments);
+
+// `reading`: the version of the layout that reads use. nullopt without `layouts`. A pure function.
+std::optional<insight::BucketRules> BucketRulesOf(const ring::LayoutHistory* layouts,
+                                                  uint64_t reading, const node::BucketTable& table,
+                                                  BucketNaming naming);
+
+AdminAnswer ShowBucketRules(const ProcessSubject& process, const nlohmann::ordered_json& arguments);
+
+}  // namespace eddy::server

@@ -1,0 +1,49 @@
+// What becomes of the requests to each bucket, given its rules and the state of the members. Pure
+// functions. tests/server/verdict/ compares the result with what real nodes do.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "server/insight/bucket_rules.h"
+#include "server/insight/health.h"
+#include "server/insight/safety.h"
+
+namespace eddy::insight {
+
+// From best to worst.
+enum class Service : uint8_t {
+  kServed,    // the primary replicas form a quorum
+  kFallback,  // only with fallback nodes, which lack all data from before the failure
+  kRefused,
+};
+
+// For the clients of the ready node that is worst off.
+struct PartitionService {
+  Service reads = Service::kServed;
+  Service writes = Service::kServed;
+
+  // Fallback nodes keep a write safe, but a read that needs them can fail or miss the key.
+  bool is_impaired() const { return reads != Service::kServed || writes == Service::kRefused; }
+};
+
+// By partition. `views` are the current members, and all others count as down. It disregards
+// whether the bucket is closed.
+std::vector<PartitionService> ServiceOf(const BucketRules& rules, const BucketClass& buckets,
+                                        const std::vector<NodeView>& views);
+
+struct BucketVerdict {
+  BucketClass buckets;
+  bool is_stored = true;   // false: none of its regions holds data
+  PartitionService worst;  // of all partitions
+  uint32_t partitions_impaired = 0;
+  bool is_partial = false;  // some partitions are not impaired
+  // As in Safety. Not computed for standard buckets, because Safety describes those.
+  Tolerance serving = {};
+  Tolerance kept = {};
+};
+
+std::vector<BucketVerdict> JudgeBuckets(const BucketRules& rules,
+                                        const std::vector<NodeView>& views);
+
+}  // namespace eddy::insight

@@ -1,0 +1,122 @@
+#include "server/insight/bucket_rules.h"
+
+#include <utility>
+
+#include <nlohmann/json.hpp>
+
+#include "base/base64.h"
+
+namespace eddy::insight {
+
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+Json ReplicaGroupJson(const ReplicaGroup& group) {
+  Json shares = Json::array();
+  for (const ReplicaGroup::Share& share : group.shares) {
+    shares.push_back({{"region", ring::ShownRegionName(share.region)}, {"n", share.replicas}});
+  }
+  Json quorums = Json::array();
+  for (const QuorumRule& quorum : group.quorums) {
+    quorums.push_back({{"r", quorum.r}, {"w", quorum.w}, {"pr", quorum.pr}, {"pw", quorum.pw}});
+  }
+  return {{"regions", std::move(shares)}, {"quorums", std::move(quorums)}};
+}
+
+std::optional<ReplicaGroup> ReadReplicaGroup(const Json& json, const ring::Layout& layout) {
+  ReplicaGroup group;
+  size_t replicas = 0;
+  for (const Json& share : json.at("regions")) {
+    const std::string name = ring::StoredRegionName(share.at("region").get<std::string>());
+    const auto n = share.at("n").get<size_t>();
+    const ring::Layout::Region* const region = layout.FindRegion(name);
+    if (region == nullptr || n == 0 || n > region->Walk({}).size()) return std::nullopt;
+    group.shares.push_back({.region = name, .replicas = n});
+    replicas += n;
+  }
+  for (const Json& quorum : json.at("quorums")) {
+    group.quorums.push_back({.r = quorum.at("r").get<size_t>(),
+                             .w = quorum.at("w").get<size_t>(),
+                             .pr = quorum.at("pr").get<size_t>(),
+                             .pw = quorum.at("pw").get<size_t>()});
+  }
+  if (replicas == 0 || group.quorums.size() != replicas) return std::nullopt;
+  return group;
+}
+
+std::optional<BucketClass> ReadBucketClass(const Json& json,
+                                           const std::vector<ring::Layout>& layouts) {
+  BucketClass buckets{.names = json.at("names").get<std::vector<std::string>>(),
+                      .count = json.at("count").get<size_t>(),
+                      .is_standard = json.at("standard").get<bool>(),
+                      .linearizable = json.at("linearizable").get<bool>(),
+                      .sloppy = json.at("sloppy").get<bool>(),
+                      .has_home = json.at("has_home").get<bool>(),
+                      .closed = json.at("closed").get<bool>(),
+                      .w_regions = json.at("w_regions").get<size_t>(),
+                      .lost_with = json.at("lost_with").get<std::string>()};
+  for (const ring::Layout& layout : layouts) {
+    const Json& listed = json.at("groups").at(buckets.groups.size());
+    std::vector<ReplicaGroup>& groups = buckets.groups.emplace_back();
+    for (const Json& each : listed) {
+      auto group = ReadReplicaGroup(each, layout);
+      if (!group) return std::nullopt;
+      groups.push_back(*std::move(group));
+    }
+  }
+  return buckets;
+}
+
+}  // namespace
+
+Json ToJson(const BucketClass& buckets) {
+  Json by_layout = Json::array();
+  for (const std::vector<ReplicaGroup>& groups : buckets.groups) {
+    by_layout.push_back(Json::array());
+    for (const ReplicaGroup& group : groups) by_layout.back().push_back(ReplicaGroupJson(group));
+  }
+  return {{"names", buckets.names},          {"count", buckets.count},
+          {"standard", buckets.is_standard}, {"linearizable", buckets.linearizable},
+          {"sloppy", buckets.sloppy},        {"has_home", buckets.has_home},
+          {"closed", buckets.closed},        {"w_regions", buckets.w_regions},
+          {"lost_with", buckets.lost_with},  {"groups", std::move(by_layout)}};
+}
+
+Json ToJson(const BucketRules& rules) {
+  Json layouts = Json::array();
+  for (const ring::Layout& layout : rules.layouts) {
+    layouts.push_back(EncodeBase64(layout.Encode(), Base64::kStandard));
+  }
+  Json classes = Json::array();
+  for (const BucketClass& buckets : rules.classes) classes.push_back(ToJson(buckets));
+  return {{"layouts_base64", std::move(layouts)},
+          {"reading", rules.reading},
+          {"buckets", std::move(classes)}};
+}
+
+std::optional<BucketRules> BucketRulesFromJson(const Json& json) {
+  try {
+    BucketRules rules{.reading = json.at("reading").get<size_t>()};
+    for (const Json& text : json.at("layouts_base64")) {
+      auto layout = ring::Layout::Decode(
+          DecodeBase64(text.get<std::string>(), Base64::kStandard).value_or(""));
+      if (!layout) return std::nullopt;
+      rules.layouts.push_back(*std::move(layout));
+      if (rules.layouts.back().partition_bits() != rules.layouts.front().partition_bits()) {
+        return std::nullopt;
+      }
+    }
+    if (rules.reading >= rules.layouts.size()) return std::nullopt;
+    for (const Json& each : json.at("buckets")) {
+      auto buckets = ReadBucketClass(each, rules.layouts);
+      if (!buckets) return std::nullopt;
+      rules.classes.push_back(*std::move(buckets));
+    }
+    return rules;
+  } catch (const Json::exception&) {
+    return std::nullopt;
+  }
+}
+
+}  // namespace eddy::insight

@@ -1,0 +1,65 @@
+// Where each bucket is stored and which quorums its requests need, as one node has resolved that
+// from the bucket properties. The admin call buckets.rules returns it, so that eddyctl can tell
+// which buckets are available without knowing the properties. Plain values.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <nlohmann/json_fwd.hpp>
+
+#include "ring/layout.h"
+
+namespace eddy::insight {
+
+struct QuorumRule {
+  size_t r = 0;
+  size_t w = 0;
+  size_t pr = 0;
+  size_t pw = 0;
+};
+
+// The replicas that form one quorum: those of one region, or all of a linearizable bucket.
+struct ReplicaGroup {
+  struct Share {
+    std::string region;  // as layouts store it; it holds data
+    size_t replicas = 0;
+  };
+
+  std::vector<Share> shares = {};
+  // For 1, 2, ... up to all replicas, because a quorum also counts machines, which may be fewer.
+  std::vector<QuorumRule> quorums = {};
+};
+
+// Buckets that follow the same rules.
+struct BucketClass {
+  // The empty name stands for all buckets without properties of their own. There are no names if
+  // the user may not see them.
+  std::vector<std::string> names = {};
+  size_t count = 0;
+  // It has three replicas in every region and majority quorums, as insight::Judge assumes.
+  bool is_standard = false;
+  bool linearizable = false;
+  bool sloppy = false;
+  bool has_home = false;  // the first available group serves the clients of all regions
+  bool closed = false;
+  size_t w_regions = 1;
+  std::string lost_with = {};  // a region; empty if the bucket is not lost
+  // For each live layout, in the order of preference. None: no region stores the bucket.
+  std::vector<std::vector<ReplicaGroup>> groups = {};
+};
+
+struct BucketRules {
+  std::vector<ring::Layout> layouts = {};  // the live ones, oldest first
+  size_t reading = 0;                      // the index of the layout that reads use
+  std::vector<BucketClass> classes = {};
+};
+
+nlohmann::ordered_json ToJson(const BucketClass& buckets);
+nlohmann::ordered_json ToJson(const BucketRules& rules);
+// nullopt: the answer is malformed, or its groups do not fit its layouts.
+std::optional<BucketRules> BucketRulesFromJson(const nlohmann::ordered_json& json);
+
+}  // namespace eddy::insight

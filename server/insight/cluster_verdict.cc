@@ -1,0 +1,283 @@
+#include "server/insight/cluster_verdict.h"
+
+#include <algorithm>
+#include <cctype>
+#include <functional>
+#include <map>
+#include <string_view>
+#include <tuple>
+#include <utility>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <nlohmann/json.hpp>
+
+#include "base/figures.h"
+#include "server/insight/regions.h"
+
+namespace eddy::insight {
+
+namespace {
+
+constexpr size_t kBucketNamesShownMax = 5;
+
+struct BucketNames {
+  void Add(const BucketClass& buckets) {
+    names.insert(names.end(), buckets.names.begin(), buckets.names.end());
+    count += buckets.count;
+  }
+  bool is_one() const { return count == 1 && (names.empty() || !names.front().empty()); }
+  std::string Say() const { return count == 0 ? "" : SayBuckets(names, count); }
+  // As the argument of a proposed command.
+  std::string Argument() const {
+    return is_one() && !names.empty() && !names.front().starts_with('-') ? names.front() : "NAME";
+  }
+
+  std::vector<std::string> names;
+  size_t count = 0;
+};
+
+// Buckets with equal symptoms are reported together.
+struct BucketSymptom {
+  std::string lost_with;
+  bool is_stored = true;
+  Service reads = Service::kServed;
+  bool refuses_writes = false;
+  bool is_partial = false;
+
+  friend auto operator<=>(const BucketSymptom&, const BucketSymptom&) = default;
+};
+
+BucketTrouble DescribeLoss(const BucketSymptom& symptom, const BucketNames& buckets) {
+  const std::string text = fmt::format("{} {} lost with region {}, and {} all requests",
+                                       buckets.Say(), buckets.is_one() ? "was" : "were",
+                                       symptom.lost_with, buckets.is_one() ? "refuses" : "refuse");
+  const Command restore("eddyctl backup restore LOCATION");
+  const Command accept = buckets.Argument() == "NAME"
+                             ? Command("eddyctl region accept-loss --all")
+                             : Command("eddyctl region accept-loss {}", buckets.Argument());
+  if (symptom.is_stored) {
+    return {
+        text,
+        {"restore a backup with '{}', or continue without the data with '{}'", restore, accept}};
+  }
+  return {text,
+          {"choose a region that may store the data with '{}'; then restore a backup with '{}', or "
+           "continue without the data with '{}'",
+           Command("eddyctl bucket set {} regions=REGION", buckets.Argument()), restore, accept}};
+}
+
+BucketTrouble DescribeSymptom(const BucketSymptom& symptom, const BucketNames& buckets) {
+  if (!symptom.lost_with.empty()) return DescribeLoss(symptom, buckets);
+  const std::string_view refuse = buckets.is_one() ? "refuses" : "refuse";
+  if (!symptom.is_stored) {
+    return {fmt::format("{} {} all requests, because no region in {} property 'regions' holds data",
+                        buckets.Say(), refuse, buckets.is_one() ? "its" : "their"),
+            {"choose a region that may store the data with '{}'",
+             Command("eddyctl bucket set {} regions=REGION", buckets.Argument())}};
+  }
+  std::vector<std::string> effects;
+  std::vector<std::string> refused;
+  if (symptom.reads == Service::kRefused) refused.emplace_back("reads");
+  if (symptom.refuses_writes) refused.emplace_back("writes");
+  if (!refused.empty()) effects.push_back(fmt::format("{} {}", refuse, Listed(refused)));
+  if (symptom.reads == Service::kFallback) effects.emplace_back("can fail reads or miss data");
+  return {fmt::format("{} {}{}", buckets.Say(), Listed(effects),
+                      symptom.is_partial ? " for some keys" : ""),
+          {"bring back the nodes or regions that are missing; '{}' shows the replicas and quorums "
+           "that each bucket needs",
+           Command("eddyctl bucket list")}};
+}
+
+std::string AsSentence(std::string text) {
+  text.front() = static_cast<char>(std::toupper(static_cast<unsigned char>(text.front())));
+  return text + ".";
+}
+
+bool HasStandardBuckets(const std::vector<BucketVerdict>& verdicts) {
+  return std::ranges::any_of(verdicts, [](const auto& each) { return each.buckets.is_standard; });
+}
+
+// The buckets that serve now, and survive fewer failures than `claimed`.
+std::string SayLessTolerant(const std::vector<BucketVerdict>& verdicts,
+                            Tolerance BucketVerdict::* figure, Tolerance claimed) {
+  BucketNames less;
+  for (const BucketVerdict& verdict : verdicts) {
+    const Tolerance& own = verdict.*figure;
+    if (verdict.buckets.is_standard || claimed.nodes == 0) continue;
+    if (own.nodes < claimed.nodes || own.zones < claimed.zones) less.Add(verdict.buckets);
+  }
+  return less.Say();
+}
+
+void RefineSafety(ClusterVerdict* verdict) {
+  Safety& safety = verdict->safety;
+  if (!HasStandardBuckets(verdict->buckets)) {
+    const auto best = [&](Tolerance BucketVerdict::* figure) {
+      const auto nodes = [&](const BucketVerdict& each) { return (each.*figure).nodes; };
+      return (*std::ranges::max_element(verdict->buckets, {}, nodes)).*figure;
+    };
+    safety.serving = best(&BucketVerdict::serving);
+    safety.kept = safety.kept_proven = best(&BucketVerdict::kept);
+    verdict->health.failures_tolerated = safety.serving.nodes;
+  }
+  const auto claimed = [&](Tolerance tolerance) {
+    return safety.zones > 1 ? tolerance : Tolerance{.nodes = tolerance.nodes};
+  };
+  safety.serving_except =
+      SayLessTolerant(verdict->buckets, &BucketVerdict::serving, claimed(safety.serving));
+  safety.kept_except =
+      SayLessTolerant(verdict->buckets, &BucketVerdict::kept, claimed(safety.kept));
+}
+
+std::string SayMargin(uint32_t failures, bool has_regions, const std::string& except) {
+  if (failures == 0) return "One more failure would make some keys unavailable.";
+  return fmt::format("They stay available if any {} node{}{} fail{}{}.", failures,
+                     failures == 1 ? "" : "s", has_regions ? " in each region" : "",
+                     failures == 1 ? "s" : "", except.empty() ? "" : ", except in " + except);
+}
+
+// Judge assumes that all buckets are standard ones. This corrects it where they are not.
+void RefineHealth(const std::vector<NodeView>& views, ClusterVerdict* verdict) {
+  Health& health = verdict->health;
+  const std::vector<BucketVerdict>& buckets = verdict->buckets;
+  const bool has_standard = HasStandardBuckets(buckets);
+  const bool has_regions = SpansRegions(views);
+  const bool was_impaired = has_standard && health.verdict == Verdict::kImpaired;
+  const std::string except =
+      SayLessTolerant(buckets, &BucketVerdict::serving, {.nodes = health.failures_tolerated});
+  std::vector<std::string> sentences;
+  if (was_impaired && !has_regions) {
+    for (const BucketTrouble& trouble : TroublesOf(buckets, false)) {
+      health.headline += " " + AsSentence(trouble.text);
+    }
+    return;
+  }
+  for (const BucketTrouble& trouble : TroublesOf(buckets, true)) {
+    sentences.push_back(AsSentence(trouble.text));
+  }
+  if (has_standard && sentences.empty() && except.empty()) return;
+
+  const auto is_impaired = [](const BucketVerdict& each) { return each.worst.is_impaired(); };
+  if (was_impaired || std::ranges::any_of(buckets, is_impaired)) {
+    health.verdict = Verdict::kImpaired;
+  } else if (health.verdict == Verdict::kImpaired || health.failures_tolerated == 0) {
+    health.verdict = Verdict::kDegraded;
+  }
+  const auto serves = [](const BucketVerdict& each) {
+    return !each.worst.is_impaired() && !each.buckets.closed;
+  };
+  if (std::ranges::any_of(buckets, serves)) {
+    sentences.emplace_back(sentences.empty() ? "All keys are readable and writable."
+                                             : "All other buckets are readable and writable.");
+  }
+  if (health.verdict != Verdict::kImpaired) {
+    sentences.push_back(SayMargin(health.failures_tolerated, has_regions, except));
+  }
+  std::string_view word = health.verdict == Verdict::kSafe ? "SAFE" : "DEGRADED";
+  if (health.headline.starts_with("WORKING")) word = "WORKING, with nothing to spare";
+  if (health.verdict == Verdict::kImpaired) word = "NOT SAFE";
+  health.headline = fmt::format("{}: {}. {}", word, health.state, fmt::join(sentences, " "));
+}
+
+void AdviseOnBuckets(ClusterVerdict* verdict) {
+  Health& health = verdict->health;
+  if (!HasStandardBuckets(verdict->buckets)) health.partitions_impaired = 0;
+  bool is_permanent = false;
+  for (const BucketVerdict& each : verdict->buckets) {
+    health.partitions_impaired = std::max(health.partitions_impaired, each.partitions_impaired);
+    is_permanent |= !each.is_stored || !each.buckets.lost_with.empty();
+  }
+  if (is_permanent) {
+    health.advice.emplace_back(
+        "Buckets that were lost or have no region do not recover by themselves: 'eddyctl doctor' "
+        "says what to do.");
+  }
+  const bool mentions_buckets = !TroublesOf(verdict->buckets, false).empty();
+  if (mentions_buckets && verdict->buckets.front().buckets.names.empty()) {
+    health.advice.emplace_back("'eddyctl status' names the buckets after a login with --user.");
+  }
+}
+
+std::string_view ServiceName(Service service) {
+  if (service == Service::kServed) return "served";
+  return service == Service::kFallback ? "fallback" : "refused";
+}
+
+}  // namespace
+
+std::string SayBuckets(std::vector<std::string> names, size_t count) {
+  if (names.empty()) return fmt::format("{} bucket{}", count, count == 1 ? "" : "s");
+  const bool has_defaults = std::erase(names, "") > 0;
+  // The numbered Redis databases exist whether they are used or not, so they come last.
+  std::ranges::sort(names, {}, [](const std::string& name) {
+    const bool is_database = name.starts_with("redis:");
+    return std::tuple(is_database, is_database ? name.size() : 0, std::string_view(name));
+  });
+  const size_t named = names.size();
+  names.resize(std::min(named, kBucketNamesShownMax));
+  for (std::string& name : names) name = Quoted(name);
+  if (named > names.size()) names.push_back(fmt::format("{} more", named - names.size()));
+  if (named > 0) names.front().insert(0, named == 1 ? "bucket " : "buckets ");
+  if (has_defaults) names.emplace_back("all buckets without properties of their own");
+  return Listed(names);
+}
+
+std::vector<BucketTrouble> TroublesOf(const std::vector<BucketVerdict>& verdicts,
+                                      bool with_standard) {
+  std::map<BucketSymptom, BucketNames, std::greater<>> by_symptom;
+  BucketNames closed;
+  for (const BucketVerdict& verdict : verdicts) {
+    if (verdict.buckets.is_standard && !with_standard) continue;
+    if (verdict.worst.is_impaired()) {
+      by_symptom[{.lost_with = verdict.buckets.lost_with,
+                  .is_stored = verdict.is_stored,
+                  .reads = verdict.worst.reads,
+                  .refuses_writes = verdict.worst.writes == Service::kRefused,
+                  .is_partial = verdict.is_partial}]
+          .Add(verdict.buckets);
+    } else if (verdict.buckets.closed) {
+      closed.Add(verdict.buckets);
+    }
+  }
+  std::vector<BucketTrouble> troubles;
+  troubles.reserve(by_symptom.size() + 1);
+  for (const auto& [symptom, buckets] : by_symptom) {
+    troubles.push_back(DescribeSymptom(symptom, buckets));
+  }
+  if (closed.count == 0) return troubles;
+  troubles.push_back({.text = fmt::format("{} {} closed to writes other than deletes", closed.Say(),
+                                          closed.is_one() ? "is" : "are"),
+                      .advice = "",
+                      .is_closed = true});
+  return troubles;
+}
+
+ClusterVerdict JudgeCluster(const ring::Layout& layout, const std::vector<NodeView>& views,
+                            const std::optional<BucketRules>& rules) {
+  ClusterVerdict verdict{
+      .health = Judge(layout, views), .safety = JudgeSafety(layout, views), .buckets = {}};
+  if (!rules || rules->classes.empty() || IsLoneAndNotReady(views)) return verdict;
+  verdict.buckets = JudgeBuckets(*rules, views);
+  RefineSafety(&verdict);
+  RefineHealth(views, &verdict);
+  AdviseOnBuckets(&verdict);
+  return verdict;
+}
+
+nlohmann::ordered_json ToJson(const std::vector<BucketVerdict>& verdicts) {
+  auto list = nlohmann::ordered_json::array();
+  for (const BucketVerdict& verdict : verdicts) {
+    const BucketClass& buckets = verdict.buckets;
+    list.push_back(
+        {{"names", buckets.names},
+         {"count", buckets.count},
+         {"reads", ServiceName(verdict.worst.reads)},
+         {"writes", ServiceName(buckets.closed ? Service::kRefused : verdict.worst.writes)},
+         {"partitions_impaired", verdict.partitions_impaired}});
+    if (!buckets.lost_with.empty()) list.back()["lost_with"] = buckets.lost_with;
+  }
+  return list;
+}
+
+}  // namespace eddy::insight

@@ -1,0 +1,45 @@
+// The verdict on a cluster, from the state of its members and the rules of each bucket. Pure
+// functions.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <nlohmann/json_fwd.hpp>
+
+#include "ring/layout.h"
+#include "server/insight/bucket_health.h"
+#include "server/insight/bucket_rules.h"
+#include "server/insight/diagnosis.h"
+#include "server/insight/health.h"
+#include "server/insight/safety.h"
+
+namespace eddy::insight {
+
+struct ClusterVerdict {
+  Health health;
+  Safety safety;
+  std::vector<BucketVerdict> buckets;
+};
+
+// Without `rules`, which older nodes do not report, all buckets count as standard ones.
+ClusterVerdict JudgeCluster(const ring::Layout& layout, const std::vector<NodeView>& views,
+                            const std::optional<BucketRules>& rules);
+
+// One cause that keeps buckets from serving requests.
+struct BucketTrouble {
+  std::string text;  // "bucket 'audit' refuses writes"
+  Advice advice;
+  bool is_closed = false;  // the operator has asked for it
+};
+// Leaves out the standard buckets unless `with_standard`.
+std::vector<BucketTrouble> TroublesOf(const std::vector<BucketVerdict>& verdicts,
+                                      bool with_standard);
+
+// "bucket 'a'", "buckets 'a', 'b' and 'c'" or, with hidden names, "3 buckets".
+std::string SayBuckets(std::vector<std::string> names, size_t count);
+
+nlohmann::ordered_json ToJson(const std::vector<BucketVerdict>& verdicts);
+
+}  // namespace eddy::insight

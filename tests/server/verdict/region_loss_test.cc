@@ -1,0 +1,95 @@
+#include "server/admin/region_loss.h"
+
+#include <string>
+#include <vector>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <nlohmann/json.hpp>
+
+#include "ring/planner.h"
+
+namespace eddy::server {
+namespace {
+
+using ::testing::ElementsAre;
+
+class RegionLossTest : public ::testing::Test {
+ protected:
+  RegionLossTest() {
+    const auto linearizable = node::Consistency::kLinearizable;
+    EXPECT_TRUE(table_.Set("locks", {.consistency = linearizable}));
+    EXPECT_TRUE(
+        table_.Set("votes", {.consistency = linearizable, .regions = {{"eu", 1}, {"us", 1}}}));
+    EXPECT_TRUE(table_.Set("patients", {.regions = {{"eu", 1}}}));
+    EXPECT_TRUE(table_.Set("orders", {.regions = {{"us", 1}}}));
+  }
+
+  static ring::Member MemberIn(const char* region, uint64_t number) {
+    return {.id = {1, number}, .name = "n" + std::to_string(number), .region = region};
+  }
+  void ChangeTo(const std::vector<ring::Member>& members) {
+    const auto plan = ring::PlanLayout({.members = members, .previous = &history_.newest()});
+    ASSERT_TRUE(plan && history_.Add(plan->layout));
+  }
+  insight::LostBuckets Lost(const insight::LostBuckets& recorded = {}) const {
+    return WithNewLosses(history_, table_, recorded).value_or(recorded);
+  }
+
+  node::BucketTable table_;
+  ring::LayoutHistory history_{
+      ring::PlanLayout({.members = {MemberIn("eu", 1), MemberIn("eu", 2), MemberIn("us", 3)},
+                        .first_region = "eu"})
+          ->layout};
+};
+
+TEST_F(RegionLossTest, MarksTheBucketsThatOnlyTheRemovedRegionStored) {
+  ChangeTo({MemberIn("us", 3)});
+  EXPECT_THAT(Lost().Names(), ElementsAre("locks", "patients"));
+  EXPECT_EQ(Lost().RegionOf("locks"), "eu");
+}
+
+TEST_F(RegionLossTest, ARegionIsAlsoLostWhenAllItsMembersAreReplaced) {
+  ChangeTo({MemberIn("eu", 2), MemberIn("us", 3), MemberIn("eu", 4)});
+  EXPECT_THAT(Lost().Names(), ElementsAre());
+  ChangeTo({MemberIn("us", 3), MemberIn("eu", 4), MemberIn("eu", 5)});
+  EXPECT_THAT(Lost().Names(), ElementsAre("locks", "patients"));
+}
+
+TEST_F(RegionLossTest, ADrainedRegionLosesNothing) {
+  std::vector<ring::Member> members = history_.newest().members();
+  for (ring::Member& member : members) {
+    member.leaving = member.region == "eu";
+    if (member.leaving) member.weight = 0;
+  }
+  ChangeTo(members);
+  EXPECT_THAT(Lost().Names(), ElementsAre());
+  history_ = ring::LayoutHistory(history_.newest());
+  ChangeTo({MemberIn("us", 3)});
+  EXPECT_THAT(Lost().Names(), ElementsAre());
+}
+
+TEST_F(RegionLossTest, AReopenedBucketIsNotMarkedAgain) {
+  ChangeTo({MemberIn("us", 3)});
+  insight::LostBuckets recorded = Lost();
+  recorded.Reopen("locks");
+  EXPECT_FALSE(WithNewLosses(history_, table_, recorded).has_value());
+}
+
+TEST_F(RegionLossTest, BucketsThatInheritTheRegionAreLostAndReopenOneByOne) {
+  table_.SetDefault({.regions = {{"eu", 1}}});
+  ASSERT_TRUE(table_.Set("redis", {.regions = {{"eu", 1}}}));
+  ChangeTo({MemberIn("us", 3)});
+  insight::LostBuckets lost = insight::LostBuckets::FromJson(Lost().ToJson()).value();
+  EXPECT_FALSE(lost.Contains("orders"));
+  lost.Reopen("redis");
+  lost.Reopen("carts");
+  table_.SetLost(lost.regions);
+  for (const char* bucket : {"redis", "carts", "orders"}) EXPECT_EQ(table_.LostWith(bucket), "");
+  for (const char* bucket : {"redis:3", "other", "locks"}) EXPECT_EQ(table_.LostWith(bucket), "eu");
+  lost.Reopen("");
+  EXPECT_TRUE(lost.regions.empty());
+}
+
+}  // namespace
+}  // namespace eddy::server

@@ -1,0 +1,48 @@
+#include "tools/ctl/lost_bucket_calls.h"
+
+#include <nlohmann/json.hpp>
+
+#include "tools/ctl/settings_calls.h"
+#include "tools/json_input.h"
+
+namespace eddy::tools {
+
+using insight::LostBuckets;
+
+LostBuckets LostBucketsIn(const std::map<std::string, std::string>& settings) {
+  const auto found = settings.find(std::string(LostBuckets::kSetting));
+  if (found == settings.end()) return {};
+  return LostBuckets::FromJson(ParseNodeAnswer(found->second)).value_or(LostBuckets());
+}
+
+Result<LostBuckets> AskLostBuckets(const GlobalOptions& global) {
+  const auto settings = AskSettings(global);
+  if (!settings) return std::unexpected(settings.error());
+  const SettingSeen seen = FindSetting(*settings, std::string(LostBuckets::kSetting));
+  return LostBuckets::FromJson(seen.value).value_or(LostBuckets());
+}
+
+Status ReopenBuckets(const GlobalOptions& global, const std::vector<std::string>& buckets) {
+  if (buckets.empty()) return {};
+  const auto settings = AskSettings(global);
+  if (!settings) return std::unexpected(settings.error());
+  const std::string name(LostBuckets::kSetting);
+  const SettingSeen seen = FindSetting(*settings, name);
+  auto lost = LostBuckets::FromJson(seen.value);
+  if (!lost) return {};
+  for (const std::string& bucket : buckets) lost->Reopen(bucket);
+  const auto version = ChangeSetting(global, name, seen, lost->ToJson());
+  if (!version) return std::unexpected(version.error());
+  return WaitForSettings(global, *version);
+}
+
+std::vector<std::string> BucketsRestored(const LostBuckets& in_cluster,
+                                         const LostBuckets& in_backup, const std::string& bucket) {
+  std::vector<std::string> names = bucket.empty() ? in_cluster.Names() : std::vector{bucket};
+  std::erase_if(names, [&](const std::string& name) {
+    return !in_cluster.Contains(name) || in_backup.Contains(name);
+  });
+  return names;
+}
+
+}  // namespace eddy::tools

@@ -1,0 +1,27 @@
+// Reading and reopening the buckets that were lost with a region (server/insight/lost_buckets.h).
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "server/insight/lost_buckets.h"
+#include "tools/ctl/command.h"
+
+namespace eddy::tools {
+
+// `settings`: their values as JSON texts, by name.
+insight::LostBuckets LostBucketsIn(const std::map<std::string, std::string>& settings);
+Result<insight::LostBuckets> AskLostBuckets(const GlobalOptions& global);
+
+// Lets these buckets serve requests again, and waits until all members that answer know it.
+Status ReopenBuckets(const GlobalOptions& global, const std::vector<std::string>& buckets);
+
+// The lost buckets that a complete restore brings back. `bucket` is the only one that it covers, or
+// empty for all. A backup from after the loss, which lists the bucket as lost too, does not count.
+std::vector<std::string> BucketsRestored(const insight::LostBuckets& in_cluster,
+                                         const insight::LostBuckets& in_backup,
+                                         const std::string& bucket);
+
+}  // namespace eddy::tools
