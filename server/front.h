@@ -12,6 +12,7 @@
 
 #include "base/time.h"
 #include "ring/layout.h"
+#include "server/insight/bucket_rules.h"
 #include "wire/admin.h"
 #include "wire/client_message.h"
 #include "wire/hello.h"
@@ -59,6 +60,8 @@ class Front {
     bool is_certain = true;  // the quorum does not depend on members that are suspected
   };
   virtual Leaders LeadersOf(std::string_view /*bucket*/) { return {}; }
+  // Without the buckets' names. nullopt: the node knows no cluster.
+  virtual std::optional<insight::BucketRules> BucketRules() { return std::nullopt; }
   // As Prometheus reads it (server/monitor/metrics.h).
   virtual std::string Metrics() = 0;
   virtual const ring::Layout& layout() = 0;

@@ -105,6 +105,9 @@ class Listeners::PortFront final : public Front {
     if (!quorum || !certain) return {};
     return {.members = quorum->Leaders(), .is_certain = !certain->Leaders().empty()};
   }
+  std::optional<insight::BucketRules> BucketRules() override {
+    return backend_.monitor->BucketRules();
+  }
   std::string Metrics() override { return backend_.monitor->Metrics(); }
   const ring::Layout& layout() override { return backend_.shard->node().layout(); }
   Now now() override { return listeners_.context_.clock.Read(); }

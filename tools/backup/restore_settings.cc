@@ -12,6 +12,7 @@
 #include "node/cluster/settings.h"
 #include "ring/region.h"
 #include "server/auth/acl/user.h"
+#include "server/insight/lost_buckets.h"
 #include "tools/json_input.h"
 
 namespace eddy::tools {
@@ -190,6 +191,7 @@ void PlanOthers(const SettingValues& backup, const RestoreTarget& target,
   const bool adds = !scope.keep && (target.is_new || scope.add);
   for (const auto& [name, value] : backup) {
     if (IsBucketSetting(name) || name == cluster::Settings::kReplicasBeforeName) continue;
+    if (name == insight::LostBuckets::kSetting) continue;
     const auto there = target.settings.find(name);
     if (there != target.settings.end()) {
       if (SameSetting(name, value, there->second)) continue;
