@@ -427,6 +427,7 @@ components:
               ready: {type: boolean}
               software: {type: string}
               uptime_seconds: {type: integer, format: int64}
+              clock_error_ms: {type: integer, format: int64}
               keys_estimate: {type: integer, format: int64}
               data_bytes: {type: integer, format: int64}
               doors: {type: object}

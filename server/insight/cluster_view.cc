@@ -41,6 +41,7 @@ Json NodeObject(const NodeView& view) {
   if (!status.ready) object["reason"] = status.reason;
   object["software"] = status.software;
   object["uptime_seconds"] = status.uptime_seconds;
+  object["clock_error_ms"] = status.clock_error_ms;
   object["layout_version"] = status.layout_version;
   object["partitions_owned"] = status.partitions_owned;
   object["keys_estimate"] = status.keys_estimate;

@@ -185,6 +185,12 @@ void ExamineClocks(Diagnosis* diagnosis, std::string& good) {
   const NodeFacts* first = nullptr;
   const NodeFacts* last = nullptr;
   for (const NodeFacts& node : diagnosis->nodes()) {
+    if (const auto wrong = DescribeWrongClock(node.view)) {
+      diagnosis->Problem(
+          fmt::format("the clock of {}; it uses their time and removes no expired keys", *wrong),
+          "set its clock and check NTP (chrony, or timedatectl set-ntp true); the node needs no "
+          "restart");
+    }
     if (!node.clock) continue;
     if (first == nullptr || node.clock->ahead < first->clock->ahead) first = &node;
     if (last == nullptr || node.clock->ahead > last->clock->ahead) last = &node;

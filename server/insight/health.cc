@@ -1,6 +1,7 @@
 #include "server/insight/health.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <set>
 #include <span>
 
@@ -62,6 +63,10 @@ void Advise(const std::vector<NodeView>& views, Health* health) {
       health->advice.push_back(fmt::format(
           "{} has {} % of its disk free and accepts only deletes. Free disk space, or add nodes.",
           view.member.name, CounterOf(view, "now_disk_free_percent").value_or(0)));
+    }
+    if (const auto wrong = DescribeWrongClock(view)) {
+      health->advice.push_back(fmt::format(
+          "The clock of {}, so it uses their time. Set its clock and check NTP.", *wrong));
     }
     if (CounterOf(view, "now_founded_apart").value_or(0) > 0) {
       health->advice.push_back(
@@ -160,6 +165,14 @@ std::optional<uint64_t> CounterOf(const NodeView& view, std::string_view name) {
 }
 
 bool IsOutOfSpace(const NodeView& view) { return CounterOf(view, "now_out_of_room") > 0U; }
+
+std::optional<std::string> DescribeWrongClock(const NodeView& view) {
+  if (!view.status || view.status->clock_error_ms == 0) return std::nullopt;
+  const int64_t error_ms = view.status->clock_error_ms;
+  return fmt::format("{} is {} {} the other nodes", view.member.name,
+                     FormatSeconds(static_cast<uint64_t>(std::abs(error_ms) + 500) / 1000),
+                     error_ms > 0 ? "ahead of" : "behind");
+}
 
 // Two releases call themselves 0.1.0. Only the second one has users, and reports on its ports.
 std::string ReleaseOf(const NodeView& view) {

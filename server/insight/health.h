@@ -34,6 +34,9 @@ std::optional<uint64_t> CounterOf(const NodeView& view, std::string_view name);
 // Whether it refuses writes other than deletes, because of disk_reserve_percent.
 bool IsOutOfSpace(const NodeView& view);
 
+// Such as "n1 is 2 h ahead of the other nodes", if the member has found its clock to be wrong.
+std::optional<std::string> DescribeWrongClock(const NodeView& view);
+
 // The program and its version, such as "eddyd 0.2.0+1a2b3c4". Requires that the member answered.
 std::string ReleaseOf(const NodeView& view);
 

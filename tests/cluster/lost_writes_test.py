@@ -1,8 +1,10 @@
 """No command, wrong clock or frozen leader undoes an acknowledged write or keeps a client waiting. All limits are the defaults."""
 
 import json
+import re
 import signal
 import unittest
+import urllib.request
 
 import harness
 
@@ -69,10 +71,11 @@ class LostWritesTest(unittest.TestCase):
                 self.assertEqual(at_wrong.ask("GET", "session"), b"ann")
                 at_wrong.ask("SET", "other", "cy", "EX", 3600)
                 self.assertAlmostEqual(at_right.ask("TTL", "other"), 3600, delta=60)
-            finding = f"the clock of {wrong.name} is 2 h {direction}".encode()
-            harness.wait_until(lambda: finding in right.ctl("status").stdout, "status to name the clock")
-            self.assertIn(finding, right.ctl("doctor").stdout)
-            self.assertRegex(wrong.ctl("metrics").stdout, rb"\neddy_clock_error_seconds 7(199|200)\n")
+            finding = re.compile(f"clock of {wrong.name} is (2 h 0|1 h 59) min {direction}".encode())
+            harness.wait_until(lambda finding=finding: finding.search(right.ctl("status").stdout), "status to name the clock")
+            self.assertRegex(right.ctl("doctor").stdout, finding)
+            with urllib.request.urlopen(f"http://{wrong.address}:{harness.HTTP}/metrics", timeout=10) as page:
+                self.assertRegex(page.read(), rb"\neddy_clock_error_seconds 7(199|200)\n")
 
     def test_blocked_clients_leave_a_frozen_leader(self):
         leader, other, _ = self.replicas("redis:1", "jobs")
