@@ -44,7 +44,7 @@ const node::BucketProperties& PropertiesNamed(const node::BucketTable& table,
 std::string ReplicasBeforeSetting(const std::map<std::string, uint8_t>& changed,
                                   const node::BucketTable& before, const node::BucketTable& after);
 
-// The properties as they apply in this live layout, where n and regions may still be the former ones.
+// The properties in this live layout, where n and regions may still be the former ones.
 node::BucketProperties PropertiesIn(const ring::Layout& layout, const node::BucketTable& table,
                                     node::BucketProperties bucket);
 // The empty name for the defaults, the buckets with properties, and all Redis databases.

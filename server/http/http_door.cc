@@ -224,7 +224,7 @@ class HttpSession final : public Session {
     if (IsKeyWalk(request)) {
       auto wanted = ReadKeyWalk(request);
       if (!wanted) return Reply(wanted.error(), asked);
-      // A user with ~cart:* may search for the prefix cart:, and is shown only keys that it may read.
+      // A user with ~cart:* may list the prefix cart:, and sees only keys that it may read.
       if (wanted->prefix.empty() ||
           !MayListKey(authority, {*user, from_}, wanted->bucket, wanted->prefix)) {
         if (Status may = MayListKeys(authority, *user, wanted->bucket, from_); !may) {

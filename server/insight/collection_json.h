@@ -4,7 +4,8 @@
 //   set, list    ["apples","pears"]
 //   sorted set   [["ann",5],["bob",7.5],["cleo","inf"]]
 //   stream       {"last_id":"7-0","entries":[{"id":"7-0","fields":[["fruit","apples"]]}],
-//                 "groups":[{"name":"workers","last_delivered_id":"7-0","consumers":1,"pending":1}]}
+//                 "groups":[{"name":"workers","last_delivered_id":"7-0","consumers":1,
+//                            "pending":1}]}
 //   HyperLogLog  {"count":2}
 //
 // Bytes that are no text stand as {"base64":"/wE="}. Where the name of a field is none, the hash is
@@ -24,7 +25,7 @@ namespace eddy::insight {
 bool IsText(std::string_view bytes);
 
 enum class HashAs : uint8_t { kObject, kPairs };
-// kPairs is the lossless form of an export, in which streams and HyperLogLogs keep their stored parts.
+// kPairs is the lossless form of an export: streams and HyperLogLogs keep their stored parts.
 // As pairs, a field that expires has the moment as its third, in milliseconds since 1970.
 nlohmann::ordered_json ToJson(const types::Collection& collection, HashAs hash = HashAs::kObject);
 

@@ -47,7 +47,8 @@ void ReportedConfig::Add(const NodeFacts& node) {
         section == "storage" || key == "auto_join") {
       settings[fmt::format("{}.{}", section, key)][value.dump()].push_back(name);
     }
-    if (section == "node" && key == "region" && value != "" && value != region) {
+    if (section == "node" && key == "region" && !value.get<std::string>().empty() &&
+        value != region) {
       wrong_regions[fmt::format("region = {} is ignored for a member of region {}", value.dump(),
                                 region)]
           .push_back(name);

@@ -56,7 +56,7 @@ struct Health {
   uint32_t partitions_impaired = 0;
 };
 
-// Whether the only known member is not ready, as before a node has bootstrapped or joined a cluster.
+// Whether the only known member is not ready, as before it has bootstrapped or joined a cluster.
 bool IsLoneAndNotReady(const std::vector<NodeView>& views);
 
 // The ready members that this one reaches and that reach it, itself included.

@@ -18,8 +18,8 @@ namespace eddy::insight {
 Status CheckSafeToStop(const ring::Layout& layout, std::vector<NodeView> views,
                        std::string_view machine);
 
-// The buckets that need the machine because of their own properties, such as n = 1. Waiting does not
-// help them.
+// The buckets that need the machine because of their own properties, such as n = 1. Waiting does
+// not help them.
 std::vector<std::string> WarnOfStop(const BucketRules& rules, std::vector<NodeView> views,
                                     std::string_view machine);
 

@@ -1,7 +1,7 @@
-// The last hour of this node's client requests and resource usage, in intervals of ten seconds, so that the web
-// console has charts as soon as it is opened. Each interval keeps a coarse latency histogram rather
-// than percentiles, because only histograms can be added up across nodes. The history is in memory
-// and restarts empty. Loop thread only.
+// The last hour of this node's client requests and resource usage, in intervals of ten seconds, so
+// that the web console has charts as soon as it is opened. Each interval keeps a coarse latency
+// histogram rather than percentiles, because only histograms can be added up across nodes. The
+// history is in memory and restarts empty. Loop thread only.
 #pragma once
 
 #include <array>

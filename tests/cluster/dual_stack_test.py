@@ -49,7 +49,8 @@ class DualStackTest(unittest.TestCase):
         self.assertEqual(ctl(addresses[1], "put", "key", "value", "-w", "3").returncode, OK)
 
         def datagrams():
-            return [node["counters"]["gossip_datagrams_received"] for node in json.loads(ctl(addresses[0], "status", "--json").stdout)["nodes"]]
+            nodes = json.loads(ctl(addresses[0], "status", "--json").stdout)["nodes"]
+            return [node["counters"]["gossip_datagrams_received"] for node in nodes]
 
         wait_until(lambda: min(datagrams()) > 2, "gossip to reach every node")
 

@@ -94,7 +94,8 @@ TEST(Metrics, EscapeLabelsAndCarryValues) {
 
 TEST(Metrics, AHistogramCountsWhatIsBelowEachBoundAndGivesSeconds) {
   Histogram histogram;
-  for (const uint64_t value : {0, 63, 64, 127, 128, 1'000'000, 100'000'000}) histogram.Add(value);
+  for (const uint64_t value : {0U, 63U, 64U, 127U, 128U, 1'000'000U, 100'000'000U})
+    histogram.Add(value);
   MetricsPage page;
   page.Family("eddy_x_seconds", "histogram", "x");
   page.Sample({{"operation", "get"}}, histogram);
