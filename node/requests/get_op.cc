@@ -307,6 +307,15 @@ bool GetOp::IsGivenUp(const OpContext& context, size_t place) const {
              context.FallbackAt(replicas_[place].asked_at, coordination_.deadline);
 }
 
+bool GetOp::SufficeWithFallbacks(const OpContext& context) const {
+  if (met_overload_ || OwnersOf(State::kAsked) == 0) return false;
+  PlaceMask possible = PlacesIn(State::kAnswered) | PlacesIn(State::kAsked);
+  for (size_t place = coordination_.placement.readers; place < heirs_begin_; ++place) {
+    if (MayBeAsked(context, place)) possible |= PlaceBit(place);
+  }
+  return Suffice(possible);
+}
+
 bool GetOp::AskEnough(OpContext& context) {
   bool asked = false;
   while (!Suffice(CountedOn())) {
@@ -315,7 +324,7 @@ bool GetOp::AskEnough(OpContext& context) {
     const auto next = NextToAsk(context, to_ask, owners_only);
     // Whoever is late may answer yet.
     const bool enough = Suffice(PlacesIn(State::kAnswered) | PlacesIn(State::kAsked));
-    if (!next) return enough;
+    if (!next) return enough || SufficeWithFallbacks(context);
     if (enough) {
       if (!Hedge(context, *next)) return true;
       continue;

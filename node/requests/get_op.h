@@ -143,6 +143,8 @@ class GetOp {
                                   bool owners_only) const;
   // Whether a fallback node may answer for this replica, which was asked.
   bool IsGivenUp(const OpContext& context, size_t place) const;
+  // Whether fallback nodes can complete the quorum once the replicas that were asked have answered.
+  bool SufficeWithFallbacks(const OpContext& context) const;
   // Asks until enough are under way. False: there are too few.
   bool AskEnough(OpContext& context);
   // Asks one more than the read needs, if that may be.

@@ -162,6 +162,23 @@ TEST(StandIn, CoordinatesWhenNoOwnerCanBeReached) {
   EXPECT_EQ(bench.Reply(ticket)->siblings[0].value, "v");
 }
 
+TEST(StandIn, CompletesAReadOnceTheRemainingReplicasHaveAnswered) {
+  Bench bench(5);
+  bench.GrantLeases();
+  const auto [key, walk] = FindKey(bench.layout(), 0);
+  bench.PeerDown(walk[2]);
+  wire::ClientRequest get = GetOf(key);
+  get.quorum.r = 3;
+  const uint64_t ticket = bench.Submit(get);
+  for (const NodeId asked : {walk[1], walk[3]}) {
+    ASSERT_EQ(bench.Reply(ticket), nullptr);
+    const uint64_t op = bench.Sent<wire::ReadRequest>(asked).at(0).op;
+    bench.Receive(asked, wire::ReadReply{.op = op, .same = true});
+  }
+  ASSERT_NE(bench.Reply(ticket), nullptr);
+  EXPECT_FALSE(bench.Reply(ticket)->error);
+}
+
 TEST(StandIn, DoesNotSayThatWhatItNeverSawIsNotThere) {
   Bench bench(5);
   bench.GrantLeases();
