@@ -24,9 +24,9 @@ class ExpiryJudge final : public RedisJudge {
     const auto [key, is_hash] = written_.front();
     written_.pop_front();
     if (!random_.Chance(1, 4)) Replace(key, is_hash);
-    const std::string seconds = random_.Chance(1, 2) ? "3000" : "4000";
-    context_.Ask({is_hash ? RedisCommand{"HEXPIRE", key, seconds, "FIELDS", "1", "field"}
-                          : RedisCommand{"EXPIRE", key, seconds}},
+    const std::string ttl = random_.Chance(1, 2) ? "3000" : "4000";
+    context_.Ask({is_hash ? RedisCommand{"HEXPIRE", key, ttl, "FIELDS", "1", "field"}
+                          : RedisCommand{"EXPIRE", key, ttl}},
                  [](const RedisClients::Replies& /*replies*/) {});
   }
 

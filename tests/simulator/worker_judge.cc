@@ -40,13 +40,13 @@ class WorkerJudge final : public RedisJudge {
     const std::chrono::seconds timeout(random_.Chance(1, 2) ? random_.Between(1, 3) : 20);
     Worker* const worker = &workers_.emplace_back(
         Worker{fmt::format("inbox{}", workers_.size()), context_.now() + timeout});
-    const std::string seconds = std::to_string(timeout.count());
+    const std::string limit = std::to_string(timeout.count());
     const NodeIndex node = context_.DrawNode();
     context_.clients().Ask(
         node, context_.plan().redis->database,
         {random_.Chance(1, 2)
-             ? RedisCommand{"BLPOP", worker->key, seconds}
-             : RedisCommand{"BLMOVE", worker->key, worker->key + ":busy", "LEFT", "LEFT", seconds}},
+             ? RedisCommand{"BLPOP", worker->key, limit}
+             : RedisCommand{"BLMOVE", worker->key, worker->key + ":busy", "LEFT", "LEFT", limit}},
         [this, worker, node, asked_at = context_.now()](const RedisClients::Replies& /*replies*/) {
           const bool was_frozen = context_.node(node).paused_until() > asked_at;
           if (was_frozen || context_.now() <= worker->due_at + kLateMax) return;
