@@ -60,6 +60,12 @@ bool IsLaterString(const Record& there, const Record& backup) {
          !there.context().Covers(saved->dot) && !backup.context().Covers(present->dot);
 }
 
+// What the record shows, as siblings that do not refer to each other's dots and so can be renamed.
+std::vector<Sibling> StandaloneSiblings(const Record& record, bool last_writer_wins, WallTime now) {
+  return types::HasParts(record) ? SettledSiblings(record, now)
+                                 : types::WithNotesApplied(record, last_writer_wins).siblings();
+}
+
 // What the cluster holds of a key that is not large, as far as the reply shows it.
 Result<Record> RecordInReply(const wire::ClientReply& reply, lattice::CausalContext context) {
   if (!reply.result.empty()) return storage::DecodeRecord(reply.result);
@@ -220,12 +226,8 @@ void Restore::Compare(const WorkPointer& work, const Record& there) {
     outcome = options_.over_deletes ? &RestoreCounts::back : &RestoreCounts::deleted;
     if (options_.over_deletes) {
       // As writes that have seen the delete.
-      const bool has_parts = types::HasParts(work->record);
       work->record =
-          ReturnedRecord(joined.context(),
-                         has_parts ? SettledSiblings(work->record, now)
-                                   : types::WithNotesApplied(work->record, one_wins).siblings(),
-                         now);
+          ReturnedRecord(joined.context(), StandaloneSiblings(work->record, one_wins, now), now);
     }
   }
   there.Includes(work->record) ? Skip(work, outcome) : Write(work, outcome);
@@ -279,6 +281,14 @@ void Restore::ComparePresent(const WorkPointer& work, const lattice::CausalConte
 
 void Restore::Undelete(const WorkPointer& work, const lattice::CausalContext& there) {
   work->undelete = std::max(UndeletesIn(there), UndeletesIn(work->record.context())) + 1;
+  const WallTime now = Now();
+  if (TypeShown(work->record, now) == Type::kString) {
+    // It has replaced a large collection.
+    lattice::CausalContext seen = work->record.context();
+    seen.Join(there);
+    const bool one_wins = options_.buckets_now.LastWriterWins(work->bucket);
+    work->record = ReturnedRecord(seen, StandaloneSiblings(work->record, one_wins, now), now);
+  }
   work->record = UndeletedRecord(work->record, work->undelete);
   work->record.Delete(there);
   Ask(*work, wire::GetAction{.record = true}, [this, work](const wire::ClientReply& reply) {
