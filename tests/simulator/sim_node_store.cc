@@ -70,8 +70,8 @@ bool SimNode::WatchedTurns::Run(storage::StoreVerb* verb, storage::Fetch* fetch,
     if (saw_all) blind_deletes_.insert(verb->id);
   }
   const auto* const join = std::get_if<storage::JoinVerb>(&verb->action);
-  if (join != nullptr && blind_deletes_.erase(verb->id) > 0) {
-    // The second round of a delete (node/requests/overwrite.h).
+  if (join != nullptr && blind_deletes_.contains(verb->id)) {
+    // The second round of a delete (node/requests/overwrite.h), which may follow a hint of the first.
     node_->setting_.listener->Applied(node_->setting_.index,
                                       AppliedWrite{.key = verb->key,
                                                    .stands_in = verb->hint_owner.has_value(),
