@@ -95,7 +95,16 @@ class Page:
         return said["result"].get("value")
 
     def wait(self, script, what=None, seconds=END_SECONDS):
-        return wait_until(lambda: self.run("!!(%s)" % script), what or script, seconds)
+        def is_true():
+            try:
+                return self.run("!!(%s)" % script)
+            except AssertionError as error:
+                # The page was replaced during the call, which may be what the caller waits for.
+                if "target navigated" not in str(error):
+                    raise
+                return False
+
+        return wait_until(is_true, what or script, seconds)
 
     def text(self, selector):
         return self.run("document.querySelector(%s)?.innerText ?? ''" % json.dumps(selector))

@@ -87,7 +87,7 @@ class LostWritesTest(unittest.TestCase):
             harness.wait_until(lambda: b"blocked_clients:2" in producer.ask("INFO", "clients"), "both clients to block")
             leader.signal(signal.SIGSTOP)
             try:
-                self.assertIsNone(impatient.receive())
+                self.assertEqual(impatient.receive(), [])
                 harness.wait_until(lambda: b"unreachable" in other.ctl("members").stdout, "the leader to be missed")
                 producer.ask("RPUSH", "jobs", "job")
                 self.assertEqual(patient.receive(), [b"jobs", b"job"])

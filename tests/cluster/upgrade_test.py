@@ -14,6 +14,14 @@ from harness import NOT_FOUND, OK, Cluster
 GOLDEN = os.path.join(os.environ["EDDY_ROOT"], "tests", "storage", "golden")
 
 
+def stream_of(internal_records):
+    """The stream of make_cluster.py as eddyctl shows it today. Version 0.2 showed one record for each entry, pending entry, group and consumer."""
+    entries = [{"id": "%d-0" % number, "fields": [["n", str(number)]]} for number in range(1, 151)]
+    group = {"name": "group", "last_delivered_id": "150-0", "consumers": 1, "pending": 150}
+    has_group = len(internal_records) > 2 * len(entries)
+    return {"last_id": "150-0", "entries": entries, "groups": [group] if has_group else []}
+
+
 class UpgradeTest(unittest.TestCase):
     def read(self, node, record, r=None):
         """The values of a key, as that node shows them."""
@@ -34,6 +42,9 @@ class UpgradeTest(unittest.TestCase):
         return None if record["bucket"] in ("exact", "redis:5") else 1
 
     def check(self, version, records):
+        for record in records:
+            if record["key"] == "stream" and isinstance(record["values"][0], list):
+                record["values"] = [stream_of(record["values"][0])]
         with Cluster(3, start=False) as cluster:
             running = cluster.nodes[:2]
             for node in running:

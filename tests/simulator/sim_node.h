@@ -214,6 +214,10 @@ class SimNode {
     WatchedTurns(SimNode* node, std::unique_ptr<storage::Store> store)
         : Turns(&node->engine_, std::move(store), node->TurnLimits()), node_(node) {}
 
+    // Tells the checker of a delete's second round (node/requests/overwrite.h). The other replicas
+    // get that round even if this store is too busy to run it.
+    void ReportSecondRound(const storage::StoreVerb& verb);
+
    private:
     bool Run(storage::StoreVerb* verb, storage::Fetch* fetch,
              std::vector<storage::StoreResult>* results) override;

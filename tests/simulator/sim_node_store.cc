@@ -40,6 +40,7 @@ void SimNode::StoreTurn() {
     if (disk_.miss_per_1000 == 0 || !random_.Chance(disk_.miss_per_1000, 1'000)) continue;
     for (const storage::RowName& row : storage::RowsOf(verb)) engine_.Evict(row.space, row.key);
   }
+  for (const storage::StoreVerb& verb : verbs) turns_->ReportSecondRound(verb);
   turns_->Execute(&verbs, &results_);
   turns_->ExecuteBackground(&results_);
   if (turns_->has_background()) ScheduleTurn();
@@ -51,6 +52,17 @@ void SimNode::EndTurn() {
   for (storage::DiskRead& read : turns_->TakeReads()) BeginRead(std::move(read));
   ScheduleCommit();
   CompleteResults();
+}
+
+void SimNode::WatchedTurns::ReportSecondRound(const storage::StoreVerb& verb) {
+  const auto* const join = std::get_if<storage::JoinVerb>(&verb.action);
+  // A hint of the first round has the same id, so the id is not forgotten.
+  if (join == nullptr || !blind_deletes_.contains(verb.id)) return;
+  node_->setting_.listener->Applied(node_->setting_.index,
+                                    AppliedWrite{.key = verb.key,
+                                                 .stands_in = verb.hint_owner.has_value(),
+                                                 .saw_all = true,
+                                                 .record = join->record});
 }
 
 bool SimNode::WatchedTurns::Run(storage::StoreVerb* verb, storage::Fetch* fetch,
@@ -70,14 +82,6 @@ bool SimNode::WatchedTurns::Run(storage::StoreVerb* verb, storage::Fetch* fetch,
     if (saw_all) blind_deletes_.insert(verb->id);
   }
   const auto* const join = std::get_if<storage::JoinVerb>(&verb->action);
-  if (join != nullptr && blind_deletes_.contains(verb->id)) {
-    // The second round of a delete (node/requests/overwrite.h), which may follow a hint of the first.
-    node_->setting_.listener->Applied(node_->setting_.index,
-                                      AppliedWrite{.key = verb->key,
-                                                   .stands_in = verb->hint_owner.has_value(),
-                                                   .saw_all = true,
-                                                   .record = join->record});
-  }
   const storage::JoinVerb::Raise raise = join != nullptr ? join->raise : storage::JoinVerb::Raise();
   const bool reads = std::holds_alternative<storage::ReadVerb>(verb->action);
   const bool stands_in = verb->hint_owner.has_value();
