@@ -23,7 +23,7 @@ void Node::Core::Follow(Now now, cluster::View view) {
   Believe(now.monotonic, view);
   view_ = std::move(view);
   background.FollowUpgrade(view_.all_upgraded);
-  background.reaper().DoubtClock(view_.doubts_clock);
+  background.reaper().DoubtClock(view_.doubts_time);
   commands_.blocking().NoteNewLeaders();
   journal.Enable(view_.all_upgraded);
   if (view_.layouts) FollowLayouts(context);

@@ -37,8 +37,8 @@ namespace eddy::storage {
 // The encoded form of the empty record is the empty string, so "absent" needs no case of its own.
 std::string EncodeRecord(const lattice::Record& record);
 [[nodiscard]] Result<lattice::Record> DecodeRecord(std::string_view encoded);
-// The same without the values, which are empty but for running totals and notes: what a write must know of a
-// record that it replaces, however large that is.
+// The same without the values, which are empty but for running totals and notes: what a write must
+// know of a record that it replaces, however large that is.
 [[nodiscard]] Result<lattice::Record> DecodeOutline(std::string_view encoded);
 
 // Borrows the siblings that have fields, and reads the others. Refuses what DecodeRecord refuses.

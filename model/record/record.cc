@@ -10,8 +10,8 @@ namespace eddy::lattice {
 
 namespace {
 
-// Of two siblings of one dot. They differ if an overwrite has raised the timestamp or the expiry was
-// changed. The other fields break ties after corruption, so that all replicas still agree.
+// Of two siblings of one dot. They differ if an overwrite has raised the timestamp or the expiry
+// was changed. The other fields break ties after corruption, so that all replicas still agree.
 bool Yields(const Sibling& mine, const Sibling& theirs) {
   const auto rank = [](const Sibling& sibling) {
     return std::tie(sibling.timestamp, sibling.expires_at, sibling.value, sibling.field,

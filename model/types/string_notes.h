@@ -7,10 +7,10 @@
 // another. Three kinds of notes record this:
 //
 //   note       where                                           contents
-//   origin     field 'o', with the dot after the value's       timestamp(u64) actor counter(varint),
-//                                                              or nothing
+//   origin     field 'o', with the dot after the value's       timestamp(u64) actor
+//                                                              counter(varint), or nothing
 //   expiry     field 't'; its expiry replaces the value's      StateOf(the value's dot)(u64), or
-//                                                              nothing for a counter without a value
+//                                                              nothing if there is no value
 //   increment  the tail of a running total                     0x00, then StateOf(the origin's
 //              (model/types/number.h)                          dot)(u64) or nothing
 //

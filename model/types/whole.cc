@@ -96,8 +96,8 @@ void RunLoad(const Call& call) {
 void RunState(const Call& call) { call.reply.Bulk(std::to_string(call.key.state())); }
 void RunFingerprint(const Call& call) { call.reply.Bulk(std::to_string(call.key.fingerprint())); }
 
-// Unlike the fingerprint, it also changes with the expiry of a hash field, and with a write that was
-// undone. The prefix keeps it from being taken for a fingerprint.
+// Unlike the fingerprint, it also changes with the expiry of a hash field, and with a write that
+// was undone. The prefix keeps it from being taken for a fingerprint.
 void RunRevision(const Call& call) {
   const lattice::Record& record = call.key.record();
   const Type type = call.key.type();

@@ -220,7 +220,7 @@ View Cluster::View() const {
   view.all_read_outcomes = membership_.AllReadOutcomes();
   view.all_upgraded = membership_.AllUpgraded();
   view.common_format = format_.value();
-  view.doubts_clock = clock().is_doubtful();
+  view.doubts_time = clock().is_doubtful();
   if (swim() == nullptr) return view;
   for (const gossip::MemberState& known : swim()->Members()) {
     if (known.liveness != gossip::Liveness::kAlive && known.id != id()) {

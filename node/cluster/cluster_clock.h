@@ -1,10 +1,10 @@
-// The time of day that a node goes by. That is its own wall clock, unless the clocks of most machines
-// disagree with it. Then it is theirs, so that one wrong clock neither expires live keys nor gives new
-// keys a wrong expiry (docs/internals/decisions/cluster-clock.md).
+// The time of day that a node goes by. That is its own wall clock, unless the clocks of most
+// machines disagree with it. Then it is theirs, so that one wrong clock neither expires live keys
+// nor gives new keys a wrong expiry (docs/internals/decisions/cluster-clock.md).
 //
-// Clocks are kept as offsets from this node's monotonic clock. A reading therefore stays valid while
-// its peer is away, and a jump of the own wall clock has no effect until it has been compared. Pure;
-// every `Now` here is of the node's own clocks.
+// Clocks are kept as offsets from this node's monotonic clock. A reading therefore stays valid
+// while its peer is away, and a jump of the own wall clock has no effect until it has been
+// compared. Pure; every `Now` here is of the node's own clocks.
 #pragma once
 
 #include <chrono>

@@ -34,7 +34,7 @@ struct View {
   // The newest disk format that every member reads; 0: not known.
   uint32_t common_format = 0;
   // This node's wall clock may be wrong, so it removes nothing (node/cluster/cluster_clock.h).
-  bool doubts_clock = false;
+  bool doubts_time = false;
   // What this node waits for while it is none, for people.
   std::string awaits;
   // The others of whom gossip says anything but that they are alive.

@@ -1,7 +1,7 @@
 // Chooses the node that coordinates a write. A command that depends on the key's value goes to the
 // key leader (node/leadership.h), and so does every write to a colocated database. Any other put
-// stays here if this node is a healthy replica, and goes to a quick replica otherwise. A write waits
-// here during a handover, and when sending it would reorder its connection's writes
+// stays here if this node is a healthy replica, and goes to a quick replica otherwise. A write
+// waits here during a handover, and when sending it would reorder its connection's writes
 // (node/requests/write_lanes.h). Part of the node, on its thread.
 #pragma once
 

@@ -1,6 +1,6 @@
-// A client writes a string, a counter or a hash. Some time later, one client deletes or replaces the
-// key while another changes its expiry, perhaps on the other side of a partition. The old value must
-// not return. A key that nobody deletes must outlive the run, whatever one clock says.
+// A client writes a string, a counter or a hash. Some time later, one client deletes or replaces
+// the key while another changes its expiry, perhaps on the other side of a partition. The old value
+// must not return. A key that nobody deletes must outlive the run, whatever one clock says.
 #include <cstdint>
 #include <deque>
 #include <map>

@@ -1,6 +1,7 @@
 // A few clients send random commands on one new key at the same time, through any node: plain SET
-// and DEL, commands that read and then write, changes of the expiry, scripts and WATCH. Some order of
-// all these commands must respect real time and explain every reply, as on a single Redis server.
+// and DEL, commands that read and then write, changes of the expiry, scripts and WATCH. Some order
+// of all these commands must respect real time and explain every reply, as on a single Redis
+// server.
 #include <algorithm>
 #include <chrono>
 #include <cstdint>

@@ -237,7 +237,8 @@ class SimNode {
             .background_rows = 4};
   }
 
-  // Now by the machine's own clocks, and by the time that the process has agreed on with the others.
+  // Now by the machine's own clocks, and by the time that the process has agreed on with the
+  // others.
   Now MachineNow() const;
   Now ProcessNow() const;
   Duration Draw(const Span& span);

@@ -1,6 +1,6 @@
 // Clients acquire and release locks with EDDY.LOCK. Each fencing token is greater than all that
-// clients had received for the lock before. One lock is busy, and the others are used so rarely that
-// their tombstones are removed in between.
+// clients had received for the lock before. One lock is busy, and the others are used so rarely
+// that their tombstones are removed in between.
 #include <algorithm>
 #include <array>
 #include <cstdint>

@@ -1,5 +1,6 @@
-// Each worker blocks on a list of its own while other nodes freeze, and half of them get a job later.
-// Unless its own node freezes, a worker is answered soon after its timeout or after the push.
+// Each worker blocks on a list of its own while other nodes freeze, and half of them get a job
+// later. Unless its own node freezes, a worker is answered soon after its timeout or after the
+// push.
 #include <algorithm>
 #include <chrono>
 #include <deque>
