@@ -273,6 +273,6 @@ inline constexpr std::array kBugsOfScenarios = {
     PlantedBug::kScriptUnvoted,     PlantedBug::kHolderHidden,    PlantedBug::kReservedForEver,
     PlantedBug::kResignationUntold, PlantedBug::kAddSkipsPresent, PlantedBug::kReceiptsDropped,
     PlantedBug::kRevocationUntold,  PlantedBug::kResendUnnamed,   PlantedBug::kFallbackAtOnce,
-    PlantedBug::kGroupUnrecorded,   PlantedBug::kRoundFloorLost};
+    PlantedBug::kGroupUnrecorded,   PlantedBug::kRoundFloorLost,  PlantedBug::kLeaveAwaited};
 
 }  // namespace eddy::sim

@@ -215,7 +215,7 @@ class SimNode {
         : Turns(&node->engine_, std::move(store), node->TurnLimits()), node_(node) {}
 
     // Tells the checker of a delete's second round (node/requests/overwrite.h). The other replicas
-    // get that round even if this store is too busy to run it.
+    // get that round even if this store is slow, or too busy to run it.
     void ReportSecondRound(const storage::StoreVerb& verb);
 
    private:

@@ -22,6 +22,7 @@ void SimNode::TellReaped(const storage::StoreVerb& verb) {
 
 void SimNode::TakeVerb(storage::StoreVerb verb) {
   verb.continues_batch &= setting_.bug != PlantedBug::kBatchSplit;
+  turns_->ReportSecondRound(verb);
   verbs_.push_back(std::move(verb));
   ScheduleTurn();
 }
@@ -40,7 +41,6 @@ void SimNode::StoreTurn() {
     if (disk_.miss_per_1000 == 0 || !random_.Chance(disk_.miss_per_1000, 1'000)) continue;
     for (const storage::RowName& row : storage::RowsOf(verb)) engine_.Evict(row.space, row.key);
   }
-  for (const storage::StoreVerb& verb : verbs) turns_->ReportSecondRound(verb);
   turns_->Execute(&verbs, &results_);
   turns_->ExecuteBackground(&results_);
   if (turns_->has_background()) ScheduleTurn();
