@@ -57,7 +57,7 @@ class CompanyCertificatesTest(unittest.TestCase):
         self.issue(node, "IP:" + node.address, usage="serverAuth")
         assert_refused("serverAuth and clientAuth")
         os.remove(node.directory + ".key")
-        assert_refused("cannot read a private key")
+        assert_refused("n1.key: No such file or directory")
 
 
 if __name__ == "__main__":
