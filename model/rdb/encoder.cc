@@ -13,25 +13,8 @@ namespace eddy::rdb {
 
 namespace {
 
-// The first byte of a value, or of another part of a file.
-enum class Tag : uint8_t {
-  kString = 0,
-  kList = 1,
-  kSet = 2,
-  kHash = 4,
-  kSortedSet = 5,
-  kStream = 19,
-  kExpiringHash = 24,
-  kLibrary = 0xf5,
-  kExpiry = 0xfc,
-  kDatabase = 0xfe,
-  kEnd = 0xff,
-};
-
 constexpr uint64_t kVersionOfRedis70 = 10;
 constexpr uint64_t kVersionOfRedis74 = 12;
-
-void PutTag(std::string* out, Tag tag) { out->push_back(static_cast<char>(tag)); }
 
 uint64_t UnixMs(WallTime time) { return static_cast<uint64_t>(time.time_since_epoch().count()); }
 

@@ -10,6 +10,23 @@
 
 namespace eddy::rdb {
 
+// The first byte of a value, or of another part of a file.
+enum class Tag : uint8_t {
+  kString = 0,
+  kList = 1,
+  kSet = 2,
+  kHash = 4,
+  kSortedSet = 5,
+  kStream = 19,
+  kExpiringHash = 24,
+  kLibrary = 0xf5,
+  kExpiry = 0xfc,
+  kDatabase = 0xfe,
+  kEnd = 0xff,
+};
+
+inline void PutTag(std::string* out, Tag tag) { out->push_back(static_cast<char>(tag)); }
+
 inline void PutLittleEndian(std::string* out, uint64_t value, size_t bytes) {
   for (size_t i = 0; i < bytes; ++i) out->push_back(static_cast<char>(value >> (8 * i)));
 }

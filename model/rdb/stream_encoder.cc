@@ -148,12 +148,7 @@ void PutStreamGroup(std::string* out, std::string_view name, const types::Stream
 
 void PutStream(std::string* out, const types::Collection& elements) {
   const lattice::Record empty;
-  const types::EditTerms terms{.author = {.actor = {.high = 0, .low = 1}, .history = {}},
-                               .first_counter = 1,
-                               .dots = UINT32_MAX,
-                               .timestamp = {},
-                               .now = WallTime::min()};
-  types::Elements key(empty, terms);
+  types::Elements key(empty, types::kScratchTerms);
   for (const auto& element : elements.elements) {
     key.Set(types::Type::kStream, element.name, element.value);
   }

@@ -43,15 +43,6 @@ class StreamReader {
   }
 
  private:
-  static types::EditTerms Terms() {
-    types::EditTerms terms;
-    terms.author.actor = {.high = 0, .low = 1};
-    terms.first_counter = 1;
-    terms.dots = UINT32_MAX;
-    terms.now = WallTime::min();
-    return terms;
-  }
-
   int64_t Milliseconds() { return static_cast<int64_t>(input_.LittleEndian(8)); }
   StreamId RawId() {
     const uint64_t ms = input_.BigEndian(8);
@@ -217,7 +208,7 @@ class StreamReader {
   const uint8_t type_;
   Input& input_;
   const lattice::Record record_{};
-  const types::EditTerms terms_ = Terms();
+  const types::EditTerms terms_ = types::kScratchTerms;
   types::Elements key_;
   Stream stream_;
   Gathered gathered_{types::Type::kStream};

@@ -65,6 +65,14 @@ struct EditTerms {
   bool has_read = false;
 };
 
+// For building a value in memory with the code of commands. Nothing expires, and the dots mean
+// nothing, so the result must not be stored as it is.
+inline constexpr EditTerms kScratchTerms{.author = {.actor = {.high = 0, .low = 1}, .history = {}},
+                                         .first_counter = 1,
+                                         .dots = UINT32_MAX,
+                                         .timestamp = {},
+                                         .now = WallTime::min()};
+
 class Elements {
  public:
   struct Element {

@@ -56,12 +56,7 @@ Json StreamEntryJson(const types::Stream::Entry& entry) {
 Json StreamJson(const types::Collection& collection) {
   // types::Stream reads the elements of a key, so they are put into an empty one.
   const lattice::Record empty;
-  const types::EditTerms terms{.author = {.actor = {.high = 0, .low = 1}, .history = {}},
-                               .first_counter = 1,
-                               .dots = UINT32_MAX,
-                               .timestamp = {},
-                               .now = WallTime::min()};
-  types::Elements key(empty, terms);
+  types::Elements key(empty, types::kScratchTerms);
   for (const Element& each : collection.elements)
     key.Set(types::Type::kStream, each.name, each.value);
   const types::Stream stream(&key);

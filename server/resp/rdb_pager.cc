@@ -22,16 +22,6 @@ namespace {
 constexpr size_t kRdbPageBytes = size_t{1} << 20;
 constexpr size_t kRdbPageElementsMax = 2000;
 
-// As in model/rdb/encoder.cc.
-constexpr char kRdbList = 1;
-constexpr char kRdbSet = 2;
-constexpr char kRdbHash = 4;
-constexpr char kRdbSortedSet = 5;
-constexpr char kRdbStream = 19;
-constexpr char kRdbExpiringHash = 24;
-constexpr char kRdbExpiry = '\xfc';
-constexpr char kRdbDatabase = '\xfe';
-
 void PutRdbId(std::string* out, types::StreamId id) {
   rdb::PutLength(out, id.ms);
   rdb::PutLength(out, id.sequence);
@@ -182,18 +172,18 @@ void RdbPager::BeginWriting() {
   looked_ = std::exchange(passed_, {});
   cursor_.clear();
   page_elements_ = 1;
-  out_.push_back(kRdbDatabase);
+  rdb::PutTag(&out_, rdb::Tag::kDatabase);
   rdb::PutLength(&out_, database_index_);
   if (expires_ms_ >= 0) {
-    out_.push_back(kRdbExpiry);
+    rdb::PutTag(&out_, rdb::Tag::kExpiry);
     rdb::PutLittleEndian(&out_, static_cast<uint64_t>(expires_ms_), 8);
   }
   const bool fields_expire = first_field_expiry_ms_ != INT64_MAX;
-  if (type_ == kHash) out_.push_back(fields_expire ? kRdbExpiringHash : kRdbHash);
-  if (type_ == kList) out_.push_back(kRdbList);
-  if (type_ == kSet) out_.push_back(kRdbSet);
-  if (type_ == kSortedSet) out_.push_back(kRdbSortedSet);
-  if (type_ == kStream) out_.push_back(kRdbStream);
+  if (type_ == kHash) rdb::PutTag(&out_, fields_expire ? rdb::Tag::kExpiringHash : rdb::Tag::kHash);
+  if (type_ == kList) rdb::PutTag(&out_, rdb::Tag::kList);
+  if (type_ == kSet) rdb::PutTag(&out_, rdb::Tag::kSet);
+  if (type_ == kSortedSet) rdb::PutTag(&out_, rdb::Tag::kSortedSet);
+  if (type_ == kStream) rdb::PutTag(&out_, rdb::Tag::kStream);
   rdb::PutText(&out_, key_);
   if (fields_expire) rdb::PutLittleEndian(&out_, static_cast<uint64_t>(first_field_expiry_ms_), 8);
   rdb::PutLength(&out_, type_ == kStream ? looked_.stream_nodes : length_);
@@ -267,12 +257,7 @@ void RdbPager::TakeFieldExpiries(const Value& reply) {
 void RdbPager::TakeStreamPage(const Value& reply) {
   if (reply.items.empty()) return EndPage(true);
   const lattice::Record empty;
-  const types::EditTerms terms{.author = {.actor = {.high = 0, .low = 1}, .history = {}},
-                               .first_counter = 1,
-                               .dots = UINT32_MAX,
-                               .timestamp = {},
-                               .now = WallTime::min()};
-  types::Elements elements(empty, terms);
+  types::Elements elements(empty, types::kScratchTerms);
   types::Stream stream(&elements);
   Random random(1);
   for (const Value& entry : reply.items) {

@@ -171,12 +171,7 @@ class CollectionPager {
   void ReadStream() {
     const PageValue info = Ask({"XINFO|STREAM", key_, "FULL", "COUNT", "1"});
     const lattice::Record empty;
-    const types::EditTerms terms{.author = {.actor = {.high = 0, .low = 1}, .history = {}},
-                                 .first_counter = 1,
-                                 .dots = UINT32_MAX,
-                                 .timestamp = {},
-                                 .now = WallTime::min()};
-    types::Elements elements(empty, terms);
+    types::Elements elements(empty, types::kScratchTerms);
     types::Stream stream(&elements);
     const PageValue& last = info.Field("last-generated-id");
     for (std::string from = "-"; status_ && stream.last() < last.Id();) {
