@@ -331,7 +331,7 @@ void Shard::Submit(wire::ClientRequest&& request, Front::Done done, Door door) {
     log_.Log(clock(), "too late", LogLevel::kWarning,
              "this process stalled, and refused the requests whose deadline had passed: check "
              "whether it was paused or its machine is swapping");
-    // Or its value would stay with the door, where nobody counts it.
+    // Frees the value, which would otherwise stay in the connection, where no budget counts it.
     const wire::ClientRequest late = std::move(request);
     return Refuse(
         late, std::move(done), door, host_.now().monotonic - waited,

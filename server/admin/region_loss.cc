@@ -97,7 +97,7 @@ bool RegionLoss::Record(Now now, const Config& config, const node::BucketTable& 
       order.changes.push_back({.name = name, .value = std::move(text)});
     }
   }
-  // Every member orders the same, and tries again until one order is decided.
+  // Every member proposes the same change, and retries until one proposal is decided.
   std::ignore = cluster->Order(now, std::move(order));
   return false;
 }

@@ -16,8 +16,8 @@ bool NumericAddress(const std::string& host, uint16_t port, sockaddr_storage* ad
 // Those that getaddrinfo has found, in its order; none where it has found none.
 std::vector<sockaddr_storage> AddressesOf(const addrinfo* found);
 
-// Of a host to open a door at, a name of this machine included. Blocks for its lookup. For "::"
-// the second address is 0.0.0.0, for a kernel without IPv6.
+// The addresses to listen on for `host`, which may be a name of this machine. Blocks during the
+// lookup. For "::" the second address is 0.0.0.0, for a kernel without IPv6.
 std::vector<sockaddr_storage> AddressesToListenAt(const std::string& host, uint16_t port);
 
 // An IPv6 socket shows an IPv4 peer as ::ffff:a.b.c.d. This returns a.b.c.d for it, and any other

@@ -239,12 +239,12 @@ Result<LogFindings> LookAtLogs(const std::string& directory) {
         hole.may_be_padding ? std::string() : ReadBytes(log, hole.begin, hole.end);
     if (!bytes.has_value()) return std::unexpected(bytes.error());
     const size_t in_block = hole.begin % kLogBlockBytes;
-    if (auto mended = hole.may_be_padding
-                          ? std::nullopt
-                          : MendBatches(*std::move(bytes), in_block, hole.to_the_end)) {
+    if (auto repaired = hole.may_be_padding
+                            ? std::nullopt
+                            : MendBatches(*std::move(bytes), in_block, hole.to_the_end)) {
       findings.rotted = true;
-      findings.doubtful.merge(mended->doubtful);
-      findings.changes.push_back({log, hole.begin, std::move(mended->bytes)});
+      findings.doubtful.merge(repaired->doubtful);
+      findings.changes.push_back({log, hole.begin, std::move(repaired->bytes)});
       continue;
     }
     if (missing && !was_synced) {
