@@ -59,13 +59,13 @@ add_custom_command(
 set_source_files_properties(${page} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # so that others need not wait for it
 
 eddy_library(eddy_server
-  SOURCES admission.cc backup_keeper.cc auth/door_access.cc inspector.cc key_lister.cc monitor/key_samples.cc monitor/key_tracer.cc key_watch.cc monitor/latencies.cc monitor/log_sink.cc monitor/metrics.cc process.cc
+  SOURCES memory/admission.cc backup_keeper.cc auth/door_access.cc inspector.cc key_lister.cc monitor/key_samples.cc monitor/key_tracer.cc key_watch.cc monitor/latencies.cc monitor/log_sink.cc monitor/metrics.cc process.cc
           reader_pool.cc service_manager.cc shard.cc monitor/slow_operations.cc store_runner.cc sync_thread.cc watchdog.cc
           data_directory.cc event_loop.cc listeners.cc reload.cc shutdown.cc admin/admin_router.cc net/exposure.cc net/peer_network.cc net/tls_gates.cc
           net/busy_beacon.cc
           admin/bucket_rules.cc admin/region_loss.cc
           admin/admin_compact.cc monitor/space_reclaimer.cc
-          large_reads.cc quorum_view.cc
+          memory/large_reads.cc quorum_view.cc
           monitor/disk_monitor.cc monitor/monitor.cc monitor/node_events.cc monitor/node_metrics.cc monitor/readiness_log.cc
           admin/admin.cc admin/admin_changes.cc admin/region_checks.cc admin/admin_cluster.cc admin/admin_faults.cc admin/admin_hints.cc admin/admin_keys.cc
           admin/admin_looks.cc admin/admin_process.cc admin/admin_settings.cc admin/admin_slow.cc admin/admin_table.cc admin/admin_tasks.cc admin/cluster_answers.cc admin/member_rounds.cc admin/replica_moves.cc admin/settings_waits.cc
@@ -83,7 +83,7 @@ eddy_library(eddy_server
           auth/first_user.cc
           config/cores.cc core_processes.cc monitor/event_log.cc fatal_signals.cc
           admin/admin_buckets.cc admin/admin_history.cc monitor/request_history.cc
-          forwarded_writes.cc memory_governor.cc write_cost.cc
+          memory/forwarded_writes.cc memory/memory_governor.cc memory/write_cost.cc
   LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_changes eddy_tls
         PkgConfig::UV eddy_http_parser Threads::Threads fmt::fmt)
 target_link_libraries(eddy_server PUBLIC eddy_version)

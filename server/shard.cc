@@ -311,7 +311,7 @@ bool Shard::NeedsSpace(const wire::ClientRequest& request) const {
 }
 
 // --- The way of a client's request: not at all where it has come too late, begun when there is
-// memory for it (server/admission.h), at the node by its ticket, and its answer.
+// memory for it (server/memory/admission.h), at the node by its ticket, and its answer.
 
 void Shard::AnswerRefused() {
   for (Refused& refused : std::exchange(refused_, {})) {

@@ -1,5 +1,5 @@
 // Which keys have large records, and about how large, so that a request can be charged for a record
-// before the store has loaded it (server/write_cost.h).
+// before the store has loaded it (server/memory/write_cost.h).
 //
 // The table has a fixed size. Where more large records fall into one of its sets than fit, the set
 // keeps the largest, and every other key of that set counts as large as the smallest of those.

@@ -3,7 +3,7 @@
 //   process   the program, its threads' stacks, idle connections, what nobody counts
 //   changes   an eighth of that, for buckets that somebody follows (storage/change_log.h)
 //   trees     hash trees: as many as the cluster has partitions, for each number of replicas
-//   requests  of clients: server/request_memory.h
+//   requests  of clients: server/memory/request_memory.h
 //   peers     messages that other nodes have not taken yet, and writes that wait for the engine
 //   records   the cache of records (storage/record_cache.h)
 //   engine    memtables, blocks, indexes, filters: the rest, and half of what can be shared out

@@ -1,6 +1,6 @@
 // The memory that a node holds for clients that are behind: output that their sockets have not
 // taken, and input that cannot run yet. It is separate from the memory of requests
-// (server/request_memory.h), so a slow client never makes the requests of others wait. Over the
+// (server/memory/request_memory.h), so a slow client never makes the requests of others wait. Over the
 // limit, the node closes the largest consumers, as Redis does with maxmemory-clients.
 //
 // No clock and no I/O. Loop thread only.
@@ -11,7 +11,7 @@
 #include <span>
 #include <vector>
 
-#include "server/request_memory.h"
+#include "server/memory/request_memory.h"
 
 namespace eddy::server {
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "server/request_memory.h"
+#include "server/memory/request_memory.h"
 
 namespace eddy::server {
 

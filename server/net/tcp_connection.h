@@ -26,6 +26,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "server/memory/request_memory.h"
 #include "server/net/buffer_pool.h"
 #include "server/net/client_memory.h"
 #include "server/net/input_age.h"
@@ -33,7 +34,6 @@
 #include "server/net/reply_window.h"
 #include "server/net/session.h"
 #include "server/net/tls_gate.h"
-#include "server/request_memory.h"
 #include "wire/tls/session.h"
 
 namespace eddy::server {

@@ -1,5 +1,5 @@
 // What begins, what waits and what is refused, by what requests hold.
-#include "server/admission.h"
+#include "server/memory/admission.h"
 
 #include <string>
 #include <vector>
@@ -9,7 +9,7 @@
 #include "base/words.h"
 #include "node/program.h"
 #include "ring/token.h"
-#include "server/forwarded_writes.h"
+#include "server/memory/forwarded_writes.h"
 #include "storage/key.h"
 
 namespace eddy::server {

@@ -11,8 +11,8 @@
 #include <gtest/gtest.h>
 
 #include "server/config/machine_memory.h"
+#include "server/memory/request_memory.h"
 #include "server/net/buffer_pool.h"
-#include "server/request_memory.h"
 #include "storage/rocks/rocks_engine.h"
 #include "tests/storage/temp_dir.h"
 

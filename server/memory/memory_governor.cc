@@ -1,4 +1,4 @@
-#include "server/memory_governor.h"
+#include "server/memory/memory_governor.h"
 
 #include <algorithm>
 

@@ -1,5 +1,5 @@
-// Which requests the node may begin, by the memory that they hold (server/request_memory.h,
-// server/write_cost.h) and by how long writes take. The others wait here in order, reads and writes
+// Which requests the node may begin, by the memory that they hold (server/memory/request_memory.h,
+// server/memory/write_cost.h) and by how long writes take. The others wait here in order, reads and writes
 // apart, so that a disk that is behind does not delay reads.
 //
 //   Admit ─▶ begin it now: Began … Ended
@@ -30,9 +30,9 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "server/front.h"
+#include "server/memory/request_memory.h"
+#include "server/memory/write_cost.h"
 #include "server/monitor/slow_operations.h"
-#include "server/request_memory.h"
-#include "server/write_cost.h"
 #include "wire/client_message.h"
 #include "wire/peer_message.h"
 
@@ -96,7 +96,7 @@ class Admission {
   void Found(size_t bytes);
   // A write that began at `began` has succeeded.
   void Wrote(const Charge& charge, MonotonicTime began, MonotonicTime now);
-  // The most that a read which begins now may load. Beyond, see server/large_reads.h.
+  // The most that a read which begins now may load. Beyond, see server/memory/large_reads.h.
   uint32_t read_bytes_max() const;
 
   // Writes for which this is true wait, until it is called with null.

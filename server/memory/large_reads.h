@@ -1,4 +1,4 @@
-// Reads that need more memory than they were admitted with (server/admission.h). The size of a read
+// Reads that need more memory than they were admitted with (server/memory/admission.h). The size of a read
 // is unknown until the store has found the record, so the node stops such a read there and hands it
 // back with its size. It waits here, and runs again when the large reads before it have ended and
 // their replies are leaving. Small reads never wait for these.

@@ -1,4 +1,4 @@
-#include "server/large_reads.h"
+#include "server/memory/large_reads.h"
 
 #include <algorithm>
 #include <iterator>

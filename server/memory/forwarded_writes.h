@@ -14,7 +14,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "node/effects.h"
-#include "server/admission.h"
+#include "server/memory/admission.h"
 #include "storage/record_sizes.h"
 #include "wire/peer_message.h"
 

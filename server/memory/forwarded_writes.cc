@@ -1,4 +1,4 @@
-#include "server/forwarded_writes.h"
+#include "server/memory/forwarded_writes.h"
 
 #include <memory>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "server/write_cost.h"
+#include "server/memory/write_cost.h"
 
 #include <algorithm>
 #include <span>
