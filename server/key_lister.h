@@ -1,5 +1,5 @@
 // A page of the keys that a node holds. A scan reads from disk, so it is for a thread beside the
-// loop's (server/inspector.h).
+// loop's (server/store/inspector.h).
 #pragma once
 
 #include <cstddef>

@@ -34,9 +34,7 @@
 #include "server/config/command_line.h"
 #include "server/config/config.h"
 #include "server/config/memory_plan.h"
-#include "server/data_directory.h"
 #include "server/event_loop.h"
-#include "server/inspector.h"
 #include "server/listeners.h"
 #include "server/monitor/log_sink.h"
 #include "server/monitor/monitor.h"
@@ -48,6 +46,8 @@
 #include "server/process_context.h"
 #include "server/shard.h"
 #include "server/shutdown.h"
+#include "server/store/data_directory.h"
+#include "server/store/inspector.h"
 
 namespace eddy::server {
 

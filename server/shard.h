@@ -40,7 +40,7 @@
 #include "server/monitor/latencies.h"
 #include "server/monitor/log_sink.h"
 #include "server/monitor/slow_operations.h"
-#include "server/store_runner.h"
+#include "server/store/store_runner.h"
 #include "storage/change_log.h"
 #include "storage/engine.h"
 #include "storage/identity.h"

@@ -262,7 +262,7 @@ struct StoreVerb {
   // Set: the verb is about the hint that is kept for this owner, not about the record itself.
   std::optional<NodeId> hint_owner = {};
   // One of many that no client waits for: what it writes takes no room in the cache from what
-  // somebody has asked for, and it may itself wait a little (server/store_runner.h).
+  // somebody has asked for, and it may itself wait a little (server/store/store_runner.h).
   bool background = false;
   // The next verb belongs to the same batch. A batch consists of edits and joins of different keys,
   // and is stored whole, in one write, or not at all. Results: those of each verb, in order, or one

@@ -1,5 +1,5 @@
 // The admin calls buckets.page and buckets.stored: what this node stores for each bucket. They
-// scan the engine, so they run beside the loop (server/inspector.h).
+// scan the engine, so they run beside the loop (server/store/inspector.h).
 #pragma once
 
 #include <nlohmann/json.hpp>

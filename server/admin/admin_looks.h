@@ -1,4 +1,4 @@
-// The admin calls that read a node's rows (server/inspector.h runs them): what it holds of one key,
+// The admin calls that read a node's rows (server/store/inspector.h runs them): what it holds of one key,
 // and which keys have many siblings. Pure functions of the engine, on any thread.
 //
 //   key.show       bucket_base64, key_base64: the N of its bucket, the record that is held here,

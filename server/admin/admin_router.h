@@ -11,17 +11,17 @@
 #include "server/admin/member_rounds.h"
 #include "server/admin/settings_waits.h"
 #include "server/auth/authority.h"
-#include "server/backup_keeper.h"
 #include "server/changes/change_desk.h"
 #include "server/changes/change_hub.h"
-#include "server/data_directory.h"
 #include "server/front.h"
-#include "server/inspector.h"
 #include "server/monitor/monitor.h"
 #include "server/net/fault_table.h"
 #include "server/net/peer_transport.h"
 #include "server/process_context.h"
 #include "server/shard.h"
+#include "server/store/backup_keeper.h"
+#include "server/store/data_directory.h"
+#include "server/store/inspector.h"
 
 namespace eddy::server {
 

@@ -13,7 +13,7 @@
 #include "server/admin/admin_slow.h"
 #include "server/admin/bucket_rules.h"
 #include "server/admin/cluster_answers.h"
-#include "server/backup_keeper.h"
+#include "server/store/backup_keeper.h"
 
 namespace eddy::server {
 

@@ -5,9 +5,9 @@
 #include <string>
 
 #include "node/cluster/cluster.h"
-#include "server/inspector.h"
 #include "server/monitor/event_log.h"
 #include "server/process_context.h"
+#include "server/store/inspector.h"
 
 namespace eddy::server {
 

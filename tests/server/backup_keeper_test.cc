@@ -1,5 +1,5 @@
 // What a node holds for a backup, and what it lets go of.
-#include "server/backup_keeper.h"
+#include "server/store/backup_keeper.h"
 
 #include <filesystem>
 #include <fstream>

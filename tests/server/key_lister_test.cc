@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "ring/token.h"
-#include "server/locked_engine.h"
+#include "server/store/locked_engine.h"
 #include "storage/key.h"
 #include "storage/memory_engine.h"
 

@@ -1,6 +1,6 @@
 // The store on the loop with its threads: order per key while reads wait, pipelined syncs, and what
 // a failing disk does.
-#include "server/store_runner.h"
+#include "server/store/store_runner.h"
 
 #include <atomic>
 #include <condition_variable>
@@ -12,7 +12,7 @@
 #include <gtest/gtest.h>
 
 #include "base/hash.h"
-#include "server/locked_engine.h"
+#include "server/store/locked_engine.h"
 #include "storage/key.h"
 #include "storage/memory_engine.h"
 #include "storage/record_codec.h"

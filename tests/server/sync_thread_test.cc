@@ -1,6 +1,6 @@
 // Which writes share a sync: those of clients that were answered together, and what no client waits
 // for along with what one does.
-#include "server/sync_thread.h"
+#include "server/store/sync_thread.h"
 
 #include <condition_variable>
 #include <mutex>

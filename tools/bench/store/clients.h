@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/histogram.h"
-#include "server/store_runner.h"
+#include "server/store/store_runner.h"
 #include "storage/engine.h"
 #include "storage/tree_keeper.h"
 #include "tools/bench/store/rows.h"

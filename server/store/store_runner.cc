@@ -1,4 +1,4 @@
-#include "server/store_runner.h"
+#include "server/store/store_runner.h"
 
 #include <chrono>
 

@@ -1,4 +1,4 @@
-#include "server/sync_thread.h"
+#include "server/store/sync_thread.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "server/reader_pool.h"
+#include "server/store/reader_pool.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "server/inspector.h"
+#include "server/store/inspector.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "server/data_directory.h"
+#include "server/store/data_directory.h"
 
 #include <filesystem>
 #include <string>
@@ -8,7 +8,7 @@
 #include <fmt/core.h>
 
 #include "ring/layout_history.h"
-#include "server/locked_engine.h"
+#include "server/store/locked_engine.h"
 #include "storage/kept_trees.h"
 #include "storage/memory_engine.h"
 #include "storage/record_codec.h"

@@ -10,11 +10,11 @@
 
 #include "base/random.h"
 #include "base/status.h"
-#include "server/backup_keeper.h"
 #include "server/config/file_plan.h"
 #include "server/config/memory_plan.h"
 #include "server/process_context.h"
 #include "server/shard.h"
+#include "server/store/backup_keeper.h"
 #include "storage/compactor.h"
 #include "storage/engine.h"
 #include "storage/identity.h"

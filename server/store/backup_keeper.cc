@@ -1,4 +1,4 @@
-#include "server/backup_keeper.h"
+#include "server/store/backup_keeper.h"
 
 #include <fcntl.h>
 #include <unistd.h>
