@@ -15,8 +15,8 @@
 #include "server/auth/authority.h"
 #include "server/auth/door_access.h"
 #include "server/config/cluster_buckets.h"
+#include "server/resp/programs/resp_libraries.h"
 #include "server/resp/resp_events.h"
-#include "server/resp/resp_libraries.h"
 
 namespace eddy::server {
 

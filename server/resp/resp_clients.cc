@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include "base/text.h"
+#include "server/resp/programs/resp_transaction.h"
+#include "server/resp/programs/resp_wait.h"
 #include "server/resp/resp_pipeline.h"
-#include "server/resp/resp_transaction.h"
-#include "server/resp/resp_wait.h"
 
 namespace eddy::server {
 

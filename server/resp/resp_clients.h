@@ -11,14 +11,14 @@
 #include <utility>
 
 #include "base/time.h"
+#include "server/resp/programs/resp_libraries.h"
+#include "server/resp/programs/resp_scripts.h"
 #include "server/resp/resp_channels.h"
 #include "server/resp/resp_events.h"
 #include "server/resp/resp_keyspace.h"
-#include "server/resp/resp_libraries.h"
 #include "server/resp/resp_monitors.h"
 #include "server/resp/resp_pause.h"
 #include "server/resp/resp_port.h"
-#include "server/resp/resp_scripts.h"
 #include "server/resp/resp_sentinel.h"
 #include "server/resp/resp_statistics.h"
 #include "server/resp/resp_times.h"

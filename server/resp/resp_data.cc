@@ -8,7 +8,7 @@
 
 #include "base/words.h"
 #include "model/types/expiry.h"
-#include "server/resp/resp_atomic.h"
+#include "server/resp/programs/resp_atomic.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_handlers.h"
 

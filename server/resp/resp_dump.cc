@@ -8,8 +8,8 @@
 #include "model/rdb/encoder.h"
 #include "model/types/reply.h"
 #include "model/types/transfer.h"
+#include "server/resp/programs/resp_steps.h"
 #include "server/resp/resp_handlers.h"
-#include "server/resp/resp_steps.h"
 
 namespace eddy::server {
 

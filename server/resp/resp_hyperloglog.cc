@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "model/types/registers.h"
-#include "server/resp/resp_atomic.h"
+#include "server/resp/programs/resp_atomic.h"
+#include "server/resp/programs/resp_steps.h"
 #include "server/resp/resp_handlers.h"
-#include "server/resp/resp_steps.h"
 
 namespace eddy::server {
 

@@ -16,11 +16,11 @@
 #include "base/text.h"
 #include "ring/token.h"
 #include "server/monitor/process_figures.h"
+#include "server/resp/programs/resp_wait.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_cluster.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_health.h"
-#include "server/resp/resp_wait.h"
 
 namespace eddy::server {
 

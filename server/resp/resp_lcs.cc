@@ -8,8 +8,8 @@
 #include <fmt/format.h>
 
 #include "model/types/common_subsequence.h"
+#include "server/resp/programs/resp_steps.h"
 #include "server/resp/resp_handlers.h"
-#include "server/resp/resp_steps.h"
 
 namespace eddy::server {
 

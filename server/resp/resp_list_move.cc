@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "model/types/reply.h"
-#include "server/resp/resp_atomic.h"
+#include "server/resp/programs/resp_atomic.h"
+#include "server/resp/programs/resp_steps.h"
 #include "server/resp/resp_handlers.h"
-#include "server/resp/resp_steps.h"
 
 namespace eddy::server {
 

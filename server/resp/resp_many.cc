@@ -1,5 +1,5 @@
 // Commands on several keys, as steps on one key each. Those that write run atomically where they
-// can (server/resp/resp_atomic.h).
+// can (server/resp/programs/resp_atomic.h).
 #include <algorithm>
 #include <array>
 #include <cmath>
@@ -12,10 +12,10 @@
 #include "base/limits.h"
 #include "model/types/reply.h"
 #include "node/bucket.h"
-#include "server/resp/resp_atomic.h"
+#include "server/resp/programs/resp_atomic.h"
+#include "server/resp/programs/resp_steps.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_reply.h"
-#include "server/resp/resp_steps.h"
 
 namespace eddy::server {
 

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "node/bucket.h"
+#include "server/resp/programs/resp_steps.h"
 #include "server/resp/resp_handlers.h"
-#include "server/resp/resp_steps.h"
 
 namespace eddy::server {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "server/net/session.h"
+#include "server/resp/programs/resp_program.h"
 #include "server/resp/resp_clients.h"
-#include "server/resp/resp_program.h"
 
 namespace eddy::server {
 

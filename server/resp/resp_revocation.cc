@@ -5,11 +5,11 @@
 #include <utility>
 #include <vector>
 
+#include "server/resp/programs/resp_blocking.h"
+#include "server/resp/programs/resp_transaction.h"
+#include "server/resp/programs/resp_wait.h"
 #include "server/resp/resp_access.h"
-#include "server/resp/resp_blocking.h"
 #include "server/resp/resp_pipeline.h"
-#include "server/resp/resp_transaction.h"
-#include "server/resp/resp_wait.h"
 
 namespace eddy::server {
 

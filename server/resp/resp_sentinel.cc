@@ -9,11 +9,11 @@
 #include <fmt/format.h>
 
 #include "base/glob.h"
+#include "server/resp/programs/resp_wait.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_cluster.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_health.h"
-#include "server/resp/resp_wait.h"
 
 namespace eddy::server {
 

@@ -8,11 +8,11 @@
 
 #include <fmt/format.h>
 
+#include "server/resp/programs/resp_blocking.h"
+#include "server/resp/programs/resp_transaction.h"
 #include "server/resp/resp_access.h"
-#include "server/resp/resp_blocking.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_command.h"
-#include "server/resp/resp_transaction.h"
 
 namespace eddy::server {
 

@@ -20,10 +20,10 @@
 #include "model/rdb/output.h"
 #include "model/types/reply.h"
 #include "server/insight/key_walk.h"
+#include "server/resp/programs/resp_steps.h"
 #include "server/resp/rdb_pager.h"
 #include "server/resp/resp_dump.h"
 #include "server/resp/resp_handlers.h"
-#include "server/resp/resp_steps.h"
 #include "server/script/lua.h"
 
 namespace eddy::server {

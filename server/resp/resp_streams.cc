@@ -11,10 +11,10 @@
 
 #include "base/words.h"
 #include "model/types/reply.h"
-#include "server/resp/resp_blocking.h"
+#include "server/resp/programs/resp_blocking.h"
+#include "server/resp/programs/resp_steps.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_reply.h"
-#include "server/resp/resp_steps.h"
 
 namespace eddy::server {
 

@@ -16,10 +16,10 @@
 #include "node/bucket.h"
 #include "ring/token.h"
 #include "server/insight/key_walk.h"
+#include "server/resp/programs/resp_steps.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_cluster.h"
 #include "server/resp/resp_handlers.h"
-#include "server/resp/resp_steps.h"
 
 namespace eddy::server {
 

@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/words.h"
 #include "model/types/number.h"
-#include "server/resp/resp_program.h"
+#include "server/resp/programs/resp_program.h"
 
 namespace eddy::sim {
 

@@ -9,7 +9,7 @@
 #include "base/words.h"
 #include "server/evictions.h"
 #include "server/net/session.h"
-#include "server/resp/resp_program.h"
+#include "server/resp/programs/resp_program.h"
 #include "server/resp/resp_session.h"
 
 namespace eddy::sim {

@@ -1,5 +1,5 @@
 // What becomes of a connection whose client waits for a key.
-#include "server/resp/resp_blocking.h"
+#include "server/resp/programs/resp_blocking.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -7,7 +7,7 @@
 #include "base/words.h"
 #include "model/types/overlay.h"
 #include "node/program.h"
-#include "server/resp/resp_program.h"
+#include "server/resp/programs/resp_program.h"
 #include "tests/server/resp/resp_fakes.h"
 
 namespace eddy::server {

@@ -8,8 +8,8 @@
 #include "base/words.h"
 #include "model/types/command.h"
 #include "model/types/reply.h"
+#include "server/resp/programs/resp_program.h"
 #include "server/resp/resp_clients.h"
-#include "server/resp/resp_program.h"
 #include "wire/context_token.h"
 
 namespace eddy::server {

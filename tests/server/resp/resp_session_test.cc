@@ -5,8 +5,8 @@
 #include <gtest/gtest.h>
 
 #include "model/types/run.h"
+#include "server/resp/programs/resp_scripts.h"
 #include "server/resp/resp_command.h"
-#include "server/resp/resp_scripts.h"
 #include "tests/server/resp/resp_fakes.h"
 #include "wire/context_token.h"
 

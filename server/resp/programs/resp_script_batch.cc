@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "ring/token.h"
+#include "server/resp/programs/resp_program.h"
 #include "server/resp/resp_error.h"
-#include "server/resp/resp_program.h"
 
 namespace eddy::server {
 

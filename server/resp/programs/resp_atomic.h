@@ -1,13 +1,13 @@
 // Commands that write several keys, or write one key with data from others. Their steps
-// (server/resp/resp_steps.h) run as one program at the key leader, as inside EXEC, if the keys
+// (server/resp/programs/resp_steps.h) run as one program at the key leader, as inside EXEC, if the keys
 // share a hash slot or the database is linearizable. Otherwise, and if the command is too large
 // for a program, this node sends the steps one by one. Loop thread only.
 #pragma once
 
 #include <utility>
 
+#include "server/resp/programs/resp_steps.h"
 #include "server/resp/resp_call.h"
-#include "server/resp/resp_steps.h"
 
 namespace eddy::server {
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "server/resp/resp_program.h"
+#include "server/resp/programs/resp_program.h"
 
 namespace eddy::server {
 

@@ -17,9 +17,9 @@
 #include <vector>
 
 #include "server/front.h"
+#include "server/resp/programs/resp_program.h"
 #include "server/resp/resp_clients.h"
 #include "server/resp/resp_pipeline.h"
-#include "server/resp/resp_program.h"
 
 namespace eddy::server {
 

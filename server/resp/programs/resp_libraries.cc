@@ -1,4 +1,4 @@
-#include "server/resp/resp_libraries.h"
+#include "server/resp/programs/resp_libraries.h"
 
 #include <utility>
 

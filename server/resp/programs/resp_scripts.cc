@@ -1,4 +1,4 @@
-#include "server/resp/resp_scripts.h"
+#include "server/resp/programs/resp_scripts.h"
 
 #include "base/text.h"
 #include "server/script/lua.h"

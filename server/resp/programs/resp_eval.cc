@@ -1,4 +1,4 @@
-#include "server/resp/resp_eval.h"
+#include "server/resp/programs/resp_eval.h"
 
 #include <algorithm>
 #include <array>
@@ -7,9 +7,9 @@
 
 #include "base/words.h"
 #include "model/types/reply.h"
+#include "server/resp/programs/resp_program.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_handlers.h"
-#include "server/resp/resp_program.h"
 #include "server/script/lua_header.h"
 
 namespace eddy::server {

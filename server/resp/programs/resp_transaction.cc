@@ -1,5 +1,5 @@
 // MULTI, EXEC, DISCARD, WATCH and UNWATCH.
-#include "server/resp/resp_transaction.h"
+#include "server/resp/programs/resp_transaction.h"
 
 #include <algorithm>
 #include <array>
@@ -11,10 +11,10 @@
 #include "base/limits.h"
 #include "base/words.h"
 #include "model/types/reply.h"
+#include "server/resp/programs/resp_eval.h"
+#include "server/resp/programs/resp_steps.h"
 #include "server/resp/resp_access.h"
-#include "server/resp/resp_eval.h"
 #include "server/resp/resp_handlers.h"
-#include "server/resp/resp_steps.h"
 #include "storage/identity.h"
 
 namespace eddy::server {

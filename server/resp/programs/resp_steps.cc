@@ -1,4 +1,4 @@
-#include "server/resp/resp_steps.h"
+#include "server/resp/programs/resp_steps.h"
 
 #include <algorithm>
 #include <memory>

@@ -1,4 +1,4 @@
-#include "server/resp/resp_atomic.h"
+#include "server/resp/programs/resp_atomic.h"
 
 #include <string>
 #include <string_view>
@@ -6,8 +6,8 @@
 
 #include "base/limits.h"
 #include "base/words.h"
+#include "server/resp/programs/resp_program.h"
 #include "server/resp/resp_access.h"
-#include "server/resp/resp_program.h"
 
 namespace eddy::server {
 

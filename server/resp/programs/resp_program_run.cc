@@ -1,4 +1,4 @@
-// A program at the first owner of its keys (server/resp/resp_program.h): its commands, and those
+// A program at the first owner of its keys (server/resp/programs/resp_program.h): its commands, and those
 // that its scripts call, run by their own handlers on what the keys hold.
 #include <algorithm>
 #include <array>
@@ -12,11 +12,11 @@
 #include "base/words.h"
 #include "model/types/reply.h"
 #include "node/bucket.h"
+#include "server/resp/programs/resp_blocking.h"
+#include "server/resp/programs/resp_eval.h"
+#include "server/resp/programs/resp_program.h"
 #include "server/resp/resp_access.h"
-#include "server/resp/resp_blocking.h"
 #include "server/resp/resp_error.h"
-#include "server/resp/resp_eval.h"
-#include "server/resp/resp_program.h"
 #include "server/resp/resp_walk.h"
 #include "server/script/lua.h"
 
@@ -309,7 +309,7 @@ class ProgramRun final : LuaHost {
 // The node does nothing else while it runs scripts that have come together.
 constexpr Duration kBatchTimeMax = std::chrono::milliseconds(100);
 
-// After a peek has found something (server/resp/resp_wait.h).
+// After a peek has found something (server/resp/programs/resp_wait.h).
 constexpr Duration kTakenWithin = std::chrono::milliseconds(100);
 
 // The program has asked KEYS for this, and needs to be run again, with the answer. An older door

@@ -12,8 +12,8 @@
 #include "node/program.h"
 #include "server/auth/authority.h"
 #include "server/front.h"
+#include "server/resp/programs/resp_steps.h"
 #include "server/resp/resp_call.h"
-#include "server/resp/resp_steps.h"
 
 namespace eddy::server {
 

@@ -1,5 +1,5 @@
 // Commands that wait for their keys (BLPOP and its kin). Each is a program of one command
-// (server/resp/resp_program.h), which the first owner of its keys runs when one of them has changed
+// (server/resp/programs/resp_program.h), which the first owner of its keys runs when one of them has changed
 // (node/commands/waiting_room.h); within a transaction or a script it waits for nothing. Loop
 // thread only.
 #pragma once
@@ -12,8 +12,8 @@
 
 #include "model/types/overlay.h"
 #include "server/front.h"
+#include "server/resp/programs/resp_program.h"
 #include "server/resp/resp_call.h"
-#include "server/resp/resp_program.h"
 
 namespace eddy::server {
 

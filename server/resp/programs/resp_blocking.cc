@@ -1,4 +1,4 @@
-#include "server/resp/resp_blocking.h"
+#include "server/resp/programs/resp_blocking.h"
 
 #include <algorithm>
 #include <array>
@@ -11,12 +11,12 @@
 
 #include "base/words.h"
 #include "model/types/reply.h"
+#include "server/resp/programs/resp_program.h"
+#include "server/resp/programs/resp_steps.h"
+#include "server/resp/programs/resp_wait.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_error.h"
 #include "server/resp/resp_handlers.h"
-#include "server/resp/resp_program.h"
-#include "server/resp/resp_steps.h"
-#include "server/resp/resp_wait.h"
 
 namespace eddy::server {
 

@@ -1,4 +1,4 @@
-#include "server/resp/resp_program.h"
+#include "server/resp/programs/resp_program.h"
 
 #include <algorithm>
 #include <array>
@@ -10,9 +10,9 @@
 #include "model/types/reply.h"
 #include "node/bucket.h"
 #include "ring/token.h"
+#include "server/resp/programs/resp_steps.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_error.h"
-#include "server/resp/resp_steps.h"
 
 namespace eddy::server {
 

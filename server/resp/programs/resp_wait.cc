@@ -1,4 +1,4 @@
-#include "server/resp/resp_wait.h"
+#include "server/resp/programs/resp_wait.h"
 
 #include <algorithm>
 #include <span>
@@ -8,7 +8,7 @@
 #include <fmt/format.h>
 
 #include "base/words.h"
-#include "server/resp/resp_blocking.h"
+#include "server/resp/programs/resp_blocking.h"
 #include "server/resp/resp_error.h"
 
 namespace eddy::server {
