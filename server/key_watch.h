@@ -1,4 +1,4 @@
-// Has keyspace events told (server/resp/resp_events.h): of each write that comes through this node,
+// Has keyspace events told (server/resp/pubsub/resp_events.h): of each write that comes through this node,
 // once it is done, and of each key whose expiry was set through it, when that has come. Programs
 // tell of their own commands where they run. The expiries that are still to come outlast a clean
 // stop. Loop thread only.
@@ -15,7 +15,7 @@
 #include "base/time.h"
 #include "node/cluster/settings.h"
 #include "server/front.h"
-#include "server/resp/resp_events.h"
+#include "server/resp/pubsub/resp_events.h"
 
 namespace eddy::server {
 

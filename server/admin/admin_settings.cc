@@ -16,7 +16,7 @@
 #include "server/auth/door_access.h"
 #include "server/config/cluster_buckets.h"
 #include "server/resp/programs/resp_libraries.h"
-#include "server/resp/resp_events.h"
+#include "server/resp/pubsub/resp_events.h"
 
 namespace eddy::server {
 

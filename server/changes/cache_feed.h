@@ -8,7 +8,7 @@
 
 #include "base/time.h"
 #include "server/changes/change_hub.h"
-#include "server/resp/resp_tracking.h"
+#include "server/resp/pubsub/resp_tracking.h"
 
 namespace eddy::server {
 

@@ -20,7 +20,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "server/front.h"
-#include "server/resp/resp_channels.h"
+#include "server/resp/pubsub/resp_channels.h"
 #include "wire/hello.h"
 
 namespace eddy::server {

@@ -1,4 +1,4 @@
-#include "server/resp/resp_events.h"
+#include "server/resp/pubsub/resp_events.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "server/resp/resp_events.h"
+#include "server/resp/pubsub/resp_events.h"
 
 #include <algorithm>
 #include <span>
@@ -10,7 +10,7 @@
 #include "model/types/reply.h"
 #include "model/types/run.h"
 #include "node/bucket.h"
-#include "server/resp/resp_channels.h"
+#include "server/resp/pubsub/resp_channels.h"
 
 namespace eddy::server {
 

@@ -1,4 +1,4 @@
-#include "server/resp/resp_tracking.h"
+#include "server/resp/pubsub/resp_tracking.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "server/resp/resp_monitors.h"
+#include "server/resp/pubsub/resp_monitors.h"
 
 #include <array>
 #include <string>

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/resp/shard_interest.h"
+#include "server/resp/pubsub/shard_interest.h"
 
 namespace eddy::server {
 

@@ -10,9 +10,9 @@
 
 #include <fmt/format.h>
 
+#include "server/resp/pubsub/resp_channels.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_call.h"
-#include "server/resp/resp_channels.h"
 #include "server/resp/resp_handlers.h"
 
 namespace eddy::server {

@@ -1,4 +1,4 @@
-#include "server/resp/resp_channels.h"
+#include "server/resp/pubsub/resp_channels.h"
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-#include "server/resp/shard_interest.h"
+#include "server/resp/pubsub/shard_interest.h"
 
 #include <algorithm>
 #include <utility>

@@ -18,7 +18,7 @@
 
 #include "base/time.h"
 #include "server/front.h"
-#include "server/resp/resp_channels.h"
+#include "server/resp/pubsub/resp_channels.h"
 
 namespace eddy::server {
 
