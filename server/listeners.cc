@@ -14,8 +14,8 @@
 #include "server/net/announcement.h"
 #include "server/net/peer_network.h"
 #include "server/net/socket_address.h"
+#include "server/resp/commands/resp_cluster.h"
 #include "server/resp/programs/resp_program.h"
-#include "server/resp/resp_cluster.h"
 #include "server/resp/resp_revocation.h"
 #include "server/resp/resp_session.h"
 

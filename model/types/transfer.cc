@@ -1,5 +1,5 @@
 // DUMP and RESTORE: a key as bytes that any cluster of Eddy takes, its expiry left out. The Redis
-// ports convert this format to Redis's and back (server/resp/resp_dump.h).
+// ports convert this format to Redis's and back (server/resp/commands/resp_dump.h).
 //
 //   payload = "EDDY" version(u8, = 1) type(bytes) count(varint) element* checksum(u64)
 //   element = name(bytes) value(bytes) expiry(varint)

@@ -11,16 +11,16 @@
 #include <utility>
 
 #include "base/time.h"
+#include "server/resp/commands/resp_keyspace.h"
+#include "server/resp/commands/resp_sentinel.h"
 #include "server/resp/programs/resp_libraries.h"
 #include "server/resp/programs/resp_scripts.h"
 #include "server/resp/pubsub/resp_channels.h"
 #include "server/resp/pubsub/resp_events.h"
 #include "server/resp/pubsub/resp_monitors.h"
 #include "server/resp/pubsub/resp_tracking.h"
-#include "server/resp/resp_keyspace.h"
 #include "server/resp/resp_pause.h"
 #include "server/resp/resp_port.h"
-#include "server/resp/resp_sentinel.h"
 #include "server/resp/resp_statistics.h"
 #include "server/resp/resp_times.h"
 #include "server/resp/resp_writer.h"

@@ -12,7 +12,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "model/types/run.h"
-#include "server/resp/resp_dump.h"
+#include "server/resp/commands/resp_dump.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_other_commands.h"
 #include "server/resp/resp_secrets.h"

@@ -13,8 +13,8 @@
 #include "base/glob.h"
 #include "base/hash.h"
 #include "base/words.h"
+#include "server/resp/commands/resp_settings.h"
 #include "server/resp/resp_handlers.h"
-#include "server/resp/resp_settings.h"
 #include "server/script/lua_header.h"
 
 namespace eddy::server {

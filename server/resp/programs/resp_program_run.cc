@@ -12,12 +12,12 @@
 #include "base/words.h"
 #include "model/types/reply.h"
 #include "node/bucket.h"
+#include "server/resp/commands/resp_walk.h"
 #include "server/resp/programs/resp_blocking.h"
 #include "server/resp/programs/resp_eval.h"
 #include "server/resp/programs/resp_program.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_error.h"
-#include "server/resp/resp_walk.h"
 #include "server/script/lua.h"
 
 namespace eddy::server {

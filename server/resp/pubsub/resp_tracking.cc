@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
+#include "server/resp/commands/resp_settings.h"
 #include "server/resp/programs/resp_steps.h"
 #include "server/resp/programs/resp_transaction.h"
 #include "server/resp/resp_access.h"
-#include "server/resp/resp_settings.h"
 
 namespace eddy::server {
 

@@ -1,5 +1,5 @@
 // The ring as cluster clients see it.
-#include "server/resp/resp_cluster.h"
+#include "server/resp/commands/resp_cluster.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

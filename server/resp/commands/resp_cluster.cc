@@ -1,4 +1,4 @@
-#include "server/resp/resp_cluster.h"
+#include "server/resp/commands/resp_cluster.h"
 
 #include <algorithm>
 #include <array>

@@ -12,7 +12,7 @@
 
 #include "node/bucket.h"
 #include "server/front.h"
-#include "server/resp/resp_walk.h"
+#include "server/resp/commands/resp_walk.h"
 
 namespace eddy::server {
 

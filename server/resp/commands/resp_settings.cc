@@ -1,4 +1,4 @@
-#include "server/resp/resp_settings.h"
+#include "server/resp/commands/resp_settings.h"
 
 #include <string>
 #include <utility>

@@ -1,6 +1,6 @@
 // SYNC, as `redis-cli --rdb` sends it: all databases of the port as an RDB file. The keys are read
 // one by one from a quorum, as fast as the client takes them, so the file is not of one moment. A
-// collection that is too large for one read is read in pages (server/resp/rdb_pager.h). If a key
+// collection that is too large for one read is read in pages (server/resp/commands/rdb_pager.h). If a key
 // cannot be read, the node logs its name and closes the connection before the end mark, so that
 // redis-cli fails.
 #include <algorithm>
@@ -20,9 +20,9 @@
 #include "model/rdb/output.h"
 #include "model/types/reply.h"
 #include "server/insight/key_walk.h"
+#include "server/resp/commands/rdb_pager.h"
+#include "server/resp/commands/resp_dump.h"
 #include "server/resp/programs/resp_steps.h"
-#include "server/resp/rdb_pager.h"
-#include "server/resp/resp_dump.h"
 #include "server/resp/resp_handlers.h"
 #include "server/script/lua.h"
 

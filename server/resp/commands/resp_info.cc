@@ -1,4 +1,4 @@
-#include "server/resp/resp_info.h"
+#include "server/resp/commands/resp_info.h"
 
 #include <unistd.h>
 
@@ -16,9 +16,9 @@
 #include "base/text.h"
 #include "ring/token.h"
 #include "server/monitor/process_figures.h"
+#include "server/resp/commands/resp_cluster.h"
 #include "server/resp/programs/resp_wait.h"
 #include "server/resp/resp_call.h"
-#include "server/resp/resp_cluster.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_health.h"
 

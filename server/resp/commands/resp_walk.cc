@@ -1,5 +1,5 @@
 // The commands that walk the keys of a database, over all nodes: SCAN and its kin.
-#include "server/resp/resp_walk.h"
+#include "server/resp/commands/resp_walk.h"
 
 #include <algorithm>
 #include <array>
@@ -16,9 +16,9 @@
 #include "node/bucket.h"
 #include "ring/token.h"
 #include "server/insight/key_walk.h"
+#include "server/resp/commands/resp_cluster.h"
 #include "server/resp/programs/resp_steps.h"
 #include "server/resp/resp_access.h"
-#include "server/resp/resp_cluster.h"
 #include "server/resp/resp_handlers.h"
 
 namespace eddy::server {

@@ -1,10 +1,10 @@
-#include "server/resp/resp_keyspace.h"
+#include "server/resp/commands/resp_keyspace.h"
 
 #include <algorithm>
 #include <utility>
 #include <vector>
 
-#include "server/resp/resp_walk.h"
+#include "server/resp/commands/resp_walk.h"
 
 namespace eddy::server {
 

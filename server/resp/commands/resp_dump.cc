@@ -1,4 +1,4 @@
-#include "server/resp/resp_dump.h"
+#include "server/resp/commands/resp_dump.h"
 
 #include <chrono>
 #include <string>

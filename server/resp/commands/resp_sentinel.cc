@@ -1,4 +1,4 @@
-#include "server/resp/resp_sentinel.h"
+#include "server/resp/commands/resp_sentinel.h"
 
 #include <algorithm>
 #include <array>
@@ -9,9 +9,9 @@
 #include <fmt/format.h>
 
 #include "base/glob.h"
+#include "server/resp/commands/resp_cluster.h"
 #include "server/resp/programs/resp_wait.h"
 #include "server/resp/resp_call.h"
-#include "server/resp/resp_cluster.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_health.h"
 

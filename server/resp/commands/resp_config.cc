@@ -5,9 +5,9 @@
 
 #include <fmt/format.h>
 
+#include "server/resp/commands/resp_settings.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_handlers.h"
-#include "server/resp/resp_settings.h"
 
 namespace eddy::server {
 

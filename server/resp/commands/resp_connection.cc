@@ -10,11 +10,11 @@
 
 #include <fmt/format.h>
 
+#include "server/resp/commands/resp_info.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_health.h"
-#include "server/resp/resp_info.h"
 
 namespace eddy::server {
 

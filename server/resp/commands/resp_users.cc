@@ -16,9 +16,9 @@
 #include "server/auth/acl/hashed/typed_rules.h"
 #include "server/auth/acl/user.h"
 #include "server/auth/authority.h"
+#include "server/resp/commands/resp_settings.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_handlers.h"
-#include "server/resp/resp_settings.h"
 
 namespace eddy::server {
 

@@ -1,4 +1,4 @@
-#include "server/resp/rdb_pager.h"
+#include "server/resp/commands/rdb_pager.h"
 
 #include <algorithm>
 #include <bit>
