@@ -122,7 +122,7 @@ class BucketTable {
     return std::string(kRedisBucket) + (database == 0 ? "" : ":" + std::to_string(database));
   }
 
-  // Eddy's own: what becomes of transactions (node/commands/transaction_op.h).
+  // Eddy's own: what becomes of transactions (node/commands/transactions/transaction_op.h).
   static constexpr std::string_view kTransactionsBucket = storage::kTransactionsBucket;
   // What the name of a record ends with if the transaction is in this bucket.
   std::string TransactionSuffix(std::string_view bucket) const;

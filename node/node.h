@@ -133,7 +133,7 @@ struct AnswerTimes {
   bool slow = false;
 };
 
-// Of a pause of transactions (node/commands/transaction_pause.h).
+// Of a pause of transactions (node/commands/transactions/transaction_pause.h).
 struct PauseState {
   bool paused = false;
   uint64_t running = 0;  // transactions and scripts that this node runs or finishes

@@ -1,4 +1,4 @@
-// What a transaction does to one of its keys (node/commands/transaction_op.h), in a linearizable
+// What a transaction does to one of its keys (node/commands/transactions/transaction_op.h), in a linearizable
 // bucket: first the key is held, with what it is to become beside what it is; then it becomes that,
 // or is let go. Both are edits (storage/verb.h) whose words are made and read here. Pure.
 #pragma once

@@ -1,4 +1,4 @@
-// The buckets that hold the records of transactions (node/commands/transaction_op.h). A record
+// The buckets that hold the records of transactions (node/commands/transactions/transaction_op.h). A record
 // names its transaction's keys, and decides about them. So a bucket with `regions` has its records
 // in a bucket of their own, which the same regions store. Pure functions.
 //

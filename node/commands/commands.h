@@ -14,9 +14,9 @@
 
 #include "node/commands/blocking.h"
 #include "node/commands/executor.h"
-#include "node/commands/transaction_pause.h"
-#include "node/commands/transactions.h"
-#include "node/commands/unsettled_keys.h"
+#include "node/commands/transactions/transaction_pause.h"
+#include "node/commands/transactions/transactions.h"
+#include "node/commands/transactions/unsettled_keys.h"
 #include "node/commands/waiting_room.h"
 #include "node/requests/inbox.h"
 #include "node/requests/writes.h"

@@ -84,7 +84,7 @@ class Executor {
   void BeginGroups(OpContext& context);
   bool has_groups() const { return lines_.HasDue(); }
 
-  // For node/commands/transactions.h.
+  // For node/commands/transactions/transactions.h.
   bool HasHandovers() const { return !spread_.empty() || !held_.empty(); }
   std::vector<Spread> TakeSpread() { return std::exchange(spread_, {}); }
   std::vector<Held> TakeHeld() { return std::exchange(held_, {}); }

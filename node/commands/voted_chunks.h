@@ -18,7 +18,7 @@
 #include "node/commands/edit_queue.h"
 #include "node/commands/key_writer.h"
 #include "node/commands/run.h"
-#include "node/commands/transaction_pause.h"
+#include "node/commands/transactions/transaction_pause.h"
 #include "node/services.h"
 
 namespace eddy::node {

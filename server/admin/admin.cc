@@ -11,7 +11,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "node/commands/transaction_pause.h"
+#include "node/commands/transactions/transaction_pause.h"
 #include "server/admin/admin_calls.h"
 #include "server/admin/admin_table.h"
 #include "server/json_input.h"

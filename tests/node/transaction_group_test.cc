@@ -7,7 +7,7 @@
 #include "base/limits.h"
 #include "base/words.h"
 #include "model/types/reply.h"
-#include "node/commands/transaction_op.h"
+#include "node/commands/transactions/transaction_op.h"
 #include "tests/node/bench.h"
 
 namespace eddy::node {

@@ -1,4 +1,4 @@
-#include "node/commands/transaction_lines.h"
+#include "node/commands/transactions/transaction_lines.h"
 
 #include <chrono>
 #include <cstdint>

@@ -1,5 +1,5 @@
 // What a transaction asks for, step after step, and what becomes of one that others finish.
-#include "node/commands/transaction_op.h"
+#include "node/commands/transactions/transaction_op.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -7,7 +7,7 @@
 #include "base/words.h"
 #include "model/types/reply.h"
 #include "model/types/verdict.h"
-#include "node/commands/finish_op.h"
+#include "node/commands/transactions/finish_op.h"
 #include "node/requests/get_op.h"
 #include "storage/intent.h"
 #include "storage/key.h"

@@ -1,5 +1,5 @@
 // Transactions and scripts wait while a backup takes its checkpoints; nothing else does.
-#include "node/commands/transaction_pause.h"
+#include "node/commands/transactions/transaction_pause.h"
 
 #include "base/words.h"
 #include "tests/node/bench.h"

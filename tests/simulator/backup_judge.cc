@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "node/bucket.h"
-#include "node/commands/transaction_pause.h"
+#include "node/commands/transactions/transaction_pause.h"
 #include "ring/token.h"
 #include "storage/intent.h"
 #include "storage/key.h"

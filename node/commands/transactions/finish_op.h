@@ -1,4 +1,4 @@
-// Ends a transaction (node/commands/transaction_op.h): its keys become what they were to, or are
+// Ends a transaction (node/commands/transactions/transaction_op.h): its keys become what they were to, or are
 // let go. Its coordinator does so when it knows the verdict; whoever else meets a key that is held
 // looks at the record of the transaction:
 //
@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "base/time.h"
-#include "node/commands/ask.h"
+#include "node/commands/transactions/ask.h"
 
 namespace eddy::node {
 

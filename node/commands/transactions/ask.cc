@@ -1,4 +1,4 @@
-#include "node/commands/ask.h"
+#include "node/commands/transactions/ask.h"
 
 #include <utility>
 #include <vector>

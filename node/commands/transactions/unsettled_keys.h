@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "node/commands/transactions.h"
+#include "node/commands/transactions/transactions.h"
 #include "node/services.h"
 
 namespace eddy::node {

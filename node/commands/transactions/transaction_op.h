@@ -35,8 +35,8 @@
 #include <utility>
 #include <vector>
 
-#include "node/commands/ask.h"
-#include "node/commands/key_trial.h"
+#include "node/commands/transactions/ask.h"
+#include "node/commands/transactions/key_trial.h"
 #include "node/operation.h"
 #include "node/program.h"
 #include "storage/intent.h"

@@ -1,4 +1,4 @@
-#include "node/commands/finish_op.h"
+#include "node/commands/transactions/finish_op.h"
 
 #include <utility>
 

@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "node/commands/executor.h"
-#include "node/commands/finish_op.h"
-#include "node/commands/transaction_lines.h"
-#include "node/commands/transaction_op.h"
+#include "node/commands/transactions/finish_op.h"
+#include "node/commands/transactions/transaction_lines.h"
+#include "node/commands/transactions/transaction_op.h"
 #include "node/operation_table.h"
 #include "node/services.h"
 

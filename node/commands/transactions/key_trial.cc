@@ -1,4 +1,4 @@
-#include "node/commands/key_trial.h"
+#include "node/commands/transactions/key_trial.h"
 
 #include <utility>
 

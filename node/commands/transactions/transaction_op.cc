@@ -1,4 +1,4 @@
-#include "node/commands/transaction_op.h"
+#include "node/commands/transactions/transaction_op.h"
 
 #include <algorithm>
 #include <utility>
@@ -10,7 +10,7 @@
 #include "base/words.h"
 #include "model/types/overlay.h"
 #include "model/types/reply.h"
-#include "node/commands/finish_op.h"
+#include "node/commands/transactions/finish_op.h"
 #include "ring/token.h"
 #include "storage/chunk_log.h"
 #include "storage/key.h"

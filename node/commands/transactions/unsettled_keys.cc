@@ -1,4 +1,4 @@
-#include "node/commands/unsettled_keys.h"
+#include "node/commands/transactions/unsettled_keys.h"
 
 #include <algorithm>
 #include <utility>

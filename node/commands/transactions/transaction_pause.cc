@@ -1,4 +1,4 @@
-#include "node/commands/transaction_pause.h"
+#include "node/commands/transactions/transaction_pause.h"
 
 #include <iterator>
 #include <utility>

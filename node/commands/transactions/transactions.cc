@@ -1,4 +1,4 @@
-#include "node/commands/transactions.h"
+#include "node/commands/transactions/transactions.h"
 
 #include <algorithm>
 #include <utility>
