@@ -25,7 +25,7 @@ class EditQueue {
  public:
   // Its part in two-phase commit (storage/intent.h).
   enum class Intent : uint8_t { kNone, kHold, kSettle };
-  // What it is to a large collection in a linearizable bucket (node/commands/voted_chunks.h).
+  // What it is to a large collection in a linearizable bucket (node/commands/chunks/voted_chunks.h).
   enum class ChunkWork : uint8_t {
     kNone,         // a command
     kTransaction,  // a trial or a lock (storage/intent.h)
@@ -41,7 +41,7 @@ class EditQueue {
     // Only if all that is there was seen; for linearizable buckets.
     std::optional<lattice::CausalContext> seen = {};
     // A look at a large collection, which waits for its turn as well
-    // (node/commands/chunk_reader.h).
+    // (node/commands/chunks/chunk_reader.h).
     std::optional<wire::GetAction> look = {};
     // Its read serves no other.
     bool alone = false;

@@ -4,7 +4,7 @@
 #include <iterator>
 
 #include "model/types/reply.h"
-#include "node/commands/large_request.h"
+#include "node/commands/chunks/large_request.h"
 #include "node/empty_key.h"
 #include "node/requests/write_router.h"
 #include "storage/chunk_log.h"

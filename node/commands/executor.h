@@ -20,8 +20,9 @@
 #include <vector>
 
 #include "node/commands/blocking_runs.h"
-#include "node/commands/chunk_reader.h"
-#include "node/commands/collection_runs.h"
+#include "node/commands/chunks/chunk_reader.h"
+#include "node/commands/chunks/collection_runs.h"
+#include "node/commands/chunks/voted_chunks.h"
 #include "node/commands/edit_queue.h"
 #include "node/commands/growth_gate.h"
 #include "node/commands/key_reader.h"
@@ -29,7 +30,6 @@
 #include "node/commands/program_evaluator.h"
 #include "node/commands/program_lines.h"
 #include "node/commands/run.h"
-#include "node/commands/voted_chunks.h"
 #include "node/commands/waiting_room.h"
 #include "node/operation_table.h"
 #include "node/program.h"

@@ -43,7 +43,7 @@ struct LargeKey {
   std::vector<std::string> replies = {};
   size_t reply_bytes = 0;
 
-  // In a linearizable bucket (node/commands/voted_chunks.h).
+  // In a linearizable bucket (node/commands/chunks/voted_chunks.h).
   enum class Flush : uint8_t { kNone, kStoring, kRemoving };
   storage::ChunkLog log = {};
   std::string version = {};
@@ -52,7 +52,7 @@ struct LargeKey {
   std::string last_flushed = {};
 };
 
-// The reads of chunks that a run waits for (node/commands/chunk_reader.h).
+// The reads of chunks that a run waits for (node/commands/chunks/chunk_reader.h).
 struct ChunkReads {
   size_t awaited = 0;
   size_t ahead = 0;  // chunks that the next fetch reads besides the missing ones

@@ -10,7 +10,7 @@
 #include "model/types/chunks/chunks.h"
 #include "model/types/command.h"
 #include "model/types/reply.h"
-#include "node/commands/voted_chunks.h"
+#include "node/commands/chunks/voted_chunks.h"
 #include "ring/layout_change.h"
 #include "storage/key.h"
 #include "tests/node/bench.h"

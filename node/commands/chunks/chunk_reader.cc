@@ -1,4 +1,4 @@
-#include "node/commands/chunk_reader.h"
+#include "node/commands/chunks/chunk_reader.h"
 
 #include <algorithm>
 #include <memory>
@@ -10,7 +10,7 @@
 #include "base/check.h"
 #include "base/words.h"
 #include "model/types/command.h"
-#include "node/commands/large_command.h"
+#include "node/commands/chunks/large_command.h"
 #include "node/requests/inbox.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"

@@ -1,4 +1,4 @@
-#include "node/commands/large_request.h"
+#include "node/commands/chunks/large_request.h"
 
 #include <cstdint>
 #include <optional>

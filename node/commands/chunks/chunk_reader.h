@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "node/commands/chunk_books.h"
+#include "node/commands/chunks/chunk_books.h"
 #include "node/commands/key_reader.h"
 #include "node/commands/run.h"
 #include "node/services.h"

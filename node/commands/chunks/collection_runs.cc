@@ -1,4 +1,4 @@
-#include "node/commands/collection_runs.h"
+#include "node/commands/chunks/collection_runs.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/words.h"
 #include "model/types/command.h"
-#include "node/commands/large_command.h"
+#include "node/commands/chunks/large_command.h"
 
 namespace eddy::node {
 

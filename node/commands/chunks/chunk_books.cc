@@ -1,4 +1,4 @@
-#include "node/commands/chunk_books.h"
+#include "node/commands/chunks/chunk_books.h"
 
 #include <algorithm>
 #include <iterator>

@@ -1,4 +1,4 @@
-#include "node/commands/large_command.h"
+#include "node/commands/chunks/large_command.h"
 
 #include <algorithm>
 #include <limits>

@@ -5,7 +5,7 @@
 
 #include <vector>
 
-#include "node/commands/chunk_reader.h"
+#include "node/commands/chunks/chunk_reader.h"
 #include "node/commands/edit_queue.h"
 #include "node/commands/run.h"
 #include "node/operation_table.h"

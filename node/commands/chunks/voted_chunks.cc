@@ -1,4 +1,4 @@
-#include "node/commands/voted_chunks.h"
+#include "node/commands/chunks/voted_chunks.h"
 
 #include <algorithm>
 #include <iterator>

@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "node/commands/chunk_reader.h"
+#include "node/commands/chunks/chunk_reader.h"
 #include "node/commands/edit_queue.h"
 #include "node/commands/key_writer.h"
 #include "node/commands/run.h"
