@@ -97,7 +97,7 @@ struct Origin {
   // A program of this node, of which this is a part: the answer goes to Inbox::parts.
   uint64_t program = 0;
   // Set: its program may wait for its keys, and its client has waited since then. The answer to
-  // this node's own clients goes to Inbox::parts too (node/commands/blocked_clients.h).
+  // this node's own clients goes to Inbox::parts too (node/commands/blocking/blocked_clients.h).
   std::optional<MonotonicTime> waits_since = {};
   LanePosition position = {};
   uint64_t ticket = 0;  // of a command that this node runs as the key leader (node/leadership.h)

@@ -133,7 +133,7 @@ struct CommandId {
 struct ForwardRequest {
   uint64_t op = 0;
   ClientRequest request;
-  // Set: its program waits for its keys (node/commands/waiting_room.h), and its client has waited
+  // Set: its program waits for its keys (node/commands/blocking/waiting_room.h), and its client has waited
   // so long.
   std::optional<Duration> waited = {};
   // Set: the request is meant for the key leader, and the sender has chosen that without these

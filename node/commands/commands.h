@@ -12,12 +12,12 @@
 #include <cstdint>
 #include <vector>
 
-#include "node/commands/blocking.h"
+#include "node/commands/blocking/blocking.h"
+#include "node/commands/blocking/waiting_room.h"
 #include "node/commands/executor.h"
 #include "node/commands/transactions/transaction_pause.h"
 #include "node/commands/transactions/transactions.h"
 #include "node/commands/transactions/unsettled_keys.h"
-#include "node/commands/waiting_room.h"
 #include "node/requests/inbox.h"
 #include "node/requests/writes.h"
 #include "node/services.h"

@@ -19,7 +19,8 @@
 #include <utility>
 #include <vector>
 
-#include "node/commands/blocking_runs.h"
+#include "node/commands/blocking/blocking_runs.h"
+#include "node/commands/blocking/waiting_room.h"
 #include "node/commands/chunks/chunk_reader.h"
 #include "node/commands/chunks/collection_runs.h"
 #include "node/commands/chunks/voted_chunks.h"
@@ -30,7 +31,6 @@
 #include "node/commands/program_evaluator.h"
 #include "node/commands/program_lines.h"
 #include "node/commands/run.h"
-#include "node/commands/waiting_room.h"
 #include "node/operation_table.h"
 #include "node/program.h"
 #include "node/requests/inbox.h"

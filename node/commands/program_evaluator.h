@@ -13,9 +13,9 @@
 #include "base/hash.h"
 #include "base/status.h"
 #include "model/types/overlay.h"
+#include "node/commands/blocking/waiting_room.h"
 #include "node/commands/chunks/chunk_reader.h"
 #include "node/commands/run.h"
-#include "node/commands/waiting_room.h"
 #include "node/program.h"
 #include "node/services.h"
 

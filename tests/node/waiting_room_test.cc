@@ -1,9 +1,9 @@
-#include "node/commands/waiting_room.h"
+#include "node/commands/blocking/waiting_room.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "node/commands/blocked_clients.h"
+#include "node/commands/blocking/blocked_clients.h"
 
 namespace eddy::node {
 namespace {

@@ -1,6 +1,6 @@
 // Commands that wait for their keys (BLPOP and its kin). Each is a program of one command
 // (server/resp/programs/resp_program.h), which the first owner of its keys runs when one of them has changed
-// (node/commands/waiting_room.h); within a transaction or a script it waits for nothing. Loop
+// (node/commands/blocking/waiting_room.h); within a transaction or a script it waits for nothing. Loop
 // thread only.
 #pragma once
 

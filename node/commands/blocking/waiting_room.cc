@@ -1,4 +1,4 @@
-#include "node/commands/waiting_room.h"
+#include "node/commands/blocking/waiting_room.h"
 
 #include <utility>
 #include <variant>

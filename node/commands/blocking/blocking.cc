@@ -1,4 +1,4 @@
-#include "node/commands/blocking.h"
+#include "node/commands/blocking/blocking.h"
 
 #include <algorithm>
 #include <map>

@@ -1,9 +1,9 @@
-// What the executor does in the waiting room (node/commands/waiting_room.h) for requests that may
+// What the executor does in the waiting room (node/commands/blocking/waiting_room.h) for requests that may
 // block. Part of the node, on its thread.
 #pragma once
 
+#include "node/commands/blocking/waiting_room.h"
 #include "node/commands/run.h"
-#include "node/commands/waiting_room.h"
 #include "node/services.h"
 
 namespace eddy::node {

@@ -14,8 +14,8 @@
 #include <utility>
 #include <vector>
 
-#include "node/commands/blocked_clients.h"
-#include "node/commands/waiting_room.h"
+#include "node/commands/blocking/blocked_clients.h"
+#include "node/commands/blocking/waiting_room.h"
 #include "node/services.h"
 
 namespace eddy::node {

@@ -1,4 +1,4 @@
-#include "node/commands/blocked_clients.h"
+#include "node/commands/blocking/blocked_clients.h"
 
 #include <algorithm>
 

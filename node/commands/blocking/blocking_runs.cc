@@ -1,4 +1,4 @@
-#include "node/commands/blocking_runs.h"
+#include "node/commands/blocking/blocking_runs.h"
 
 #include <algorithm>
 #include <string>
