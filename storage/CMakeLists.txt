@@ -1,10 +1,10 @@
 eddy_library(eddy_storage
-  SOURCES apply.cc change_log.cc damage.cc fetch.cc hash_tree.cc hint_key.cc identity.cc intent.cc inspection.cc kept_trees.cc key.cc memory_engine.cc record_cache.cc record_codec.cc scan.cc
-          chunk_log.cc
+  SOURCES apply.cc change_log.cc damage.cc fetch.cc hash_tree.cc hint_key.cc identity.cc voted/intent.cc inspection.cc kept_trees.cc key.cc memory_engine.cc record_cache.cc record_codec.cc scan.cc
+          voted/chunk_log.cc
           chunk_summaries.cc
           record_sizes.cc
           outbox_rows.cc resend_rows.cc
-          outcomes.cc record_patch.cc store.cc store_upkeep.cc tree_keeper.cc turns.cc verb.cc voted.cc
+          voted/outcomes.cc record_patch.cc store.cc store_upkeep.cc tree_keeper.cc turns.cc verb.cc voted/voted.cc
           bucket_tally.cc census.cc census_verb.cc lifetime.cc token_schedule.cc
   LINKS eddy_types eddy_lattice eddy_base)
 

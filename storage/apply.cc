@@ -13,12 +13,12 @@
 #include "model/types/command.h"
 #include "model/types/excerpt_edit.h"
 #include "model/types/reply.h"
-#include "storage/chunk_log.h"
-#include "storage/intent.h"
-#include "storage/outcomes.h"
 #include "storage/record_codec.h"
 #include "storage/record_patch.h"
-#include "storage/voted.h"
+#include "storage/voted/chunk_log.h"
+#include "storage/voted/intent.h"
+#include "storage/voted/outcomes.h"
+#include "storage/voted/voted.h"
 
 namespace eddy::storage {
 

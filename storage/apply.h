@@ -12,7 +12,7 @@
 #include "model/record/dot.h"
 #include "model/record/record.h"
 #include "storage/verb.h"
-#include "storage/voted.h"
+#include "storage/voted/voted.h"
 
 namespace eddy::storage {
 

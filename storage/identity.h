@@ -59,7 +59,7 @@ inline constexpr uint32_t kFormatOfDeathTimes = 9;
 // Nor these pending entries, and they would let summaries of chunks become outdated.
 inline constexpr uint32_t kFormatOfPendingChunks = 9;
 inline constexpr uint32_t kFormatOfSummaries = 9;
-// With the rows of storage/resend_rows.h, or outcomes of commands (storage/outcomes.h).
+// With the rows of storage/resend_rows.h, or outcomes of commands (storage/voted/outcomes.h).
 inline constexpr uint32_t kFormatOfResends = 10;
 // With a layout that has regions, or the rows of storage/outbox_rows.h.
 inline constexpr uint32_t kFormatOfRegions = 11;

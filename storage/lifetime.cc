@@ -12,7 +12,7 @@
 #include "model/types/number.h"
 #include "model/types/string_notes.h"
 #include "storage/record_codec.h"
-#include "storage/voted.h"
+#include "storage/voted/voted.h"
 
 namespace eddy::storage {
 

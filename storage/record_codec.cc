@@ -12,10 +12,10 @@
 #include "model/record/sibling_bytes.h"
 #include "model/types/chunks/chunks.h"
 #include "model/types/string_notes.h"
-#include "storage/chunk_log.h"
-#include "storage/outcomes.h"
 #include "storage/record_patch.h"
-#include "storage/voted.h"
+#include "storage/voted/chunk_log.h"
+#include "storage/voted/outcomes.h"
+#include "storage/voted/voted.h"
 
 namespace eddy::storage {
 

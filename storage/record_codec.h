@@ -13,7 +13,7 @@
 //   record   = format(1 byte, = 5) as format 2           where the key has had chunks: its context
 //              counts their levels (model/types/chunks/chunks.h)
 //   mark     = field(bytes) actor(id) counter(varint) chain(varint) total(bytes)
-//   record   = voted                                             (storage/voted.h)
+//   record   = voted                                             (storage/voted/voted.h)
 //   stored   = record remembered-since(u64) checksum
 //   stored   = record died-at(u64: milliseconds) remembered-since(u64, plus 2^63) checksum
 //   checksum = u64: XXH3-64 of all before it, seeded with XXH3-64 of the row's key

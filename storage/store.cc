@@ -11,13 +11,13 @@
 #include "base/words.h"
 #include "model/types/chunks/chunks.h"
 #include "storage/apply.h"
-#include "storage/chunk_log.h"
 #include "storage/hint_key.h"
 #include "storage/key.h"
 #include "storage/lifetime.h"
 #include "storage/record_codec.h"
 #include "storage/scan.h"
-#include "storage/voted.h"
+#include "storage/voted/chunk_log.h"
+#include "storage/voted/voted.h"
 
 namespace eddy::storage {
 

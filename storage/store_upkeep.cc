@@ -6,7 +6,7 @@
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/store.h"
-#include "storage/voted.h"
+#include "storage/voted/voted.h"
 
 namespace eddy::storage {
 

@@ -4,7 +4,7 @@
 #include "base/words.h"
 #include "model/types/command.h"
 #include "storage/hint_key.h"
-#include "storage/intent.h"
+#include "storage/voted/intent.h"
 
 namespace eddy::storage {
 

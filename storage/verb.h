@@ -90,7 +90,7 @@ struct EditVerb {
   types::EditTerms terms;
   // Of a record with so many bytes it decodes what the command reaches for, and makes a patch.
   size_t patch_bytes_min = 0;
-  // Of a key of a linearizable bucket (storage/voted.h): the round that this node changes it in.
+  // Of a key of a linearizable bucket (storage/voted/voted.h): the round that this node changes it in.
   // `others` is then the last change that a majority knew of when it promised the round, or nothing
   // where that is known here. kBusy: another round was promised since.
   std::optional<lattice::Round> round = {};
@@ -111,7 +111,7 @@ struct EditVerb {
     bool is_command = false;
     std::optional<std::string> reply = {};  // to record instead of the edit's own
     // A client has sent it before, and that try may still reach a leader. Requires that all members
-    // read the second form of storage/outcomes.h.
+    // read the second form of storage/voted/outcomes.h.
     bool is_resent = false;
   };
   std::optional<Request> request = {};

@@ -31,7 +31,7 @@ struct ReadRequest {
   // Only what the receiver holds as an owner, not what it keeps for others.
   bool as_owner = false;
   // Of a key of a linearizable bucket: no change of a lesser round is to be taken from now on. The
-  // record in the reply says whether that was promised (storage/voted.h).
+  // record in the reply says whether that was promised (storage/voted/voted.h).
   std::optional<lattice::Round> promise = {};
 
   friend bool operator==(const ReadRequest&, const ReadRequest&) = default;
@@ -277,7 +277,7 @@ struct LayoutNews {
   std::string settings;          // empty: none, or the receiver is taken to have them
   std::string log = {};          // empty: none
   uint8_t settings_format = 1;   // of settings, the newest that the sender reads
-  bool reads_outcomes = false;   // of requests, in a record (storage/outcomes.h)
+  bool reads_outcomes = false;   // of requests, in a record (storage/voted/outcomes.h)
   bool counts_machines = false;  // in votes (node/cluster/decided.h)
   uint32_t disk_format = 0;      // the newest that the sender reads; 0: 11 or older
 

@@ -55,7 +55,7 @@ class Membership {
   // Null: no cluster that this node is, or was, a member of.
   const ring::LayoutHistory* history() const { return history_ ? &*history_ : nullptr; }
   // Whether every member is known to be of a version that reads outcomes of requests in a record
-  // (storage/outcomes.h).
+  // (storage/voted/outcomes.h).
   bool AllReadOutcomes() const;
   // Every member runs 0.2 or later, as far as this node has heard, also before its last start.
   bool AllUpgraded() const { return AllAreAmong(upgraded_.peers()); }

@@ -23,12 +23,12 @@ namespace eddy::node {
 
 class EditQueue {
  public:
-  // Its part in two-phase commit (storage/intent.h).
+  // Its part in two-phase commit (storage/voted/intent.h).
   enum class Intent : uint8_t { kNone, kHold, kSettle };
   // What it is to a large collection in a linearizable bucket (node/commands/chunks/voted_chunks.h).
   enum class ChunkWork : uint8_t {
     kNone,         // a command
-    kTransaction,  // a trial or a lock (storage/intent.h)
+    kTransaction,  // a trial or a lock (storage/voted/intent.h)
     kJoin,         // the restore of a small key
     kRestore,      // that of a record of a large collection
     kFlush,

@@ -7,8 +7,8 @@
 #include "node/commands/chunks/large_request.h"
 #include "node/empty_key.h"
 #include "node/requests/write_router.h"
-#include "storage/chunk_log.h"
-#include "storage/intent.h"
+#include "storage/voted/chunk_log.h"
+#include "storage/voted/intent.h"
 
 namespace eddy::node {
 

@@ -6,8 +6,8 @@
 
 #include "base/words.h"
 #include "node/resend/receipts.h"
-#include "storage/intent.h"
 #include "storage/key.h"
+#include "storage/voted/intent.h"
 
 namespace eddy::node {
 

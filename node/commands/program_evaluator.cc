@@ -7,9 +7,9 @@
 
 #include "base/limits.h"
 #include "ring/token.h"
-#include "storage/chunk_log.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
+#include "storage/voted/chunk_log.h"
 
 namespace eddy::node {
 

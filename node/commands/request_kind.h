@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "model/types/command.h"
-#include "storage/intent.h"
+#include "storage/voted/intent.h"
 
 namespace eddy::node {
 

@@ -9,9 +9,9 @@
 #include "base/limits.h"
 #include "ring/token.h"
 #include "storage/key.h"
-#include "storage/outcomes.h"
 #include "storage/record_codec.h"
-#include "storage/voted.h"
+#include "storage/voted/outcomes.h"
+#include "storage/voted/voted.h"
 
 namespace eddy::node {
 

@@ -20,7 +20,7 @@
 #include "node/operation.h"
 #include "node/program.h"
 #include "node/requests/chunk_scan.h"
-#include "storage/chunk_log.h"
+#include "storage/voted/chunk_log.h"
 
 namespace eddy::node {
 

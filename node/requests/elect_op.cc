@@ -8,7 +8,7 @@
 #include "base/hash.h"
 #include "node/requests/inbox.h"
 #include "storage/record_codec.h"
-#include "storage/voted.h"
+#include "storage/voted/voted.h"
 
 namespace eddy::node {
 

@@ -10,10 +10,10 @@
 #include "model/types/reply.h"
 #include "node/requests/get_op.h"
 #include "node/requests/inbox.h"
-#include "storage/chunk_log.h"
-#include "storage/intent.h"
 #include "storage/record_codec.h"
-#include "storage/voted.h"
+#include "storage/voted/chunk_log.h"
+#include "storage/voted/intent.h"
+#include "storage/voted/voted.h"
 #include "wire/context_token.h"
 
 namespace eddy::node {

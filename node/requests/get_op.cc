@@ -7,9 +7,9 @@
 #include <fmt/core.h>
 
 #include "node/requests/overwrite.h"
-#include "storage/intent.h"
 #include "storage/record_codec.h"
-#include "storage/voted.h"
+#include "storage/voted/intent.h"
+#include "storage/voted/voted.h"
 
 namespace eddy::node {
 

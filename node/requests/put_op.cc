@@ -12,7 +12,7 @@
 #include "node/resend/receipts.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
-#include "storage/voted.h"
+#include "storage/voted/voted.h"
 #include "wire/context_token.h"
 
 namespace eddy::node {

@@ -12,10 +12,10 @@
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/chunks/chunks.h"
 #include "node/requests/inbox.h"
-#include "storage/chunk_log.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
-#include "storage/voted.h"
+#include "storage/voted/chunk_log.h"
+#include "storage/voted/voted.h"
 #include "wire/context_token.h"
 #include "wire/expiry.h"
 

@@ -8,7 +8,7 @@
 #include "node/upkeep/sweep.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
-#include "storage/voted.h"
+#include "storage/voted/voted.h"
 
 namespace eddy::node {
 

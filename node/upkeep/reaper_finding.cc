@@ -10,11 +10,11 @@
 #include "model/types/elements.h"
 #include "node/requests/inbox.h"
 #include "node/upkeep/reaper.h"
-#include "storage/chunk_log.h"
 #include "storage/key.h"
 #include "storage/lifetime.h"
 #include "storage/record_codec.h"
-#include "storage/voted.h"
+#include "storage/voted/chunk_log.h"
+#include "storage/voted/voted.h"
 
 namespace eddy::node {
 

@@ -19,11 +19,11 @@
 #include "ring/partition.h"
 #include "server/admin/admin_looks.h"
 #include "storage/hint_key.h"
-#include "storage/intent.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/transaction_buckets.h"
-#include "storage/voted.h"
+#include "storage/voted/intent.h"
+#include "storage/voted/voted.h"
 #include "wire/context_token.h"
 
 namespace eddy::server {

@@ -14,7 +14,7 @@
 #include "model/types/number.h"
 #include "node/program.h"
 #include "ring/token.h"
-#include "storage/intent.h"
+#include "storage/voted/intent.h"
 
 namespace eddy::server {
 

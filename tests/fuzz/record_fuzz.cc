@@ -8,7 +8,7 @@
 #include "model/record/excerpt.h"
 #include "storage/record_codec.h"
 #include "storage/record_patch.h"
-#include "storage/voted.h"
+#include "storage/voted/voted.h"
 #include "tests/fuzz/target.h"
 #include "tests/fuzz/typed_key.h"
 

@@ -10,7 +10,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
-#include "storage/outcomes.h"
+#include "storage/voted/outcomes.h"
 
 namespace eddy::node {
 namespace {

@@ -2,7 +2,7 @@
 #include <utility>
 
 #include "base/words.h"
-#include "storage/voted.h"
+#include "storage/voted/voted.h"
 #include "tests/node/bench.h"
 
 namespace eddy::node {

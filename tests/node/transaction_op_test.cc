@@ -9,8 +9,8 @@
 #include "model/types/verdict.h"
 #include "node/commands/transactions/finish_op.h"
 #include "node/requests/get_op.h"
-#include "storage/intent.h"
 #include "storage/key.h"
+#include "storage/voted/intent.h"
 
 namespace eddy::node {
 namespace {

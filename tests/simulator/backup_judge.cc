@@ -7,9 +7,9 @@
 #include "node/bucket.h"
 #include "node/commands/transactions/transaction_pause.h"
 #include "ring/token.h"
-#include "storage/intent.h"
 #include "storage/key.h"
-#include "storage/voted.h"
+#include "storage/voted/intent.h"
+#include "storage/voted/voted.h"
 
 namespace eddy::sim {
 

@@ -9,9 +9,9 @@
 
 #include <fmt/core.h>
 
-#include "storage/intent.h"
 #include "storage/record_codec.h"
-#include "storage/voted.h"
+#include "storage/voted/intent.h"
+#include "storage/voted/voted.h"
 #include "tests/simulator/cluster_world.h"
 
 namespace eddy::sim {

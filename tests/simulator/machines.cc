@@ -8,8 +8,8 @@
 
 #include "base/check.h"
 #include "ring/planner.h"
-#include "storage/intent.h"
-#include "storage/voted.h"
+#include "storage/voted/intent.h"
+#include "storage/voted/voted.h"
 #include "tests/simulator/region_plan.h"
 #include "tests/simulator/register_judge.h"
 #include "tests/simulator/session_judge.h"

@@ -10,9 +10,9 @@
 
 #include "base/check.h"
 #include "ring/token.h"
-#include "storage/intent.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
+#include "storage/voted/intent.h"
 #include "tests/simulator/scenario_world.h"
 
 namespace eddy::sim {

@@ -10,11 +10,11 @@
 #include "node/operation.h"
 #include "storage/hint_key.h"
 #include "storage/identity.h"
-#include "storage/intent.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/record_patch.h"
-#include "storage/voted.h"
+#include "storage/voted/intent.h"
+#include "storage/voted/voted.h"
 #include "tests/simulator/sim_node.h"
 #include "tests/simulator/sim_server.h"
 

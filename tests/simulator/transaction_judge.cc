@@ -14,7 +14,7 @@
 #include "ring/token.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
-#include "storage/voted.h"
+#include "storage/voted/voted.h"
 #include "tests/simulator/redis_protocol.h"
 #include "tests/simulator/register_judge.h"
 

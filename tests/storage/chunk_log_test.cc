@@ -1,4 +1,4 @@
-#include "storage/chunk_log.h"
+#include "storage/voted/chunk_log.h"
 
 #include <array>
 #include <string>
@@ -7,9 +7,9 @@
 #include <gtest/gtest.h>
 
 #include "model/types/chunks/chunks.h"
-#include "storage/intent.h"
 #include "storage/record_codec.h"
-#include "storage/voted.h"
+#include "storage/voted/intent.h"
+#include "storage/voted/voted.h"
 
 namespace eddy::storage {
 namespace {

@@ -10,7 +10,7 @@
 #include <rapidcheck/gtest.h>
 
 #include "base/bytes.h"
-#include "storage/voted.h"
+#include "storage/voted/voted.h"
 #include "tests/model/record/generators.h"
 
 namespace eddy::storage {

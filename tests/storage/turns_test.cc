@@ -20,7 +20,7 @@
 #include "storage/memory_engine.h"
 #include "storage/record_codec.h"
 #include "storage/record_patch.h"
-#include "storage/voted.h"
+#include "storage/voted/voted.h"
 
 namespace eddy::storage {
 namespace {

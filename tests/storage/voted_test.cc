@@ -1,9 +1,9 @@
-#include "storage/voted.h"
+#include "storage/voted/voted.h"
 
 #include "base/words.h"
 #include "model/types/reply.h"
-#include "storage/intent.h"
-#include "storage/outcomes.h"
+#include "storage/voted/intent.h"
+#include "storage/voted/outcomes.h"
 #include "tests/storage/store_fixture.h"
 
 namespace eddy::storage {

@@ -14,7 +14,7 @@
 #include "storage/key.h"
 #include "storage/memory_engine.h"
 #include "storage/record_codec.h"
-#include "storage/voted.h"
+#include "storage/voted/voted.h"
 #include "tests/model/record/generators.h"
 
 namespace eddy::tools {

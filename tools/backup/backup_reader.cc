@@ -8,14 +8,14 @@
 
 #include "base/figures.h"
 #include "ring/token.h"
-#include "storage/chunk_log.h"
 #include "storage/hint_key.h"
-#include "storage/intent.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/scan.h"
 #include "storage/transaction_buckets.h"
-#include "storage/voted.h"
+#include "storage/voted/chunk_log.h"
+#include "storage/voted/intent.h"
+#include "storage/voted/voted.h"
 
 namespace eddy::tools {
 

@@ -5,7 +5,7 @@
 // Of a key in a linearizable bucket, the copy with the greatest ballot counts. A key that a
 // transaction has locked gets its new value if the backup records the transaction as committed, and
 // its old value otherwise. The transactions' own records are left out. The log of a large
-// collection (storage/chunk_log.h) is applied to its chunks.
+// collection (storage/voted/chunk_log.h) is applied to its chunks.
 //
 // Reads page by page, and changes nothing. One thread.
 #pragma once

@@ -33,7 +33,7 @@ class ChunkBooks {
   types::ChunkBook* Take(const std::string& key, const lattice::Record& root,
                          std::optional<ring::RegionId> region, MonotonicTime now, Random* random);
   // Likewise in a linearizable bucket, where a book is that of one version of the key
-  // (storage/chunk_log.h).
+  // (storage/voted/chunk_log.h).
   types::ChunkBook* TakeVersion(const std::string& key, std::string_view version);
   void GiveBack(const std::string& key, MonotonicTime now);
   // A chunk is not as it was booked: who takes it next begins anew.

@@ -15,9 +15,9 @@
 #include "model/types/number.h"
 #include "model/types/reply.h"
 #include "node/requests/get_op.h"
-#include "storage/intent.h"
 #include "storage/record_codec.h"
-#include "storage/voted.h"
+#include "storage/voted/intent.h"
+#include "storage/voted/voted.h"
 #include "wire/context_token.h"
 
 namespace eddy::node {

@@ -13,11 +13,11 @@
 #include "model/types/chunks/chunked_fields.h"
 #include "model/types/reply.h"
 #include "storage/apply.h"
-#include "storage/chunk_log.h"
-#include "storage/intent.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
-#include "storage/voted.h"
+#include "storage/voted/chunk_log.h"
+#include "storage/voted/intent.h"
+#include "storage/voted/voted.h"
 
 namespace eddy::node {
 

@@ -1,6 +1,6 @@
 // Large collections in linearizable buckets (docs/internals/decisions/linearizable-collections.md).
 // Commands run on chunks as in any bucket, but what they change goes to the log in the key's own
-// record (storage/chunk_log.h), so one vote decides a run. Part of the node, on its thread.
+// record (storage/voted/chunk_log.h), so one vote decides a run. Part of the node, on its thread.
 //
 //   commands    Admit ──▶ commands run ──▶ Write: the vote ──▶ Continue ──▶ FlushAfter
 //   a flush     Write: a vote confirms the log ──▶ Continue: a majority stores its entries

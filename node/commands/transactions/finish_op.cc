@@ -5,9 +5,9 @@
 #include "base/words.h"
 #include "model/types/reply.h"
 #include "model/types/verdict.h"
-#include "storage/intent.h"
 #include "storage/key.h"
 #include "storage/transaction_buckets.h"
+#include "storage/voted/intent.h"
 
 namespace eddy::node {
 

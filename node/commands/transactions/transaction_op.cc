@@ -12,9 +12,9 @@
 #include "model/types/reply.h"
 #include "node/commands/transactions/finish_op.h"
 #include "ring/token.h"
-#include "storage/chunk_log.h"
 #include "storage/key.h"
-#include "storage/outcomes.h"
+#include "storage/voted/chunk_log.h"
+#include "storage/voted/outcomes.h"
 
 namespace eddy::node {
 

@@ -39,7 +39,7 @@
 #include "node/commands/transactions/key_trial.h"
 #include "node/operation.h"
 #include "node/program.h"
-#include "storage/intent.h"
+#include "storage/voted/intent.h"
 
 namespace eddy::node {
 

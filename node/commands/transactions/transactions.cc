@@ -11,9 +11,9 @@
 #include "node/empty_key.h"
 #include "node/requests/write_router.h"
 #include "ring/token.h"
-#include "storage/intent.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
+#include "storage/voted/intent.h"
 
 namespace eddy::node {
 

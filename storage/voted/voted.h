@@ -11,8 +11,8 @@
 //
 // `record` is one as storage/record_codec.h has it, which reads it out of here, or nothing. Where
 // that is all there is, nobody has voted. `holder` is a transaction that holds the key
-// (storage/intent.h), and `held` what the record becomes if it is committed; with `outcomes`
-// (storage/outcomes.h) both may be empty. Pure.
+// (storage/voted/intent.h), and `held` what the record becomes if it is committed; with `outcomes`
+// (storage/voted/outcomes.h) both may be empty. Pure.
 #pragma once
 
 #include <cstdint>

@@ -51,11 +51,11 @@ struct SettleWords {
   bool committed = false;
 };
 
-// An edit of a key with chunks (storage/chunk_log.h) that its leader has worked out. kBusy unless
+// An edit of a key with chunks (storage/voted/chunk_log.h) that its leader has worked out. kBusy unless
 // the key is as the leader has read it.
 struct VoteWords {
   std::string_view base;      // DigestOfVotedRecord
-  std::string_view outcomes;  // replace those of the key (storage/outcomes.h), unless empty
+  std::string_view outcomes;  // replace those of the key (storage/voted/outcomes.h), unless empty
   std::string_view words;     // packed
 };
 
@@ -73,10 +73,10 @@ uint64_t DotsForEdit(std::span<const std::string_view> words);
 
 // Of the encoded record alone, whatever its votes and holders.
 std::string DigestOfVotedRecord(std::string_view record);
-// Likewise, but it stays the same when the key's log is flushed (storage/chunk_log.h).
+// Likewise, but it stays the same when the key's log is flushed (storage/voted/chunk_log.h).
 std::string VersionAt(std::string_view record);
 
-// Who holds the key of a record (storage/voted.h); empty: nobody. Borrowed.
+// Who holds the key of a record (storage/voted/voted.h); empty: nobody. Borrowed.
 std::string_view HolderIn(std::string_view encoded);
 
 // Whether the encoded record of a transaction says "committed", even if that has expired.

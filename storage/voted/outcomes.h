@@ -1,5 +1,5 @@
 // What requests that have changed a key of a linearizable bucket were answered. It is kept with the
-// record (storage/voted.h) and voted for like that, so whichever owner a request comes to again
+// record (storage/voted/voted.h) and voted for like that, so whichever owner a request comes to again
 // answers it and does not do it twice. Pure.
 //
 //   outcomes = forgotten(varint) outcome*

@@ -1,4 +1,4 @@
-#include "storage/outcomes.h"
+#include "storage/voted/outcomes.h"
 
 #include <algorithm>
 #include <utility>

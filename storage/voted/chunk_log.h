@@ -67,7 +67,7 @@ class ChunkLog {
   size_t bytes_ = 0;
 };
 
-// These take the encoded record of a key, voted (storage/voted.h) or not.
+// These take the encoded record of a key, voted (storage/voted/voted.h) or not.
 
 // Borrowed. Empty: the key has no version, and then none of its chunks holds an element.
 std::string_view ChunksVersionIn(std::string_view encoded);

@@ -1,4 +1,4 @@
-#include "storage/voted.h"
+#include "storage/voted/voted.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "storage/chunk_log.h"
+#include "storage/voted/chunk_log.h"
 
 #include <algorithm>
 #include <array>
@@ -9,7 +9,7 @@
 #include "base/limits.h"
 #include "model/types/chunks/chunked_fields.h"
 #include "storage/record_codec.h"
-#include "storage/voted.h"
+#include "storage/voted/voted.h"
 
 namespace eddy::storage {
 

@@ -1,4 +1,4 @@
-#include "storage/intent.h"
+#include "storage/voted/intent.h"
 
 #include <algorithm>
 #include <array>
@@ -13,9 +13,9 @@
 #include "model/types/command.h"
 #include "model/types/elements.h"
 #include "model/types/verdict.h"
-#include "storage/chunk_log.h"
 #include "storage/record_codec.h"
-#include "storage/voted.h"
+#include "storage/voted/chunk_log.h"
+#include "storage/voted/voted.h"
 
 namespace eddy::storage {
 
