@@ -83,7 +83,7 @@ struct NodeOptions {
   // How long a deleted or expired key is seen to be dead before it is forgotten, when all members
   // can be reached (node/upkeep/reaper.h); zero: never.
   Duration reap_after = std::chrono::hours(1);
-  // Of each of the census's schedules of garbage (storage/token_schedule.h).
+  // Of each of the census's schedules of garbage (storage/census/token_schedule.h).
   size_t garbage_entries_max = 32 * 1024;
   // Keys of caches whose last use is remembered (node/upkeep/key_uses.h).
   size_t key_uses_max = 128 * 1024;

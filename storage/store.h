@@ -31,7 +31,7 @@
 #include "base/status.h"
 #include "model/record/record.h"
 #include "storage/apply.h"
-#include "storage/census.h"
+#include "storage/census/census.h"
 #include "storage/change_log.h"
 #include "storage/chunk_summaries.h"
 #include "storage/damage.h"

@@ -16,7 +16,7 @@
 #include "model/record/record.h"
 #include "model/record/round.h"
 #include "model/types/elements.h"
-#include "storage/census_verb.h"
+#include "storage/census/census_verb.h"
 #include "storage/damage.h"
 #include "storage/fetch.h"
 
@@ -214,7 +214,7 @@ struct CensusFeed {
   std::string next;
 };
 
-// Asks the store's census (storage/census.h), or builds it. Result: kApplied.
+// Asks the store's census (storage/census/census.h), or builds it. Result: kApplied.
 struct CensusVerb {
   std::variant<CensusBegin, CensusFeed, CensusSettings, GarbageTake, BucketCount> step;
 };

@@ -410,7 +410,7 @@ struct CountRequest {
 struct CountReply {
   uint64_t op = 0;
   bool refused = false;
-  std::string counts;  // by partition (storage/census_verb.h)
+  std::string counts;  // by partition (storage/census/census_verb.h)
 
   friend bool operator==(const CountReply&, const CountReply&) = default;
 };

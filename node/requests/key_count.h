@@ -1,5 +1,5 @@
 // Counts the keys and bytes of a bucket over the whole cluster, from the censuses of the replicas
-// (storage/census.h). It reads no record, and sends one message to each member.
+// (storage/census/census.h). It reads no record, and sends one message to each member.
 //
 // A partition's count is settled when a read quorum of its replicas has the same keys, so it
 // reflects every write that was acknowledged before. While writes are on their way, the replicas
@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "node/upkeep/errand.h"
-#include "storage/census_verb.h"
+#include "storage/census/census_verb.h"
 
 namespace eddy::node {
 

@@ -1,4 +1,4 @@
-// Reads the places where the store's census (storage/census.h) has scheduled garbage, a page at a
+// Reads the places where the store's census (storage/census/census.h) has scheduled garbage, a page at a
 // time. A visit takes them off the schedule, so the owner must Note whatever garbage it finds and
 // may leave behind. Part of the node, on its thread.
 #pragma once
@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "node/upkeep/errand.h"
-#include "storage/census_verb.h"
+#include "storage/census/census_verb.h"
 
 namespace eddy::node {
 

@@ -1,6 +1,6 @@
 // Reads all that the store holds, a page at a time and within the background budget: after a start,
 // and then once every scrub period. That checks every row (storage/damage.h), and builds the
-// store's census (storage/census.h). A partition that the census has forgotten is read again at
+// store's census (storage/census/census.h). A partition that the census has forgotten is read again at
 // once.
 //
 // It also keeps the census supplied with the time and the buckets. Part of the node, on its thread.
@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "node/upkeep/errand.h"
-#include "storage/census_verb.h"
+#include "storage/census/census_verb.h"
 
 namespace eddy::node {
 

@@ -1,5 +1,5 @@
 // The census against a model that reads every record, and its parts by themselves.
-#include "storage/census.h"
+#include "storage/census/census.h"
 
 #include <algorithm>
 #include <chrono>

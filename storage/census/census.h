@@ -22,9 +22,9 @@
 #include <utility>
 #include <vector>
 
-#include "storage/bucket_tally.h"
-#include "storage/census_verb.h"
-#include "storage/token_schedule.h"
+#include "storage/census/bucket_tally.h"
+#include "storage/census/census_verb.h"
+#include "storage/census/token_schedule.h"
 #include "storage/verb.h"
 
 namespace eddy::storage {

@@ -1,4 +1,4 @@
-#include "storage/census_verb.h"
+#include "storage/census/census_verb.h"
 
 #include <chrono>
 

@@ -1,4 +1,4 @@
-#include "storage/token_schedule.h"
+#include "storage/census/token_schedule.h"
 
 #include <algorithm>
 #include <utility>

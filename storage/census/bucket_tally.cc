@@ -1,4 +1,4 @@
-#include "storage/bucket_tally.h"
+#include "storage/census/bucket_tally.h"
 
 #include <algorithm>
 #include <bit>

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "base/time.h"
-#include "storage/bucket_tally.h"
-#include "storage/token_schedule.h"
+#include "storage/census/bucket_tally.h"
+#include "storage/census/token_schedule.h"
 
 namespace eddy::storage {
 

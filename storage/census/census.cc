@@ -1,4 +1,4 @@
-#include "storage/census.h"
+#include "storage/census/census.h"
 
 #include <algorithm>
 #include <chrono>
