@@ -11,7 +11,7 @@
 #include "node/cluster/cluster.h"
 #include "server/evictions.h"
 #include "server/monitor/process_figures.h"
-#include "storage/kept_trees.h"
+#include "storage/trees/kept_trees.h"
 
 namespace eddy::server {
 

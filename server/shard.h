@@ -45,7 +45,7 @@
 #include "storage/engine.h"
 #include "storage/identity.h"
 #include "storage/record_sizes.h"
-#include "storage/tree_keeper.h"
+#include "storage/trees/tree_keeper.h"
 #include "wire/send.h"
 
 namespace eddy::server {

@@ -99,7 +99,7 @@ struct Identity {
   uint64_t round_floor = 0;
   std::vector<TokenRange> damaged = {};
   // Partitions whose hash trees the store knows from the start: whoever restores them
-  // (storage/kept_trees.h) says so here.
+  // (storage/trees/kept_trees.h) says so here.
   std::vector<uint32_t> trees = {};
   ResendRows resend = {};
   OutboxRows outbox = {};

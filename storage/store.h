@@ -41,7 +41,7 @@
 #include "storage/identity.h"
 #include "storage/record_cache.h"
 #include "storage/record_sizes.h"
-#include "storage/tree_keeper.h"
+#include "storage/trees/tree_keeper.h"
 #include "storage/verb.h"
 
 namespace eddy::storage {

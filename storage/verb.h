@@ -185,7 +185,7 @@ struct ScanVerb {
   bool meta = false;
 };
 
-// The hashes of a tree (storage/hash_tree.h), if the partition's are known. Result: kApplied, with
+// The hashes of a tree (storage/trees/hash_tree.h), if the partition's are known. Result: kApplied, with
 // the root and the 32 nodes below it; or with inner node `inner` and the 32 leaves below it. None:
 // not known yet.
 struct TreeVerb {
@@ -194,7 +194,7 @@ struct TreeVerb {
   std::optional<uint32_t> inner;
 };
 
-// A step of building the trees of a partition (storage/tree_keeper.h): the first, a page of its
+// A step of building the trees of a partition (storage/trees/tree_keeper.h): the first, a page of its
 // scan, or the last. Result: kApplied; kBusy when the build was given up and must begin anew.
 struct BuildVerb {
   enum class Step : uint8_t { kBegin, kFeed, kFinish };

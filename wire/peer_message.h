@@ -179,7 +179,7 @@ struct LeaseAnswer {
   friend bool operator==(const LeaseAnswer&, const LeaseAnswer&) = default;
 };
 
-// "My hash of this node of the tree (storage/hash_tree.h) of a partition, for keys with n replicas,
+// "My hash of this node of the tree (storage/trees/hash_tree.h) of a partition, for keys with n replicas,
 // is so": the root's, or that of inner node `inner`.
 struct TreeRequest {
   uint64_t op = 0;

@@ -5,9 +5,9 @@
 
 #include "model/types/elements.h"
 #include "model/types/reply.h"
-#include "storage/hash_tree.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
+#include "storage/trees/hash_tree.h"
 #include "storage/voted/voted.h"
 
 namespace eddy::node {

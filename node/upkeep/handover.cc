@@ -6,9 +6,9 @@
 #include "node/upkeep/partition_page.h"
 #include "ring/partition.h"
 #include "storage/apply.h"
-#include "storage/hash_tree.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
+#include "storage/trees/hash_tree.h"
 
 namespace eddy::node {
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "storage/hash_tree.h"
+#include "storage/trees/hash_tree.h"
 
 namespace eddy::node {
 

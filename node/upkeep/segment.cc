@@ -1,7 +1,7 @@
 #include "node/upkeep/segment.h"
 
-#include "storage/hash_tree.h"
 #include "storage/key.h"
+#include "storage/trees/hash_tree.h"
 
 namespace eddy::node {
 

@@ -24,7 +24,7 @@
 #include "node/upkeep/segment.h"
 #include "node/upkeep/sync_page.h"
 #include "node/upkeep/sync_row.h"
-#include "storage/hash_tree.h"
+#include "storage/trees/hash_tree.h"
 
 namespace eddy::node {
 

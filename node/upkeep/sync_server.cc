@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "node/upkeep/segment.h"
-#include "storage/hash_tree.h"
 #include "storage/key.h"
+#include "storage/trees/hash_tree.h"
 
 namespace eddy::node {
 

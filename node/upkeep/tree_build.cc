@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "storage/hash_tree.h"
 #include "storage/key.h"
+#include "storage/trees/hash_tree.h"
 
 namespace eddy::node {
 

@@ -8,7 +8,7 @@
 #include <fmt/core.h>
 
 #include "ring/machine.h"
-#include "storage/hash_tree.h"
+#include "storage/trees/hash_tree.h"
 
 namespace eddy::server {
 

@@ -4,8 +4,8 @@
 
 #include <fmt/core.h>
 
-#include "storage/hash_tree.h"
 #include "storage/rocks/rocks_engine.h"
+#include "storage/trees/hash_tree.h"
 
 namespace eddy::server {
 

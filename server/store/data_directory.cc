@@ -9,10 +9,10 @@
 
 #include "ring/layout_history.h"
 #include "server/store/locked_engine.h"
-#include "storage/kept_trees.h"
 #include "storage/memory_engine.h"
 #include "storage/record_codec.h"
 #include "storage/rocks/rocks_engine.h"
+#include "storage/trees/kept_trees.h"
 
 namespace eddy::server {
 

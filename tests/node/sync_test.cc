@@ -3,7 +3,7 @@
 #include <map>
 #include <set>
 
-#include "storage/hash_tree.h"
+#include "storage/trees/hash_tree.h"
 #include "tests/node/bench.h"
 
 namespace eddy::node {

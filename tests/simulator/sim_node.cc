@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "storage/identity.h"
-#include "storage/kept_trees.h"
+#include "storage/trees/kept_trees.h"
 #include "tests/simulator/replica_changes.h"
 #include "tests/simulator/sim_server.h"
 

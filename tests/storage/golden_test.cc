@@ -19,12 +19,12 @@
 #include "ring/token.h"
 #include "storage/identity.h"
 #include "storage/inspection.h"
-#include "storage/kept_trees.h"
 #include "storage/key.h"
 #include "storage/memory_engine.h"
 #include "storage/record_codec.h"
 #include "storage/rocks/rocks_engine.h"
 #include "storage/store.h"
+#include "storage/trees/kept_trees.h"
 #include "tests/storage/temp_dir.h"
 
 namespace eddy::storage {

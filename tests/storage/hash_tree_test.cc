@@ -1,6 +1,6 @@
 // Hash trees, and the promise of the store that keeps them: whatever is written, in whatever
 // order, while trees are built or not, a known tree is the tree of what is stored.
-#include "storage/hash_tree.h"
+#include "storage/trees/hash_tree.h"
 
 #include <algorithm>
 #include <map>
@@ -10,12 +10,12 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
-#include "storage/kept_trees.h"
 #include "storage/key.h"
 #include "storage/memory_engine.h"
 #include "storage/record_codec.h"
 #include "storage/scan.h"
 #include "storage/store.h"
+#include "storage/trees/kept_trees.h"
 
 namespace eddy::storage {
 namespace {

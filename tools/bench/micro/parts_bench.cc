@@ -16,7 +16,7 @@
 #include "server/resp/resp_parser.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
-#include "storage/tree_keeper.h"
+#include "storage/trees/tree_keeper.h"
 #include "tools/bench/micro/coordinator.h"
 #include "wire/codec.h"
 #include "wire/frame.h"

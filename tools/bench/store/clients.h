@@ -13,7 +13,7 @@
 #include "base/histogram.h"
 #include "server/store/store_runner.h"
 #include "storage/engine.h"
-#include "storage/tree_keeper.h"
+#include "storage/trees/tree_keeper.h"
 #include "tools/bench/store/rows.h"
 
 namespace eddy::bench {

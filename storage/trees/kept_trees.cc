@@ -1,4 +1,4 @@
-#include "storage/kept_trees.h"
+#include "storage/trees/kept_trees.h"
 
 #include <charconv>
 #include <optional>

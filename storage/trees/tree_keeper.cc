@@ -1,4 +1,4 @@
-#include "storage/tree_keeper.h"
+#include "storage/trees/tree_keeper.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "storage/hash_tree.h"
+#include "storage/trees/hash_tree.h"
 
 #include <bit>
 

@@ -2,7 +2,7 @@
 // need not read all that it holds. They are written last of all, with the revision that the
 // directory has then (Engine::Revision), and are believed only while it has that still: after a
 // crash, or when anybody else has written to the directory, they are built from what is there
-// (storage/tree_keeper.h). Nothing has to be removed for that: the first write of a start is
+// (storage/trees/tree_keeper.h). Nothing has to be removed for that: the first write of a start is
 // enough.
 //
 // Rows of Space::kMeta, sealed:
@@ -18,7 +18,7 @@
 
 #include "base/status.h"
 #include "storage/engine.h"
-#include "storage/tree_keeper.h"
+#include "storage/trees/tree_keeper.h"
 
 namespace eddy::storage {
 
