@@ -17,11 +17,11 @@
 #include "storage/rocks/rocks_cache.h"
 #include "storage/rocks/rocks_compactor.h"
 #include "storage/rocks/rocks_directory.h"
-#include "storage/rocks/rocks_log_padding.h"
 #include "storage/rocks/rocks_open.h"
 #include "storage/rocks/rocks_options.h"
 #include "storage/rocks/rocks_salvage.h"
 #include "storage/rocks/rocks_table_format.h"
+#include "storage/rocks/wal/rocks_log_padding.h"
 
 namespace eddy::storage {
 

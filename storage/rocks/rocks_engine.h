@@ -22,7 +22,7 @@
 #include "storage/rocks/rocks_options.h"
 #include "storage/rocks/rocks_pacer.h"
 #include "storage/rocks/rocks_recovery.h"
-#include "storage/rocks/rocks_synced_mark.h"
+#include "storage/rocks/wal/rocks_synced_mark.h"
 
 namespace eddy::storage {
 

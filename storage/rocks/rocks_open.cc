@@ -16,11 +16,11 @@
 #include <fmt/core.h>
 
 #include "storage/damage.h"
-#include "storage/rocks/rocks_log_check.h"
 #include "storage/rocks/rocks_meta_copy.h"
 #include "storage/rocks/rocks_salvage.h"
-#include "storage/rocks/rocks_synced_mark.h"
 #include "storage/rocks/rocks_table_format.h"
+#include "storage/rocks/wal/rocks_log_check.h"
+#include "storage/rocks/wal/rocks_synced_mark.h"
 
 namespace eddy::storage {
 

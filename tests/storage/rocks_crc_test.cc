@@ -1,5 +1,5 @@
 // Eddy computes the checksums of RocksDB's log for it, so they must be the library's own.
-#include "storage/rocks/rocks_crc.h"
+#include "storage/rocks/wal/rocks_crc.h"
 
 #include <dlfcn.h>
 

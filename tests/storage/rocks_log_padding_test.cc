@@ -1,5 +1,5 @@
 // A write-ahead log with padding recovers, is repaired and is backed up like one without.
-#include "storage/rocks/rocks_log_padding.h"
+#include "storage/rocks/wal/rocks_log_padding.h"
 
 #include <filesystem>
 #include <fstream>

@@ -18,9 +18,9 @@
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/rocks/rocks_engine.h"
-#include "storage/rocks/rocks_log_check.h"
-#include "storage/rocks/rocks_log_format.h"
 #include "storage/rocks/rocks_salvage.h"
+#include "storage/rocks/wal/rocks_log_check.h"
+#include "storage/rocks/wal/rocks_log_format.h"
 #include "tests/storage/data_files.h"
 #include "tests/storage/temp_dir.h"
 

@@ -11,8 +11,8 @@
 #include "storage/identity.h"
 #include "storage/key.h"
 #include "storage/rocks/rocks_engine.h"
-#include "storage/rocks/rocks_log_check.h"
 #include "storage/rocks/rocks_salvage.h"
+#include "storage/rocks/wal/rocks_log_check.h"
 #include "tools/backup/backup_folder.h"
 
 namespace eddy::tools {

@@ -24,7 +24,7 @@
 #include "storage/identity.h"
 #include "storage/key.h"
 #include "storage/rocks/rocks_engine.h"
-#include "storage/rocks/rocks_log_check.h"
+#include "storage/rocks/wal/rocks_log_check.h"
 #include "tools/backup/backup_check.h"
 #include "tools/backup/backup_folder.h"
 #include "tools/backup/backup_location.h"

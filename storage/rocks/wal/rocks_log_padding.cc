@@ -1,4 +1,4 @@
-#include "storage/rocks/rocks_log_padding.h"
+#include "storage/rocks/wal/rocks_log_padding.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -13,7 +13,7 @@
 
 #include <rocksdb/file_system.h>
 
-#include "storage/rocks/rocks_log_format.h"
+#include "storage/rocks/wal/rocks_log_format.h"
 
 namespace eddy::storage {
 
@@ -130,7 +130,7 @@ class LogPaddingFileSystem final : public rocksdb::FileSystemWrapper {
     const std::scoped_lock lock(mutex_);
     std::erase_if(logs_, [](const auto& log) { return log.second.expired(); });
     // Unlogged writes leave gaps between the rows of two logs. Behind zeros, such a gap would look
-    // like lost records (storage/rocks/rocks_log_check.h).
+    // like lost records (storage/rocks/wal/rocks_log_check.h).
     for (const auto& [name, log] : logs_) {
       if (const auto older = log.lock()) older->Remove().PermitUncheckedError();
     }

@@ -1,7 +1,7 @@
-#include "storage/rocks/rocks_log_format.h"
+#include "storage/rocks/wal/rocks_log_format.h"
 
 #include "base/check.h"
-#include "storage/rocks/rocks_crc.h"
+#include "storage/rocks/wal/rocks_crc.h"
 
 namespace eddy::storage {
 

@@ -1,4 +1,4 @@
-#include "storage/rocks/rocks_crc.h"
+#include "storage/rocks/wal/rocks_crc.h"
 
 #include <array>
 #include <cstring>

@@ -1,4 +1,4 @@
-#include "storage/rocks/rocks_log_check.h"
+#include "storage/rocks/wal/rocks_log_check.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -13,9 +13,9 @@
 #include <fmt/core.h>
 
 #include "base/bytes.h"
-#include "storage/rocks/rocks_log_format.h"
-#include "storage/rocks/rocks_log_mend.h"
-#include "storage/rocks/rocks_synced_mark.h"
+#include "storage/rocks/wal/rocks_log_format.h"
+#include "storage/rocks/wal/rocks_log_mend.h"
+#include "storage/rocks/wal/rocks_synced_mark.h"
 
 namespace eddy::storage {
 

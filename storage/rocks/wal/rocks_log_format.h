@@ -4,7 +4,7 @@
 //   file     = block*                  of 32 KiB; the last may be shorter
 //   block    = fragment* zeros         fewer zeros than a fragment's header has bytes
 //   fragment = checksum(u32) length(u16) type(u8) payload
-//   checksum = CRC-32C of type and payload, masked (storage/rocks/rocks_crc.h)
+//   checksum = CRC-32C of type and payload, masked (storage/rocks/wal/rocks_crc.h)
 //   batch    = a whole fragment, or a first, any number of middle ones, and a last
 //
 // The payloads of a batch are one rocksdb::WriteBatch: sequence(u64) rows(u32), then its rows.

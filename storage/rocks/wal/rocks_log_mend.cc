@@ -1,4 +1,4 @@
-#include "storage/rocks/rocks_log_mend.h"
+#include "storage/rocks/wal/rocks_log_mend.h"
 
 #include <algorithm>
 #include <string_view>
@@ -9,8 +9,8 @@
 #include "base/check.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
-#include "storage/rocks/rocks_crc.h"
-#include "storage/rocks/rocks_log_format.h"
+#include "storage/rocks/wal/rocks_crc.h"
+#include "storage/rocks/wal/rocks_log_format.h"
 
 namespace eddy::storage {
 
@@ -72,7 +72,7 @@ std::optional<MendedBatches> MendBatches(std::string bytes, size_t in_block, boo
   std::string payload;
   bool open = false;     // a batch whose last fragment is still to come
   bool doubted = false;  // something of it was put right
-  // Padding may follow the last batch (storage/rocks/rocks_log_padding.h).
+  // Padding may follow the last batch (storage/rocks/wal/rocks_log_padding.h).
   const size_t end = ends_log ? bytes.find_last_not_of('\0') + 1 : bytes.size();
   for (size_t at = 0; at < end;) {
     const size_t left = LeftInBlock(in_block + at);

@@ -2,7 +2,7 @@
 // end. Recovery alone cannot: it keeps what lies before the first bad place and says nothing of the
 // rest, or refuses to open. A hole is
 //
-//   put right   where one byte is wrong (storage/rocks/rocks_log_mend.h);
+//   put right   where one byte is wrong (storage/rocks/wal/rocks_log_mend.h);
 //   the end     where no sync had come so far (rocks_synced_mark.h): a power cut leaves
 //               what was on its way in any order, and what lies before the first gap is kept;
 //   filled      where it was synced, and so has rotted: what follows is sound and goes on, but what

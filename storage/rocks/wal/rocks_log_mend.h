@@ -1,7 +1,7 @@
 // Puts right what has rotted in a write-ahead log: one wrong byte of a fragment, which its checksum
-// tells (storage/rocks/rocks_crc.h). Of more than that it says nothing.
+// tells (storage/rocks/wal/rocks_crc.h). Of more than that it says nothing.
 //
-// Works on bytes in memory; storage/rocks/rocks_log_check.h decides what becomes of a file.
+// Works on bytes in memory; storage/rocks/wal/rocks_log_check.h decides what becomes of a file.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-#include "storage/rocks/rocks_synced_mark.h"
+#include "storage/rocks/wal/rocks_synced_mark.h"
 
 #include <fcntl.h>
 #include <unistd.h>
