@@ -1,4 +1,4 @@
-#include "tools/ctl/bucket_losses.h"
+#include "tools/ctl/data/bucket_losses.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -18,10 +18,10 @@
 
 #include "base/figures.h"
 #include "base/table.h"
-#include "tools/ctl/bucket_usage.h"
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/confirm.h"
+#include "tools/ctl/data/bucket_usage.h"
 #include "tools/ctl/member_calls.h"
 #include "tools/ctl/session.h"
 #include "tools/ctl/settings_calls.h"

@@ -15,8 +15,8 @@
 #include "server/insight/regions.h"
 #include "server/insight/safety.h"
 #include "tools/ctl/admin_json.h"
-#include "tools/ctl/bucket_rule_calls.h"
 #include "tools/ctl/command.h"
+#include "tools/ctl/data/bucket_rule_calls.h"
 #include "tools/ctl/session.h"
 
 namespace eddy::tools {

@@ -11,8 +11,8 @@
 #include "base/version.h"
 #include "server/insight/doctor.h"
 #include "tools/ctl/admin_json.h"
-#include "tools/ctl/bucket_rule_calls.h"
 #include "tools/ctl/command.h"
+#include "tools/ctl/data/bucket_rule_calls.h"
 #include "tools/ctl/session.h"
 
 namespace eddy::tools {

@@ -21,9 +21,9 @@
 #include "server/insight/key_verdict.h"
 #include "tools/backup/json_lines.h"
 #include "tools/ctl/command.h"
+#include "tools/ctl/data/staleness_calls.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
-#include "tools/ctl/staleness_calls.h"
 
 namespace eddy::tools {
 

@@ -12,8 +12,8 @@
 
 #include "base/figures.h"
 #include "tools/backup/key_source.h"
-#include "tools/ctl/bucket_losses.h"
 #include "tools/ctl/confirm.h"
+#include "tools/ctl/data/bucket_losses.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"
 #include "tools/ctl/session.h"

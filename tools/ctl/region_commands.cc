@@ -18,7 +18,7 @@
 #include "tools/ctl/change_commands.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/confirm.h"
-#include "tools/ctl/lost_bucket_calls.h"
+#include "tools/ctl/data/lost_bucket_calls.h"
 #include "tools/ctl/member_calls.h"
 #include "tools/ctl/session.h"
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/bucket_usage.h"
+#include "tools/ctl/data/bucket_usage.h"
 
 #include <algorithm>
 #include <optional>

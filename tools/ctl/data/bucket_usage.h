@@ -8,8 +8,8 @@
 
 #include "base/status.h"
 #include "tools/backup/bucket_settings.h"
-#include "tools/ctl/bucket_losses.h"
 #include "tools/ctl/command.h"
+#include "tools/ctl/data/bucket_losses.h"
 #include "wire/hello.h"
 
 namespace eddy::tools {

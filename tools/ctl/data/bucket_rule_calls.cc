@@ -1,4 +1,4 @@
-#include "tools/ctl/bucket_rule_calls.h"
+#include "tools/ctl/data/bucket_rule_calls.h"
 
 #include <algorithm>
 

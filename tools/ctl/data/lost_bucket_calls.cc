@@ -1,4 +1,4 @@
-#include "tools/ctl/lost_bucket_calls.h"
+#include "tools/ctl/data/lost_bucket_calls.h"
 
 #include <nlohmann/json.hpp>
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/staleness_calls.h"
+#include "tools/ctl/data/staleness_calls.h"
 
 #include <vector>
 

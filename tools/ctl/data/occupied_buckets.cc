@@ -1,4 +1,4 @@
-#include "tools/ctl/occupied_buckets.h"
+#include "tools/ctl/data/occupied_buckets.h"
 
 #include <algorithm>
 #include <chrono>
