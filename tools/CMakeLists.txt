@@ -20,9 +20,9 @@ eddy_library(eddy_tools
           chaos/chaos_queue_judge.cc chaos/chaos_queues.cc
           ctl/admin_json.cc ctl/bundle.cc ctl/cluster_terms.cc ctl/command.cc ctl/command_again.cc ctl/command_tree.cc
           ctl/completion.cc ctl/each_member.cc ctl/exit_code.cc ctl/interrupt.cc
-          ctl/member_calls.cc ctl/neighbour.cc ctl/output.cc ctl/progress.cc
+          ctl/cluster/member_calls.cc ctl/cluster/neighbour.cc ctl/output.cc ctl/progress.cc
           ctl/data/bucket_rule_calls.cc ctl/data/lost_bucket_calls.cc
-          ctl/session.cc ctl/settings_calls.cc ctl/shell.cc ctl/data/staleness_calls.cc ctl/verb.cc ctl/wait.cc
+          ctl/session.cc ctl/cluster/settings_calls.cc ctl/shell.cc ctl/data/staleness_calls.cc ctl/verb.cc ctl/wait.cc
           load/bench_report.cc load/demo_load.cc load/key_chooser.cc load/load_mix.cc load/load_protocol.cc
           load/load_run.cc load/load_schedule.cc load/load_socket.cc load/load_tally.cc load/permutation.cc
           load/process_cpu.cc load/rates.cc load/zipfian.cc
@@ -44,15 +44,15 @@ target_link_libraries(eddy_tools PUBLIC eddy_access eddy_cluster)
 target_link_libraries(eddy_tools PUBLIC CURL::libcurl OpenSSL::Crypto pugixml::pugixml)
 
 eddy_program(eddyctl
-  SOURCES ctl/backup_commands.cc ctl/bench_command.cc ctl/region_commands.cc ctl/data/bucket_commands.cc ctl/cert_commands.cc ctl/change_commands.cc ctl/confirm.cc ctl/replica_plan.cc ctl/chaos_command.cc
-          ctl/wait_command.cc
-          ctl/cluster_commands.cc ctl/config_command.cc ctl/debug_command.cc ctl/demo_command.cc ctl/doctor_command.cc
-          ctl/eddyctl.cc ctl/explain_command.cc ctl/export_command.cc ctl/fault_commands.cc ctl/hint_commands.cc ctl/history_command.cc
-          ctl/import_command.cc ctl/import_delete.cc ctl/import_functions.cc ctl/import_run.cc ctl/inspect_command.cc ctl/data/key_commands.cc ctl/member_commands.cc ctl/repair_commands.cc
-          ctl/compact_command.cc
-          ctl/data/keys_command.cc ctl/restore_command.cc ctl/rotate_command.cc ctl/ring_command.cc ctl/settings_commands.cc ctl/shell_command.cc ctl/data/siblings_command.cc ctl/slow_command.cc ctl/task_commands.cc ctl/data/transaction_command.cc
+  SOURCES ctl/backup_commands.cc ctl/bench_command.cc ctl/cluster/region_commands.cc ctl/data/bucket_commands.cc ctl/cluster/cert_commands.cc ctl/cluster/change_commands.cc ctl/confirm.cc ctl/cluster/replica_plan.cc ctl/chaos_command.cc
+          ctl/cluster/wait_command.cc
+          ctl/cluster/cluster_commands.cc ctl/cluster/config_command.cc ctl/debug_command.cc ctl/demo_command.cc ctl/doctor_command.cc
+          ctl/eddyctl.cc ctl/explain_command.cc ctl/export_command.cc ctl/fault_commands.cc ctl/cluster/hint_commands.cc ctl/history_command.cc
+          ctl/import_command.cc ctl/import_delete.cc ctl/import_functions.cc ctl/import_run.cc ctl/inspect_command.cc ctl/data/key_commands.cc ctl/cluster/member_commands.cc ctl/cluster/repair_commands.cc
+          ctl/cluster/compact_command.cc
+          ctl/data/keys_command.cc ctl/restore_command.cc ctl/cluster/rotate_command.cc ctl/cluster/ring_command.cc ctl/cluster/settings_commands.cc ctl/shell_command.cc ctl/data/siblings_command.cc ctl/slow_command.cc ctl/cluster/task_commands.cc ctl/data/transaction_command.cc
           ctl/data/bucket_usage.cc ctl/data/occupied_buckets.cc ctl/restore_cluster.cc
-          ctl/top_command.cc ctl/top_keys.cc ctl/trace_command.cc ctl/transfers_command.cc ctl/user_commands.cc ctl/data/watch_command.cc
+          ctl/top_command.cc ctl/top_keys.cc ctl/trace_command.cc ctl/cluster/transfers_command.cc ctl/cluster/user_commands.cc ctl/data/watch_command.cc
   LINKS eddy_tools eddy_access eddy_password eddy_rocks_engine)
 
 add_subdirectory(bench)

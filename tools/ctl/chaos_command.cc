@@ -14,9 +14,9 @@
 #include "tools/chaos/chaos_docker.h"
 #include "tools/chaos/chaos_processes.h"
 #include "tools/chaos/chaos_report.h"
+#include "tools/ctl/cluster/neighbour.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/interrupt.h"
-#include "tools/ctl/neighbour.h"
 #include "tools/ctl/terminal_text.h"
 
 namespace eddy::tools {

@@ -5,7 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "tools/ctl/admin_json.h"
-#include "tools/ctl/member_calls.h"
+#include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/session.h"
 
 namespace eddy::tools {

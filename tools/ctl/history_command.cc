@@ -14,10 +14,10 @@
 #include "base/table.h"
 #include "server/insight/events.h"
 #include "tools/ctl/admin_json.h"
+#include "tools/ctl/cluster/member_calls.h"
+#include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/command.h"
-#include "tools/ctl/member_calls.h"
 #include "tools/ctl/session.h"
-#include "tools/ctl/settings_calls.h"
 
 namespace eddy::tools {
 

@@ -10,9 +10,9 @@
 
 #include "base/hash.h"
 #include "tools/ctl/admin_json.h"
+#include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/data/bucket_usage.h"
 #include "tools/ctl/data/occupied_buckets.h"
-#include "tools/ctl/settings_calls.h"
 #include "tools/json_input.h"
 #include "wire/admin.h"
 

@@ -2,7 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "tools/ctl/settings_calls.h"
+#include "tools/ctl/cluster/settings_calls.h"
 #include "tools/json_input.h"
 
 namespace eddy::tools {

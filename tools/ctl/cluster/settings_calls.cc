@@ -1,4 +1,4 @@
-#include "tools/ctl/settings_calls.h"
+#include "tools/ctl/cluster/settings_calls.h"
 
 #include <unistd.h>
 
@@ -12,7 +12,7 @@
 #include <fmt/format.h>
 
 #include "tools/ctl/admin_json.h"
-#include "tools/ctl/member_calls.h"
+#include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/session.h"
 
 namespace eddy::tools {

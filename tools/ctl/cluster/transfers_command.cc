@@ -7,8 +7,8 @@
 #include <nlohmann/json.hpp>
 
 #include "server/insight/transfers.h"
+#include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/command.h"
-#include "tools/ctl/member_calls.h"
 #include "tools/ctl/session.h"
 #include "tools/json_input.h"
 

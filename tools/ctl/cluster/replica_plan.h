@@ -10,8 +10,8 @@
 #include <nlohmann/json.hpp>
 
 #include "base/status.h"
+#include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/command.h"
-#include "tools/ctl/settings_calls.h"
 
 namespace eddy::tools {
 

@@ -1,6 +1,6 @@
 // cluster ..: changing who belongs to the cluster. A change is staged, looked at with all others
 // that are, and committed with them; or made alone at once.
-#include "tools/ctl/change_commands.h"
+#include "tools/ctl/cluster/change_commands.h"
 
 #include <algorithm>
 #include <cmath>
@@ -18,13 +18,13 @@
 
 #include "base/figures.h"
 #include "base/table.h"
+#include "tools/ctl/cluster/member_calls.h"
+#include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/data/bucket_usage.h"
-#include "tools/ctl/member_calls.h"
 #include "tools/ctl/session.h"
-#include "tools/ctl/settings_calls.h"
 
 namespace eddy::tools {
 

@@ -15,11 +15,11 @@
 #include "server/insight/cluster_verdict.h"
 #include "server/insight/regions.h"
 #include "tools/ctl/admin_json.h"
-#include "tools/ctl/change_commands.h"
+#include "tools/ctl/cluster/change_commands.h"
+#include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/data/lost_bucket_calls.h"
-#include "tools/ctl/member_calls.h"
 #include "tools/ctl/session.h"
 
 namespace eddy::tools {

@@ -11,8 +11,8 @@
 #include "base/table.h"
 #include "client/routing.h"
 #include "tools/backup/json_lines.h"
+#include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/command.h"
-#include "tools/ctl/member_calls.h"
 #include "tools/ctl/session.h"
 #include "tools/json_input.h"
 

@@ -15,8 +15,8 @@
 #include "base/nearest.h"
 #include "base/table.h"
 #include "tools/ctl/admin_json.h"
+#include "tools/ctl/cluster/neighbour.h"
 #include "tools/ctl/command.h"
-#include "tools/ctl/neighbour.h"
 #include "tools/ctl/session.h"
 #include "tools/run_program.h"
 

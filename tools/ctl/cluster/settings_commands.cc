@@ -10,10 +10,10 @@
 #include "base/figures.h"
 #include "base/table.h"
 #include "tools/ctl/admin_json.h"
+#include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
-#include "tools/ctl/settings_calls.h"
 
 namespace eddy::tools {
 

@@ -14,9 +14,9 @@
 #include "ring/machine.h"
 #include "server/insight/safe_stop.h"
 #include "tools/ctl/admin_json.h"
+#include "tools/ctl/cluster/hint_commands.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/data/bucket_rule_calls.h"
-#include "tools/ctl/hint_commands.h"
 #include "tools/ctl/session.h"
 #include "tools/ctl/wait.h"
 

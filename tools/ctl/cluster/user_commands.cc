@@ -17,12 +17,12 @@
 #include "server/auth/acl/hashed/typed_rules.h"
 #include "server/auth/acl/user.h"
 #include "tools/ctl/admin_json.h"
+#include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/data/bucket_usage.h"
 #include "tools/ctl/session.h"
-#include "tools/ctl/settings_calls.h"
 
 namespace eddy::tools {
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/member_calls.h"
+#include "tools/ctl/cluster/member_calls.h"
 
 #include <algorithm>
 #include <cstdio>

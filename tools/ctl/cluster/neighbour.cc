@@ -1,4 +1,4 @@
-#include "tools/ctl/neighbour.h"
+#include "tools/ctl/cluster/neighbour.h"
 
 #include <cstdlib>
 #include <filesystem>

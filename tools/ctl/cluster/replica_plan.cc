@@ -1,4 +1,4 @@
-#include "tools/ctl/replica_plan.h"
+#include "tools/ctl/cluster/replica_plan.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -12,8 +12,8 @@
 #include "base/table.h"
 #include "ring/token.h"
 #include "tools/backup/key_source.h"
-#include "tools/ctl/change_commands.h"
-#include "tools/ctl/member_calls.h"
+#include "tools/ctl/cluster/change_commands.h"
+#include "tools/ctl/cluster/member_calls.h"
 
 namespace eddy::tools {
 

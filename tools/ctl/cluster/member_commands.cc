@@ -12,8 +12,8 @@
 
 #include "base/figures.h"
 #include "base/table.h"
+#include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/command.h"
-#include "tools/ctl/member_calls.h"
 #include "tools/ctl/session.h"
 
 namespace eddy::tools {

@@ -1,6 +1,6 @@
 // hints, hints wait: what nodes keep for others that cannot be reached, and waiting until what is
 // kept now has been delivered.
-#include "tools/ctl/hint_commands.h"
+#include "tools/ctl/cluster/hint_commands.h"
 
 #include <chrono>
 #include <map>
