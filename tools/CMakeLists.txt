@@ -44,14 +44,14 @@ target_link_libraries(eddy_tools PUBLIC eddy_access eddy_cluster)
 target_link_libraries(eddy_tools PUBLIC CURL::libcurl OpenSSL::Crypto pugixml::pugixml)
 
 eddy_program(eddyctl
-  SOURCES ctl/backup_commands.cc ctl/bench_command.cc ctl/cluster/region_commands.cc ctl/data/bucket_commands.cc ctl/cluster/cert_commands.cc ctl/cluster/change_commands.cc ctl/confirm.cc ctl/cluster/replica_plan.cc ctl/chaos_command.cc
+  SOURCES ctl/backup/backup_commands.cc ctl/bench_command.cc ctl/cluster/region_commands.cc ctl/data/bucket_commands.cc ctl/cluster/cert_commands.cc ctl/cluster/change_commands.cc ctl/confirm.cc ctl/cluster/replica_plan.cc ctl/chaos_command.cc
           ctl/cluster/wait_command.cc
           ctl/cluster/cluster_commands.cc ctl/cluster/config_command.cc ctl/debug_command.cc ctl/demo_command.cc ctl/doctor_command.cc
-          ctl/eddyctl.cc ctl/explain_command.cc ctl/export_command.cc ctl/fault_commands.cc ctl/cluster/hint_commands.cc ctl/history_command.cc
-          ctl/import_command.cc ctl/import_delete.cc ctl/import_functions.cc ctl/import_run.cc ctl/inspect_command.cc ctl/data/key_commands.cc ctl/cluster/member_commands.cc ctl/cluster/repair_commands.cc
+          ctl/eddyctl.cc ctl/explain_command.cc ctl/backup/export_command.cc ctl/fault_commands.cc ctl/cluster/hint_commands.cc ctl/history_command.cc
+          ctl/backup/import_command.cc ctl/backup/import_delete.cc ctl/backup/import_functions.cc ctl/backup/import_run.cc ctl/inspect_command.cc ctl/data/key_commands.cc ctl/cluster/member_commands.cc ctl/cluster/repair_commands.cc
           ctl/cluster/compact_command.cc
-          ctl/data/keys_command.cc ctl/restore_command.cc ctl/cluster/rotate_command.cc ctl/cluster/ring_command.cc ctl/cluster/settings_commands.cc ctl/shell_command.cc ctl/data/siblings_command.cc ctl/slow_command.cc ctl/cluster/task_commands.cc ctl/data/transaction_command.cc
-          ctl/data/bucket_usage.cc ctl/data/occupied_buckets.cc ctl/restore_cluster.cc
+          ctl/data/keys_command.cc ctl/backup/restore_command.cc ctl/cluster/rotate_command.cc ctl/cluster/ring_command.cc ctl/cluster/settings_commands.cc ctl/shell_command.cc ctl/data/siblings_command.cc ctl/slow_command.cc ctl/cluster/task_commands.cc ctl/data/transaction_command.cc
+          ctl/data/bucket_usage.cc ctl/data/occupied_buckets.cc ctl/backup/restore_cluster.cc
           ctl/top_command.cc ctl/top_keys.cc ctl/trace_command.cc ctl/cluster/transfers_command.cc ctl/cluster/user_commands.cc ctl/data/watch_command.cc
   LINKS eddy_tools eddy_access eddy_password eddy_rocks_engine)
 

@@ -32,6 +32,7 @@
 #include "tools/backup/copied_directories.h"
 #include "tools/backup/restore.h"
 #include "tools/backup/restore_settings.h"
+#include "tools/ctl/backup/restore_cluster.h"
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/command_again.h"
@@ -39,7 +40,6 @@
 #include "tools/ctl/data/lost_bucket_calls.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"
-#include "tools/ctl/restore_cluster.h"
 #include "tools/ctl/session.h"
 
 namespace eddy::tools {

@@ -1,4 +1,4 @@
-#include "tools/ctl/restore_cluster.h"
+#include "tools/ctl/backup/restore_cluster.h"
 
 #include <algorithm>
 #include <set>

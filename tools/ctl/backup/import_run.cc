@@ -1,4 +1,4 @@
-#include "tools/ctl/import_run.h"
+#include "tools/ctl/backup/import_run.h"
 
 #include <poll.h>
 

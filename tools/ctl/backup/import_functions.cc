@@ -1,4 +1,4 @@
-#include "tools/ctl/import_functions.h"
+#include "tools/ctl/backup/import_functions.h"
 
 #include <algorithm>
 #include <memory>

@@ -1,4 +1,4 @@
-#include "tools/ctl/import_delete.h"
+#include "tools/ctl/backup/import_delete.h"
 
 #include <functional>
 #include <map>
