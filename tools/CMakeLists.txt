@@ -18,7 +18,7 @@ eddy_library(eddy_tools
           chaos/chaos_cluster.cc chaos/chaos_docker.cc chaos/chaos_judge.cc chaos/chaos_machines.cc chaos/chaos_plan.cc
           chaos/chaos_processes.cc chaos/chaos_report.cc chaos/chaos_run.cc chaos/chaos_workload.cc
           chaos/chaos_queue_judge.cc chaos/chaos_queues.cc
-          ctl/admin_json.cc ctl/bundle.cc ctl/cluster_terms.cc ctl/command.cc ctl/command_again.cc ctl/command_tree.cc
+          ctl/admin_json.cc ctl/diagnose/bundle.cc ctl/cluster_terms.cc ctl/command.cc ctl/command_again.cc ctl/command_tree.cc
           ctl/completion.cc ctl/each_member.cc ctl/exit_code.cc ctl/interrupt.cc
           ctl/cluster/member_calls.cc ctl/cluster/neighbour.cc ctl/output.cc ctl/progress.cc
           ctl/data/bucket_rule_calls.cc ctl/data/lost_bucket_calls.cc
@@ -44,15 +44,15 @@ target_link_libraries(eddy_tools PUBLIC eddy_access eddy_cluster)
 target_link_libraries(eddy_tools PUBLIC CURL::libcurl OpenSSL::Crypto pugixml::pugixml)
 
 eddy_program(eddyctl
-  SOURCES ctl/backup/backup_commands.cc ctl/bench_command.cc ctl/cluster/region_commands.cc ctl/data/bucket_commands.cc ctl/cluster/cert_commands.cc ctl/cluster/change_commands.cc ctl/confirm.cc ctl/cluster/replica_plan.cc ctl/chaos_command.cc
+  SOURCES ctl/backup/backup_commands.cc ctl/diagnose/bench_command.cc ctl/cluster/region_commands.cc ctl/data/bucket_commands.cc ctl/cluster/cert_commands.cc ctl/cluster/change_commands.cc ctl/confirm.cc ctl/cluster/replica_plan.cc ctl/diagnose/chaos_command.cc
           ctl/cluster/wait_command.cc
-          ctl/cluster/cluster_commands.cc ctl/cluster/config_command.cc ctl/debug_command.cc ctl/demo_command.cc ctl/doctor_command.cc
-          ctl/eddyctl.cc ctl/explain_command.cc ctl/backup/export_command.cc ctl/fault_commands.cc ctl/cluster/hint_commands.cc ctl/history_command.cc
-          ctl/backup/import_command.cc ctl/backup/import_delete.cc ctl/backup/import_functions.cc ctl/backup/import_run.cc ctl/inspect_command.cc ctl/data/key_commands.cc ctl/cluster/member_commands.cc ctl/cluster/repair_commands.cc
+          ctl/cluster/cluster_commands.cc ctl/cluster/config_command.cc ctl/diagnose/debug_command.cc ctl/diagnose/demo_command.cc ctl/diagnose/doctor_command.cc
+          ctl/eddyctl.cc ctl/diagnose/explain_command.cc ctl/backup/export_command.cc ctl/diagnose/fault_commands.cc ctl/cluster/hint_commands.cc ctl/diagnose/history_command.cc
+          ctl/backup/import_command.cc ctl/backup/import_delete.cc ctl/backup/import_functions.cc ctl/backup/import_run.cc ctl/diagnose/inspect_command.cc ctl/data/key_commands.cc ctl/cluster/member_commands.cc ctl/cluster/repair_commands.cc
           ctl/cluster/compact_command.cc
-          ctl/data/keys_command.cc ctl/backup/restore_command.cc ctl/cluster/rotate_command.cc ctl/cluster/ring_command.cc ctl/cluster/settings_commands.cc ctl/shell_command.cc ctl/data/siblings_command.cc ctl/slow_command.cc ctl/cluster/task_commands.cc ctl/data/transaction_command.cc
+          ctl/data/keys_command.cc ctl/backup/restore_command.cc ctl/cluster/rotate_command.cc ctl/cluster/ring_command.cc ctl/cluster/settings_commands.cc ctl/shell_command.cc ctl/data/siblings_command.cc ctl/diagnose/slow_command.cc ctl/cluster/task_commands.cc ctl/data/transaction_command.cc
           ctl/data/bucket_usage.cc ctl/data/occupied_buckets.cc ctl/backup/restore_cluster.cc
-          ctl/top_command.cc ctl/top_keys.cc ctl/trace_command.cc ctl/cluster/transfers_command.cc ctl/cluster/user_commands.cc ctl/data/watch_command.cc
+          ctl/diagnose/top_command.cc ctl/diagnose/top_keys.cc ctl/diagnose/trace_command.cc ctl/cluster/transfers_command.cc ctl/cluster/user_commands.cc ctl/data/watch_command.cc
   LINKS eddy_tools eddy_access eddy_password eddy_rocks_engine)
 
 add_subdirectory(bench)

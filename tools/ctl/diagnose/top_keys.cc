@@ -1,4 +1,4 @@
-#include "tools/ctl/top_keys.h"
+#include "tools/ctl/diagnose/top_keys.h"
 
 #include <algorithm>
 #include <cstdint>

@@ -18,8 +18,8 @@
 #include "base/figures.h"
 #include "base/version.h"
 #include "tools/ctl/admin_json.h"
-#include "tools/ctl/bundle.h"
 #include "tools/ctl/command.h"
+#include "tools/ctl/diagnose/bundle.h"
 #include "tools/ctl/session.h"
 #include "tools/run_program.h"
 

@@ -18,9 +18,9 @@
 #include "server/insight/request_times.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/command.h"
+#include "tools/ctl/diagnose/top_keys.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/session.h"
-#include "tools/ctl/top_keys.h"
 #include "tools/load/rates.h"
 
 namespace eddy::tools {

@@ -1,4 +1,4 @@
-#include "tools/ctl/bundle.h"
+#include "tools/ctl/diagnose/bundle.h"
 
 #include <algorithm>
 #include <cstring>
