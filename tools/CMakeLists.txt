@@ -11,10 +11,10 @@ eddy_library(eddy_tools
   SOURCES report_page.cc run_program.cc
           backup/backup_check.cc backup/backup_fetch.cc backup/backup_folder.cc backup/backup_manifest.cc
           backup/backup_reader.cc backup/backup_transfer.cc backup/bucket_settings.cc backup/copied_directories.cc
-          backup/export.cc backup/import.cc backup/json_lines.cc backup/json_reader.cc
-          backup/key_source.cc backup/line_reader.cc backup/record_parts.cc backup/restore.cc backup/returned_record.cc
+          backup/export/export.cc backup/export/import.cc backup/export/json_lines.cc backup/export/json_reader.cc
+          backup/export/key_source.cc backup/export/line_reader.cc backup/record_parts.cc backup/restore.cc backup/returned_record.cc
           backup/backup_cut.cc backup/restore_settings.cc
-          backup/shown_values.cc backup/text_decoder.cc
+          backup/export/shown_values.cc backup/export/text_decoder.cc
           chaos/chaos_cluster.cc chaos/chaos_docker.cc chaos/chaos_judge.cc chaos/chaos_machines.cc chaos/chaos_plan.cc
           chaos/chaos_processes.cc chaos/chaos_report.cc chaos/chaos_run.cc chaos/chaos_workload.cc
           chaos/chaos_queue_judge.cc chaos/chaos_queues.cc
@@ -30,8 +30,8 @@ eddy_library(eddy_tools
           migrate/riak_source.cc migrate/socket.cc migrate/url.cc
           migrate/content_encoding.cc migrate/name_spool.cc migrate/redis_cluster.cc migrate/redis_scan.cc migrate/redis_servers.cc
           migrate/source_file.cc
-          backup/collection_pager.cc ctl/data/bucket_losses.cc ctl/size_text.cc
-          backup/load_commands.cc chaos/chaos_order.cc chaos/chaos_transactions.cc ctl/wrap.cc ctl/terminal_text.cc json_input.cc
+          backup/export/collection_pager.cc ctl/data/bucket_losses.cc ctl/size_text.cc
+          backup/export/load_commands.cc chaos/chaos_order.cc chaos/chaos_transactions.cc ctl/wrap.cc ctl/terminal_text.cc json_input.cc
           backup/backup_location.cc backup/backup_place.cc backup/folder_place.cc backup/repository.cc
           backup/repository_copy.cc backup/repository_place.cc
           backup/store/directory_store.cc backup/store/encryption.cc backup/store/s3_client.cc backup/store/s3_config.cc

@@ -15,7 +15,7 @@ void Gathered::Refuse(std::string text) {
 }
 
 size_t Gathered::bytes_max() const {
-  // A stream comes as one record (tools/backup/load_commands.h).
+  // A stream comes as one record (tools/backup/export/load_commands.h).
   return type_ == types::Type::kStream ? kWrittenRecordBytesMax : kRecordBytesMax;
 }
 

@@ -1,4 +1,4 @@
-#include "tools/backup/export.h"
+#include "tools/backup/export/export.h"
 
 #include <vector>
 

@@ -1,4 +1,4 @@
-#include "tools/backup/import.h"
+#include "tools/backup/export/import.h"
 
 #include <deque>
 #include <map>

@@ -8,7 +8,7 @@
 
 #include "tools/backup/backup_manifest.h"
 #include "tools/backup/bucket_settings.h"
-#include "tools/backup/json_lines.h"
+#include "tools/backup/export/json_lines.h"
 #include "tools/migrate/riak_answer.h"
 
 namespace eddy::tools {

@@ -1,5 +1,5 @@
 // The same objects, however a program has laid them out and encoded them.
-#include "tools/backup/json_reader.h"
+#include "tools/backup/export/json_reader.h"
 
 #include <unistd.h>
 

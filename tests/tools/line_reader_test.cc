@@ -1,4 +1,4 @@
-#include "tools/backup/line_reader.h"
+#include "tools/backup/export/line_reader.h"
 
 #include <fcntl.h>
 #include <unistd.h>

@@ -1,4 +1,4 @@
-#include "tools/backup/load_commands.h"
+#include "tools/backup/export/load_commands.h"
 
 #include <algorithm>
 #include <cmath>

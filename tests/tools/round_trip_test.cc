@@ -14,8 +14,8 @@
 #include "storage/key.h"
 #include "tests/model/record/generators.h"
 #include "tests/tools/fake_cluster.h"
-#include "tools/backup/export.h"
-#include "tools/backup/import.h"
+#include "tools/backup/export/export.h"
+#include "tools/backup/export/import.h"
 #include "tools/backup/restore.h"
 
 namespace eddy::tools {

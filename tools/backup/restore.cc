@@ -14,9 +14,9 @@
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/voted/chunk_log.h"
+#include "tools/backup/export/shown_values.h"
 #include "tools/backup/record_parts.h"
 #include "tools/backup/returned_record.h"
-#include "tools/backup/shown_values.h"
 #include "wire/context_token.h"
 
 namespace eddy::tools {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "tools/backup/json_lines.h"
+#include "tools/backup/export/json_lines.h"
 #include "tools/migrate/http_client.h"
 
 namespace eddy::tools {

@@ -11,7 +11,7 @@
 
 #include "base/status.h"
 #include "base/time.h"
-#include "tools/backup/json_lines.h"
+#include "tools/backup/export/json_lines.h"
 
 namespace eddy::tools {
 

@@ -1,4 +1,4 @@
-// export: keys to JSON Lines (tools/backup/json_lines.h).
+// export: keys to JSON Lines (tools/backup/export/json_lines.h).
 #include <chrono>
 #include <cstdio>
 #include <memory>
@@ -8,10 +8,10 @@
 #include <nlohmann/json.hpp>
 
 #include "base/figures.h"
-#include "tools/backup/export.h"
-#include "tools/backup/json_lines.h"
-#include "tools/backup/json_reader.h"
-#include "tools/backup/key_source.h"
+#include "tools/backup/export/export.h"
+#include "tools/backup/export/json_lines.h"
+#include "tools/backup/export/json_reader.h"
+#include "tools/backup/export/key_source.h"
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/interrupt.h"

@@ -1,4 +1,4 @@
-// import: keys from a file of JSON Lines (tools/backup/json_lines.h), or from where other stores
+// import: keys from a file of JSON Lines (tools/backup/export/json_lines.h), or from where other stores
 // keep theirs (tools/migrate/).
 #include <sys/stat.h>
 #include <unistd.h>
@@ -15,7 +15,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/figures.h"
-#include "tools/backup/json_lines.h"
+#include "tools/backup/export/json_lines.h"
 #include "tools/ctl/backup/import_delete.h"
 #include "tools/ctl/backup/import_functions.h"
 #include "tools/ctl/backup/import_run.h"

@@ -11,7 +11,7 @@
 #include <fmt/ranges.h>
 
 #include "base/figures.h"
-#include "tools/backup/key_source.h"
+#include "tools/backup/export/key_source.h"
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/data/bucket_losses.h"
 #include "tools/ctl/interrupt.h"

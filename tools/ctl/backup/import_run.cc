@@ -10,7 +10,7 @@
 #include <fmt/format.h>
 
 #include "base/figures.h"
-#include "tools/backup/json_lines.h"
+#include "tools/backup/export/json_lines.h"
 #include "tools/ctl/interrupt.h"
 
 namespace eddy::tools {

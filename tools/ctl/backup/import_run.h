@@ -13,8 +13,8 @@
 
 #include "base/status.h"
 #include "client/client.h"
-#include "tools/backup/import.h"
-#include "tools/backup/json_reader.h"
+#include "tools/backup/export/import.h"
+#include "tools/backup/export/json_reader.h"
 #include "tools/ctl/output.h"
 #include "tools/ctl/progress.h"
 #include "tools/migrate/source.h"

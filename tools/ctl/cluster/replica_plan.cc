@@ -11,7 +11,7 @@
 #include "base/figures.h"
 #include "base/table.h"
 #include "ring/token.h"
-#include "tools/backup/key_source.h"
+#include "tools/backup/export/key_source.h"
 #include "tools/ctl/cluster/change_commands.h"
 #include "tools/ctl/cluster/member_calls.h"
 

@@ -10,7 +10,7 @@
 
 #include "base/table.h"
 #include "client/routing.h"
-#include "tools/backup/json_lines.h"
+#include "tools/backup/export/json_lines.h"
 #include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/session.h"

@@ -9,7 +9,7 @@
 
 #include "base/base64.h"
 #include "ring/region.h"
-#include "tools/backup/key_source.h"
+#include "tools/backup/export/key_source.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"

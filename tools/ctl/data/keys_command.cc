@@ -7,8 +7,8 @@
 
 #include "base/figures.h"
 #include "base/text.h"
-#include "tools/backup/json_lines.h"
-#include "tools/backup/key_source.h"
+#include "tools/backup/export/json_lines.h"
+#include "tools/backup/export/key_source.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/session.h"

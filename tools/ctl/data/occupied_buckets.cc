@@ -15,7 +15,7 @@
 
 #include "base/base64.h"
 #include "base/figures.h"
-#include "tools/backup/key_source.h"
+#include "tools/backup/export/key_source.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/session.h"
 

@@ -12,7 +12,7 @@
 
 #include "base/text.h"
 #include "server/insight/transaction_json.h"
-#include "tools/backup/json_lines.h"
+#include "tools/backup/export/json_lines.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/session.h"
 #include "tools/json_input.h"

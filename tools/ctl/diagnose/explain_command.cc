@@ -19,7 +19,7 @@
 #include "client/routing.h"
 #include "server/insight/explain.h"
 #include "server/insight/key_verdict.h"
-#include "tools/backup/json_lines.h"
+#include "tools/backup/export/json_lines.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/data/staleness_calls.h"
 #include "tools/ctl/each_member.h"

@@ -21,7 +21,7 @@
 #include "storage/record_codec.h"
 #include "storage/rocks/rocks_engine.h"
 #include "storage/rocks/wal/rocks_log_check.h"
-#include "tools/backup/json_lines.h"
+#include "tools/backup/export/json_lines.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"

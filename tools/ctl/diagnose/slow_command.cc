@@ -14,7 +14,7 @@
 #include "base/base64.h"
 #include "base/figures.h"
 #include "base/table.h"
-#include "tools/backup/json_lines.h"
+#include "tools/backup/export/json_lines.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"

@@ -14,7 +14,7 @@
 #include "base/words.h"
 #include "model/types/reply.h"
 #include "server/insight/key_loads.h"
-#include "tools/backup/json_lines.h"
+#include "tools/backup/export/json_lines.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
 

@@ -18,7 +18,7 @@
 #include "base/text.h"
 #include "client/client.h"
 #include "server/insight/trace.h"
-#include "tools/backup/json_lines.h"
+#include "tools/backup/export/json_lines.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/interrupt.h"

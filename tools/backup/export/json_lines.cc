@@ -1,4 +1,4 @@
-#include "tools/backup/json_lines.h"
+#include "tools/backup/export/json_lines.h"
 
 #include <array>
 #include <cmath>

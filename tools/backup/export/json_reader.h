@@ -7,7 +7,7 @@
 //
 // The first, JSON Lines, is read line by line, so one that is wrong leaves the others whole. In the
 // other ways nobody can tell where the next object begins after one that is wrong, so the first
-// mistake ends the reading. Never waits (tools/backup/line_reader.h). One thread.
+// mistake ends the reading. Never waits (tools/backup/export/line_reader.h). One thread.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@
 #include <string>
 
 #include "base/status.h"
-#include "tools/backup/line_reader.h"
+#include "tools/backup/export/line_reader.h"
 
 namespace eddy::tools {
 

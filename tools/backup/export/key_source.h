@@ -14,8 +14,8 @@
 #include "client/client.h"
 #include "client/connection.h"
 #include "server/insight/key_walk.h"
-#include "tools/backup/json_lines.h"
-#include "tools/backup/json_reader.h"
+#include "tools/backup/export/json_lines.h"
+#include "tools/backup/export/json_reader.h"
 #include "tools/ctl/command.h"
 #include "wire/hello.h"
 

@@ -1,4 +1,4 @@
-#include "tools/backup/text_decoder.h"
+#include "tools/backup/export/text_decoder.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "tools/backup/collection_pager.h"
+#include "tools/backup/export/collection_pager.h"
 
 #include <algorithm>
 #include <chrono>

@@ -1,4 +1,4 @@
-#include "tools/backup/shown_values.h"
+#include "tools/backup/export/shown_values.h"
 
 #include <algorithm>
 #include <string>

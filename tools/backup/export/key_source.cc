@@ -1,4 +1,4 @@
-#include "tools/backup/key_source.h"
+#include "tools/backup/export/key_source.h"
 
 #include <poll.h>
 

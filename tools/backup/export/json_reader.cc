@@ -1,4 +1,4 @@
-#include "tools/backup/json_reader.h"
+#include "tools/backup/export/json_reader.h"
 
 #include <utility>
 

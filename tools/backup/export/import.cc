@@ -1,4 +1,4 @@
-#include "tools/backup/import.h"
+#include "tools/backup/export/import.h"
 
 #include <algorithm>
 #include <chrono>
@@ -12,10 +12,10 @@
 #include "base/check.h"
 #include "model/types/collection.h"
 #include "model/types/reply.h"
-#include "tools/backup/load_commands.h"
+#include "tools/backup/export/load_commands.h"
+#include "tools/backup/export/shown_values.h"
 #include "tools/backup/record_parts.h"
 #include "tools/backup/returned_record.h"
-#include "tools/backup/shown_values.h"
 #include "wire/context_token.h"
 
 namespace eddy::tools {

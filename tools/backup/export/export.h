@@ -17,7 +17,7 @@
 #include "base/time.h"
 #include "tools/backup/bucket_settings.h"
 #include "tools/backup/byte_window.h"
-#include "tools/backup/json_lines.h"
+#include "tools/backup/export/json_lines.h"
 #include "wire/client_message.h"
 
 namespace eddy::tools {

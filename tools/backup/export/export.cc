@@ -1,10 +1,10 @@
-#include "tools/backup/export.h"
+#include "tools/backup/export/export.h"
 
 #include <utility>
 
 #include "base/check.h"
-#include "tools/backup/collection_pager.h"
-#include "tools/backup/shown_values.h"
+#include "tools/backup/export/collection_pager.h"
+#include "tools/backup/export/shown_values.h"
 
 namespace eddy::tools {
 

@@ -8,7 +8,7 @@
 #include "base/time.h"
 #include "model/record/record.h"
 #include "model/types/elements.h"
-#include "tools/backup/json_lines.h"
+#include "tools/backup/export/json_lines.h"
 #include "wire/client_message.h"
 
 namespace eddy::tools {
