@@ -14,15 +14,15 @@ add_custom_command(
   COMMENT "Compiling the next version's schema")
 
 eddy_library(eddy_sim
-  SOURCES checker.cc checker_replies.cc claim_judge.cc cluster.cc cluster_end.cc cluster_judges.cc cluster_machines.cc edit_judge.cc event_queue.cc faults.cc lock_judge.cc machines.cc minimize.cc mutants.cc network.cc next_version.cc plan.cc queue_judge.cc register_judge.cc replica_changes.cc scenario.cc scenario_conditions.cc scenario_finding.cc scenario_run.cc scenario_steps.cc session_judge.cc settings_judge.cc sim_node.cc sim_node_bugs.cc sim_node_disk.cc sim_node_store.cc trace.cc transaction_judge.cc
-          pending_judge.cc
-          backup_judge.cc
-          batch_judge.cc counter_judge.cc feed_judge.cc job_judge.cc overwrite_judge.cc pipeline_judge.cc
-          member_judge.cc
-          cache_judge.cc
-          range_judge.cc
-          expiry_judge.cc history_judge.cc token_judge.cc worker_judge.cc
-          region_bugs.cc region_judge.cc region_plan.cc region_world.cc
+  SOURCES checkers/checker.cc checkers/checker_replies.cc checkers/claim_judge.cc cluster.cc cluster_end.cc cluster_judges.cc cluster_machines.cc checkers/edit_judge.cc event_queue.cc faults.cc checkers/lock_judge.cc machines.cc minimize.cc mutants.cc network.cc next_version.cc plan.cc checkers/queue_judge.cc checkers/register_judge.cc replica_changes.cc scenario.cc scenario_conditions.cc scenario_finding.cc scenario_run.cc scenario_steps.cc checkers/session_judge.cc checkers/settings_judge.cc sim_node.cc sim_node_bugs.cc sim_node_disk.cc sim_node_store.cc trace.cc checkers/transaction_judge.cc
+          checkers/pending_judge.cc
+          checkers/backup_judge.cc
+          checkers/batch_judge.cc checkers/counter_judge.cc checkers/feed_judge.cc checkers/job_judge.cc checkers/overwrite_judge.cc checkers/pipeline_judge.cc
+          checkers/member_judge.cc
+          checkers/cache_judge.cc
+          checkers/range_judge.cc
+          checkers/expiry_judge.cc checkers/history_judge.cc checkers/token_judge.cc checkers/worker_judge.cc
+          region_bugs.cc checkers/region_judge.cc region_plan.cc region_world.cc
           redis_clients.cc redis_protocol.cc redis_workload.cc sim_server.cc
           workload.cc ${generated}
   LINKS eddy_resp eddy_changes eddy_cluster eddy_node eddy_storage eddy_wire eddy_ring eddy_lattice eddy_types eddy_base fmt::fmt)

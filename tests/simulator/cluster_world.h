@@ -13,19 +13,19 @@
 #include <vector>
 
 #include "ring/layout.h"
-#include "tests/simulator/backup_judge.h"
-#include "tests/simulator/checker.h"
-#include "tests/simulator/claim_judge.h"
+#include "tests/simulator/checkers/backup_judge.h"
+#include "tests/simulator/checkers/checker.h"
+#include "tests/simulator/checkers/claim_judge.h"
+#include "tests/simulator/checkers/edit_judge.h"
+#include "tests/simulator/checkers/lock_judge.h"
+#include "tests/simulator/checkers/register_judge.h"
+#include "tests/simulator/checkers/session_judge.h"
+#include "tests/simulator/checkers/settings_judge.h"
+#include "tests/simulator/checkers/transaction_judge.h"
 #include "tests/simulator/cluster.h"
-#include "tests/simulator/edit_judge.h"
 #include "tests/simulator/faults.h"
-#include "tests/simulator/lock_judge.h"
 #include "tests/simulator/machines.h"
 #include "tests/simulator/redis_workload.h"
-#include "tests/simulator/register_judge.h"
-#include "tests/simulator/session_judge.h"
-#include "tests/simulator/settings_judge.h"
-#include "tests/simulator/transaction_judge.h"
 #include "tests/simulator/workload.h"
 
 namespace eddy::sim {

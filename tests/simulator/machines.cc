@@ -10,9 +10,9 @@
 #include "ring/planner.h"
 #include "storage/voted/intent.h"
 #include "storage/voted/voted.h"
+#include "tests/simulator/checkers/register_judge.h"
+#include "tests/simulator/checkers/session_judge.h"
 #include "tests/simulator/region_plan.h"
-#include "tests/simulator/register_judge.h"
-#include "tests/simulator/session_judge.h"
 
 namespace eddy::sim {
 

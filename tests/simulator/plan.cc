@@ -5,7 +5,7 @@
 #include <fmt/core.h>
 
 #include "base/random.h"
-#include "tests/simulator/session_judge.h"
+#include "tests/simulator/checkers/session_judge.h"
 
 namespace eddy::sim {
 

@@ -201,13 +201,16 @@ struct Plan {
   uint32_t drift_ppm_max = 0;                  // either way: how much too fast or slow clocks run
   bool settings_change = false;                // people change them while all this goes on
   bool replicas_change = false;                // and with them how many replicas buckets have
-  bool edits = false;      // clients count and collect, too (tests/simulator/edit_judge.h)
-  bool registers = false;  // and use a linearizable bucket (tests/simulator/register_judge.h)
-  bool claims = false;  // and race for its keys, which come and go (tests/simulator/claim_judge.h)
-  bool sessions = false;  // and sessions (tests/simulator/session_judge.h)
-  bool backups = false;   // are taken while transactions run (tests/simulator/backup_judge.h)
+  bool edits = false;  // clients count and collect, too (tests/simulator/checkers/edit_judge.h)
+  bool registers =
+      false;  // and use a linearizable bucket (tests/simulator/checkers/register_judge.h)
+  bool claims =
+      false;  // and race for its keys, which come and go (tests/simulator/checkers/claim_judge.h)
+  bool sessions = false;  // and sessions (tests/simulator/checkers/session_judge.h)
+  bool backups =
+      false;  // are taken while transactions run (tests/simulator/checkers/backup_judge.h)
   bool transactions =
-      false;  // and several of its keys at once (tests/simulator/transaction_judge.h)
+      false;  // and several of its keys at once (tests/simulator/checkers/transaction_judge.h)
   std::optional<RedisPlan> redis;
   std::optional<RegionPlan> regions;
   std::string focus;  // empty: the run is not focused

@@ -1,4 +1,4 @@
-// The Redis clients of one run: a random subset of the judges of tests/simulator/redis_judge.h,
+// The Redis clients of one run: a random subset of the judges of tests/simulator/checkers/redis_judge.h,
 // which take turns while faults are injected and read their keys back at the end.
 #pragma once
 
@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "tests/simulator/redis_judge.h"
+#include "tests/simulator/checkers/redis_judge.h"
 
 namespace eddy::sim {
 

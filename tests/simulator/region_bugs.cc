@@ -8,9 +8,9 @@
 #include "base/check.h"
 #include "node/operation.h"
 #include "storage/record_patch.h"
+#include "tests/simulator/checkers/register_judge.h"
 #include "tests/simulator/machines.h"
 #include "tests/simulator/region_plan.h"
-#include "tests/simulator/register_judge.h"
 
 namespace eddy::sim {
 

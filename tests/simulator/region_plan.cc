@@ -6,7 +6,7 @@
 #include <fmt/core.h>
 
 #include "base/random.h"
-#include "tests/simulator/register_judge.h"
+#include "tests/simulator/checkers/register_judge.h"
 
 namespace eddy::sim {
 

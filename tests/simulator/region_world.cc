@@ -12,14 +12,14 @@
 
 #include "base/check.h"
 #include "storage/key.h"
+#include "tests/simulator/checkers/region_judge.h"
+#include "tests/simulator/checkers/register_judge.h"
+#include "tests/simulator/checkers/settings_judge.h"
+#include "tests/simulator/checkers/transaction_judge.h"
 #include "tests/simulator/faults.h"
 #include "tests/simulator/machines.h"
-#include "tests/simulator/region_judge.h"
 #include "tests/simulator/region_plan.h"
-#include "tests/simulator/register_judge.h"
 #include "tests/simulator/replica_changes.h"
-#include "tests/simulator/settings_judge.h"
-#include "tests/simulator/transaction_judge.h"
 
 namespace eddy::sim {
 

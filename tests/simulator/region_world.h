@@ -1,6 +1,6 @@
 // Runs a cluster of several regions through one seed: clients, faults and perhaps a change of the
 // regions, then healing under steady writes. Beside the invariants of
-// tests/simulator/region_judge.h it checks:
+// tests/simulator/checkers/region_judge.h it checks:
 //
 //   resides  no byte of a bucket's keys is on a disk outside its regions
 //   reaps    tombstones are removed although writes go on

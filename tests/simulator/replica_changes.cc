@@ -7,8 +7,8 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
+#include "tests/simulator/checkers/register_judge.h"
 #include "tests/simulator/region_plan.h"
-#include "tests/simulator/register_judge.h"
 
 namespace eddy::sim {
 

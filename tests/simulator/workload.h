@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "tests/simulator/checker.h"
+#include "tests/simulator/checkers/checker.h"
 #include "tests/simulator/plan.h"
 #include "tests/simulator/world.h"
 

@@ -1,7 +1,7 @@
 // The judge is judged: histories made by hand, each once as it may be, and once with one thing
 // wrong that must be noticed.
 
-#include "tests/simulator/checker.h"
+#include "tests/simulator/checkers/checker.h"
 
 #include <string>
 

@@ -1,4 +1,4 @@
-#include "tests/simulator/settings_judge.h"
+#include "tests/simulator/checkers/settings_judge.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "tests/simulator/backup_judge.h"
+#include "tests/simulator/checkers/backup_judge.h"
 
 #include <set>
 #include <string_view>

@@ -1,5 +1,5 @@
 // What clients are told, held against what was written and what they were told before: the promises
-// of tests/simulator/checker.h, each in its own function.
+// of tests/simulator/checkers/checker.h, each in its own function.
 #include <algorithm>
 #include <tuple>
 #include <utility>
@@ -10,7 +10,7 @@
 #include "base/numbered_value.h"
 #include "node/bucket.h"
 #include "storage/record_codec.h"
-#include "tests/simulator/checker.h"
+#include "tests/simulator/checkers/checker.h"
 
 namespace eddy::sim {
 

@@ -1,4 +1,4 @@
-#include "tests/simulator/transaction_judge.h"
+#include "tests/simulator/checkers/transaction_judge.h"
 
 #include <algorithm>
 #include <iterator>
@@ -15,8 +15,8 @@
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/voted/voted.h"
+#include "tests/simulator/checkers/register_judge.h"
 #include "tests/simulator/redis_protocol.h"
-#include "tests/simulator/register_judge.h"
 
 namespace eddy::sim {
 

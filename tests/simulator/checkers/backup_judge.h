@@ -1,4 +1,4 @@
-// Backups that are taken while transactions run (tests/simulator/transaction_judge.h), as eddyctl
+// Backups that are taken while transactions run (tests/simulator/checkers/transaction_judge.h), as eddyctl
 // takes them (tools/backup/backup_cut.h): all nodes pause transactions, and each takes its
 // checkpoint at another time. If no node reports a transaction meanwhile, a restore must find each
 // transaction in all the keys that it writes, or in none.
@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "base/random.h"
+#include "tests/simulator/checkers/transaction_judge.h"
 #include "tests/simulator/sim_node.h"
-#include "tests/simulator/transaction_judge.h"
 
 namespace eddy::sim {
 

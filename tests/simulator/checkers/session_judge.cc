@@ -1,4 +1,4 @@
-#include "tests/simulator/session_judge.h"
+#include "tests/simulator/checkers/session_judge.h"
 
 #include <algorithm>
 #include <chrono>

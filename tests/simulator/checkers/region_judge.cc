@@ -1,4 +1,4 @@
-#include "tests/simulator/region_judge.h"
+#include "tests/simulator/checkers/region_judge.h"
 
 #include <algorithm>
 #include <span>
@@ -11,8 +11,8 @@
 #include "model/types/reply.h"
 #include "ring/token.h"
 #include "storage/key.h"
+#include "tests/simulator/checkers/register_judge.h"
 #include "tests/simulator/region_plan.h"
-#include "tests/simulator/register_judge.h"
 
 namespace eddy::sim {
 

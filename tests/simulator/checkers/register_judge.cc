@@ -1,4 +1,4 @@
-#include "tests/simulator/register_judge.h"
+#include "tests/simulator/checkers/register_judge.h"
 
 #include <algorithm>
 #include <utility>

@@ -15,7 +15,7 @@
 #include <fmt/core.h>
 #include <fmt/ranges.h>
 
-#include "tests/simulator/redis_judge.h"
+#include "tests/simulator/checkers/redis_judge.h"
 
 namespace eddy::sim {
 

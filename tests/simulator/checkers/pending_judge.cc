@@ -1,4 +1,4 @@
-#include "tests/simulator/pending_judge.h"
+#include "tests/simulator/checkers/pending_judge.h"
 
 #include <fmt/core.h>
 

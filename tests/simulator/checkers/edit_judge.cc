@@ -1,4 +1,4 @@
-#include "tests/simulator/edit_judge.h"
+#include "tests/simulator/checkers/edit_judge.h"
 
 #include <algorithm>
 #include <set>

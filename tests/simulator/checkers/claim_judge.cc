@@ -1,4 +1,4 @@
-#include "tests/simulator/claim_judge.h"
+#include "tests/simulator/checkers/claim_judge.h"
 
 #include <chrono>
 #include <utility>
@@ -6,7 +6,7 @@
 #include <fmt/core.h>
 
 #include "storage/key.h"
-#include "tests/simulator/register_judge.h"
+#include "tests/simulator/checkers/register_judge.h"
 #include "tests/simulator/world.h"
 
 namespace eddy::sim {

@@ -13,7 +13,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "tests/simulator/redis_judge.h"
+#include "tests/simulator/checkers/redis_judge.h"
 
 namespace eddy::sim {
 

@@ -1,4 +1,4 @@
-#include "tests/simulator/lock_judge.h"
+#include "tests/simulator/checkers/lock_judge.h"
 
 #include <vector>
 

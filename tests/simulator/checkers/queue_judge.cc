@@ -11,7 +11,7 @@
 
 #include <fmt/core.h>
 
-#include "tests/simulator/redis_judge.h"
+#include "tests/simulator/checkers/redis_judge.h"
 
 namespace eddy::sim {
 

@@ -1,4 +1,4 @@
-#include "tests/simulator/checker.h"
+#include "tests/simulator/checkers/checker.h"
 
 #include <algorithm>
 #include <utility>
