@@ -33,7 +33,8 @@ struct ProgramOutput {
   std::string reply;
   std::vector<wire::Publication> published = {};
   // Set, where it may wait: it has found nothing. As this program it is run anew when one of its
-  // keys has changed (node/commands/blocking/waiting_room.h); what it has done so far does not count.
+  // keys has changed (node/commands/blocking/waiting_room.h); what it has done so far does not
+  // count.
   std::optional<std::string> waits_as = {};
   // Then: who waits for the same and would take it away. Of those of one name only the first in
   // line is run when a key has changed; empty: it takes nothing away, and is always run.

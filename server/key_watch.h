@@ -1,7 +1,7 @@
-// Has keyspace events told (server/resp/pubsub/resp_events.h): of each write that comes through this node,
-// once it is done, and of each key whose expiry was set through it, when that has come. Programs
-// tell of their own commands where they run. The expiries that are still to come outlast a clean
-// stop. Loop thread only.
+// Has keyspace events told (server/resp/pubsub/resp_events.h): of each write that comes through
+// this node, once it is done, and of each key whose expiry was set through it, when that has come.
+// Programs tell of their own commands where they run. The expiries that are still to come outlast a
+// clean stop. Loop thread only.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 // The order in which a shard's verbs run: what runs now, and what waits for a row from the disk,
 // behind another verb of its key, for room, for the next commit, or for a sync. Pure: eddyd drives
-// it with threads (server/store/store_runner.h) and the simulator with virtual time, so what the one does
-// the other has proven.
+// it with threads (server/store/store_runner.h) and the simulator with virtual time, so what the
+// one does the other has proven.
 //
 //   Execute(verbs)    ──▶ results that are there at once
 //   TakeReads()       ──▶ what somebody who may wait for the disk is to read; then Arrived(read)

@@ -90,9 +90,9 @@ struct EditVerb {
   types::EditTerms terms;
   // Of a record with so many bytes it decodes what the command reaches for, and makes a patch.
   size_t patch_bytes_min = 0;
-  // Of a key of a linearizable bucket (storage/voted/voted.h): the round that this node changes it in.
-  // `others` is then the last change that a majority knew of when it promised the round, or nothing
-  // where that is known here. kBusy: another round was promised since.
+  // Of a key of a linearizable bucket (storage/voted/voted.h): the round that this node changes it
+  // in. `others` is then the last change that a majority knew of when it promised the round, or
+  // nothing where that is known here. kBusy: another round was promised since.
   std::optional<lattice::Round> round = {};
   // Likewise: as the promise of the round has said it. kBusy: something was forgotten here since.
   uint64_t remembered_since = 0;
@@ -185,17 +185,17 @@ struct ScanVerb {
   bool meta = false;
 };
 
-// The hashes of a tree (storage/trees/hash_tree.h), if the partition's are known. Result: kApplied, with
-// the root and the 32 nodes below it; or with inner node `inner` and the 32 leaves below it. None:
-// not known yet.
+// The hashes of a tree (storage/trees/hash_tree.h), if the partition's are known. Result: kApplied,
+// with the root and the 32 nodes below it; or with inner node `inner` and the 32 leaves below it.
+// None: not known yet.
 struct TreeVerb {
   uint32_t partition = 0;
   uint64_t n = 0;
   std::optional<uint32_t> inner;
 };
 
-// A step of building the trees of a partition (storage/trees/tree_keeper.h): the first, a page of its
-// scan, or the last. Result: kApplied; kBusy when the build was given up and must begin anew.
+// A step of building the trees of a partition (storage/trees/tree_keeper.h): the first, a page of
+// its scan, or the last. Result: kApplied; kBusy when the build was given up and must begin anew.
 struct BuildVerb {
   enum class Step : uint8_t { kBegin, kFeed, kFinish };
   Step step = Step::kBegin;

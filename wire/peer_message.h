@@ -133,8 +133,8 @@ struct CommandId {
 struct ForwardRequest {
   uint64_t op = 0;
   ClientRequest request;
-  // Set: its program waits for its keys (node/commands/blocking/waiting_room.h), and its client has waited
-  // so long.
+  // Set: its program waits for its keys (node/commands/blocking/waiting_room.h), and its client has
+  // waited so long.
   std::optional<Duration> waited = {};
   // Set: the request is meant for the key leader, and the sender has chosen that without these
   // places of the preference list, one bit each, which are unreachable or have refused.
@@ -179,8 +179,8 @@ struct LeaseAnswer {
   friend bool operator==(const LeaseAnswer&, const LeaseAnswer&) = default;
 };
 
-// "My hash of this node of the tree (storage/trees/hash_tree.h) of a partition, for keys with n replicas,
-// is so": the root's, or that of inner node `inner`.
+// "My hash of this node of the tree (storage/trees/hash_tree.h) of a partition, for keys with n
+// replicas, is so": the root's, or that of inner node `inner`.
 struct TreeRequest {
   uint64_t op = 0;
   uint32_t partition = 0;

@@ -27,7 +27,8 @@ struct View {
   std::optional<ring::LayoutHistory> layouts;
   // Of the newest one.
   bool member = false;
-  // Every member is of a version that reads outcomes of requests in a record (storage/voted/outcomes.h).
+  // Every member is of a version that reads outcomes of requests in a record
+  // (storage/voted/outcomes.h).
   bool all_read_outcomes = false;
   // Every member runs 0.2 or later. Messages and records that 0.1 cannot read wait for this.
   bool all_upgraded = false;

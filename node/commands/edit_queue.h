@@ -25,7 +25,8 @@ class EditQueue {
  public:
   // Its part in two-phase commit (storage/voted/intent.h).
   enum class Intent : uint8_t { kNone, kHold, kSettle };
-  // What it is to a large collection in a linearizable bucket (node/commands/chunks/voted_chunks.h).
+  // What it is to a large collection in a linearizable bucket
+  // (node/commands/chunks/voted_chunks.h).
   enum class ChunkWork : uint8_t {
     kNone,         // a command
     kTransaction,  // a trial or a lock (storage/voted/intent.h)

@@ -1,6 +1,6 @@
 // Numbers the commands that this node forwards for its clients. A linearizable key records the
-// outcome of each (storage/voted/outcomes.h) and has room for few, so a command also tells its key which
-// earlier ones have their replies: all of the same series below CommandId::done_below.
+// outcome of each (storage/voted/outcomes.h) and has room for few, so a command also tells its key
+// which earlier ones have their replies: all of the same series below CommandId::done_below.
 //
 // One slow command holds that mark back. So each key has its own mark, and the commands behind a
 // slow one go on in another series. Part of the node, on its thread.

@@ -1,6 +1,6 @@
-// Reads the places where the store's census (storage/census/census.h) has scheduled garbage, a page at a
-// time. A visit takes them off the schedule, so the owner must Note whatever garbage it finds and
-// may leave behind. Part of the node, on its thread.
+// Reads the places where the store's census (storage/census/census.h) has scheduled garbage, a page
+// at a time. A visit takes them off the schedule, so the owner must Note whatever garbage it finds
+// and may leave behind. Part of the node, on its thread.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 // Reads all that the store holds, a page at a time and within the background budget: after a start,
 // and then once every scrub period. That checks every row (storage/damage.h), and builds the
-// store's census (storage/census/census.h). A partition that the census has forgotten is read again at
-// once.
+// store's census (storage/census/census.h). A partition that the census has forgotten is read again
+// at once.
 //
 // It also keeps the census supplied with the time and the buckets. Part of the node, on its thread.
 #pragma once

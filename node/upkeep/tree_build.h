@@ -1,6 +1,6 @@
-// Makes the hash trees of this node's partitions known (storage/trees/tree_keeper.h): after a start, when
-// the store has forgotten them, and now and then anew, since what is only kept up can drift. One
-// partition at a time, a page at a time, within the background budget.
+// Makes the hash trees of this node's partitions known (storage/trees/tree_keeper.h): after a
+// start, when the store has forgotten them, and now and then anew, since what is only kept up can
+// drift. One partition at a time, a page at a time, within the background budget.
 //
 //   begin ─▶ scan a page ─▶ feed it ─┬▶ finish: known, until it is built anew
 //                 ▲─── more rows ────┘

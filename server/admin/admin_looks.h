@@ -1,5 +1,5 @@
-// The admin calls that read a node's rows (server/store/inspector.h runs them): what it holds of one key,
-// and which keys have many siblings. Pure functions of the engine, on any thread.
+// The admin calls that read a node's rows (server/store/inspector.h runs them): what it holds of
+// one key, and which keys have many siblings. Pure functions of the engine, on any thread.
 //
 //   key.show       bucket_base64, key_base64: the N of its bucket, the record that is held here,
 //                  and the hints that are kept here of it, by owner

@@ -1,6 +1,6 @@
 // Which requests the node may begin, by the memory that they hold (server/memory/request_memory.h,
-// server/memory/write_cost.h) and by how long writes take. The others wait here in order, reads and writes
-// apart, so that a disk that is behind does not delay reads.
+// server/memory/write_cost.h) and by how long writes take. The others wait here in order, reads and
+// writes apart, so that a disk that is behind does not delay reads.
 //
 //   Admit ─▶ begin it now: Began … Ended
 //     └────▶ it waits ─▶ Next: begin it now, unless its time is over

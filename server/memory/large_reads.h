@@ -1,7 +1,7 @@
-// Reads that need more memory than they were admitted with (server/memory/admission.h). The size of a read
-// is unknown until the store has found the record, so the node stops such a read there and hands it
-// back with its size. It waits here, and runs again when the large reads before it have ended and
-// their replies are leaving. Small reads never wait for these.
+// Reads that need more memory than they were admitted with (server/memory/admission.h). The size of
+// a read is unknown until the store has found the record, so the node stops such a read there and
+// hands it back with its size. It waits here, and runs again when the large reads before it have
+// ended and their replies are leaving. Small reads never wait for these.
 //
 //   Add ─▶ it waits ─▶ Next: run it again … Ended
 //                  └─▶ TakeExpired: refuse it

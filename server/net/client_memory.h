@@ -1,7 +1,7 @@
 // The memory that a node holds for clients that are behind: output that their sockets have not
 // taken, and input that cannot run yet. It is separate from the memory of requests
-// (server/memory/request_memory.h), so a slow client never makes the requests of others wait. Over the
-// limit, the node closes the largest consumers, as Redis does with maxmemory-clients.
+// (server/memory/request_memory.h), so a slow client never makes the requests of others wait. Over
+// the limit, the node closes the largest consumers, as Redis does with maxmemory-clients.
 //
 // No clock and no I/O. Loop thread only.
 #pragma once

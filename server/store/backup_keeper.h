@@ -13,8 +13,8 @@
 // deleted. So it goes when it is released, when nobody has asked for it for a while, when the disk
 // is nearly full, and at every start.
 //
-// Everything touches the disk and runs on one thread beside the loop's (server/store/inspector.h); only
-// holds() may be called from any.
+// Everything touches the disk and runs on one thread beside the loop's (server/store/inspector.h);
+// only holds() may be called from any.
 #pragma once
 
 #include <algorithm>

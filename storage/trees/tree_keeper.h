@@ -75,8 +75,8 @@ class TreeKeeper {
   // Null unless known.
   const HashTree* Find(uint32_t partition, uint64_t n) const;
 
-  // All trees of a partition that are worth keeping over a stop (storage/trees/kept_trees.h): null where
-  // they are not known, or leave out rows that are rotten.
+  // All trees of a partition that are worth keeping over a stop (storage/trees/kept_trees.h): null
+  // where they are not known, or leave out rows that are rotten.
   const Trees* Whole(uint32_t partition) const;
   // They are known again. Requires that they are the trees of what is stored.
   void Restore(uint32_t partition, Trees trees);

@@ -1,6 +1,7 @@
-// What a transaction does to one of its keys (node/commands/transactions/transaction_op.h), in a linearizable
-// bucket: first the key is held, with what it is to become beside what it is; then it becomes that,
-// or is let go. Both are edits (storage/verb.h) whose words are made and read here. Pure.
+// What a transaction does to one of its keys (node/commands/transactions/transaction_op.h), in a
+// linearizable bucket: first the key is held, with what it is to become beside what it is; then it
+// becomes that, or is let go. Both are edits (storage/verb.h) whose words are made and read here.
+// Pure.
 #pragma once
 
 #include <cstdint>
@@ -51,8 +52,8 @@ struct SettleWords {
   bool committed = false;
 };
 
-// An edit of a key with chunks (storage/voted/chunk_log.h) that its leader has worked out. kBusy unless
-// the key is as the leader has read it.
+// An edit of a key with chunks (storage/voted/chunk_log.h) that its leader has worked out. kBusy
+// unless the key is as the leader has read it.
 struct VoteWords {
   std::string_view base;      // DigestOfVotedRecord
   std::string_view outcomes;  // replace those of the key (storage/voted/outcomes.h), unless empty

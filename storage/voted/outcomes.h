@@ -1,6 +1,6 @@
 // What requests that have changed a key of a linearizable bucket were answered. It is kept with the
-// record (storage/voted/voted.h) and voted for like that, so whichever owner a request comes to again
-// answers it and does not do it twice. Pure.
+// record (storage/voted/voted.h) and voted for like that, so whichever owner a request comes to
+// again answers it and does not do it twice. Pure.
 //
 //   outcomes = forgotten(varint) outcome*
 //   outcomes = 1(varint) forgotten(varint) evicted(varint) (state(1 byte) outcome)*

@@ -1,5 +1,6 @@
-// The Redis clients of one run: a random subset of the judges of tests/simulator/checkers/redis_judge.h,
-// which take turns while faults are injected and read their keys back at the end.
+// The Redis clients of one run: a random subset of the judges of
+// tests/simulator/checkers/redis_judge.h, which take turns while faults are injected and read their
+// keys back at the end.
 #pragma once
 
 #include <array>

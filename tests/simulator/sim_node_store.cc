@@ -1,5 +1,5 @@
-// What server/store/store_runner.h does with threads, in virtual time: it drives the turns of the store,
-// runs one sync at a time beside them, and reads what a slow disk takes its time for.
+// What server/store/store_runner.h does with threads, in virtual time: it drives the turns of the
+// store, runs one sync at a time beside them, and reads what a slow disk takes its time for.
 #include <algorithm>
 #include <map>
 #include <utility>

@@ -1,5 +1,6 @@
 // Has all nodes take the checkpoints of a backup while no transaction or script is running, so that
-// the backup has each of them whole or not at all (node/commands/transactions/transaction_pause.h). One thread.
+// the backup has each of them whole or not at all (node/commands/transactions/transaction_pause.h).
+// One thread.
 #pragma once
 
 #include <string>

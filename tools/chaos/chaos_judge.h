@@ -2,11 +2,11 @@
 // what Eddy promises. A pure function of the history, and so itself put to the test with histories
 // in which something was lost, came back or was made up (tests/tools/chaos_judge_test.cc).
 //
-// It keeps the promises of tests/simulator/checkers/checker.h and argues as that does, but it is another
-// judge: that of the simulator is told by the stores which dot each write got, also of writes that
-// nobody acknowledged, and follows disks and layouts in virtual time. Here is only what clients
-// see. A write's dot is known from the context of its acknowledgement or from a read that shows its
-// value; a write whose outcome is unknown and which nobody ever saw binds nobody.
+// It keeps the promises of tests/simulator/checkers/checker.h and argues as that does, but it is
+// another judge: that of the simulator is told by the stores which dot each write got, also of
+// writes that nobody acknowledged, and follows disks and layouts in virtual time. Here is only what
+// clients see. A write's dot is known from the context of its acknowledgement or from a read that
+// shows its value; a write whose outcome is unknown and which nobody ever saw binds nobody.
 //
 //   No value from nowhere.       What a read shows was written, to that key, by a put that had
 //                                begun and was not refused; a dot has one value for ever.

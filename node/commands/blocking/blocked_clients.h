@@ -1,5 +1,5 @@
-// This node's clients whose programs wait for their keys (node/commands/blocking/waiting_room.h), wherever
-// that is now:
+// This node's clients whose programs wait for their keys (node/commands/blocking/waiting_room.h),
+// wherever that is now:
 //
 //                 ┌── called, or the leader has changed or knows nothing of the client ──┐
 //                 ▼                                                                      │

@@ -1,5 +1,5 @@
-// What the executor does in the waiting room (node/commands/blocking/waiting_room.h) for requests that may
-// block. Part of the node, on its thread.
+// What the executor does in the waiting room (node/commands/blocking/waiting_room.h) for requests
+// that may block. Part of the node, on its thread.
 #pragma once
 
 #include "node/commands/blocking/waiting_room.h"

@@ -1,6 +1,6 @@
-// Ends a transaction (node/commands/transactions/transaction_op.h): its keys become what they were to, or are
-// let go. Its coordinator does so when it knows the verdict; whoever else meets a key that is held
-// looks at the record of the transaction:
+// Ends a transaction (node/commands/transactions/transaction_op.h): its keys become what they were
+// to, or are let go. Its coordinator does so when it knows the verdict; whoever else meets a key
+// that is held looks at the record of the transaction:
 //
 //   committed ──────────────────────────────────────────────▶ all its keys become what they were to
 //   pending, and for a second nobody has said that its        and then the record is forgotten

@@ -1,8 +1,8 @@
 // SYNC, as `redis-cli --rdb` sends it: all databases of the port as an RDB file. The keys are read
 // one by one from a quorum, as fast as the client takes them, so the file is not of one moment. A
-// collection that is too large for one read is read in pages (server/resp/commands/rdb_pager.h). If a key
-// cannot be read, the node logs its name and closes the connection before the end mark, so that
-// redis-cli fails.
+// collection that is too large for one read is read in pages (server/resp/commands/rdb_pager.h). If
+// a key cannot be read, the node logs its name and closes the connection before the end mark, so
+// that redis-cli fails.
 #include <algorithm>
 #include <array>
 #include <chrono>

@@ -1,7 +1,7 @@
 // Commands that write several keys, or write one key with data from others. Their steps
-// (server/resp/programs/resp_steps.h) run as one program at the key leader, as inside EXEC, if the keys
-// share a hash slot or the database is linearizable. Otherwise, and if the command is too large
-// for a program, this node sends the steps one by one. Loop thread only.
+// (server/resp/programs/resp_steps.h) run as one program at the key leader, as inside EXEC, if the
+// keys share a hash slot or the database is linearizable. Otherwise, and if the command is too
+// large for a program, this node sends the steps one by one. Loop thread only.
 #pragma once
 
 #include <utility>

@@ -1,7 +1,7 @@
 // Commands that wait for their keys (BLPOP and its kin). Each is a program of one command
-// (server/resp/programs/resp_program.h), which the first owner of its keys runs when one of them has changed
-// (node/commands/blocking/waiting_room.h); within a transaction or a script it waits for nothing. Loop
-// thread only.
+// (server/resp/programs/resp_program.h), which the first owner of its keys runs when one of them
+// has changed (node/commands/blocking/waiting_room.h); within a transaction or a script it waits
+// for nothing. Loop thread only.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,6 @@
-// EVAL, EVALSHA and FCALL, as commands of a program (server/resp/programs/resp_program.h). There they have
-// their source with them, since the node that runs the program may know none, or another one.
+// EVAL, EVALSHA and FCALL, as commands of a program (server/resp/programs/resp_program.h). There
+// they have their source with them, since the node that runs the program may know none, or another
+// one.
 #pragma once
 
 #include <span>

@@ -1,5 +1,5 @@
-// A program at the first owner of its keys (server/resp/programs/resp_program.h): its commands, and those
-// that its scripts call, run by their own handlers on what the keys hold.
+// A program at the first owner of its keys (server/resp/programs/resp_program.h): its commands, and
+// those that its scripts call, run by their own handlers on what the keys hold.
 #include <algorithm>
 #include <array>
 #include <chrono>

@@ -1,8 +1,8 @@
-// An import: takes lines of JSON (tools/backup/export/json_lines.h), or entries that were read elsewhere
-// (tools/migrate/), many at a time, and stores each. Unless it is blind, that is a read and then a
-// write with what the read has seen, so it replaces what is there, and importing the same again
-// changes nothing. Those with the same key are stored one after the other, in their order. Values
-// that say when they were written, and collections, come back as they were
+// An import: takes lines of JSON (tools/backup/export/json_lines.h), or entries that were read
+// elsewhere (tools/migrate/), many at a time, and stores each. Unless it is blind, that is a read
+// and then a write with what the read has seen, so it replaces what is there, and importing the
+// same again changes nothing. Those with the same key are stored one after the other, in their
+// order. Values that say when they were written, and collections, come back as they were
 // (tools/backup/returned_record.h), for which a blind import reads, too; large collections are made
 // anew by commands (tools/backup/export/load_commands.h). What has expired is left
 // out, so that it never takes the place of anything. Knows no socket, file or clock: requests go

@@ -1,5 +1,5 @@
-// import: keys from a file of JSON Lines (tools/backup/export/json_lines.h), or from where other stores
-// keep theirs (tools/migrate/).
+// import: keys from a file of JSON Lines (tools/backup/export/json_lines.h), or from where other
+// stores keep theirs (tools/migrate/).
 #include <sys/stat.h>
 #include <unistd.h>
 
