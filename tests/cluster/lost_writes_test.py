@@ -88,7 +88,8 @@ class LostWritesTest(unittest.TestCase):
             leader.signal(signal.SIGSTOP)
             try:
                 self.assertEqual(impatient.receive(), [])
-                harness.wait_until(lambda: re.search(rb'"reachable": ?false', other.ctl("members", "--json").stdout), "the leader to be missed")
+                harness.wait_until(lambda: re.search(rb'"reachable": ?false', other.ctl("members", "--json").stdout),
+                                   "the leader to be missed")
                 producer.ask("RPUSH", "jobs", "job")
                 self.assertEqual(patient.receive(), [b"jobs", b"job"])
             finally:
