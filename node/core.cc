@@ -247,13 +247,13 @@ bool Node::Core::RecogniseRetry(OpContext& context, Coordination* retry, RecentW
 
 void Node::Core::Resume(OpContext& context) {
   if (inbox_.HasResends()) resender_.TakeInbox(context);
-  commands_.GoOn(context);
+  commands_.Advance(context);
   while (router.has_work()) {
     std::vector<ParkedWrite> due = router.TakeDue(context, topology.others());
     for (ParkedWrite& write : due) {
       Route(context.now, write.origin, std::move(write.request), std::move(write.routing));
     }
-    commands_.GoOn(context);
+    commands_.Advance(context);
     if (due.empty()) break;
   }
   if (regions_.active()) regions_.Resume(context);

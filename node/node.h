@@ -171,7 +171,7 @@ class Node {
   // Whether a leader has found nothing for it, so that it sees every write from now on.
   bool HasWaited(uint64_t ticket) const;
   // Programs wait for this call, so that those which arrive together share one batch
-  // (node/commands/program_lines.h). While has_groups(), the caller is to submit the input that it
+  // (node/commands/program_queues.h). While has_groups(), the caller is to submit the input that it
   // has at hand, and then to call this.
   void BeginGroups(Now now);
   bool has_groups() const;

@@ -203,14 +203,14 @@ void Cluster::Publish() {
   const std::string_view awaits = membership_.IsMember() ? "" : membership_.Awaits();
   if (layouts_published_ == layout_changes() && gossip_published_ == gossiper_.changes() &&
       awaits_published_ == awaits && format_published_ == format_.value() &&
-      doubt_published_ == clock().is_doubtful()) {
+      doubt_published_ == clock().is_uncertain()) {
     return;
   }
   layouts_published_ = layout_changes();
   gossip_published_ = gossiper_.changes();
   awaits_published_ = awaits;
   format_published_ = format_.value();
-  doubt_published_ = clock().is_doubtful();
+  doubt_published_ = clock().is_uncertain();
   ++views_;
 }
 
@@ -220,7 +220,7 @@ View Cluster::View() const {
   view.all_read_outcomes = membership_.AllReadOutcomes();
   view.all_upgraded = membership_.AllUpgraded();
   view.common_format = format_.value();
-  view.doubts_time = clock().is_doubtful();
+  view.doubts_time = clock().is_uncertain();
   if (swim() == nullptr) return view;
   for (const gossip::MemberState& known : swim()->Members()) {
     if (known.liveness != gossip::Liveness::kAlive && known.id != id()) {

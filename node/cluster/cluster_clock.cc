@@ -85,7 +85,7 @@ void ClusterClock::Update(Now now, const ring::Layout* layout, NodeId self) {
   const bool has_majority = 2 * agreeing > machines.size();
   had_majority_ |= has_majority;
   error_ = now.wall - TimeAt(now);
-  is_doubtful_ = error_ != Offset() || (!has_majority && agreeing < clocks.size());
+  is_uncertain_ = error_ != Offset() || (!has_majority && agreeing < clocks.size());
 }
 
 }  // namespace eddy::cluster

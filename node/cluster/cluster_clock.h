@@ -40,7 +40,7 @@ class ClusterClock {
   // How far the own clock is ahead of the agreed time, or behind it (negative). Zero: it agrees.
   Offset error() const { return error_; }
   // The own clock is wrong, or clocks disagree and no majority decides between them.
-  bool is_doubtful() const { return is_doubtful_; }
+  bool is_uncertain() const { return is_uncertain_; }
 
  private:
   struct Reading {
@@ -60,7 +60,7 @@ class ClusterClock {
   bool is_due_ = true;
   uint64_t layout_version_ = 0;
   Offset error_{};
-  bool is_doubtful_ = false;
+  bool is_uncertain_ = false;
 };
 
 }  // namespace eddy::cluster

@@ -43,7 +43,7 @@ void Commands::Begin(OpContext& context, Coordination&& coordination, wire::Edit
     executor_.reader().Outbid(edit.coordination.key, round->greater_than);
     action.words = PackWords({&types::kSeveral, 1});
   } else if (std::holds_alternative<RestoredCommand>(kind)) {
-    executor_.chunks().Doubt(edit.coordination.key);
+    executor_.chunks().InvalidateIndex(edit.coordination.key);
     return edit.Answer(context, {});
   } else if (std::holds_alternative<UnknownCommand>(kind)) {
     return edit.Answer(
@@ -87,7 +87,8 @@ void Commands::TakeInbox(OpContext& context) {
     for (Executor::Spread& program : executor_.TakeSpread()) {
       transactions_.Begin(context, std::move(program));
     }
-    for (const auto& [key, holder] : executor_.TakeHeld()) transactions_.Meet(context, key, holder);
+    for (const auto& [key, holder] : executor_.TakeHeld())
+      transactions_.NoteBlocker(context, key, holder);
     if (room_.HasChanged()) blocking_.Wake(context);
     if (executor_.HasUngrouped()) executor_.BeginUngrouped(context);
     if (inbox.opened.empty()) continue;
@@ -102,7 +103,7 @@ void Commands::Tick(OpContext& context) {
   transactions_.Tick(context);
   executor_.Tick(context);
   blocking_.Tick(context);
-  GoOn(context);
+  Advance(context);
 }
 
 void Commands::ResumePaused(OpContext& context) {

@@ -45,7 +45,7 @@ class Commands {
   }
 
   // Passes on what is in the inbox, until nothing is left. Must follow every event.
-  void GoOn(OpContext& context) {
+  void Advance(OpContext& context) {
     if (HasWork(context)) TakeInbox(context);
   }
   void Tick(OpContext& context);

@@ -81,7 +81,7 @@ Executor::Executor(const Services& services, WaitingRoom* room)
       writer_(services),
       chunks_(services, &reader_),
       collections_(services, &runs_, &queue_, &chunks_),
-      lines_(services, &runs_),
+      program_queues_(services, &runs_),
       programs_(services, room, &chunks_),
       blocking_(services, room) {}
 
@@ -127,7 +127,7 @@ void Executor::BeginProgram(OpContext& context, Coordination&& coordination, std
   run->requests.push_back(std::move(request));
   Run& inserted = runs_.Insert(*std::move(run));
   // A vote records the reply to one request, so linearizable buckets form no groups.
-  inserted.coordination().one_order ? OpenKeys(context, inserted) : lines_.Enter(inserted);
+  inserted.coordination().one_order ? OpenKeys(context, inserted) : program_queues_.Enter(inserted);
 }
 
 Result<Run> Executor::RunFor(const Run::Request& program) const {
@@ -157,7 +157,7 @@ void Executor::BeginUngrouped(OpContext& context) {
 }
 
 void Executor::BeginGroups(OpContext& context) {
-  for (const uint64_t run : lines_.TakeDue()) OpenKeys(context, *runs_.Find(run));
+  for (const uint64_t run : program_queues_.TakeDue()) OpenKeys(context, *runs_.Find(run));
 }
 
 bool Executor::AddOrigin(uint64_t run, const Origin& origin) {
@@ -201,7 +201,7 @@ void Executor::Take(OpContext& context, OpenedKey&& opened) {
   EditQueue::Turn turn = queue_.Take(opened);
   if (turn.program == 0) return ServeEdits(context, std::move(opened), std::move(turn));
   Run& run = *runs_.Find(turn.program);
-  if (HoldUp(context, &opened, run)) return;
+  if (WaitsForHolder(context, &opened, run)) return;
   // Whoever waits for the read to end waits for what is made of it.
   node_.fences.Succeed(opened.op, run.id());
   if (run.Opened(std::move(opened))) Proceed(context, run);
@@ -232,7 +232,7 @@ void Executor::ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Tur
   }
   const bool settles = turn.edits.front().intent == EditQueue::Intent::kSettle;
   for (EditQueue::Edit& edit : turn.edits) {
-    if (HoldUp(context, opened, &edit)) continue;
+    if (WaitsForHolder(context, opened, &edit)) continue;
     if (opened.error || node_.operations.full()) {
       edit.Answer(context, {.error = NothingWritten(opened.error.value_or(TooManyOperations()))});
     } else {
@@ -244,7 +244,7 @@ void Executor::ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Tur
   if (settles) Resume(context, opened.key);
 }
 
-bool Executor::HoldUp(OpContext& context, const OpenedKey& opened, EditQueue::Edit* edit) {
+bool Executor::WaitsForHolder(OpContext& context, const OpenedKey& opened, EditQueue::Edit* edit) {
   const std::string_view holder = storage::HolderIn(opened.record);
   if (holder.empty() || edit->intent == EditQueue::Intent::kSettle) return false;
   const bool holds = edit->intent == EditQueue::Intent::kHold;
@@ -265,7 +265,7 @@ bool Executor::HoldUp(OpContext& context, const OpenedKey& opened, EditQueue::Ed
   return true;
 }
 
-bool Executor::HoldUp(OpContext& context, OpenedKey* opened, const Run& run) {
+bool Executor::WaitsForHolder(OpContext& context, OpenedKey* opened, const Run& run) {
   const std::string_view holder = storage::HolderIn(opened->record);
   if (holder.empty()) return false;
   if (context.now.monotonic >= run.coordination().deadline) {
@@ -488,7 +488,7 @@ void Executor::Take(OpContext& context, EndedPart&& part) {
   }
   for (const Run::Key& key : run->keys()) {
     if (error || !key.is_drained) room_.Change(key.key);
-    if (!is_stored) chunks_.Doubt(key.key);
+    if (!is_stored) chunks_.InvalidateIndex(key.key);
   }
   for (Run::Request& request : run->requests) {
     if (!is_stored) request.output.published.clear();
@@ -516,7 +516,7 @@ void Executor::End(OpContext& context, Run& run, const wire::ClientReply& writte
   std::optional<Error> error = written.error;
   if (error && run.outcome.partly_written) {
     error = {Code::kUnknownOutcome, "a part of the key's elements may be removed: " + error->text};
-    for (const Run::Key& key : run.keys()) chunks_.Doubt(key.key);
+    for (const Run::Key& key : run.keys()) chunks_.InvalidateIndex(key.key);
   }
   if (run.stage != Run::Stage::kReading) collections_.PutBack(context, run);
   // While the queue is full, a later run on the key begins the flush.
@@ -547,12 +547,12 @@ void Executor::End(OpContext& context, Run& run, const wire::ClientReply& writte
 }
 
 void Executor::Erase(const Run& run) {
-  if (run.kind == Run::Kind::kProgram) lines_.Leave(run);
+  if (run.kind == Run::Kind::kProgram) program_queues_.Leave(run);
   runs_.Erase(run.id());
 }
 
 void Executor::Tick(OpContext& context) {
-  for (const uint64_t run : lines_.TakeLate(context.now.monotonic)) {
+  for (const uint64_t run : program_queues_.TakeLate(context.now.monotonic)) {
     End(context, *runs_.Find(run), {.error = WaitedInLineTooLong()});
   }
   std::vector<std::string> late;

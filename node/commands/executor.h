@@ -8,7 +8,7 @@
 //
 // What is stored is the result of the run that made the reply; nothing is run a second time on
 // another state. Commands on one small key take a short cut and run inside the store, so they need
-// no Run. Programs that wait for the same key share a run (node/commands/program_lines.h). Part of
+// no Run. Programs that wait for the same key share a run (node/commands/program_queues.h). Part of
 // the node, on its thread.
 #pragma once
 
@@ -29,7 +29,7 @@
 #include "node/commands/key_reader.h"
 #include "node/commands/key_writer.h"
 #include "node/commands/program_evaluator.h"
-#include "node/commands/program_lines.h"
+#include "node/commands/program_queues.h"
 #include "node/commands/run.h"
 #include "node/operation_table.h"
 #include "node/program.h"
@@ -82,7 +82,7 @@ class Executor {
   void BeginUngrouped(OpContext& context);
   // Begins a run for each line whose turn has come.
   void BeginGroups(OpContext& context);
-  bool has_groups() const { return lines_.HasDue(); }
+  bool has_groups() const { return program_queues_.HasDue(); }
 
   // For node/commands/transactions/transactions.h.
   bool HasHandovers() const { return !spread_.empty() || !held_.empty(); }
@@ -114,8 +114,8 @@ class Executor {
   void OpenKeys(OpContext& context, Run& run);
   void ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Turn&& turn);
   // Whether the edit has to wait for a transaction that holds its key, or was refused for that.
-  bool HoldUp(OpContext& context, const OpenedKey& opened, EditQueue::Edit* edit);
-  bool HoldUp(OpContext& context, OpenedKey* opened, const Run& run);
+  bool WaitsForHolder(OpContext& context, const OpenedKey& opened, EditQueue::Edit* edit);
+  bool WaitsForHolder(OpContext& context, OpenedKey* opened, const Run& run);
 
   // --- Run
   // The run has all that it has asked for so far.
@@ -149,7 +149,7 @@ class Executor {
   VotedChunks voted_{node_, &chunks_, &writer_};
   GrowthGate growth_{node_.options.script_growth_bytes_max};
   CollectionRuns collections_;
-  ProgramLines lines_;
+  ProgramQueues program_queues_;
   ProgramEvaluator programs_;
   BlockingRuns blocking_;
   std::vector<Run::Request> ungrouped_;  // until BeginUngrouped

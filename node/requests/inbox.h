@@ -1,6 +1,6 @@
 // What quorum operations hand to the classes of node/commands. An operation never calls anybody: it
 // leaves its result here, and the node passes the results on when the operation's handler has
-// returned (Commands::GoOn).
+// returned (Commands::Advance).
 #pragma once
 
 #include <string>

@@ -2,7 +2,7 @@
 // (docs/internals/decisions/resending-commands.md). A command that is forwarded gets an id. If its
 // leader fails before it answers, the command takes effect once:
 //
-//   linearizable bucket   it is sent again; the key has recorded its outcome (storage/voted/outcomes.h)
+//   linearizable bucket   it is sent again; the key has recorded its outcome
 //   eventual bucket       the other replicas are asked first (node/resend/outcome_op.h)
 //
 // Part of the node, on its thread.

@@ -294,7 +294,7 @@ Reaper::Reaper(const Setting& setting, const Scrubber& scrubber, Duration after)
             }) {}
 
 void Reaper::Empty(OpContext& context, Found found, std::string_view encoded) {
-  if (doubts_time_) return;
+  if (clock_is_uncertain_) return;
   if (found.expired) context.counters.Add(Count::kKeysExpired);
   if (storage::IsVoted(encoded)) return expired_.push_back(std::move(found.key));
   const std::string tombstone = TombstoneOf(encoded);
@@ -381,7 +381,7 @@ bool Reaper::StartRow(OpContext& context) {
 }
 
 void Reaper::DoubtClock(bool doubts) {
-  if (std::exchange(doubts_time_, doubts) || !doubts) return;
+  if (std::exchange(clock_is_uncertain_, doubts) || !doubts) return;
   GiveUp();
   to_release_.clear();
   mode_ = Mode::kWaiting;
@@ -421,7 +421,7 @@ void Reaper::BeginRound(OpContext& context, Step step) {
 std::optional<Reaper::Begun> Reaper::Tick(OpContext& context, std::optional<uint64_t> epoch) {
   quiet_ = epoch.has_value();
   if (step_ == Step::kIdle) return std::nullopt;
-  if (!epoch || !AllAreHere(context) || !setting_.all_upgraded || doubts_time_) {
+  if (!epoch || !AllAreHere(context) || !setting_.all_upgraded || clock_is_uncertain_) {
     GiveUp();
     return std::nullopt;
   }

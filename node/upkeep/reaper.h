@@ -159,7 +159,7 @@ class Reaper final : public Activity {
   GarbageScan scan_;
   Mode mode_ = Mode::kWaiting;  // of the pass
   bool release_wanted_ = false;
-  bool doubts_time_ = false;
+  bool clock_is_uncertain_ = false;
   uint64_t round_floor_ = 0;
   bool quiet_ = false;                       // this node keeps nothing for others
   std::optional<MonotonicTime> blocked_at_;  // since then nothing can be reaped

@@ -84,7 +84,7 @@ bool Reaper::MayRelease(const OpContext& context, const BucketProperties& bucket
 }
 
 Reaper::Mode Reaper::ModeNow(const OpContext& context) const {
-  if (doubts_time_) return Mode::kWaiting;
+  if (clock_is_uncertain_) return Mode::kWaiting;
   if (release_wanted_ && scrubber_.all_counted()) return Mode::kReleasingAtOnce;
   if (after_ == Duration{}) return Mode::kWaiting;
   if (!blocked_at_) return Mode::kReaping;

@@ -82,18 +82,18 @@ class ReplicaSet {
 
   Service Reads(const std::set<NodeId>& up) const {
     const MemberList primaries = Among(primaries_, up);
-    if (Meet(primaries, &QuorumRule::r)) return Service::kServed;
+    if (Reaches(primaries, &QuorumRule::r)) return Service::kServed;
     // Without any primary replica, a node does not claim that the key is absent.
-    const bool with_fallbacks = !primaries.empty() && Meet(primaries, &QuorumRule::pr) &&
-                                Meet(primaries, &QuorumRule::r, Among(fallbacks_, up).size());
+    const bool with_fallbacks = !primaries.empty() && Reaches(primaries, &QuorumRule::pr) &&
+                                Reaches(primaries, &QuorumRule::r, Among(fallbacks_, up).size());
     return with_fallbacks ? Service::kFallback : Service::kRefused;
   }
 
   Service Writes(const Vantage& vantage) const {
     const std::set<NodeId>& up = vantage.writable;
     MemberList places = Among(primaries_, up);
-    if (Meet(places, &QuorumRule::w)) return Service::kServed;
-    if (!Meet(places, &QuorumRule::pw)) return Service::kRefused;
+    if (Reaches(places, &QuorumRule::w)) return Service::kServed;
+    if (!Reaches(places, &QuorumRule::pw)) return Service::kRefused;
     // A node with a full disk hands its clients' writes to a primary replica, but to no fallback.
     const auto has_full_disk = [&](const MemberList& members) {
       return Among(members, up).size() < Among(members, vantage.reached).size();
@@ -108,7 +108,7 @@ class ReplicaSet {
       places.push_back(member);
       --fallbacks;
     }
-    return Meet(places, &QuorumRule::w) ? Service::kFallback : Service::kRefused;
+    return Reaches(places, &QuorumRule::w) ? Service::kFallback : Service::kRefused;
   }
 
   Tolerance Serving(const std::set<NodeId>& up) const {
@@ -139,7 +139,7 @@ class ReplicaSet {
   Needed NeededFor(Figure figure) const {
     return {.members = of_members_.*figure, .machines = std::min(of_machines_.*figure, machines_)};
   }
-  bool Meet(const MemberList& members, Figure figure, size_t fallbacks = 0) const {
+  bool Reaches(const MemberList& members, Figure figure, size_t fallbacks = 0) const {
     const Needed needed = NeededFor(figure);
     return members.size() + fallbacks >= needed.members &&
            MachinesAmong(layout_, members) + fallbacks >= needed.machines;

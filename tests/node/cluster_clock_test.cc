@@ -53,7 +53,7 @@ TEST_F(ClusterClockTest, KeepsItsOwnTimeWhileTheMajorityIsClose) {
   Hear(2, seconds(5));
   Hear(3, hours(2));
   EXPECT_EQ(clock_.TimeAt(now_), kRight);
-  EXPECT_FALSE(clock_.is_doubtful());
+  EXPECT_FALSE(clock_.is_uncertain());
 }
 
 TEST_F(ClusterClockTest, AJumpHasNoEffectEvenBeforeItIsNoticed) {
@@ -65,7 +65,7 @@ TEST_F(ClusterClockTest, AJumpHasNoEffectEvenBeforeItIsNoticed) {
     Compare();
     EXPECT_EQ(clock_.TimeAt(now_), kRight);
     EXPECT_EQ(clock_.error(), jump);
-    EXPECT_TRUE(clock_.is_doubtful());
+    EXPECT_TRUE(clock_.is_uncertain());
   }
 }
 
@@ -75,14 +75,14 @@ TEST_F(ClusterClockTest, FollowsWhenMostClocksAreSet) {
   now_.wall += hours(1);
   Hear(2, hours(1));
   EXPECT_EQ(clock_.TimeAt(now_), kRight + hours(1));
-  EXPECT_FALSE(clock_.is_doubtful());
+  EXPECT_FALSE(clock_.is_uncertain());
 }
 
 TEST_F(ClusterClockTest, WithoutAMajorityTheEarlierTimeCounts) {
   now_.wall += hours(2);
   Hear(2, {});
   EXPECT_EQ(clock_.TimeAt(now_), kRight);
-  EXPECT_TRUE(clock_.is_doubtful());
+  EXPECT_TRUE(clock_.is_uncertain());
 }
 
 TEST_F(ClusterClockTest, OfTwoMachinesTheOneThatHasNotJumpedCounts) {
@@ -90,7 +90,7 @@ TEST_F(ClusterClockTest, OfTwoMachinesTheOneThatHasNotJumpedCounts) {
   Hear(2, {});
   Hear(2, hours(-2));
   EXPECT_EQ(clock_.TimeAt(now_), kRight);
-  EXPECT_TRUE(clock_.is_doubtful());
+  EXPECT_TRUE(clock_.is_uncertain());
 }
 
 TEST_F(ClusterClockTest, TheCoresOfAMachineHaveOneVote) {

@@ -56,7 +56,7 @@ TEST_F(SpaceReclaimerTest, CompactsAFullDiskAgainOnlyAfterAWriteOrAFailure) {
   EXPECT_EQ(compactor_.passes, 3);
 }
 
-TEST_F(SpaceReclaimerTest, GoesOnForAMinuteAfterWritesResume) {
+TEST_F(SpaceReclaimerTest, ContinuesForAMinuteAfterWritesResume) {
   Wait(1, true);
   for (const int seconds : {50, 20}) {
     compactor_.progress = {};

@@ -122,7 +122,7 @@ TEST_F(RocksCompactorTest, DropsARowOnlyWhenItsSuccessorSurvivesACrash) {
   ExpectRowsAsWritten();
 }
 
-TEST_F(RocksCompactorTest, ChangesNoRowWhileWritesAndAutomaticCompactionsGoOn) {
+TEST_F(RocksCompactorTest, ChangesNoRowWhileWritesAndAutomaticCompactionsRun) {
   Open(FileSizes::Tiny());
   uint64_t rewritten = 0;
   for (int pass = 0; pass < 8; ++pass) {

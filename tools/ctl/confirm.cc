@@ -44,8 +44,8 @@ std::optional<ExitCode> ConfirmLosses(const Output& output, bool yes,
   return output.Fail(confirmed.error());
 }
 
-std::optional<ExitCode> AskToGoOn(const Output& output, bool yes, const std::string& question,
-                                  const std::string& to_look) {
+std::optional<ExitCode> AskToContinue(const Output& output, bool yes, const std::string& question,
+                                      const std::string& to_look) {
   const Status confirmed = yes ? Status() : AskOperator(output, {}, question, to_look);
   if (confirmed) return std::nullopt;
   return output.Fail(confirmed.error());

@@ -27,7 +27,7 @@ std::optional<ExitCode> ConfirmLosses(const Output& output, bool yes,
                                       const std::string& alternative);
 
 // Likewise for a change whose plan has been printed.
-std::optional<ExitCode> AskToGoOn(const Output& output, bool yes, const std::string& question,
-                                  const std::string& to_look);
+std::optional<ExitCode> AskToContinue(const Output& output, bool yes, const std::string& question,
+                                      const std::string& to_look);
 
 }  // namespace eddy::tools

@@ -106,13 +106,13 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
     large.version = storage::ChunksVersionIn(key->opened.record);
   }
   if (is_new && linearizable) {
-    large.book = books_.TakeVersion(key->key, large.version);
+    large.book = indexes_.TakeVersion(key->key, large.version);
   } else if (is_new && key->held) {
     const std::string& bucket = run.coordination().bucket;
     std::optional<ring::RegionId> region;
     if (node_.topology.RunsInSeveralRegions(bucket, node_.buckets.Find(bucket)))
       region = node_.topology.region();
-    large.book = books_.Take(key->key, *root, region, context.now.monotonic, &node_.random);
+    large.book = indexes_.Take(key->key, *root, region, context.now.monotonic, &node_.random);
   } else if (large.book != nullptr) {
     large.book->TakeBack();
   }
@@ -336,9 +336,9 @@ bool ChunkReader::EndReads(OpContext& context, Run& run) {
       chunked.Add(chunk, lattice::Excerpt(*storage::DecodeRecord(record)));
     }
   }
-  const bool goes_on = !page.next.empty() && (run.reads.counts || chunked.lacking().any());
-  if (goes_on) BeginScan(context, run, page.key, page.next);
-  return !goes_on;
+  const bool continues = !page.next.empty() && (run.reads.counts || chunked.lacking().any());
+  if (continues) BeginScan(context, run, page.key, page.next);
+  return !continues;
 }
 
 void ChunkReader::AppendTombstones(Run& run, std::vector<RecordChange>* changes) {
@@ -383,7 +383,7 @@ void ChunkReader::Close(MonotonicTime now, Run& run) {
     } else {
       key.large->book->TakeBack();
     }
-    books_.GiveBack(key.key, now);
+    indexes_.GiveBack(key.key, now);
     key.large.reset();
   }
 }

@@ -23,7 +23,7 @@ namespace eddy::node {
 class ChunkReader {
  public:
   ChunkReader(const Services& services, KeyReader* reader)
-      : node_(services), reader_(*reader), books_(services.options.chunks) {}
+      : node_(services), reader_(*reader), indexes_(services.options.chunks) {}
 
   // Whether the key has chunks, or these edits give it some.
   bool IsLarge(const std::string& record, std::span<const EditQueue::Edit> edits = {}) const;
@@ -52,10 +52,10 @@ class ChunkReader {
   // Returns the indexes that the run has borrowed, with its changes if they were written.
   void Close(MonotonicTime now, Run& run);
   // The key's chunks may differ from its index.
-  void Doubt(const std::string& key) { books_.Doubt(key); }
+  void InvalidateIndex(const std::string& key) { indexes_.Doubt(key); }
   // As in ChunkBooks.
-  void NoteChanged(std::string_view chunk_key) { books_.NoteChanged(chunk_key); }
-  void NoteMissedWrites() { books_.NoteMissedWrites(); }
+  void NoteChanged(std::string_view chunk_key) { indexes_.NoteChanged(chunk_key); }
+  void NoteMissedWrites() { indexes_.NoteMissedWrites(); }
 
  private:
   size_t ChunksAtOnce() const;
@@ -66,7 +66,7 @@ class ChunkReader {
 
   const Services node_;
   KeyReader& reader_;
-  ChunkBooks books_;
+  ChunkBooks indexes_;
 };
 
 }  // namespace eddy::node

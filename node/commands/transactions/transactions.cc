@@ -120,7 +120,8 @@ void Transactions::Begin(OpContext& context, EditQueue::Edit&& edit,
   transaction.ExpectWrites(!across_buckets || SomeStepWrites(transaction.program()));
   node_.operations.recent().Begin(edit.coordination.origin.request, transaction.id(), {}, true);
   TransactionOp& inserted = running_.Insert(std::move(transaction));
-  if (across_buckets || lines_.Enter(context.now.monotonic, edit.coordination.key, inserted.id())) {
+  if (across_buckets ||
+      queues_.Enter(context.now.monotonic, edit.coordination.key, inserted.id())) {
     Try(context, inserted);
   }
 }
@@ -128,17 +129,17 @@ void Transactions::Begin(OpContext& context, EditQueue::Edit&& edit,
 void Transactions::BeginIfWaiting(OpContext& context, uint64_t id) {
   TransactionOp* const transaction = running_.Find(id);
   if (transaction == nullptr || transaction->tries() > 0 || transaction->follows()) return;
-  for (const uint64_t behind : lines_.Behind(id, kFollowersMax)) {
+  for (const uint64_t behind : queues_.Behind(id, kFollowersMax)) {
     if (TransactionOp* const follower = running_.Find(behind)) transaction->Lead(follower);
   }
   Try(context, *transaction);
 }
 
 void Transactions::ReviewWaiting(OpContext& context, TransactionOp& transaction) {
-  using Advice = TransactionLines::Advice;
+  using Advice = TransactionQueues::Advice;
   const uint64_t id = transaction.id();
   const Advice advice =
-      lines_.Advise(context.now.monotonic, id, transaction.coordination().deadline);
+      queues_.Advise(context.now.monotonic, id, transaction.coordination().deadline);
   if (advice == Advice::kWait) return;
   if (advice == Advice::kBegin) return BeginIfWaiting(context, id);
   context.counters.Add(Count::kRefusedBusy);
@@ -146,7 +147,7 @@ void Transactions::ReviewWaiting(OpContext& context, TransactionOp& transaction)
                    "nothing written: too many transactions wait for its first key; try again"};
   Answer(context, transaction, {.error = busy}, false);
   running_.Erase(id);
-  BeginIfWaiting(context, lines_.Leave(id));
+  BeginIfWaiting(context, queues_.Leave(id));
 }
 
 bool Transactions::AddOrigin(uint64_t id, const Origin& origin) {
@@ -186,10 +187,10 @@ void Transactions::Try(OpContext& context, TransactionOp& transaction) {
   transaction.Begin(fmt::format("{}-{:016x}-{:x}{{{}}}{}", time, node_.lease.lease().boot, ++asked_,
                                 tag, node_.buckets.TransactionSuffix(coordination.bucket)),
                     context.now.wall);
-  GoOn(context, transaction);
+  Advance(context, transaction);
 }
 
-void Transactions::GoOn(OpContext& context, TransactionOp& transaction) {
+void Transactions::Advance(OpContext& context, TransactionOp& transaction) {
   for (;;) {
     Send(context, transaction.id(), transaction.TakeAsks(context.now.monotonic),
          context.Left(transaction.coordination().deadline));
@@ -198,7 +199,7 @@ void Transactions::GoOn(OpContext& context, TransactionOp& transaction) {
     RunProgram(context, transaction);
     // Transactions that only read their common key can run side by side.
     if (transaction.has_run() && transaction.keys().front().words.empty()) {
-      for (const uint64_t id : lines_.Dissolve(transaction.id())) BeginIfWaiting(context, id);
+      for (const uint64_t id : queues_.Dissolve(transaction.id())) BeginIfWaiting(context, id);
     }
   }
 }
@@ -285,7 +286,7 @@ void Transactions::End(OpContext& context, TransactionOp& transaction) {
   const MonotonicTime now = context.now.monotonic;
   if (const auto known = finishers_.find(transaction.record()); known != finishers_.end()) {
     finishing_.Find(known->second)->Conclude(now, transaction.committed(), transaction.HeldKeys());
-    GoOnToFinish(context, known->second);
+    AdvanceFinish(context, known->second);
   } else if (transaction.has_record()) {
     Finish(context,
            FinishOp(now, transaction.record(), transaction.committed(), transaction.HeldKeys()));
@@ -296,7 +297,7 @@ void Transactions::End(OpContext& context, TransactionOp& transaction) {
   // Each program would meet that conflict alone too. Against a busy rival, such as a leader that
   // has returned, the line would then advance by one program with each try that it wins.
   const bool splits = has_failed && is_group && (reply || !transaction.has_common_conflict());
-  if (is_group || !has_failed) lines_.NoteProgress(now, transaction.id());
+  if (is_group || !has_failed) queues_.NoteProgress(now, transaction.id());
   if (splits) {
     // An error may be due to only one of the programs, so each gets a try of its own. After a mere
     // conflict only the first goes alone, or the line could not catch up.
@@ -320,14 +321,14 @@ void Transactions::End(OpContext& context, TransactionOp& transaction) {
                           .primaries = reply->primaries};
     if (!its.error) its.result = std::move(follower.output().reply);
     Answer(context, follower, its, transaction.committed());
-    lines_.Leave(id);
+    queues_.Leave(id);
     running_.Erase(id);
   }
   const uint64_t id = transaction.id();
   const auto finisher = finishers_.find(transaction.record());
   const bool holds_keys = finisher != finishers_.end() && !transaction.HeldKeys().empty();
   running_.Erase(id);
-  holds_keys ? lines_.Replace(id, finisher->second) : BeginIfWaiting(context, lines_.Leave(id));
+  holds_keys ? queues_.Replace(id, finisher->second) : BeginIfWaiting(context, queues_.Leave(id));
 }
 
 void Transactions::Answer(OpContext& context, TransactionOp& transaction,
@@ -363,11 +364,11 @@ bool Transactions::Take(OpContext& context, EndedPart* part) {
   if (asked.empty()) return false;
   if (FinishOp* const finish = finishing_.Find(part->program)) {
     finish->Answered(context.now.monotonic, asked.mapped(), part->reply);
-    GoOnToFinish(context, part->program);
+    AdvanceFinish(context, part->program);
   } else if (TransactionOp* const transaction = running_.Find(part->program)) {
     transaction->Answered(context.now.monotonic, asked.mapped(), std::move(part->reply));
-    for (const auto& [key, holder] : transaction->TakeMet()) Meet(context, key, holder);
-    if (!transaction->again_at()) GoOn(context, *transaction);
+    for (const auto& [key, holder] : transaction->TakeMet()) NoteBlocker(context, key, holder);
+    if (!transaction->again_at()) Advance(context, *transaction);
   }
   return true;
 }
@@ -381,26 +382,27 @@ void Transactions::Finish(OpContext& context, FinishOp&& finish) {
   ++finishes_begun_;
   finishers_.emplace(finish.record(), id);
   finishing_.Insert(std::move(finish));
-  GoOnToFinish(context, id);
+  AdvanceFinish(context, id);
 }
 
-void Transactions::GoOnToFinish(OpContext& context, uint64_t id) {
+void Transactions::AdvanceFinish(OpContext& context, uint64_t id) {
   FinishOp& finish = *finishing_.Find(id);
   Send(context, id, finish.TakeAsks(context.now.monotonic), FinishOp::kTime);
-  if (finish.has_settled()) BeginIfWaiting(context, lines_.Leave(id));
+  if (finish.has_settled()) BeginIfWaiting(context, queues_.Leave(id));
   if (!finish.ended()) return;
   for (const std::string& key : finish.keys()) executor_.Resume(context, key);
   finishers_.erase(finish.record());
-  met_at_.erase(id);
+  blocked_at_.erase(id);
   finishing_.Erase(id);
 }
 
-void Transactions::Meet(OpContext& context, const std::string& key, std::string_view holder) {
+void Transactions::NoteBlocker(OpContext& context, const std::string& key,
+                               std::string_view holder) {
   const auto known = finishers_.find(holder);
   if (known != finishers_.end()) return finishing_.Find(known->second)->Meet(key);
   Finish(context, FinishOp(context.now.monotonic, std::string(holder), key));
   if (const auto begun = finishers_.find(holder); begun != finishers_.end()) {
-    met_at_.emplace(begun->second, context.now.monotonic);
+    blocked_at_.emplace(begun->second, context.now.monotonic);
   }
 }
 
@@ -420,7 +422,7 @@ bool Transactions::IsOrphan(const OpContext& context, std::string_view record) c
 // that needs its keys. An abort is always safe, because the record decides between it and a commit.
 void Transactions::AbortOrphans(OpContext& context) {
   const MonotonicTime now = context.now.monotonic;
-  for (const auto& [id, met_at] : met_at_) {
+  for (const auto& [id, met_at] : blocked_at_) {
     FinishOp& finish = *finishing_.Find(id);
     if (now >= met_at + kOrphanPatience && IsOrphan(context, finish.record())) {
       finish.Conclude(now, /*committed=*/false, {});
@@ -446,13 +448,13 @@ void Transactions::Tick(OpContext& context) {
     if (transaction->tries() == 0) {
       ReviewWaiting(context, *transaction);
     } else if (!transaction->again_at()) {
-      GoOn(context, *transaction);
+      Advance(context, *transaction);
     } else if (now >= *transaction->again_at()) {
       Try(context, *transaction);
     }
   }
   AbortOrphans(context);
-  for (const uint64_t id : finishing_.Ids()) GoOnToFinish(context, id);
+  for (const uint64_t id : finishing_.Ids()) AdvanceFinish(context, id);
   std::erase_if(resting_, [&](const auto& held) {
     if (now < held.second) return false;
     const auto named = storage::DecodeKey(held.first);

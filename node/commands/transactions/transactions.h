@@ -14,8 +14,8 @@
 
 #include "node/commands/executor.h"
 #include "node/commands/transactions/finish_op.h"
-#include "node/commands/transactions/transaction_lines.h"
 #include "node/commands/transactions/transaction_op.h"
+#include "node/commands/transactions/transaction_queues.h"
 #include "node/operation_table.h"
 #include "node/services.h"
 
@@ -33,8 +33,8 @@ class Transactions {
   // False: it is no answer to a request of this class.
   bool Take(OpContext& context, EndedPart* part);
 
-  // Somebody waits for a key that this transaction holds.
-  void Meet(OpContext& context, const std::string& key, std::string_view holder);
+  // A request waits for a key that the transaction `holder` holds.
+  void NoteBlocker(OpContext& context, const std::string& key, std::string_view holder);
   // Another node has written to this replica. If that locks the key and nobody releases it, this
   // node finishes the transaction after a while.
   void NoteWrite(MonotonicTime now, const wire::WriteRequest& request);
@@ -54,7 +54,7 @@ class Transactions {
   void BeginIfWaiting(OpContext& context, uint64_t id);
   void ReviewWaiting(OpContext& context, TransactionOp& transaction);
   void Try(OpContext& context, TransactionOp& transaction);
-  void GoOn(OpContext& context, TransactionOp& transaction);
+  void Advance(OpContext& context, TransactionOp& transaction);
   void RunProgram(OpContext& context, TransactionOp& transaction);
   // After the transaction's own program. Drops those for which there is no time. False: one of
   // them has undone the others.
@@ -63,7 +63,7 @@ class Transactions {
   void Answer(OpContext& context, TransactionOp& transaction, const wire::ClientReply& reply,
               bool committed);
   void Finish(OpContext& context, FinishOp&& finish);
-  void GoOnToFinish(OpContext& context, uint64_t id);
+  void AdvanceFinish(OpContext& context, uint64_t id);
   // Whether the process that began the transaction is none of those that this node can reach.
   bool IsOrphan(const OpContext& context, std::string_view record) const;
   void AbortOrphans(OpContext& context);
@@ -74,8 +74,8 @@ class Transactions {
   OperationTable<TransactionOp> running_;
   OperationTable<FinishOp> finishing_;
   std::map<std::string, uint64_t, std::less<>> finishers_;  // in `finishing_`, by record
-  std::map<uint64_t, MonotonicTime> met_at_;  // of those in `finishing_` that Meet has begun
-  TransactionLines lines_;
+  std::map<uint64_t, MonotonicTime> blocked_at_;  // of those in `finishing_` that NoteBlocker began
+  TransactionQueues queues_;
   uint64_t finishes_begun_ = 0;
   uint64_t asked_ = 0;            // numbers the requests of this class
   std::map<uint64_t, Ask> asks_;  // by that number, without the request

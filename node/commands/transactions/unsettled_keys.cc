@@ -46,7 +46,7 @@ void UnsettledKeys::Tick(OpContext& context) {
     if (read.holder.empty()) {
       Note(read.key, read.promised);
     } else {
-      transactions_.Meet(context, read.key, read.holder);
+      transactions_.NoteBlocker(context, read.key, read.holder);
     }
   }
   std::erase_if(differing_, [&](const auto& pair) {

@@ -328,8 +328,8 @@ ExitCode CommitChanges(const GlobalOptions& global, const ChangeOptions& options
                         "help cluster lists them"});
   }
   if (const ExitCode shown = ShowPlan(output, *plan, false); shown != ExitCode::kOk) return shown;
-  if (const auto ended = AskToGoOn(output, options.yes, "Make these changes?",
-                                   "review them with 'eddyctl cluster plan'"))
+  if (const auto ended = AskToContinue(output, options.yes, "Make these changes?",
+                                       "review them with 'eddyctl cluster plan'"))
     return *ended;
   const auto ordered =
       OrderAt(global, AddressOfSelf(*status), "cluster.commit", {{"digest", plan->at("digest")}});
@@ -366,7 +366,7 @@ ExitCode Found(const GlobalOptions& global, bool yes) {
                     "that lacks that data and that the first one refuses.",
                     status->cluster));
     if (const auto ended =
-            AskToGoOn(output, yes, "Is this cluster new?", "start the missing seeds"))
+            AskToContinue(output, yes, "Is this cluster new?", "start the missing seeds"))
       return *ended;
   }
   const auto founded = AskJson(global, AddressOfSelf(*status), "cluster.found", Json::object());
@@ -410,7 +410,8 @@ ExitCode ChangeAtOnce(const GlobalOptions& global, const ImmediateChange& change
   const ExitCode shown = ShowPlan(output, *plan, change.plan);
   if (change.plan || shown != ExitCode::kOk) return shown;
   if (!change.note.empty()) output.Note(change.note);
-  if (const auto ended = AskToGoOn(output, change.yes, "Make this change?", "--plan to preview"))
+  if (const auto ended =
+          AskToContinue(output, change.yes, "Make this change?", "--plan to preview"))
     return *ended;
   const auto ordered = OrderAt(global, AddressOfSelf(*status),
                                change.without_vote ? "cluster.force" : "cluster.order", arguments);

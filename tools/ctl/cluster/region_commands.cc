@@ -213,7 +213,7 @@ ExitCode AcceptLoss(const GlobalOptions& global, const LossOptions& options) {
                     "clients write from now on.",
                     insight::SayBuckets(buckets, buckets.size())));
     if (const auto ended =
-            AskToGoOn(output, options.yes, "Accept the loss?", "restore a backup instead"))
+            AskToContinue(output, options.yes, "Accept the loss?", "restore a backup instead"))
       return *ended;
     if (Status ok = ReopenBuckets(global, buckets); !ok) return output.Fail(ok.error());
   }

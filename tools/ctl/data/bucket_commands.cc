@@ -392,7 +392,7 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
     return *ended;
   }
   if (moves && has_keys && losses.empty()) {
-    const auto ended = AskToGoOn(output, options.yes, "Make this change?", "--plan to preview");
+    const auto ended = AskToContinue(output, options.yes, "Make this change?", "--plan to preview");
     if (ended) return *ended;
   }
   const auto version = ChangeSetting(global, setting, seen, properties, unused);

@@ -18,31 +18,31 @@
 
 namespace eddy::node {
 
-class TransactionLines {
+class TransactionQueues {
  public:
   enum class Advice : uint8_t { kWait, kBegin, kRefuse };
 
   // True: it is the transaction's turn.
   bool Enter(MonotonicTime now, const std::string& key, uint64_t transaction) {
-    const auto line = lines_.try_emplace(key).first;
-    std::list<uint64_t>& ids = line->second.ids;
-    places_[transaction] = {line, ids.insert(ids.end(), transaction), now};
+    const auto queue = queues_.try_emplace(key).first;
+    std::list<uint64_t>& ids = queue->second.ids;
+    places_[transaction] = {queue, ids.insert(ids.end(), transaction), now};
     return ids.size() == 1;
   }
-  // The transaction has shown that its line is not stuck.
+  // The transaction has shown that its queue is not stuck.
   void NoteProgress(MonotonicTime now, uint64_t transaction) {
     const auto place = places_.find(transaction);
-    if (place != places_.end()) place->second.line->second.progress_at = now;
+    if (place != places_.end()) place->second.queue->second.progress_at = now;
   }
-  // For a transaction that has not begun. If its line has made no progress for a quarter of its
-  // time, the first one may be stuck on a key that this one does not need. In a line that is only
+  // For a transaction that has not begun. If its queue has made no progress for a quarter of its
+  // time, the first one may be stuck on a key that this one does not need. In a queue that is only
   // long, beginning would cause conflicts, and beginning late an unknown outcome.
   Advice Advise(MonotonicTime now, uint64_t transaction, MonotonicTime deadline) const {
     const auto found = places_.find(transaction);
     if (found == places_.end()) return Advice::kBegin;
     const Place& place = found->second;
     const auto quarter = (deadline - place.since) / 4;
-    if (now >= std::max(place.since, place.line->second.progress_at) + quarter) {
+    if (now >= std::max(place.since, place.queue->second.progress_at) + quarter) {
       return Advice::kBegin;
     }
     return now < deadline - quarter ? Advice::kWait : Advice::kRefuse;
@@ -58,11 +58,11 @@ class TransactionLines {
   uint64_t Leave(uint64_t id) {
     const auto place = places_.extract(id);
     if (place.empty()) return 0;
-    std::list<uint64_t>& ids = place.mapped().line->second.ids;
+    std::list<uint64_t>& ids = place.mapped().queue->second.ids;
     const bool was_first = place.mapped().entry == ids.begin();
     ids.erase(place.mapped().entry);
     if (!ids.empty()) return was_first ? ids.front() : 0;
-    lines_.erase(place.mapped().line);
+    queues_.erase(place.mapped().queue);
     return 0;
   }
   // Those that wait behind the transaction, in their order, and so many at most.
@@ -70,34 +70,34 @@ class TransactionLines {
     std::vector<uint64_t> behind;
     const auto place = places_.find(transaction);
     if (place == places_.end()) return behind;
-    const auto end = place->second.line->second.ids.end();
+    const auto end = place->second.queue->second.ids.end();
     for (auto next = std::next(place->second.entry); next != end && behind.size() < most; ++next) {
       behind.push_back(*next);
     }
     return behind;
   }
-  // Ends the line if it is this transaction's turn, and returns all that were in it.
+  // Ends the queue if it is this transaction's turn, and returns all that were in it.
   std::list<uint64_t> Dissolve(uint64_t transaction) {
     const auto place = places_.find(transaction);
-    if (place == places_.end() || place->second.line->second.ids.front() != transaction) return {};
-    std::list<uint64_t> all = std::move(lines_.extract(place->second.line).mapped().ids);
+    if (place == places_.end() || place->second.queue->second.ids.front() != transaction) return {};
+    std::list<uint64_t> all = std::move(queues_.extract(place->second.queue).mapped().ids);
     for (const uint64_t id : all) places_.erase(id);
     return all;
   }
 
  private:
-  struct Line {
+  struct Queue {
     std::list<uint64_t> ids;
     MonotonicTime progress_at = MonotonicTime::min();
   };
-  using Lines = std::map<std::string, Line, std::less<>>;  // by encoded key
+  using Queues = std::map<std::string, Queue, std::less<>>;  // by encoded key
   struct Place {
-    Lines::iterator line;
+    Queues::iterator queue;
     std::list<uint64_t>::iterator entry;
     MonotonicTime since;
   };
 
-  Lines lines_;
+  Queues queues_;
   std::map<uint64_t, Place> places_;
 };
 

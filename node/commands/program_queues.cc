@@ -1,4 +1,4 @@
-#include "node/commands/program_lines.h"
+#include "node/commands/program_queues.h"
 
 #include <chrono>
 #include <cstddef>
@@ -28,40 +28,40 @@ bool HaveSameTerms(const Coordination& a, const Coordination& b) {
 
 }  // namespace
 
-void ProgramLines::Enter(const Run& run) {
-  const auto [line, is_new] = lines_.try_emplace(run.coordination().key);
-  line->second.waiting.push_back(run.id());
-  if (is_new) due_.push_back(line->first);
+void ProgramQueues::Enter(const Run& run) {
+  const auto [queue, is_new] = queues_.try_emplace(run.coordination().key);
+  queue->second.waiting.push_back(run.id());
+  if (is_new) due_.push_back(queue->first);
 }
 
-void ProgramLines::Leave(const Run& run) {
-  const auto line = lines_.find(run.coordination().key);
-  if (line == lines_.end() || line->second.running != run.id()) return;
-  if (line->second.waiting.empty()) {
-    lines_.erase(line);
+void ProgramQueues::Leave(const Run& run) {
+  const auto queue = queues_.find(run.coordination().key);
+  if (queue == queues_.end() || queue->second.running != run.id()) return;
+  if (queue->second.waiting.empty()) {
+    queues_.erase(queue);
     return;
   }
-  line->second.running = 0;
-  due_.push_back(line->first);
+  queue->second.running = 0;
+  due_.push_back(queue->first);
 }
 
-std::vector<uint64_t> ProgramLines::TakeDue() {
+std::vector<uint64_t> ProgramQueues::TakeDue() {
   std::vector<uint64_t> runs;
   for (const std::string& key : std::exchange(due_, {})) {
-    Line& line = lines_.at(key);
-    if (line.waiting.empty()) {
-      lines_.erase(key);
+    Queue& queue = queues_.at(key);
+    if (queue.waiting.empty()) {
+      queues_.erase(key);
       continue;
     }
-    line.running = runs.emplace_back(line.waiting.front());
-    line.waiting.pop_front();
+    queue.running = runs.emplace_back(queue.waiting.front());
+    queue.waiting.pop_front();
     // A full disk accepts some programs and refuses others.
-    if (!node_.no_room) Gather(*runs_.Find(line.running), &line.waiting);
+    if (!node_.no_room) Gather(*runs_.Find(queue.running), &queue.waiting);
   }
   return runs;
 }
 
-void ProgramLines::Gather(Run& first, std::deque<uint64_t>* waiting) {
+void ProgramQueues::Gather(Run& first, std::deque<uint64_t>* waiting) {
   // The run's own deadline falls as it takes requests.
   const Coordination terms = first.coordination();
   size_t bytes = first.requests.front().edit.words.size();
@@ -79,10 +79,10 @@ void ProgramLines::Gather(Run& first, std::deque<uint64_t>* waiting) {
   }
 }
 
-std::vector<uint64_t> ProgramLines::TakeLate(MonotonicTime now) {
+std::vector<uint64_t> ProgramQueues::TakeLate(MonotonicTime now) {
   std::vector<uint64_t> late;
-  for (auto& [key, line] : lines_) {
-    std::erase_if(line.waiting, [&](uint64_t run) {
+  for (auto& [key, queue] : queues_) {
+    std::erase_if(queue.waiting, [&](uint64_t run) {
       if (now < runs_.Find(run)->coordination().deadline) return false;
       late.push_back(run);
       return true;

@@ -1,6 +1,6 @@
 // Group commit for the programs of eventually consistent buckets. Programs that name the same key
-// first wait in one line, which has one run under way at a time. When its turn comes, all that wait
-// in it become a single run, which shares one read and one write
+// first wait in one queue, which has one run under way at a time. When its turn comes, all that
+// wait in it become a single run, which shares one read and one write
 // (docs/internals/decisions/command-executor.md).
 //
 // A program that waits here holds no key and has read nothing. It may be passed by any other
@@ -20,15 +20,15 @@
 
 namespace eddy::node {
 
-class ProgramLines {
+class ProgramQueues {
  public:
   // Borrows the table that holds the runs.
-  ProgramLines(const Services& services, OperationTable<Run>* runs)
+  ProgramQueues(const Services& services, OperationTable<Run>* runs)
       : node_(services), runs_(*runs) {}
 
   // TakeDue or TakeLate returns the run, or it joins another one.
   void Enter(const Run& run);
-  // The run has ended. Does nothing unless it is the one that a line waits for.
+  // The run has ended. Does nothing unless it is the one that a queue waits for.
   void Leave(const Run& run);
 
   bool HasDue() const { return !due_.empty(); }
@@ -38,8 +38,8 @@ class ProgramLines {
   std::vector<uint64_t> TakeLate(MonotonicTime now);
 
  private:
-  struct Line {
-    uint64_t running = 0;  // 0: none, and the line is due
+  struct Queue {
+    uint64_t running = 0;  // 0: none, and the queue is due
     std::deque<uint64_t> waiting = {};
   };
 
@@ -47,7 +47,7 @@ class ProgramLines {
 
   const Services node_;
   OperationTable<Run>& runs_;
-  std::map<std::string, Line> lines_;  // by encoded key
+  std::map<std::string, Queue> queues_;  // by encoded key
   std::vector<std::string> due_;
 };
 
