@@ -212,10 +212,13 @@ components:
               text: {type: string}
     MembershipChange:
       type: object
-      required: [kind, node]
+      description: Names either a node or a whole region.
+      required: [kind]
       properties:
-        kind: {type: string, enum: [join, leave, remove, replace, replace_lost, weight, zone]}
+        kind: {type: string, enum: [join, leave, remove, replace, replace_lost, weight, zone, rename]}
         node: {type: string}
+        region: {type: string}
+        to: {type: string, description: The new name of the region.}
         by: {type: string, description: The node that replaces it.}
         weight: {type: integer}
         zone: {type: string}

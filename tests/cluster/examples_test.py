@@ -19,15 +19,16 @@ class ExamplesTest(unittest.TestCase):
         with open(PAGE, encoding="utf-8") as file:
             programs = re.findall(r"^```python\n(.*?)^```$", file.read(), re.MULTILINE | re.DOTALL)
         self.assertGreaterEqual(len(programs), 4)
-        with harness.Cluster() as cluster:
+        with harness.Cluster(flags=("--standalone-port", str(harness.STANDALONE))) as cluster:
             place = {"__name__": "examples"}
             for number, program in enumerate(programs):
                 for k, node in enumerate(cluster.nodes):
                     program = program.replace("127.0.0.%d" % (k + 1), node.address)
                 exec(compile(program, "%s, program %d" % (PAGE, number + 1), "exec"), place)
                 if number == 2:
-                    cluster.nodes[0].kill()
-            self.assertEqual(place["call"]("EDDY.GET", "sessions", "s1")[1], [b"ann"])
+                    master = place["db"].connection_pool.get_master_address()[0]
+                    next(node for node in cluster.nodes if node.address == master).kill()
+            self.assertEqual(place["db"].get("session:7"), b"ann")
 
     def test_a_queue_loses_no_job(self):
         jobs = {"job%d" % k for k in range(60)}

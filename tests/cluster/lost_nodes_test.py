@@ -18,7 +18,8 @@ SETTLE_SECONDS = 120
 def commands_under(heading):
     """The command lines below that heading, each with where it is typed: a node's name, "every node", or None."""
     section = PAGE.split("\n## %s\n" % heading)[1].split("\n## ")[0]
-    lines = "\n".join(re.findall(r"^```\n(.*?)^```", section, re.MULTILINE | re.DOTALL)).splitlines()
+    fences = re.findall(r"^ *```(\w*)\n(.*?)^ *```", section, re.MULTILINE | re.DOTALL)
+    lines = "".join(text for language, text in fences if not language).splitlines()
     assert lines, heading
     for line in lines:
         command, _, where = line.partition("#")
@@ -40,13 +41,14 @@ class LostNodesTest(unittest.TestCase):
     def do(self, cluster, heading):
         for command, where in commands_under(heading):
             with self.subTest(command=command, where=where):
-                if not command.startswith("eddyd"):
+                if not command.startswith(("eddyd", "systemctl")):
                     self.type(cluster, command)
                     continue
                 nodes = [node for node in cluster.nodes if where in (node.name, "every node")]
                 self.assertTrue(nodes)
+                flags = command.split()[3:] if command.startswith("eddyd") else []
                 for node in nodes:
-                    node.start(*command.split()[3:])  # its configuration is the harness's
+                    node.start(*flags)  # its configuration is the harness's
                 # Whoever goes on waits for them to listen.
                 for node in nodes:
                     harness.wait_until(lambda node=node: node.ctl("status").returncode != harness.NOT_DONE, node.name)

@@ -13,7 +13,7 @@ BIN = os.environ["EDDY_BIN"]
 # For each page, the start of a line that the generator must produce.
 LINES = {
     "configuration.md": "| `memory_limit` |",
-    "redis-commands.md": "| `CLIENT KILL` |",
+    "redis-commands.md": "| `HGETALL key` | Returns all fields and values. | read, whole collection |",
     "eddyctl.md": "### eddyctl cluster leave",
     "admin-api.md": "| `cluster.commit` | POST |",
     "openapi.yaml": "  /admin/v1/cluster.commit:",
