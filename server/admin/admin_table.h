@@ -53,7 +53,7 @@ struct AdminArgument {
 struct AdminCall {
   // What its answer gives away. Such a call is @dangerous, and needs the right to read those keys:
   // the one in its arguments, those of the bucket there (or else all), or all.
-  enum class Reveals : uint8_t { kNothing, kSettings, kKey, kBucket, kAllKeys };
+  enum class Reveals : uint8_t { kNothing, kSettings, kKey, kBucket, kAnyKey };
 
   std::string_view name;
   AdminHandler handler = {};

@@ -131,7 +131,7 @@ class AdminAccess {
 
   // Requires reveals_keys().
   access::Request WithKeys(const nlohmann::ordered_json& arguments) {
-    if (row_->reveals != Reveals::kAllKeys) bucket_ = BytesArgument(arguments, "bucket_base64");
+    if (row_->reveals != Reveals::kAnyKey) bucket_ = BytesArgument(arguments, "bucket_base64");
     key_ = BytesArgument(arguments, "key_base64");
     use_ = {.bucket = bucket_, .key = key_, .every_key = row_->reveals != Reveals::kKey};
     access::Request request = WithoutKeys();
