@@ -419,6 +419,7 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ForwardRequest
                       .id = request.op,
                       .request = request.request.id,
                       .since = context.now.monotonic,
+                      .patient = request.patient,
                       .read_bytes_max = read_bytes_max,
                       .waits_since = request.waited
                                          ? std::optional(context.now.monotonic - *request.waited)

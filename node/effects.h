@@ -52,7 +52,8 @@ struct OversizedRead {
   Requester requester;
   wire::ClientRequest request;
   MonotonicTime deadline;
-  size_t bytes = 0;  // that it needs
+  size_t bytes = 0;      // that it needs
+  bool patient = false;  // its client has set no timeout
 };
 
 struct Effects {

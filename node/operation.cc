@@ -92,6 +92,7 @@ void HandBackRead(OpContext& context, const Coordination& coordination, wire::Ge
   read.request.action = std::move(action);
   read.deadline = coordination.deadline;
   read.bytes = bytes;
+  read.patient = origin.patient;
 }
 
 std::string Coordination::SeenWith(const lattice::Seen& more) const {

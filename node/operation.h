@@ -92,6 +92,7 @@ struct Origin {
   // Not 0: the answer to its write waits for these other regions (node/regions/region_waits.h).
   ring::RegionMask awaited_regions = 0;
   uint8_t regions_needed = 0;  // of them, or its outcome is unknown
+  bool patient = false;        // as in wire::ForwardRequest
   // A read that would load more is handed back (Node::LimitReads). Zero: no limit.
   uint32_t read_bytes_max = 0;
   // A program of this node, of which this is a part: the answer goes to Inbox::parts.

@@ -235,7 +235,7 @@ void Shard::Receive(NodeId from, wire::PeerMessage&& message) {
     forward->request.deadline -= host_.InputWaited();
     const bool waits = forward->request.IsWrite()
                            ? !forwarded_.Admit(from, forward, clock())
-                           : ParkIfLarge({from, forward->op}, &forward->request);
+                           : ParkIfLarge({from, forward->op}, &forward->request, forward->patient);
     if (waits) return;
     node_.LimitReads(admission_.read_bytes_max());
   } else if (const auto* write = std::get_if<wire::WriteRequest>(&message)) {
@@ -397,23 +397,28 @@ Error Shard::NoteNoMemory() {
 
 void Shard::ParkLargeRead(node::OversizedRead&& read) {
   admission_.Found(read.bytes);
-  if (read.requester.forwarder.IsNone()) {
-    Ticket& ticket = tickets_[read.requester.id];
-    admission_.Ended(std::exchange(ticket.charge, {}));
-    if (ticket.patient) read.deadline = clock() + Admission::kPatience * config_.deadline;
+  const Duration patience = Admission::kPatience * Duration(config_.deadline);
+  if (const auto [forwarder, id] = read.requester; forwarder.IsNone()) {
+    admission_.Ended(std::exchange(tickets_[id].charge, {}));
+    read.patient = tickets_[id].patient;
+  } else if (read.patient) {
+    host_.Send(
+        {forwarder, wire::ForwardReply{.op = id, .queued_for = patience + config_.deadline}});
   }
+  if (read.patient) read.deadline = clock() + patience;
   large_reads_.Add(std::move(read));
   large_read_ended_ = true;
 }
 
-bool Shard::ParkIfLarge(const node::Requester& requester, wire::ClientRequest* request) {
+bool Shard::ParkIfLarge(const node::Requester& requester, wire::ClientRequest* request,
+                        bool patient) {
   if (!std::holds_alternative<wire::GetAction>(request->action)) return false;
   const size_t bytes = admission_.costs().StoredBytesOf(request->bucket, request->key);
   if (bytes < Admission::kLargeRecordBytes) return false;
   const bool has_default = request->deadline == Duration::zero() && requester.forwarder.IsNone();
   const MonotonicTime deadline =
       clock() + (has_default ? Duration(config_.deadline) : request->deadline);
-  ParkLargeRead({requester, std::move(*request), deadline, bytes});
+  ParkLargeRead({requester, std::move(*request), deadline, bytes, patient});
   return true;
 }
 
@@ -430,11 +435,13 @@ void Shard::BeginLargeReads() {
         std::max<Duration>(read->deadline - clock(), std::chrono::milliseconds(1));
     const auto [forwarder, id] = read->requester;
     if (forwarder.IsNone()) {
-      if (tickets_[id].patient) read->request.deadline = Duration::zero();
+      if (read->patient) read->request.deadline = Duration::zero();
       node_.Submit(host_.now(), id, std::move(read->request));
     } else {
+      if (read->patient) read->request.deadline = config_.deadline;
       node_.Receive(host_.now(), forwarder,
-                    wire::ForwardRequest{.op = id, .request = std::move(read->request)});
+                    wire::ForwardRequest{
+                        .op = id, .request = std::move(read->request), .patient = read->patient});
     }
     LookAtBegun();
   }

@@ -186,7 +186,8 @@ class Shard {
   void ParkLargeRead(node::OversizedRead&& read);
   void BeginLargeReads();
   // True: it is a read of a record that is known to be large, and has been taken.
-  bool ParkIfLarge(const node::Requester& requester, wire::ClientRequest* request);
+  bool ParkIfLarge(const node::Requester& requester, wire::ClientRequest* request,
+                   bool patient = false);
   void EndLargeRead(const node::Requester& requester);
   void Answer(node::ClientAnswer&& answer);
   // Notes what took long.

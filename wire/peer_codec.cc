@@ -172,11 +172,12 @@ Offset<flat::ForwardRequest> ToBody(FlatBufferBuilder* builder, const ForwardReq
       forward.passed_over ? flatbuffers::Optional<uint64_t>(*forward.passed_over)
                           : flatbuffers::nullopt,
       forward.round, forward.command ? &command : nullptr, forward.command.done_below,
-      forward.command.repeated);
+      forward.command.repeated, forward.patient);
 }
 Offset<flat::ForwardReply> ToBody(FlatBufferBuilder* builder, const ForwardReply& forward) {
   const auto reply = ToClientReply(builder, forward.reply);
-  return flat::CreateForwardReply(*builder, reply, forward.redirected);
+  return flat::CreateForwardReply(*builder, reply, forward.redirected,
+                                  ToMicroseconds(forward.queued_for));
 }
 Offset<flat::LeaderNotice> ToBody(FlatBufferBuilder* builder, const LeaderNotice& notice) {
   return flat::CreateLeaderNotice(*builder, notice.life, static_cast<uint8_t>(notice.fitness),
@@ -445,12 +446,16 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::ForwardRequest& flat) {
   if (flat.passed_over()) forward.passed_over = *flat.passed_over();
   forward.round = flat.round();
   forward.command = {FromRequestId(flat.command()), flat.done_below(), flat.repeated()};
+  forward.patient = flat.patient();
   return forward;
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::ForwardReply& flat, size_t payload_bytes) {
   auto reply = FromClientReply(flat.reply(), payload_bytes);
   if (!reply) return std::unexpected(reply.error());
-  return ForwardReply{.op = op, .reply = std::move(*reply), .redirected = flat.redirected()};
+  return ForwardReply{.op = op,
+                      .reply = std::move(*reply),
+                      .redirected = flat.redirected(),
+                      .queued_for = FromMicroseconds(flat.queued_us())};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::LeaderNotice& flat) {
   if (flat.fitness() > static_cast<uint8_t>(Fitness::kFit)) {

@@ -142,6 +142,8 @@ struct ForwardRequest {
   // Not 0: once a request is redirected, so are all that follow with the same or a lesser round.
   uint64_t round = 0;
   CommandId command = {};
+  // A read whose client has set no timeout, so it may wait for memory beyond its deadline.
+  bool patient = false;
 
   friend bool operator==(const ForwardRequest&, const ForwardRequest&) = default;
 };
@@ -151,6 +153,8 @@ struct ForwardReply {
   ClientReply reply;
   // Nothing was done, because the sender does not lead the key at this moment.
   bool redirected = false;
+  // Not zero: a patient read waits for memory, and its real reply follows within this time.
+  Duration queued_for = {};
 
   friend bool operator==(const ForwardReply&, const ForwardReply&) = default;
 };

@@ -117,6 +117,7 @@ void ForwardOp::Hand(OpContext& context, PeerIndex to) {
   tried_.push_back(to);
   tries_.push_back({context.now.monotonic});
   patient_ = true;
+  queued_ = false;
   context.counters.Add(Count::kForwards);
   wire::ForwardRequest forward{.op = op_,
                                .request = request_,
@@ -124,6 +125,7 @@ void ForwardOp::Hand(OpContext& context, PeerIndex to) {
                                .round = routing_.round,
                                .command = origin_.command};
   wire::ClientRequest& request = forward.request;
+  forward.patient = !request.IsWrite() && request.deadline == Duration{};
   request.connection = 0;
   request.deadline = context.Left(deadline_);
   if (request.sent_ago > Duration{}) request.sent_ago += context.now.monotonic - origin_.since;
@@ -139,8 +141,14 @@ ForwardOp::Try* ForwardOp::TryAt(PeerIndex peer) {
 bool ForwardOp::OnForwardReply(OpContext& context, PeerIndex from, wire::ForwardReply&& reply) {
   Try* const tried = TryAt(from);
   if (tried == nullptr) return false;
-  tried->answered = true;
   context.peers.Answered(from);
+  if (reply.queued_for > Duration{}) {
+    const Duration wait = std::min(reply.queued_for, context.options.deadline_max);
+    deadline_ = std::max(deadline_, context.now.monotonic + wait);
+    queued_ = true;
+    return false;
+  }
+  tried->answered = true;
   context.heard = {from, tried->at};
   const auto& error = reply.reply.error;
   const bool not_done = error && (error->code == Code::kUnavailable || error->code == Code::kBusy);
@@ -217,7 +225,8 @@ bool ForwardOp::OnTick(OpContext& context) {
     // Nearly all are answered before it matters how long that is.
     if (now < last.at + LeastPatience(context)) return false;
     if (context.router.leadership().Announces(asked)) context.hangs.Await(context, asked);
-    if (now < last.at + Patience(context)) return false;
+    // Asking another replica would only double the memory that the read needs.
+    if (queued_ || now < last.at + Patience(context)) return false;
     if (patient_) context.peers.LeftUnanswered(asked);
     patient_ = false;
     if (coordinator_ != kSelf || !OthersAreLeft(context)) return false;

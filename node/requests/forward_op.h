@@ -89,6 +89,7 @@ class ForwardOp {
   InlineVector<PeerIndex, Placement::kPlacesMax + ring::kWalkMax> tried_;
   std::vector<Try> tries_;
   bool patient_ = true;  // the last of them is not late yet
+  bool queued_ = false;  // a replica has said that the read waits for memory
   bool over_ = false;    // its client has its answer
 };
 

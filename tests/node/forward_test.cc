@@ -94,6 +94,37 @@ TEST(Forward, AReadWhoseReplicaSaysNothingGoesToOneMoreAndTheFirstAnswerCounts) 
   EXPECT_EQ(bench.Reply(write), nullptr);
 }
 
+TEST(Forward, AReadWithoutATimeoutWaitsWhileItsReplicaHasQueuedIt) {
+  using std::chrono::seconds;
+  Bench bench(5);
+  bench.GrantLeases();
+  const auto [key, first, second] = FindElsewhere(bench.layout());
+  wire::ClientRequest hurried = GetOf(key);
+  hurried.deadline = seconds(1);
+  bench.Submit(hurried);
+  const auto timed = bench.Sent<wire::ForwardRequest>(first).at(0);
+  EXPECT_FALSE(timed.patient);
+  bench.Receive(first, wire::ForwardReply{.op = timed.op});
+
+  const uint64_t read = bench.Submit(GetOf(key));
+  const uint64_t forgotten = bench.Submit(GetOf(key));
+  const auto asked = bench.Sent<wire::ForwardRequest>(first);
+  ASSERT_EQ(asked.size(), 2u);
+  for (const wire::ForwardRequest& each : asked) {
+    EXPECT_TRUE(each.patient);
+    bench.Receive(first, wire::ForwardReply{.op = each.op, .queued_for = seconds(10)});
+  }
+  bench.Advance(seconds(9));
+  EXPECT_EQ(bench.Reply(read), nullptr);
+  EXPECT_FALSE(bench.HasSent<wire::ForwardRequest>(second));
+  bench.Receive(first, wire::ForwardReply{.op = asked[0].op, .reply = {.answered = 2}});
+  ASSERT_NE(bench.Reply(read), nullptr);
+  EXPECT_FALSE(bench.Reply(read)->error);
+  bench.Advance(seconds(1));
+  ASSERT_NE(bench.Reply(forgotten), nullptr);
+  EXPECT_EQ(bench.Reply(forgotten)->error->code, Code::kTimeout);
+}
+
 TEST(Forward, GoesToReachableReplicasOnly) {
   Bench bench(5);
   bench.GrantLeases();

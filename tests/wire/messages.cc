@@ -243,9 +243,10 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
           random->Chance(1, 2) ? std::nullopt : std::optional(MakeDuration(random)),
           random->Chance(1, 2) ? std::nullopt : std::optional(MakeNumber(random)),
           MakeNumber(random),
-          {{MakeNumber(random), MakeNumber(random)}, MakeNumber(random), random->Chance(1, 2)}};
+          {{MakeNumber(random), MakeNumber(random)}, MakeNumber(random), random->Chance(1, 2)},
+          random->Chance(1, 2)};
     case 5:
-      return ForwardReply{op, MakeReply(random), random->Chance(1, 2)};
+      return ForwardReply{op, MakeReply(random), random->Chance(1, 2), MakeDuration(random)};
     case 6: {
       const uint64_t begin = random->Next() >> 1;
       return LeaseAnnouncement{op, random->NextId<ActorId>(), begin, begin + random->Below(1000),
