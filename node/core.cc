@@ -9,7 +9,6 @@
 #include "base/limits.h"
 #include "base/words.h"
 #include "node/cluster/messages.h"
-#include "node/empty_key.h"
 #include "ring/planner.h"
 #include "ring/token.h"
 #include "storage/key.h"
@@ -89,10 +88,6 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
                                                    reason)});
   }
   if (auto ok = CheckKey(request.bucket, request.key); !ok) return refuse(ok.error());
-  // A stored key stays readable when a restarted node cannot ask every member for its version.
-  if (auto ok = CheckEmptyKey(view_, request.key); !ok && request.IsWrite()) {
-    return refuse(ok.error());
-  }
   // Only where a client's request arrives, because a restore causes requests between nodes.
   if (const std::string_view region = buckets.LostWith(request.bucket);
       !region.empty() && !origin.forwarder && origin.program != kNobodyAsks &&
@@ -267,8 +262,7 @@ void Node::Core::EndTurnOfRegions() {
 void Node::Core::UpdateStanding() {
   wire::Fitness fitness = no_room ? wire::Fitness::kFull : wire::Fitness::kFit;
   if (std::string_view reason; stops_ || !Ready(&reason)) fitness = wire::Fitness::kAbsent;
-  router.leadership().Want(
-      {.fitness = fitness, .layout = reading_, .all_upgraded = view_.all_upgraded});
+  router.leadership().Want({.fitness = fitness, .layout = reading_});
 }
 
 // --- Messages
@@ -281,7 +275,7 @@ void Node::Core::Receive(Now now, NodeId from, wire::PeerMessage&& message) {
   NoticeStall(now.monotonic);
   const bool was_reachable = peers.Reachable(*peer);
   peers.Heard(*peer);
-  if (!was_reachable && peers.Reachable(*peer) && view_.all_upgraded) {
+  if (!was_reachable && peers.Reachable(*peer)) {
     commands_.blocking().NoteNewLeaders();
     context.Send(*peer,
                  wire::FailureNotice{.kind = wire::FailureNotice::Kind::kHung, .node = from});
@@ -363,7 +357,6 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::WriteRequest&&
 }
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ReadReply&& reply) {
-  if (reply.takes_brief) peers.NoteTakesBrief(from);
   if (Background::IsMine(reply.op)) return background.Receive(context, from, std::move(reply));
   if (Regions::IsMine(reply.op)) return regions_.Receive(context, from, std::move(reply));
   if (recovery_.active() && operations_.Find<RollbackOp>(reply.op) != nullptr) {

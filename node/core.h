@@ -157,7 +157,6 @@ class Node::Core final : public Router {
   void Handle(OpContext& context, PeerIndex from, const wire::QuietRequest& request);
   void Handle(OpContext& context, PeerIndex from, const wire::QuietReply& reply);
   void Handle(OpContext& context, PeerIndex from, const wire::FencePassed& passed);
-  void Handle(OpContext& context, PeerIndex from, wire::ReapRequest request);
   // What is about a partition as a whole.
   template <class Message>
   void Handle(OpContext& context, PeerIndex from, Message message) {

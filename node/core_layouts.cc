@@ -22,10 +22,8 @@ void Node::Core::Follow(Now now, cluster::View view) {
   OpContext context = Context(now);
   Believe(now.monotonic, view);
   view_ = std::move(view);
-  background.FollowUpgrade(view_.all_upgraded);
   background.reaper().DoubtClock(view_.doubts_time);
   commands_.blocking().NoteNewLeaders();
-  journal.Enable(view_.all_upgraded);
   if (view_.layouts) FollowLayouts(context);
   UpdateStanding();
 }

@@ -57,25 +57,6 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::FencePas
   fences_.Passed(context.now.monotonic, *asker, passed.op, from);
 }
 
-// From members that run version 0.1.
-void Node::Core::Handle(OpContext& context, PeerIndex, wire::ReapRequest request) {
-  const auto record = storage::DecodeRecord(request.tombstone);
-  const bool may_be_dead =
-      record && !request.tombstone.empty() &&
-      std::ranges::all_of(record->siblings(), [](const lattice::Sibling& sibling) {
-        return sibling.expires_at != lattice::Sibling::kNever;
-      });
-  if (!storage::DecodeKey(request.key) || !may_be_dead) {
-    return counters.Add(Count::kRefusedMalformed);
-  }
-  context.effects.verbs.push_back(storage::StoreVerb{
-      .id = kNobodyWaits,
-      .key = std::move(request.key),
-      .durability = storage::Durability::kOs,
-      .action = storage::RemoveVerb{.digest = storage::RecordDigest(request.tombstone),
-                                    .is_garbage = true}});
-}
-
 void Node::Core::TickReaping(OpContext& context) {
   for (const std::string& key : background.reaper().TakeExpired()) {
     commands_.unsettled().AskForRound(context, key, 0);

@@ -32,7 +32,7 @@ bool Leadership::IsPresent(PeerIndex peer) const {
 wire::Fitness Leadership::FitnessOf(PeerIndex peer) const {
   if (peer == kSelf) return announced_.fitness;
   const PeerState& state = StateOf(peer);
-  return state.heard ? state.heard->fitness : state.assumed;
+  return state.heard ? state.heard->fitness : wire::Fitness::kAbsent;
 }
 
 uint64_t Leadership::LifeOf(PeerIndex peer) const {
@@ -61,7 +61,7 @@ PlaceMask Leadership::Unreachable(const Placement& placement) const {
 }
 
 bool Leadership::AwaitsAcknowledgement(PeerIndex peer) const {
-  if (peer == kSelf || !Understands(peer) || !IsPresent(peer)) return false;
+  if (peer == kSelf || !IsPresent(peer)) return false;
   const auto& heard = StateOf(peer).heard;
   return !heard || heard->acknowledged != life_ + term_;
 }
@@ -95,9 +95,7 @@ void Leadership::Receive(PeerIndex from, const wire::LeaderNotice& notice) {
 }
 
 void Leadership::Reset(PeerIndex peer) {
-  PeerState& state = MutableStateOf(peer) = {};
-  // It may be starting.
-  if (enabled_) state.assumed = wire::Fitness::kAbsent;
+  MutableStateOf(peer) = {};
   news_ = true;
 }
 
@@ -106,7 +104,7 @@ bool Leadership::Passed(MonotonicTime now, Barrier* barrier) const {
   return first_ticket_ >= barrier->ticket || now >= *barrier->until;
 }
 
-void Leadership::Announce(MonotonicTime now, bool enabled) {
+void Leadership::Announce(MonotonicTime now) {
   Standing next = wanted_;
   if (!resigning()) {
     resignation_.reset();
@@ -114,26 +112,21 @@ void Leadership::Announce(MonotonicTime now, bool enabled) {
     if (!resignation_) resignation_ = Barrier{next_ticket()};
     if (!Passed(now, &*resignation_)) next.fitness = announced_.fitness;
   }
-  if (next == announced_ && enabled == enabled_) return;
+  if (next == announced_) return;
   takes_over_ |= next.fitness > announced_.fitness || next.layout != announced_.layout;
   if (next.fitness != announced_.fitness) resignation_.reset();
   announced_ = next;
-  enabled_ = enabled;
   BeginTerm(now);
 }
 
 void Leadership::BeginTerm(MonotonicTime now) {
   ++term_;
   patient_until_ = now + kHandoverMax;
-  for (PeerState& state : states_) {
-    state.sent_at.reset();
-    if (!enabled_) state.assumed = wire::Fitness::kFit;
-  }
+  for (PeerState& state : states_) state.sent_at.reset();
   news_ = true;
 }
 
 void Leadership::Retake(MonotonicTime now) {
-  if (!enabled_) return;
   takes_over_ = true;
   BeginTerm(now);
 }
@@ -147,7 +140,7 @@ void Leadership::Notify(MonotonicTime now, PeerIndex peer, std::vector<wire::Sen
   }
   const bool awaits = AwaitsAcknowledgement(peer);
   const Duration period = awaits ? kNoticeRetryPeriod : kNoticeRefreshPeriod;
-  const bool is_due = Understands(peer) && (!state.sent_at || now >= *state.sent_at + period);
+  const bool is_due = !state.sent_at || now >= *state.sent_at + period;
   if (!is_due && (!state.wants_reply || state.owed)) return;
   state.wants_reply = false;
   state.sent_at = now;
@@ -156,7 +149,6 @@ void Leadership::Notify(MonotonicTime now, PeerIndex peer, std::vector<wire::Sen
                                                   .life = life_,
                                                   .fitness = announced_.fitness,
                                                   .layout = announced_.layout,
-                                                  .all_upgraded = announced_.all_upgraded,
                                                   .acknowledged = state.acknowledged,
                                                   .wants_reply = awaits}});
 }
@@ -164,11 +156,7 @@ void Leadership::Notify(MonotonicTime now, PeerIndex peer, std::vector<wire::Sen
 bool Leadership::Advance(MonotonicTime now, std::span<const PeerIndex> members,
                          std::vector<wire::Send>* sends) {
   while (!commands_.empty() && now >= commands_.front().deadline) End(first_ticket_);
-  // A node that starts while a member is down cannot know that member's version, but its peers do.
-  const auto knows = [&](PeerIndex member) {
-    return Announces(member) && StateOf(member).heard->all_upgraded;
-  };
-  Announce(now, wanted_.all_upgraded || std::ranges::any_of(members, knows));
+  Announce(now);
   bool owes = false;
   bool awaits = false;
   for (const PeerIndex member : members) {

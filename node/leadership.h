@@ -8,8 +8,8 @@
 //   or the layout changes: announce, and take commands when the other replicas have acknowledged
 //   a notice arrives:      route by it at once, finish the running commands, then acknowledge
 //
-// Every wait ends after kHandoverMax, because a hung node must not block a key. A peer of version
-// 0.1 announces nothing and counts as fit. Part of the node, on its thread.
+// Every wait ends after kHandoverMax, because a hung node must not block a key. A peer that has
+// announced nothing yet may be starting, and counts as absent. Part of the node, on its thread.
 #pragma once
 
 #include <chrono>
@@ -34,8 +34,7 @@ class Leadership {
   // What this node wants the others to know.
   struct Standing {
     wire::Fitness fitness = wire::Fitness::kAbsent;
-    uint64_t layout = 0;        // the version that its reads use
-    bool all_upgraded = false;  // as in cluster::View
+    uint64_t layout = 0;  // the version that its reads use
 
     friend bool operator==(const Standing&, const Standing&) = default;
   };
@@ -48,7 +47,7 @@ class Leadership {
   // The places of the replicas that this node cannot send a command to.
   PlaceMask Unreachable(const Placement& placement) const;
   wire::Fitness FitnessOf(PeerIndex peer) const;
-  // Whether the peer takes part in handovers.
+  // Whether the peer has announced its fitness on this connection.
   bool Announces(PeerIndex peer) const { return StateOf(peer).heard.has_value(); }
   // 0: it is unknown, or the peer is starting or stopping.
   uint64_t LifeOf(PeerIndex peer) const;
@@ -83,10 +82,9 @@ class Leadership {
     std::optional<MonotonicTime> until = {};  // set by the first Advance
   };
   struct PeerState {
-    std::optional<wire::LeaderNotice> heard;      // the latest on this connection
-    wire::Fitness assumed = wire::Fitness::kFit;  // until then
-    std::optional<Barrier> owed;                  // before `heard` is acknowledged
-    uint64_t acknowledged = 0;                    // the peer's term, by this node
+    std::optional<wire::LeaderNotice> heard;  // the latest on this connection
+    std::optional<Barrier> owed;              // before `heard` is acknowledged
+    uint64_t acknowledged = 0;                // the peer's term, by this node
     bool wants_reply = false;
     std::optional<MonotonicTime> sent_at;  // of the current term
   };
@@ -98,11 +96,10 @@ class Leadership {
   const PeerState& StateOf(PeerIndex peer) const;
   PeerState& MutableStateOf(PeerIndex peer);
   bool IsPresent(PeerIndex peer) const;
-  bool Understands(PeerIndex peer) const { return enabled_ || Announces(peer); }
   bool AwaitsAcknowledgement(PeerIndex peer) const;
   uint64_t next_ticket() const { return first_ticket_ + commands_.size(); }
   bool Passed(MonotonicTime now, Barrier* barrier) const;
-  void Announce(MonotonicTime now, bool enabled);
+  void Announce(MonotonicTime now);
   void BeginTerm(MonotonicTime now);
   void Notify(MonotonicTime now, PeerIndex peer, std::vector<wire::Send>* sends);
 
@@ -111,8 +108,7 @@ class Leadership {
 
   Standing wanted_;
   Standing announced_;
-  uint64_t term_ = 1;     // numbers what was announced
-  bool enabled_ = false;  // this node or a peer knows that all members understand notices
+  uint64_t term_ = 1;  // numbers what was announced
   std::optional<Barrier> resignation_;
   // Until then this node waits for acknowledgements of the term; nullopt: it no longer does.
   std::optional<MonotonicTime> patient_until_;

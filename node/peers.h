@@ -85,10 +85,6 @@ class Peers {
     return state.connected && !state.shunned && state.liveness == gossip::Liveness::kLeft;
   }
 
-  // What a read reply on this connection has said (wire::ReadReply).
-  void NoteTakesBrief(PeerIndex peer) { peers_[peer.value].takes_brief = true; }
-  bool TakesBrief(PeerIndex peer) const { return peers_[peer.value].takes_brief; }
-
   // An answer to a request came, or its time ran out. A peer that left kSilencesMax requests in a
   // row unanswered is silent until it answers again: connected, perhaps stopped; asked last.
   void Answered(PeerIndex peer) { peers_[peer.value].unanswered = 0; }
@@ -124,7 +120,6 @@ class Peers {
     bool connected = false;
     bool shunned = false;
     bool hung = false;
-    bool takes_brief = false;
     gossip::Liveness liveness = gossip::Liveness::kAlive;
     uint32_t unanswered = 0;
     std::array<AnswerTime, kWorks> times;

@@ -296,7 +296,6 @@ void Listeners::Follow(const cluster::Settings& settings) {
 
 void Listeners::Follow(const cluster::View& view) {
   view_ = view;
-  resp_clients_.all_upgraded = view.all_upgraded;
   resp_clients_.common_format = view.common_format;
 }
 
@@ -316,8 +315,7 @@ void Listeners::Receive(NodeId from, const wire::Publication& publication) {
   }
   if (IsReferral(publication)) return resp_clients_.sentinel().NoteReferral(context_.monotonic());
   Deliver(publication);
-  if (publication.sharded && publication.channel != RespScripts::kLoadChannel &&
-      resp_clients_.all_upgraded) {
+  if (publication.sharded && publication.channel != RespScripts::kLoadChannel) {
     shard_interest().NoteMessage(from, publication.channel, context_.monotonic());
   }
 }

@@ -301,7 +301,6 @@ Result<bool> WasDone(const EditVerb::Request& request, const Voted& before, Wall
 
 std::string NoteOutcome(const EditVerb::Request& request, const Voted& before,
                         std::string_view record, const std::string& reply, WallTime now) {
-  if (before.outcomes.empty() && !request.begins_list) return {};
   return WithOutcome(
       before,
       {.request = request.id,

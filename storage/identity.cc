@@ -25,7 +25,6 @@ constexpr std::string_view kLayoutsRow = "layouts";
 constexpr std::string_view kVotesRow = "votes";
 constexpr std::string_view kSettingsRow = "settings";
 constexpr std::string_view kLayoutLogRow = "layout-log";
-constexpr std::string_view kUpgradedRow = "upgraded";
 constexpr std::string_view kCommonFormatRow = "common-format";
 constexpr std::string_view kRoundFloorRow = "round-floor";
 constexpr std::string_view kWitnessRows = "witness/";
@@ -255,7 +254,6 @@ Result<Identity> OpenIdentity(Engine* engine, const Owner& owner, Random* random
          {std::pair(kLayoutsRow, &identity.layouts), std::pair(kVotesRow, &identity.votes),
           std::pair(kSettingsRow, &identity.settings),
           std::pair(kLayoutLogRow, &identity.layout_log),
-          std::pair(kUpgradedRow, &identity.upgraded),
           std::pair(kCommonFormatRow, &identity.common_format),
           std::pair(kRoundFloorRow, &round_floor)}) {
       Result<std::optional<std::string>> stored = ReadRow(engine, row);
@@ -370,8 +368,6 @@ std::string ActorRowValue(const Lease& lease) {
 
 std::string LayoutsRowKey() { return std::string(kLayoutsRow); }
 std::string LayoutsRowValue(std::string layouts) { return Sealed(kLayoutsRow, std::move(layouts)); }
-std::string UpgradedRowKey() { return std::string(kUpgradedRow); }
-std::string UpgradedRowValue(std::string peers) { return Sealed(kUpgradedRow, std::move(peers)); }
 std::string CommonFormatRowKey() { return std::string(kCommonFormatRow); }
 std::string CommonFormatRowValue(std::string format) {
   return Sealed(kCommonFormatRow, std::move(format));

@@ -13,7 +13,7 @@
 //   votes             what this node has promised as an acceptor (node/cluster/acceptor.h)
 //   settings          what was decided beside the layouts (node/cluster/settings_book.h)
 //   layout-log        who has ordered the layouts (node/cluster/layout_log.h); may be missing
-//   upgraded          peers that run 0.2 or later (node/cluster/upgraded_peers.h); may be missing
+//   upgraded          written by version 0.2, and ignored
 //   common-format     the newest format that all members read (node/cluster/common_format.h)
 //   round-floor       u64: the greatest Paxos round of any removed key (node/actor_lease.h)
 //   witness/<actor>   a lease that another node announced (node/actor_lease.h)
@@ -94,7 +94,6 @@ struct Identity {
   std::string votes;
   std::string settings = {};
   std::string layout_log = {};
-  std::string upgraded = {};
   std::string common_format = {};
   uint64_t round_floor = 0;
   std::vector<TokenRange> damaged = {};
@@ -148,8 +147,6 @@ std::string LayoutsRowKey();
 std::string LayoutsRowValue(std::string layouts);
 std::string LayoutLogRowKey();
 std::string LayoutLogRowValue(std::string log);
-std::string UpgradedRowKey();
-std::string UpgradedRowValue(std::string peers);
 std::string CommonFormatRowKey();
 std::string CommonFormatRowValue(std::string format);
 std::string RoundFloorRowKey();

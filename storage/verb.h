@@ -106,12 +106,10 @@ struct EditVerb {
     uint64_t done_below = 0;  // its client has the answers of all its requests before this sequence
     bool repeated = false;    // it may have been done already
     bool shows_key = false;   // its client wants the context of what it has made, and no reply
-    bool begins_list = false;  // every member can read a list of outcomes, also where there is none
     // The id is a wire::CommandId, so every leader that has done it has recorded its outcome.
     bool is_command = false;
     std::optional<std::string> reply = {};  // to record instead of the edit's own
-    // A client has sent it before, and that try may still reach a leader. Requires that all members
-    // read the second form of storage/voted/outcomes.h.
+    // A client has sent it before, and that try may still reach a leader.
     bool is_resent = false;
   };
   std::optional<Request> request = {};

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -23,7 +24,7 @@ struct Hello {
   uint32_t version = kProtocolVersion;
   uint32_t version_oldest = kProtocolVersionOldest;
   std::string cluster;   // a client may leave it empty: any cluster
-  std::string software;  // "eddyd 0.1.0"; shown, never decided upon
+  std::string software;  // "eddyd 0.3.0+1a2b3c4"
   // Of a node; a client leaves the rest as it is.
   NodeId node;
   std::string node_name;
@@ -131,5 +132,11 @@ struct NodeStatus {
 
   friend bool operator==(const NodeStatus&, const NodeStatus&) = default;
 };
+
+// Nodes of version 0.1 are refused as peers, because they cannot read what this version sends.
+// Their protocol version is the same as ours, so only Hello::software shows it.
+inline bool IsTooOldToJoin(std::string_view software) { return software.starts_with("eddyd 0.1."); }
+inline constexpr std::string_view kUpgradeAdvice =
+    "upgrade every node to 0.2 first, or stop all nodes and upgrade them together";
 
 }  // namespace eddy::wire

@@ -62,7 +62,6 @@ Status CheckBody(const SegmentReply& reply) {
 size_t RecordBytes(const ReadReply& reply) { return reply.record.size(); }
 size_t RecordBytes(const WriteRequest& request) { return request.record.size(); }
 size_t RecordBytes(const WriteReply& reply) { return reply.held.size(); }
-size_t RecordBytes(const ReapRequest& reap) { return reap.tombstone.size(); }
 size_t RecordBytes(const Publication& publication) { return publication.message.size(); }
 size_t RecordBytes(const Parcel& parcel) { return parcel.compressed.size(); }
 size_t RecordBytes(const SegmentReply& reply) {
@@ -95,7 +94,6 @@ Status CheckGossip(std::string_view bytes, size_t bytes_max) {
   if (bytes.size() <= bytes_max) return {};
   return Fail(Code::kTooLarge, "gossip is larger than a message between nodes can be");
 }
-Status CheckBody(const ReapRequest& reap) { return CheckRecord(reap.key, reap.tombstone); }
 Status CheckBody(const Publication& publication) {
   return CheckRecord(publication.channel, publication.message);
 }
@@ -126,7 +124,7 @@ Offset<flat::ReadRequest> ToBody(FlatBufferBuilder* builder, const ReadRequest& 
 Offset<flat::ReadReply> ToBody(FlatBufferBuilder* builder, const ReadReply& reply) {
   const auto record = ToBytes(builder, reply.record);
   const auto error = ToError(builder, reply.error);
-  return flat::CreateReadReply(*builder, error, reply.same, record, reply.takes_brief);
+  return flat::CreateReadReply(*builder, error, reply.same, record, /*takes_brief=*/true);
 }
 Offset<flat::DigestRequest> ToBody(FlatBufferBuilder* builder, const DigestRequest& request) {
   const auto keys = ToBytesAlways(builder, request.keys);
@@ -181,7 +179,7 @@ Offset<flat::ForwardReply> ToBody(FlatBufferBuilder* builder, const ForwardReply
 }
 Offset<flat::LeaderNotice> ToBody(FlatBufferBuilder* builder, const LeaderNotice& notice) {
   return flat::CreateLeaderNotice(*builder, notice.life, static_cast<uint8_t>(notice.fitness),
-                                  notice.layout, notice.all_upgraded, notice.acknowledged,
+                                  notice.layout, /*all_upgraded=*/true, notice.acknowledged,
                                   notice.wants_reply);
 }
 Offset<flat::LeaseAnnouncement> ToBody(FlatBufferBuilder* builder, const LeaseAnnouncement& lease) {
@@ -266,8 +264,8 @@ Offset<flat::LayoutNews> ToBody(FlatBufferBuilder* builder, const LayoutNews& ne
   const auto settings = ToBytes(builder, news.settings);
   const auto log = ToBytes(builder, news.log);
   return flat::CreateLayoutNews(*builder, history, stage, news.settings_next, settings, log,
-                                news.settings_format, news.reads_outcomes, news.counts_machines,
-                                news.disk_format);
+                                news.settings_format, /*reads_outcomes=*/true,
+                                /*counts_machines=*/true, news.disk_format);
 }
 Offset<flat::GossipPacket> ToBody(FlatBufferBuilder* builder, const GossipPacket& packet) {
   const auto bytes = ToBytesAlways(builder, packet.bytes);
@@ -287,11 +285,6 @@ Offset<flat::QuietReply> ToBody(FlatBufferBuilder* builder, const QuietReply& re
 Offset<flat::FencePassed> ToBody(FlatBufferBuilder* builder, const FencePassed& passed) {
   const flat::Id asker = ToId(passed.asker);
   return flat::CreateFencePassed(*builder, &asker);
-}
-Offset<flat::ReapRequest> ToBody(FlatBufferBuilder* builder, const ReapRequest& reap) {
-  const auto key = ToBytesAlways(builder, reap.key);
-  const auto tombstone = ToBytesAlways(builder, reap.tombstone);
-  return flat::CreateReapRequest(*builder, key, tombstone);
 }
 Offset<flat::SweepRequest> ToBody(FlatBufferBuilder* builder, const SweepRequest& request) {
   const auto entries = ToBytesAlways(builder, request.entries);
@@ -365,8 +358,7 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::ReadReply& flat) {
   ReadReply reply{.op = op,
                   .error = std::nullopt,
                   .same = flat.same(),
-                  .record = std::string(FromBytes(flat.record())),
-                  .takes_brief = flat.takes_brief()};
+                  .record = std::string(FromBytes(flat.record()))};
   if (Status status = FromError(flat.error(), &reply.error); !status) {
     return std::unexpected(status.error());
   }
@@ -465,7 +457,6 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::LeaderNotice& flat) {
                       .life = flat.life(),
                       .fitness = static_cast<Fitness>(flat.fitness()),
                       .layout = flat.layout(),
-                      .all_upgraded = flat.all_upgraded(),
                       .acknowledged = flat.acknowledged(),
                       .wants_reply = flat.wants_reply()};
 }
@@ -619,8 +610,6 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::LayoutNews& flat) {
                     .settings = std::string(settings),
                     .log = std::string(log),
                     .settings_format = std::max(flat.settings_format(), uint8_t{1}),
-                    .reads_outcomes = flat.reads_outcomes(),
-                    .counts_machines = flat.counts_machines(),
                     .disk_format = flat.disk_format()};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::GossipPacket& flat) {
@@ -674,12 +663,6 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::KeysUsed& flat) {
     if (!tokens.ok() || used.tokens.size() > kKeysUsedMax) return Malformed("list of used keys");
   }
   return used;
-}
-Result<PeerMessage> FromBody(uint64_t op, const flat::ReapRequest& flat) {
-  const std::string_view key = FromBytes(flat.key());
-  const std::string_view tombstone = FromBytes(flat.tombstone());
-  if (!IsRecordKey(key) || tombstone.empty()) return Malformed("reap request");
-  return ReapRequest{.op = op, .key = std::string(key), .tombstone = std::string(tombstone)};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::Publication& flat) {
   return Publication{.op = op,
@@ -807,8 +790,6 @@ Result<PeerMessage> DecodePeerMessage(std::string_view payload) {
       return FromBody(op, *message.body_as_CountReply());
     case flat::PeerBody::KeysUsed:
       return FromBody(op, *message.body_as_KeysUsed());
-    case flat::PeerBody::ReapRequest:
-      return FromBody(op, *message.body_as_ReapRequest());
     case flat::PeerBody::Publication:
       return FromBody(op, *message.body_as_Publication());
     case flat::PeerBody::WaitNotice:
@@ -833,6 +814,7 @@ Result<PeerMessage> DecodePeerMessage(std::string_view payload) {
       return LagRequest{.op = op};
     case flat::PeerBody::LagReply:
       return FromRegionBody(op, *message.body_as_LagReply());
+    case flat::PeerBody::ReapRequest:
     case flat::PeerBody::NONE:
       break;
   }

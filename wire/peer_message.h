@@ -42,8 +42,6 @@ struct ReadReply {
   std::optional<Error> error;
   bool same = false;
   std::string record;  // empty: absent (or same)
-  // The sender is of a version that knows DigestRequest, and patches in a WriteRequest.
-  bool takes_brief = false;
 
   friend bool operator==(const ReadReply&, const ReadReply&) = default;
 };
@@ -278,12 +276,10 @@ struct LayoutNews {
   std::string stage;  // empty: nothing was ever staged
   // The number of the settings' next version; 0: the sender is of a version of Eddy without them.
   uint64_t settings_next = 0;
-  std::string settings;          // empty: none, or the receiver is taken to have them
-  std::string log = {};          // empty: none
-  uint8_t settings_format = 1;   // of settings, the newest that the sender reads
-  bool reads_outcomes = false;   // of requests, in a record (storage/voted/outcomes.h)
-  bool counts_machines = false;  // in votes (node/cluster/decided.h)
-  uint32_t disk_format = 0;      // the newest that the sender reads; 0: 11 or older
+  std::string settings;         // empty: none, or the receiver is taken to have them
+  std::string log = {};         // empty: none
+  uint8_t settings_format = 1;  // of settings, the newest that the sender reads
+  uint32_t disk_format = 0;     // the newest that the sender reads; 0: 11 or older
 
   friend bool operator==(const LayoutNews&, const LayoutNews&) = default;
 };
@@ -374,15 +370,6 @@ struct FencePassed {
   friend bool operator==(const FencePassed&, const FencePassed&) = default;
 };
 
-// "Forget this tombstone, if you hold just that": nobody needs it any more. There is no reply.
-struct ReapRequest {
-  uint64_t op = 0;
-  std::string key;
-  std::string tombstone;  // a record
-
-  friend bool operator==(const ReapRequest&, const ReapRequest&) = default;
-};
-
 // The reaper's steps for many keys at once (node/upkeep/sweep.h): "Which of these records do you
 // hold, durably?" With `remove`: "Forget those that you hold."
 struct SweepRequest {
@@ -466,8 +453,7 @@ struct LeaderNotice {
   uint64_t op = 0;
   uint64_t life = 0;
   Fitness fitness = Fitness::kAbsent;
-  uint64_t layout = 0;        // the version that its reads use
-  bool all_upgraded = false;  // it knows that every member understands this message
+  uint64_t layout = 0;  // the version that its reads use
   // The sum of a life and a term of the receiver: all commands that the sender had begun before it
   // heard of that term have ended.
   uint64_t acknowledged = 0;
@@ -577,9 +563,9 @@ using PeerMessage =
     std::variant<ReadRequest, ReadReply, WriteRequest, WriteReply, ForwardRequest, ForwardReply,
                  LeaseAnnouncement, LeaseAnswer, TreeRequest, TreeReply, SegmentRequest,
                  SegmentReply, JoinRequest, JoinReply, LayoutNews, LayoutBallot, LayoutVote,
-                 GossipPacket, GossipState, QuietRequest, QuietReply, FencePassed, ReapRequest,
-                 Publication, WaitNotice, DigestRequest, DigestReply, SweepRequest, SweepReply,
-                 CountRequest, CountReply, KeysUsed, LeaderNotice, OutcomeRequest, OutcomeReply,
-                 FailureNotice, Parcel, ParcelReply, LagRequest, LagReply>;
+                 GossipPacket, GossipState, QuietRequest, QuietReply, FencePassed, Publication,
+                 WaitNotice, DigestRequest, DigestReply, SweepRequest, SweepReply, CountRequest,
+                 CountReply, KeysUsed, LeaderNotice, OutcomeRequest, OutcomeReply, FailureNotice,
+                 Parcel, ParcelReply, LagRequest, LagReply>;
 
 }  // namespace eddy::wire

@@ -1,4 +1,4 @@
 eddy_library(eddy_cluster
   SOURCES acceptor.cc cluster.cc gossiper.cc layout_log.cc layout_stage.cc membership.cc membership_votes.cc proposer.cc settings.cc
-          cluster_clock.cc common_format.cc settings_book.cc upgraded_peers.cc voting.cc
+          cluster_clock.cc common_format.cc settings_book.cc voting.cc
   LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_wire fmt::fmt)

@@ -63,11 +63,10 @@ void Cluster::Complete(Now now, const storage::StoreResult& result) {
   const bool refused = !written && result.record.error().code == Code::kBusy;
   if (!written && !refused) counters_.Add(Count::kStoreErrors);
   if (result.id == kFormatVerb) return format_.RowWritten(written);
-  const auto row = result.id == kLayoutsVerb    ? Membership::Row::kLayouts
-                   : result.id == kVotesVerb    ? Membership::Row::kVotes
-                   : result.id == kLogVerb      ? Membership::Row::kLog
-                   : result.id == kUpgradedVerb ? Membership::Row::kUpgraded
-                                                : Membership::Row::kSettings;
+  const auto row = result.id == kLayoutsVerb ? Membership::Row::kLayouts
+                   : result.id == kVotesVerb ? Membership::Row::kVotes
+                   : result.id == kLogVerb   ? Membership::Row::kLog
+                                             : Membership::Row::kSettings;
   membership_.RowWritten(context, row, written);
   // A store that refuses would refuse again at once: the next tick tries it.
   if (written) WriteRows();
@@ -182,9 +181,6 @@ void Cluster::WriteRows() {
   if (auto log = membership_.NextRow(Membership::Row::kLog)) {
     write(kLogVerb, storage::LayoutLogRowKey(), storage::LayoutLogRowValue(*std::move(log)));
   }
-  if (auto peers = membership_.NextRow(Membership::Row::kUpgraded)) {
-    write(kUpgradedVerb, storage::UpgradedRowKey(), storage::UpgradedRowValue(*std::move(peers)));
-  }
   if (auto format = format_.NextRow()) {
     write(kFormatVerb, storage::CommonFormatRowKey(),
           storage::CommonFormatRowValue(*std::move(format)));
@@ -217,8 +213,6 @@ void Cluster::Publish() {
 View Cluster::View() const {
   cluster::View view{.layouts = {}, .member = membership_.IsMember(), .awaits = awaits_published_};
   if (layouts() != nullptr) view.layouts = *layouts();
-  view.all_read_outcomes = membership_.AllReadOutcomes();
-  view.all_upgraded = membership_.AllUpgraded();
   view.common_format = format_.value();
   view.doubts_time = clock().is_uncertain();
   if (swim() == nullptr) return view;

@@ -126,8 +126,7 @@ class Cluster {
   static constexpr uint64_t kVotesVerb = kLayoutsVerb + 1;
   static constexpr uint64_t kSettingsVerb = kLayoutsVerb + 2;
   static constexpr uint64_t kLogVerb = kLayoutsVerb + 3;
-  static constexpr uint64_t kUpgradedVerb = kLayoutsVerb + 4;
-  static constexpr uint64_t kFormatVerb = kLayoutsVerb + 5;
+  static constexpr uint64_t kFormatVerb = kLayoutsVerb + 4;
 
   Context ContextAt(Now now) { return {now, connected_, counters_, effects_}; }
   bool IsStranger(NodeId peer) const;

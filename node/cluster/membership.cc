@@ -32,7 +32,6 @@ Membership::Membership(const Options& options, ring::Member self, const storage:
   settings_.Restore(identity.settings, &history_);
   if (auto log = LayoutLog::Decode(identity.layout_log)) log_ = *std::move(log);
   log_told_ = log_.Encode();
-  upgraded_.Restore(identity.upgraded, history());
   if (history_) reached_ = history_->ProgressOf(self_.id);
   // It may be somewhere else than it was.
   if (IsMember() && history_->newest().Find(self_.id)->doors != self_.doors) {
@@ -73,11 +72,6 @@ Status Membership::CheckNewRegions(std::span<const ring::Member> members) const 
     return history_->newest().FindRegion(name) == nullptr;
   });
   if (!any_new) return {};
-  if (!AllUpgraded()) {
-    return Fail(Code::kUnsupported,
-                "nothing was changed: regions need every member to run version 0.2 or later. "
-                "Upgrade or start the others ('eddyctl status' shows them), and try again");
-  }
   if (regions.size() > ring::kRegionsMax) {
     return Fail(Code::kInvalidArgument,
                 fmt::format("nothing was changed: a cluster has at most {} regions; use zones for "
@@ -464,12 +458,8 @@ wire::LayoutNews Membership::News(Detail detail) const {
           .settings = with_settings ? settings.Encode() : "",
           .log = log_told_,
           .settings_format = Settings::kFormat,
-          .reads_outcomes = true,
-          .counts_machines = true,
           .disk_format = storage::kFormatVersion};
 }
-
-bool Membership::AllReadOutcomes() const { return AllUpgraded() || AllAreAmong(outcome_readers_); }
 
 bool Membership::AllAreAmong(const std::set<NodeId>& some) const {
   return history_ && std::ranges::all_of(history_->newest().members(), [&](const auto& member) {
@@ -492,23 +482,11 @@ void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& 
   } else {
     older_settings_.erase(from);
   }
-  const bool is_reader = outcome_readers_.contains(from);
-  if (news.reads_outcomes != is_reader) {
-    if (is_reader) {
-      outcome_readers_.erase(from);
-    } else {
-      outcome_readers_.insert(from);
-    }
-    if (history_) Changed();
-  }
   // Only together with all that the sender knows to be decided: it may have decided some of that
   // by a majority of the members, before its upgrade.
-  if (!news.counts_machines) {
-    machine_counters_.erase(from);
-  } else if (news.settings_next <= settings_.now().version() + 1 || !news.settings.empty()) {
+  if (news.settings_next <= settings_.now().version() + 1 || !news.settings.empty()) {
     machine_counters_.insert(from);
   }
-  if (upgraded_.Note(from, news.counts_machines) && history_) Changed();
   // Most news is none, and looking into it costs more than all else that a quiet node does.
   if (history_ && news.history == history_->Encode() && news.stage == stage_.Encode() &&
       news.settings_next == settings_.now().version() + 1 &&

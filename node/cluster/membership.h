@@ -31,7 +31,6 @@
 #include "node/cluster/layout_stage.h"
 #include "node/cluster/options.h"
 #include "node/cluster/settings_book.h"
-#include "node/cluster/upgraded_peers.h"
 #include "node/cluster/voting.h"
 #include "ring/layout_change.h"
 #include "ring/layout_history.h"
@@ -54,11 +53,6 @@ class Membership {
 
   // Null: no cluster that this node is, or was, a member of.
   const ring::LayoutHistory* history() const { return history_ ? &*history_ : nullptr; }
-  // Whether every member is known to be of a version that reads outcomes of requests in a record
-  // (storage/voted/outcomes.h).
-  bool AllReadOutcomes() const;
-  // Every member runs 0.2 or later, as far as this node has heard, also before its last start.
-  bool AllUpgraded() const { return AllAreAmong(upgraded_.peers()); }
   // A member of the newest layout.
   bool IsMember() const { return history_ && history_->newest().Find(self_.id) != nullptr; }
   // Was one, and is none any more.
@@ -126,7 +120,7 @@ class Membership {
   void Tick(Context& context);
 
   // A row of Space::kMeta to be written, if one is due; its end is told to RowWritten.
-  enum class Row : uint8_t { kLayouts, kVotes, kSettings, kLog, kUpgraded };
+  enum class Row : uint8_t { kLayouts, kVotes, kSettings, kLog };
   std::optional<std::string> NextRow(Row row);
   void RowWritten(Context& context, Row row, bool done);
 
@@ -230,11 +224,8 @@ class Membership {
   SettingsBook settings_;
   // Whose version of Eddy reads only settings of an older format than ours; 0: none.
   std::map<NodeId, uint8_t> older_settings_;
-  // Who has told that its version reads outcomes of requests in a record.
-  std::set<NodeId> outcome_readers_;
-  // And that it counts votes by machine. Votes rely only on what was heard since this start.
+  // Who counts votes by machine: all that were heard since this start. The others may run 0.1.
   std::set<NodeId> machine_counters_;
-  UpgradedPeers upgraded_;
 
   // What is to be durable, what is on its way there, and what waits for it.
   ring::LayoutProgress reached_;

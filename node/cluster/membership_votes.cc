@@ -148,7 +148,6 @@ std::string Membership::NextDecision() const {
 
 std::optional<std::string> Membership::NextRow(Row row) {
   if (row == Row::kVotes) return voting_.NextRow();
-  if (row == Row::kUpgraded) return upgraded_.NextRow();
   if (row == Row::kLog) {
     if (!log_due_ || log_writing_) return std::nullopt;
     log_due_ = false;
@@ -170,7 +169,6 @@ std::optional<std::string> Membership::NextRow(Row row) {
 
 void Membership::RowWritten(Context& context, Row row, bool done) {
   if (row == Row::kSettings) return settings_.RowWritten(done);
-  if (row == Row::kUpgraded) return upgraded_.RowWritten(done);
   if (row == Row::kLog) {
     log_writing_ = false;
     log_due_ |= !done;

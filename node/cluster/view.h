@@ -27,12 +27,8 @@ struct View {
   std::optional<ring::LayoutHistory> layouts;
   // Of the newest one.
   bool member = false;
-  // Every member is of a version that reads outcomes of requests in a record
-  // (storage/voted/outcomes.h).
-  bool all_read_outcomes = false;
-  // Every member runs 0.2 or later. Messages and records that 0.1 cannot read wait for this.
-  bool all_upgraded = false;
-  // The newest disk format that every member reads; 0: not known.
+  // The newest disk format that every member reads; 0: not known, or a member runs 0.2. Whatever
+  // an older version would not understand waits for this number.
   uint32_t common_format = 0;
   // This node's wall clock may be wrong, so it removes nothing (node/cluster/cluster_clock.h).
   bool doubts_time = false;

@@ -5,7 +5,6 @@
 
 #include "model/types/reply.h"
 #include "node/commands/chunks/large_request.h"
-#include "node/empty_key.h"
 #include "node/requests/write_router.h"
 #include "storage/voted/chunk_log.h"
 #include "storage/voted/intent.h"
@@ -136,7 +135,6 @@ Result<Run> Executor::RunFor(const Run::Request& program) const {
   Run run(Run::Kind::kProgram, std::move(coordination));
   for (const std::string& key : program.keys) {
     if (Status ok = run.AddKey(key); !ok) return std::unexpected(ok.error());
-    if (Status ok = CheckEmptyKey(node_.view, key); !ok) return std::unexpected(ok.error());
   }
   return run;
 }
@@ -362,7 +360,6 @@ void Executor::AddKeys(OpContext& context, Run& run,
   bool are_free = true;
   for (const auto& [key, digest] : keys) {
     if (Status ok = run.AddKey(key); !ok) return fail(ok.error());
-    if (Status ok = CheckEmptyKey(node_.view, key); !ok) return fail(ok.error());
     run.keys().back().guessed = digest;
     are_free &= queue_.IsFree(run.keys().back().key);
   }

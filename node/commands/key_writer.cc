@@ -22,7 +22,6 @@ storage::EditVerb::Request RequestOfCommand(const wire::CommandId& command) {
           .sent_at = {},
           .done_below = command.done_below,
           .repeated = command.repeated,
-          .begins_list = true,
           .is_command = true};
 }
 
@@ -56,7 +55,7 @@ void KeyWriter::Store(OpContext& context, Coordination coordination,
   }
   std::ranges::sort(changes, {}, &RecordChange::key);
   coordination.key = changes.front().key;
-  auto batch = std::make_unique<BatchWrite>(node_.view.all_upgraded);
+  auto batch = std::make_unique<BatchWrite>();
   for (RecordChange& change : changes) {
     // In a linearizable bucket the last dot numbers the change, so each needs one.
     const uint64_t dots = std::max<uint64_t>(change.edit.added.size(), 1);
@@ -139,8 +138,7 @@ std::optional<storage::EditVerb::Request> KeyWriter::RequestOf(
       .done_below = coordination.done_below,
       .repeated = repeated,
       .shows_key = coordination.shows_context,
-      .begins_list = node_.view.all_read_outcomes,
-      .is_resent = coordination.repeats_since && node_.view.all_upgraded};
+      .is_resent = coordination.repeats_since.has_value()};
 }
 
 }  // namespace eddy::node

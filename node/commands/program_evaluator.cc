@@ -63,9 +63,7 @@ Result<std::vector<ProgramEvaluator::GuessedKey>> ProgramEvaluator::Evaluate(
   AllowGuesses(run, &overlay, &guesses);
   RunRequests(context.now.wall, run, &overlay, left_over);
 
-  const std::vector<std::string> outgrown = run.coordination().one_order && !node_.view.all_upgraded
-                                                ? std::vector<std::string>()
-                                                : overlay.Outgrown(node_.options.chunks);
+  const std::vector<std::string> outgrown = overlay.Outgrown(node_.options.chunks);
   run.outcome = {.is_guess = guesses.suffice && outgrown.empty(),
                  .grows = overlay.grows(),
                  .taken_back = overlay.taken_back()};

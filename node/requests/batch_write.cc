@@ -52,7 +52,7 @@ std::vector<wire::WriteRequest> BatchWrite::MessagesTo(std::span<const PeerIndex
   for (const Row& row : rows_) {
     const std::string& record = patches && !row.patch.empty() ? row.patch : row.record;
     bytes += BytesOf(row);
-    if (!messages.empty() && peers_take_batches_ && bytes <= kMessageBytesMax) {
+    if (!messages.empty() && bytes <= kMessageBytesMax) {
       messages.back().more.push_back({row.key, record});
       continue;
     }

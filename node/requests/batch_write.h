@@ -2,8 +2,8 @@
 // changes in one hash slot. The coordinator's store applies the edits as one batch, and each other
 // replica gets the resulting records in one message, so a replica has all of them or none.
 //
-// A batch travels in several messages only if it exceeds kMessageBytesMax, or while a member runs
-// 0.1, which takes one record at a time. A replica then counts once it has acknowledged them all.
+// A batch travels in several messages only if it exceeds kMessageBytesMax. A replica then counts
+// once it has acknowledged them all.
 #pragma once
 
 #include <cstddef>
@@ -22,9 +22,6 @@ class BatchWrite {
  public:
   static constexpr size_t kMessageBytesMax = size_t{32} << 20;
 
-  // `peers_take_batches`: every member runs 0.2 or later.
-  explicit BatchWrite(bool peers_take_batches) : peers_take_batches_(peers_take_batches) {}
-
   // Requires ascending keys.
   void Add(std::string key, storage::EditVerb edit);
   // Likewise, of a record from another region.
@@ -40,7 +37,7 @@ class BatchWrite {
   // Takes a successful result of the edits. True: it is the last one of its stage.
   bool TakeResult(storage::StoreResult* result);
 
-  bool IsOneMessage() const { return peers_take_batches_ && bytes_ <= kMessageBytesMax; }
+  bool IsOneMessage() const { return bytes_ <= kMessageBytesMax; }
   // Whether patches make the batch smaller. A replica that refuses them gets the records instead.
   bool SendsPatches() const;
   // The messages for these peers, otherwise like `pattern`.
@@ -60,7 +57,6 @@ class BatchWrite {
   // In a message, with the overhead of the encoding.
   static size_t BytesOf(const Row& row) { return row.key.size() + row.record.size() + 32; }
 
-  const bool peers_take_batches_;
   std::vector<Row> rows_;
   size_t applied_ = 0;
   size_t durable_ = 0;

@@ -19,7 +19,7 @@ std::optional<DigestRead::Choice> DigestRead::ChoiceFor(const OpContext& context
   const auto usual = [&](PeerIndex owner) { return peers.TimeOf(owner, Work::kRead).usual(); };
   const auto is_well = [&](PeerIndex owner) {
     return owner != kSelf && peers.Reachable(owner) && !peers.Silent(owner) &&
-           peers.TakesBrief(owner) && !context.hints.MayHold(peers.IdOf(owner));
+           !context.hints.MayHold(peers.IdOf(owner));
   };
   Partners well;
   Duration quickest = Duration::max();

@@ -54,8 +54,7 @@ Progress KeyCount::AskAll(OpContext& context) {
   awaited_.clear();
   for (const Partition& partition : partitions_) {
     for (const PeerIndex replica : partition.replicas) {
-      const bool can_answer =
-          replica == kSelf || (setting_.all_upgraded && context.peers.Reachable(replica));
+      const bool can_answer = replica == kSelf || context.peers.Reachable(replica);
       if (can_answer && std::ranges::count(awaited_, replica) == 0) awaited_.push_back(replica);
     }
   }

@@ -76,7 +76,7 @@ bool PutOp::BeginRelay(OpContext& context, std::span<wire::KeyedRecord> records)
     return Begin(context, {.action = storage::JoinVerb{.record = std::move(records[0].record),
                                                        .shows_record = true}});
   }
-  batch_ = std::make_unique<BatchWrite>(/*peers_take_batches=*/true);
+  batch_ = std::make_unique<BatchWrite>();
   for (wire::KeyedRecord& each : records) {
     batch_->AddJoin(std::move(each.key), std::move(each.record));
   }
@@ -163,8 +163,8 @@ void PutOp::OpenJournal(OpContext& context) {
                                    &context.effects);
   }
   // A rollback for another command must not take back only some keys of a batch.
-  const bool must_stay_whole = batch_ && batch_->size() > 1 && context.journal.enabled() &&
-                               !coordination_.one_order && needed() > 1 &&
+  const bool must_stay_whole = batch_ && batch_->size() > 1 && !coordination_.one_order &&
+                               needed() > 1 &&
                                coordination_.durability != storage::Durability::kMemory;
   if (!HasReceipts() && !must_stay_whole) return;
   journal_page_ = context.journal.Open(&context.effects);
@@ -349,8 +349,7 @@ void PutOp::Replicate(OpContext& context, std::string_view patch) {
   // While data moves, some owners have nothing to patch yet.
   const bool has_patch =
       batch_ ? batch_->SendsPatches() : !patch.empty() && patch.size() < record_.size();
-  if (has_patch && placement().write_sets.size() == 1 &&
-      std::ranges::all_of(reachable, [&](PeerIndex to) { return context.peers.TakesBrief(to); })) {
+  if (has_patch && placement().write_sets.size() == 1) {
     patched_ = owners_.asked;
     context.counters.Add(Count::kPatchesSent, reachable.size());
   }

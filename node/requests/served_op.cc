@@ -46,7 +46,7 @@ bool ServedRead::OnStore(OpContext& context, storage::StoreResult&& result) {
     context.counters.Add(Count::kDroppedTooLate);
     return true;
   }
-  wire::ReadReply reply{.op = their_op_, .takes_brief = true};
+  wire::ReadReply reply{.op = their_op_};
   if (!result.record) {
     reply.error = result.record.error();
   } else if (have_ && storage::RecordDigest(*result.record) == *have_) {

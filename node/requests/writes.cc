@@ -92,17 +92,10 @@ Result<Writes::Command> Writes::RestoreAsCommand(const wire::RestoreAction& acti
     return Fail(Code::kInvalidArgument, "nothing restored: the record is damaged");
   }
   const bool is_chunk = !action.chunk.empty();
-  const bool needs_chunks =
-      is_chunk ? !record.siblings().empty() : storage::HasVotedChunks(action.record);
-  if (needs_chunks && !node_.view.all_upgraded) {
-    return Fail(Code::kUnavailable,
-                "version 0.1 cannot read a large collection in a linearizable bucket: upgrade and "
-                "start all nodes, and restore again");
-  }
   return Command{.words = PackWords(std::vector<std::string_view>{storage::kJoinCommand,
                                                                   action.chunk, action.record}),
                  .restores = true,
-                 .has_chunks = is_chunk || (has(types::kBookField) && node_.view.all_upgraded)};
+                 .has_chunks = is_chunk || has(types::kBookField)};
 }
 
 bool Writes::Repeat(OpContext& context, Coordination* retry, RecentWrite* recent) {
@@ -262,13 +255,6 @@ void Writes::BeginRestore(OpContext& context, Coordination&& coordination,
                           wire::RestoreAction&& action) {
   if (const auto error = CannotRestore(action.record)) {
     return AnswerError(context, coordination.origin, *error, 0, 0);
-  }
-  if (types::IsOfPending(action.chunk) && !node_.view.all_upgraded) {
-    return AnswerError(context, coordination.origin,
-                       {Code::kUnavailable,
-                        "version 0.1 cannot read this stream's pending entries: upgrade and start "
-                        "all nodes, and restore again"},
-                       0, 0);
   }
   if (!action.chunk.empty()) {
     coordination.key = storage::KeyOfChunk(coordination.key, action.chunk);

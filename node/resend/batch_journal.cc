@@ -25,7 +25,6 @@ BatchJournal::BatchJournal(uint64_t life, std::span<const std::string> single_co
 }
 
 void BatchJournal::NoteSingleCopy(std::string_view bucket, MonotonicTime now, Effects* effects) {
-  if (!enabled_) return;
   if (const auto known = single_copies_.find(bucket); known != single_copies_.end()) {
     known->second = now;
     return;

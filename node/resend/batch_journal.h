@@ -32,10 +32,6 @@ class BatchJournal {
   // `life` differs with each start of the process.
   BatchJournal(uint64_t life, std::span<const std::string> single_copy_buckets);
 
-  // Whether any member may resend commands.
-  void Enable(bool enabled) { enabled_ = enabled; }
-  bool enabled() const { return enabled_; }
-
   // Call it before the write's verbs are added to the effects. Returns the page, for Close.
   uint32_t Open(Effects* effects);
   // A key of the write that was opened last.
@@ -67,7 +63,6 @@ class BatchJournal {
   };
 
   const uint64_t life_;
-  bool enabled_ = false;
   std::vector<Page> pages_;  // at most one for each operation
   std::vector<uint32_t> unused_;
   std::set<std::string> stranded_;

@@ -13,7 +13,7 @@ bool Resender::Covers(const Origin& origin, const wire::ClientRequest& request,
                       const BucketProperties& bucket, const Quorum& quorum) const {
   // A client that gives its requests ids resends them itself.
   const bool has_own_id = !request.id.IsNone() && !origin.waits_since;
-  if (!node_.view.all_upgraded || has_own_id || origin.program != 0 || !request.seen.empty()) {
+  if (has_own_id || origin.program != 0 || !request.seen.empty()) {
     return false;
   }
   // A receipt does not show that other regions have the write.
@@ -90,7 +90,7 @@ void Resender::Receive(OpContext& context, const wire::FailureNotice& notice) {
 
 void Resender::PeerDown(OpContext& context, PeerIndex peer, bool closed) {
   context.receipts.PeerDown(peer, closed);
-  if (node_.view.all_upgraded && node_.topology.IsMember(peer)) {
+  if (node_.topology.IsMember(peer)) {
     TellOfFailure(context, node_.topology.others(), wire::FailureNotice::Kind::kLost, peer);
   }
 }

@@ -12,7 +12,7 @@ Background::Background(const NodeOptions& options, const Topology& topology,
                        const BucketTable& buckets, uint32_t first_generation,
                        const storage::Identity& identity)
     : errands_(kErrandsMax, first_generation, kBase),
-      setting_{topology, buckets, errands_, all_upgraded_},
+      setting_{topology, buckets, errands_},
       anti_entropy_(options.anti_entropy_period),
       trees_(setting_, anti_entropy_, topology.layout().partition_bits(), options.tree_age_max,
              identity.trees, first_generation),

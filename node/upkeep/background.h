@@ -37,10 +37,6 @@ class Background {
 
   // The topology has changed; what is under way by the old one is given up.
   void Follow(OpContext& context);
-  void FollowUpgrade(bool all_upgraded) {
-    all_upgraded_ = all_upgraded;
-    if (all_upgraded) summaries_.Allow();
-  }
   // Some bucket has another number of replicas.
   void FollowBuckets(OpContext& context);
   // See AntiEntropy. Not while records are being removed that might be ours again.
@@ -120,7 +116,6 @@ class Background {
   void Pass(OpContext& context, uint64_t id, Handle handle);
 
   Errands errands_;
-  bool all_upgraded_ = false;
   const Activity::Setting setting_;
   AntiEntropy anti_entropy_;
   TreeBuild trees_;

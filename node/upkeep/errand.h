@@ -121,7 +121,6 @@ class Activity {
     const Topology& topology;
     const BucketTable& buckets;
     Errands& errands;
-    const bool& all_upgraded;  // as in cluster::View
   };
 
   virtual ~Activity() = default;

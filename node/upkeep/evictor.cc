@@ -16,7 +16,6 @@ void Evictor::NoteUse(OpContext& context, ring::Token token, const Placement& pl
   });
   if (first == placement.replicas.end()) return;
   if (*first == kSelf) return uses_.Note(token.value, context.now.wall);
-  if (!setting_.all_upgraded) return;
   std::vector<uint64_t>& tokens = used_elsewhere_[*first];
   if (tokens.size() < wire::kKeysUsedMax) tokens.push_back(token.value);
 }

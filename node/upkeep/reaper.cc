@@ -344,7 +344,6 @@ bool Reaper::StartExpiredRow(OpContext& context) {
 
 void Reaper::BeginLevelling(MonotonicTime now) {
   if (step_ != Step::kIdle || found_.empty() || !to_remove_.empty()) return;
-  if (!setting_.all_upgraded) return GiveUp();
   const bool is_full = found_.size() >= kRoundKeysMax || found_bytes_ >= kRoundKeyBytesMax;
   if (!is_full && !scan_.done() && now < found_at_ + std::chrono::seconds(1)) return;
   step_ = Step::kLevelling;
@@ -421,7 +420,7 @@ void Reaper::BeginRound(OpContext& context, Step step) {
 std::optional<Reaper::Begun> Reaper::Tick(OpContext& context, std::optional<uint64_t> epoch) {
   quiet_ = epoch.has_value();
   if (step_ == Step::kIdle) return std::nullopt;
-  if (!epoch || !AllAreHere(context) || !setting_.all_upgraded || clock_is_uncertain_) {
+  if (!epoch || !AllAreHere(context) || clock_is_uncertain_) {
     GiveUp();
     return std::nullopt;
   }

@@ -41,21 +41,18 @@ void Scrubber::Start(OpContext& context) {
 void Scrubber::Survey(OpContext& context) {
   surveying_ = true;
   survey_at_ = context.now.monotonic + survey_period_;
+  const WallTime died_at =
+      context.now.wall + std::chrono::ceil<std::chrono::milliseconds>(survey_period_);
   storage::CensusSettings settings{.buckets = {},
                                    .now = context.now.wall,
-                                   .died_at = {},
+                                   .died_at = died_at,
                                    .schedule_entries_max = schedule_entries_max_};
   for (std::string& name : setting_.buckets.Counted()) {
     const bool is_cache = setting_.buckets.Find(name).is_cache();
     settings.buckets.push_back({std::move(name), is_cache});
   }
-  if (setting_.all_upgraded) {
-    settings.died_at =
-        context.now.wall + std::chrono::ceil<std::chrono::milliseconds>(survey_period_);
-  }
   // The minimum follows a clock that is set back.
-  undated_until_ = undated_until_ && settings.died_at ? std::min(undated_until_, settings.died_at)
-                                                      : settings.died_at;
+  undated_until_ = std::min(undated_until_.value_or(died_at), died_at);
   setting_.errands.Ask(
       context, {.key = {}, .action = storage::CensusVerb{std::move(settings)}},
       [this](OpContext& /*later*/, const storage::StoreResult& result) {

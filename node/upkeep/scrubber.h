@@ -30,8 +30,7 @@ class Scrubber final : public Activity {
   const std::vector<storage::PartitionSurvey>& survey() const { return survey_; }
   uint64_t surveys() const { return surveys_; }
   bool all_counted() const;
-  // Every tombstone that has no time of death is older than this; nullopt: the store still writes
-  // such tombstones, because some member may run version 0.1.
+  // Every tombstone that has no time of death is older than this; nullopt before the first survey.
   std::optional<WallTime> undated_until() const { return undated_until_; }
 
  private:

@@ -9,7 +9,7 @@ namespace eddy::node {
 void SummaryBuild::Start(OpContext& context) {
   using storage::SummaryVerb;
   const MonotonicTime now = context.now.monotonic;
-  if (step_ == Step::kDone || !allowed_ || under_way_ || now < not_before_) return;
+  if (step_ == Step::kDone || under_way_ || now < not_before_) return;
   if (setting_.errands.full()) return;
   storage::StoreVerb verb;
   if (step_ == Step::kScan) {

@@ -1,6 +1,6 @@
-// Has the store write chunk summaries (storage/chunk_summaries.h) once all members are upgraded,
-// and adds those that are missing: of chunks that version 0.1 stored, and after data was lost. One
-// page at a time, within the background budget.
+// Has the store write chunk summaries (storage/chunk_summaries.h), and adds those that are
+// missing: of chunks that version 0.1 stored, and after data was lost. One page at a time, within
+// the background budget.
 //
 //   begin ─▶ scan a page ─▶ rewrite its chunks ─┬▶ finish
 //                 ▲────────── more rows ────────┘
@@ -21,8 +21,6 @@ class SummaryBuild final : public Activity {
  public:
   explicit SummaryBuild(const Setting& setting) : setting_(setting) {}
 
-  // Nothing happens before this.
-  void Allow() { allowed_ = true; }
   void Start(OpContext& context) override;
 
  private:
@@ -35,7 +33,6 @@ class SummaryBuild final : public Activity {
   void OnResult(OpContext& context, storage::StoreResult result);
 
   const Setting setting_;
-  bool allowed_ = false;
   Step step_ = Step::kBegin;
   bool under_way_ = false;
   MonotonicTime not_before_;

@@ -175,28 +175,11 @@ Status CheckConsistency(const node::BucketTable& before, const node::BucketTable
     if (is.one_order() == wanted.one_order() || unused.contains(std::string(name))) continue;
     return Fail(Code::kInvalidArgument,
                 fmt::format("the consistency of bucket '{0}' cannot be changed from {1} to {2} "
-                            "while it has keys (deleted ones count only while a member is down "
-                            "or not upgraded): create another bucket with consistency={2} and the "
+                            "while it has keys (deleted ones count only while a member is down): "
+                            "create another bucket with consistency={2} and the "
                             "same regions, and copy the keys: 'eddyctl export --bucket {0} | "
                             "eddyctl import --into OTHER -'",
                             name, consistency_of(is), consistency_of(wanted)));
-  }
-  return {};
-}
-
-// Version 0.1 applies no settings at all that have a bucket property which it does not know.
-Status CheckUpgraded(const ProcessSubject& process, const SettingsOrder& order) {
-  for (const char* const property : {"bytes_max", "regions", "home", "w_regions"}) {
-    const bool is_set = std::ranges::any_of(order.changes, [&](const SettingsChange& change) {
-      return change.name.starts_with("bucket") && change.value &&
-             ValueOf(*change.value).contains(property);
-    });
-    if (!is_set || process.cluster.View().all_upgraded) continue;
-    return Fail(Code::kUnavailable,
-                fmt::format("nothing was changed: {} needs every member to run version 0.2 or "
-                            "later. Upgrade or start the others ('eddyctl status' shows them), and "
-                            "try again",
-                            property));
   }
   return {};
 }
@@ -320,7 +303,6 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
   if (!next) return std::unexpected(next.error());
   const auto buckets = BucketsOf(*next);
   if (!buckets) return std::unexpected(buckets.error());
-  if (Status ok = CheckUpgraded(process, order); !ok) return std::unexpected(ok.error());
   if (const ring::LayoutHistory* const layouts = process.cluster.layouts()) {
     const Status fits = CheckRegionsOfBuckets(layouts->newest(), process.buckets, *buckets);
     if (!fits) return std::unexpected(fits.error());

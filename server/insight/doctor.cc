@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <map>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -18,6 +19,7 @@
 #include "server/insight/doctor_config.h"
 #include "server/insight/doctor_keys.h"
 #include "server/insight/doctor_regions.h"
+#include "wire/hello.h"
 
 namespace eddy::insight {
 
@@ -163,7 +165,18 @@ void ExamineVersions(Diagnosis* diagnosis, std::string_view version, std::string
   for (const NodeFacts& node : diagnosis->nodes()) {
     if (node.view.status) nodes[ReleaseOf(node.view)].push_back(node.view.member.name);
   }
-  if (nodes.size() > 1) {
+  std::vector<std::string> too_old;
+  for (const auto& [software, names] : nodes) {
+    if (wire::IsTooOldToJoin(software)) too_old.insert(too_old.end(), names.begin(), names.end());
+  }
+  const auto refuses_them = [](const std::string& software) {
+    return !wire::IsTooOldToJoin(software) && !software.starts_with("eddyd 0.2.");
+  };
+  if (!too_old.empty() && std::ranges::any_of(nodes | std::views::keys, refuses_them)) {
+    diagnosis->Problem(fmt::format("{} {} 0.1, which the newer nodes refuse", Listed(too_old),
+                                   too_old.size() == 1 ? "runs" : "run"),
+                       std::string(wire::kUpgradeAdvice));
+  } else if (nodes.size() > 1) {
     std::vector<std::string> parts;
     for (const auto& [software, names] : nodes) {
       parts.push_back(fmt::format("{} runs {}", Listed(names), software));

@@ -49,6 +49,10 @@ Status JudgePeer(const wire::Hello& own, const wire::Hello& theirs) {
                             "copied? give every node a directory of its own",
                             own.node_name));
   }
+  if (wire::IsTooOldToJoin(theirs.software)) {
+    return Fail(Code::kUnsupported,
+                fmt::format("{} runs 0.1: {}", theirs.node_name, wire::kUpgradeAdvice));
+  }
   if (FoundedApart(own, theirs)) {
     return Fail(Code::kWrongCluster,
                 fmt::format("node {} and node {} are of two clusters, both named '{}', that were "

@@ -118,8 +118,7 @@ class RespClients {
   // The databases that are known not to be linearizable: a program there stays in one hash slot.
   std::set<uint32_t> eventual_databases;
   std::function<void(const std::string& text)> warn;  // in the node's log; may be null
-  bool all_upgraded = false;                          // as in cluster::View
-  uint32_t common_format = 0;                         // likewise
+  uint32_t common_format = 0;                         // as in cluster::View
   size_t clients_max = 0;                             // of one port, for INFO
 
   void CountCommand() { ++commands_total_; }

@@ -15,7 +15,7 @@ import harness  # noqa: E402
 from commands import Commands  # noqa: E402
 
 CONFIG = "/etc/eddy/eddy.toml"
-RELEASED = "8c54374"  # 0.1.0, whose programs are in EDDY_OLD_BIN
+RELEASED = "8c54374"  # 0.1.0, whose programs are in EDDY_OLDEST_BIN
 COMMANDS = Commands(harness.daemon_environment())
 run, must = COMMANDS.run, COMMANDS.must
 
@@ -82,7 +82,7 @@ class InstallTest(unittest.TestCase):
                 file.write(must("git", "show", "%s:packaging/%s" % (RELEASED, name)))
                 os.fchmod(file.fileno(), 0o755 if name.startswith("p") else 0o644)
         for program in ("eddyd", "eddyctl"):
-            shutil.copy(os.path.join(os.environ["EDDY_OLD_BIN"], program), os.path.join(tree, "usr/bin"))
+            shutil.copy(os.path.join(os.environ["EDDY_OLDEST_BIN"], program), os.path.join(tree, "usr/bin"))
         with open(os.path.join(tree, "DEBIAN", "control"), "w", encoding="utf-8") as file:
             file.write("Version: 0.1.0\n" + must("dpkg-deb", "-f", self.package, "Package", "Architecture", "Maintainer", "Description"))
         package = os.path.join(self.folder, "released.deb")
@@ -110,12 +110,12 @@ class InstallTest(unittest.TestCase):
         self.assertEqual(self.inside("eddyctl get greeting"), "hello")
         self.assertNotIn(":%04X " % 6379, self.inside("cat /proc/net/tcp"), "the standalone port stays closed")
 
-    @unittest.skipUnless(os.environ.get("EDDY_OLD_BIN"), "needs the programs of 0.1.0 in EDDY_OLD_BIN")
+    @unittest.skipUnless(os.environ.get("EDDY_OLDEST_BIN"), "needs the programs of 0.1.0 in EDDY_OLDEST_BIN")
     def test_an_upgrade_from_the_release_keeps_data_and_an_edited_configuration(self):
         self.upgrade_running_release("sed -i 's/^cluster = .*/cluster = \"shop\"/' " + CONFIG)
         self.assertIn("cluster shop", self.inside("eddyctl status || true"))
 
-    @unittest.skipUnless(os.environ.get("EDDY_OLD_BIN"), "needs the programs of 0.1.0 in EDDY_OLD_BIN")
+    @unittest.skipUnless(os.environ.get("EDDY_OLDEST_BIN"), "needs the programs of 0.1.0 in EDDY_OLDEST_BIN")
     def test_an_upgrade_from_the_release_opens_no_port_where_the_configuration_is_as_packaged(self):
         self.upgrade_running_release("true")
 

@@ -128,7 +128,7 @@ class Deployment:
         node.start(*flags)
 
     def has_standalone_port(self):
-        """The previous release has none."""
+        """Version 0.1 has none, so no earlier release is given one."""
         return self.cluster.eddyd == harness.EDDYD
 
     def restart(self, node):

@@ -1,4 +1,5 @@
-"""The long tier of the feature matrix. EDDY_OLD_BIN is the folder with the eddyd and eddyctl of the previous release."""
+"""The long tier of the feature matrix. EDDY_OLD_BIN is the folder with the eddyd and eddyctl of the previous release, and
+EDDY_OLDEST_BIN that of version 0.1."""
 
 import os
 import unittest
@@ -11,6 +12,7 @@ from operations import OPERATIONS
 from values import TWO_CHUNK_LEVELS, Hash, SortedSet
 
 OLD_PROGRAMS = os.environ.get("EDDY_OLD_BIN")
+OLDEST_PROGRAMS = os.environ.get("EDDY_OLDEST_BIN")
 
 
 class MatrixCase(unittest.TestCase):
@@ -56,6 +58,15 @@ class UpgradeTest(MatrixCase):
 
     def test_a_backup_of_the_previous_release_restores(self):
         operations.run_chain(*self.deploy(OLD_PROGRAMS), [transactions.interrupt, operations.backup_and_restore])
+
+
+@unittest.skipUnless(OLDEST_PROGRAMS, "EDDY_OLDEST_BIN does not name the programs of version 0.1")
+class OldestReleaseTest(MatrixCase):
+    def test_its_nodes_are_refused_and_keep_their_data_for_an_upgrade_of_all(self):
+        operations.run_chain(*self.deploy(OLDEST_PROGRAMS), [transactions.interrupt, operations.upgrade_together])
+
+    def test_its_backup_restores(self):
+        operations.run_chain(*self.deploy(OLDEST_PROGRAMS), [transactions.interrupt, operations.backup_and_restore])
 
 
 if __name__ == "__main__":

@@ -234,6 +234,22 @@ def tls(deployment, data):
     verify(deployment, data)
 
 
+def upgrade_together(deployment, data):
+    """For a deployment of version 0.1: the operator tries a rolling upgrade, and then follows the advice in the refusal."""
+    deployment.cluster.eddyd, deployment.eddyctl = harness.EDDYD, harness.EDDYCTL
+    first = deployment.nodes[0]
+    assert first.stop() == harness.STOPPED, first.log()
+    deployment.launch(first)
+    advice = "upgrade every node to 0.2 first, or stop all nodes and upgrade them together"
+    wait_until(lambda: f"n2 runs 0.1: {advice}" in first.log(), "the refusal")
+    wait_until(lambda: advice in " ".join(deployment.run("doctor", node=first).stdout.split()), "doctor to give the advice")
+    for node in deployment.nodes:
+        assert node.stop() == harness.STOPPED, node.log()
+    deployment.start(*deployment.nodes)
+    deployment.wait_healthy()
+    verify(deployment, data)
+
+
 def rolling_upgrade(deployment, data):
     """For a deployment of older programs. As the manual says, eddyctl is upgraded last."""
     deployment.cluster.eddyd = harness.EDDYD

@@ -85,9 +85,6 @@ class Bench {
     }
   }
 
-  // As if every peer had said that it runs this version.
-  void UpgradeAll() { all_upgraded_ = true; }
-
   void Advance(Duration by) {
     monotonic_ += by;
     wall_ += std::chrono::duration_cast<std::chrono::milliseconds>(by);
@@ -124,9 +121,7 @@ class Bench {
     cluster::Effects theirs;
     Effects effects;
     do {
-      cluster::View view = cluster_->View();
-      view.all_upgraded = view.all_upgraded || all_upgraded_;
-      node_->Follow(now(), std::move(view));
+      node_->Follow(now(), cluster_->View());
       cluster_->Follow(node_->report());
       cluster_->TakeEffects(&theirs);
       Keep(&theirs.sends);
@@ -141,6 +136,7 @@ class Bench {
         answers_.emplace(answer.ticket, std::move(answer.reply));
       }
       Execute(&effects.verbs);
+      AcknowledgeNotices();
     } while (!theirs.empty() || !effects.empty() || node_->has_groups());
   }
   // Until it is released, the store does nothing.
@@ -229,8 +225,21 @@ class Bench {
   }
   void Keep(std::vector<wire::Send>* sends) {
     for (wire::Send& send : *sends) {
-      std::move(send).Unfold(
-          [&](NodeId to, wire::PeerMessage message) { sent_.push_back({to, std::move(message)}); });
+      std::move(send).Unfold([&](NodeId to, wire::PeerMessage message) {
+        const auto* const notice = std::get_if<wire::LeaderNotice>(&message);
+        if (notice != nullptr && notice->wants_reply) notices_.emplace_back(to, *notice);
+        sent_.push_back({to, std::move(message)});
+      });
+    }
+  }
+  // The peers are fit and agree to every handover, until a test announces a later term for them.
+  void AcknowledgeNotices() {
+    for (const auto& [peer, notice] : std::exchange(notices_, {})) {
+      node_->Receive(now(), peer,
+                     wire::LeaderNotice{.op = 0,
+                                        .life = 1,
+                                        .fitness = wire::Fitness::kFit,
+                                        .acknowledged = notice.life + notice.op});
     }
   }
   void Execute(std::vector<storage::StoreVerb>* verbs) {
@@ -266,7 +275,6 @@ class Bench {
   std::optional<storage::Store> store_;
   Result<std::string> fail_store_;
   bool store_held_ = false;
-  bool all_upgraded_ = false;
   std::vector<storage::StoreVerb> held_;
   std::unique_ptr<cluster::Cluster> cluster_;
   std::unique_ptr<Node> node_;
@@ -274,6 +282,7 @@ class Bench {
   WallTime wall_{std::chrono::seconds(1'700'000'000)};
   uint64_t ticket_ = 0;
   std::vector<wire::Send> sent_;
+  std::vector<std::pair<NodeId, wire::LeaderNotice>> notices_;  // to be acknowledged
   std::vector<gossip::SendPacket> packets_;
   std::vector<gossip::Event> sightings_;
   std::map<uint64_t, wire::ClientReply> answers_;

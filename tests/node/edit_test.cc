@@ -14,12 +14,8 @@ class FirstOwner : public ::testing::Test {
   explicit FirstOwner(size_t lone_reads = 0, const types::ChunkLimits& chunks = {})
       : bench_(3, {.chunks = chunks, .patch_bytes_min = 0, .lone_reads = lone_reads}) {}
 
-  // `brief`: the others are of a version that knows digest reads and patches.
-  void Start(bool brief = true) {
+  void Start() {
     bench_.GrantLeases();
-    for (const uint64_t peer : {2, 3}) {
-      bench_.Receive(Bench::Peer(peer), wire::ReadReply{.takes_brief = brief});
-    }
     const ring::Layout& layout = bench_.layout();
     // All are this node's first; of the last one the third node is the next owner.
     for (int i = 0; keys_.size() < 3; ++i) {
@@ -153,7 +149,7 @@ class FirstOwnerWithLoneReads : public FirstOwner {
     size_t lone = 0;
     for (const NodeId peer : {second_, third_}) {
       for (const auto& read : bench_.Sent<wire::ReadRequest>(peer)) {
-        bench_.Receive(peer, wire::ReadReply{.op = read.op, .same = true, .takes_brief = true});
+        bench_.Receive(peer, wire::ReadReply{.op = read.op, .same = true});
         ++lone;
       }
     }
@@ -302,13 +298,6 @@ TEST_F(FirstOwner, TurnsToTheThirdOwnerWhenTheSecondIsSlow) {
   AcknowledgeWrites();
   EXPECT_EQ(NumberIn(1), 1);
   EXPECT_EQ(NumberIn(2), 1);
-}
-
-TEST_F(FirstOwner, AsksAnOlderVersionAsThatKnowsIt) {
-  Start(false);
-  Submit({"INCR"}, 2);
-  EXPECT_FALSE(bench_.HasSent<wire::DigestRequest>(second_));
-  EXPECT_EQ(KeysRead(second_).size(), 2U);
 }
 
 TEST_F(FirstOwner, SendsAPatchAndTheRecordToWhoeverRefusesThat) {

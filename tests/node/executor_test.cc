@@ -39,15 +39,6 @@ class ExecutorTest : public ::testing::Test {
     });
   }
 
-  void UpgradePeers() {
-    for (const NodeId peer : peers_) {
-      bench_.Receive(peer,
-                     wire::LayoutNews{.history = ring::LayoutHistory(bench_.layout()).Encode(),
-                                      .settings_next = 1,
-                                      .counts_machines = true});
-    }
-  }
-
   // The text of the command's reply. Nullopt: it answers null.
   std::optional<std::string> Call(const ProgramInput& input, const std::string& key,
                                   const Words& words) const {
@@ -194,7 +185,6 @@ TEST_F(ExecutorTest, ResettingACounterKeepsOnlyWhatWasAddedAfterTheRead) {
 }
 
 TEST_F(ExecutorTest, SendsAllKeysInOneMessage) {
-  UpgradePeers();
   Do("todo", {"RPUSH", "job"});
   UseMove();
   bench_.Submit(Program());
@@ -303,7 +293,6 @@ TEST_F(ExecutorTest, ALeaderWhoseReplicasAreOverloadedSaysSoAndRemainsTheLeader)
 class ProgramGroupTest : public ExecutorTest {
  protected:
   ProgramGroupTest() {
-    UpgradePeers();
     Do("todo", {"RPUSH", "a", "b", "c", "d"});
     UseMove();
   }

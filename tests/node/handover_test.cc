@@ -27,7 +27,7 @@ class HandoverTest : public ::testing::Test {
       : layout_(LayoutOf(5)),
         peers_(Bench::Self()),
         topology_(LayoutOf(1), &peers_),
-        handover_({topology_, buckets_, errands_, all_upgraded_}, layout_.partition_bits()) {
+        handover_({topology_, buckets_, errands_}, layout_.partition_bits()) {
     topology_.Follow(ring::LayoutHistory(layout_), layout_.version());
     handover_.Follow({ReplicaCount(3)});
     Run([](uint32_t) {});
@@ -125,7 +125,6 @@ class HandoverTest : public ::testing::Test {
   Topology topology_;
   const BucketTable buckets_;
   Errands errands_{16, 1, 0};
-  const bool all_upgraded_ = true;
   Handover handover_;
   std::vector<uint32_t> foreign_;  // two of them, ascending
 };

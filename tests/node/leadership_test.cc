@@ -59,7 +59,7 @@ class LeadershipOfAKey : public ::testing::Test {
     }
   }
   void Become(size_t number, Fitness fitness, uint64_t layout = 1) {
-    At(number).Want({.fitness = fitness, .layout = layout, .all_upgraded = true});
+    At(number).Want({.fitness = fitness, .layout = layout});
     Advance(number);
   }
   bool Deliver(size_t from, size_t to) {
@@ -176,17 +176,6 @@ TEST_F(LeadershipOfAKey, StaysWithAStoppingReplicaUntilThatResigns) {
 TEST_F(LeadershipOfAKey, DoesNotGoToAReplicaThatHasOnlyConnected) {
   At(1).Reset(IndexAt(1, 0));
   EXPECT_EQ(LeaderSeenBy(1), 1u);
-}
-
-TEST_F(LeadershipOfAKey, SendsNothingAndWaitsForNobodyAmongOlderVersions) {
-  Replica replica(1);
-  for (const PeerIndex peer : replica.others) replica.leadership.Reset(peer);
-  replica.leadership.Want({.fitness = Fitness::kFit, .layout = 1, .all_upgraded = false});
-  std::vector<wire::Send> sends;
-  replica.leadership.Advance(now_, replica.others, &sends);
-  EXPECT_TRUE(sends.empty());
-  EXPECT_EQ(replica.leadership.LeaderOf(replica.placement), replica.placement.replicas[0]);
-  EXPECT_TRUE(replica.leadership.MayLead(replica.placement));
 }
 
 TEST_F(LeadershipOfAKey, NeverOverlapsInAnyOrderOfEvents) {

@@ -53,7 +53,6 @@ class ReaperTest : public ::testing::Test {
  protected:
   ReaperTest() : bench_(3, Options()) {
     bench_.GrantLeases();
-    bench_.UpgradeAll();
     Pass(seconds(2));
     const std::string tombstone = storage::EncodeRecord(Tombstone());
     for (const uint64_t peer : {2, 3}) bench_.Sent<wire::WriteRequest>(Bench::Peer(peer));
@@ -162,8 +161,12 @@ class ReaperTest : public ::testing::Test {
   }
   // So that no round for the fixture's tombstone is in the way.
   void DropTombstone() {
-    bench_.Receive(Bench::Peer(3),
-                   wire::ReapRequest{.key = key_, .tombstone = storage::EncodeRecord(Tombstone())});
+    const Digest digest = storage::RecordDigest(storage::EncodeRecord(Tombstone()));
+    wire::SweepRequest sweep{.op = 1, .entries = {}, .remove = true};
+    AppendBytes(&sweep.entries, key_);
+    AppendU64(&sweep.entries, digest.high);
+    AppendU64(&sweep.entries, digest.low);
+    bench_.Receive(Bench::Peer(3), sweep);
     bench_.Sync();
   }
   // Adds a value that expires in a second.
@@ -272,27 +275,6 @@ TEST_F(ReaperTest, LiveRecordsAreNotRead) {
   }
   const uint64_t token = storage::TokenOfKey(key_);
   EXPECT_EQ(read, std::vector({storage::TokenSpan{token, token}}));
-}
-
-TEST_F(ReaperTest, NothingNewIsSentOrStoredBeforeAllMembersAreUpgraded) {
-  Bench bench(3, Options());
-  bench.GrantLeases();
-  bench.Receive(Bench::Peer(2), wire::WriteRequest{.op = 0,
-                                                   .key = key_,
-                                                   .record = storage::EncodeRecord(Tombstone()),
-                                                   .budget = seconds(1)});
-  const auto is_asked_within = [&](Duration time) {
-    for (Duration passed{}; passed < time; passed += seconds(1)) {
-      bench.Advance(seconds(1));
-      bench.Sync();
-    }
-    return bench.HasSent<wire::SweepRequest>(Bench::Peer(2));
-  };
-  EXPECT_FALSE(is_asked_within(3 * kAfter));
-  EXPECT_LT(*storage::FormatOf(&bench.engine()), storage::kFormatOfDeathTimes);
-  bench.UpgradeAll();
-  EXPECT_FALSE(is_asked_within(kAfter)) << "it may have just died";
-  EXPECT_TRUE(is_asked_within(seconds(5)));
 }
 
 TEST_F(ReaperTest, AnExpiredValueIsReleasedWhileAMemberIsDown) {
@@ -480,7 +462,6 @@ TEST_F(ReaperTest, ABucketMayKeepItsTombstonesLonger) {
   ASSERT_TRUE(buckets.Set("b", {.reap_age = std::chrono::minutes(2)}).has_value());
   Bench bench(3, Options(), buckets);
   bench.GrantLeases();
-  bench.UpgradeAll();
   for (const std::string& key : {key_, KeyLedHere("k", "x")}) {
     bench.Receive(Bench::Peer(2), wire::WriteRequest{.op = 0,
                                                      .key = key,
@@ -552,26 +533,6 @@ TEST_F(ReaperTest, AHintIsGoneOnceItsRemovalIsOnDisk) {
   EXPECT_FALSE(SaysQuiet());
   Pass(seconds(1));
   EXPECT_TRUE(SaysQuiet());
-}
-
-TEST_F(ReaperTest, OnlyThatTombstoneIsDropped) {
-  lattice::Record other = RecordOf(6, 1, "other");
-  other.Delete(other.context());
-  bench_.Receive(Bench::Peer(3),
-                 wire::ReapRequest{.key = key_, .tombstone = storage::EncodeRecord(other)});
-  bench_.Sync();
-  EXPECT_TRUE(Holds());
-  // A record with something alive is none, and a key must be one.
-  bench_.Receive(
-      Bench::Peer(3),
-      wire::ReapRequest{.key = key_, .tombstone = storage::EncodeRecord(RecordOf(5, 7, "gone"))});
-  bench_.Receive(Bench::Peer(3), wire::ReapRequest{.key = "nonsense", .tombstone = "nonsense"});
-  bench_.Sync();
-  EXPECT_TRUE(Holds());
-  bench_.Receive(Bench::Peer(3),
-                 wire::ReapRequest{.key = key_, .tombstone = storage::EncodeRecord(Tombstone())});
-  bench_.Sync();
-  EXPECT_TRUE(bench_.Stored(key_).empty());
 }
 
 }  // namespace

@@ -77,7 +77,6 @@ TEST_F(TransactionGroupTest, ScriptsThatHaveWaitedShareACommit) {
 }
 
 TEST_F(TransactionGroupTest, AKeyDoesNotCollectTheOutcomesOfSteps) {
-  bench_.UpgradeAll();
   const auto stored_bytes = [&] {
     const uint64_t token = ring::TokenOf("redis:1", "count").value;
     return bench_.store()

@@ -40,7 +40,7 @@ class WriteRouting : public ::testing::Test {
 
   // The peer announces its fitness, and acknowledges this node's notices.
   void Announce(NodeId peer, wire::Fitness fitness) {
-    wire::LeaderNotice notice{.op = ++term_, .life = 1, .fitness = fitness, .all_upgraded = true};
+    wire::LeaderNotice notice{.op = ++term_, .life = 1, .fitness = fitness};
     bench_.Receive(peer, notice);
     const wire::LeaderNotice ours = bench_.Sent<wire::LeaderNotice>(peer).back();
     notice.acknowledged = ours.life + ours.op;
@@ -211,7 +211,6 @@ TEST_F(WriteRouting, ResignsWhenItStops) {
 }
 
 TEST_F(WriteRouting, PassesOnAnUnknownOutcomeOfAnEventualBucket) {
-  bench_.UpgradeAll();
   Start(3);
   AnnounceAll();
   const uint64_t ticket = bench_.Submit(Push("a"));
@@ -229,7 +228,6 @@ BucketTable LinearizableBucket() {
 class LinearizableRouting : public WriteRouting {
  protected:
   LinearizableRouting() : WriteRouting(LinearizableBucket()) {
-    bench_.UpgradeAll();
     Start(3);
     AnnounceAll();
   }

@@ -117,7 +117,7 @@ void Cluster::OnPhase() {
       faults_->Heal();
       workload_->Quiesce();
       if (redis_) redis_->Quiesce();
-      // Tombstones are removed only once all nodes are upgraded.
+      // The upgrade ends.
       if (plan_.MixesVersions() && nodes_[0]->running() && nodes_[0]->life() == 1) {
         TakeDown(NodeIndex{0}, Fault::kKill);
       }

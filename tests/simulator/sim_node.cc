@@ -345,18 +345,8 @@ void SimNode::ReceiveAdmin(NodeId from, AdminMessage message) {
   server_->Receive(from, std::move(message));
 }
 
-static bool IsOfResending(const wire::PeerMessage& message) {
-  if (const auto* write = std::get_if<wire::WriteRequest>(&message))
-    return !write->receipts.empty();
-  if (const auto* forward = std::get_if<wire::ForwardRequest>(&message))
-    return bool{forward->command};
-  return std::holds_alternative<wire::OutcomeRequest>(message) ||
-         std::holds_alternative<wire::FailureNotice>(message);
-}
-
 void SimNode::Receive(NodeId from, wire::PeerMessage message) {
   CHECK(running());
-  CHECK(!IsOld() || !IsOfResending(message));
   PlantInMessage(from, &message);
   if (cluster::IsOfCluster(message)) {
     cluster_->Receive(MachineNow(), from, std::move(message));
@@ -428,7 +418,6 @@ void SimNode::ExchangeViews() {
     view_ = cluster_->views();
     settings_told_ = settings().version();
     views_.push_back({.view = cluster_->View(), .buckets = {}});
-    views_.back().view.all_upgraded &= !IsOld();
     if (IsOld()) views_.back().view.common_format = 0;
     if (other_buckets) views_.back().buckets = BucketsNow();
     ScheduleMine(Draw(setting_.plan->views), Event::Kind::kView);
@@ -468,7 +457,6 @@ void SimNode::SendAll(std::vector<wire::Send>* sends) {
   for (wire::Send& send : *sends) {
     std::move(send).Unfold([&](NodeId to, wire::PeerMessage message) {
       if (auto* news = std::get_if<wire::LayoutNews>(&message); news != nullptr && IsOld()) {
-        news->counts_machines = false;
         news->disk_format = 0;
       }
       if (!PlantInSend(to, &message)) return;

@@ -70,7 +70,6 @@ SimServer::SimServer(Setting setting, Random random)
       clients_([this] { return script_clock_ += kScriptClockStep; }),
       change_desk_(setting_.changes, [this] { return node_.equal_since(); }),
       change_hub_(this, this) {
-  clients_.all_upgraded = true;
   for (uint32_t database = 0; database < node::BucketTable::kRedisDatabases; ++database) {
     if (!Buckets().Find(node::BucketTable::RedisBucket(database)).one_order()) {
       clients_.eventual_databases.insert(database);

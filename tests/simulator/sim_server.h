@@ -49,10 +49,7 @@ class SimServer final : public server::Front, server::ChangeHost {
   // Lets the sessions run. True: they have called the node, which may have effects now.
   bool Serve();
   void Tick();
-  void Follow(const cluster::View& view) {
-    clients_.all_upgraded = view.all_upgraded;
-    clients_.common_format = view.common_format;
-  }
+  void Follow(const cluster::View& view) { clients_.common_format = view.common_format; }
   // Reads no more commands, and ends the subscriptions.
   void BeginStop();
   bool idle() const { return tickets_.empty(); }

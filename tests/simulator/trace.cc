@@ -132,8 +132,6 @@ void Trace::Mix(const wire::PeerMessage& message) {
                              std::is_same_v<Body, wire::CountReply> ||
                              std::is_same_v<Body, wire::KeysUsed>) {
           hash_ = Chain<2>(hash_, {kind, body.op});
-        } else if constexpr (std::is_same_v<Body, wire::ReapRequest>) {
-          hash_ = Chain<1>(Hash64(body.key, hash_), {kind}, body.tombstone);
         } else if constexpr (std::is_same_v<Body, wire::Publication>) {
           hash_ = Chain<1>(Hash64(body.channel, hash_), {kind}, body.message);
         } else if constexpr (std::is_same_v<Body, wire::WaitNotice>) {
@@ -291,8 +289,6 @@ std::string Describe(const wire::PeerMessage& message) {
           return fmt::format("count {:x}", body.op);
         } else if constexpr (std::is_same_v<Body, wire::KeysUsed>) {
           return fmt::format("{} keys were used", body.tokens.size());
-        } else if constexpr (std::is_same_v<Body, wire::ReapRequest>) {
-          return fmt::format("reap {} {}", DescribeKey(body.key), DescribeRecord(body.tombstone));
         } else if constexpr (std::is_same_v<Body, wire::GossipState>) {
           return fmt::format("gossip state{}, {} bytes", body.answers ? " in answer" : "",
                              body.bytes.size());

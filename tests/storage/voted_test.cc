@@ -195,8 +195,7 @@ TEST_F(VotedStoreTest, ARequestIsDoneOnceHoweverOftenItComes) {
     now += std::chrono::seconds(1);
     EditVerb edit = Command({"INCR"}, kOurs);
     edit.terms.now = now;
-    edit.request = EditVerb::Request{
-        .id = {1, sequence}, .sent_at = sent_at, .repeated = repeated, .begins_list = true};
+    edit.request = EditVerb::Request{.id = {1, sequence}, .sent_at = sent_at, .repeated = repeated};
     const StoreResult result = Execute(3, edit).front();
     if (!result.record) return std::string(CodeName(result.record.error().code));
     return std::to_string(types::ReplyReader(result.reply).Next()->number);
@@ -227,7 +226,6 @@ TEST_F(VotedStoreTest, AFirstTryIsNotDoneAfterTheClientHasTheAnswerToItsRetry) {
     edit.others = {std::string(EncodeVoted({.promised = kOurs}))};
     edit.terms.now = now;
     edit.request = request;
-    edit.request->begins_list = true;
     const StoreResult result = Execute(2, edit).front();
     if (!result.record) return std::string(CodeName(result.record.error().code));
     return std::to_string(types::ReplyReader(result.reply).Next()->number);

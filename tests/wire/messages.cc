@@ -218,7 +218,7 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
     }
     case 1:
       return ReadReply{op, MakeOptionalError(random), random->Chance(1, 2),
-                       MakeBytes(random, 0, 3000), random->Chance(1, 2)};
+                       MakeBytes(random, 0, 3000)};
     case 2:
       return WriteRequest{op,
                           MakeBytes(random, 1, 1000),
@@ -298,8 +298,7 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                         MakeBytes(random, 0, 300),
                         MakeBytes(random, 0, 300),
                         static_cast<uint8_t>(random->Between(1, 255)),
-                        op % 2 == 0,
-                        op % 3 == 0};
+                        static_cast<uint32_t>(op % 20)};
     case 15:
       return LayoutBallot{op, MakeNumber(random), MakeBallot(random), MakeBytes(random, 0, 3000)};
     case 16:
@@ -322,63 +321,60 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
     case 21:
       return FencePassed{op, random->NextId<NodeId>()};
     case 22:
-      return ReapRequest{op, MakeBytes(random, 1, 300), MakeBytes(random, 1, 300)};
-    case 23:
       return Publication{op, MakeBytes(random, 0, 300), MakeBytes(random, 0, 3000),
                          random->Chance(1, 2), static_cast<Publication::Kind>(random->Below(3))};
-    case 24: {
+    case 23: {
       WaitNotice notice{op, {}, random->Chance(1, 2)};
       for (uint64_t i = random->Below(4); i > 0; --i) {
         notice.requests.push_back({MakeNumber(random), MakeNumber(random)});
       }
       return notice;
     }
-    case 25:
+    case 24:
       return DigestRequest{op, MakeBytes(random, 0, 3000)};
-    case 26: {
+    case 25: {
       DigestReply reply{op, {}};
       for (uint64_t i = random->Below(4); i > 0; --i) reply.digests.push_back(MakeDigest(random));
       return reply;
     }
-    case 27:
+    case 26:
       return SweepRequest{op, MakeBytes(random, 0, 3000), random->Chance(1, 2),
                           random->Chance(1, 2)};
-    case 28:
+    case 27:
       return SweepReply{op, MakeBytes(random, 0, kSweepKeysMax)};
-    case 29:
+    case 28:
       return CountRequest{op, MakeBytes(random, 1, 64)};
-    case 30:
+    case 29:
       return CountReply{op, random->Chance(1, 2), MakeBytes(random, 0, 3000)};
-    case 31:
+    case 30:
       return KeysUsed{op, std::vector<uint64_t>(random->Below(4), random->Next())};
-    case 32:
+    case 31:
       return LeaderNotice{op,
                           MakeNumber(random),
                           static_cast<Fitness>(random->Below(3)),
                           MakeNumber(random),
-                          random->Chance(1, 2),
                           MakeNumber(random),
                           random->Chance(1, 2)};
-    case 33:
+    case 32:
       return OutcomeRequest{op,
                             {MakeNumber(random), MakeNumber(random)},
                             random->NextId<NodeId>(),
                             MakeNumber(random),
                             std::vector<NodeId>(random->Below(3), random->NextId<NodeId>()),
                             static_cast<uint8_t>(random->Below(4))};
-    case 34:
+    case 33:
       return OutcomeReply{op, static_cast<OutcomeReply::Finding>(random->Below(5)),
                           MakeDuration(random), MakeBytes(random, 0, 300)};
-    case 35:
+    case 34:
       return FailureNotice{op, static_cast<FailureNotice::Kind>(random->Below(6)),
                            random->NextId<NodeId>()};
-    case 36:
+    case 35:
       return Parcel{op, MakeBytes(random, 0, 3000)};
-    case 37:
+    case 36:
       return ParcelReply{op, MakeBytes(random, 0, 100)};
-    case 38:
+    case 37:
       return LagRequest{op};
-    case 39: {
+    case 38: {
       LagReply reply{.op = op,
                      .life = random->Next(),
                      .replaced_homes = static_cast<uint8_t>(random->Below(256))};

@@ -10,8 +10,7 @@
 //                                                                               answer: nothing
 //
 // A client that leaves waits only briefly for the leader to confirm that, because the leader may be
-// frozen. While a member runs version 0.1 it waits until the leader has confirmed or is gone,
-// because such a leader takes elements by itself. Part of the node, on its thread.
+// frozen. Part of the node, on its thread.
 #pragma once
 
 #include <cstddef>

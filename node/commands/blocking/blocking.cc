@@ -137,7 +137,7 @@ void Blocking::TakeLeave(OpContext& context, const std::vector<uint64_t>& ticket
   std::map<PeerIndex, wire::WaitNotice> notices;
   for (const uint64_t ticket : tickets) {
     BlockedClients::Client& client = *clients_.Find(ticket);
-    if (client.stage != BlockedClients::Stage::kLeaves && node_.view.all_upgraded) {
+    if (client.stage != BlockedClients::Stage::kLeaves) {
       client.leaves_until = context.now.monotonic + node_.options.leave_wait;
       leaves_.emplace_back(client.leaves_until, ticket);
     }

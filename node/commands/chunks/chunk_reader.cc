@@ -124,7 +124,6 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
                          .last_writer_wins = properties.conflict == Conflict::kLastWriter,
                          .writes_notes = node_.WritesNotes(properties)};
   types::ChunkLimits limits = node_.options.chunks;
-  limits.chunks_pending = node_.view.all_upgraded;
   limits.linearizable = linearizable;
   if (linearizable) AdaptToVotes(run, *key, &terms);
   large.chunked.emplace(*std::move(root), large.book, limits, terms);

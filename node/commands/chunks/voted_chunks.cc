@@ -100,7 +100,7 @@ bool VotedChunks::NeedsRun(const OpenedKey& opened, std::span<const EditQueue::E
   };
   if (std::ranges::any_of(edits, needs_run) || storage::HasVotedChunks(opened.record)) return true;
   const auto voted = storage::DecodeVoted(opened.record);
-  return node_.view.all_upgraded && voted && chunks_.Outgrows(voted->record, edits);
+  return voted && chunks_.Outgrows(voted->record, edits);
 }
 
 std::vector<EditQueue::Edit> VotedChunks::SplitOff(std::vector<EditQueue::Edit>* edits) {

@@ -8,7 +8,6 @@
 #include "model/types/command.h"
 #include "model/types/key_steps.h"
 #include "model/types/overlay.h"
-#include "node/empty_key.h"
 #include "node/requests/write_router.h"
 #include "ring/token.h"
 #include "storage/key.h"
@@ -158,7 +157,6 @@ bool Transactions::AddOrigin(uint64_t id, const Origin& origin) {
 
 Status Transactions::AddKey(TransactionOp& transaction, std::string_view name) const {
   if (Status ok = transaction.AddKey(name); !ok) return ok;
-  if (Status ok = CheckEmptyKey(node_.view, transaction.keys().back().client_key); !ok) return ok;
   const std::string& bucket = transaction.keys().back().bucket;
   const BucketProperties& properties = node_.buckets.Find(bucket);
   if (properties.one_order()) {
@@ -243,9 +241,7 @@ void Transactions::RunProgram(OpContext& context, TransactionOp& transaction) {
     }
     return transaction.LookOn();
   }
-  if (node_.view.all_upgraded &&
-      BeginTrialsOfOutgrown(&overlay, node_.options.chunks, &transaction))
-    return;
+  if (BeginTrialsOfOutgrown(&overlay, node_.options.chunks, &transaction)) return;
   const auto is_guessed = [](const auto& key) { return key.trial && !key.trial->IsExact(); };
   if (std::ranges::none_of(transaction.keys(), is_guessed)) {
     return transaction.Ran(WritesOf(overlay, &transaction), std::move(output));

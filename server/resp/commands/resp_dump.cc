@@ -29,8 +29,6 @@ void RenderDump(const wire::ClientReply& reply, WallTime, RespWriter* writer) {
 }  // namespace
 
 void RespRunDump(const RespCall& call) {
-  // A node of 0.1 could not restore Redis's format.
-  if (!call.clients.all_upgraded) return RespRunOnKey(call);
   call.pipeline.Run(RespSteps::Way::Command(call.client.database, call.arguments[1], {"EDDY.DUMP"}),
                     RenderDump);
 }

@@ -28,8 +28,7 @@ struct ListEnd {
   std::string Internal(std::string_view verb) const { return Named(verb, "EDDY."); }
 };
 
-// Outside a program this loses the element if the node dies between the two steps. It is used
-// there only until all members know claims.
+// Only within a program, which stores both steps or neither.
 RespSteps PopAndPush(RespSteps::Way way, ListEnd from, ListEnd to) {
   std::vector<wire::ClientRequest> looks;
   looks.push_back(way.Command(from.key, {"EXISTS"}));
@@ -108,8 +107,8 @@ void RespRunLMove(const RespCall& call) {
         call.client.database, from.key,
         {"LMOVE", from.left ? "LEFT" : "RIGHT", to.left ? "LEFT" : "RIGHT"}));
   }
-  const bool claims = call.clients.all_upgraded && !call.client.is_forwarded;
-  RunAtomically(call, claims ? ClaimAndPush : PopAndPush, std::move(from), std::move(to));
+  RunAtomically(call, call.client.is_forwarded ? PopAndPush : ClaimAndPush, std::move(from),
+                std::move(to));
 }
 
 }  // namespace

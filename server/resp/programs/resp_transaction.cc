@@ -37,8 +37,7 @@ RespTransaction& TransactionOf(RespClient* client) {
 
 // The most exact one that every member knows.
 std::string_view WatchCommandFor(const RespClients& clients) {
-  if (clients.common_format >= storage::kFormatOfNotes) return "EDDY.REVISION";
-  return clients.all_upgraded ? "EDDY.FINGERPRINT" : "EDDY.STATE";
+  return clients.common_format >= storage::kFormatOfNotes ? "EDDY.REVISION" : "EDDY.FINGERPRINT";
 }
 
 // The connection may be gone before the keys are read, so it holds the transaction itself.

@@ -262,6 +262,15 @@ TEST(Doctor, TellsTheTwoReleasesOfOneVersionApart) {
   EXPECT_THAT(Complaints(nodes, "versions"), HasSubstr("n3 runs eddyd 0.1.0;"));
 }
 
+TEST(Doctor, SaysHowToUpgradeANodeThatTheOthersRefuse) {
+  auto nodes = GoodNodes();
+  nodes[1].view.status->software = "eddyd 0.1.0";
+  Weight worst = Weight::kGood;
+  EXPECT_THAT(Complaints(nodes, "versions", &worst),
+              HasSubstr("n2 runs 0.1, which the newer nodes refuse"));
+  EXPECT_EQ(worst, Weight::kProblem);
+}
+
 TEST(Doctor, SeesTwoVersions) {
   auto nodes = GoodNodes();
   nodes[2].view.status->software = "eddyd 1.3";

@@ -19,10 +19,7 @@ class RespMovesTest : public testing::Test {
  protected:
   using Command = std::vector<std::string>;
 
-  RespMovesTest() {
-    clients_.eventual_databases = {0};
-    clients_.all_upgraded = true;
-  }
+  RespMovesTest() { clients_.eventual_databases = {0}; }
 
   std::string Finish(FakeConnection* connection) {
     do {

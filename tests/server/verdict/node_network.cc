@@ -30,10 +30,7 @@ NodeNetwork::NodeNetwork(ring::Layout layout, const node::BucketTable& buckets)
                                        return buckets.Find(name).replicas().tree();
                                      }});
     host.store = std::make_unique<storage::Store>(&host.engine, identity->lease, host.trees.get());
-    cluster::View view{.layouts = ring::LayoutHistory(layout_),
-                       .member = true,
-                       .all_read_outcomes = true,
-                       .all_upgraded = true};
+    cluster::View view{.layouts = ring::LayoutHistory(layout_), .member = true};
     host.node =
         std::make_unique<node::Node>(node::NodeOptions{.partition_bits = layout_.partition_bits()},
                                      buckets, member, std::move(view), *identity, random.Fork());

@@ -21,10 +21,7 @@ class MemberJudge final : public RedisJudge {
   explicit MemberJudge(RedisContext* context) : context_(*context), random_(context->random()) {}
 
   void Step() override {
-    // Version 0.1 knows no claims, and pops before it pushes.
-    if (random_.Chance(1, 4) && !context_.plan().MixesVersions()) {
-      return PushAndMove(fmt::format("e{}", ++names_));
-    }
+    if (random_.Chance(1, 4)) return PushAndMove(fmt::format("e{}", ++names_));
     // Old members, because a partition may have begun since they were added.
     if (present_.size() < kPresentMin) return Add(fmt::format("m{}", ++names_));
     const std::string member = std::move(present_.front());

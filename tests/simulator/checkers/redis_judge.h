@@ -40,9 +40,7 @@ class RedisContext {
     return plan().HandsOver() ? Rule::kHandover : Rule::kLinearizable;
   }
   // Whether at least the read-modify-write commands must.
-  bool has_one_leader() const {
-    return ordered() || (plan().OnlyKills() && !plan().MixesVersions());
-  }
+  bool has_one_leader() const { return ordered() || plan().OnlyKills(); }
 };
 
 class RedisJudge {
