@@ -4,13 +4,13 @@ eddy_library(eddy_node
           read_choice.cc staleness.cc staleness_target.cc topology.cc
           requests/batch_write.cc requests/chunk_scan.cc requests/digest_read.cc requests/elect_op.cc requests/forward_op.cc
           requests/get_answer.cc requests/get_op.cc requests/key_page.cc requests/operations.cc requests/put_op.cc
-          requests/recent_requests.cc requests/served_op.cc requests/writes.cc
+          requests/parked_requests.cc requests/recent_requests.cc requests/served_op.cc requests/writes.cc
           commands/transactions/ask.cc commands/blocking/blocked_clients.cc commands/blocking/blocking.cc commands/chunks/chunk_books.cc commands/chunks/chunk_reader.cc
           commands/blocking/blocking_runs.cc commands/chunks/collection_runs.cc
           commands/chunks/large_request.cc commands/program_evaluator.cc commands/program_queues.cc
           commands/commands.cc commands/edit_queue.cc commands/executor.cc commands/transactions/finish_op.cc commands/key_reader.cc
           commands/key_writer.cc commands/chunks/large_command.cc commands/request_kind.cc commands/run.cc commands/transactions/transaction_op.cc
-          commands/transactions/transaction_pause.cc commands/transactions/transactions.cc commands/transactions/unsettled_keys.cc commands/blocking/waiting_room.cc
+          commands/transactions/transactions.cc commands/transactions/unsettled_keys.cc commands/blocking/waiting_room.cc
           upkeep/anti_entropy.cc upkeep/background.cc upkeep/background_budget.cc upkeep/errand.cc upkeep/fences.cc
           upkeep/handover.cc upkeep/hint_delivery.cc upkeep/mender.cc upkeep/reaper.cc upkeep/segment.cc upkeep/sync_exchange.cc
           upkeep/summary_build.cc

@@ -90,7 +90,7 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
   if (auto ok = CheckKey(request.bucket, request.key); !ok) return refuse(ok.error());
   // Only where a client's request arrives, because a restore causes requests between nodes.
   if (const std::string_view region = buckets.LostWith(request.bucket);
-      !region.empty() && !origin.forwarder && origin.program != kNobodyAsks &&
+      !region.empty() && !origin.forwarder() && !origin.Is<ToNobody>() &&
       !std::holds_alternative<wire::RestoreAction>(request.action)) {
     return refuse({Code::kInvalidArgument,
                    fmt::format("nothing done: bucket {} was lost with region {}, and refuses "
@@ -106,7 +106,17 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
   const ring::Token token = ring::TokenOf(request.bucket, request.key);
   const BucketProperties& bucket = buckets.Find(request.bucket);
   const bool has_regions = topology.spans_regions();
-  if (has_regions && regions_.Holds(context, origin, bucket, &request)) return;
+  const Duration wait = request.deadline == Duration{}
+                            ? options_.deadline_default
+                            : std::min(request.deadline, options_.deadline_max);
+  const MonotonicTime deadline = now.monotonic + wait;
+  if (has_regions && !origin.forwarder()) {
+    // Behind those that wait already, which are routed again in their order.
+    const Awaited home{Awaited::Kind::kHome, request.bucket};
+    if (regions_.AwaitsHome(context, request.bucket) || parked_.AnyWaitsFor(home)) {
+      return parked_.Park(context, home, {origin, std::move(request), deadline});
+    }
+  }
   const auto placed = has_regions ? regions_.Place(&origin, bucket, request)
                                   : topology.Place(token, bucket, request.quorum);
   if (!placed) return refuse(placed.error());
@@ -119,13 +129,9 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
                                             "node; slow down, or try another node",
                                             operations_.size())});
   }
-  const Duration wait = request.deadline == Duration{}
-                            ? options_.deadline_default
-                            : std::min(request.deadline, options_.deadline_max);
-  const MonotonicTime deadline = now.monotonic + wait;
   const uint64_t op = operations_.NextId();
   const Placement& placement = placed->placement;
-  if (bucket.is_cache() && !origin.forwarder) {
+  if (bucket.is_cache() && !origin.forwarder()) {
     background.evictor().NoteUse(context, token, placement);
   }
   RecentWrite* const known = request.IsWrite() ? operations_.recent().Find(request.id) : nullptr;
@@ -163,8 +169,9 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
     return forward(kSelf);
   }
   if ((known == nullptr || handed_on) && commands_.pause().Stops(now.monotonic, origin, request)) {
-    if (commands_.pause().size() >= options_.operations_max) return refuse(TooManyOperations());
-    return commands_.pause().Add(now.monotonic, origin, std::move(request), deadline);
+    request.deadline = wait;
+    return parked_.Park(context, {Awaited::Kind::kEndOfPause},
+                        {origin, std::move(request), deadline});
   }
   Coordination coordination{
       .op = op,
@@ -197,6 +204,7 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
     auto& made = operations_.Make<GetOp>(std::move(coordination), std::move(*get));
     return operations_.Settle(op, made, made.Begin(context));
   }
+  coordination.origin.answers_retries = !request.id.IsNone();
   if (known != nullptr && !handed_on && RecogniseRetry(context, &coordination, known)) return;
   if (handed_on) operations_.recent().Forget(coordination.origin.request);
   CoordinateWrite(context, bucket, std::move(coordination), std::move(request));
@@ -234,9 +242,7 @@ void Node::Core::CoordinateWrite(OpContext& context, const BucketProperties& buc
 bool Node::Core::RecogniseRetry(OpContext& context, Coordination* retry, RecentWrite* recent) {
   if (recent->state != RecentWrite::State::kUnderWay) return writes_.Repeat(context, retry, recent);
   counters.Add(Count::kRetriesRecognised);
-  if (!commands_.AddOrigin(recent->op, retry->origin)) {
-    operations_.Find<PutOp>(recent->op)->AddOrigin(retry->origin);
-  }
+  context.recent.AddRetry(retry->origin);
   return true;
 }
 
@@ -335,7 +341,10 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::WriteRequest&&
   if (request.hint_for == id()) request.hint_for = {};
   // Also if the write is refused, because a later record of the key may bring its effect.
   const uint64_t receipt =
-      request.receipts.empty() ? 0 : receipts.Note(context.now.monotonic, from, &request);
+      request.receipts.empty()
+          ? 0
+          : receipts.Note(context.now.monotonic, peers.IsReplaced(from, context.now.monotonic),
+                          &request);
   if (!HasSoundKeys(request) || !IsDurability(request.durability) ||
       !MayBeHintedFor(request.hint_for)) {
     counters.Add(Count::kRefusedMalformed);
@@ -408,8 +417,7 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ForwardRequest
     counters.Add(Count::kDroppedTooLate);
     return;
   }
-  const Origin origin{.forwarder = from,
-                      .id = request.op,
+  const Origin origin{.to = ToForwarder{from, request.op},
                       .request = request.request.id,
                       .since = context.now.monotonic,
                       .patient = request.patient,
@@ -532,11 +540,10 @@ void Node::Core::NoteConnectionChanged(PeerIndex peer) {
 
 void Node::Core::PeerUp(Now now, PeerIndex peer) {
   OpContext context = Context(now);
-  peers.Up(peer);
+  peers.Up(peer, now.monotonic);
   if (topology.IsMember(peer)) lease.EndRounds();
   NoteConnectionChanged(peer);
   hangs.Heard(now.monotonic, peer);
-  receipts.PeerUp(now.monotonic, peer);
   recovery_.PeerUp(context, peer);
   FollowReadiness();
   router.Reset(peer);
@@ -548,9 +555,9 @@ void Node::Core::PeerUp(Now now, PeerIndex peer) {
 
 void Node::Core::PeerDown(Now now, PeerIndex peer, bool closed) {
   OpContext context = Context(now);
-  peers.Down(peer);
+  peers.Down(peer, closed);
   NoteConnectionChanged(peer);
-  resender_.PeerDown(context, peer, closed);
+  resender_.PeerDown(context, peer);
   router.Reset(peer);
   background.PeerDown(context, peer);
   operations_.OnPeerDown(context, peer);
@@ -584,6 +591,10 @@ void Node::Core::Tick(Now now) {
   background.Run(context);
   BelieveSilentNeighbours(now.monotonic);
   if (regions_.Tick(context)) commands_.blocking().NoteNewLeaders();
+  parked_.Tick(context, this, [&](const Awaited& awaited) {
+    if (awaited.kind == Awaited::Kind::kHome) return regions_.AwaitsHome(context, awaited.name);
+    return awaited.kind == Awaited::Kind::kEndOfPause && commands_.pause().Lasts(now.monotonic);
+  });
   TickReaping(context);
   FollowReadiness();
   router.Tick(context, topology.others());

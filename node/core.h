@@ -23,6 +23,7 @@
 #include "node/regions/regions.h"
 #include "node/requests/inbox.h"
 #include "node/requests/operations.h"
+#include "node/requests/parked_requests.h"
 #include "node/requests/write_router.h"
 #include "node/requests/writes.h"
 #include "node/resend/batch_journal.h"
@@ -94,8 +95,24 @@ class Node::Core final : public Router {
   uint32_t read_bytes_max = 0;  // Node::LimitReads
 
   OpContext Context(Now now) {
-    return OpContext{now,       options_, peers,  counters, clock_, hints,    budget,  hedges,
-                     staleness, effects,  inbox_, router,   hangs,  receipts, journal, outbox};
+    return OpContext{now,
+                     options_,
+                     peers,
+                     counters,
+                     clock_,
+                     hints,
+                     budget,
+                     hedges,
+                     staleness,
+                     effects,
+                     inbox_,
+                     router,
+                     hangs,
+                     receipts,
+                     journal,
+                     outbox,
+                     operations_.recent(),
+                     parked_};
   }
   Commands& commands() { return commands_; }
   const Regions& regions() const { return regions_; }
@@ -109,8 +126,8 @@ class Node::Core final : public Router {
   }
   void Expect(uint64_t op) const { operations_.table().Fetch(op); }
   size_t operations() const {
-    return operations_.size() + commands_.size() + commands_.pause().size() + regions_.requests() +
-           inbox_.unsettled.size() + router.parked() + (router.leadership().handing_over() ? 1 : 0);
+    return operations_.size() + commands_.size() + parked_.size() + regions_.requests() +
+           router.parked() + (router.leadership().handing_over() ? 1 : 0);
   }
   std::array<TableSize, kTables> Tables() const;
   NodeId id() const { return peers.IdOf(kSelf); }
@@ -215,6 +232,7 @@ class Node::Core final : public Router {
 
   cluster::View view_;
   Inbox inbox_;
+  ParkedRequests parked_;
   Operations operations_;
   Fences fences_;
   const Services services_{*this,   options_, buckets,     topology, view_,

@@ -22,7 +22,7 @@ void Node::Core::TickHangs(OpContext& context) {
   for (const PeerIndex peer : hangs.Tick(context, topology.neighbours())) {
     counters.Add(Count::kHungPeers);
     peers.NoteHung(peer);
-    receipts.NoteReplaced(now, peer);
+    peers.NoteReplaced(peer, now);
     operations_.OnPeerDown(context, peer);
     commands_.blocking().LeaderFailed(context, peer);
     regions_.PeerDown(context, peer);

@@ -5,6 +5,7 @@
 #include "node/node.h"
 #include "node/requests/forward_op.h"
 #include "node/requests/inbox.h"
+#include "node/requests/recent_requests.h"
 #include "node/requests/write_router.h"
 
 namespace eddy::node {
@@ -15,6 +16,11 @@ MonotonicTime OpContext::FallbackAt(MonotonicTime asked_at, MonotonicTime deadli
 }
 
 void Answer(OpContext& context, const Origin& origin, wire::ClientReply&& reply) {
+  if (origin.answers_retries && context.recent.has_retries()) {
+    for (const Origin& retry : context.recent.TakeRetries(origin.request)) {
+      AnswerAndCount(context, retry, wire::ClientReply(reply));
+    }
+  }
   if (origin.awaited_regions != 0 && !reply.error && reply.waiting == wire::Waiting::kNo) {
     // A handover must not wait for another region.
     context.router.leadership().End(origin.ticket);
@@ -24,34 +30,32 @@ void Answer(OpContext& context, const Origin& origin, wire::ClientReply&& reply)
   // A blocking command that its bucket does not support was refused at the first try too.
   const bool is_unsupported =
       origin.waits_since && reply.error && reply.error->code == Code::kUnsupported;
-  if (origin.command.repeated && !origin.forwarder && reply.error && !is_unsupported &&
+  if (origin.command.repeated && !origin.forwarder() && reply.error && !is_unsupported &&
       reply.error->code != Code::kUnknownOutcome) {
     // The refusal is only about the last try.
     context.counters.Add(Count::kUnknownOutcomes);
     reply.error = LeaderFailed();
   }
   context.router.Answered(origin, reply);
-  if (origin.program != 0) {
-    Inbox& inbox = context.inbox;
-    (IsAmongIds(origin.program, kRelayIds) ? inbox.relayed : inbox.parts)
-        .push_back({origin.program, std::move(reply)});
-    return;
-  }
-  if (origin.waits_since && !origin.forwarder) {
-    context.inbox.parts.push_back({0, std::move(reply)});
-  } else if (origin.forwarder) {
-    const bool redirected = context.router.Redirects(origin, reply);
-    context.Send(
-        *origin.forwarder,
-        wire::ForwardReply{.op = origin.id, .reply = std::move(reply), .redirected = redirected});
-  } else {
+  if (const auto* const client = std::get_if<ToClient>(&origin.to)) {
     context.budget.OnForeground(context.now.monotonic - origin.since);
     AwaitedLast awaited;
     if (context.heard) {
       awaited = {context.peers.IdOf(context.heard->peer),
                  context.now.monotonic - context.heard->asked_at};
     }
-    context.effects.answers.emplace_back(origin.id, std::move(reply), awaited);
+    context.effects.answers.emplace_back(client->ticket, std::move(reply), awaited);
+  } else if (const ToForwarder* const from = origin.forwarder()) {
+    const bool redirected = context.router.Redirects(origin, reply);
+    context.Send(
+        from->peer,
+        wire::ForwardReply{.op = from->op, .reply = std::move(reply), .redirected = redirected});
+  } else if (const auto* const run = std::get_if<ToRun>(&origin.to)) {
+    context.inbox.parts.push_back({run->id, std::move(reply)});
+  } else if (const auto* const relay = std::get_if<ToRelay>(&origin.to)) {
+    context.inbox.relayed.push_back({relay->batch, std::move(reply)});
+  } else if (origin.Is<ToBlockedClient>()) {
+    context.inbox.parts.push_back({0, std::move(reply)});
   }
 }
 
@@ -83,7 +87,9 @@ void HandBackRead(OpContext& context, const Coordination& coordination, wire::Ge
                   size_t bytes) {
   const Origin& origin = coordination.origin;
   OversizedRead& read = context.effects.oversized.emplace_back();
-  read.requester = {origin.forwarder ? context.peers.IdOf(*origin.forwarder) : NodeId(), origin.id};
+  const ToForwarder* const from = origin.forwarder();
+  read.requester = from != nullptr ? Requester{context.peers.IdOf(from->peer), from->op}
+                                   : Requester{NodeId(), std::get<ToClient>(origin.to).ticket};
   read.request.id = origin.request;
   read.request.bucket = coordination.bucket;
   read.request.key = coordination.client_key;

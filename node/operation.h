@@ -19,6 +19,7 @@
 #include "node/effects.h"
 #include "node/hint_book.h"
 #include "node/node.h"
+#include "node/origin.h"
 #include "node/peers.h"
 #include "node/placement.h"
 #include "node/requests/hedge_budget.h"
@@ -29,8 +30,6 @@ namespace eddy::node {
 
 // The id of a verb whose result nobody waits for.
 inline constexpr uint64_t kNobodyWaits = 0;
-// As the program of an Origin: nobody hears what becomes of the request.
-inline constexpr uint64_t kNobodyAsks = ~uint64_t{0};
 // Runs and transactions have tables of their own, whose ids differ from those of operations in
 // these bits (OperationTable).
 inline constexpr uint32_t kRunIds = 1U << 28;
@@ -39,7 +38,6 @@ inline constexpr uint32_t kFinishIds = 3U << 28;
 // Of node/regions/.
 inline constexpr uint32_t kOutboxIds = 4U << 28;
 inline constexpr uint32_t kTransferIds = 5U << 28;
-inline constexpr uint32_t kRelayIds = 6U << 28;
 inline bool IsAmongIds(uint64_t id, uint32_t ids) {
   return (static_cast<uint32_t>(id) >> 28) == ids >> 28;
 }
@@ -74,53 +72,13 @@ struct EndedPart {
   wire::ClientReply reply;
 };
 
-// Where a write stands among those of its connection (node/requests/write_lanes.h).
-struct LanePosition {
-  uint64_t lane = 0;
-  uint64_t serial = 0;  // 0: it has none yet
-  bool entered = false;
-};
-
-// Who asked: a client of this node, or a node that forwarded a client's request.
-struct Origin {
-  std::optional<PeerIndex> forwarder;
-  uint64_t id = 0;         // the client's ticket, or the forwarder's operation
-  RequestId request = {};  // goes back in the reply
-  MonotonicTime since = {};
-  // This node itself, whose edits wait for the key: the answer goes to Inbox::opened.
-  bool opens_edits = false;
-  // Not 0: the answer to its write waits for these other regions (node/regions/region_waits.h).
-  ring::RegionMask awaited_regions = 0;
-  uint8_t regions_needed = 0;  // of them, or its outcome is unknown
-  bool patient = false;        // as in wire::ForwardRequest
-  // A read that would load more is handed back (Node::LimitReads). Zero: no limit.
-  uint32_t read_bytes_max = 0;
-  // A program of this node, of which this is a part: the answer goes to Inbox::parts.
-  uint64_t program = 0;
-  // Set: its program may wait for its keys, and its client has waited since then. The answer to
-  // this node's own clients goes to Inbox::parts too (node/commands/blocking/blocked_clients.h).
-  std::optional<MonotonicTime> waits_since = {};
-  LanePosition position = {};
-  uint64_t ticket = 0;  // of a command that this node runs as the key leader (node/leadership.h)
-  wire::CommandId command = {};
-};
-
-// A read of a linearizable bucket that has met a change which may or may not come to be, or a key
-// that a transaction holds. It is asked again once that is settled.
-struct Unsettled {
-  Origin origin;
-  std::string key;          // encoded
-  uint64_t promised = 0;    // the number of the round that somebody was promised since
-  std::string holder = {};  // or the transaction that holds the key
-  MonotonicTime again_at;   // not before
-  MonotonicTime deadline;   // of the request, however often it is asked again
-  wire::ClientRequest request;
-};
 struct Inbox;
 class BatchJournal;
 class HangDetector;
 class Outbox;
+class ParkedRequests;
 class Receipts;
+class RecentRequests;
 class WriteRouter;
 
 // What handlers may look at and act through; lives for one call.
@@ -141,6 +99,8 @@ struct OpContext {
   Receipts& receipts;
   BatchJournal& journal;
   Outbox& outbox;
+  RecentRequests& recent;
+  ParkedRequests& parked;
   // Whose answer this call is about, and when that one was asked.
   struct Heard {
     PeerIndex peer = kSelf;
@@ -193,6 +153,7 @@ struct OpContext {
   }
 };
 
+// Also to the retries that wait for this answer.
 void Answer(OpContext& context, const Origin& origin, wire::ClientReply&& reply);
 // An answer that carries an error; counts its class.
 void AnswerError(OpContext& context, const Origin& origin, Error error, uint8_t needed,

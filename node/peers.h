@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <optional>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "base/answer_time.h"
@@ -50,11 +51,16 @@ class Peers {
   size_t size() const { return peers_.size(); }
 
   // The transport has, or has lost, a connection.
-  void Up(PeerIndex peer) {
+  void Up(PeerIndex peer, MonotonicTime now = {}) {
     Peer& state = peers_[peer.value];
-    state = Peer{.id = state.id, .connected = true, .shunned = state.shunned};
+    state = Peer{.id = state.id, .connected = true, .shunned = state.shunned, .up_at = now};
   }
-  void Down(PeerIndex peer) { peers_[peer.value].connected = false; }
+  // `closed`: by the peer's machine, as when the process has ended.
+  void Down(PeerIndex peer, bool closed = false) {
+    Peer& state = peers_[peer.value];
+    state.connected = false;
+    state.closed = closed && state.up_at.has_value();
+  }
   // One that was sent away from the cluster is as good as unreachable, whatever it says.
   void Shun(PeerIndex peer, bool shunned) { peers_[peer.value].shunned = shunned; }
   // What gossip says: the suspect are asked last, and the dead and those who are about to stop not
@@ -79,6 +85,17 @@ class Peers {
   }
 
   bool Connected(PeerIndex peer) const { return peers_[peer.value].connected; }
+  bool HasClosed(PeerIndex peer) const { return peers_[peer.value].closed; }
+  // Of its last connection; nullopt: there was none.
+  std::optional<MonotonicTime> UpAt(PeerIndex peer) const { return peers_[peer.value].up_at; }
+  // Another node may lead the peer's keys by now, without having seen what is still to arrive from
+  // the peer. Returns false if that was known.
+  bool NoteReplaced(PeerIndex peer, MonotonicTime now) {
+    return std::exchange(peers_[peer.value].replaced_until, now + kReplacedFor) <= now;
+  }
+  bool IsReplaced(PeerIndex peer, MonotonicTime now) const {
+    return now < peers_[peer.value].replaced_until;
+  }
   // It has said goodbye, and is still connected or connected again.
   bool ConnectedButLeft(PeerIndex peer) const {
     const Peer& state = peers_[peer.value];
@@ -111,6 +128,8 @@ class Peers {
 
  private:
   static constexpr uint32_t kSilencesMax = 3;
+  // If the peer is still connected after that, only its link to another node has failed.
+  static constexpr Duration kReplacedFor = std::chrono::seconds(2);
 
   struct IdHash {
     size_t operator()(NodeId id) const { return static_cast<size_t>(id.high ^ id.low); }
@@ -120,8 +139,11 @@ class Peers {
     bool connected = false;
     bool shunned = false;
     bool hung = false;
+    bool closed = false;
     gossip::Liveness liveness = gossip::Liveness::kAlive;
     uint32_t unanswered = 0;
+    std::optional<MonotonicTime> up_at = {};
+    MonotonicTime replaced_until = MonotonicTime::min();
     std::array<AnswerTime, kWorks> times;
   };
 

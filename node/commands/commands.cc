@@ -99,28 +99,12 @@ void Commands::TakeInbox(OpContext& context) {
 }
 
 void Commands::Tick(OpContext& context) {
-  ResumePaused(context);
+  // A node that stops lets paused transactions through, so that they can end.
+  if (room_.closed()) pause_.Begin(context.now.monotonic, {});
   transactions_.Tick(context);
   executor_.Tick(context);
   blocking_.Tick(context);
   Advance(context);
-}
-
-void Commands::ResumePaused(OpContext& context) {
-  const MonotonicTime now = context.now.monotonic;
-  // A node that stops lets them through, so that they can end.
-  if (room_.closed()) pause_.Begin(now, {});
-  for (TransactionPause::Waiting& waiting : pause_.TakeDue(now)) {
-    if (now >= waiting.refuse_at) {
-      AnswerError(context, waiting.origin,
-                  {Code::kBusy, "nothing done: transactions are paused for a backup; try again"}, 0,
-                  0);
-      continue;
-    }
-    if (waiting.request.sent_ago > Duration{}) waiting.request.sent_ago += now - waiting.since;
-    waiting.request.deadline = context.Left(waiting.deadline);
-    node_.router.Coordinate(context.now, waiting.origin, std::move(waiting.request));
-  }
 }
 
 void Commands::EndTurn(const Peers& peers, Effects* effects) {

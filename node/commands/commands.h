@@ -39,10 +39,6 @@ class Commands {
   void Begin(OpContext& context, Coordination&& coordination, wire::EditAction&& action);
   // A put, delete or restore in a linearizable bucket.
   void Begin(OpContext& context, Coordination&& coordination, Writes::Command&& command);
-  // A retry of the request that this run or transaction serves. False: there is no such one.
-  bool AddOrigin(uint64_t id, const Origin& origin) {
-    return executor_.AddOrigin(id, origin) || transactions_.AddOrigin(id, origin);
-  }
 
   // Passes on what is in the inbox, until nothing is left. Must follow every event.
   void Advance(OpContext& context) {
@@ -75,7 +71,6 @@ class Commands {
            room_.HasChanged();
   }
   void TakeInbox(OpContext& context);
-  void ResumePaused(OpContext& context);
 
   const Services node_;
   WaitingRoom room_;

@@ -20,22 +20,20 @@ void MoveEdits(std::vector<EditQueue::Edit>* from, size_t count, std::vector<Edi
 
 }  // namespace
 
-void EditQueue::Edit::Answer(OpContext& context, wire::ClientReply&& reply) const {
-  for (const Origin& origin : more) AnswerAndCount(context, origin, wire::ClientReply(reply));
-  AnswerAndCount(context, coordination.origin, std::move(reply));
+bool EditQueue::HasEarlierTry(const Edit& edit) const {
+  const RequestId request = edit.coordination.origin.request;
+  const auto found = request.IsNone() ? waiting_.end() : waiting_.find(edit.coordination.key);
+  if (found == waiting_.end()) return false;
+  const Waiting& waiting = found->second;
+  const auto is_same = [&](const Edit& before) {
+    return before.coordination.origin.request == request;
+  };
+  return std::ranges::any_of(std::span(waiting.served).subspan(waiting.taken), is_same) ||
+         std::ranges::any_of(waiting.later, is_same);
 }
 
 EditQueue::Wanted EditQueue::Add(Edit&& edit) {
   Waiting& waiting = waiting_[edit.coordination.key];
-  const RequestId request = edit.coordination.origin.request;
-  for (const std::span<Edit> edits : {waiting.left(), std::span(waiting.later)}) {
-    if (request.IsNone()) break;
-    for (Edit& before : edits) {
-      if (before.coordination.origin.request != request) continue;
-      before.more.push_back(edit.coordination.origin);
-      return {};
-    }
-  }
   ++size_;
   waiting.plain &= edit.program == 0 && !edit.look && !edit.alone && !edit.coordination.one_order;
   if (waiting.served.empty() && !waiting.held) {

@@ -36,9 +36,8 @@ class EditQueue {
   };
   struct Edit {
     Coordination coordination;
-    std::string words;              // packed
-    std::vector<Origin> more = {};  // who has sent the same request again
-    uint64_t program = 0;           // not an edit, but this one's turn to have the key
+    std::string words;     // packed
+    uint64_t program = 0;  // not an edit, but this one's turn to have the key
     // Only if all that is there was seen; for linearizable buckets.
     std::optional<lattice::CausalContext> seen = {};
     // A look at a large collection, which waits for its turn as well
@@ -53,8 +52,9 @@ class EditQueue {
     std::string transaction = {};  // that wants to hold the key
     uint64_t dots = 0;             // that it takes at most; 0: not counted yet
 
-    // Answers its client, and whoever has sent it again.
-    void Answer(OpContext& context, wire::ClientReply&& reply) const;
+    void Answer(OpContext& context, wire::ClientReply&& reply) const {
+      AnswerAndCount(context, coordination.origin, std::move(reply));
+    }
   };
   // What a read serves: edits to run now, in their order, or a program.
   struct Turn {
@@ -68,6 +68,8 @@ class EditQueue {
     const Coordination* check = nullptr;  // may be left out
   };
 
+  // Whether an earlier try of its request waits for the key.
+  bool HasEarlierTry(const Edit& edit) const;
   // The pointers hold until the next edit comes or is taken.
   Wanted Add(Edit&& edit);
   // The check that Add has just asked for is a part of this operation.

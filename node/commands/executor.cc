@@ -91,10 +91,18 @@ void Executor::Queue(OpContext& context, EditQueue::Edit&& edit) {
     context.counters.Add(Count::kRefusedBusy);
     return edit.Answer(context, {.error = TooManyQueued()});
   }
+  if (JoinsEarlierTry(context, edit)) return;
   const auto [read, check] = queue_.Add(std::move(edit));
   if (read != nullptr) reader_.Read(context, *read);
   const uint64_t op = check == nullptr ? 0 : reader_.Check(context, *check);
   if (op != 0) queue_.BeganCheck(check->key, op);
+}
+
+bool Executor::JoinsEarlierTry(OpContext& context, const EditQueue::Edit& edit) const {
+  const Origin& origin = edit.coordination.origin;
+  if (!origin.answers_retries || !queue_.HasEarlierTry(edit)) return false;
+  context.recent.AddRetry(origin);
+  return true;
 }
 
 void Executor::BeginProgram(OpContext& context, Coordination&& coordination, std::string program,
@@ -156,16 +164,6 @@ void Executor::BeginUngrouped(OpContext& context) {
 
 void Executor::BeginGroups(OpContext& context) {
   for (const uint64_t run : program_queues_.TakeDue()) OpenKeys(context, *runs_.Find(run));
-}
-
-bool Executor::AddOrigin(uint64_t run, const Origin& origin) {
-  Run* const found = runs_.Find(run);
-  if (found == nullptr) return false;
-  for (Run::Request& request : found->requests) {
-    if (request.edit.coordination.origin.request != origin.request) continue;
-    request.edit.more.push_back(origin);
-  }
-  return true;
 }
 
 // The run enters the queues of all its keys at once, so runs meet in the same order everywhere and
@@ -281,6 +279,7 @@ bool Executor::WaitsForHolder(OpContext& context, OpenedKey* opened, const Run& 
 
 void Executor::Resume(OpContext& context, const std::string& key) {
   for (EditQueue::Edit& edit : queue_.TakeBack(key)) {
+    if (JoinsEarlierTry(context, edit)) continue;
     if (const Coordination* const read = queue_.Add(std::move(edit)).read) {
       reader_.Read(context, *read);
     }

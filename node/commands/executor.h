@@ -64,8 +64,6 @@ class Executor {
   void Queue(OpContext& context, EditQueue::Edit&& edit);
   void BeginProgram(OpContext& context, Coordination&& coordination, std::string program,
                     std::vector<std::string> keys);
-  // A retry of a request that this run serves. False: there is no such run.
-  bool AddOrigin(uint64_t run, const Origin& origin);
 
   // Each takes one entry of the inbox.
   void Take(OpContext& context, OpenedKey&& opened);
@@ -113,6 +111,8 @@ class Executor {
   // Those that the run does not hold yet.
   void OpenKeys(OpContext& context, Run& run);
   void ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Turn&& turn);
+  // True: an earlier try of its request is queued, and the edit gets that one's answer.
+  bool JoinsEarlierTry(OpContext& context, const EditQueue::Edit& edit) const;
   // Whether the edit has to wait for a transaction that holds its key, or was refused for that.
   bool WaitsForHolder(OpContext& context, const OpenedKey& opened, EditQueue::Edit* edit);
   bool WaitsForHolder(OpContext& context, OpenedKey* opened, const Run& run);

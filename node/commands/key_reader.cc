@@ -66,7 +66,7 @@ void KeyReader::ReadAlone(OpContext& context, Coordination read, uint64_t run) {
     return fail(TooManyOperations());
   }
   const uint64_t id = read.op = operations.NextId();
-  read.origin = {.since = context.now.monotonic, .opens_edits = true, .program = run};
+  read.origin = {.to = ToEditQueue{run}, .since = context.now.monotonic};
   if (!read.one_order) {
     auto& made = operations.Make<GetOp>(std::move(read), wire::GetAction{.all_siblings = true});
     return operations.Settle(id, made, made.Begin(context));

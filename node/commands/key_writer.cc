@@ -40,7 +40,6 @@ void KeyWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
   operations.recent().Begin(coordination.origin.request, id,
                             {node_.lease.actor(), verb->terms.first_counter + dots - 1}, true);
   auto& made = operations.Make<PutOp>(std::move(coordination));
-  for (const Origin& origin : edit.more) made.AddOrigin(origin);
   operations.Settle(id, made,
                     made.BeginEdit(context, *std::move(verb), node_.no_room && !edit.grows));
 }

@@ -81,7 +81,7 @@ Run::Key& Run::KeyNamed(std::string_view client_key) {
 Coordination Run::For(const Key& key) const {
   Coordination one = coordination_;
   one.op = 0;
-  one.origin = {.since = coordination_.origin.since, .program = coordination_.op};
+  one.origin = {.to = ToRun{coordination_.op}, .since = coordination_.origin.since};
   one.client_key = key.client_key;
   one.key = key.key;
   return one;

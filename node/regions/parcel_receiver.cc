@@ -49,7 +49,7 @@ void ParcelReceiver::Receive(OpContext& context, PeerIndex from, const wire::Par
                    .batch_starts = starts,
                    .batches_left = starts.size() - 1};
   for (size_t batch = 0; batch + 1 < starts.size(); ++batch) {
-    Relay(context, uint64_t{number} << 32 | (kRelayIds + batch),
+    Relay(context, uint64_t{number} << 32 | batch,
           std::span(*records).subspan(starts[batch], starts[batch + 1] - starts[batch]));
   }
 }
@@ -69,7 +69,7 @@ void ParcelReceiver::Relay(OpContext& context, uint64_t id, std::span<wire::Keye
   }
   auto& made = node_.operations.Make<PutOp>(
       Coordination{.op = node_.operations.NextId(),
-                   .origin = {.since = context.now.monotonic, .program = id},
+                   .origin = {.to = ToRelay{id}, .since = context.now.monotonic},
                    .bucket = std::string(key.bucket),
                    .client_key = std::string(key.key),
                    .key = records.front().key,
@@ -86,7 +86,7 @@ void ParcelReceiver::TakeInbox(OpContext& context) {
   for (const EndedPart& part : std::exchange(context.inbox.relayed, {})) {
     const auto found = open_.find(static_cast<uint32_t>(part.program >> 32));
     OpenParcel& parcel = found->second;
-    const size_t batch = static_cast<uint32_t>(part.program) - kRelayIds;
+    const size_t batch = static_cast<uint32_t>(part.program);
     const size_t first = parcel.batch_starts[batch];
     const size_t records = parcel.batch_starts[batch + 1] - first;
     parcel.outcomes.replace(first, records, records,

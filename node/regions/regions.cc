@@ -48,19 +48,11 @@ void Regions::ForEachSender(Visit visit) const {
 
 // --- Requests
 
-bool Regions::Holds(OpContext& context, const Origin& origin, const BucketProperties& bucket,
-                    wire::ClientRequest* request) {
-  if (origin.forwarder || !BucketTable::HasHome(request->bucket, bucket)) return false;
-  const Homes::Order order = node_.topology.OrderOf(bucket);
-  if (order.size() < 2) return false;
-  // Behind those that are held already, which Tick routes again in their order.
-  if ((!homes_.Holds(context, order) && held_.empty()) || stops_) return false;
-  if (held_.size() >= node_.options.operations_max) {
-    AnswerError(context, origin, TooManyOperations(), 0, 0);
-  } else {
-    held_.push_back({.origin = origin, .request = std::move(*request)});
-  }
-  return true;
+bool Regions::AwaitsHome(OpContext& context, std::string_view bucket) {
+  const BucketProperties& properties = node_.buckets.Find(bucket);
+  if (!node_.topology.spans_regions() || !BucketTable::HasHome(bucket, properties)) return false;
+  const Homes::Order order = node_.topology.OrderOf(properties);
+  return order.size() >= 2 && homes_.Holds(context, order) && !stops_;
 }
 
 Result<Topology::Placed> Regions::PlaceNow(const wire::ClientRequest& request) const {
@@ -80,13 +72,13 @@ Result<Topology::Placed> Regions::Place(Origin* origin, const BucketProperties& 
                                         const wire::ClientRequest& request) const {
   const Topology& topology = node_.topology;
   // The forwarder has chosen this region, perhaps by a layout that this node has not switched to.
-  const bool stays = origin->forwarder &&
+  const bool stays = origin->forwarder() &&
                      ring::HasRegion(topology.RegionsOf(bucket.replicas()), topology.region());
   auto placed =
       stays ? topology.PlaceIn(topology.region(), ring::TokenOf(request.bucket, request.key),
                                bucket, request.quorum)
             : PlaceNow(request);
-  if (placed && request.IsWrite() && origin->program == 0) {
+  if (placed && request.IsWrite() && origin->has_client()) {
     AwaitRegions(bucket, placed->placement, origin);
   }
   return placed;
@@ -99,7 +91,8 @@ void Regions::AwaitRegions(const BucketProperties& bucket, const Placement& plac
   origin->awaited_regions = origin->regions_needed > 0 ? placement.other_regions : 0;
   if (topology.settled() || origin->regions_needed > 0) return;
   const ring::RegionMask next = topology.NewestRegionsOf(bucket.replicas());
-  const ring::RegionId client = topology.RegionOf(origin->forwarder.value_or(kSelf));
+  const ring::RegionId client =
+      topology.RegionOf(origin->forwarder() ? origin->forwarder()->peer : kSelf);
   ring::RegionMask serves_next = ring::HasRegion(next, topology.region()) ? 0 : next;
   if (ring::HasRegion(next, client)) serves_next = ring::RegionBit(client);
   origin->awaited_regions = serves_next & placement.other_regions;
@@ -180,11 +173,7 @@ bool Regions::Tick(OpContext& context) {
   CloseGaps(context);
   if (node_.topology.spans_regions() && node_.view.member) lag_.Tick(context);
   waits_.Review(context);
-  const bool has_changed = homes_.Tick(context);
-  for (HeldRequest& held : std::exchange(held_, {})) {
-    node_.router.Coordinate(context.now, held.origin, std::move(held.request));
-  }
-  return has_changed;
+  return homes_.Tick(context);
 }
 
 void Regions::CloseGaps(OpContext& context) {

@@ -11,8 +11,8 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <memory>
+#include <string_view>
 #include <vector>
 
 #include "node/regions/homes.h"
@@ -34,18 +34,16 @@ class Regions {
 
   // --- Requests. These require Topology::spans_regions, except for PlaceNow.
 
-  // Whether the request has to wait for its bucket's home. It is then moved away, and routed again
-  // later.
-  bool Holds(OpContext& context, const Origin& origin, const BucketProperties& bucket,
-             wire::ClientRequest* request);
+  // Whether the requests of this node's clients have to wait for the bucket's home. In any cluster.
+  bool AwaitsHome(OpContext& context, std::string_view bucket);
   // Also says in `origin` which regions the answer waits for, if this node coordinates it.
   Result<Topology::Placed> Place(Origin* origin, const BucketProperties& bucket,
                                  const wire::ClientRequest& request) const;
   Result<Topology::Placed> PlaceNow(const wire::ClientRequest& request) const;
   // kUnavailable if fewer regions than the bucket's w_regions are available. In any cluster.
   Status CanMeetRegionQuorum(const BucketProperties& bucket) const;
-  // That are held, or wait for other regions.
-  size_t requests() const { return active_ ? held_.size() + waits_.size() : 0; }
+  // That wait for other regions.
+  size_t requests() const { return waits_.size(); }
 
   // --- Events
 
@@ -90,11 +88,6 @@ class Regions {
   RegionsReport Report(MonotonicTime now) const;
 
  private:
-  struct HeldRequest {
-    Origin origin;
-    wire::ClientRequest request;
-  };
-
   // Null: the region is this one, or holds no data.
   ParcelSender* SenderTo(ring::RegionId region) const { return senders_[region.value].get(); }
   // Calls `visit(ring::RegionId, ParcelSender&)`.
@@ -113,7 +106,6 @@ class Regions {
   RegionLag lag_;
   Homes homes_{node_, &lag_};
   RegionWaits waits_;
-  std::deque<HeldRequest> held_;
 
   ring::RegionMask lost_ = 0;  // that hold data by a live layout, and are not in the newest
   bool active_ = false;

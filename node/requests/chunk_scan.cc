@@ -103,7 +103,7 @@ bool ChunkScan::Answered(OpContext& context, PeerIndex peer, const std::string& 
 bool ChunkScan::Finish(OpContext& context) {
   const auto answered = std::ranges::count_if(owners_, &Owner::answered);
   if (std::cmp_less(answered, coordination_.quorum.r)) return false;
-  ChunkPage page{.program = coordination_.origin.program, .key = coordination_.key};
+  ChunkPage page{.program = std::get<ToRun>(coordination_.origin.to).id, .key = coordination_.key};
   for (auto& [key, row] : rows_) {
     if (!horizon_.empty() && key >= horizon_) break;
     const bool same = std::cmp_equal(row.holders, answered);
@@ -116,7 +116,7 @@ bool ChunkScan::Finish(OpContext& context) {
 }
 
 bool ChunkScan::Fail(OpContext& context, Error error) {
-  context.inbox.pages.push_back({.program = coordination_.origin.program,
+  context.inbox.pages.push_back({.program = std::get<ToRun>(coordination_.origin.to).id,
                                  .key = coordination_.key,
                                  .error = std::move(error)});
   return true;

@@ -10,6 +10,7 @@
 #include "model/types/reply.h"
 #include "node/requests/get_op.h"
 #include "node/requests/inbox.h"
+#include "node/requests/parked_requests.h"
 #include "storage/record_codec.h"
 #include "storage/voted/chunk_log.h"
 #include "storage/voted/intent.h"
@@ -39,26 +40,30 @@ bool GetOp::AskAgain(OpContext& context) {
   // Most are let go very soon.
   const Duration pause =
       std::min((context.now.monotonic - coordination_.origin.since) / 4, kPauseMax);
-  context.inbox.unsettled.push_back(
+  context.inbox.unsettled.push_back({.key = coordination_.key,
+                                     .promised = storage::DecodeVoted(encoded_)->promised.number,
+                                     .holder = std::string(settled ? holder : std::string_view())});
+  const bool is_locked = settled && !holder.empty();
+  context.parked.Park(
+      context,
+      {is_locked ? Awaited::Kind::kLock : Awaited::Kind::kVote, std::move(coordination_.key)},
       {.origin = coordination_.origin,
-       .key = std::move(coordination_.key),
-       .promised = storage::DecodeVoted(encoded_)->promised.number,
-       .holder = std::string(settled ? holder : std::string_view()),
-       .again_at = context.now.monotonic + (settled ? pause : Duration{}),
-       .deadline = coordination_.deadline,
        .request = {.id = coordination_.origin.request,
                    .bucket = std::move(coordination_.bucket),
                    .key = std::move(coordination_.client_key),
-                   .action = std::move(action_)}});
+                   .deadline = context.Left(coordination_.deadline),
+                   .action = std::move(action_)},
+       .deadline = coordination_.deadline,
+       .not_before = context.now.monotonic + (settled ? pause : Duration{})});
   return true;
 }
 
 void GetOp::AnswerJoin(OpContext& context) {
-  if (coordination_.origin.opens_edits) {
+  if (const auto* const queue = std::get_if<ToEditQueue>(&coordination_.origin.to)) {
     context.inbox.opened.push_back({.op = coordination_.op,
                                     .key = coordination_.key,
                                     .record = encoded_,
-                                    .program = coordination_.origin.program});
+                                    .program = queue->run});
     return;
   }
   const auto words = action_.words.empty() ? std::nullopt : UnpackWords(action_.words);
@@ -177,11 +182,11 @@ void GetOp::AnswerParts(OpContext& context, wire::ClientReply&& reply) {
 }
 
 void GetOp::AnswerWith(OpContext& context, Error error) {
-  if (coordination_.origin.opens_edits) {
+  if (const auto* const queue = std::get_if<ToEditQueue>(&coordination_.origin.to)) {
     context.inbox.opened.push_back({.op = coordination_.op,
                                     .key = coordination_.key,
                                     .error = std::move(error),
-                                    .program = coordination_.origin.program});
+                                    .program = queue->run});
     return;
   }
   AnswerError(context, coordination_.origin, std::move(error), coordination_.quorum.r,

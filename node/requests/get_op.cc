@@ -44,7 +44,7 @@ GetOp::GetOp(Coordination&& coordination, wire::GetAction&& action)
 }
 
 bool GetOp::Begin(OpContext& context) {
-  if (!coordination_.origin.opens_edits) context.counters.Add(Count::kGets);
+  if (!coordination_.origin.Is<ToEditQueue>()) context.counters.Add(Count::kGets);
   context.hedges.Earn();
   const size_t self = PlaceOf(kSelf);
   // What is held here is known before others are asked, and they need not send the same; but not
@@ -395,7 +395,7 @@ PlaceMask GetOp::HoldingPlaces() const {
 
 GetOp::Session GetOp::AskForSession(OpContext& context) {
   const bool looks =
-      coordination_.seen && !coordination_.one_order && !coordination_.origin.opens_edits;
+      coordination_.seen && !coordination_.one_order && !coordination_.origin.Is<ToEditQueue>();
   if (!looks || coordination_.seen->IsIn(*join_)) return Session::kShown;
   const auto ask = [&](size_t from, size_t until) {
     bool awaits = false;
@@ -502,7 +502,7 @@ bool GetOp::Take(size_t place, std::string&& record) {
   replicas_[place].holds = digest;
   if (read_any_ && digest == digest_) return true;
   // Edits run on the bytes, which this node's own store has checked: mostly nobody looks into them.
-  const bool only_bytes = coordination_.origin.opens_edits && candidates_[place] == kSelf;
+  const bool only_bytes = coordination_.origin.Is<ToEditQueue>() && candidates_[place] == kSelf;
   std::optional<lattice::Record> theirs;
   if (read_any_ || !only_bytes) {
     auto decoded = storage::DecodeRecord(record);

@@ -116,11 +116,13 @@ class GetOp {
   size_t MachinesOfOwners(PlaceMask candidates) const;
   // What edits before this read have written may be in this node's store alone yet, and the next
   // edit builds on it: then no other replica's answer will do.
-  bool NeedsOwn() const { return coordination_.origin.opens_edits && IsOwner(PlaceOf(kSelf)); }
+  bool NeedsOwn() const {
+    return coordination_.origin.Is<ToEditQueue>() && IsOwner(PlaceOf(kSelf));
+  }
   // Zero: no limit. Only a client's own read can be handed back, and only before it writes back.
   uint32_t ReadBytesMax() const {
     const Origin& origin = coordination_.origin;
-    const bool is_limited = phase_ == Phase::kReading && !origin.opens_edits && origin.program == 0;
+    const bool is_limited = phase_ == Phase::kReading && origin.has_client();
     return is_limited ? origin.read_bytes_max : 0;
   }
   // An owner by every live layout.

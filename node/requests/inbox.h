@@ -40,6 +40,14 @@ struct LocalAnswer {
   wire::ClientReply reply;
 };
 
+// A key of a linearizable bucket at which a read has met a change that may or may not come to be,
+// or a transaction's lock.
+struct Unsettled {
+  std::string key;          // encoded
+  uint64_t promised = 0;    // the number of the round that somebody was promised since
+  std::string holder = {};  // or the transaction that holds the key
+};
+
 struct Inbox {
   std::vector<OpenedKey> opened;
   std::vector<EndedPart> parts;

@@ -178,7 +178,7 @@ void PutOp::CloseJournal(OpContext& context) {
   }
   if (!journal_page_) return;
   const auto is_cut_off = [&](PeerIndex peer) {
-    return peer != kSelf && !context.receipts.IsConnected(peer);
+    return peer != kSelf && !context.peers.Connected(peer);
   };
   if (outcome_ == Outcome::kUnknown && (Acked() & ~PlaceBit(own_place_)) == 0 &&
       std::ranges::any_of(placement().replicas, is_cut_off)) {
@@ -643,27 +643,19 @@ void PutOp::TellOfLarge(OpContext& context) const {
 
 void PutOp::AnswerAll(OpContext& context, const std::optional<Error>& error) {
   CloseJournal(context);
+  if (error) return AnswerError(context, coordination_.origin, *error, needed(), answered());
   std::string seen;
-  if (coordination_.seen && !error) {
+  if (coordination_.seen) {
     const auto outline = storage::DecodeOutline(record_);
     if (outline) seen = coordination_.SeenWith(lattice::Seen::Of(*outline));
   }
-  const auto answer = [&](const Origin& origin) {
-    if (error) {
-      AnswerError(context, origin, *error, needed(), answered());
-      return;
-    }
-    Answer(context, origin,
-           wire::ClientReply{.needed = needed(),
-                             .answered = answered(),
-                             .primaries = primaries(),
-                             .context = shows_reply() ? std::string() : shown_context_,
-                             .result = shows_reply() ? shown_context_ : std::string(),
-                             .seen = seen});
-  };
-  answer(coordination_.origin);
-  std::ranges::for_each(more_origins_, answer);
-  more_origins_.clear();
+  Answer(context, coordination_.origin,
+         wire::ClientReply{.needed = needed(),
+                           .answered = answered(),
+                           .primaries = primaries(),
+                           .context = shows_reply() ? std::string() : shown_context_,
+                           .result = shows_reply() ? shown_context_ : std::string(),
+                           .seen = std::move(seen)});
 }
 
 }  // namespace eddy::node

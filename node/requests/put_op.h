@@ -80,9 +80,6 @@ class PutOp {
   bool AwaitsStore() const { return outcome_ == Outcome::kUnknown && !replicated_; }
   // A retry of such a write: it has until its own deadline, and gets the answer.
   void Reopen(const Coordination& retry);
-  // The same request came again while it is under way: it will get the same answer. Requires that
-  // there is none yet.
-  void AddOrigin(const Origin& origin) { more_origins_.push_back(origin); }
 
   bool OnStore(OpContext& context, storage::StoreResult&& result);
   bool OnWriteReply(OpContext& context, PeerIndex from, const wire::WriteReply& reply);
@@ -100,7 +97,7 @@ class PutOp {
   Outcome outcome() const { return outcome_; }
   // Whether the executor's run that has begun it still waits for the outcome.
   bool HasWaitingRun() const {
-    return batch_ && coordination_.origin.program != 0 && told_ == Outcome::kOpen;
+    return batch_ && !coordination_.origin.has_client() && told_ == Outcome::kOpen;
   }
   // Whether the outcome is another one than when this was asked last, or the operation reopened.
   bool TakeOutcomeNews() { return std::exchange(told_, outcome_) != outcome_; }
@@ -179,7 +176,6 @@ class PutOp {
   void TellStaleness(OpContext& context) const;
 
   Coordination coordination_;
-  std::vector<Origin> more_origins_;  // of retries that came while under way
   std::string shown_context_;
   bool is_delete_ = false;
   bool restores_ = false;

@@ -5,12 +5,14 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <string>
 #include <unordered_map>
 #include <vector>
 
 #include "base/ids.h"
 #include "model/record/dot.h"
+#include "node/origin.h"
 #include "node/peers.h"
 #include "wire/client_message.h"
 
@@ -61,6 +63,17 @@ class RecentRequests {
   void Forget(RequestId id);
   size_t size() const { return requests_.size(); }
 
+  // The write is under way here, and this retry of it waits for the same answer.
+  void AddRetry(Origin retry) {
+    retry.answers_retries = false;
+    retries_[retry.request].push_back(retry);
+  }
+  bool has_retries() const { return !retries_.empty(); }
+  std::vector<Origin> TakeRetries(RequestId id) {
+    auto waiting = retries_.extract(id);
+    return waiting ? std::move(waiting.mapped()) : std::vector<Origin>();
+  }
+
  private:
   static constexpr size_t kChainsMin = 256;
 
@@ -96,6 +109,7 @@ class RecentRequests {
   // so nothing has to be unchained. A power of two of them, or none.
   std::vector<uint64_t> chains_;
   std::unordered_map<uint64_t, Client> clients_;  // lookup only
+  std::map<RequestId, std::vector<Origin>> retries_;
 };
 
 }  // namespace eddy::node

@@ -79,10 +79,10 @@ Error LeaderIsChanging() {
 
 Result<bool> ReadsHere(const OpContext& context, const Origin& origin, const Placement& placement,
                        bool sloppy, bool damaged) {
-  if (IsReader(placement)) return !damaged || origin.forwarder || IsAlone(context, placement);
+  if (IsReader(placement)) return !damaged || origin.forwarder() || IsAlone(context, placement);
   const bool may_stand_in = sloppy && placement.IsStandIn(kSelf);
-  if (origin.forwarder && !may_stand_in) return std::unexpected(NotAReplica());
-  return origin.forwarder || (may_stand_in && IsAlone(context, placement));
+  if (origin.forwarder() && !may_stand_in) return std::unexpected(NotAReplica());
+  return origin.forwarder() || (may_stand_in && IsAlone(context, placement));
 }
 
 std::optional<PeerIndex> WriteRouter::Route(OpContext& context, const Target& target,
@@ -90,7 +90,7 @@ std::optional<PeerIndex> WriteRouter::Route(OpContext& context, const Target& ta
                                             MonotonicTime deadline, Routing* routing) {
   const bool needs_leader = NeedsLeader(target, *request);
   std::optional<PeerIndex> to;
-  if (origin->forwarder) {
+  if (origin->forwarder()) {
     to = AcceptForwarded(context, target, *origin, *routing, needs_leader);
     if (!to) return std::nullopt;
   } else {
@@ -101,7 +101,7 @@ std::optional<PeerIndex> WriteRouter::Route(OpContext& context, const Target& ta
     }
     if (origin->position.serial == 0) {
       const bool is_ordered =
-          request->connection != 0 && origin->program == 0 && !origin->waits_since;
+          request->connection != 0 && origin->has_client() && !origin->waits_since;
       lanes_.Number(is_ordered ? Hash64(request->key, target.token ^ request->connection) : 0,
                     &origin->position);
     }
@@ -126,7 +126,7 @@ std::optional<PeerIndex> WriteRouter::Route(OpContext& context, const Target& ta
 std::optional<PeerIndex> WriteRouter::AcceptForwarded(OpContext& context, const Target& target,
                                                       const Origin& origin, const Routing& routing,
                                                       bool needs_leader) {
-  const PeerIndex from = *origin.forwarder;
+  const auto [from, op] = *origin.forwarder();
   if (needs_leader && routing.passed_over && leadership_.Announces(from) && !WasTakenHere(target)) {
     uint64_t& redirected = redirected_[from];
     const auto leader = leadership_.LeaderOf(target.placement, *routing.passed_over);
@@ -134,7 +134,7 @@ std::optional<PeerIndex> WriteRouter::AcceptForwarded(OpContext& context, const 
     if (!leads || (routing.round != 0 && routing.round <= redirected)) {
       redirected = std::max(redirected, routing.round);
       context.Send(from,
-                   wire::ForwardReply{.op = origin.id,
+                   wire::ForwardReply{.op = op,
                                       .reply = {.id = origin.request, .error = LeaderIsChanging()},
                                       .redirected = true});
       return std::nullopt;
@@ -259,7 +259,7 @@ void WriteRouter::Resend(OpContext& context, ParkedWrite&& write, bool may_be_do
 }
 
 void WriteRouter::Answered(const Origin& origin, const wire::ClientReply& reply) {
-  if (origin.command && !origin.forwarder) {
+  if (origin.command && !origin.forwarder()) {
     if (origin.command.repeated && reply.error) command_ids_.KeepOutcome(origin.command);
     command_ids_.Close(origin.command);
   }

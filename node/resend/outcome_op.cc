@@ -31,11 +31,10 @@ void PostOutcomeMessage(OpContext& context, PeerIndex to, wire::PeerMessage&& me
 
 bool OutcomeOp::Begin(OpContext& context, const Placement& placement, const Quorum& quorum) {
   begun_at_ = context.now.monotonic;
-  request_ = {
-      .op = op_,
-      .command = lost_.write.origin.command.id,
-      .leader = context.peers.IdOf(lost_.leader),
-      .life = context.receipts.HasClosed(lost_.leader) ? lost_.write.routing.leader_life : 0};
+  request_ = {.op = op_,
+              .command = lost_.write.origin.command.id,
+              .leader = context.peers.IdOf(lost_.leader),
+              .life = context.peers.HasClosed(lost_.leader) ? lost_.write.routing.leader_life : 0};
   for (const PeerIndex peer : placement.replicas) {
     if (peer == lost_.leader) continue;
     witnesses_.push_back({peer});
@@ -118,15 +117,16 @@ bool ServedOutcome::Begin(OpContext& context) {
     return found_.finding == Finding::kStored ? CopyNext(context) : Reply(context, found_.finding);
   }
   const auto leader = context.peers.Find(request_.leader);
-  if (leader && context.receipts.IsConnected(*leader)) return Reply(context, Finding::kConnected);
-  if (!leader || request_.life == 0 || !context.receipts.HasClosed(*leader)) {
+  if (leader && *leader != kSelf && context.peers.Connected(*leader))
+    return Reply(context, Finding::kConnected);
+  if (!leader || request_.life == 0 || !context.peers.HasClosed(*leader)) {
     return Reply(context, Finding::kUnknown);
   }
   return Revoke(context, *leader);
 }
 
 bool ServedOutcome::Revoke(OpContext& context, PeerIndex leader) {
-  complete_for_ = context.receipts.CompleteFor(context.now.monotonic, leader);
+  complete_for_ = context.receipts.CompleteFor(context.now.monotonic, *context.peers.UpAt(leader));
   revoked_at_ = context.now.monotonic;
   context.receipts.Revoke(request_.leader, request_.life);
   context.effects.verbs.push_back(

@@ -8,9 +8,6 @@ namespace eddy::node {
 
 namespace {
 
-// If the peer is still connected after that, only its link to another node has failed.
-constexpr Duration kReplacedFor = std::chrono::seconds(2);
-
 struct Receipt {
   RequestId command;
   std::optional<std::string_view> reply;
@@ -48,11 +45,10 @@ std::string WithoutReplies(std::string_view receipts) {
   return bare;
 }
 
-uint64_t Receipts::Note(MonotonicTime now, PeerIndex from, wire::WriteRequest* write) {
+uint64_t Receipts::Note(MonotonicTime now, bool is_replaced, wire::WriteRequest* write) {
   Batch& batch =
       batches_.emplace_back(Batch{.receipts = std::move(write->receipts), .keys = {}, .at = now});
-  const auto link = links_.find(from);
-  if (!write->hint_for.IsNone() || (link != links_.end() && now < link->second.replaced_until)) {
+  if (!write->hint_for.IsNone() || is_replaced) {
     batch.state = State::kUseless;
   } else {
     AppendBytes(&batch.keys, write->key);
@@ -88,32 +84,6 @@ std::optional<Receipts::Found> Receipts::Find(RequestId command) {
     for (ByteReader keys(batch.keys); !keys.AtEnd();) found->keys.emplace_back(keys.Bytes());
   }
   return found;
-}
-
-void Receipts::PeerDown(PeerIndex peer, bool closed) {
-  const auto link = links_.find(peer);
-  if (link != links_.end()) link->second.stage = closed ? Link::Stage::kClosed : Link::Stage::kLost;
-}
-
-bool Receipts::NoteReplaced(MonotonicTime now, PeerIndex peer) {
-  const auto link = links_.find(peer);
-  return link != links_.end() &&
-         std::exchange(link->second.replaced_until, now + kReplacedFor) <= now;
-}
-
-bool Receipts::IsConnected(PeerIndex peer) const {
-  const auto link = links_.find(peer);
-  return link != links_.end() && link->second.stage == Link::Stage::kUp;
-}
-
-bool Receipts::HasClosed(PeerIndex peer) const {
-  const auto link = links_.find(peer);
-  return link != links_.end() && link->second.stage == Link::Stage::kClosed;
-}
-
-Duration Receipts::CompleteFor(MonotonicTime now, PeerIndex peer) const {
-  const auto link = links_.find(peer);
-  return link == links_.end() ? Duration{} : now - std::max(link->second.up_at, forgotten_at_);
 }
 
 uint64_t Receipts::RevokedLife(NodeId leader) const {

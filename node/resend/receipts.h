@@ -6,6 +6,7 @@
 //   receipts = (client(u64) sequence(varint) has-reply(1 byte) reply(bytes))*
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -19,7 +20,6 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "node/peers.h"
 #include "wire/peer_message.h"
 
 namespace eddy::node {
@@ -44,23 +44,18 @@ class Receipts {
 
   explicit Receipts(std::map<NodeId, uint64_t> revoked) : revoked_(std::move(revoked)) {}
 
-  // A write with receipts has arrived; takes them. Returns its number for Settle.
-  uint64_t Note(MonotonicTime now, PeerIndex from, wire::WriteRequest* write);
+  // A write with receipts has arrived; takes them. Returns its number for Settle. The
+  // batch of a leader that `is_replaced` (node/peers.h) proves no outcome.
+  uint64_t Note(MonotonicTime now, bool is_replaced, wire::WriteRequest* write);
   // Ignores the number 0.
   void Settle(uint64_t number, bool stored);
   // nullopt: there is no receipt. Otherwise kStored, kStoring or kUnknown.
   std::optional<Found> Find(RequestId command);
 
-  void PeerUp(MonotonicTime now, PeerIndex peer) { links_[peer] = {.up_at = now}; }
-  // `closed`: by the peer's machine, as when the process has ended.
-  void PeerDown(PeerIndex peer, bool closed);
-  // Another node may lead the peer's keys by now, without having seen what is still to arrive from
-  // the peer. Such a batch proves no outcome. Returns false if that was known.
-  bool NoteReplaced(MonotonicTime now, PeerIndex peer);
-  bool IsConnected(PeerIndex peer) const;
-  bool HasClosed(PeerIndex peer) const;
-  // For how long every receipt that the peer has sent here has been kept.
-  Duration CompleteFor(MonotonicTime now, PeerIndex peer) const;
+  // For how long every receipt has been kept that a connection of that age has brought.
+  Duration CompleteFor(MonotonicTime now, MonotonicTime connected_at) const {
+    return now - std::max(connected_at, forgotten_at_);
+  }
 
   void Revoke(NodeId leader, uint64_t life) { revoked_[leader] = life; }
   // 0: none.
@@ -79,12 +74,6 @@ class Receipts {
 
     size_t bytes() const { return sizeof(Batch) + receipts.size() + keys.size(); }
   };
-  struct Link {
-    enum class Stage : uint8_t { kUp, kClosed, kLost };
-    MonotonicTime up_at;
-    Stage stage = Stage::kUp;
-    MonotonicTime replaced_until = MonotonicTime::min();
-  };
 
   void ForgetOldest();
 
@@ -95,7 +84,6 @@ class Receipts {
   // Of the batches below `indexed_`. Only Find adds to it, so it costs nothing without a failure.
   std::multimap<RequestId, uint64_t> index_;
   uint64_t indexed_ = 0;
-  std::map<PeerIndex, Link> links_;
   std::map<NodeId, uint64_t> revoked_;
 };
 

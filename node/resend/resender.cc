@@ -13,7 +13,7 @@ bool Resender::Covers(const Origin& origin, const wire::ClientRequest& request,
                       const BucketProperties& bucket, const Quorum& quorum) const {
   // A client that gives its requests ids resends them itself.
   const bool has_own_id = !request.id.IsNone() && !origin.waits_since;
-  if (has_own_id || origin.program != 0 || !request.seen.empty()) {
+  if (has_own_id || !origin.has_client() || !request.seen.empty()) {
     return false;
   }
   // A receipt does not show that other regions have the write.
@@ -81,15 +81,15 @@ void Resender::Receive(OpContext& context, const wire::FailureNotice& notice) {
   using Kind = wire::FailureNotice::Kind;
   const auto peer = context.peers.Find(notice.node);
   if (!peer || notice.kind < Kind::kHung) return;
-  const bool is_news = context.receipts.NoteReplaced(context.now.monotonic, *peer);
+  const bool is_news = context.peers.NoteReplaced(*peer, context.now.monotonic);
   // The sender may make this node the leader, whose reads must not overtake the news.
-  if (is_news && notice.kind != Kind::kReplaced && context.receipts.IsConnected(*peer)) {
+  if (is_news && notice.kind != Kind::kReplaced && *peer != kSelf &&
+      context.peers.Connected(*peer)) {
     TellOfFailure(context, node_.topology.others(), Kind::kReplaced, *peer);
   }
 }
 
-void Resender::PeerDown(OpContext& context, PeerIndex peer, bool closed) {
-  context.receipts.PeerDown(peer, closed);
+void Resender::PeerDown(OpContext& context, PeerIndex peer) {
   if (node_.topology.IsMember(peer)) {
     TellOfFailure(context, node_.topology.others(), wire::FailureNotice::Kind::kLost, peer);
   }

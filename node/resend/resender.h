@@ -27,7 +27,7 @@ class Resender {
   void Receive(OpContext& context, PeerIndex from, wire::OutcomeReply&& reply);
   void Receive(OpContext& context, const wire::FailureNotice& notice);
   // Call it before anything is sent to another leader of that peer's keys.
-  void PeerDown(OpContext& context, PeerIndex peer, bool closed);
+  void PeerDown(OpContext& context, PeerIndex peer);
 
  private:
   void Recover(OpContext& context, LostWrite&& lost);

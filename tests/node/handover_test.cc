@@ -8,6 +8,8 @@
 #include "node/hang_detector.h"
 #include "node/regions/outbox.h"
 #include "node/requests/inbox.h"
+#include "node/requests/parked_requests.h"
+#include "node/requests/recent_requests.h"
 #include "node/requests/write_router.h"
 #include "node/resend/batch_journal.h"
 #include "node/resend/receipts.h"
@@ -72,7 +74,9 @@ class HandoverTest : public ::testing::Test {
             .hangs = hangs_,
             .receipts = receipts_,
             .journal = journal_,
-            .outbox = outbox_};
+            .outbox = outbox_,
+            .recent = recent_,
+            .parked = parked_};
   }
 
   // Hands over a partition of two rows, which their replicas hold. The store removes so many and
@@ -120,6 +124,8 @@ class HandoverTest : public ::testing::Test {
   Receipts receipts_{{}};
   BatchJournal journal_{1, {}};
   Outbox outbox_{1, {}};
+  RecentRequests recent_{0};
+  ParkedRequests parked_;
   WriteRouter router_{&peers_, 1};
   Staleness staleness_;
   Topology topology_;

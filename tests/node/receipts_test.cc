@@ -12,14 +12,11 @@ namespace {
 class ReceiptsTest : public ::testing::Test {
  protected:
   using Finding = wire::OutcomeReply::Finding;
-  static constexpr PeerIndex kLeader{1};
 
-  ReceiptsTest() { receipts_.PeerUp(now_, kLeader); }
-
-  uint64_t Arrive(uint64_t sequence, const std::string& reply) {
+  uint64_t Arrive(uint64_t sequence, const std::string& reply, bool is_replaced = false) {
     wire::WriteRequest write{.key = "a", .record = {}, .hint_for = {}, .more = {{"b", {}}}};
     AppendReceipt(&write.receipts, {.id = {7, sequence}}, reply);
-    return receipts_.Note(now_, kLeader, &write);
+    return receipts_.Note(now_, is_replaced, &write);
   }
   Finding FindingOf(uint64_t sequence) { return receipts_.Find({7, sequence}).value().finding; }
 
@@ -45,8 +42,7 @@ TEST_F(ReceiptsTest, ARefusedBatchProvesNothingUntilItIsSentAgain) {
 }
 
 TEST_F(ReceiptsTest, ABatchThatASuccessorMayHaveMissedProvesNothing) {
-  receipts_.NoteReplaced(now_, kLeader);
-  receipts_.Settle(Arrive(1, "job"), true);
+  receipts_.Settle(Arrive(1, "job", /*is_replaced=*/true), true);
   EXPECT_EQ(FindingOf(1), Finding::kUnknown);
 }
 
@@ -64,7 +60,7 @@ TEST_F(ReceiptsTest, StaysWithinItsBoundAndSaysHowFarBackItIsComplete) {
     EXPECT_LE(receipts_.bytes(), Receipts::kBytesMax);
   }
   EXPECT_FALSE(receipts_.Find({7, 69}));
-  EXPECT_EQ(receipts_.CompleteFor(now_, kLeader), std::chrono::milliseconds(31));
+  EXPECT_EQ(receipts_.CompleteFor(now_, MonotonicTime()), std::chrono::milliseconds(31));
   receipts_.Tick(now_ + Receipts::kKeptFor);
   EXPECT_EQ(receipts_.bytes(), 0u);
 }

@@ -51,7 +51,7 @@ wire::ClientReply Refuses(Code code) { return {.error = Error{code, "why"}}; }
 
 class TransactionOpTest : public ::testing::Test {
  protected:
-  TransactionOpTest() : op_(Of(), {}, "program", false) {
+  TransactionOpTest() : op_(Of(), "program", false) {
     EXPECT_TRUE(op_.AddKey("a").has_value());
     EXPECT_TRUE(op_.AddKey("b").has_value());
     EXPECT_TRUE(op_.AddKey("a").has_value()) << "is no other";
@@ -97,7 +97,7 @@ TEST(TransactionOp, AGroupRecordsTheReplyOfEachForwardedCommandOnce) {
     coordination.bucket = "redis:1";
     coordination.deadline = kBegin + seconds(5);
     coordination.origin.command = {.id = {7, sequence}};
-    TransactionOp op(coordination, {}, "program", false);
+    TransactionOp op(coordination, "program", false);
     EXPECT_TRUE(op.AddKey(key).has_value());
     return op;
   };
@@ -134,8 +134,8 @@ TEST(TransactionOp, AConflictIsCommonOnlyOnAKeyThatTheWholeGroupNames) {
   Coordination coordination;
   coordination.bucket = "redis:1";
   coordination.deadline = kBegin + seconds(5);
-  TransactionOp first(coordination, {}, "program", false);
-  TransactionOp second(coordination, {}, "program", false);
+  TransactionOp first(coordination, "program", false);
+  TransactionOp second(coordination, "program", false);
   ASSERT_TRUE(first.AddKey("a") && second.AddKey("a") && second.AddKey("b") && first.Lead(&second));
   const std::string write = PackWords(std::vector<std::string_view>{"INCR"});
   for (const std::string_view taken : {"a", "b"}) {

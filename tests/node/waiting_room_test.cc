@@ -19,7 +19,7 @@ class WaitingRoomTest : public testing::Test {
  protected:
   // Has waited since that second.
   void Enter(uint64_t number, int since, std::vector<std::string> keys = {"key"}) {
-    room_.Enter({.origin = {.forwarder = std::nullopt,
+    room_.Enter({.origin = {.to = ToBlockedClient{},
                             .request = Named(number),
                             .waits_since = MonotonicTime(seconds(since))},
                  .keys = std::move(keys),
@@ -131,7 +131,7 @@ TEST_F(WaitingRoomTest, WhoLeavesBeforeItHasCaughtUpWakesTheNext) {
 
 TEST_F(WaitingRoomTest, NobodyLooksForANodeThatIsGone) {
   Enter(1, 1);
-  room_.Find(Named(1))->origin.forwarder = PeerIndex{3};
+  room_.Find(Named(1))->origin.to = ToForwarder{PeerIndex{3}};
   EnterAndSleep(2, 2);
   room_.LeaveFrom(PeerIndex{3});
   ASSERT_NE(room_.Find(Named(1)), nullptr) << "its program has to end first";

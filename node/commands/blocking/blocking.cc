@@ -53,8 +53,7 @@ void Blocking::AskFor(OpContext& context, uint64_t ticket) {
   BlockedClients::Client& client = *clients_.Find(ticket);
   client.at = kSelf;
   node_.operations.recent().Forget(client.request.id);
-  const Origin origin{.forwarder = std::nullopt,
-                      .id = ticket,
+  const Origin origin{.to = ToBlockedClient{},
                       .request = client.request.id,
                       .since = context.now.monotonic,
                       .waits_since = client.since};
@@ -262,8 +261,9 @@ void Blocking::LeaveRoom(OpContext& context, std::optional<PeerIndex> from, Requ
     return;
   }
   room_.Leave(name, false);
-  Answer(context, {.forwarder = from, .request = name, .waits_since = context.now.monotonic},
-         {.waiting = wire::Waiting::kOver});
+  Origin origin{.to = ToBlockedClient{}, .request = name, .waits_since = context.now.monotonic};
+  if (from) origin.to = ToForwarder{*from};
+  Answer(context, origin, {.waiting = wire::Waiting::kOver});
 }
 
 void Blocking::Receive(OpContext& context, PeerIndex from, const wire::WaitNotice& notice) {

@@ -49,7 +49,8 @@ WaitingRoom::Waiter* WaitingRoom::Find(RequestId request) {
 bool WaitingRoom::Return(const Origin& origin, uint64_t run) {
   Waiter& waiter = waiters_.at(origin.request);
   // A repeated message must not take anything, because nobody waits for its answer.
-  const bool is_repeated = origin.forwarder && origin.id == waiter.origin.id;
+  const bool is_repeated = origin.forwarder() && waiter.origin.forwarder() &&
+                           *origin.forwarder() == *waiter.origin.forwarder();
   // Its place in the line stays the same.
   waiter.origin.waits_since = std::exchange(waiter.origin, origin).waits_since;
   if (!waiter.looks || waiter.run != 0 || is_repeated) return false;
@@ -167,7 +168,9 @@ std::vector<RequestId> WaitingRoom::Wake(MonotonicTime until) {
 std::vector<RequestId> WaitingRoom::From(std::optional<PeerIndex> node) const {
   std::vector<RequestId> requests;
   for (const auto& [request, waiter] : waiters_) {
-    if (waiter.origin.forwarder == node) requests.push_back(request);
+    const ToForwarder* const from = waiter.origin.forwarder();
+    if ((from != nullptr ? std::optional(from->peer) : std::nullopt) == node)
+      requests.push_back(request);
   }
   return requests;
 }

@@ -21,12 +21,12 @@ bool HandBackIfOversized(OpContext& context, Run::Request* request, size_t bytes
   // A few elements may lie in many chunks, and a second turn costs more than they do.
   constexpr size_t kAllowedBytesMin = 1024 * 1024;
   Origin& origin = request->edit.coordination.origin;
-  const bool is_limited = request->edit.look && origin.read_bytes_max > 0 && origin.program == 0;
+  const bool is_limited = request->edit.look && origin.read_bytes_max > 0 && origin.has_client();
   if (!is_limited || bytes <= std::max<size_t>(origin.read_bytes_max, kAllowedBytesMin)) {
     return false;
   }
   HandBackRead(context, request->edit.coordination, *request->edit.look, bytes);
-  origin = {.since = origin.since, .program = kNobodyAsks};
+  origin = {.to = ToNobody{}, .since = origin.since};
   request->reply = wire::ClientReply();
   return true;
 }

@@ -16,7 +16,8 @@ bool RouteLargeRequest(OpContext& context, const Services& node, LargeRequest* r
   const bool looks = request->words.empty();
   const auto leader = looks ? node.router.LeaderOf(coordination.placement) : std::nullopt;
   // A replica that has sent it here takes this node for the leader; others ask any fast replica.
-  const bool is_meant = origin.forwarder && coordination.placement.IsReplica(*origin.forwarder);
+  const bool is_meant =
+      origin.forwarder() && coordination.placement.IsReplica(origin.forwarder()->peer);
   if (looks && (!leader || *leader == kSelf || is_meant || operations.full())) return false;
   const auto key = storage::DecodeKey(coordination.key);
   wire::ClientRequest again{
@@ -38,7 +39,7 @@ bool RouteLargeRequest(OpContext& context, const Services& node, LargeRequest* r
   again.action = wire::EditAction{.words = std::move(request->words)};
   // The request comes again as a command, which must not be taken for a retry.
   operations.recent().Forget(origin.request);
-  if (!has_client) origin = {.since = context.now.monotonic, .program = kNobodyAsks};
+  if (!has_client) origin = {.to = ToNobody{}, .since = context.now.monotonic};
   node.router.Coordinate(context.now, origin, std::move(again));
   return true;
 }

@@ -371,7 +371,7 @@ std::optional<EditQueue::Edit> VotedChunks::FlushAfter(OpContext& context, const
   if (large.vote_failed || !IsFlushDue(large)) return std::nullopt;
   if (run.requests.front().edit.work == ChunkWork::kFlush) return std::nullopt;
   Coordination flush = WithNewDeadline(context, run.For(key));
-  flush.origin.program = kNobodyAsks;
+  flush.origin.to = ToNobody{};
   flush.shows_context = flush.new_round = false;
   return EditQueue::Edit{.coordination = std::move(flush),
                          .words = {},

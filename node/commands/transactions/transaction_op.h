@@ -81,17 +81,13 @@ class TransactionOp {
     kEnded
   };
 
-  TransactionOp(Coordination coordination, std::vector<Origin> origins, std::string program,
-                bool across_buckets)
+  TransactionOp(Coordination coordination, std::string program, bool across_buckets)
       : coordination_(std::move(coordination)),
-        origins_(std::move(origins)),
         program_(std::move(program)),
         across_buckets_(across_buckets) {}
 
   uint64_t id() const { return coordination_.op; }
   const Coordination& coordination() const { return coordination_; }
-  const std::vector<Origin>& origins() const { return origins_; }
-  void AddOrigin(const Origin& origin) { origins_.push_back(origin); }
   const std::string& program() const { return program_; }
   bool across_buckets() const { return across_buckets_; }
   Phase phase() const { return phase_; }
@@ -183,7 +179,6 @@ class TransactionOp {
   void EndUnknown(std::string_view why);
 
   Coordination coordination_;
-  std::vector<Origin> origins_;
   std::string program_;
   bool across_buckets_;
   std::vector<Key> keys_;

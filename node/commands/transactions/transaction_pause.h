@@ -5,11 +5,11 @@
 #pragma once
 
 #include <algorithm>
-#include <cstddef>
-#include <vector>
+#include <variant>
 
 #include "base/time.h"
-#include "node/operation.h"
+#include "node/commands/request_kind.h"
+#include "node/origin.h"
 #include "wire/client_message.h"
 
 namespace eddy::node {
@@ -19,30 +19,19 @@ class TransactionPause {
   // Less than a client waits before it takes a node for dead.
   static constexpr Duration kLengthMax = std::chrono::seconds(1);
 
-  struct Waiting {
-    Origin origin;
-    wire::ClientRequest request;
-    MonotonicTime since;
-    MonotonicTime deadline;
-    MonotonicTime refuse_at;  // early enough for the refusal to reach its client
-  };
-
   // A length of zero ends it.
   void Begin(MonotonicTime now, Duration length) { until_ = now + std::min(length, kLengthMax); }
   bool Lasts(MonotonicTime now) const { return now < until_; }
 
   // Whether the request is a transaction or script that has to wait. A blocking command is none.
-  bool Stops(MonotonicTime now, const Origin& origin, const wire::ClientRequest& request) const;
-  void Add(MonotonicTime now, const Origin& origin, wire::ClientRequest request,
-           MonotonicTime deadline);
-  // In the order of their arrival: all once the pause is over, and before that those that cannot
-  // wait any longer.
-  std::vector<Waiting> TakeDue(MonotonicTime now);
-  size_t size() const { return waiting_.size(); }
+  bool Stops(MonotonicTime now, const Origin& origin, const wire::ClientRequest& request) const {
+    if (!Lasts(now) || origin.waits_since) return false;
+    const auto* const edit = std::get_if<wire::EditAction>(&request.action);
+    return edit != nullptr && SpansKeys(DecodeEdit(edit->words, false));
+  }
 
  private:
   MonotonicTime until_ = MonotonicTime::min();
-  std::vector<Waiting> waiting_;
 };
 
 }  // namespace eddy::node

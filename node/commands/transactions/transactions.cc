@@ -108,10 +108,7 @@ void Transactions::Begin(OpContext& context, EditQueue::Edit&& edit,
   // A handover must not wait for it, because its steps may be waiting for that handover.
   context.router.leadership().End(edit.coordination.origin.ticket);
   edit.coordination.op = running_.NextId();
-  std::vector<Origin> origins = edit.more;
-  origins.insert(origins.begin(), edit.coordination.origin);
-  TransactionOp transaction(edit.coordination, std::move(origins), std::move(edit.words),
-                            across_buckets);
+  TransactionOp transaction(edit.coordination, std::move(edit.words), across_buckets);
   for (const std::string& key : keys) {
     if (Status ok = AddKey(transaction, key); !ok)
       return edit.Answer(context, {.error = ok.error()});
@@ -147,12 +144,6 @@ void Transactions::ReviewWaiting(OpContext& context, TransactionOp& transaction)
   Answer(context, transaction, {.error = busy}, false);
   running_.Erase(id);
   BeginIfWaiting(context, queues_.Leave(id));
-}
-
-bool Transactions::AddOrigin(uint64_t id, const Origin& origin) {
-  TransactionOp* const transaction = running_.Find(id);
-  if (transaction != nullptr) transaction->AddOrigin(origin);
-  return transaction != nullptr;
 }
 
 Status Transactions::AddKey(TransactionOp& transaction, std::string_view name) const {
@@ -332,10 +323,9 @@ void Transactions::Answer(OpContext& context, TransactionOp& transaction,
   for (wire::Publication& publication : transaction.output().published) {
     if (committed) context.effects.published.push_back(std::move(publication));
   }
-  node_.operations.recent().End(transaction.origins().front().request, transaction.id(), reply);
-  for (const Origin& origin : transaction.origins()) {
-    AnswerAndCount(context, origin, wire::ClientReply(reply));
-  }
+  const Origin& origin = transaction.coordination().origin;
+  node_.operations.recent().End(origin.request, transaction.id(), reply);
+  AnswerAndCount(context, origin, wire::ClientReply(reply));
 }
 
 // --- Requests to the keys and the record
@@ -350,7 +340,7 @@ void Transactions::Send(OpContext& context, uint64_t id, std::vector<Ask>&& asks
     // Zero would be the node's default.
     ask.request.deadline = std::max(left, Duration(1));
     node_.router.Coordinate(context.now,
-                            {.request = name, .since = context.now.monotonic, .program = id},
+                            {.to = ToRun{id}, .request = name, .since = context.now.monotonic},
                             std::move(ask.request));
   }
 }
@@ -455,7 +445,7 @@ void Transactions::Tick(OpContext& context) {
     if (now < held.second) return false;
     const auto named = storage::DecodeKey(held.first);
     // Nobody hears the answer: reading the key is enough to get it released.
-    node_.router.Coordinate(context.now, {.since = now, .program = kNobodyAsks},
+    node_.router.Coordinate(context.now, {.to = ToNobody{}, .since = now},
                             LookAt(named->bucket, named->key, false));
     return true;
   });

@@ -28,8 +28,6 @@ class Transactions {
   void Begin(OpContext& context, Executor::Spread&& program);
   // `edit.words`: see model/types/key_steps.h.
   void BeginSteps(OpContext& context, EditQueue::Edit&& edit);
-  // A retry of this transaction's request. False: there is no such transaction.
-  bool AddOrigin(uint64_t id, const Origin& origin);
   // False: it is no answer to a request of this class.
   bool Take(OpContext& context, EndedPart* part);
 

@@ -10,17 +10,6 @@
 
 namespace eddy::node {
 
-namespace {
-
-Error UnsettledTooLong(const Unsettled& read) {
-  return {Code::kTimeout, read.holder.empty()
-                              ? "the deadline passed before a majority of the replicas agreed on "
-                                "the key's value; try again, or run 'eddyctl status'"
-                              : "the deadline passed while a transaction held the key; try again"};
-}
-
-}  // namespace
-
 void UnsettledKeys::Note(const std::string& key, uint64_t promised) {
   Difference& difference = differing_[key];
   difference.promised = std::max(difference.promised, promised);
@@ -33,7 +22,7 @@ void UnsettledKeys::AskForRound(OpContext& context, std::string_view key, uint64
   if (2 * node_.operations.size() > node_.options.operations_max) return;
   const std::string greater_than = std::to_string(promised);
   const std::vector<std::string_view> words = {kNewRoundCommand, greater_than};
-  node_.router.Coordinate(context.now, {.since = context.now.monotonic, .program = kNobodyAsks},
+  node_.router.Coordinate(context.now, {.to = ToNobody{}, .since = context.now.monotonic},
                           EditOf(named->bucket, named->key, PackWords(words)));
 }
 
@@ -41,8 +30,7 @@ void UnsettledKeys::Tick(OpContext& context) {
   // A round that is refused finds a difference again, which would ask for the next one at once.
   constexpr Duration kPause = std::chrono::milliseconds(100);
   const MonotonicTime now = context.now.monotonic;
-  std::vector<Unsettled> reads = std::exchange(context.inbox.unsettled, {});
-  for (const Unsettled& read : reads) {
+  for (const Unsettled& read : std::exchange(context.inbox.unsettled, {})) {
     if (read.holder.empty()) {
       Note(read.key, read.promised);
     } else {
@@ -57,16 +45,6 @@ void UnsettledKeys::Tick(OpContext& context) {
     difference.due = false;
     difference.not_before = now + kPause;
     AskForRound(context, key, difference.promised);
-  }
-  for (Unsettled& read : reads) {
-    if (now >= read.deadline) {
-      AnswerError(context, read.origin, UnsettledTooLong(read), 0, 0);
-    } else if (now < read.again_at) {
-      context.inbox.unsettled.push_back(std::move(read));
-    } else {
-      read.request.deadline = context.Left(read.deadline);
-      node_.router.Coordinate(context.now, read.origin, std::move(read.request));
-    }
   }
 }
 

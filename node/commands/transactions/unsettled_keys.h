@@ -1,6 +1,6 @@
 // Keys of linearizable buckets whose replicas disagree. Reading cannot settle such a key: its
-// leader has to vote again, in a new Paxos round. This class asks for those rounds, and repeats the
-// reads that have met such a key or a transaction's lock. Part of the node, on its thread.
+// leader has to vote again, in a new Paxos round. This class asks for those rounds, and reports the
+// locks of transactions that reads have met. Part of the node, on its thread.
 #pragma once
 
 #include <cstdint>
