@@ -39,9 +39,8 @@ void KeyWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
   node_.fences.Succeed(opened->op, id);
   operations.recent().Begin(coordination.origin.request, id,
                             {node_.lease.actor(), verb->terms.first_counter + dots - 1}, true);
-  auto& made = operations.Make<PutOp>(std::move(coordination));
-  operations.Settle(id, made,
-                    made.BeginEdit(context, *std::move(verb), node_.no_room && !edit.grows));
+  operations.BeginWrite(context, std::move(coordination),
+                        PutOp::Edit{*std::move(verb), node_.no_room && !edit.grows});
 }
 
 void KeyWriter::Store(OpContext& context, Coordination coordination,
@@ -72,11 +71,10 @@ void KeyWriter::Store(OpContext& context, Coordination coordination,
   for (const auto& [command, reply] : replies) {
     if (!coordination.one_order) AppendReceipt(&receipts, command, reply);
   }
-  const uint64_t id = coordination.op = operations.NextId();
-  auto& made = operations.Make<PutOp>(std::move(coordination));
-  operations.Settle(
-      id, made,
-      made.BeginBatch(context, std::move(batch), node_.no_room && !grows, std::move(receipts)));
+  coordination.op = operations.NextId();
+  operations.BeginWrite(
+      context, std::move(coordination),
+      PutOp::Batch{std::move(batch), node_.no_room && !grows, std::move(receipts)});
 }
 
 void KeyWriter::Vote(OpContext& context, Coordination coordination, std::string words,
@@ -93,9 +91,9 @@ void KeyWriter::Vote(OpContext& context, Coordination coordination, std::string 
     verb->seen = first.seen;
     verb->request = RequestOf(context.now, first.coordination);
   }
-  const uint64_t id = coordination.op = operations.NextId();
-  auto& made = operations.Make<PutOp>(std::move(coordination));
-  operations.Settle(id, made, made.BeginEdit(context, *std::move(verb), node_.no_room && !grows));
+  coordination.op = operations.NextId();
+  operations.BeginWrite(context, std::move(coordination),
+                        PutOp::Edit{*std::move(verb), node_.no_room && !grows});
 }
 
 std::optional<storage::EditVerb> KeyWriter::VerbOf(OpContext& context,

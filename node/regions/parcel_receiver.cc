@@ -67,7 +67,8 @@ void ParcelReceiver::Relay(OpContext& context, uint64_t id, std::span<wire::Keye
   if (!is_ours || 2 * node_.operations.size() >= node_.options.operations_max) {
     return context.inbox.relayed.push_back({id, {.error = TooManyOperations()}});
   }
-  auto& made = node_.operations.Make<PutOp>(
+  node_.operations.BeginWrite(
+      context,
       Coordination{.op = node_.operations.NextId(),
                    .origin = {.to = ToRelay{id}, .since = context.now.monotonic},
                    .bucket = std::string(key.bucket),
@@ -78,8 +79,8 @@ void ParcelReceiver::Relay(OpContext& context, uint64_t id, std::span<wire::Keye
                    .durability = bucket.durability.value_or(node_.options.durability),
                    .deadline = context.now.monotonic + node_.options.deadline_default,
                    .placement = placed->placement,
-                   .epoch = topology.epoch()});
-  node_.operations.Settle(made.id(), made, made.BeginRelay(context, records));
+                   .epoch = topology.epoch()},
+      PutOp::Relay{records});
 }
 
 void ParcelReceiver::TakeInbox(OpContext& context) {

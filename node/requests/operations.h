@@ -61,6 +61,11 @@ class Operations {
   Op& Make(Args&&... args) {
     return table_.Emplace<Op>(std::forward<Args>(args)...);
   }
+  // Makes a write under `coordination.op`, which must be NextId, and begins it.
+  void BeginWrite(OpContext& context, Coordination&& coordination, PutOp::Payload&& payload) {
+    auto& made = Make<PutOp>(std::move(coordination));
+    Settle(made.id(), made, made.Begin(context, std::move(payload)));
+  }
   // Null: it has ended.
   Operation* Find(uint64_t id) { return table_.Find(id); }
   // Likewise, or it is of another kind.

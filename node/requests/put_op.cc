@@ -6,10 +6,7 @@
 
 #include "base/inline_vector.h"
 #include "base/words.h"
-#include "node/regions/outbox.h"
 #include "node/requests/inbox.h"
-#include "node/resend/batch_journal.h"
-#include "node/resend/receipts.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/voted/voted.h"
@@ -30,63 +27,67 @@ PutOp::PutOp(Coordination&& coordination)
   if (own_stands_in_) own_place_ = 0;
 }
 
-bool PutOp::BeginPut(OpContext& context, storage::PutVerb&& verb, std::string shown_context) {
-  context.counters.Add(Count::kPuts);
-  shown_context_ = std::move(shown_context);
-  if (!verb.seen) overwrite_ = verb.sibling.dot;
-  return Begin(context, storage::StoreVerb{.action = std::move(verb)});
-}
-
-bool PutOp::BeginDelete(OpContext& context, storage::DeleteVerb verb, lattice::Dot newest) {
-  context.counters.Add(Count::kDeletes);
-  is_delete_ = true;
-  if (!verb.seen && coordination_.conflict == Conflict::kLastWriter) overwrite_ = newest;
-  return Begin(context, storage::StoreVerb{.action = std::move(verb)});
-}
-
-bool PutOp::BeginEdit(OpContext& context, storage::EditVerb verb, bool uses_reserve) {
-  context.counters.Add(Count::kEdits);
-  is_edit_ = true;
-  uses_reserve_ = uses_reserve;
-  return Begin(context, storage::StoreVerb{.action = std::move(verb)});
-}
-
-bool PutOp::BeginBatch(OpContext& context, std::unique_ptr<BatchWrite> batch, bool uses_reserve,
-                       std::string receipts) {
-  context.counters.Add(Count::kEdits, batch->size());
-  is_edit_ = true;
-  uses_reserve_ = uses_reserve;
-  batch_ = std::move(batch);
-  receipts_ = std::move(receipts);
-  return Begin(context, {});
-}
-
-bool PutOp::BeginRestore(OpContext& context, std::string record) {
-  context.counters.Add(Count::kRestores);
-  restores_ = true;
-  record_ = std::move(record);
-  if (Begin(context, storage::StoreVerb{.action = storage::JoinVerb{record_}})) return true;
-  Replicate(context);
-  return Progress(context);
-}
-
-bool PutOp::BeginRelay(OpContext& context, std::span<wire::KeyedRecord> records) {
-  relays_ = true;
+storage::StoreVerb PutOp::Unpack(OpContext& context, Payload&& payload) {
+  if (auto* const put = std::get_if<Put>(&payload)) {
+    context.counters.Add(Count::kPuts);
+    shown_context_ = std::move(put->shown_context);
+    if (!put->verb.seen) rounds_.Begin(put->verb.sibling.dot);
+    return {.action = std::move(put->verb)};
+  }
+  if (auto* const removal = std::get_if<Delete>(&payload)) {
+    context.counters.Add(Count::kDeletes);
+    kind_ = Kind::kDelete;
+    if (!removal->verb.seen && coordination_.conflict == Conflict::kLastWriter)
+      rounds_.Begin(removal->newest);
+    return {.action = std::move(removal->verb)};
+  }
+  if (auto* const edit = std::get_if<Edit>(&payload)) {
+    context.counters.Add(Count::kEdits);
+    kind_ = Kind::kCommand;
+    uses_reserve_ = edit->uses_reserve;
+    return {.action = std::move(edit->verb)};
+  }
+  if (auto* const batch = std::get_if<Batch>(&payload)) {
+    context.counters.Add(Count::kEdits, batch->edits->size());
+    kind_ = Kind::kCommand;
+    uses_reserve_ = batch->uses_reserve;
+    batch_ = std::move(batch->edits);
+    notes_.SetReceipts(std::move(batch->receipts));
+    return {};
+  }
+  if (auto* const restore = std::get_if<Restore>(&payload)) {
+    context.counters.Add(Count::kRestores);
+    kind_ = Kind::kRestore;
+    record_ = std::move(restore->record);
+    return {.action = storage::JoinVerb{record_}};
+  }
+  if (const auto* const retry = std::get_if<Retry>(&payload)) {
+    kind_ = Kind::kRetry;
+    retried_ = retry->dot;
+    return {.action = storage::ReadVerb{.hint_owners = context.HintOwners(placement())}};
+  }
+  kind_ = Kind::kRelay;
+  const std::span records = std::get<Relay>(payload).records;
   if (records.size() == 1) {
-    return Begin(context, {.action = storage::JoinVerb{.record = std::move(records[0].record),
-                                                       .shows_record = true}});
+    return {.action =
+                storage::JoinVerb{.record = std::move(records[0].record), .shows_record = true}};
   }
   batch_ = std::make_unique<BatchWrite>();
-  for (wire::KeyedRecord& each : records) {
+  for (wire::KeyedRecord& each : records)
     batch_->AddJoin(std::move(each.key), std::move(each.record));
-  }
-  return Begin(context, {});
+  return {};
 }
 
-bool PutOp::BeginAgain(OpContext& context, lattice::Dot dot) {
-  again_ = dot;
-  return Begin(context, storage::StoreVerb{.action = storage::ReadVerb{
-                                               .hint_owners = context.HintOwners(placement())}});
+bool PutOp::Begin(OpContext& context, Payload&& payload) {
+  storage::StoreVerb verb = Unpack(context, std::move(payload));
+  if (!CanSuffice(context)) return NotDone(context, TooFewReachable(context));
+  begun_at_ = context.now.monotonic;
+  notes_.OpenJournal(context, write());
+  StoreHere(context, std::move(verb));
+  // Only a restored record is known before the store has answered.
+  if (kind_ != Kind::kRestore) return false;
+  Replicate(context);
+  return Progress(context);
 }
 
 void PutOp::Reopen(const Coordination& retry) {
@@ -126,76 +127,38 @@ bool PutOp::CanSuffice(const OpContext& context) const {
   return Suffices(owners, stand_ins);
 }
 
-bool PutOp::Begin(OpContext& context, storage::StoreVerb&& verb) {
-  if (!CanSuffice(context)) {
-    const PlaceMask reachable = ReachableOwners(context);
-    // While data moves each layout has owners of its own, and needs enough of them.
-    const auto reached = [&](const Placement::WriteSet& set) {
-      return CountPlaces(set.places & reachable);
-    };
-    const Placement::WriteSet& fewest =
-        *std::ranges::min_element(placement().write_sets, {}, reached);
-    return NotDone(
-        context,
-        Error{Code::kUnavailable,
-              fmt::format("w = {} (pw = {}) replicas are needed; {} of {} primary replicas{} can "
-                          "be reached{}{}; start the others or ask for a smaller w",
-                          needed(), coordination_.quorum.pw, reached(fewest),
-                          CountPlaces(fewest.places),
-                          placement().write_sets.size() > 1 ? " by one of the live layouts" : "",
-                          placement().MachinesNote(),
-                          coordination_.quorum.sloppy ? ", and too few fallback nodes"
-                                                      : " (fallback nodes are off)")});
-  }
-  begun_at_ = context.now.monotonic;
-  OpenJournal(context);
-  StoreHere(context, std::move(verb));
-  return false;
-}
-
-bool PutOp::HasReceipts() const {
-  return !coordination_.one_order && (coordination_.origin.command || !receipts_.empty());
-}
-
-void PutOp::OpenJournal(OpContext& context) {
-  if (needed() == 1 && placement().replicas.size() > 1 && !coordination_.one_order) {
-    context.journal.NoteSingleCopy(storage::BucketIn(coordination_.key), context.now.monotonic,
-                                   &context.effects);
-  }
-  // A rollback for another command must not take back only some keys of a batch.
-  const bool must_stay_whole = batch_ && batch_->size() > 1 && !coordination_.one_order &&
-                               needed() > 1 &&
-                               coordination_.durability != storage::Durability::kMemory;
-  if (!HasReceipts() && !must_stay_whole) return;
-  journal_page_ = context.journal.Open(&context.effects);
-  for (size_t row = 0; row < rows(); ++row) context.journal.Add(KeyAt(row), &context.effects);
+Error PutOp::TooFewReachable(const OpContext& context) const {
+  const PlaceMask reachable = ReachableOwners(context);
+  // While data moves each layout has owners of its own, and needs enough of them.
+  const auto reached = [&](const Placement::WriteSet& set) {
+    return CountPlaces(set.places & reachable);
+  };
+  const Placement::WriteSet& fewest =
+      *std::ranges::min_element(placement().write_sets, {}, reached);
+  return {
+      Code::kUnavailable,
+      fmt::format("w = {} (pw = {}) replicas are needed; {} of {} primary replicas{} can "
+                  "be reached{}{}; start the others or ask for a smaller w",
+                  needed(), coordination_.quorum.pw, reached(fewest), CountPlaces(fewest.places),
+                  placement().write_sets.size() > 1 ? " by one of the live layouts" : "",
+                  placement().MachinesNote(),
+                  coordination_.quorum.sloppy ? ", and too few fallback nodes"
+                                              : " (fallback nodes are off)")};
 }
 
 void PutOp::CloseJournal(OpContext& context) {
-  BatchJournal& journal = context.journal;
-  if (outcome_ == Outcome::kDone && !journal.stranded().empty()) {
-    for (size_t row = 0; row < rows(); ++row) journal.Unstrand(KeyAt(row));
-  }
-  if (!journal_page_) return;
-  const auto is_cut_off = [&](PeerIndex peer) {
-    return peer != kSelf && !context.peers.Connected(peer);
-  };
-  if (outcome_ == Outcome::kUnknown && (Acked() & ~PlaceBit(own_place_)) == 0 &&
-      std::ranges::any_of(placement().replicas, is_cut_off)) {
-    for (size_t row = 0; row < rows(); ++row) journal.Strand(*journal_page_, KeyAt(row));
-  }
-  journal.Close(*std::exchange(journal_page_, std::nullopt));
-}
-
-void PutOp::NoteInOutbox(OpContext& context) {
-  if (relays_) return;
-  for (size_t row = 0; row < rows(); ++row) {
-    outbox_mark_ = context.outbox.Note(context, {.key = KeyAt(row), .is_hint = own_stands_in_});
-  }
+  using enum WriteNotes::Ending;
+  const bool is_only_here = outcome_ == Outcome::kUnknown && (Acked() & ~PlaceBit(own_place_)) == 0;
+  notes_.CloseJournal(context, write(),
+                      outcome_ == Outcome::kDone ? kDone
+                      : is_only_here             ? kOnlyHere
+                                                 : kOther);
 }
 
 void PutOp::StoreHere(OpContext& context, storage::StoreVerb&& verb) {
-  if (placement().other_regions != 0) NoteInOutbox(context);
+  if (placement().other_regions != 0 && kind_ != Kind::kRelay) {
+    notes_.NoteInOutbox(context, write(), own_stands_in_);
+  }
   verb.id = coordination_.op;
   verb.key = coordination_.key;
   verb.durability = coordination_.durability;
@@ -219,7 +182,7 @@ void PutOp::Store(OpContext& context, storage::StoreVerb&& verb) {
 bool PutOp::NotDone(OpContext& context, Error error) {
   if (error.code == Code::kUnknownOutcome) {
     outcome_ = Outcome::kUnknown;
-  } else if (again_) {
+  } else if (kind_ == Kind::kRetry) {
     outcome_ = Outcome::kUnknown;
     error.code = Code::kUnknownOutcome;
     error.text =
@@ -252,15 +215,14 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
       if (!as_it_is) error.code = Code::kUnavailable;
       return NotDone(context, std::move(error));
     }
-    if (std::exchange(raises_, false)) Replicate(context);
-    // The other replicas have a write that this one could not send to other regions.
-    if (outbox_mark_) context.outbox.BeginLife();
+    if (rounds_.EndRaising()) Replicate(context);
+    notes_.StoreFailed(context);
     own_failure_ = fmt::format(" (this node: {})", result.record.error().text);
     return settled(false);
   }
   if (batch_ && !batch_->TakeResult(&result)) return false;
   if (result.stage == storage::Stage::kDurable) return settled(true);
-  if (std::exchange(raises_, false)) {
+  if (rounds_.EndRaising()) {
     record_ = *std::move(result.record);
     Replicate(context);
     return Progress(context);
@@ -271,9 +233,9 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
     Replicate(context);
     return Progress(context);
   }
-  if (again_) {
+  if (kind_ == Kind::kRetry) {
     const auto record = storage::DecodeRecord(*result.record);
-    if (!record || !record->context().Covers(*again_)) {
+    if (!record || !record->context().Covers(retried_)) {
       return NotDone(context, Error{Code::kUnavailable, "this replica did not keep it"});
     }
     // Nothing changes here, but the result says when what is stored is durable.
@@ -285,18 +247,18 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
     context.effects.verbs.push_back(std::move(verb));
   }
   record_ = *std::move(result.record);
-  if (is_edit_) shown_context_ = std::move(result.reply);
+  if (kind_ == Kind::kCommand) shown_context_ = std::move(result.reply);
   if (coordination_.shows_context) {
     shown_context_ = wire::EncodeContextToken(*storage::MarkedContextOf(record_, context.now.wall),
                                               coordination_.bucket, coordination_.client_key);
   }
   // The command has found nothing, and left nothing: there is nothing that others could hold.
-  if (record_.empty() && is_edit_) {
+  if (record_.empty() && kind_ == Kind::kCommand) {
     outcome_ = Outcome::kDone;
     AnswerAll(context, std::nullopt);
     return true;
   }
-  if (is_delete_ && storage::HasChunks(record_)) {
+  if (kind_ == Kind::kDelete && storage::HasChunks(record_)) {
     // The leader may find nothing left to change in this record, and then sends it to nobody.
     for (const PeerIndex& peer : placement().replicas) {
       if (peer != kSelf && context.peers.Reachable(peer)) Ask(context, {&peer, 1}, record_, 0);
@@ -322,18 +284,14 @@ void PutOp::DeleteChunks(OpContext& context) {
 bool PutOp::OnStoreLate(const storage::StoreResult& result) {
   // The retry is then a new write. To take it for this one would be wrong: what the row says to
   // have seen may cover the dot of a write that it has refused (model/record/record.h, History).
-  if (!result.record && !again_) outcome_ = Outcome::kNotDone;
+  if (!result.record && kind_ != Kind::kRetry) outcome_ = Outcome::kNotDone;
   return true;
 }
 
 void PutOp::Replicate(OpContext& context, std::string_view patch) {
   replicated_ = true;
   sent_at_ = context.now.monotonic;
-  if (HasReceipts() && receipts_.empty()) {
-    AppendReceipt(&receipts_, coordination_.origin.command,
-                  is_edit_ ? std::string_view(shown_context_) : "");
-  }
-  if (batch_ && !batch_->IsOneMessage()) receipts_ = WithoutReplies(receipts_);
+  notes_.CompleteReceipts(write(), kind_ == Kind::kCommand ? std::string_view(shown_context_) : "");
   InlineVector<PeerIndex, Placement::kPlacesMax> reachable;
   PlaceMask away = 0;
   for (size_t place = 0; place < placement().replicas.size(); ++place) {
@@ -369,9 +327,8 @@ void PutOp::Ask(OpContext& context, std::span<const PeerIndex> peers, std::strin
       .budget = op == 0 ? context.options.deadline_max : context.Left(coordination_.deadline),
       .hint_for = hint_for,
       .uses_reserve = uses_reserve_,
-      .overwrites = overwrite_.has_value(),
-      .outbox = outbox_mark_};
-  if (!receipts_.empty()) request.receipts = receipts_;
+      .overwrites = rounds_.in_first()};
+  notes_.AttachTo(&request);
   if (!batch_ || peers.empty()) return context.SendAll(peers, std::move(request));
   const bool patches =
       hint_for.IsNone() && (patched_ & PlaceBit(placement().PlaceOf(peers[0]))) != 0;
@@ -422,8 +379,8 @@ void PutOp::StandIn(OpContext& context, size_t place, bool count) {
 bool PutOp::OnWriteReply(OpContext& context, PeerIndex from, const wire::WriteReply& reply) {
   context.peers.Answered(from);
   context.heard = {from, sent_at_};
-  if (writes_again_ && reply.overwrites) return false;
-  if (overwrite_ && !reply.held.empty() && outcome_ == Outcome::kOpen) held_.push_back(reply.held);
+  if (rounds_.in_second() && reply.overwrites) return false;
+  if (!reply.held.empty() && outcome_ == Outcome::kOpen) rounds_.NoteHeld(reply.held);
   const size_t place = placement().PlaceOf(from);
   if (!reply.error) {
     if (batch_ && !batch_->Acknowledged(from)) return false;
@@ -508,7 +465,7 @@ bool PutOp::OnTick(OpContext& context) {
   const bool over = context.now.monotonic >= coordination_.deadline;
   const bool tired = replicated_ && patient_ && outcome_ == Outcome::kOpen &&
                      context.now.monotonic >= context.FallbackAt(sent_at_, coordination_.deadline);
-  if (!over && !tired) return guesses_ && Progress(context);
+  if (!over && !tired) return rounds_.guesses() && Progress(context);
   patient_ = false;
   // A hint that is kept here brings no quorum nearer, and most of those who are slow answer yet:
   // with large values under way it would double the work that they are slow with.
@@ -537,17 +494,17 @@ bool PutOp::OnTick(OpContext& context) {
 }
 
 bool PutOp::Progress(OpContext& context) {
-  if (raises_) return false;
+  if (rounds_.raises()) return false;
   // Most calls come before any answer, or while no replica has failed.
   const bool has_answers = (owners_.acked | stand_ins_.acked) != 0;
   const bool has_failures =
       (owners_.acked | owners_.asked) != PlaceBit(placement().replicas.size()) - 1;
   if (outcome_ == Outcome::kOpen && has_answers && Suffices(owners_.acked, CountedStandIns())) {
-    if (auto again = held_.empty() ? std::nullopt : PlanSecondRound()) {
-      guesses_ = again->is_guess && AwaitsOtherReplicas(context);
-      return !guesses_ && WriteAgain(context, *std::move(again));
+    if (rounds_.has_reports()) {
+      auto second = rounds_.Decide(FirstRound(), AwaitsOtherReplicas(context));
+      if (second) return WriteAgain(context, *std::move(second));
+      if (rounds_.guesses()) return false;
     }
-    guesses_ = false;
     outcome_ = Outcome::kDone;
     done_at_ = context.now.monotonic;
     known_.owners = static_cast<uint8_t>(placement().replicas.size());
@@ -569,15 +526,13 @@ bool PutOp::Progress(OpContext& context) {
   return true;
 }
 
-std::optional<SecondRound> PutOp::PlanSecondRound() const {
+Overwrite PutOp::FirstRound() const {
   const PlaceMask answered = owners_.acked | (own_stands_in_ ? 0 : PlaceBit(own_place_));
   const auto replicas = static_cast<size_t>(CountPlaces(placement().write_sets[0].places));
-  return CompleteOverwrite(
-      {.written = record_,
-       .newest = *overwrite_,
-       .majority = replicas / 2 + 1,
-       .unanswered = placement().replicas.size() - static_cast<size_t>(CountPlaces(answered))},
-      held_);
+  return {.written = record_,
+          .newest = rounds_.newest(),
+          .majority = replicas / 2 + 1,
+          .unanswered = placement().replicas.size() - static_cast<size_t>(CountPlaces(answered))};
 }
 
 bool PutOp::AwaitsOtherReplicas(const OpContext& context) const {
@@ -590,14 +545,11 @@ bool PutOp::AwaitsOtherReplicas(const OpContext& context) const {
 }
 
 bool PutOp::WriteAgain(OpContext& context, SecondRound round) {
-  if (is_delete_ && storage::HasChunks(round.record)) {
+  if (kind_ == Kind::kDelete && storage::HasChunks(round.record)) {
     DeleteChunks(context);
     return true;
   }
   record_ = std::move(round.record);
-  const lattice::Dot put = *std::exchange(overwrite_, std::nullopt);
-  held_.clear();
-  writes_again_ = true;
   own_first_round_open_ =
       ((own_stands_in_ ? stand_ins_ : owners_).asked & PlaceBit(own_place_)) != 0;
   owners_ = stand_ins_ = {};
@@ -605,10 +557,10 @@ bool PutOp::WriteAgain(OpContext& context, SecondRound round) {
   next_stand_in_ = 0;
   patient_ = true;
   if (round.raised_to) {
-    raises_ = true;
-    StoreHere(context, {.action = storage::JoinVerb{.record = record_,
-                                                    .shows_record = true,
-                                                    .raise = {put.counter, *round.raised_to}}});
+    StoreHere(context,
+              {.action = storage::JoinVerb{.record = record_,
+                                           .shows_record = true,
+                                           .raise = {rounds_.newest().counter, *round.raised_to}}});
     return false;
   }
   StoreHere(context, {.action = storage::JoinVerb{record_}});
@@ -625,17 +577,18 @@ void PutOp::NoteOwner(MonotonicTime now) {
 void PutOp::TellStaleness(OpContext& context) const {
   // While data moves, readers and owners are not the same; what is voted on is read otherwise.
   const bool counts = known_.owners != 0 && placement().write_sets.size() == 1 &&
-                      !coordination_.one_order && !restores_ && !relays_;
+                      !coordination_.one_order && kind_ != Kind::kRestore && kind_ != Kind::kRelay;
   if (counts) context.staleness.Wrote(coordination_.bucket, known_);
 }
 
 void PutOp::TellOfLarge(OpContext& context) const {
-  if (is_edit_ || is_delete_ || relays_) return;
-  const bool is_large = storage::HasChunks(record_) ||
-                        (restores_ && storage::DecodeKey(coordination_.key)->IsChunk());
+  if (kind_ == Kind::kCommand || kind_ == Kind::kDelete || kind_ == Kind::kRelay) return;
+  const bool is_large =
+      storage::HasChunks(record_) ||
+      (kind_ == Kind::kRestore && storage::DecodeKey(coordination_.key)->IsChunk());
   if (!is_large) return;
   // A text may have taken the place of a collection, of which something lies beside it still.
-  const std::string_view words = restores_ ? kRestoredCommand : types::kTend;
+  const std::string_view words = kind_ == Kind::kRestore ? kRestoredCommand : types::kTend;
   context.inbox.large.push_back(
       {.coordination = {.key = storage::KeyWithoutChunk(coordination_.key)},
        .words = PackWords({&words, 1})});

@@ -37,11 +37,12 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
+#include <variant>
 
 #include "node/operation.h"
 #include "node/requests/batch_write.h"
 #include "node/requests/overwrite.h"
+#include "node/requests/write_notes.h"
 #include "storage/store.h"
 
 namespace eddy::node {
@@ -54,27 +55,45 @@ class PutOp {
   // This node is a replica of the key, or stands in for one.
   explicit PutOp(Coordination&& coordination);
 
-  // One of these starts the operation; true: it has ended already.
-  // `shown_context` is the token that the reply carries.
-  bool BeginPut(OpContext& context, storage::PutVerb&& verb, std::string shown_context);
-  // `newest`: this node's last dot.
-  bool BeginDelete(OpContext& context, storage::DeleteVerb verb, lattice::Dot newest);
+  // What is written.
+  struct Put {
+    storage::PutVerb verb;
+    std::string shown_context;  // the token that the reply carries
+  };
+  struct Delete {
+    storage::DeleteVerb verb;
+    lattice::Dot newest;  // this node's last dot
+  };
   // Nothing is sent to others where the key is absent, and stays so.
-  // `uses_reserve`: as in storage::StoreVerb, at every replica.
-  bool BeginEdit(OpContext& context, storage::EditVerb verb, bool uses_reserve);
+  struct Edit {
+    storage::EditVerb verb;
+    bool uses_reserve = false;  // as in storage::StoreVerb, at every replica
+  };
   // Edits of several records of one hash slot, which every replica stores whole or not at all.
-  // `receipts`: of the commands whose result it is (node/resend/receipts.h).
-  bool BeginBatch(OpContext& context, std::unique_ptr<BatchWrite> batch, bool uses_reserve,
-                  std::string receipts);
+  struct Batch {
+    std::unique_ptr<BatchWrite> edits;
+    bool uses_reserve = false;
+    std::string receipts;  // of the commands whose result it is (node/resend/receipts.h)
+  };
   // An encoded record, to be joined with what every owner holds.
-  bool BeginRestore(OpContext& context, std::string record);
+  struct Restore {
+    std::string record;
+  };
   // Records of one hash slot from another region, with ascending keys. The other replicas get what
   // this one holds after joining them, because what came may be older than a tombstone that is
   // about to be removed.
-  bool BeginRelay(OpContext& context, std::span<wire::KeyedRecord> records);
+  struct Relay {
+    std::span<wire::KeyedRecord> records;
+  };
   // A client retries a put of unknown outcome: replicate what is stored again, without a new dot.
   // If this store did not keep `dot`, the outcome stays unknown.
-  bool BeginAgain(OpContext& context, lattice::Dot dot);
+  struct Retry {
+    lattice::Dot dot;
+  };
+  using Payload = std::variant<Put, Delete, Edit, Batch, Restore, Relay, Retry>;
+
+  // True: the operation has ended already.
+  bool Begin(OpContext& context, Payload&& payload);
 
   // Its deadline has passed, and this node's store has not said yet whether it takes the write.
   bool AwaitsStore() const { return outcome_ == Outcome::kUnknown && !replicated_; }
@@ -110,9 +129,11 @@ class PutOp {
   uint8_t primaries() const { return coordination_.placement.Fewest(owners_.acked); }
   const std::string& shown_context() const { return shown_context_; }
   // It is a command, and that is what it answers.
-  bool shows_reply() const { return is_edit_ && !coordination_.shows_context; }
+  bool shows_reply() const { return kind_ == Kind::kCommand && !coordination_.shows_context; }
 
  private:
+  // How the payload differs from here on. A batch is a command.
+  enum class Kind : uint8_t { kPut, kDelete, kCommand, kRestore, kRelay, kRetry };
   // Which places were asked and have not answered, and which are durable.
   struct Places {
     PlaceMask asked = 0;
@@ -120,22 +141,17 @@ class PutOp {
   };
 
   const Placement& placement() const { return coordination_.placement; }
-  size_t rows() const { return batch_ ? batch_->size() : 1; }
-  const std::string& KeyAt(size_t row) const {
-    return batch_ ? batch_->key(row) : coordination_.key;
-  }
+  WriteNotes::Write write() const { return {coordination_, batch_.get()}; }
   PlaceMask Acked() const { return owners_.acked | stand_ins_.acked; }
   bool Suffices(PlaceMask owners, PlaceMask stand_ins) const;
   PlaceMask ReachableOwners(const OpContext& context) const;
   // Whether the places that can be reached are enough, if all of them did their part.
   bool CanSuffice(const OpContext& context) const;
 
-  bool Begin(OpContext& context, storage::StoreVerb&& verb);
-  // Whether the write is the result of a command that its client's node may send again.
-  bool HasReceipts() const;
-  void OpenJournal(OpContext& context);
+  // Keeps what is needed of the payload, and returns the verb for this node's store.
+  storage::StoreVerb Unpack(OpContext& context, Payload&& payload);
+  Error TooFewReachable(const OpContext& context) const;
   void CloseJournal(OpContext& context);
-  void NoteInOutbox(OpContext& context);
   // Asks this node's store for its place.
   void StoreHere(OpContext& context, storage::StoreVerb&& verb);
   // `verb` is for this node's store. Of a batch it is the pattern for all verbs.
@@ -161,7 +177,7 @@ class PutOp {
   // The fallback nodes that count so far.
   PlaceMask CountedStandIns() const;
   bool Progress(OpContext& context);
-  std::optional<SecondRound> PlanSecondRound() const;
+  Overwrite FirstRound() const;
   // Whether a second round that rests on a guess still waits for replies that would settle it.
   bool AwaitsOtherReplicas(const OpContext& context) const;
   // Begins the second round of an overwrite; true: the operation has ended.
@@ -176,19 +192,11 @@ class PutOp {
   void TellStaleness(OpContext& context) const;
 
   Coordination coordination_;
-  std::string shown_context_;
-  bool is_delete_ = false;
-  bool restores_ = false;
-  bool relays_ = false;
+  std::string shown_context_;  // or what its command answers
+  Kind kind_ = Kind::kPut;
   bool uses_reserve_ = false;
-  bool is_edit_ = false;               // then `shown_context_` is what its command answers
-  std::optional<lattice::Dot> again_;  // the dot of the earlier try
-  // Of an overwrite in its first round: this node's last dot, and what replicas have reported.
-  std::optional<lattice::Dot> overwrite_;
-  std::vector<std::string> held_;
-  bool guesses_ = false;  // so the second round waits for further replies
-  bool raises_ = false;   // so the second round goes to the others when the store has applied it
-  bool writes_again_ = false;
+  lattice::Dot retried_;  // the dot of the earlier try
+  OverwriteRounds rounds_;
   bool own_first_round_open_ = false;  // the next result of the store belongs to the first round
   // Where this node stands: as an owner, or in the first owner's stead. Always the first one's,
   // whoever can be reached: all that a stand-in writes of a key under its own name must be in one
@@ -201,9 +209,7 @@ class PutOp {
   bool replicated_ = false;
   std::string record_;                 // joined, encoded; once replicated
   std::unique_ptr<BatchWrite> batch_;  // takes the place of `record_`
-  std::string receipts_;
-  std::optional<uint32_t> journal_page_;
-  wire::OutboxMark outbox_mark_;
+  WriteNotes notes_;
   std::string own_failure_;  // why this node's own store has not done it, in brackets
   MonotonicTime begun_at_;   // here
   MonotonicTime sent_at_;

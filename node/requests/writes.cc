@@ -151,8 +151,7 @@ bool Writes::Repeat(OpContext& context, Coordination* retry, RecentWrite* recent
         break;
       }
       recent->op = coordination.op;
-      auto& made = node_.operations.Make<PutOp>(Coordination(coordination));
-      node_.operations.Settle(made.id(), made, made.BeginAgain(context, dot));
+      node_.operations.BeginWrite(context, Coordination(coordination), PutOp::Retry{dot});
       break;
     }
   }
@@ -214,11 +213,10 @@ void Writes::BeginPut(OpContext& context, const BucketProperties& bucket,
     shown = wire::EncodeContextToken(after, coordination.bucket, coordination.client_key);
   }
   node_.operations.recent().Begin(origin.request, coordination.op, sibling.dot);
-  auto& made = node_.operations.Make<PutOp>(std::move(coordination));
   storage::PutVerb verb{std::move(seen), std::move(sibling), node_.lease.history(),
                         bucket.siblings_max};
-  node_.operations.Settle(made.id(), made,
-                          made.BeginPut(context, std::move(verb), std::move(shown)));
+  node_.operations.BeginWrite(context, std::move(coordination),
+                              PutOp::Put{std::move(verb), std::move(shown)});
 }
 
 void Writes::BeginDelete(OpContext& context, Coordination&& coordination,
@@ -230,10 +228,9 @@ void Writes::BeginDelete(OpContext& context, Coordination&& coordination,
     verb.seen = std::move(*seen);
   }
   node_.operations.recent().Begin(coordination.origin.request, coordination.op, {});
-  auto& made = node_.operations.Make<PutOp>(std::move(coordination));
-  node_.operations.Settle(
-      made.id(), made,
-      made.BeginDelete(context, std::move(verb), {node_.lease.actor(), node_.lease.last_minted()}));
+  const lattice::Dot newest{node_.lease.actor(), node_.lease.last_minted()};
+  node_.operations.BeginWrite(context, std::move(coordination),
+                              PutOp::Delete{std::move(verb), newest});
 }
 
 std::optional<Error> Writes::CannotRestore(std::string_view encoded) const {
@@ -260,8 +257,8 @@ void Writes::BeginRestore(OpContext& context, Coordination&& coordination,
     coordination.key = storage::KeyOfChunk(coordination.key, action.chunk);
   }
   node_.operations.recent().Begin(coordination.origin.request, coordination.op, {});
-  auto& made = node_.operations.Make<PutOp>(std::move(coordination));
-  node_.operations.Settle(made.id(), made, made.BeginRestore(context, std::move(action.record)));
+  node_.operations.BeginWrite(context, std::move(coordination),
+                              PutOp::Restore{std::move(action.record)});
 }
 
 }  // namespace eddy::node
