@@ -13,7 +13,7 @@ eddy_library(eddy_node
           commands/transactions/transactions.cc commands/transactions/unsettled_keys.cc commands/blocking/waiting_room.cc
           upkeep/anti_entropy.cc upkeep/background.cc upkeep/background_budget.cc upkeep/errand.cc upkeep/fences.cc
           upkeep/handover.cc upkeep/hint_delivery.cc upkeep/mender.cc upkeep/reaper.cc upkeep/segment.cc upkeep/sync_exchange.cc
-          upkeep/summary_build.cc
+          upkeep/partition_scan.cc upkeep/summary_build.cc
           commands/transactions/key_trial.cc commands/chunks/voted_chunks.cc
           upkeep/sync_page.cc upkeep/sync_row.cc upkeep/sync_server.cc upkeep/syncing.cc upkeep/tree_build.cc
           requests/key_count.cc upkeep/evictor.cc upkeep/garbage_scan.cc upkeep/reaper_finding.cc upkeep/scrubber.cc upkeep/sweep.cc

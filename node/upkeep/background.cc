@@ -14,17 +14,19 @@ Background::Background(const NodeOptions& options, const Topology& topology,
     : errands_(kErrandsMax, first_generation, kBase),
       setting_{topology, buckets, errands_},
       anti_entropy_(options.anti_entropy_period),
-      trees_(setting_, anti_entropy_, topology.layout().partition_bits(), options.tree_age_max,
+      trees_(anti_entropy_, topology.layout().partition_bits(), options.tree_age_max,
              identity.trees, first_generation),
       handover_(setting_, topology.layout().partition_bits()),
       hints_(setting_),
       syncing_(setting_, anti_entropy_, trees_, handover_),
       mender_(setting_, anti_entropy_, trees_, topology.layout().partition_bits(),
               identity.damaged),
-      scrubber_(setting_, options, topology.layout().partition_bits()),
+      scrubber_(setting_, options),
       reaper_(setting_, scrubber_, options.reap_after),
       evictor_(setting_, options),
-      server_(setting_, anti_entropy_, trees_) {}
+      server_(setting_, anti_entropy_, trees_),
+      summaries_(topology.layout().partition_bits()),
+      scan_(setting_, topology.layout().partition_bits(), {&summaries_, &trees_, &scrubber_}) {}
 
 void Background::Follow(OpContext& context) {
   const MonotonicTime now = context.now.monotonic;

@@ -18,6 +18,7 @@
 #include "node/upkeep/handover.h"
 #include "node/upkeep/hint_delivery.h"
 #include "node/upkeep/mender.h"
+#include "node/upkeep/partition_scan.h"
 #include "node/upkeep/reaper.h"
 #include "node/upkeep/scrubber.h"
 #include "node/upkeep/summary_build.h"
@@ -127,11 +128,11 @@ class Background {
   Reaper reaper_;
   Evictor evictor_;
   SyncServer server_;
-  SummaryBuild summaries_{setting_};
+  SummaryBuild summaries_;
+  PartitionScan scan_;
   // What brings a replica up to date comes before what looks for more of it.
-  const std::array<Activity*, 9> activities_{&hints_,  &mender_,   &syncing_,
-                                             &trees_,  &handover_, &scrubber_,
-                                             &reaper_, &evictor_,  &summaries_};
+  const std::array<Activity*, 8> activities_{&hints_,    &mender_,   &syncing_, &scan_,
+                                             &handover_, &scrubber_, &reaper_,  &evictor_};
   bool running_ = false;
   bool paused_ = false;
 };

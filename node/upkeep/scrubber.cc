@@ -4,8 +4,6 @@
 #include <chrono>
 #include <utility>
 
-#include "node/upkeep/partition_page.h"
-#include "ring/partition.h"
 #include "storage/key.h"
 
 namespace eddy::node {
@@ -20,9 +18,8 @@ Duration SurveyPeriodFor(Duration reap_after) {
 
 }  // namespace
 
-Scrubber::Scrubber(const Setting& setting, const NodeOptions& options, unsigned partition_bits)
+Scrubber::Scrubber(const Setting& setting, const NodeOptions& options)
     : setting_(setting),
-      partition_bits_(partition_bits),
       scrub_period_(options.scrub_period),
       survey_period_(SurveyPeriodFor(options.reap_after)),
       schedule_entries_max_(options.garbage_entries_max) {}
@@ -32,13 +29,7 @@ bool Scrubber::all_counted() const {
 }
 
 void Scrubber::Start(OpContext& context) {
-  if (setting_.errands.full()) return;
-  if (!surveying_ && context.now.monotonic >= survey_at_) return Survey(context);
-  if (awaits_store_ || surveys_ == 0) return;
-  reading_ ? ScanPage(context) : BeginPartition(context);
-}
-
-void Scrubber::Survey(OpContext& context) {
+  if (setting_.errands.full() || surveying_ || context.now.monotonic < survey_at_) return;
   surveying_ = true;
   survey_at_ = context.now.monotonic + survey_period_;
   const WallTime died_at =
@@ -67,8 +58,8 @@ void Scrubber::Survey(OpContext& context) {
       Errands::Lasts::kForAny);
 }
 
-void Scrubber::BeginPartition(OpContext& context) {
-  const MonotonicTime now = context.now.monotonic;
+std::optional<uint32_t> Scrubber::Due(MonotonicTime now) {
+  if (surveys_ == 0) return std::nullopt;
   if (scrubbing_ && unread_.empty()) {
     scrubbing_ = false;
     scrub_at_ = now + scrub_period_;
@@ -76,51 +67,26 @@ void Scrubber::BeginPartition(OpContext& context) {
     scrubbing_ = true;
     for (uint32_t partition = 0; partition < survey_.size(); ++partition) unread_.insert(partition);
   }
-  if (unread_.empty()) return;
+  if (unread_.empty()) return std::nullopt;
   const auto next = unread_.lower_bound(next_partition_);
-  reading_ = unread_.extract(next == unread_.end() ? unread_.begin() : next).value();
-  next_partition_ = *reading_ + 1;
-  from_.clear();
-  awaits_store_ = true;
-  setting_.errands.Ask(
-      context, {.key = {}, .action = storage::CensusVerb{storage::CensusBegin{*reading_}}},
-      [this](OpContext& /*later*/, const storage::StoreResult& result) {
-        awaits_store_ = false;
-        if (!result.record) reading_.reset();
-      },
-      Errands::Lasts::kForAny);
+  return next == unread_.end() ? *unread_.begin() : *next;
 }
 
-void Scrubber::ScanPage(OpContext& context) {
-  if (!context.budget.Take(context.now.monotonic, kPageBytes)) return;
-  awaits_store_ = true;
-  setting_.errands.Ask(
-      context, PartitionPage(*reading_, partition_bits_, from_, kPageRows, kPageBytes),
-      [this](OpContext& later, storage::StoreResult page) { Feed(later, std::move(page)); },
-      Errands::Lasts::kForAny);
+std::optional<ScanConsumer::Verbs> Scrubber::Join(MonotonicTime now, uint32_t partition) {
+  if (!Due(now) || unread_.erase(partition) == 0) return std::nullopt;
+  reading_ = partition;
+  next_partition_ = partition + 1;
+  return Verbs{{.action = storage::CensusVerb{storage::CensusBegin{partition}}}};
 }
 
-void Scrubber::Feed(OpContext& context, storage::StoreResult page) {
-  size_t used = 0;
-  for (const storage::ScannedRow& row : page.rows) {
-    used += row.key.size() + row.bytes;
+ScanConsumer::Verbs Scrubber::Feed(OpContext& context, std::vector<storage::ScannedRow> rows,
+                                   const std::string& next) {
+  for (const storage::ScannedRow& row : rows) {
     if (!row.record && storage::DecodeKey(row.key)) context.Check(row.key);
   }
-  context.budget.Return(kPageBytes, std::min(used, kPageBytes));
-  if (!page.record) {
-    awaits_store_ = false;
-    return reading_.reset();
-  }
-  from_ = page.next;
-  storage::CensusFeed feed{.rows = std::move(page.rows), .next = std::move(page.next)};
-  // The errand that has just ended has left room for this one.
-  setting_.errands.Ask(
-      context, {.key = {}, .action = storage::CensusVerb{std::move(feed)}},
-      [this](OpContext& /*later*/, const storage::StoreResult& result) {
-        awaits_store_ = false;
-        if (!result.record || from_.empty()) reading_.reset();
-      },
-      Errands::Lasts::kForAny);
+  Verbs verbs;
+  verbs.push_back({.action = storage::CensusVerb{storage::CensusFeed{std::move(rows), next}}});
+  return verbs;
 }
 
 }  // namespace eddy::node

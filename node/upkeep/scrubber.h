@@ -1,4 +1,4 @@
-// Reads all that the store holds, a page at a time and within the background budget: after a start,
+// Reads all that the store holds (node/upkeep/partition_scan.h): after a start,
 // and then once every scrub period. That checks every row (storage/damage.h), and builds the
 // store's census (storage/census/census.h). A partition that the census has forgotten is read again
 // at once.
@@ -13,16 +13,24 @@
 #include <string>
 #include <vector>
 
-#include "node/upkeep/errand.h"
+#include "node/upkeep/partition_scan.h"
 #include "storage/census/census_verb.h"
 
 namespace eddy::node {
 
-class Scrubber final : public Activity {
+class Scrubber final : public Activity, public ScanConsumer {
  public:
-  Scrubber(const Setting& setting, const NodeOptions& options, unsigned partition_bits);
+  Scrubber(const Setting& setting, const NodeOptions& options);
 
+  // Takes a survey, if one is due.
   void Start(OpContext& context) override;
+
+  Rows rows() const override { return Rows::kRecords; }
+  std::optional<uint32_t> Due(MonotonicTime now) override;
+  std::optional<Verbs> Join(MonotonicTime now, uint32_t partition) override;
+  Verbs Feed(OpContext& context, std::vector<storage::ScannedRow> rows,
+             const std::string& next) override;
+  void End(OpContext& /*context*/, bool /*is_complete*/) override { reading_.reset(); }
 
   // The partition that is being read; nullopt: none.
   std::optional<uint32_t> reading() const { return reading_; }
@@ -34,16 +42,7 @@ class Scrubber final : public Activity {
   std::optional<WallTime> undated_until() const { return undated_until_; }
 
  private:
-  static constexpr uint32_t kPageRows = 512;
-  static constexpr size_t kPageBytes = size_t{1} << 20;
-
-  void Survey(OpContext& context);
-  void BeginPartition(OpContext& context);
-  void ScanPage(OpContext& context);
-  void Feed(OpContext& context, storage::StoreResult page);
-
   const Setting setting_;
-  const unsigned partition_bits_;
   const Duration scrub_period_;
   const Duration survey_period_;
   const size_t schedule_entries_max_;
@@ -59,8 +58,6 @@ class Scrubber final : public Activity {
   std::set<uint32_t> unread_;
   uint32_t next_partition_ = 0;  // in turn, so that one that cannot be read holds up no other
   std::optional<uint32_t> reading_;
-  std::string from_;  // where its next page begins
-  bool awaits_store_ = false;
 };
 
 }  // namespace eddy::node

@@ -2,19 +2,13 @@
 
 #include <algorithm>
 
-#include "storage/key.h"
-#include "storage/trees/hash_tree.h"
-
 namespace eddy::node {
 
 using storage::BuildVerb;
-using storage::HashTree;
 
-TreeBuild::TreeBuild(const Setting& setting, AntiEntropy& anti_entropy, unsigned partition_bits,
-                     Duration again_after, std::vector<uint32_t> known, uint32_t first)
-    : setting_(setting),
-      anti_entropy_(anti_entropy),
-      partition_bits_(partition_bits),
+TreeBuild::TreeBuild(AntiEntropy& anti_entropy, unsigned partition_bits, Duration again_after,
+                     std::vector<uint32_t> known, uint32_t first)
+    : anti_entropy_(anti_entropy),
       again_after_(again_after),
       states_(size_t{1} << partition_bits),
       known_(known.size()),
@@ -22,16 +16,6 @@ TreeBuild::TreeBuild(const Setting& setting, AntiEntropy& anti_entropy, unsigned
   for (const uint32_t partition : old_) states_[partition].known = true;
   if (old_.empty()) return;
   std::ranges::rotate(old_, old_.begin() + static_cast<std::ptrdiff_t>(first % old_.size()));
-}
-
-void TreeBuild::Start(OpContext& context) {
-  if (setting_.errands.full()) return;
-  auto verb = Next(context);
-  if (!verb) return;
-  setting_.errands.Ask(
-      context, *std::move(verb),
-      [this](OpContext& now, storage::StoreResult result) { OnStep(now, std::move(result)); },
-      Errands::Lasts::kForAny);
 }
 
 void TreeBuild::Follow(MonotonicTime now, const std::vector<uint32_t>& partitions) {
@@ -64,90 +48,51 @@ size_t TreeBuild::missing() const {
       states_, [](const State& state) { return state.wanted && !state.known; }));
 }
 
-std::optional<storage::StoreVerb> TreeBuild::Next(OpContext& context) {
-  if (under_way_) return std::nullopt;
+std::optional<uint32_t> TreeBuild::Due(MonotonicTime now) {
   if (!old_.empty()) {
     const Duration between = again_after_ / static_cast<Duration::rep>(old_.size());
-    MonotonicTime due = context.now.monotonic;
+    MonotonicTime due = now;
     for (const uint32_t partition : std::exchange(old_, {})) {
       due = again_after_ == Duration{} ? MonotonicTime::max() : due + between;
       if (states_[partition].known) Postpone(partition, due);
     }
   }
-  if (!building_) {
-    if (queue_.empty() || queue_.begin()->first > context.now.monotonic) return std::nullopt;
-    building_ = queue_.begin()->second;
-    queue_.erase(queue_.begin());
-    step_ = Step::kBegin;
-  }
-  storage::StoreVerb verb;
-  switch (step_) {
-    case Step::kBegin:
-      verb.action = BuildVerb{.step = BuildVerb::Step::kBegin, .partition = *building_};
-      from_ = storage::FirstKeyOf(storage::TokensOfLeaf(*building_, 0, partition_bits_).first);
-      break;
-    case Step::kScan:
-      if (!context.budget.Take(context.now.monotonic, kPageBytes)) return std::nullopt;
-      verb.key = from_;
-      verb.action = storage::ScanVerb{
-          .end = storage::FirstKeyAfter(
-              storage::TokensOfLeaf(*building_, HashTree::kLeaves - 1, partition_bits_).last),
-          .rows_max = kPageRows,
-          .bytes_max = kPageBytes,
-          .digests_only = true};
-      break;
-    case Step::kFeed:
-      verb.action = BuildVerb{.step = BuildVerb::Step::kFeed,
-                              .partition = *building_,
-                              .rows = std::move(page_),
-                              .next = from_};
-      page_.clear();
-      break;
-    case Step::kFinish:
-      verb.action = BuildVerb{.step = BuildVerb::Step::kFinish, .partition = *building_};
-      break;
-  }
-  under_way_ = true;
-  return verb;
+  if (queue_.empty() || queue_.begin()->first > now) return std::nullopt;
+  return queue_.begin()->second;
 }
 
-void TreeBuild::OnStep(OpContext& context, storage::StoreResult result) {
-  under_way_ = false;
-  if (step_ == Step::kScan) {
-    size_t read = 0;
-    for (const storage::ScannedRow& row : result.rows) read += row.key.size() + row.bytes;
-    context.budget.Return(kPageBytes, read);
-  }
-  if (!result.record) return Ended(context, false);
-  switch (step_) {
-    case Step::kBegin:
-      step_ = Step::kScan;
-      break;
-    case Step::kScan:
-      page_ = std::move(result.rows);
-      from_ = std::move(result.next);
-      step_ = Step::kFeed;
-      break;
-    case Step::kFeed:
-      step_ = from_.empty() ? Step::kFinish : Step::kScan;
-      break;
-    case Step::kFinish:
-      context.counters.Add(Count::kTreesBuilt);
-      return Ended(context, true);
-  }
+std::optional<ScanConsumer::Verbs> TreeBuild::Join(MonotonicTime now, uint32_t partition) {
+  const MonotonicTime due = states_[partition].due;
+  if (!Due(now) || due > now || queue_.erase({due, partition}) == 0) return std::nullopt;
+  building_ = partition;
+  return Verbs{{.action = BuildVerb{.step = BuildVerb::Step::kBegin, .partition = partition}}};
 }
 
-void TreeBuild::Ended(OpContext& context, bool built) {
+ScanConsumer::Verbs TreeBuild::Feed(OpContext& /*context*/, std::vector<storage::ScannedRow> rows,
+                                    const std::string& next) {
+  Verbs verbs;
+  verbs.push_back({.action = BuildVerb{.step = BuildVerb::Step::kFeed,
+                                       .partition = *building_,
+                                       .rows = std::move(rows),
+                                       .next = next}});
+  if (next.empty())
+    verbs.push_back(
+        {.action = BuildVerb{.step = BuildVerb::Step::kFinish, .partition = *building_}});
+  return verbs;
+}
+
+void TreeBuild::End(OpContext& context, bool is_complete) {
+  if (is_complete) context.counters.Add(Count::kTreesBuilt);
   const MonotonicTime now = context.now.monotonic;
   const uint32_t partition = *std::exchange(building_, std::nullopt);
   State& state = states_[partition];
-  if (built && !std::exchange(state.known, true)) ++known_;
+  if (is_complete && !std::exchange(state.known, true)) ++known_;
   state.due = std::exchange(for_nothing_, false) ? now
-              : !built                           ? now + kPause
+              : !is_complete                     ? now + kPause
               : again_after_ == Duration{}       ? MonotonicTime::max()
                                                  : now + again_after_;
   if (state.wanted) queue_.emplace(state.due, partition);
-  if (built) anti_entropy_.TreeBuilt(now, partition);
+  if (is_complete) anti_entropy_.TreeBuilt(now, partition);
 }
 
 void TreeBuild::BuildAnew(MonotonicTime now) {
