@@ -33,9 +33,20 @@ std::string_view CodeName(Code code);
 // Whether a byte from the wire names a code.
 bool IsCode(uint8_t value);
 
+// Tells apart errors of one code that a program handles differently, so that none has to read a
+// text. Stable on the wire, like Code.
+enum class Reason : uint8_t {
+  kNone = 0,
+  kCrossSlot = 1,     // the keys must share a hash slot
+  kWrongType = 2,     // the key holds another type
+  kMustLogIn = 3,     // a login would help
+  kNoPermission = 4,  // the user is known, and may not do that
+};
+
 struct Error {
   Code code;
   std::string text;
+  Reason reason = Reason::kNone;
 
   friend bool operator==(const Error&, const Error&) = default;
 };
@@ -44,8 +55,9 @@ template <class T>
 using Result = std::expected<T, Error>;
 using Status = Result<void>;
 
-[[nodiscard]] inline std::unexpected<Error> Fail(Code code, std::string text) {
-  return std::unexpected(Error{code, std::move(text)});
+[[nodiscard]] inline std::unexpected<Error> Fail(Code code, std::string text,
+                                                 Reason reason = Reason::kNone) {
+  return std::unexpected(Error{code, std::move(text), reason});
 }
 
 }  // namespace eddy

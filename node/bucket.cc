@@ -237,7 +237,8 @@ Status BucketTable::MayBeDefault(const BucketProperties& properties) {
 Status BucketTable::IsForClients(std::string_view bucket) {
   if (!storage::HoldsTransactions(bucket)) return {};
   return Fail(Code::kDenied,
-              fmt::format("no permissions: bucket {} holds Eddy's own records", bucket));
+              fmt::format("no permissions: bucket {} holds Eddy's own records", bucket),
+              Reason::kNoPermission);
 }
 
 const BucketProperties& BucketTable::Find(std::string_view bucket) const {

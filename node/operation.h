@@ -161,8 +161,9 @@ void AnswerError(OpContext& context, const Origin& origin, Error error, uint8_t 
 // Either of the two.
 void AnswerAndCount(OpContext& context, const Origin& origin, wire::ClientReply&& reply);
 
+// Only words the text; nothing decides by it. A cause that says as much already stays as it is.
 inline Error NothingWritten(Error cause) {
-  cause.text.insert(0, "nothing written: ");
+  if (!cause.text.starts_with("nothing ")) cause.text.insert(0, "nothing written: ");
   return cause;
 }
 

@@ -133,10 +133,18 @@ inline WallTime FromMilliseconds(int64_t milliseconds) {
 
 inline Offset<flat::Error> ToError(FlatBufferBuilder* builder, const Error& error) {
   const auto text = ToText(builder, error.text, kErrorTextBytesMax);
-  return flat::CreateError(*builder, static_cast<flat::ErrorCode>(error.code), text);
+  return flat::CreateError(*builder, static_cast<flat::ErrorCode>(error.code), text,
+                           static_cast<uint8_t>(error.reason));
 }
 inline Offset<flat::Error> ToError(FlatBufferBuilder* builder, const std::optional<Error>& error) {
   return error ? ToError(builder, *error) : Offset<flat::Error>();
+}
+
+// Older versions send no reason, so for them it is derived from the text.
+inline Reason ReasonOf(const flat::Error& error, std::string_view text) {
+  if (error.reason()) return static_cast<Reason>(*error.reason());
+  if (text.contains("CROSSSLOT")) return Reason::kCrossSlot;
+  return text.starts_with("WRONGTYPE") ? Reason::kWrongType : Reason::kNone;
 }
 
 // Requires non-null.
@@ -148,7 +156,8 @@ inline Result<Error> FromError(const flat::Error* error) {
     return Fail(Code::kUnsupported, "an error of a newer version, number " + std::to_string(code) +
                                         (text.empty() ? "" : ": " + text));
   }
-  return Error{static_cast<Code>(code), std::move(text)};
+  const Reason reason = ReasonOf(*error, text);
+  return Error{static_cast<Code>(code), std::move(text), reason};
 }
 inline Status FromError(const flat::Error* error, std::optional<Error>* out) {
   if (error == nullptr) return {};

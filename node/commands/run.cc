@@ -55,7 +55,7 @@ Status Run::AddKey(std::string_view client_key) {
   }
   if (ring::SlotOf(ring::Token{storage::TokenOfKey(key)}) !=
       ring::SlotOf(ring::Token{storage::TokenOfKey(coordination_.key)})) {
-    return Fail(Code::kInvalidArgument, std::string(kCrossSlot));
+    return Fail(Code::kInvalidArgument, std::string(kCrossSlot), Reason::kCrossSlot);
   }
   places_.emplace(key, keys_.size());
   keys_.push_back({.client_key = std::string(client_key), .key = std::move(key)});

@@ -152,7 +152,8 @@ Error GetOp::HoldsAnotherType(types::Type type) {
   return {Code::kInvalidArgument,
           fmt::format("WRONGTYPE Operation against a key holding the wrong kind of value: it is a "
                       "{}, which the commands of that type show",
-                      types::NameOf(type))};
+                      types::NameOf(type)),
+          Reason::kWrongType};
 }
 
 void GetOp::AnswerParts(OpContext& context, wire::ClientReply&& reply) {

@@ -189,7 +189,7 @@ bool PutOp::NotDone(OpContext& context, Error error) {
         "the write may be stored from before, and could not be completed now: " + error.text;
   } else {
     outcome_ = Outcome::kNotDone;
-    error.text = "nothing written: " + error.text;
+    error = NothingWritten(std::move(error));
   }
   AnswerAll(context, error);
   return true;

@@ -302,8 +302,8 @@ Status Authority::Check(const Caller& caller, const access::Request& request) {
   denial.user = caller.user.empty() ? kDefaultUser : caller.user;
   denial.from = caller.from;
   NoteDenial(std::move(denial));
-  return Fail(Code::kDenied, user == nullptr ? std::string(kMustLogIn)
-                                             : RefusalText(caller.user, request, *refusal));
+  if (user == nullptr) return Fail(Code::kDenied, std::string(kMustLogIn), Reason::kMustLogIn);
+  return Fail(Code::kDenied, RefusalText(caller.user, request, *refusal), Reason::kNoPermission);
 }
 
 Status Authority::CheckLoggedIn(const Caller& caller, std::string_view command) {

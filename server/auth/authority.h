@@ -117,7 +117,7 @@ class Authority {
   // The name under which another node finds the same permissions.
   std::string_view NameToForward(const Caller& caller) const;
   bool Allows(const Caller& caller, const access::Request& request) const;
-  // The same as kDenied, which is noted for ACL LOG. The text is kMustLogIn if a login would help.
+  // The same as kDenied, which is noted for ACL LOG. Its reason says if a login would help.
   Status Check(const Caller& caller, const access::Request& request);
   // For a check before the request is parsed: kDenied if the caller has to log in first.
   Status CheckLoggedIn(const Caller& caller, std::string_view command);

@@ -78,7 +78,7 @@ HttpReply HttpDenied(const Error& error, bool from_page) {
     const bool is_malformed = error.code == Code::kInvalidArgument || error.code == Code::kTooLarge;
     return RefuseInJson(is_malformed ? HttpStatusOf(error.code) : 503, error.text, error.code);
   }
-  const bool who = error.text.find("permissions") == std::string::npos;
+  const bool who = error.reason != Reason::kNoPermission;
   HttpReply reply = RefuseInJson(who ? 401 : 403, error.text, error.code);
   if (who) {
     reply.headers.emplace_back("WWW-Authenticate",
@@ -179,7 +179,7 @@ class HttpSession final : public Session {
   void Review(const RevokedUsers& revoked) {
     if (!standing_ || ended_) return;
     const Status may = revoked.contains(standing_->user)
-                           ? Fail(Code::kDenied, std::string(kMustLogIn))
+                           ? Fail(Code::kDenied, std::string(kMustLogIn), Reason::kMustLogIn)
                            : standing_->may();
     if (may) return;
     if (stream_ != nullptr) return stream_->End(may.error());

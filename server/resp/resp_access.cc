@@ -260,7 +260,7 @@ RespAsker RespAskerOf(const RespClient& client) {
 
 std::string RespDenialText(const Error& error) {
   if (error.code == Code::kBusy) return "TRYAGAIN " + error.text;
-  if (error.text == kMustLogIn) return "NOAUTH " + error.text;
+  if (error.reason == Reason::kMustLogIn) return "NOAUTH " + error.text;
   return "NOPERM " + error.text;
 }
 

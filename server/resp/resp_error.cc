@@ -42,8 +42,8 @@ std::string_view RespErrorPrefix(Code code, bool starting) {
 
 std::string RespErrorText(const wire::ClientReply& reply, bool starting) {
   CHECK(reply.error);
-  // Where the text has a code of Redis's own, clients look for that.
-  if (reply.error->text.starts_with(types::kWrongType)) return std::string(types::kWrongType);
+  // Where the error has a code of Redis's own, clients look for that.
+  if (reply.error->reason == Reason::kWrongType) return std::string(types::kWrongType);
   std::string text =
       fmt::format("{} {}", RespErrorPrefix(reply.error->code, starting), reply.error->text);
   if (reply.needed > 0) {

@@ -63,7 +63,8 @@ std::string MakeBytes(Random* random, size_t bytes_min, size_t bytes_max) {
 }
 
 Error MakeError(Random* random) {
-  return Error{static_cast<Code>(random->Between(1, 11)), MakeText(random)};
+  return Error{static_cast<Code>(random->Between(1, 11)), MakeText(random),
+               static_cast<Reason>(random->Below(5))};
 }
 
 lattice::CausalContext MakeContext(Random* random) {

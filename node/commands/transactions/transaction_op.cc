@@ -206,8 +206,7 @@ void TransactionOp::Refuse(Error error) {
              "too few replicas confirmed a step of the transaction in time; try again, or run "
              "'eddyctl status'"};
   }
-  if (!error.text.starts_with("nothing ")) error.text = "nothing written: " + error.text;
-  refused_ = std::move(error);
+  refused_ = NothingWritten(std::move(error));
   if (phase_ == Phase::kRunning) Enter(Phase::kLooking);
 }
 

@@ -28,7 +28,7 @@ RespSteps SendAsProgram(RespSteps::Way way, wire::ClientRequest program,
   const wire::ClientReply& reply = replies[0];
   if (!reply.error) {
     way.Finish([&](RespWriter* writer) { writer->Raw(reply.result); });
-  } else if (reply.error->code == Code::kTooLarge || reply.error->text.contains("CROSSSLOT")) {
+  } else if (reply.error->code == Code::kTooLarge || reply.error->reason == Reason::kCrossSlot) {
     // Nothing was written. The patterns of SORT can name keys of other slots.
     stepwise(
         [own = std::move(way)](const RespPipeline::Write& write) mutable { own.Finish(write); });

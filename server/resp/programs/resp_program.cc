@@ -70,8 +70,7 @@ RespSteps RespBringProgram(RespSteps::Way way, RespProgramHost host, RespProgram
   // Whether they must lie together the node knows.
   const auto replies = co_await way.Ask(RespRequestOf(program, keys));
   if (replies[0].error) {
-    const bool crosses = replies[0].error->text.find("CROSSSLOT") != std::string::npos;
-    if (crosses) {
+    if (replies[0].error->reason == Reason::kCrossSlot) {
       way.Error(kRespCrossSlot);
     } else {
       way.Failed(replies);

@@ -156,7 +156,7 @@ void RespWait::End(const wire::ClientReply& reply) {
   const bool starting =
       reply.error && reply.error->code == Code::kUnavailable && !front_.Status().ready;
   finish_([&](RespWriter* writer) {
-    if (reply.error && reply.error->text.contains("CROSSSLOT")) {
+    if (reply.error && reply.error->reason == Reason::kCrossSlot) {
       return writer->Error(kRespCrossSlot);
     }
     if (reply.error) return writer->Error(RespErrorText(reply, starting));

@@ -63,7 +63,7 @@ void Export::Answered(uint64_t number, wire::ClientReply reply) {
     slot.asked = 0;
     Ask(number);
   };
-  if (slot.step == Step::kValues && reply.error && reply.error->text.contains("WRONGTYPE")) {
+  if (slot.step == Step::kValues && reply.error && reply.error->reason == Reason::kWrongType) {
     first_step_ = Step::kSize;
     return ask_again(Step::kSize);
   }
