@@ -119,7 +119,7 @@ TEST_F(TransactionGroupTest, TheLockOfADeadCoordinatorIsReleasedWellWithinASecon
   Coordination coordination;
   coordination.bucket = "redis:1";
   coordination.deadline = bench_.now().monotonic + std::chrono::seconds(5);
-  TransactionOp dead(coordination, {}, "", false);
+  TransactionOp dead(coordination, "", false);
   ASSERT_TRUE(dead.AddKey("count"));
   dead.Begin(
       "0000000000000001-0000000000000001-1{redis:1}" + Linearizable().TransactionSuffix("redis:1"),
