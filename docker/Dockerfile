@@ -16,7 +16,7 @@ RUN apt-get update \
  && install -d -o eddy -g eddy /var/lib/eddy /var/lib/eddy/data /etc/eddy/ca /etc/eddy/secrets
 # Others reach a node by its name. It listens on all IPv4 and IPv6 addresses, because a container may get another one.
 ENV EDDY_NODE_DATA_DIR=/var/lib/eddy/data \
-    EDDY_DOORS_LISTEN=::
+    EDDY_LISTENERS_LISTEN=::
 USER eddy
 WORKDIR /var/lib/eddy
 VOLUME /var/lib/eddy

@@ -23,9 +23,9 @@ x-environment: &environment
   EDDY_ANNOUNCE_HOST: ${ANNOUNCE:-127.0.0.1}
   EDDY_ANNOUNCE_TO: external
   # Only this machine reaches the ports. For another PUBLISH use secure.yml.
-  EDDY_DOORS_INSECURE: "true"
+  EDDY_LISTENERS_INSECURE: "true"
   # The cluster as one Redis server, published at 1637k. This also opens the shard port for cluster clients, at 1738k.
-  EDDY_DOORS_STANDALONE: "6379"
+  EDDY_LISTENERS_STANDALONE: "6379"
 
 x-image: &image
   image: eddy

@@ -14,7 +14,7 @@ x-environment: &environment
   EDDY_STORAGE_MEMORY_LIMIT: 256MiB
   EDDY_ANNOUNCE_HOST: 127.0.0.1
   EDDY_ANNOUNCE_TO: external
-  EDDY_DOORS_INSECURE: "true"
+  EDDY_LISTENERS_INSECURE: "true"
 
 x-image: &image
   image: eddy

@@ -7,10 +7,10 @@
 # To serve other machines, set PUBLISH to the address to listen on and ANNOUNCE to the host that clients connect to.
 
 x-environment: &environment
-  EDDY_DOORS_INSECURE: "false"
+  EDDY_LISTENERS_INSECURE: "false"
   EDDY_TLS_PEERS: require
   EDDY_TLS_CLIENTS: require
-  EDDY_TLS_AUTHORITY: /etc/eddy/secrets/ca.crt
+  EDDY_TLS_CA: /etc/eddy/secrets/ca.crt
   EDDY_FIRST_USER_NAME: ${EDDY_USER:-admin}
   EDDY_FIRST_USER_PASSWORD_FILE: /etc/eddy/secrets/password
   # For the health check.

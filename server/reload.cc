@@ -16,7 +16,7 @@ namespace eddy::server {
 namespace {
 
 constexpr std::string_view kChangesNow[] = {"log.level", "storage.disk_reserve_percent",
-                                            "doors.trust_local", "doors.insecure"};
+                                            "listeners.trust_local", "listeners.insecure"};
 
 // "log.level", of those that differ.
 std::vector<std::string> Differing(Config before, Config after) {

@@ -72,7 +72,7 @@ def temporary_node(bin_dir: Path) -> Iterator[Node]:
     with tempfile.TemporaryDirectory(prefix="eddy-reference-") as folder:
         run(bin_dir / "eddyctl", "cert", "ca", "--dir", folder)
         run(bin_dir / "eddyctl", "cert", "node", "n1", "--dir", folder)
-        tls = {"EDDY_TLS_CLIENTS": "accept", "EDDY_TLS_AUTHORITY": f"{folder}/ca.crt", "EDDY_TLS_CERTIFICATE": f"{folder}/n1.crt",
+        tls = {"EDDY_TLS_CLIENTS": "accept", "EDDY_TLS_CA": f"{folder}/ca.crt", "EDDY_TLS_CERTIFICATE": f"{folder}/n1.crt",
                "EDDY_TLS_KEY": f"{folder}/n1.key"}
         with local_cluster.Cluster(str(bin_dir / "eddyd"), folder, "eddy", 1, environment=tls) as cluster:
             cluster.start()

@@ -90,6 +90,7 @@ constexpr auto kOptions = std::to_array<Option>({
     {"tls", [](std::string_view value,
                eddy_options* options) { return TakeSwitch(value, &options->tls); }},
     {"tls_authority", TakeFile<&tls::Files::authority>},
+    {"tls_ca", TakeFile<&tls::Files::authority>},
     {"tls_certificate", TakeFile<&tls::Files::certificate>},
     {"tls_key", TakeFile<&tls::Files::key>},
     {"user", TakeText<&client::ClientOptions::user>},

@@ -1,6 +1,7 @@
 #include "server/config/command_line.h"
 
 #include <algorithm>
+#include <deque>
 #include <fstream>
 #include <sstream>
 #include <utility>
@@ -11,6 +12,7 @@
 
 #include "base/nearest.h"
 #include "server/auth/first_user.h"
+#include "server/config/config_fields.h"
 #include "server/config/config_show.h"
 #include "server/config/cores.h"
 #include "server/config/machine_memory.h"
@@ -37,9 +39,12 @@ Exit codes:
 
 // What was given; nothing where a flag was left out.
 struct Flags {
-  std::optional<std::string> config_file, name, host, listen, zone, region, data_dir, cluster,
-      seeds, durability, memory_limit, engine, pid_file, log_format, replaces;
-  std::optional<uint16_t> native, peer, resp, http, standalone, sentinel, shard;
+  struct Setting {
+    std::string_view flag, section, key;
+    std::optional<std::string> text;
+  };
+  std::deque<Setting> settings;
+  std::optional<std::string> config_file, seeds, memory_limit;
   std::optional<unsigned> cores;
   bool check = false;
   bool describe = false;
@@ -47,44 +52,52 @@ struct Flags {
 };
 
 void Define(CLI::App* app, Flags* flags) {
+  const auto setting = [&](const char* flag, const char* section, const char* key,
+                           const char* about) {
+    flags->settings.push_back({flag, section, key, std::nullopt});
+    return app->add_option(flag, flags->settings.back().text, about);
+  };
+  const auto port = [&](const char* flag, const char* key, const char* about) {
+    setting(flag, "listeners", key, about)->type_name("UINT");
+  };
   app->add_option("--config", flags->config_file, "Configuration file (TOML)");
-  app->add_option("--name", flags->name, "Name of this node, unique in the cluster");
-  app->add_option("--host", flags->host,
+  setting("--name", "node", "name", "Name of this node, unique in the cluster");
+  setting("--host", "node", "host",
                   "Address at which other nodes reach this node (default: from its seed entry)");
-  app->add_option("--listen", flags->listen,
+  setting("--listen", "listeners", "listen",
                   "Address to listen on, such as 0.0.0.0, or :: for IPv6 too (default: the host)");
-  app->add_option("--zone", flags->zone,
+  setting("--zone", "node", "zone",
                   "Failure domain of this node, such as a rack or an availability zone (default: "
                   "from its seed entry)");
-  app->add_option("--region", flags->region,
+  setting("--region", "node", "region",
                   "Datacenter of this node, in a cluster that spans several (default: the only "
                   "region)");
-  app->add_option("--data-dir", flags->data_dir, "Data directory (default: eddy-data)");
-  app->add_option("--cluster", flags->cluster, "Name of the cluster (default: eddy)");
+  setting("--data-dir", "node", "data_dir", "Data directory (default: eddy-data)");
+  setting("--cluster", "", "cluster", "Name of the cluster (default: eddy)");
   app->add_option("--seeds", flags->seeds,
                   "Nodes to contact at startup, as NAME@HOST:PEER_PORT[/ZONE] separated by commas; "
                   "the first seed bootstraps a new cluster");
-  app->add_option("--replace", flags->replaces,
+  setting("--replace", "node", "replaces",
                   "Name of a permanently lost member that this node replaces");
-  app->add_option("--native-port", flags->native,
+  port("--native-port", "native",
                   "Port of the native protocol (default: 7400; 0 disables it)");
-  app->add_option("--peer-port", flags->peer,
+  port("--peer-port", "peer",
                   "Port for other nodes (default: from its seed entry, or 7401)");
-  app->add_option("--resp-port", flags->resp,
+  port("--resp-port", "resp",
                   "Port of the Redis API (default: 7379; 0 disables it)");
-  app->add_option("--standalone-port", flags->standalone,
+  port("--standalone-port", "standalone",
                   "Port on which the cluster acts as one Redis server, usually 6379 (default: 0, "
                   "disabled)");
-  app->add_option("--sentinel-port", flags->sentinel,
+  port("--sentinel-port", "sentinel",
                   "Port that is only a Redis Sentinel, usually 26379 (default: 0, disabled)");
-  app->add_option("--shard-port", flags->shard,
+  port("--shard-port", "shard",
                   "Port to which Redis Cluster clients are directed (default: the Redis port plus "
                   "10000 if the standalone port is open; 0 disables it)");
-  app->add_option("--http-port", flags->http,
+  port("--http-port", "http",
                   "Port of the HTTP API (default: 7480; 0 disables it)");
-  app->add_option("--engine", flags->engine,
+  setting("--engine", "storage", "engine",
                   "Storage engine: rocksdb (default) or memory (for tests)");
-  app->add_option("--durability", flags->durability,
+  setting("--durability", "storage", "durability",
                   "When a write is acknowledged: sync (default), os, memory");
   app->add_option("--memory-limit", flags->memory_limit,
                   "Memory budget of the process, such as 1GiB (default: a quarter of the machine's "
@@ -93,8 +106,8 @@ void Define(CLI::App* app, Flags* flags) {
                   "CPU cores to use; each runs as a member, with ports 100 above the previous one "
                   "(default: 1)")
       ->check(CLI::Range(1U, kCoresMax));
-  app->add_option("--pid-file", flags->pid_file, "File to write the process id to");
-  app->add_option("--log-format", flags->log_format, "Log format: auto (default), text or json");
+  setting("--pid-file", "node", "pid_file", "File to write the process id to");
+  setting("--log-format", "log", "format", "Log format: auto (default), text or json");
   app->add_flag("--enable-fault-injection", flags->fault_injection,
                 "Let clients inject network, clock and disk faults; for test clusters only");
   app->add_flag("--check-config", flags->check,
@@ -104,43 +117,22 @@ void Define(CLI::App* app, Flags* flags) {
   app->footer(std::string(kFooter));
 }
 
-template <class T, class U>
-void Override(const std::optional<T>& given, U* target) {
-  if (given) *target = *given;
-}
-
 void Apply(const Flags& flags, Config* config, std::vector<ConfigError>* errors) {
-  Override(flags.name, &config->name);
-  Override(flags.host, &config->host);
-  Override(flags.listen, &config->listen);
-  Override(flags.zone, &config->zone);
-  Override(flags.region, &config->region);
-  Override(flags.data_dir, &config->data_dir);
-  Override(flags.cluster, &config->cluster);
-  Override(flags.pid_file, &config->pid_file);
-  Override(flags.replaces, &config->replaces);
+  const std::vector<Section> sections = SectionsOf(config);
+  for (const auto& [flag, section, key, text] : flags.settings) {
+    const auto& fields = std::ranges::find(sections, section, &Section::name)->fields;
+    const Field& field = *std::ranges::find(fields, key, &Field::key);
+    if (!text || ReadText(field, *text)) continue;
+    errors->push_back(
+        {std::string(flag), fmt::format("expected {}, found '{}'", field.expects, *text)});
+  }
   config->fault_injection = flags.fault_injection;
-  Override(flags.cores, &config->cores);
-  Override(flags.native, &config->native);
-  Override(flags.peer, &config->peer);
-  Override(flags.resp, &config->resp);
-  Override(flags.http, &config->http);
-  Override(flags.standalone, &config->standalone);
-  Override(flags.sentinel, &config->sentinel);
-  Override(flags.shard, &config->shard);
+  if (flags.cores) config->cores = *flags.cores;
   if (flags.seeds) {
     if (auto seeds = ParseSeeds(*flags.seeds)) {
       config->seeds = *std::move(seeds);
     } else {
       errors->push_back({"--seeds", seeds.error().text});
-    }
-  }
-  if (flags.durability) {
-    if (const auto durability = DurabilityFromText(*flags.durability)) {
-      config->durability = *durability;
-    } else {
-      errors->push_back({"--durability", fmt::format("expected sync, os or memory, found '{}'",
-                                                     *flags.durability)});
     }
   }
   if (flags.memory_limit) {
@@ -150,26 +142,6 @@ void Apply(const Flags& flags, Config* config, std::vector<ConfigError>* errors)
     } else {
       errors->push_back({"--memory-limit", fmt::format("expected a size such as 256MiB, found '{}'",
                                                        *flags.memory_limit)});
-    }
-  }
-  if (flags.engine) {
-    if (*flags.engine == "rocksdb" || *flags.engine == "memory") {
-      config->engine = *flags.engine == "memory" ? EngineKind::kMemory : EngineKind::kRocksDb;
-    } else {
-      errors->push_back(
-          {"--engine", fmt::format("expected rocksdb or memory, found '{}'", *flags.engine)});
-    }
-  }
-  if (flags.log_format) {
-    if (*flags.log_format == "auto") {
-      config->log_format = LogFormat::kAuto;
-    } else if (*flags.log_format == "text") {
-      config->log_format = LogFormat::kText;
-    } else if (*flags.log_format == "json") {
-      config->log_format = LogFormat::kJson;
-    } else {
-      errors->push_back({"--log-format", fmt::format("expected auto, text or json, found '{}'",
-                                                     *flags.log_format)});
     }
   }
 }

@@ -214,7 +214,7 @@ void CheckAnnouncement(const Config& config, std::vector<ConfigError>* errors) {
   const auto check_port = [&](std::string_view key, uint16_t own, std::optional<uint16_t> told) {
     if (own != 0 || told.value_or(0) == 0) return;
     errors->push_back({"", fmt::format("{0} is set in [announce], but that port is disabled: "
-                                       "remove it, or set {0} in [doors] to a port other than 0",
+                                       "remove it, or set {0} in [listeners] to a port other than 0",
                                        key)});
   };
   check_port("native", config.native, config.announce.native);
@@ -279,7 +279,7 @@ std::vector<Section> SectionsOf(Config* config) {
         TextField("replaces", &config->replaces),
         NumberField("weight", 0, ring::kMemberWeightMax, &config->weight),
         NumberField("cores", 1, kCoresMax, &config->cores)}},
-      {"doors",
+      {"listeners",
        {TextField("listen", &config->listen), PortField("native", &config->native),
         PortField("peer", &config->peer), PortField("resp", &config->resp),
         PortField("standalone", &config->standalone), PortField("shard", &config->shard),
@@ -302,7 +302,7 @@ std::vector<Section> SectionsOf(Config* config) {
       {"tls",
        {ChoiceField("clients", kTlsModes, &config->tls_clients),
         ChoiceField("peers", kTlsModes, &config->tls_peers),
-        TextField("authority", &config->tls_authority),
+        TextField("ca", &config->tls_authority),
         TextField("certificate", &config->tls_certificate), TextField("key", &config->tls_key),
         TextField("peer_names", &config->tls_peer_names)}},
       {"storage",
@@ -430,7 +430,7 @@ std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_
       if (doors[i].second == 0 || doors[i].second != doors[j].second) continue;
       errors.push_back(
           {"", fmt::format(
-                   "the {} and {} listeners have the same port {}: change one of them in [doors]",
+                   "the {} and {} listeners have the same port {}: change one of them in [listeners]",
                    doors[j].first, doors[i].first, doors[i].second)});
     }
   }
@@ -450,7 +450,7 @@ std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_
   }
   if (config->tls_peers != TlsMode::kOff && config->tls_authority.empty()) {
     errors.push_back({"",
-                      "TLS between nodes needs a CA certificate: set authority in [tls], and "
+                      "TLS between nodes needs a CA certificate: set ca in [tls], and "
                       "create a CA with 'eddyctl cert ca' if you have none"});
   }
   if (config->deadline > config->deadline_max) {
@@ -464,13 +464,6 @@ MemoryNeeds NeedsOf(const Config& config) {
   return {.limit_bytes = config.memory_limit_bytes.value_or(0),
           .partitions = uint64_t{1} << config.partition_bits,
           .replica_counts = config.buckets.ReplicaCounts().size()};
-}
-
-std::optional<storage::Durability> DurabilityFromText(std::string_view text) {
-  for (const auto& [name, durability] : kDurabilities) {
-    if (name == text) return durability;
-  }
-  return std::nullopt;
 }
 
 std::optional<uint64_t> BytesFromText(std::string_view text) {

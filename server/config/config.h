@@ -51,7 +51,7 @@ struct Config {
   // Only by flag: whether clients may break the node's network (server/net/fault_table.h).
   bool fault_injection = false;
 
-  // [doors]; 0: not opened
+  // [listeners]; 0: not opened
   std::string listen;  // the address at which they are opened; the host where not given
   // The seed's port where not given; 7401 for a node that is no seed; closed without seeds.
   std::optional<uint16_t> peer;
@@ -172,9 +172,7 @@ bool IsWildcardHost(std::string_view host);
 // What its memory is shared out by.
 MemoryNeeds NeedsOf(const Config& config);
 
-// What the texts of flags and keys mean; nullopt if nothing.
-std::optional<storage::Durability> DurabilityFromText(std::string_view text);
-// "256MiB", "64KiB", "1GiB", or plain bytes.
+// "256MiB", "64KiB", "1GiB", or plain bytes; nullopt for anything else.
 std::optional<uint64_t> BytesFromText(std::string_view text);
 
 }  // namespace eddy::server

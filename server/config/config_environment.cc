@@ -10,6 +10,7 @@
 #include "base/nearest.h"
 #include "server/config/config.h"
 #include "server/config/config_fields.h"
+#include "server/config/setting_names.h"
 #include "server/config/service_variables.h"
 
 namespace eddy::server {
@@ -24,17 +25,15 @@ constexpr std::string_view kBucketDefaultsPrefix = "EDDY_BUCKET_DEFAULTS_";
 constexpr std::string_view kOthers[] = {kConfigVariable, "EDDY_NODE", "EDDY_USER",
                                         "EDDY_PASSWORD", "EDDY_CA",   "EDDY_CERT"};
 
+using GivenVariable = std::pair<std::string_view, std::string_view>;  // a variable and its value
+// The container image sets this, so it yields to a user's variable with the former name.
+constexpr GivenVariable kImageDefault("EDDY_LISTENERS_LISTEN", "::");
+
 std::string Capitals(std::string_view text) {
   std::string capitals(text);
   std::ranges::transform(capitals, capitals.begin(),
                          [](unsigned char c) { return static_cast<char>(std::toupper(c)); });
   return capitals;
-}
-
-std::string VariableOf(std::string_view section, std::string_view key) {
-  const std::string name = Capitals(key);
-  return section.empty() ? fmt::format("{}{}", kPrefix, name)
-                         : fmt::format("{}{}_{}", kPrefix, Capitals(section), name);
 }
 
 struct BucketVariable {
@@ -49,6 +48,8 @@ class EnvironmentReader {
     for (const Section& section : sections_) {
       for (const Field& field : section.fields) {
         settings_.emplace(VariableOf(section.name, field.key), &field);
+        current_names_.emplace(VariableOf(FormerName(section.name), FormerName(field.key)),
+                               VariableOf(section.name, field.key));
       }
     }
   }
@@ -92,8 +93,20 @@ class EnvironmentReader {
       }
       return;
     }
-    const auto setting = settings_.find(variable);
-    if (setting != settings_.end()) return ReadField(variable, *setting->second, text);
+    const auto current = current_names_.find(variable);
+    const auto setting =
+        settings_.find(current != current_names_.end() ? current->second : variable);
+    if (setting != settings_.end()) {
+      const GivenVariable now(variable, text);
+      const GivenVariable before = given_.emplace(setting->second, now).first->second;
+      if (before.first == variable || before.second == text || before == kImageDefault) {
+        ReadField(variable, *setting->second, text);
+      } else if (now != kImageDefault) {
+        Report(variable, fmt::format("{} is the same setting and has another value; keep only {}",
+                                     before.first, setting->first));
+      }
+      return;
+    }
     std::vector<std::string> known = {std::string(kSeeds)};
     for (const std::string_view other : kOthers) known.emplace_back(other);
     for (const auto& [name, field] : settings_) known.push_back(name);
@@ -177,6 +190,8 @@ class EnvironmentReader {
   Config* const config_;
   const std::vector<Section> sections_;
   std::map<std::string, const Field*, std::less<>> settings_;  // by variable
+  std::map<std::string, std::string, std::less<>> current_names_;  // by former name
+  std::map<const Field*, GivenVariable> given_;
 
   // By bucket; the empty name, which comes first, means the defaults.
   std::map<std::string, std::vector<BucketVariable>> buckets_;
@@ -185,6 +200,12 @@ class EnvironmentReader {
 };
 
 }  // namespace
+
+std::string VariableOf(std::string_view section, std::string_view key) {
+  const std::string name = Capitals(key);
+  return section.empty() ? fmt::format("{}{}", kPrefix, name)
+                         : fmt::format("{}{}_{}", kPrefix, Capitals(section), name);
+}
 
 std::vector<ConfigError> ReadEnvironment(std::span<const std::string> environment, Config* config) {
   return EnvironmentReader(config).Read(environment);

@@ -37,6 +37,9 @@ struct Section {
 // the same here. False: it is not what the field takes.
 bool ReadText(const Field& field, std::string_view text);
 
+// The environment variable of a setting.
+std::string VariableOf(std::string_view section, std::string_view key);
+
 // All but the seeds, which are a list, and the buckets, whose names are the user's. The first
 // section is the top of the file. The fields write to `config`, which outlives them.
 std::vector<Section> SectionsOf(Config* config);

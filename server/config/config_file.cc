@@ -1,5 +1,6 @@
 // ReadConfig: the configuration file.
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include <fmt/core.h>
@@ -8,6 +9,7 @@
 #include "base/nearest.h"
 #include "server/config/config.h"
 #include "server/config/config_fields.h"
+#include "server/config/setting_names.h"
 
 namespace eddy::server {
 
@@ -61,7 +63,7 @@ class FileReader {
     if (key == "seeds") return ReadSeeds(node);
     if (key == "bucket") return ReadBuckets(node);
     for (const Section& section : sections) {
-      if (section.name == key.str()) return ReadTable(section.name, section.fields, node);
+      if (section.name == CurrentName(key.str())) return ReadTable(key.str(), section.fields, node);
     }
     for (const Field& field : sections.front().fields) {
       if (field.key == key.str()) return ReadField(field, node);
@@ -69,7 +71,7 @@ class FileReader {
     std::vector<std::string> known = {"cluster", "seeds", "bucket", "bucket_defaults"};
     for (const Section& section : sections) {
       for (const Field& field : section.fields) {
-        if (!section.name.empty() && field.key == key.str()) {
+        if (!section.name.empty() && field.key == CurrentName(key.str())) {
           return Report(key.source(),
                         fmt::format("'{}' belongs in the section [{}]", key.str(), section.name));
         }
@@ -86,9 +88,14 @@ class FileReader {
                     fmt::format("expected [{}] to be a section, found {}", name, Describe(node)));
     }
     for (const auto& [key, value] : *table) {
-      const auto field = std::ranges::find(fields, key.str(), &Field::key);
+      const auto field = std::ranges::find(fields, CurrentName(key.str()), &Field::key);
       if (field != fields.end()) {
-        ReadField(*field, value);
+        if (given_.emplace(CurrentName(name), field->key).second) {
+          ReadField(*field, value);
+        } else {
+          Report(key.source(), fmt::format("{0} is set twice, once under a former name; keep only "
+                                           "{0} in [{1}]", field->key, CurrentName(name)));
+        }
         continue;
       }
       std::vector<std::string> known;
@@ -178,6 +185,7 @@ class FileReader {
 
   const std::string file_;
   Config* const config_;
+  std::set<std::pair<std::string, std::string_view>> given_;  // sections and keys
   std::vector<ConfigError> errors_;
 };
 

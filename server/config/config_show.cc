@@ -1,14 +1,13 @@
 #include "server/config/config_show.h"
 
-#include <algorithm>
 #include <array>
-#include <cctype>
 #include <string>
 
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
 
 #include "server/config/config_fields.h"
+#include "server/config/setting_names.h"
 
 namespace eddy::server {
 
@@ -44,30 +43,30 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
      "which only votes."},
     {"node", "cores",
      "CPU cores to use. Each core runs as a member, with ports 100 above the previous one."},
-    {"doors", "listen",
+    {"listeners", "listen",
      "Address to listen on; \"::\" is all IPv4 and IPv6 addresses. Defaults to the node's host."},
-    {"doors", "native",
+    {"listeners", "native",
      "Port of the native protocol, which eddyctl and libeddy use. 0 disables it."},
-    {"doors", "peer",
+    {"listeners", "peer",
      "TCP and UDP port for other nodes. Defaults to the port in the seed entry, or 7401."},
-    {"doors", "resp", "Port of the Redis API. 0 disables it."},
-    {"doors", "standalone",
+    {"listeners", "resp", "Port of the Redis API. 0 disables it."},
+    {"listeners", "standalone",
      "Port on which the cluster acts as one Redis server, usually 6379. 0 disables it."},
-    {"doors", "shard",
+    {"listeners", "shard",
      "Port to which Redis Cluster clients are directed. Defaults to resp plus 10000 if standalone "
      "is set. 0 disables it."},
-    {"doors", "http",
+    {"listeners", "http",
      "Port of the HTTP API, web console, health checks and metrics. 0 disables it."},
-    {"doors", "http_names",
+    {"listeners", "http_names",
      "Extra host names, separated by commas, that HTTP accepts when listening on loopback."},
-    {"doors", "sentinel",
+    {"listeners", "sentinel",
      "Port that is only a Redis Sentinel, usually 26379. The standalone port is one as well. 0 "
      "disables it."},
-    {"doors", "sentinel_names",
+    {"listeners", "sentinel_names",
      "Master names, separated by commas, that Sentinel clients may ask for."},
-    {"doors", "trust_local",
+    {"listeners", "trust_local",
      "Give local clients full access without a login, to recover from lost passwords."},
-    {"doors", "insecure",
+    {"listeners", "insecure",
      "Whether other machines may have full access without a login. If they do, false refuses to "
      "start and unset logs a warning."},
     {"announce", "host",
@@ -94,7 +93,7 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
     {"tls", "peer_names",
      "DNS names, separated by commas, that make a certificate a node's. * matches within one "
      "label. Not needed for seeds or with 'eddyctl cert node'."},
-    {"tls", "authority", "File with the certificate of the certificate authority (CA)."},
+    {"tls", "ca", "File with the certificate of the certificate authority (CA)."},
     {"tls", "certificate", "File with this node's certificate. Reloaded when it changes."},
     {"tls", "key", "File with the private key of this node's certificate."},
     {"storage", "engine",
@@ -170,14 +169,6 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
     {kBucketSection, "w_regions", "Regions that must have a write before it is acknowledged."},
 });
 
-std::string Variable(std::string_view section, std::string_view key) {
-  std::string name(section.empty() ? "EDDY_" : "EDDY_" + std::string(section) + "_");
-  name += key;
-  std::ranges::transform(name, name.begin(),
-                         [](unsigned char c) { return static_cast<char>(std::toupper(c)); });
-  return name;
-}
-
 Json Description(std::string_view section, std::string_view key, std::string_view variable,
                  std::string_view expects, Json value) {
   return {{"section", section},          {"key", key},
@@ -188,8 +179,8 @@ Json Description(std::string_view section, std::string_view key, std::string_vie
 void AppendSettings(std::string_view section, const std::vector<Field>& fields,
                     const std::vector<Field>& defaults, Json* settings) {
   for (size_t i = 0; i < fields.size(); ++i) {
-    settings->push_back({{"section", section},
-                         {"key", fields[i].key},
+    settings->push_back({{"section", FormerName(section)},
+                         {"key", FormerName(fields[i].key)},
                          {"value", fields[i].show()},
                          {"default", defaults[i].show()}});
   }
@@ -209,11 +200,11 @@ Json DescribeConfig() {
   Json settings = Json::array();
   for (const Section& section : SectionsOf(&config)) {
     for (const Field& field : section.fields) {
-      settings.push_back(Description(section.name, field.key, Variable(section.name, field.key),
+      settings.push_back(Description(section.name, field.key, VariableOf(section.name, field.key),
                                      field.expects, field.show()));
     }
     if (section.name.empty()) {
-      settings.push_back(Description("", "seeds", Variable("", "seeds"),
+      settings.push_back(Description("", "seeds", VariableOf("", "seeds"),
                                      "a list of \"name@host:peer-port/zone\"", Json::array()));
     }
   }
@@ -221,8 +212,8 @@ Json DescribeConfig() {
   for (const Field& field : BucketFields(&bucket)) {
     settings.push_back(
         Description(kBucketSection, field.key,
-                    fmt::format("{} or EDDY_BUCKET_name_{}", Variable("bucket_defaults", field.key),
-                                Variable("", field.key).substr(5)),
+                    fmt::format("{} or EDDY_BUCKET_name_{}", VariableOf("bucket_defaults", field.key),
+                                VariableOf("", field.key).substr(5)),
                     field.expects, field.show()));
   }
   return {{"settings", std::move(settings)}};

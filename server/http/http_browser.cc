@@ -45,7 +45,7 @@ std::optional<HttpReply> RefuseForeignPage(const HttpRequest& request, const Htt
   return RefuseInJson(
       421,
       fmt::format("without a login, a browser's admin requests must use a host name that the node "
-                  "knows: log in, use its address, or add {} to http_names in [doors]",
+                  "knows: log in, use its address, or add {} to http_names in [listeners]",
                   Quoted(request.host)),
       Code::kDenied);
 }

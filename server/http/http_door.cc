@@ -41,7 +41,7 @@ HttpReply TextReply(int status, std::string_view text) {
 HttpReply RefuseHost(std::string_view host) {
   return RefuseInJson(
       421, fmt::format("this port serves only its own machine, and does not know the name {}: use "
-                       "localhost, or add the name to http_names in [doors]",
+                       "localhost, or add the name to http_names in [listeners]",
                        Quoted(host)));
 }
 

@@ -89,7 +89,7 @@ void Exposure::Warn(LogSink* log) const {
   if (!open_to_clients() && !open_to_peers()) return;
   log->Log(LogLevel::kWarning,
            "this node is open to other machines without a login: 'eddyctl doctor' says how to "
-           "secure it, and insecure = true in [doors] turns this warning off");
+           "secure it, and insecure = true in [listeners] turns this warning off");
 }
 
 // Who joins a cluster gets its users there. Until then, as everywhere without users, other machines
@@ -124,11 +124,11 @@ Status Exposure::CheckStart(storage::Engine* engine) {
         fmt::format("'eddyctl cert ca --of {}', once for the cluster", config_.cluster));
     steps.push_back(fmt::format("'eddyctl cert node {} --of {} --host {}'", config_.name,
                                 config_.cluster, config_.host));
-    variables = {"EDDY_TLS_PEERS=require", "EDDY_TLS_CLIENTS=accept", "EDDY_TLS_AUTHORITY=ca.crt",
+    variables = {"EDDY_TLS_PEERS=require", "EDDY_TLS_CLIENTS=accept", "EDDY_TLS_CA=ca.crt",
                  fmt::format("EDDY_TLS_CERTIFICATE={}.crt", config_.name),
                  fmt::format("EDDY_TLS_KEY={}.key", config_.name)};
   }
-  if (to_clients) variables.emplace_back("EDDY_DOORS_TRUST_LOCAL=true");
+  if (to_clients) variables.emplace_back("EDDY_LISTENERS_TRUST_LOCAL=true");
   steps.push_back(fmt::format("start the node with {}", fmt::join(variables, " ")));
   if (to_clients) {
     steps.push_back(fmt::format("'{} {}'", CommandFor(config_), kFirstUser));
@@ -136,7 +136,7 @@ Status Exposure::CheckStart(storage::Engine* engine) {
   }
   std::string text =
       "anyone on another machine could read and change everything on this node, and insecure = "
-      "false in [doors] forbids that. To secure it:";
+      "false in [listeners] forbids that. To secure it:";
   for (size_t i = 0; i < steps.size(); ++i) text += fmt::format(" {}. {};", i + 1, steps[i]);
   text += " or, on a trusted network, set insecure = true (docs/operate/security.md)";
   return Fail(Code::kDenied, std::move(text));
@@ -160,7 +160,7 @@ std::optional<std::string> WarnOfListenFamily(const Config& config) {
   const bool is_ipv4 = listen.ss_family == AF_INET;
   return fmt::format(
       "other nodes and clients cannot connect to {}, which is an {} address, because listen = "
-      "\"{}\" accepts only {}: set listen = \"::\" in [doors] for both",
+      "\"{}\" accepts only {}: set listen = \"::\" in [listeners] for both",
       config.host, is_ipv4 ? "IPv6" : "IPv4", config.listen, is_ipv4 ? "IPv4" : "IPv6");
 }
 

@@ -21,7 +21,7 @@ def has_ipv6():
 
 def image_listen():
     with open(os.path.join(os.environ["EDDY_ROOT"], "docker", "Dockerfile"), encoding="utf-8") as file:
-        return re.search(r"EDDY_DOORS_LISTEN=(\S+)", file.read())[1]
+        return re.search(r"EDDY_LISTENERS_LISTEN=(\S+)", file.read())[1]
 
 
 def ctl(address, *words):

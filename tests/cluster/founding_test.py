@@ -44,7 +44,7 @@ class FoundingTest(unittest.TestCase):
         # One of the others is enough to know that there is a cluster.
         n2.start()
         wait_for_reason(n1, "--replace n1")
-        refused = n1.ctl("cluster", "found", "--yes")
+        refused = n1.ctl("cluster", "bootstrap", "--yes")
         self.assertEqual(refused.returncode, REFUSED, refused)
         self.assertIn(b"there is a cluster already", refused.stderr)
         n3.restart()
@@ -66,7 +66,7 @@ class FoundingTest(unittest.TestCase):
         other = n2.ctl("cluster", "found", "--yes")
         self.assertEqual(other.returncode, REFUSED, other)
         self.assertIn(b"--node " + n1.address.encode(), other.stderr)
-        founded = n1.ctl("cluster", "found", "--yes")
+        founded = n1.ctl("cluster", "bootstrap", "--yes")
         self.assertEqual(founded.returncode, OK, founded)
         self.assertIn(b"n1, n2", founded.stdout)
         n1.wait_ready()

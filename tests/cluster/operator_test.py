@@ -117,7 +117,11 @@ class OperatorTest(unittest.TestCase):
             text = page.read()
         self.assertEqual([each["key"] for each in described if "`%s`" % each["key"] not in text], [])
         self.assertIn("EDDY_STORAGE_MEMORY_LIMIT", self.ask("config", "describe", "memory_limit"))
-        self.assertIn("did you mean doors.native", self.refusal("config", "describe", "doors.natve"))
+        self.assertIn("did you mean listeners.native", self.refusal("config", "describe", "doors.natve"))
+        for name in ("listeners.native", "doors.native"):
+            self.assertIn("EDDY_LISTENERS_NATIVE", self.ask("config", "describe", name))
+            self.assertIn("listeners.native", self.ask("config", "effective", name))
+            self.assertEqual(list(self.ask_json("config", "effective", name)["nodes"][0]["settings"]), ["doors.native"])
 
         self.assertIn("is good", self.ask("config", "check", self.config))
         bad = os.path.join(self.cluster.folder, "bad.toml")

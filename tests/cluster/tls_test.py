@@ -173,7 +173,7 @@ class TlsTest(unittest.TestCase):
         self.assertIn(b"No permissions", said.stderr)
         self.assertEqual(self.secured(n1, "--cert", os.path.join(self.folder, "n2.crt"), "get", "k").stdout, b"sealed", "no client's")
 
-        said = subprocess.run((*probe, "tls_authority=" + self.ca, "tls_certificate=%s.crt" % ann, "tls_key=%s.key" % ann),
+        said = subprocess.run((*probe, "tls_ca=" + self.ca, "tls_certificate=%s.crt" % ann, "tls_key=%s.key" % ann),
                               capture_output=True, timeout=60)
         self.assertIn(b"nothing is stored: denied, No permissions", said.stdout)
 

@@ -127,6 +127,31 @@ TEST(Environment, HasAVariableForEachSettingAndNoTwoOfOneName) {
   EXPECT_GT(names.size(), 25u);
 }
 
+TEST(Environment, RefusesTwoValuesForOneSetting) {
+  Config config;
+  EXPECT_THAT(ErrorsOfEnvironment({"EDDY_LISTENERS_NATIVE=1", "EDDY_DOORS_NATIVE=1",
+                                   "EDDY_DOORS_RESP=2", "EDDY_TLS_CA=a"},
+                                  &config),
+              IsEmpty());
+  EXPECT_EQ(config.native, 1);
+  EXPECT_EQ(config.resp, 2);
+  EXPECT_EQ(config.tls_authority, "a");
+  EXPECT_THAT(ErrorsOfEnvironment({"EDDY_DOORS_INSECURE=true", "EDDY_LISTENERS_INSECURE=false"}),
+              ElementsAre(HasSubstr("keep only EDDY_LISTENERS_INSECURE")));
+  EXPECT_THAT(ErrorsOfEnvironment({"EDDY_TLS_CA=a", "EDDY_TLS_AUTHORITY=b"}),
+              ElementsAre(HasSubstr("keep only EDDY_TLS_CA")));
+}
+
+TEST(Environment, TheFormerNameOverridesTheAddressOfTheImage) {
+  const std::string image = "EDDY_LISTENERS_LISTEN=::";
+  const std::string user = "EDDY_DOORS_LISTEN=127.0.0.1";
+  for (const auto& variables : {std::vector{image, user}, std::vector{user, image}}) {
+    Config config;
+    EXPECT_THAT(ErrorsOfEnvironment(variables, &config), IsEmpty());
+    EXPECT_EQ(config.listen, "127.0.0.1");
+  }
+}
+
 TEST(Environment, ReadsBucketsByTheirNames) {
   Config config;
   EXPECT_THAT(ErrorsOfEnvironment(
@@ -284,7 +309,7 @@ TEST(CommandLine, RefusesValuesOfTheWrongType) {
   EXPECT_EQ(Flags({"--native-port", "x"}).exit, ExitCode::kConfig);
   EXPECT_EQ(Flags({"--native-port", "70000"}).exit, ExitCode::kConfig);
   EXPECT_EQ(Flags({"--native-port", "-1"}).exit, ExitCode::kConfig);
-  EXPECT_THAT(Flags({"--durability", "never"}).text, HasSubstr("--durability: expected sync"));
+  EXPECT_THAT(Flags({"--durability", "never"}).text, HasSubstr("--durability: expected one of"));
   EXPECT_THAT(Flags({"--seeds", "n1"}).text, HasSubstr("--seeds: seed 'n1'"));
   EXPECT_THAT(Flags({"--memory-limit", "1 MB"}).text, HasSubstr("--memory-limit: expected a size"));
   EXPECT_THAT(Flags({"--memory-limit", "1MiB"}).text,

@@ -362,6 +362,24 @@ TEST(Config, RefusesAHostAtWhichNobodyCanReachTheNode) {
   }
 }
 
+TEST(Config, MergesCurrentAndFormerNames) {
+  Config config;
+  EXPECT_THAT(ErrorsOf("[listeners]\nnative = 1\n[doors]\nresp = 2\n[tls]\nca = 'a'\n", &config),
+              IsEmpty());
+  EXPECT_EQ(config.native, 1);
+  EXPECT_EQ(config.resp, 2);
+  EXPECT_EQ(config.tls_authority, "a");
+  EXPECT_THAT(ErrorsOf("[tls]\nauthority = 'b'\n", &config), IsEmpty());
+  EXPECT_EQ(config.tls_authority, "b");
+}
+
+TEST(Config, RefusesOneKeyUnderBothNames) {
+  EXPECT_THAT(ErrorsOf("[listeners]\nnative = 1\n[doors]\nnative = 2\n"),
+              ElementsAre(HasSubstr("keep only native in [listeners]")));
+  EXPECT_THAT(ErrorsOf("[tls]\nca = 'a'\nauthority = 'b'\n"),
+              ElementsAre(HasSubstr("keep only ca in [tls]")));
+}
+
 TEST(ConfigShow, EverySettingIsDescribed) {
   const auto described = DescribeConfig();
   EXPECT_GE(described.at("settings").size(), 40u);

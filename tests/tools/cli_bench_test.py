@@ -34,7 +34,7 @@ class BenchTest(CliTest):
         self.assertTrue(row.endswith("none"), row)
 
     def test_an_operation_that_takes_longer_than_the_duration_is_waited_for(self):
-        row, = self.ctl_json("bench", "--op", "set", "--door", "native", "--keys", "1", "--no-fill", "--bucket", self.key(),
+        row, = self.ctl_json("bench", "--op", "set", "--listener", "native", "--keys", "1", "--no-fill", "--bucket", self.key(),
                              "--value-bytes", "1000000", "--connections", "1", "--depth", "1", "--duration", "1ms",
                              "--warm-up", "0ms")["rows"]
         self.assertGreater(row["operations"], 0)
@@ -130,7 +130,7 @@ class BenchTest(CliTest):
             (["--op", "get", "--workload", "a"], "--op, --workload and --mix each choose the operations: give only one of them"),
             (["--workload", "a", "--mix", "read=1"], "--op, --workload and --mix each choose the operations"),
             (["--workload", "e", "--door", "native"], "ycsb-e has scans, and the native protocol has no request for several keys: "
-             "--door resp reads them with MGET"),
+             "--listener resp reads them with MGET"),
             (["--mix", "scan=1", "--door", "resp,floor"], "the floor protocol has no request for several keys"),
             (["--workload", "g"], "'g' is unknown: there are a, b, c, d, e, f"),
             (["--op", "put"], "'put' is unknown: there are get, set"),

@@ -76,7 +76,7 @@ TEST(LoadMix, ScansAreOfTheRespDoorAlone) {
     const Status can = scans.CheckDoor(door);
     ASSERT_FALSE(can);
     EXPECT_EQ(can.error().code, Code::kUnsupported);
-    EXPECT_NE(can.error().text.find("--door resp"), std::string::npos);
+    EXPECT_NE(can.error().text.find("--listener resp"), std::string::npos);
     EXPECT_TRUE(LoadMix::Ycsb("f")->CheckDoor(door));
   }
 }

@@ -141,7 +141,7 @@ class Floor(Servers):
 
 class Redis(Servers):
     """Redis Cluster: three masters with a replica each, and a log that is synced every second. A master acknowledges before its
-    replica knows, so a client that wants two copies asks WAIT 1 (`eddyctl bench --door redis`)."""
+    replica knows, so a client that wants two copies asks WAIT 1 (`eddyctl bench --listener redis`)."""
 
     door = "redis"
 

@@ -79,7 +79,8 @@ void eddy_options_free(eddy_options* options);
 //   cluster            the only one to talk to; empty: any
 //   user, password     who logs in
 //   tls                "on": trust the system's authorities; implied by the next three
-//   tls_authority      PEM file of the authority that has signed the nodes' certificates
+//   tls_ca             PEM file of the CA that has signed the nodes' certificates
+//   tls_authority      the former name of tls_ca
 //   tls_certificate    PEM files of the client's own certificate,
 //   tls_key              and of its key
 //   timeout_ms         5000; of a request, all attempts together

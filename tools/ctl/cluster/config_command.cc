@@ -14,6 +14,7 @@
 #include "base/figures.h"
 #include "base/nearest.h"
 #include "base/table.h"
+#include "server/config/setting_names.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/neighbour.h"
 #include "tools/ctl/command.h"
@@ -32,17 +33,26 @@ std::string KeyOf(const Json& setting) {
   return section.empty() ? key : section + "." + key;
 }
 
+// "listeners.native" for "doors.native".
+std::string WithCurrentNames(std::string_view setting) {
+  const size_t dot = setting.find('.');
+  if (dot == std::string_view::npos) return std::string(server::CurrentName(setting));
+  return fmt::format("{}.{}", server::CurrentName(setting.substr(0, dot)),
+                     server::CurrentName(setting.substr(dot + 1)));
+}
+
 std::string ValueOf(const Json& value) { return value.is_null() ? "-" : value.dump(); }
 
 // Those whose name is the filter, or begins with it up to a dot; all without one.
-bool Chosen(const std::string& key, const std::string& filter) {
+bool Chosen(const std::string& key, const std::string& typed) {
+  const std::string filter = WithCurrentNames(typed);
   return filter.empty() || key == filter || key.starts_with(filter + ".") ||
          key.ends_with("." + filter);
 }
 
 ExitCode NoSuchSetting(const Output& output, const std::string& filter,
                        const std::vector<std::string>& known) {
-  const auto nearest = Nearest(filter, known);
+  const auto nearest = Nearest(WithCurrentNames(filter), known);
   return output.Fail(
       {Code::kInvalidArgument,
        fmt::format("there is no setting {}{}: 'eddyctl config describe' lists all", Quoted(filter),
@@ -118,13 +128,13 @@ ExitCode Effective(const GlobalOptions& global, const EffectiveOptions& options)
       }
       Json settings = Json::object();
       for (const Json& setting : answers[i]->at("settings")) {
-        const std::string key = KeyOf(setting);
+        const std::string key = WithCurrentNames(KeyOf(setting));
         if (std::ranges::find(keys, key) == keys.end()) keys.push_back(key);
         if (!Chosen(key, options.filter)) continue;
         if (options.changed && setting.at("value") == setting.at("default")) continue;
         defaults[key] = setting.at("default");
         values[i][key] = setting.at("value");
-        settings[key] = setting.at("value");
+        settings[KeyOf(setting)] = setting.at("value");
       }
       nodes.push_back({{"name", members[i].name},
                        {"seeds", answers[i]->at("seeds")},

@@ -428,7 +428,7 @@ void AddBenchCommand(Verb app) {
       "bench",
       "Benchmark a running cluster; each combination of the list options is one result line");
   const auto bench = std::make_shared<BenchOptions>();
-  TakeList(verb, "--door", &bench->doors,
+  TakeList(verb, "--listener,--door", &bench->doors,
            "Protocols: native, resp [both; with --workload, --mix or --rate: native, or resp for "
            "scans]; floor: the eddy-floor baseline at --node; redis: the Redis "
            "Cluster master that has the slot of {key}, where a set counts once WAIT 1 confirms it")

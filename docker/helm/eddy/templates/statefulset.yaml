@@ -56,12 +56,12 @@ spec:
             - {name: EDDY_NODE_HOST, value: "$(EDDY_NODE_NAME).{{ $domain }}"}
             - {name: EDDY_CLUSTER, value: {{ $name | quote }}}
             - {name: EDDY_SEEDS, value: {{ join "," $seeds | quote }}}
-            - {name: EDDY_DOORS_STANDALONE, value: "6379"}
-            - {name: EDDY_DOORS_INSECURE, value: "false"}
+            - {name: EDDY_LISTENERS_STANDALONE, value: "6379"}
+            - {name: EDDY_LISTENERS_INSECURE, value: "false"}
             - {name: EDDY_TLS_PEERS, value: require}
             - {name: EDDY_TLS_PEER_NAMES, value: "*.{{ $domain }}"}
             - {name: EDDY_TLS_CLIENTS, value: {{ .Values.tls.clients }}}
-            - {name: EDDY_TLS_AUTHORITY, value: /etc/eddy/tls/ca.crt}
+            - {name: EDDY_TLS_CA, value: /etc/eddy/tls/ca.crt}
             - {name: EDDY_TLS_CERTIFICATE, value: /etc/eddy/tls/tls.crt}
             - {name: EDDY_TLS_KEY, value: /etc/eddy/tls/tls.key}
             - {name: EDDY_FIRST_USER_NAME, value: {{ .Values.auth.user | quote }}}
@@ -69,8 +69,10 @@ spec:
             - {name: EDDY_NODE, value: "$(EDDY_NODE_HOST)"}
             {{- include "eddy.loginEnv" . | nindent 12 }}
             {{- range $variable, $value := .Values.env }}
+            {{- /* eddyd refuses a former name that contradicts a variable above. */}}
+            {{- $current := $variable | replace "EDDY_DOORS_" "EDDY_LISTENERS_" | replace "EDDY_TLS_AUTHORITY" "EDDY_TLS_CA" }}
             {{- /* toString would write a large number as 1e+06. */}}
-            - {name: {{ $variable | quote }}, value: {{ ternary $value (toJson $value) (kindIs "string" $value) | quote }}}
+            - {name: {{ $current | quote }}, value: {{ ternary $value (toJson $value) (kindIs "string" $value) | quote }}}
             {{- end }}
           ports:
             - {name: standalone, containerPort: 6379}
