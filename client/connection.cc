@@ -1,9 +1,7 @@
 #include "client/connection.h"
 
-#include <netdb.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <poll.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -50,7 +48,7 @@ Connection::~Connection() { CloseSocket(); }
 Result<std::unique_ptr<Connection>> Connection::Open(const Address& address,
                                                      ConnectionOptions options) {
   std::unique_ptr<Connection> connection(new Connection(address, std::move(options)));
-  if (Status resolved = connection->Resolve(); !resolved) {
+  if (Status resolved = connection->dialer_.Resolve(address); !resolved) {
     return std::unexpected(resolved.error());
   }
   connection->StartConnecting();
@@ -77,47 +75,13 @@ Result<std::unique_ptr<Connection>> Connection::Connect(const Address& address,
   return connection;
 }
 
-Status Connection::Resolve() {
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  hints.ai_flags = AI_NUMERICSERV;
-  addrinfo* found = nullptr;
-  const int error =
-      getaddrinfo(address_.host.c_str(), std::to_string(address_.port).c_str(), &hints, &found);
-  if (error != 0) {
-    return Fail(error == EAI_NONAME ? Code::kInvalidArgument : Code::kUnavailable,
-                fmt::format("cannot find the host '{}': {}", address_.host, gai_strerror(error)));
-  }
-  for (const addrinfo* entry = found; entry != nullptr; entry = entry->ai_next) {
-    SocketAddress candidate{.bytes = {}, .size = entry->ai_addrlen};
-    std::memcpy(&candidate.bytes, entry->ai_addr, entry->ai_addrlen);
-    candidates_.push_back(candidate);
-  }
-  freeaddrinfo(found);
-  return {};
-}
-
 void Connection::StartConnecting() {
-  int error = errno;
-  while (!candidates_.empty()) {
-    CloseSocket();
-    const SocketAddress& candidate = candidates_.front();
-    fd_ = ::socket(candidate.bytes.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd_ >= 0) {
-      const int on = 1;
-      ::setsockopt(fd_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-      if (::connect(fd_, reinterpret_cast<const sockaddr*>(&candidate.bytes), candidate.size) ==
-              0 ||
-          errno == EINPROGRESS || errno == EINTR) {
-        tried_at_ = std::chrono::steady_clock::now();
-        return;
-      }
-    }
-    error = errno;
-    candidates_.pop_front();
-  }
-  Break(Code::kUnavailable,
-        fmt::format("cannot connect: {} (is a node running there?)", std::strerror(error)));
+  CloseSocket();
+  fd_ = dialer_.Start();
+  tried_at_ = std::chrono::steady_clock::now();
+  if (fd_ >= 0) return;
+  Break(Code::kUnavailable, fmt::format("cannot connect: {} (is a node running there?)",
+                                        std::strerror(dialer_.error())));
 }
 
 void Connection::FinishConnecting() {
@@ -125,28 +89,18 @@ void Connection::FinishConnecting() {
   if (::poll(&poll_fd, 1, 0) != 1) {
     if (!IsOutOfPatience()) return;
     patience_ *= 2;
-    candidates_.push_back(candidates_.front());
-    candidates_.pop_front();
+    dialer_.Postpone();
     return StartConnecting();
   }
-  int error = 0;
-  socklen_t size = sizeof(error);
-  ::getsockopt(fd_, SOL_SOCKET, SO_ERROR, &error, &size);
-  if (error == 0) {
-    connected_ = true;
-    if (options_.tls != nullptr) {
-      tls_ =
-          std::make_unique<tls::Session>(*options_.tls, tls::Session::Side::kDials, address_.host);
-    }
-    return;
+  if (!dialer_.Succeeded(fd_)) return StartConnecting();
+  connected_ = true;
+  if (options_.tls != nullptr) {
+    tls_ = std::make_unique<tls::Session>(*options_.tls, tls::Session::Side::kDials, address_.host);
   }
-  candidates_.pop_front();
-  errno = error;
-  StartConnecting();
 }
 
 TimePoint Connection::WakeAt(TimePoint until) const {
-  const bool tries_others = !connected_ && !broken_ && candidates_.size() > 1;
+  const bool tries_others = !connected_ && !broken_ && dialer_.addresses_left() > 1;
   return tries_others ? std::min(until, tried_at_ + patience_) : until;
 }
 

@@ -11,11 +11,8 @@
 // connections polls them itself (Open, fd, events, Advance, Next). One thread at a time.
 #pragma once
 
-#include <sys/socket.h>
-
 #include <chrono>
 #include <cstddef>
-#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
@@ -26,6 +23,7 @@
 #include "base/status.h"
 #include "base/time.h"
 #include "client/address.h"
+#include "client/dialer.h"
 #include "wire/admin.h"
 #include "wire/client_message.h"
 #include "wire/codec.h"
@@ -121,14 +119,7 @@ class Connection {
   [[nodiscard]] Result<std::optional<Reply>> Next();
 
  private:
-  struct SocketAddress {
-    sockaddr_storage bytes;
-    socklen_t size;
-  };
-
   Connection(Address address, ConnectionOptions options);
-  [[nodiscard]] Status Resolve();
-  // Goes through candidates_ until one is not refused at once.
   void StartConnecting();
   bool IsOutOfPatience() const;
   void FinishConnecting();
@@ -158,9 +149,8 @@ class Connection {
   const ConnectionOptions options_;
 
   int fd_ = -1;
-  // Addresses that have not refused. The first is being tried; it comes last once it was silent for
-  // too long, and each has more time than the one before.
-  std::deque<SocketAddress> candidates_;
+  Dialer dialer_;
+  // After this silence the next address is tried, and each has more time than the one before.
   Duration patience_ = std::chrono::milliseconds(200);
   TimePoint tried_at_;
   bool connected_ = false;

@@ -357,6 +357,7 @@ class RiakTest(Importing):
 
         sibling = b"\r\n--x\r\nContent-Encoding: gzip\r\n\r\n%s\r\n--x--\r\n" % gzip.compress(b"apples")
         arrive = {"one replica": on_one_replica,
+                  "..": [b"apples"],
                   "gzip": answers(200, "text/plain", gzip.compress(b"app") + gzip.compress(b"les"), "gzip"),
                   "deflate": answers(200, "text/plain", zlib.compress(b"apples"), "deflate"),
                   "raw deflate": answers(200, "text/plain", zlib.compress(b"apples", wbits=-15), "deflate"),

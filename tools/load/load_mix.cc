@@ -109,9 +109,10 @@ LoadKind LoadMix::Draw(Random* random) const {
 
 Status LoadMix::CheckDoor(Door door) const {
   if (!Has(LoadKind::kScan) || door == Door::kResp) return {};
-  return Fail(Code::kUnsupported, fmt::format("{} has scans, and the {} protocol has no request "
-                                              "for several keys: --listener resp reads them with MGET",
-                                              name_, NameOf(door)));
+  return Fail(Code::kUnsupported,
+              fmt::format("{} has scans, and the {} protocol has no request "
+                          "for several keys: --listener resp reads them with MGET",
+                          name_, NameOf(door)));
 }
 
 }  // namespace eddy::tools

@@ -240,6 +240,10 @@ class Load {
         LoadSocket::Connect(options_.targets[connection->target], options_.door, options_.access);
     if (!made) return ConnectFailed(connection, made.error());
     connection->socket = std::move(*made);
+    WatchNewSocket(connection);
+  }
+
+  void WatchNewSocket(Connection* connection) {
     // Writable: connected, or refused.
     epoll_event event{.events = EPOLLIN | EPOLLOUT, .data = {.ptr = connection}};
     epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, connection->socket->fd(), &event);
@@ -316,6 +320,9 @@ class Load {
       }
       if (connection->up()) {
         Connected(connection);
+      } else if (connection->socket->state() == LoadSocket::State::kConnecting) {
+        WatchNewSocket(connection);
+        return {};
       } else {
         // Only the node's answer is waited for.
         epoll_event event{.events = EPOLLIN, .data = {.ptr = connection}};

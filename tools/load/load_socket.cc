@@ -1,8 +1,5 @@
 #include "tools/load/load_socket.h"
 
-#include <netdb.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <sys/socket.h>
 
 #include <array>
@@ -18,40 +15,24 @@
 
 namespace eddy::tools {
 
-namespace {
-
-std::unexpected<Error> FailErrno(const std::string& name, std::string_view what, int number) {
-  const bool none_left = number == EMFILE || number == ENFILE;
+Status LoadSocket::Dial() {
+  fd_ = Descriptor(dialer_.Start());
+  if (fd_.get() >= 0) return {};
+  const bool none_left = dialer_.error() == EMFILE || dialer_.error() == ENFILE;
   return Fail(none_left ? Code::kIo : Code::kUnavailable,
-              fmt::format("{}: {}: {}{}", name, what, std::strerror(number),
+              fmt::format("{}: cannot connect: {}{}", name_, std::strerror(dialer_.error()),
                           none_left ? ": ask for fewer --connections, or raise ulimit -n" : ""));
 }
 
-}  // namespace
-
 Result<LoadSocket> LoadSocket::Connect(const LoadTarget& target, Door door,
                                        const LoadAccess& access) {
-  const std::string name = client::ToString({.host = target.host, .port = target.port});
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* addresses = nullptr;
-  const int found =
-      getaddrinfo(target.host.c_str(), std::to_string(target.port).c_str(), &hints, &addresses);
-  if (found != 0) {
-    return Fail(Code::kUnavailable, fmt::format("{}: {}", name, gai_strerror(found)));
-  }
-  Descriptor fd(socket(addresses->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-  int failed = fd.get() < 0 ? errno : 0;
-  if (failed == 0 && connect(fd.get(), addresses->ai_addr, addresses->ai_addrlen) != 0 &&
-      errno != EINPROGRESS) {
-    failed = errno;
-  }
-  freeaddrinfo(addresses);
-  if (failed != 0) return FailErrno(name, "cannot connect", failed);
-  const int on = 1;
-  setsockopt(fd.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+  const client::Address address{.host = target.host, .port = target.port};
   const bool is_eddy = door == Door::kNative || door == Door::kResp;
-  LoadSocket made(std::move(fd), door, is_eddy ? access : LoadAccess(), name);
+  LoadSocket made(door, is_eddy ? access : LoadAccess(), client::ToString(address));
+  if (const Status found = made.dialer_.Resolve(address); !found) {
+    return Fail(Code::kUnavailable, found.error().text);
+  }
+  if (const Status started = made.Dial(); !started) return std::unexpected(started.error());
   if (made.access_.tls != nullptr) {
     made.tls_ =
         std::make_unique<tls::Session>(*access.tls, tls::Session::Side::kDials, target.host);
@@ -63,10 +44,7 @@ Status LoadSocket::GoOn() {
   constexpr size_t kSetupReadBytes = 4096;
   Status status;
   if (state_ == State::kConnecting) {
-    int failed = 0;
-    socklen_t size = sizeof(failed);
-    getsockopt(fd_.get(), SOL_SOCKET, SO_ERROR, &failed, &size);
-    if (failed != 0) return FailErrno(name_, "cannot connect", failed);
+    if (!dialer_.Succeeded(fd_.get())) return Dial();
     state_ = State::kSecuring;
   } else {
     in_.resize(in_size_ + kSetupReadBytes);

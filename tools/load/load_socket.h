@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "client/dialer.h"
 #include "tools/descriptor.h"
 #include "tools/load/load_protocol.h"
 #include "wire/tls/session.h"
@@ -33,12 +34,13 @@ class LoadSocket {
  public:
   enum class State { kConnecting, kSecuring, kGreeting, kLoggingIn, kUp };
 
-  // Begins to connect. kUnavailable: it is refused already; kInvalidArgument: no such host; kIo.
+  // Begins to connect. kUnavailable: it is refused already, or there is no such host; kIo.
   [[nodiscard]] static Result<LoadSocket> Connect(const LoadTarget& target, Door door,
                                                   const LoadAccess& access);
 
   // To be called when the socket is ready, until the state is kUp. An error ends the connection:
   // kUnavailable where nobody listens or it is closed at once, else what the node refused with.
+  // If the state is still kConnecting, fd() is a new socket, for the next address of the host.
   [[nodiscard]] Status GoOn();
 
   // Sends as much as the socket takes, and removes it from `*out`. An error ends the connection.
@@ -53,15 +55,17 @@ class LoadSocket {
   int fd() const { return fd_.get(); }
 
  private:
-  LoadSocket(Descriptor fd, Door door, LoadAccess access, std::string name)
-      : fd_(std::move(fd)), door_(door), access_(std::move(access)), name_(std::move(name)) {}
+  LoadSocket(Door door, LoadAccess access, std::string name)
+      : door_(door), access_(std::move(access)), name_(std::move(name)) {}
 
+  [[nodiscard]] Status Dial();
   // Each appends the next request of the setup to `*out`, and advances the state.
   void Greet(std::string* out);
   void LogIn(std::string* out);
   [[nodiscard]] Status TakeFrame(std::string* out);
   [[nodiscard]] Status TakeAuthReply();
 
+  client::Dialer dialer_;
   Descriptor fd_;
   Door door_;
   LoadAccess access_;

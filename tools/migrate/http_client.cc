@@ -1,27 +1,18 @@
 #include "tools/migrate/http_client.h"
 
-#include <algorithm>
-#include <charconv>
-#include <optional>
+#include <poll.h>
+#include <sys/select.h>
+
+#include <chrono>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "base/check.h"
 #include "base/figures.h"
 #include "base/text.h"
 
 namespace eddy::tools {
-
-namespace {
-
-std::optional<size_t> NumberIn(std::string_view text, int base) {
-  size_t number = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, number, base);
-  return error == std::errc() && stop == end ? std::optional(number) : std::nullopt;
-}
-
-}  // namespace
 
 bool TakeHeader(std::string_view line, std::map<std::string, std::string>* headers) {
   const size_t colon = line.find(':');
@@ -33,94 +24,106 @@ bool TakeHeader(std::string_view line, std::map<std::string, std::string>* heade
   return true;
 }
 
-Status HttpClient::Send(std::string_view path, std::string_view accept) {
-  if (socket_ == nullptr || !socket_->IsUsable()) {
-    auto socket = Socket::Connect(address_, wait_);
-    if (!socket) return std::unexpected(socket.error());
-    socket_ = *std::move(socket);
+HttpClient::HttpClient(const client::Address& address, Wait wait)
+    : name_(client::ToString(address)), wait_(std::move(wait)) {
+  CHECK(multi_ != nullptr && easy_ != nullptr);
+  curl_easy_setopt(easy_, CURLOPT_PROXY, "");
+  curl_easy_setopt(easy_, CURLOPT_PATH_AS_IS, 1L);  // ".." is a legal key
+  curl_easy_setopt(easy_, CURLOPT_NOSIGNAL, 1L);
+  curl_easy_setopt(easy_, CURLOPT_TCP_KEEPALIVE, 1L);
+  curl_easy_setopt(easy_, CURLOPT_CONNECTTIMEOUT, 5L);
+  curl_easy_setopt(easy_, CURLOPT_LOW_SPEED_TIME, 120L);
+  curl_easy_setopt(easy_, CURLOPT_HEADERFUNCTION, &OnHeader);
+  curl_easy_setopt(easy_, CURLOPT_HEADERDATA, this);
+  curl_easy_setopt(easy_, CURLOPT_WRITEFUNCTION, &OnBody);
+  curl_easy_setopt(easy_, CURLOPT_WRITEDATA, this);
+}
+
+HttpClient::~HttpClient() {
+  curl_multi_remove_handle(multi_, easy_);
+  curl_easy_cleanup(easy_);
+  curl_multi_cleanup(multi_);
+  curl_slist_free_all(headers_);
+}
+
+Status HttpClient::Send(std::string_view path, std::string_view accept, BodySink sink) {
+  curl_multi_remove_handle(multi_, easy_);
+  sink_ = std::move(sink);
+  answer_ = HttpAnswer();
+  ended_ = false;
+  curl_slist_free_all(headers_);
+  headers_ = curl_slist_append(nullptr, fmt::format("Accept: {}", accept).c_str());
+  curl_easy_setopt(easy_, CURLOPT_HTTPHEADER, headers_);
+  curl_easy_setopt(easy_, CURLOPT_URL, fmt::format("http://{}{}", name_, path).c_str());
+  curl_easy_setopt(easy_, CURLOPT_LOW_SPEED_LIMIT, sink_ ? 0L : 1L);
+  curl_multi_add_handle(multi_, easy_);
+  Run(/*until_sent=*/true);
+  // Later failures are the answer's.
+  return answer_ || IsSent() ? Status() : std::unexpected(answer_.error());
+}
+
+Result<HttpAnswer> HttpClient::Take() {
+  Run(/*until_sent=*/false);
+  // A body without a length cannot be told from a truncated one.
+  if (answer_ && !answer_->headers.contains("content-length") &&
+      !answer_->headers.contains("transfer-encoding")) {
+    return Fail(Code::kUnsupported, fmt::format("{} sent a body without a length", name_));
   }
-  return socket_->Send(fmt::format("GET {} HTTP/1.1\r\nHost: {}\r\nAccept: {}\r\n\r\n", path,
-                                   client::ToString(address_), accept));
+  return std::move(answer_);
 }
 
-std::unexpected<Error> HttpClient::Strange() const {
-  return Fail(Code::kUnsupported,
-              fmt::format("{} did not answer with HTTP", client::ToString(address_)));
+bool HttpClient::IsSent() const {
+  long bytes = 0;
+  curl_easy_getinfo(easy_, CURLINFO_REQUEST_SIZE, &bytes);
+  return bytes > 0;
 }
 
-Result<HttpAnswer> HttpClient::Take() { return TakeAnswer(nullptr); }
-
-Result<HttpAnswer> HttpClient::Stream(const BodySink& sink) {
-  socket_->SetPatience({});
-  return TakeAnswer(sink);
-}
-
-Result<HttpAnswer> HttpClient::TakeAnswer(const BodySink& sink) {
-  constexpr int kOk = 200;
-  auto answer = TakeHead();
-  const BodySink keep = [&answer](std::string_view piece) -> Status {
-    answer->body += piece;
-    if (answer->body.size() <= kBodyBytesMax) return {};
-    return Fail(Code::kTooLarge,
-                fmt::format("the answer has more than {}", FormatBytes(kBodyBytesMax)));
-  };
-  if (answer) {
-    const BodySink& into = sink != nullptr && answer->status == kOk ? sink : keep;
-    Status taken = Strange();  // a body without a length cannot be told from a truncated one
-    if (WordIs(answer->headers["transfer-encoding"], "chunked")) {
-      taken = TakeChunks(into);
-    } else if (const auto size = NumberIn(answer->headers["content-length"], 10)) {
-      taken = TakeBytes(*size, into);
+void HttpClient::Run(bool until_sent) {
+  // libcurl checks its timeouts and its other sockets at least this often.
+  constexpr std::chrono::milliseconds kSlice{20};
+  while (!ended_ && answer_) {
+    int count = 0;
+    curl_multi_perform(multi_, &count);
+    if (const CURLMsg* const end = curl_multi_info_read(multi_, &count)) {
+      ended_ = true;
+      const CURLcode code = end->data.result;
+      if (!answer_ || code == CURLE_OK) return;
+      answer_ =
+          code == CURLE_UNSUPPORTED_PROTOCOL || code == CURLE_WEIRD_SERVER_REPLY
+              ? Fail(Code::kUnsupported, fmt::format("{} did not answer with HTTP", name_))
+              : Fail(Code::kUnavailable, fmt::format("{}: {}", name_, curl_easy_strerror(code)));
+      return;
     }
-    if (!taken) answer = std::unexpected(taken.error());
-  }
-  if (!answer || WordIs(answer->headers["connection"], "close")) socket_.reset();
-  return answer;
-}
-
-Result<HttpAnswer> HttpClient::TakeHead() {
-  const auto first = socket_->Line();
-  if (!first) return std::unexpected(first.error());
-  // "HTTP/1.1 200 OK"
-  constexpr size_t kStatusAt = 9;
-  constexpr size_t kStatusDigits = 3;
-  const auto status = first->starts_with("HTTP/1.") && first->size() >= kStatusAt + kStatusDigits
-                          ? NumberIn(first->substr(kStatusAt, kStatusDigits), 10)
-                          : std::nullopt;
-  if (!status) return Strange();
-  HttpAnswer answer{.status = static_cast<int>(*status)};
-  for (;;) {
-    const auto line = socket_->Line();
-    if (!line) return std::unexpected(line.error());
-    if (line->empty()) break;
-    if (!TakeHeader(*line, &answer.headers)) return Strange();
-  }
-  return answer;
-}
-
-Status HttpClient::TakeChunks(const BodySink& sink) {
-  for (;;) {
-    const auto line = socket_->Line();
-    if (!line) return std::unexpected(line.error());
-    const auto size = NumberIn(std::string_view(*line).substr(0, line->find_first_of("; ")), 16);
-    if (!size) return Strange();
-    if (Status taken = TakeBytes(*size, sink); !taken) return taken;
-    // Behind a chunk, and behind the last one, which is empty.
-    const auto end = socket_->Line();
-    if (!end) return std::unexpected(end.error());
-    if (*size == 0) return {};
+    if (until_sent && IsSent()) return;
+    fd_set reads{}, writes{}, others{};
+    int fd = -1;
+    curl_multi_fdset(multi_, &reads, &writes, &others, &fd);
+    const Status ready = wait_(fd, fd >= 0 && FD_ISSET(fd, &writes) ? POLLOUT : POLLIN, kSlice);
+    if (!ready && ready.error().code != Code::kTimeout) answer_ = std::unexpected(ready.error());
   }
 }
 
-Status HttpClient::TakeBytes(size_t bytes, const BodySink& sink) {
-  constexpr size_t kPieceBytes = 64 * 1024;
-  while (bytes > 0) {
-    const auto piece = socket_->Take(std::min(bytes, kPieceBytes));
-    if (!piece) return std::unexpected(piece.error());
-    if (Status taken = sink(*piece); !taken) return taken;
-    bytes -= piece->size();
+size_t HttpClient::OnHeader(char* bytes, size_t, size_t count, HttpClient* self) {
+  long status = 0;
+  curl_easy_getinfo(self->easy_, CURLINFO_RESPONSE_CODE, &status);
+  self->answer_->status = static_cast<int>(status);
+  const std::string_view line(bytes, count);
+  TakeHeader(line.substr(0, line.find_first_of("\r\n")), &self->answer_->headers);
+  return count;
+}
+
+size_t HttpClient::OnBody(char* bytes, size_t, size_t count, HttpClient* self) {
+  constexpr int kOk = 200;
+  Status taken;
+  if (self->sink_ && self->answer_->status == kOk) {
+    taken = self->sink_({bytes, count});
+  } else if (self->answer_->body.append(bytes, count).size() > kBodyBytesMax) {
+    taken = Fail(Code::kTooLarge,
+                 fmt::format("the answer has more than {}", FormatBytes(kBodyBytesMax)));
   }
-  return {};
+  if (taken) return count;
+  self->answer_ = std::unexpected(taken.error());
+  return 0;
 }
 
 }  // namespace eddy::tools

@@ -1,18 +1,19 @@
-// Asks an HTTP server for one thing after the other, on a connection that is kept as long as the
-// server keeps it. One thread.
+// Sends one GET after the other with libcurl, which keeps the connection. It waits only through
+// `Wait`, so that the writes of an import continue meanwhile. One thread.
 #pragma once
 
 #include <cstddef>
 #include <functional>
 #include <map>
-#include <memory>
 #include <string>
 #include <string_view>
+
+#include <curl/curl.h>
 
 #include "base/limits.h"
 #include "base/status.h"
 #include "client/address.h"
-#include "tools/migrate/socket.h"
+#include "tools/migrate/source.h"
 
 namespace eddy::tools {
 
@@ -32,28 +33,33 @@ class HttpClient {
   // Receives a body piece by piece; an error ends the reading.
   using BodySink = std::function<Status(std::string_view)>;
 
-  HttpClient(client::Address address, Wait wait)
-      : address_(std::move(address)), wait_(std::move(wait)) {}
+  HttpClient(const client::Address& address, Wait wait);
+  ~HttpClient();
+  HttpClient(const HttpClient&) = delete;
+  HttpClient& operator=(const HttpClient&) = delete;
 
-  // `path` begins with a slash, and is escaped. `accept`: what kinds of body are understood.
-  [[nodiscard]] Status Send(std::string_view path, std::string_view accept);
-  // The answer to what was sent; kTooLarge if its body exceeds the limit. After any error the next
-  // Send opens a new connection.
+  // `path` begins with a slash, and is escaped. `accept` lists the media types that are understood.
+  // With a `sink`, which gets the body of a 200 answer, the server may take as long as it needs.
+  [[nodiscard]] Status Send(std::string_view path, std::string_view accept, BodySink sink = {});
+  // The answer to what was sent; kTooLarge if its body exceeds the limit.
   [[nodiscard]] Result<HttpAnswer> Take();
-  // For a listing: waits as long as the server takes, and passes the body of a 200 answer to
-  // `sink`.
-  [[nodiscard]] Result<HttpAnswer> Stream(const BodySink& sink);
 
  private:
-  [[nodiscard]] Result<HttpAnswer> TakeAnswer(const BodySink& sink);
-  [[nodiscard]] Result<HttpAnswer> TakeHead();
-  [[nodiscard]] Status TakeChunks(const BodySink& sink);
-  [[nodiscard]] Status TakeBytes(size_t bytes, const BodySink& sink);
-  std::unexpected<Error> Strange() const;
+  // Runs the transfer until it has ended or, with `until_sent`, until the request is sent.
+  void Run(bool until_sent);
+  bool IsSent() const;
+  static size_t OnHeader(char* bytes, size_t, size_t count, HttpClient* self);
+  static size_t OnBody(char* bytes, size_t, size_t count, HttpClient* self);
 
-  const client::Address address_;
+  const std::string name_;
   const Wait wait_;
-  std::unique_ptr<Socket> socket_;  // null: to be connected
+  CURLM* const multi_ = curl_multi_init();
+  CURL* const easy_ = curl_easy_init();
+  curl_slist* headers_ = nullptr;
+  // Of the current request.
+  BodySink sink_;
+  Result<HttpAnswer> answer_;
+  bool ended_ = true;
 };
 
 }  // namespace eddy::tools

@@ -65,17 +65,18 @@ Status RiakSource::List(const std::string& path, const std::string& member,
                         const std::function<Status(std::string)>& take) {
   HttpClient client(address_, options_.wait);
   const std::string target = fmt::format("{}&{}", path, kRiakListingTimeout);
-  if (Status sent = client.Send(target, "application/json"); !sent) return sent;
   std::string pending;
   size_t incomplete_bytes = 0;
-  const auto answer = client.Stream([&](std::string_view piece) -> Status {
+  const auto sink = [&](std::string_view piece) -> Status {
     pending += piece;
     // Searching one large object for its end after every piece would take quadratic time.
     if (pending.size() < 2 * incomplete_bytes) return {};
     Status taken = TakeRiakNames(&pending, member, take);
     incomplete_bytes = pending.size();
     return taken;
-  });
+  };
+  if (Status sent = client.Send(target, "application/json", sink); !sent) return sent;
+  const auto answer = client.Take();
   if (!answer) return std::unexpected(answer.error());
   if (answer->status != kRiakOk) {
     return Fail(Code::kUnavailable, fmt::format("{} answers {} to GET {}",

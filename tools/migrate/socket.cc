@@ -1,8 +1,5 @@
 #include "tools/migrate/socket.h"
 
-#include <netdb.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
 
@@ -14,48 +11,33 @@
 
 #include <fmt/format.h>
 
+#include "client/dialer.h"
+
 namespace eddy::tools {
 
 namespace {
 
 constexpr Duration kConnectMax = std::chrono::seconds(5);
 
-struct FreeAddresses {
-  void operator()(addrinfo* addresses) const { freeaddrinfo(addresses); }
-};
-
 }  // namespace
 
 Result<std::unique_ptr<Socket>> Socket::Connect(const client::Address& address, Wait wait) {
   const std::string name = client::ToString(address);
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* found = nullptr;
-  const int error =
-      getaddrinfo(address.host.c_str(), std::to_string(address.port).c_str(), &hints, &found);
-  if (error != 0) return Fail(Code::kUnavailable, fmt::format("{}: {}", name, gai_strerror(error)));
-  const std::unique_ptr<addrinfo, FreeAddresses> addresses(found);
-
-  int failed = 0;
-  for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
-    Descriptor fd(socket(one->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-    if (connect(fd.get(), one->ai_addr, one->ai_addrlen) != 0 && errno != EINPROGRESS) {
-      failed = errno;
-      continue;
-    }
+  client::Dialer dialer;
+  if (const Status found = dialer.Resolve(address); !found) {
+    return Fail(Code::kUnavailable, found.error().text);
+  }
+  for (Descriptor fd(dialer.Start()); fd.get() >= 0; fd = Descriptor(dialer.Start())) {
     if (const Status ready = wait(fd.get(), POLLOUT, kConnectMax); !ready) {
       return Fail(ready.error().code, fmt::format("{}: {}", name, ready.error().text));
     }
-    socklen_t size = sizeof(failed);
-    getsockopt(fd.get(), SOL_SOCKET, SO_ERROR, &failed, &size);
-    if (failed != 0) continue;
+    if (!dialer.Succeeded(fd.get())) continue;
     const int on = 1;
-    setsockopt(fd.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
     setsockopt(fd.get(), SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
     return std::unique_ptr<Socket>(new Socket(std::move(fd), name, std::move(wait)));
   }
   return Fail(Code::kUnavailable,
-              fmt::format("cannot connect to {}: {}", name, std::strerror(failed)));
+              fmt::format("cannot connect to {}: {}", name, std::strerror(dialer.error())));
 }
 
 std::unexpected<Error> Socket::Lost(std::string_view why) const {

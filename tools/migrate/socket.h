@@ -27,8 +27,6 @@ class Socket {
   // rejects this client.
   [[nodiscard]] Status StartTls(const tls::Context& tls, const std::string& host);
 
-  // How long the server may be silent; zero means for ever.
-  void SetPatience(Duration patience) { patience_ = patience; }
   // Requires that no answer is outstanding. False if the server has closed the connection.
   bool IsUsable() const;
 
