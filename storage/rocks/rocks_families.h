@@ -46,8 +46,7 @@ class Families {
   rocksdb::DB* db() const { return db_.get(); }
   rocksdb::ColumnFamilyHandle* Of(Space space) const { return spaces_[static_cast<size_t>(space)]; }
   std::vector<rocksdb::ColumnFamilyHandle*> all() const { return {spaces_.begin(), spaces_.end()}; }
-  // Some were being made by a salvage that was interrupted.
-  bool has_leftovers() const { return !leftovers_.empty(); }
+  // Those that a salvage was making when it was interrupted.
   [[nodiscard]] Status DropLeftovers();
   // Puts `fresh` in the place of the space's family, which is dropped.
   [[nodiscard]] Status Replace(Space space, rocksdb::ColumnFamilyHandle* fresh);

@@ -1,12 +1,11 @@
 #include "storage/rocks/rocks_meta_copy.h"
 
-#include <fcntl.h>
-#include <unistd.h>
-
 #include <filesystem>
 #include <set>
 #include <system_error>
 #include <vector>
+
+#include "storage/rocks/durable_file.h"
 
 namespace eddy::storage {
 
@@ -20,24 +19,17 @@ fs::path CopyOf(const fs::path& table) {
   return table.parent_path() / kDirectory / table.filename();
 }
 
-bool Sync(const fs::path& path) {
-  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  const bool synced = fd >= 0 && ::fsync(fd) == 0;
-  if (fd >= 0) ::close(fd);
-  return synced;
-}
-
 // Whole under its name, or not there.
 bool CopyWhole(const fs::path& from, const fs::path& to) {
   const fs::path half = to.string() + ".half";
   std::error_code failed;
   fs::create_directory(to.parent_path(), failed);
-  if (!fs::copy_file(from, half, fs::copy_options::overwrite_existing, failed) || !Sync(half)) {
+  if (!fs::copy_file(from, half, fs::copy_options::overwrite_existing, failed) || !SyncPath(half)) {
     fs::remove(half, failed);
     return false;
   }
   fs::rename(half, to, failed);
-  return !failed && Sync(to.parent_path());
+  return !failed && SyncPath(to.parent_path()).has_value();
 }
 
 void Keep(const fs::path& table) {

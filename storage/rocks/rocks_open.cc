@@ -1,6 +1,5 @@
 #include "storage/rocks/rocks_open.h"
 
-#include <fcntl.h>
 #include <unistd.h>
 
 #include <charconv>
@@ -16,6 +15,7 @@
 #include <fmt/core.h>
 
 #include "storage/damage.h"
+#include "storage/rocks/durable_file.h"
 #include "storage/rocks/rocks_meta_copy.h"
 #include "storage/rocks/rocks_salvage.h"
 #include "storage/rocks/rocks_table_format.h"
@@ -56,14 +56,7 @@ Status NoteRanges(const std::string& path, std::set<TokenRange> ranges) {
   std::string lines;
   if (noted && !ranges.empty()) ranges.insert(noted->begin(), noted->end());
   for (const TokenRange range : ranges) lines += fmt::format("{:04x}\n", range);
-  const int fd =
-      ::open(RottenLogMarkerOf(path).c_str(), O_CREAT | O_TRUNC | O_WRONLY | O_CLOEXEC, 0644);
-  const bool written =
-      fd >= 0 && ::write(fd, lines.data(), lines.size()) == static_cast<ssize_t>(lines.size()) &&
-      ::fsync(fd) == 0;
-  if (fd >= 0) ::close(fd);
-  if (written) return {};
-  return Fail(Code::kIo, fmt::format("cannot write to the data directory {}", path));
+  return WriteFileDurably(RottenLogMarkerOf(path), lines, 0644);
 }
 
 Status MendLog(const std::string& path, std::string* news) {

@@ -1,6 +1,5 @@
 #include "storage/rocks/rocks_salvage.h"
 
-#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -18,6 +17,7 @@
 #include <rocksdb/write_batch.h>
 
 #include "base/check.h"
+#include "storage/rocks/durable_file.h"
 #include "storage/rocks/rocks_meta_copy.h"
 #include "storage/rocks/rocks_reclaim.h"
 
@@ -29,19 +29,11 @@ namespace fs = std::filesystem;
 
 std::string SalvageMarkerOf(const std::string& directory) { return directory + "/SALVAGE"; }
 
-Status SyncDirectory(const std::string& directory) {
-  const int fd = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY);
-  const bool synced = fd >= 0 && ::fsync(fd) == 0;
-  if (fd >= 0) ::close(fd);
-  if (synced) return {};
-  return Fail(Code::kIo, fmt::format("cannot sync the data directory {}", directory));
-}
-
 Status RemoveMarker(const std::string& directory) {
   if (::unlink(SalvageMarkerOf(directory).c_str()) != 0 && errno != ENOENT) {
     return Fail(Code::kIo, fmt::format("cannot remove {}", SalvageMarkerOf(directory)));
   }
-  return SyncDirectory(directory);
+  return SyncPath(directory);
 }
 
 // A directory that goes with what is in it.
@@ -171,11 +163,7 @@ Status SalvageSpace(const RocksOptions& options, Space space, Families* families
 }  // namespace
 
 Status AskForSalvage(const std::string& directory) {
-  const int fd = ::open(SalvageMarkerOf(directory).c_str(), O_CREAT | O_WRONLY | O_CLOEXEC, 0644);
-  const bool made = fd >= 0 && ::fsync(fd) == 0;
-  if (fd >= 0) ::close(fd);
-  if (!made) return Fail(Code::kIo, fmt::format("cannot make {}", SalvageMarkerOf(directory)));
-  return SyncDirectory(directory);
+  return WriteFileDurably(SalvageMarkerOf(directory), "", 0644);
 }
 
 bool SalvageIsAskedFor(const std::string& directory) {

@@ -10,6 +10,7 @@
 #include <rapidcheck/gtest.h>
 
 #include "base/random.h"
+#include "storage/rocks/durable_file.h"
 #include "tests/storage/temp_dir.h"
 #include "tools/backup/backup_folder.h"
 #include "tools/backup/backup_location.h"
@@ -175,8 +176,9 @@ void MakeBackup(const TempDir& directory, const std::string& name, const std::st
   BackupManifest manifest = MakeManifest(&random);
   manifest.id = id;
   std::filesystem::create_directory(directory / name);
-  ASSERT_TRUE(WriteWholeFile(directory / (name + "/" + kManifestName), EncodeManifest(manifest))
-                  .has_value());
+  ASSERT_TRUE(
+      storage::WriteFileDurably(directory / (name + "/" + kManifestName), EncodeManifest(manifest))
+          .has_value());
 }
 
 Result<FoundBackup> FindBackup(const std::string& directory, const std::string& id) {
@@ -218,14 +220,14 @@ TEST(BackupFolder, IsLockedForOneAndIsNoBackupItself) {
   EXPECT_TRUE(FolderLock::Take(directory / "new/deep").has_value());
   MakeBackup(directory, "one", "one");
   EXPECT_EQ(FolderLock::Take(directory / "one").error().code, Code::kInvalidArgument);
-  ASSERT_TRUE(WriteWholeFile(directory / "file", "x").has_value());
+  ASSERT_TRUE(storage::WriteFileDurably(directory / "file", "x").has_value());
   EXPECT_EQ(FolderLock::Take(directory / "file").error().code, Code::kIo);
 }
 
 TEST(BackupFolder, HashesAFileAsItsBytes) {
   TempDir directory;
   const std::string bytes(3'000'001, 'z');
-  ASSERT_TRUE(WriteWholeFile(directory / "f", bytes).has_value());
+  ASSERT_TRUE(storage::WriteFileDurably(directory / "f", bytes).has_value());
   uint64_t heard = 0;
   EXPECT_EQ(HashFile(directory / "f",
                      [&](uint64_t more) {

@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "storage/rocks/durable_file.h"
 #include "tests/storage/temp_dir.h"
 #include "tools/backup/backup_location.h"
 #include "tools/backup/store/directory_store.h"
@@ -29,7 +30,7 @@ struct PlaceFixture {
     location.work_directory = directory / "work";
     if (!encrypted) return;
     location.key_file = directory / "key";
-    CHECK(WriteWholeFile(location.key_file, BackupKey::Generate()).has_value());
+    CHECK(storage::WriteFileDurably(location.key_file, BackupKey::Generate()).has_value());
   }
 
   std::unique_ptr<BackupPlace> Open() const { return std::move(OpenBackupPlace(location).value()); }
@@ -197,7 +198,7 @@ TEST_P(BackupPlaceLayout, PruneLeavesOtherFilesAlone) {
   ASSERT_TRUE(place_.Create({"a.sst"}));
   for (const char* folder : {"/objects/n1", "/manifests", "/photos.partial"}) {
     ASSERT_TRUE(MakePrivateDirectories(place_.location.path + folder));
-    ASSERT_TRUE(WriteWholeFile(place_.location.path + folder + "/mine.txt", "x"));
+    ASSERT_TRUE(storage::WriteFileDurably(place_.location.path + folder + "/mine.txt", "x"));
   }
   ASSERT_TRUE(place_.Prune(1));
   EXPECT_EQ(place_.PathsWith("mine.txt").size(), 3u);
@@ -206,7 +207,7 @@ TEST_P(BackupPlaceLayout, PruneLeavesOtherFilesAlone) {
 TEST_P(BackupPlaceLayout, DoesNotReuseAFileThatHasBecomeCorrupt) {
   ASSERT_TRUE(place_.Create({"a.sst"}));
   const std::string path = place_.PathsWith("a.sst").at(0);
-  ASSERT_TRUE(WriteWholeFile(path, std::string(std::filesystem::file_size(path), 'x')));
+  ASSERT_TRUE(storage::WriteFileDurably(path, std::string(std::filesystem::file_size(path), 'x')));
   ASSERT_TRUE(place_.Create({"a.sst"}));
   ASSERT_TRUE(place_.Prune(1));
   EXPECT_EQ(place_.CountWholeBackups(), 1u);
@@ -284,7 +285,7 @@ TEST(StoreLease, ExpiresByTheStoresClock) {
   const auto store = OpenDirectoryStore(directory.path());
   const std::string remote = directory / "leases/create.elsewhere.1.0";
   ASSERT_TRUE(MakePrivateDirectories(directory / "leases"));
-  ASSERT_TRUE(WriteWholeFile(remote, ""));
+  ASSERT_TRUE(storage::WriteFileDurably(remote, ""));
   StoreLease prune(store.get(), LeaseKind::kPrune,
                    [] { return WallTimeNow() + std::chrono::hours(5); });
   EXPECT_FALSE(prune.Acquire());

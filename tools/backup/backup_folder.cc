@@ -16,6 +16,7 @@
 #include <fmt/format.h>
 
 #include "base/stream_hash.h"
+#include "storage/rocks/durable_file.h"
 #include "tools/descriptor.h"
 
 namespace eddy::tools {
@@ -172,7 +173,7 @@ Status MakePrivateDirectories(const std::string& path) {
       }
     }
     // A parent that cannot be opened for reading is no reason to fail.
-    (void)SyncDirectory(parent);
+    (void)storage::SyncPath(parent);
   }
   return {};
 }
@@ -203,13 +204,6 @@ Result<std::string> ReadWholeFile(const std::string& path, size_t bytes_max) {
   return whole;
 }
 
-Status WriteWholeFile(const std::string& path, const std::string& bytes) {
-  auto file = PrivateFile::Create(path);
-  if (!file) return std::unexpected(file.error());
-  const Status appended = file->Append(bytes);
-  return appended ? file->Sync() : appended;
-}
-
 Status LinkFile(const std::string& from, const std::string& to) {
   if (::link(from.c_str(), to.c_str()) == 0) return {};
   if (errno != EPERM && errno != EOPNOTSUPP && errno != ENOSYS && errno != EMLINK) {
@@ -218,15 +212,7 @@ Status LinkFile(const std::string& from, const std::string& to) {
   std::error_code error;
   fs::copy_file(from, to, error);
   if (error) return Fail(Code::kIo, fmt::format("cannot copy {}: {}", to, error.message()));
-  const Descriptor file(::open(to.c_str(), O_RDONLY | O_CLOEXEC));
-  if (file.get() < 0 || ::fsync(file.get()) != 0) return SystemError("sync", to);
-  return {};
-}
-
-Status SyncDirectory(const std::string& path) {
-  const Descriptor directory(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (directory.get() < 0 || ::fsync(directory.get()) != 0) return SystemError("sync", path);
-  return {};
+  return storage::SyncPath(to);
 }
 
 }  // namespace eddy::tools

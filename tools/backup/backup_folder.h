@@ -89,11 +89,7 @@ using ReadProgress = std::function<bool(uint64_t bytes)>;
 [[nodiscard]] Result<Digest> HashFile(const std::string& path, const ReadProgress& progress);
 // kInvalidArgument: there is none.
 [[nodiscard]] Result<std::string> ReadWholeFile(const std::string& path, size_t bytes_max);
-// Durable on return, but for its name in the directory.
-[[nodiscard]] Status WriteWholeFile(const std::string& path, const std::string& bytes);
 // `to` is the same file, or where the file system has no hard links a copy of it.
 [[nodiscard]] Status LinkFile(const std::string& from, const std::string& to);
-// The names in a directory are on disk.
-[[nodiscard]] Status SyncDirectory(const std::string& path);
 
 }  // namespace eddy::tools

@@ -12,6 +12,8 @@
 
 #include <fmt/format.h>
 
+#include "storage/rocks/durable_file.h"
+
 namespace eddy::tools {
 
 namespace {
@@ -118,16 +120,16 @@ class FolderWriter final : public BackupWriter {
   Status Commit(const BackupManifest& manifest, BackupDocuments documents) override {
     Status done;
     for (const BackupNode& node : manifest.nodes) {
-      if (done) done = SyncDirectory(partial_ + "/" + node.name);
+      if (done) done = storage::SyncPath(partial_ + "/" + node.name);
     }
     for (const auto& [name, text] : documents) {
-      if (done) done = WriteWholeFile(partial_ + "/" + name, text);
+      if (done) done = storage::WriteFileDurably(partial_ + "/" + name, text);
     }
-    if (done) done = WriteWholeFile(partial_ + "/" + kManifestName, EncodeManifest(manifest));
-    if (done) done = SyncDirectory(partial_);
+    if (done)
+      done = storage::WriteFileDurably(partial_ + "/" + kManifestName, EncodeManifest(manifest));
     if (!done) return done;
     if (std::rename(partial_.c_str(), path_.c_str()) != 0) return SystemError("rename", partial_);
-    return SyncDirectory(std::filesystem::path(path_).parent_path());
+    return storage::SyncPath(std::filesystem::path(path_).parent_path());
   }
 
  private:
@@ -239,7 +241,7 @@ class FolderPlace final : public BackupPlace {
     if (path.ends_with(kPartialSuffix)) return RemoveBackupDirectory(path);
     const std::string partial = path + kPartialSuffix;
     if (std::rename(path.c_str(), partial.c_str()) != 0) return SystemError("rename", path);
-    if (Status synced = SyncDirectory(directory_); !synced) return synced;
+    if (Status synced = storage::SyncPath(directory_); !synced) return synced;
     return RemoveBackupDirectory(partial);
   }
 

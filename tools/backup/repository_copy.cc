@@ -12,6 +12,7 @@
 #include <fmt/format.h>
 
 #include "base/figures.h"
+#include "storage/rocks/durable_file.h"
 
 namespace eddy::tools {
 
@@ -129,7 +130,7 @@ Result<std::unique_ptr<LocalBackup>> MakeRepositoryCopy(Repository* repository,
   auto copy = std::make_unique<RepositoryCopy>(repository, std::move(root), std::move(*lock));
   Status done = MakePrivateDirectories(copy->directory());
   for (const auto& [name, text] : documents) {
-    if (done) done = WriteWholeFile(copy->directory() + "/" + name, text);
+    if (done) done = storage::WriteFileDurably(copy->directory() + "/" + name, text);
   }
   if (!done) return std::unexpected(done.error());
   return copy;

@@ -14,6 +14,7 @@
 
 #include <fmt/format.h>
 
+#include "storage/rocks/durable_file.h"
 #include "tools/backup/backup_folder.h"
 #include "tools/backup/store/encryption.h"
 
@@ -38,7 +39,7 @@ class DirectoryObjectWriter final : public ObjectWriter {
     if (std::rename(file_.path().c_str(), target_.c_str()) != 0) {
       return SystemError("write", target_);
     }
-    return SyncDirectory(target_.parent_path());
+    return storage::SyncPath(target_.parent_path());
   }
 
  private:
@@ -94,7 +95,7 @@ class DirectoryStore final : public ObjectStore {
 
   Status Remove(const std::string& name) override {
     const std::filesystem::path path = PathOf(name);
-    if (::unlink(path.c_str()) == 0) return SyncDirectory(path.parent_path());
+    if (::unlink(path.c_str()) == 0) return storage::SyncPath(path.parent_path());
     return errno == ENOENT ? Status() : SystemError("remove", path);
   }
 
