@@ -120,7 +120,6 @@ class ChaosCluster {
   ChaosStart NoteStarted(size_t node);
   GlobalOptions Global() const;
   void TellFaults(size_t node);
-  bool HasRun(const ChaosNode& node) const { return node.state == ChaosNode::State::kRunning; }
 
   const ChaosClusterOptions options_;
   ChaosMachines* const machines_;

@@ -40,18 +40,6 @@ bool IsFree(const std::string& host) {
   return free;
 }
 
-std::string FreeNetwork(size_t nodes) {
-  Random random(static_cast<uint64_t>(getpid()) ^
-                static_cast<uint64_t>(std::chrono::steady_clock::now().time_since_epoch().count()));
-  for (;;) {
-    const std::string network =
-        fmt::format("127.{}.{}", random.Between(20, 219), random.Between(1, 250));
-    bool free = true;
-    for (size_t k = 1; k <= nodes && free; ++k) free = IsFree(fmt::format("{}.{}", network, k));
-    if (free) return network;
-  }
-}
-
 std::string EndOf(const std::string& path) {
   std::ifstream file(path);
   std::vector<std::string> lines;
@@ -64,10 +52,27 @@ std::string EndOf(const std::string& path) {
 
 }  // namespace
 
+Result<std::string> FindFreeNetwork(const std::function<bool(const std::string&)>& is_free) {
+  constexpr int kAttemptsMax = 100;
+  Random random(static_cast<uint64_t>(getpid()) ^
+                static_cast<uint64_t>(std::chrono::steady_clock::now().time_since_epoch().count()));
+  for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
+    const std::string network =
+        fmt::format("127.{}.{}", random.Between(20, 219), random.Between(1, 250));
+    size_t k = 1;
+    while (k <= kChaosNodesMax && is_free(fmt::format("{}.{}", network, k))) ++k;
+    if (k > kChaosNodesMax) return network;
+  }
+  return Fail(Code::kUnavailable,
+              fmt::format("found no loopback addresses with the ports {} and {} free: stop the "
+                          "server that listens on 0.0.0.0",
+                          kChaosNativePort, kChaosPeerPort));
+}
+
 ChaosProcesses::ChaosProcesses(std::string eddyd, std::string directory)
     : eddyd_(std::move(eddyd)),
       directory_(std::move(directory)),
-      network_(FreeNetwork(kChaosNodesMax)) {}
+      network_(FindFreeNetwork(IsFree)) {}
 
 ChaosProcesses::~ChaosProcesses() { (void)Remove(); }
 
@@ -79,7 +84,7 @@ Status ChaosProcesses::Remove() {
 }
 
 std::string ChaosProcesses::HostOf(size_t node) const {
-  return fmt::format("{}.{}", network_, node + 1);
+  return fmt::format("{}.{}", network_.value_or(""), node + 1);
 }
 
 std::string ChaosProcesses::LogPlace(size_t node) const {
@@ -94,6 +99,7 @@ std::string ChaosProcesses::DataPath(size_t node) const {
 }
 
 Status ChaosProcesses::Start(const std::vector<ChaosStart>& starts) {
+  if (!network_) return std::unexpected(network_.error());
   for (const ChaosStart& start : starts) {
     if (Status ok = StartOne(start); !ok) return ok;
   }

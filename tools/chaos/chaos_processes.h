@@ -5,12 +5,16 @@
 #include <sys/types.h>
 
 #include <array>
+#include <functional>
 #include <string>
 #include <vector>
 
 #include "tools/chaos/chaos_machines.h"
 
 namespace eddy::tools {
+
+// The first three numbers of loopback addresses that are free for all nodes.
+Result<std::string> FindFreeNetwork(const std::function<bool(const std::string& host)>& is_free);
 
 class ChaosProcesses : public ChaosMachines {
  public:
@@ -43,7 +47,7 @@ class ChaosProcesses : public ChaosMachines {
 
   const std::string eddyd_;
   const std::string directory_;
-  const std::string network_;  // the first three numbers of the addresses
+  const Result<std::string> network_;  // the first three numbers of the addresses
   std::array<Process, kChaosNodesMax> processes_;
 };
 
