@@ -31,6 +31,15 @@ class ExportTest(CliTest):
         for i in range(50):
             self.assertEqual((entries[f"text{i}"]["value"], entries[f"hash{i}"]["value"]), (str(i), [["field", str(i)]]))
 
+    def test_collections_beyond_the_limit_of_one_reply_are_imported(self):
+        values = [large(i, 100_000) for i in range(700)]
+        for kind, value in (("list", values), ("hash", [[f"{i:04}", each] for i, each in enumerate(values)])):
+            entry = {"key": kind, "type": kind, "value": value, "written_at_ms": 1700000000000, "expires_at_ms": FAR_MS}
+            self.ctl("import", "-", "--into", "redis:3", stdin=json.dumps(entry).encode())
+            again = self.exported("redis:3")[kind]
+            self.assertTrue(again["value"] == value)
+            self.assertEqual(again["expires_at_ms"], FAR_MS)
+
     def test_every_type_is_complete(self):
         values = [large(i, 9_000) for i in range(1000)]
         with self.node.resp() as redis:

@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "base/limits.h"
 #include "model/types/collection.h"
 #include "model/types/reply.h"
 #include "tools/backup/export/load_commands.h"
@@ -38,10 +39,14 @@ bool ComesBack(const Entry& entry) {
 }
 
 // Large collections, which lie in chunks; siblings have none. What says when it was written comes
-// back with that.
+// back with that, unless it is too large for one record.
 bool IsLoaded(const Entry& entry) {
-  return entry.values.size() == 1 && entry.values[0].written_at == WallTime{} &&
-         IsMadeByCommands(entry.values[0].collection);
+  if (entry.values.size() != 1) return false;
+  const Entry::Value& value = entry.values[0];
+  if (value.collection.bytes() > kWrittenRecordBytesMax) {
+    return value.collection.type != types::Type::kStream;
+  }
+  return value.written_at == WallTime{} && IsMadeByCommands(value.collection);
 }
 
 // What a collection says, whatever the order in which its elements came.
@@ -71,6 +76,11 @@ bool Import::Ready() const { return window_.HasRoom() && held_ == nullptr && !ga
 Status Import::Settle(Entry* entry) const {
   if (!options_.into.empty()) entry->bucket = options_.into;
   for (const Entry::Value& value : entry->values) {
+    if (value.collection.bytes() > kRecordBytesMax && !IsLoaded(*entry)) {
+      return eddy::Fail(Code::kTooLarge,
+                        fmt::format("the {} has more than {} bytes: spread it over several keys",
+                                    types::NameOf(value.collection.type), kRecordBytesMax));
+    }
     if (value.expires_at == WallTime{} || value.expires_at >= kMillisecondsFrom) continue;
     const auto given = value.expires_at.time_since_epoch().count();
     return eddy::Fail(Code::kInvalidArgument,

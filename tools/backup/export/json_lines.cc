@@ -180,7 +180,6 @@ Result<types::Collection> TakeCollection(const Parsed& value, types::Type type) 
     return Malformed("an empty \"value\": a collection needs at least one element");
   types::Collection collection{.type = type};
   collection.elements.reserve(value.size());
-  size_t bytes = 0;
   for (const auto& [name, each] : value.items()) {
     types::Collection::Element element;
     Status taken;
@@ -197,12 +196,6 @@ Result<types::Collection> TakeCollection(const Parsed& value, types::Type type) 
       (type == types::Type::kSet ? element.name : element.value) = *std::move(text);
     }
     if (!taken) return std::unexpected(taken.error());
-    bytes += element.name.size() + element.value.size();
-    if (bytes > kRecordBytesMax) {
-      return Fail(Code::kTooLarge, fmt::format("the {} has more than {} bytes: spread it over "
-                                               "several keys",
-                                               types::NameOf(type), kRecordBytesMax));
-    }
     collection.elements.push_back(std::move(element));
   }
   return collection;

@@ -39,8 +39,8 @@
 
 namespace eddy::tools {
 
-// A line beyond this is an error: the largest value in the longest form of it fits.
-inline constexpr size_t kJsonLineBytesMax = 128 * 1024 * 1024;
+// A line beyond this is an error: a line is held in memory, with all its elements.
+inline constexpr size_t kJsonLineBytesMax = size_t{1} << 30;
 
 struct Entry {
   struct Value {

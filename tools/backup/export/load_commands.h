@@ -17,7 +17,7 @@ namespace eddy::tools {
 bool IsMadeByCommands(const types::Collection& collection);
 
 // Each packed (base/words.h), for wire::EditAction. The first one replaces what there was. Requires
-// that it is made so.
+// that it is no stream.
 std::vector<std::string> LoadCommands(const types::Collection& collection, WallTime expires_at);
 
 }  // namespace eddy::tools
