@@ -18,6 +18,7 @@
 #include "server/net/announcement.h"
 #include "server/reload.h"
 #include "server/service_manager.h"
+#include "server/store/cache_limits.h"
 #include "server/version.h"
 
 namespace eddy::server {
@@ -164,6 +165,9 @@ std::optional<Process::Problem> Process::Start() {
     return Problem{ExitCode::kDataDirectory, ok.error().text};
   }
   if (Status ok = exposure_.CheckStart(directory_.engine()); !ok) {
+    return Problem{ExitCode::kConfig, ok.error().text};
+  }
+  if (Status ok = CheckCacheLimits(directory_.engine(), config_.buckets, now().wall); !ok) {
     return Problem{ExitCode::kConfig, ok.error().text};
   }
   if (Status ok = OpenPorts(files_max, files.clients); !ok) {

@@ -3,6 +3,7 @@
 #include <uv.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <optional>
 #include <set>
 #include <string>
@@ -52,6 +53,18 @@ std::string CommandFor(const Config& config) {
                      config.native);
 }
 
+bool BootstrapsCluster(const Config& config) {
+  const bool is_first = config.seeds.empty() || config.seeds.front().name == config.name;
+  return is_first && config.replaces.empty();
+}
+
+// The default directory says nothing, because a service sets its own outside the file.
+bool IsCertainlyNew(const Config& config) {
+  std::error_code failed;
+  return config.data_dir != Config().data_dir &&
+         !std::filesystem::exists(config.data_dir + "/CURRENT", failed) && !failed;
+}
+
 }  // namespace
 
 Exposure::Exposure(const Config* config, Authority* authority)
@@ -95,14 +108,12 @@ void Exposure::Warn(LogSink* log) const {
 // Who joins a cluster gets its users there. Until then, as everywhere without users, other machines
 // are shut out; whoever founds one is told to make some.
 bool Exposure::LacksUsers(storage::Engine* engine) {
+  if (engine == nullptr) return IsCertainlyNew(config_) && BootstrapsCluster(config_);
   const auto identity = storage::PeekIdentity(engine);
   const bool is_new = !identity && identity.error().code == Code::kInvalidArgument;
   // Whoever opens the directory says what is wrong with it.
   if (!identity && !is_new) return false;
-  if (is_new || identity->layouts.empty()) {
-    const bool is_first = config_.seeds.empty() || config_.seeds.front().name == config_.name;
-    return is_first && config_.replaces.empty();
-  }
+  if (is_new || identity->layouts.empty()) return BootstrapsCluster(config_);
   cluster::SettingsBook book;
   std::optional<ring::LayoutHistory> layouts;
   book.Restore(identity->settings, &layouts);
@@ -114,8 +125,8 @@ bool Exposure::LacksUsers(storage::Engine* engine) {
 Status Exposure::CheckStart(storage::Engine* engine) {
   if (config_.insecure != false || !beyond_machine_) return {};
   const bool to_peers = open_to_peers();
-  const bool to_clients = !config_.trust_local && config_.first_password_file.empty() &&
-                          engine != nullptr && LacksUsers(engine);
+  const bool to_clients =
+      !config_.trust_local && config_.first_password_file.empty() && LacksUsers(engine);
   if (!to_peers && !to_clients) return {};
   std::vector<std::string> steps;
   std::vector<std::string> variables;

@@ -23,7 +23,8 @@ class Exposure {
   void FollowConfig();
 
   // Fails if the node would be open and `insecure = false` forbids that; the text lists the steps
-  // that secure it. Reads the stored users from `engine`; null checks only the peer port.
+  // that secure it. Reads the stored users from `engine`; with null, it decides only if
+  // the data directory is empty.
   [[nodiscard]] Status CheckStart(storage::Engine* engine);
   // Logs what is open, unless `insecure = true` accepts it.
   void Warn(LogSink* log) const;

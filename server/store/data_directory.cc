@@ -8,6 +8,7 @@
 #include <fmt/core.h>
 
 #include "ring/layout_history.h"
+#include "server/store/cache_limits.h"
 #include "server/store/locked_engine.h"
 #include "storage/memory_engine.h"
 #include "storage/record_codec.h"
@@ -82,6 +83,7 @@ Result<DataDirectory::Claimed> DataDirectory::Claim(const MemoryPlan& memory, Ra
                   .trees_are_kept = trees_are_kept,
                   .crashed = before && !before->clean,
                   .expiries = TakeExpiries(engine())};
+  RecordCacheLimits(engine(), config.buckets);
   if (claimed.identity.layouts.empty()) return claimed;
 
   const auto layouts = ring::LayoutHistory::Decode(claimed.identity.layouts);

@@ -22,6 +22,18 @@ class CheckConfigTest(unittest.TestCase):
         self.assertEqual(code, harness.BAD_CONFIG)
         self.assertIn("EDDY_TLS_PEERS=require", text)
 
+    def test_a_new_cluster_needs_a_user(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        flags = ("--listen", "0.0.0.0", "--data-dir", folder)
+        code, text = check(*flags, EDDY_LISTENERS_INSECURE="false")
+        self.assertEqual(code, harness.BAD_CONFIG)
+        self.assertIn("user set admin", text)
+        self.assertEqual(check(*flags, EDDY_LISTENERS_INSECURE="false", EDDY_LISTENERS_TRUST_LOCAL="true"), (harness.OK, ""))
+        # Stored data may have users.
+        with harness.Cluster(1) as cluster:
+            flags = ("--listen", "0.0.0.0", "--data-dir", cluster.nodes[0].directory)
+            self.assertEqual(check(*flags, EDDY_LISTENERS_INSECURE="false"), (harness.OK, ""))
+
     def test_a_tls_file_that_cannot_be_opened_is_not_called_malformed(self):
         folder = self.enterContext(tempfile.TemporaryDirectory())
         for words in (("ca",), ("node", "n1", "--host", "127.0.0.1")):

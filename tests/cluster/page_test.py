@@ -256,6 +256,17 @@ class PageTest(unittest.TestCase):
         })()""")
         page.run("document.querySelector('#settings-all .plan button').click()")
         page.wait("document.querySelector('#settings-all table')?.innerText.includes('ttl_ms 5000')", "the bucket's setting")
+
+        for key in ("a", "b"):
+            self.assertEqual(self.n3.put(key, "value", "--bucket", "limited"), harness.OK)
+        page.run("""(() => {
+            const form = document.querySelector('#settings-all form');
+            form.bucket.value = 'limited';
+            form.setting.value = 'bytes_max';
+            form.value.value = '10';
+            form.requestSubmit();
+        })()""")
+        page.wait("/holds 2 keys.*deletes about 2 keys/.test(document.querySelector('#settings-all .plan')?.innerText)", "the loss")
         self.assertEqual(page.complaints(), [])
 
     def test_a_page_of_others_changes_nothing(self):

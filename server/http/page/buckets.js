@@ -10,8 +10,8 @@ const kAutomaticCountMax = 100000;
 const buckets = {configured: [], count: null};
 
 function addUsage(usage, name, added) {
-  const total = usage.get(name) ?? {keys: 0, bytes: 0, keys_with_siblings: 0};
-  for (const field of Object.keys(total)) total[field] += added[field];
+  const total = usage.get(name) ?? {keys: 0, bytes: 0, stored_bytes: 0, keys_with_siblings: 0};
+  for (const field of Object.keys(total)) total[field] += added[field] ?? 0;
   usage.set(name, total);
 }
 
@@ -64,6 +64,7 @@ async function countBuckets() {
   Object.assign(run, {running: false, at: Date.now()});
   showCountProgress(run);
   showBuckets();
+  return run;
 }
 
 function toggleCount() {

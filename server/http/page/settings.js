@@ -30,9 +30,29 @@ async function lookAtSettings() {
 const kBucketSettings = ['ttl_ms', 'conflict', 'r', 'w', 'pr', 'pw', 'sloppy', 'durability', 'reap_minutes', 'siblings_max', 'bytes_max', 'staleness',
   'home', 'w_regions'];
 
+// One sentence for each bucket that loses values, including the Redis databases that inherit from the bucket redis.
+async function sayLosses(bucket, setting, value) {
+  const run = seen.status && ring.partitions ? await countBuckets() : null;
+  const losses = run?.left.size === 0 ? [] : ['This may delete keys, which could not all be counted.'];
+  const [, number, unit] = /^(\d+)(?:([KMGT])iB|B)?$/.exec(value) ?? [];
+  const limit = number * 1024 ** (1 + 'KMGT'.indexOf(unit));
+  for (const [name, held] of run?.usage ?? []) {
+    const inherits = bucket === 'redis' && /^redis:\d+$/.test(name) && !buckets.configured.includes(name);
+    if (name !== bytesOf(bucket) && !inherits) continue;
+    const holds = `Bucket ${readable(name)} holds ${plural(held.keys, 'key')} (${bytes(held.stored_bytes)})`;
+    const excess = held.stored_bytes - limit;
+    if (setting === 'conflict' && held.keys_with_siblings > 0) {
+      losses.push(`${holds}, ${count(held.keys_with_siblings)} of them with siblings: lww discards all but the latest value of each.`);
+    } else if (setting === 'bytes_max' && excess > 0) {
+      losses.push(`${holds}: this deletes about ${plural(Math.ceil(held.keys * excess / held.stored_bytes), 'key')} (${bytes(excess)}) at once.`);
+    }
+  }
+  return losses;
+}
+
 function bucketForm(values) {
   const staged = h('div', {'aria-live': 'polite'});
-  const form = h('form', {class: 'line', autocomplete: 'off', onsubmit: (event) => {
+  const form = h('form', {class: 'line', autocomplete: 'off', onsubmit: async (event) => {
     event.preventDefault();
     const name = 'bucket/' + form.bucket.value;
     const setting = form.setting.value;
@@ -41,8 +61,13 @@ function bucketForm(values) {
     const before = values[name] ?? {value: {}, version: 0};
     const change = {name, value: {...before.value, [setting]: value}, seen: before.version};
     const was = before.value[setting] === undefined ? 'the default' : before.value[setting];
-    staged.replaceChildren(h('div', {class: 'plan'},
-      h('p', {}, `In bucket ${form.bucket.value}, change ${setting} from ${was} to ${value}.`),
+    const plan = h('p', {}, `In bucket ${form.bucket.value}, change ${setting} from ${was} to ${value}.`);
+    const deletes = (setting === 'bytes_max' && value !== 0) || (setting === 'conflict' && value === 'lww');
+    const counting = h('p', {}, 'Counting the keys that this may delete.');
+    staged.replaceChildren(counting);
+    const losses = deletes ? await sayLosses(form.bucket.value, setting, value) : [];
+    // Another change may have been staged meanwhile.
+    counting.replaceWith(h('div', {class: 'plan'}, plan, losses.map((loss) => h('p', {class: 'wrong'}, loss)),
       h('p', {class: 'line'}, h('button', {type: 'button', onclick: () => changeSetting(change, staged)}, 'Commit this change'),
         h('button', {type: 'button', class: 'plain', onclick: () => staged.replaceChildren()}, 'Discard'))));
   }},
