@@ -63,42 +63,38 @@ void Define(CLI::App* app, Flags* flags) {
   app->add_option("--config", flags->config_file, "Configuration file (TOML)");
   setting("--name", "node", "name", "Name of this node, unique in the cluster");
   setting("--host", "node", "host",
-                  "Address at which other nodes reach this node (default: from its seed entry)");
+          "Address at which other nodes reach this node (default: from its seed entry)");
   setting("--listen", "listeners", "listen",
-                  "Address to listen on, such as 0.0.0.0, or :: for IPv6 too (default: the host)");
+          "Address to listen on, such as 0.0.0.0, or :: for IPv6 too (default: the host)");
   setting("--zone", "node", "zone",
-                  "Failure domain of this node, such as a rack or an availability zone (default: "
-                  "from its seed entry)");
+          "Failure domain of this node, such as a rack or an availability zone (default: "
+          "from its seed entry)");
   setting("--region", "node", "region",
-                  "Datacenter of this node, in a cluster that spans several (default: the only "
-                  "region)");
+          "Datacenter of this node, in a cluster that spans several (default: the only "
+          "region)");
   setting("--data-dir", "node", "data_dir", "Data directory (default: eddy-data)");
   setting("--cluster", "", "cluster", "Name of the cluster (default: eddy)");
   app->add_option("--seeds", flags->seeds,
                   "Nodes to contact at startup, as NAME@HOST:PEER_PORT[/ZONE] separated by commas; "
                   "the first seed bootstraps a new cluster");
   setting("--replace", "node", "replaces",
-                  "Name of a permanently lost member that this node replaces");
-  port("--native-port", "native",
-                  "Port of the native protocol (default: 7400; 0 disables it)");
-  port("--peer-port", "peer",
-                  "Port for other nodes (default: from its seed entry, or 7401)");
-  port("--resp-port", "resp",
-                  "Port of the Redis API (default: 7379; 0 disables it)");
+          "Name of a permanently lost member that this node replaces");
+  port("--native-port", "native", "Port of the native protocol (default: 7400; 0 disables it)");
+  port("--peer-port", "peer", "Port for other nodes (default: from its seed entry, or 7401)");
+  port("--resp-port", "resp", "Port of the Redis API (default: 7379; 0 disables it)");
   port("--standalone-port", "standalone",
-                  "Port on which the cluster acts as one Redis server, usually 6379 (default: 0, "
-                  "disabled)");
+       "Port on which the cluster acts as one Redis server, usually 6379 (default: 0, "
+       "disabled)");
   port("--sentinel-port", "sentinel",
-                  "Port that is only a Redis Sentinel, usually 26379 (default: 0, disabled)");
+       "Port that is only a Redis Sentinel, usually 26379 (default: 0, disabled)");
   port("--shard-port", "shard",
-                  "Port to which Redis Cluster clients are directed (default: the Redis port plus "
-                  "10000 if the standalone port is open; 0 disables it)");
-  port("--http-port", "http",
-                  "Port of the HTTP API (default: 7480; 0 disables it)");
+       "Port to which Redis Cluster clients are directed (default: the Redis port plus "
+       "10000 if the standalone port is open; 0 disables it)");
+  port("--http-port", "http", "Port of the HTTP API (default: 7480; 0 disables it)");
   setting("--engine", "storage", "engine",
-                  "Storage engine: rocksdb (default) or memory (for tests)");
+          "Storage engine: rocksdb (default) or memory (for tests)");
   setting("--durability", "storage", "durability",
-                  "When a write is acknowledged: sync (default), os, memory");
+          "When a write is acknowledged: sync (default), os, memory");
   app->add_option("--memory-limit", flags->memory_limit,
                   "Memory budget of the process, such as 1GiB (default: a quarter of the machine's "
                   "or cgroup's memory, at least 256MiB)");

@@ -213,9 +213,10 @@ void CheckAnnouncement(const Config& config, std::vector<ConfigError>* errors) {
   }
   const auto check_port = [&](std::string_view key, uint16_t own, std::optional<uint16_t> told) {
     if (own != 0 || told.value_or(0) == 0) return;
-    errors->push_back({"", fmt::format("{0} is set in [announce], but that port is disabled: "
-                                       "remove it, or set {0} in [listeners] to a port other than 0",
-                                       key)});
+    errors->push_back(
+        {"", fmt::format("{0} is set in [announce], but that port is disabled: "
+                         "remove it, or set {0} in [listeners] to a port other than 0",
+                         key)});
   };
   check_port("native", config.native, config.announce.native);
   check_port("resp", config.resp, config.announce.resp);
@@ -302,9 +303,8 @@ std::vector<Section> SectionsOf(Config* config) {
       {"tls",
        {ChoiceField("clients", kTlsModes, &config->tls_clients),
         ChoiceField("peers", kTlsModes, &config->tls_peers),
-        TextField("ca", &config->tls_authority),
-        TextField("certificate", &config->tls_certificate), TextField("key", &config->tls_key),
-        TextField("peer_names", &config->tls_peer_names)}},
+        TextField("ca", &config->tls_authority), TextField("certificate", &config->tls_certificate),
+        TextField("key", &config->tls_key), TextField("peer_names", &config->tls_peer_names)}},
       {"storage",
        {ChoiceField<EngineKind>(
             "engine", {{"rocksdb", EngineKind::kRocksDb}, {"memory", EngineKind::kMemory}},
@@ -429,9 +429,10 @@ std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_
     for (size_t j = 0; j < i; ++j) {
       if (doors[i].second == 0 || doors[i].second != doors[j].second) continue;
       errors.push_back(
-          {"", fmt::format(
-                   "the {} and {} listeners have the same port {}: change one of them in [listeners]",
-                   doors[j].first, doors[i].first, doors[i].second)});
+          {"",
+           fmt::format(
+               "the {} and {} listeners have the same port {}: change one of them in [listeners]",
+               doors[j].first, doors[i].first, doors[i].second)});
     }
   }
   CheckAnnouncement(*config, &errors);

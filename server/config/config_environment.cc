@@ -10,8 +10,8 @@
 #include "base/nearest.h"
 #include "server/config/config.h"
 #include "server/config/config_fields.h"
-#include "server/config/setting_names.h"
 #include "server/config/service_variables.h"
+#include "server/insight/setting_names.h"
 
 namespace eddy::server {
 
@@ -48,8 +48,9 @@ class EnvironmentReader {
     for (const Section& section : sections_) {
       for (const Field& field : section.fields) {
         settings_.emplace(VariableOf(section.name, field.key), &field);
-        current_names_.emplace(VariableOf(FormerName(section.name), FormerName(field.key)),
-                               VariableOf(section.name, field.key));
+        current_names_.emplace(
+            VariableOf(insight::FormerName(section.name), insight::FormerName(field.key)),
+            VariableOf(section.name, field.key));
       }
     }
   }
@@ -189,7 +190,7 @@ class EnvironmentReader {
 
   Config* const config_;
   const std::vector<Section> sections_;
-  std::map<std::string, const Field*, std::less<>> settings_;  // by variable
+  std::map<std::string, const Field*, std::less<>> settings_;      // by variable
   std::map<std::string, std::string, std::less<>> current_names_;  // by former name
   std::map<const Field*, GivenVariable> given_;
 

@@ -9,7 +9,7 @@
 #include "base/nearest.h"
 #include "server/config/config.h"
 #include "server/config/config_fields.h"
-#include "server/config/setting_names.h"
+#include "server/insight/setting_names.h"
 
 namespace eddy::server {
 
@@ -63,7 +63,8 @@ class FileReader {
     if (key == "seeds") return ReadSeeds(node);
     if (key == "bucket") return ReadBuckets(node);
     for (const Section& section : sections) {
-      if (section.name == CurrentName(key.str())) return ReadTable(key.str(), section.fields, node);
+      if (section.name == insight::CurrentName(key.str()))
+        return ReadTable(key.str(), section.fields, node);
     }
     for (const Field& field : sections.front().fields) {
       if (field.key == key.str()) return ReadField(field, node);
@@ -71,7 +72,7 @@ class FileReader {
     std::vector<std::string> known = {"cluster", "seeds", "bucket", "bucket_defaults"};
     for (const Section& section : sections) {
       for (const Field& field : section.fields) {
-        if (!section.name.empty() && field.key == CurrentName(key.str())) {
+        if (!section.name.empty() && field.key == insight::CurrentName(key.str())) {
           return Report(key.source(),
                         fmt::format("'{}' belongs in the section [{}]", key.str(), section.name));
         }
@@ -88,13 +89,14 @@ class FileReader {
                     fmt::format("expected [{}] to be a section, found {}", name, Describe(node)));
     }
     for (const auto& [key, value] : *table) {
-      const auto field = std::ranges::find(fields, CurrentName(key.str()), &Field::key);
+      const auto field = std::ranges::find(fields, insight::CurrentName(key.str()), &Field::key);
       if (field != fields.end()) {
-        if (given_.emplace(CurrentName(name), field->key).second) {
+        if (given_.emplace(insight::CurrentName(name), field->key).second) {
           ReadField(*field, value);
         } else {
           Report(key.source(), fmt::format("{0} is set twice, once under a former name; keep only "
-                                           "{0} in [{1}]", field->key, CurrentName(name)));
+                                           "{0} in [{1}]",
+                                           field->key, insight::CurrentName(name)));
         }
         continue;
       }

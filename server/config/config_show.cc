@@ -7,7 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "server/config/config_fields.h"
-#include "server/config/setting_names.h"
+#include "server/insight/setting_names.h"
 
 namespace eddy::server {
 
@@ -179,8 +179,8 @@ Json Description(std::string_view section, std::string_view key, std::string_vie
 void AppendSettings(std::string_view section, const std::vector<Field>& fields,
                     const std::vector<Field>& defaults, Json* settings) {
   for (size_t i = 0; i < fields.size(); ++i) {
-    settings->push_back({{"section", FormerName(section)},
-                         {"key", FormerName(fields[i].key)},
+    settings->push_back({{"section", insight::FormerName(section)},
+                         {"key", insight::FormerName(fields[i].key)},
                          {"value", fields[i].show()},
                          {"default", defaults[i].show()}});
   }
@@ -210,11 +210,11 @@ Json DescribeConfig() {
   }
   node::BucketProperties bucket;
   for (const Field& field : BucketFields(&bucket)) {
-    settings.push_back(
-        Description(kBucketSection, field.key,
-                    fmt::format("{} or EDDY_BUCKET_name_{}", VariableOf("bucket_defaults", field.key),
-                                VariableOf("", field.key).substr(5)),
-                    field.expects, field.show()));
+    settings.push_back(Description(
+        kBucketSection, field.key,
+        fmt::format("{} or EDDY_BUCKET_name_{}", VariableOf("bucket_defaults", field.key),
+                    VariableOf("", field.key).substr(5)),
+        field.expects, field.show()));
   }
   return {{"settings", std::move(settings)}};
 }

@@ -397,7 +397,8 @@ void ExamineStandalonePorts(Diagnosis* diagnosis) {
     if (!node.view.status || !node.view.member.reachable || HasStandalonePort(node)) continue;
     diagnosis->Warning(
         fmt::format("{} has no standalone port, although other nodes have", node.view.member.name),
-        "clients of that port cannot fail over to it: set standalone in its [doors] and restart "
+        "clients of that port cannot fail over to it: set standalone in its [listeners] and "
+        "restart "
         "it");
   }
 }

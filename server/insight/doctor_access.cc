@@ -87,7 +87,8 @@ void ExamineAccess(Diagnosis* diagnosis, std::string& good) {
     if (clients) to_clients.push_back(node.view.member.name);
     if (peers) to_peers.push_back(node.view.member.name);
   }
-  constexpr std::string_view kMeant = "; or, on a trusted network, set insecure = true in [listeners]";
+  constexpr std::string_view kMeant =
+      "; or, on a trusted network, set insecure = true in [listeners]";
   if (!to_clients.empty()) {
     diagnosis->Warning(
         fmt::format("anyone who can reach {} can read and change everything without a login",

@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "tools/backup/backup_place.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/session.h"
@@ -14,11 +15,6 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 using std::chrono::milliseconds;
-
-milliseconds LocalNow() {
-  return std::chrono::duration_cast<milliseconds>(
-      std::chrono::system_clock::now().time_since_epoch());
-}
 
 Result<Json> AskFirst(const GlobalOptions& global, const std::string& call) {
   const auto addresses = AddressesOf(global);
@@ -33,12 +29,12 @@ Result<Json> AskFirst(const GlobalOptions& global, const std::string& call) {
 
 }  // namespace
 
-WallTime NodeClock::Now() const { return WallTime(LocalNow() + ahead_); }
+WallTime NodeClock::Now() const { return WallTimeNow() + ahead_; }
 
 Result<NodeClock> AskClock(const GlobalOptions& global) {
-  const milliseconds before = LocalNow();
+  const milliseconds before = WallTimeNow().time_since_epoch();
   const auto process = AskFirst(global, "process.show");
-  const milliseconds after = LocalNow();
+  const milliseconds after = WallTimeNow().time_since_epoch();
   if (!process) return std::unexpected(process.error());
   const auto wall = process->find("wall_ms");
   if (wall == process->end() || !wall->is_number_integer()) {

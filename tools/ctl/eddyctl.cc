@@ -22,6 +22,7 @@
 #include "base/nearest.h"
 #include "base/text.h"
 #include "base/version.h"
+#include "tools/ctl/admin_json.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/command_again.h"
 #include "tools/migrate/url.h"
@@ -381,7 +382,12 @@ ExitCode Main(int argc, char** argv) {
   if (read.verb.empty()) {
     return UsageError(output, {}, "no command given: try eddyctl status");
   }
-  return output.Finish(line.Run(options));
+  try {
+    return output.Finish(line.Run(options));
+  } catch (const nlohmann::json::exception&) {
+    // A node's reply lacks a member, or has one of another type.
+    return output.Finish(output.Fail(kUnreadable));
+  }
 }
 
 }  // namespace

@@ -19,6 +19,7 @@
 #include "base/figures.h"
 #include "base/table.h"
 #include "base/version.h"
+#include "storage/rocks/durable_file.h"
 #include "tools/backup/backup_check.h"
 #include "tools/backup/backup_cut.h"
 #include "tools/backup/backup_folder.h"
@@ -649,8 +650,7 @@ Status WriteNewKey(const std::string& path) {
   }
   if (fd < 0) return SystemError("write", path);
   ::close(fd);
-  Status written = WriteWholeFile(path, BackupKey::Generate());
-  if (written) written = SyncDirectory(fs::path(path).replace_filename("."));
+  Status written = storage::WriteFileDurably(path, BackupKey::Generate());
   if (!written) ::unlink(path.c_str());
   return written;
 }

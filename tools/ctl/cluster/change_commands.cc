@@ -226,14 +226,10 @@ Result<Json> AskPlan(const GlobalOptions& global, const wire::NodeStatus& status
 
 // `json`: whether the plan is what is answered, and not only shown on the way to something else.
 ExitCode ShowPlan(const Output& output, const Json& plan, bool json) {
-  try {
-    if (output.json()) {
-      if (json) output.Json(plan);
-    } else if (json || !output.quiet()) {
-      PrintPlan(output, plan);
-    }
-  } catch (const Json::exception&) {
-    return output.Fail(kUnreadable);
+  if (output.json()) {
+    if (json) output.Json(plan);
+  } else if (json || !output.quiet()) {
+    PrintPlan(output, plan);
   }
   return ExitCode::kOk;
 }

@@ -14,7 +14,7 @@
 #include "base/figures.h"
 #include "base/nearest.h"
 #include "base/table.h"
-#include "server/config/setting_names.h"
+#include "server/insight/setting_names.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/neighbour.h"
 #include "tools/ctl/command.h"
@@ -36,9 +36,9 @@ std::string KeyOf(const Json& setting) {
 // "listeners.native" for "doors.native".
 std::string WithCurrentNames(std::string_view setting) {
   const size_t dot = setting.find('.');
-  if (dot == std::string_view::npos) return std::string(server::CurrentName(setting));
-  return fmt::format("{}.{}", server::CurrentName(setting.substr(0, dot)),
-                     server::CurrentName(setting.substr(dot + 1)));
+  if (dot == std::string_view::npos) return std::string(insight::CurrentName(setting));
+  return fmt::format("{}.{}", insight::CurrentName(setting.substr(0, dot)),
+                     insight::CurrentName(setting.substr(dot + 1)));
 }
 
 std::string ValueOf(const Json& value) { return value.is_null() ? "-" : value.dump(); }
@@ -64,38 +64,34 @@ ExitCode Describe(const GlobalOptions& global, const std::string& filter) {
   const auto ended = RunToEnd({NeighbourEddyd(), "--describe-config"});
   if (!ended) return output.Fail(ended.error());
   const Json described = Json::parse(ended->out, nullptr, false);
-  try {
-    Json chosen = Json::array();
-    std::vector<std::string> known;
-    for (const Json& setting : described.at("settings")) {
-      known.push_back(KeyOf(setting));
-      if (Chosen(known.back(), filter)) chosen.push_back(setting);
-    }
-    if (chosen.empty()) return NoSuchSetting(output, filter, known);
-    if (output.json()) {
-      output.Json({{"settings", std::move(chosen)}});
-      return ExitCode::kOk;
-    }
-    if (!filter.empty()) {
-      for (const Json& setting : chosen) {
-        output.Line(KeyOf(setting));
-        output.Line("  " + setting.at("about").get<std::string>());
-        output.Line("  takes     " + setting.at("expects").get<std::string>());
-        output.Line("  default   " + ValueOf(setting.at("default")));
-        output.Line("  variable  " + setting.at("variable").get<std::string>());
-      }
-      return ExitCode::kOk;
-    }
-    std::vector<std::vector<std::string>> rows = {{"setting", "default", "description"}};
-    for (const Json& setting : chosen) {
-      rows.push_back(
-          {KeyOf(setting), ValueOf(setting.at("default")), setting.at("about").get<std::string>()});
-    }
-    for (const std::string& line : FormatTable(rows)) output.Line(line);
-    return ExitCode::kOk;
-  } catch (const Json::exception&) {
-    return output.Fail(kUnreadable);
+  Json chosen = Json::array();
+  std::vector<std::string> known;
+  for (const Json& setting : described.at("settings")) {
+    known.push_back(KeyOf(setting));
+    if (Chosen(known.back(), filter)) chosen.push_back(setting);
   }
+  if (chosen.empty()) return NoSuchSetting(output, filter, known);
+  if (output.json()) {
+    output.Json({{"settings", std::move(chosen)}});
+    return ExitCode::kOk;
+  }
+  if (!filter.empty()) {
+    for (const Json& setting : chosen) {
+      output.Line(KeyOf(setting));
+      output.Line("  " + setting.at("about").get<std::string>());
+      output.Line("  takes     " + setting.at("expects").get<std::string>());
+      output.Line("  default   " + ValueOf(setting.at("default")));
+      output.Line("  variable  " + setting.at("variable").get<std::string>());
+    }
+    return ExitCode::kOk;
+  }
+  std::vector<std::vector<std::string>> rows = {{"setting", "default", "description"}};
+  for (const Json& setting : chosen) {
+    rows.push_back(
+        {KeyOf(setting), ValueOf(setting.at("default")), setting.at("about").get<std::string>()});
+  }
+  for (const std::string& line : FormatTable(rows)) output.Line(line);
+  return ExitCode::kOk;
 }
 
 struct EffectiveOptions {
@@ -113,63 +109,58 @@ ExitCode Effective(const GlobalOptions& global, const EffectiveOptions& options)
   for (const wire::MemberStatus& member : members) addresses.push_back(AddressOf(member));
   const auto answers = AskEachJson(global, addresses, "config.show", Json::object());
   if (const auto refusal = RefusalAmong(answers)) return output.Fail(*refusal);
-  try {
-    std::vector<std::string> keys;
-    std::map<std::string, Json> defaults;
-    std::vector<std::map<std::string, Json>> values(members.size());
-    Json nodes = Json::array();
-    bool all = true;
-    for (size_t i = 0; i < members.size(); ++i) {
-      if (!answers[i]) {
-        all = false;
-        nodes.push_back({{"name", members[i].name}, {"error", answers[i].error().text}});
-        output.Note(fmt::format("{}: {}", members[i].name, answers[i].error().text));
-        continue;
-      }
-      Json settings = Json::object();
-      for (const Json& setting : answers[i]->at("settings")) {
-        const std::string key = WithCurrentNames(KeyOf(setting));
-        if (std::ranges::find(keys, key) == keys.end()) keys.push_back(key);
-        if (!Chosen(key, options.filter)) continue;
-        if (options.changed && setting.at("value") == setting.at("default")) continue;
-        defaults[key] = setting.at("default");
-        values[i][key] = setting.at("value");
-        settings[KeyOf(setting)] = setting.at("value");
-      }
-      nodes.push_back({{"name", members[i].name},
-                       {"seeds", answers[i]->at("seeds")},
-                       {"settings", std::move(settings)}});
+  std::vector<std::string> keys;
+  std::map<std::string, Json> defaults;
+  std::vector<std::map<std::string, Json>> values(members.size());
+  Json nodes = Json::array();
+  bool all = true;
+  for (size_t i = 0; i < members.size(); ++i) {
+    if (!answers[i]) {
+      all = false;
+      nodes.push_back({{"name", members[i].name}, {"error", answers[i].error().text}});
+      output.Note(fmt::format("{}: {}", members[i].name, answers[i].error().text));
+      continue;
     }
-    if (!options.filter.empty() && !keys.empty() &&
-        std::ranges::none_of(keys, [&](const auto& key) { return Chosen(key, options.filter); })) {
-      return NoSuchSetting(output, options.filter, keys);
+    Json settings = Json::object();
+    for (const Json& setting : answers[i]->at("settings")) {
+      const std::string key = WithCurrentNames(KeyOf(setting));
+      if (std::ranges::find(keys, key) == keys.end()) keys.push_back(key);
+      if (!Chosen(key, options.filter)) continue;
+      if (options.changed && setting.at("value") == setting.at("default")) continue;
+      defaults[key] = setting.at("default");
+      values[i][key] = setting.at("value");
+      settings[KeyOf(setting)] = setting.at("value");
     }
-    if (output.json()) {
-      output.Json({{"nodes", std::move(nodes)}});
-      return all ? ExitCode::kOk : ExitCode::kUnhealthy;
-    }
-    // What is the same on all nodes stands once.
-    std::vector<std::vector<std::string>> rows = {{"setting", "node", "value", "default"}};
-    for (const std::string& key : keys) {
-      if (!defaults.contains(key)) continue;
-      std::map<std::string, std::vector<std::string>> by_value;
-      for (size_t i = 0; i < members.size(); ++i) {
-        if (!answers[i]) continue;
-        const auto found = values[i].find(key);
-        by_value[found == values[i].end() ? ValueOf(defaults[key]) : ValueOf(found->second)]
-            .push_back(members[i].name);
-      }
-      for (const auto& [value, names] : by_value) {
-        rows.push_back({key,
-                        by_value.size() == 1 ? "all" : fmt::format("{}", fmt::join(names, ",")),
-                        value, value == ValueOf(defaults[key]) ? "" : ValueOf(defaults[key])});
-      }
-    }
-    for (const std::string& line : FormatTable(rows)) output.Line(line);
-    return all ? ExitCode::kOk : ExitCode::kUnhealthy;
-  } catch (const Json::exception&) {
-    return output.Fail(kUnreadable);
+    nodes.push_back({{"name", members[i].name},
+                     {"seeds", answers[i]->at("seeds")},
+                     {"settings", std::move(settings)}});
   }
+  if (!options.filter.empty() && !keys.empty() &&
+      std::ranges::none_of(keys, [&](const auto& key) { return Chosen(key, options.filter); })) {
+    return NoSuchSetting(output, options.filter, keys);
+  }
+  if (output.json()) {
+    output.Json({{"nodes", std::move(nodes)}});
+    return all ? ExitCode::kOk : ExitCode::kUnhealthy;
+  }
+  // What is the same on all nodes stands once.
+  std::vector<std::vector<std::string>> rows = {{"setting", "node", "value", "default"}};
+  for (const std::string& key : keys) {
+    if (!defaults.contains(key)) continue;
+    std::map<std::string, std::vector<std::string>> by_value;
+    for (size_t i = 0; i < members.size(); ++i) {
+      if (!answers[i]) continue;
+      const auto found = values[i].find(key);
+      by_value[found == values[i].end() ? ValueOf(defaults[key]) : ValueOf(found->second)]
+          .push_back(members[i].name);
+    }
+    for (const auto& [value, names] : by_value) {
+      rows.push_back({key, by_value.size() == 1 ? "all" : fmt::format("{}", fmt::join(names, ",")),
+                      value, value == ValueOf(defaults[key]) ? "" : ValueOf(defaults[key])});
+    }
+  }
+  for (const std::string& line : FormatTable(rows)) output.Line(line);
+  return all ? ExitCode::kOk : ExitCode::kUnhealthy;
 }
 
 // As a node would read it at its start, without variables and flags over it.

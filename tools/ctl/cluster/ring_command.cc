@@ -129,7 +129,6 @@ void PrintRing(const Output& output, const Json& named) {
 
 ExitCode ShowPartitions(const GlobalOptions& global, const RingOptions& options) {
   const Output& output = global.output;
-  const Error unreadable{Code::kCorruption, "this version of eddyctl cannot read the node's reply"};
   const auto status = AskStatus(global);
   if (!status) return output.Fail(status.error());
   std::vector<client::Address> self;
@@ -145,15 +144,11 @@ ExitCode ShowPartitions(const GlobalOptions& global, const RingOptions& options)
   const auto answer =
       std::move(AskAdminOfAll(global, self, "cluster.ring", arguments.dump()).front());
   if (!answer) return output.Fail(answer.error());
-  try {
-    const Json named = NamedRing(ParseNodeAnswer(*answer));
-    if (output.json()) {
-      output.Json(named);
-    } else {
-      PrintRing(output, named);
-    }
-  } catch (const Json::exception&) {
-    return output.Fail(unreadable);
+  const Json named = NamedRing(ParseNodeAnswer(*answer));
+  if (output.json()) {
+    output.Json(named);
+  } else {
+    PrintRing(output, named);
   }
   return ExitCode::kOk;
 }

@@ -29,62 +29,53 @@ ExitCode ShowSettings(const GlobalOptions& global) {
   const Output& output = global.output;
   const auto settings = AskSettings(global);
   if (!settings) return output.Fail(settings.error());
-  try {
-    if (output.json()) {
-      output.Json(*settings);
-      return ExitCode::kOk;
-    }
-    const auto version = settings->at("version").get<uint64_t>();
-    output.Line(version == 0 ? "no cluster-wide settings yet: each node uses its own configuration"
-                             : fmt::format("version {}, the same for all members", version));
-    std::vector<std::vector<std::string>> rows = {{"setting", "value", "since version"}};
-    for (const auto& [name, value] : settings->at("values").items()) {
-      rows.push_back(
-          {name, value.at("value").dump(), fmt::format("{}", value.at("version").get<uint64_t>())});
-    }
-    if (rows.size() > 1) {
-      for (const std::string& line : FormatTable(rows)) output.Line(line);
-    }
-    for (const Json& differing : settings->at("not_obeyed")) {
-      output.Line(
-          fmt::format("overridden in this node's configuration: {}", differing.get<std::string>()));
-    }
+  if (output.json()) {
+    output.Json(*settings);
     return ExitCode::kOk;
-  } catch (const Json::exception&) {
-    return output.Fail(kUnreadable);
   }
+  const auto version = settings->at("version").get<uint64_t>();
+  output.Line(version == 0 ? "no cluster-wide settings yet: each node uses its own configuration"
+                           : fmt::format("version {}, the same for all members", version));
+  std::vector<std::vector<std::string>> rows = {{"setting", "value", "since version"}};
+  for (const auto& [name, value] : settings->at("values").items()) {
+    rows.push_back(
+        {name, value.at("value").dump(), fmt::format("{}", value.at("version").get<uint64_t>())});
+  }
+  if (rows.size() > 1) {
+    for (const std::string& line : FormatTable(rows)) output.Line(line);
+  }
+  for (const Json& differing : settings->at("not_obeyed")) {
+    output.Line(
+        fmt::format("overridden in this node's configuration: {}", differing.get<std::string>()));
+  }
+  return ExitCode::kOk;
 }
 
 ExitCode ShowHistory(const GlobalOptions& global) {
   const Output& output = global.output;
   const auto settings = AskSettings(global);
   if (!settings) return output.Fail(settings.error());
-  try {
-    if (output.json()) {
-      output.Json({{"made", settings->at("made")}});
-      return ExitCode::kOk;
-    }
-    std::vector<std::vector<std::string>> rows = {{"version", "at", "by", "changes"}};
-    for (const Json& made : settings->at("made")) {
-      std::vector<std::string> changes;
-      for (const Json& change : made.at("changes")) {
-        const Json& value = change.at("value");
-        changes.push_back(fmt::format("{} {}", change.at("name").get<std::string>(),
-                                      value.is_null() ? "dropped" : value.dump()));
-      }
-      rows.push_back({fmt::format("{}", made.at("version").get<uint64_t>()), MomentOf(made),
-                      made.at("by").get<std::string>(),
-                      fmt::format("{}", fmt::join(changes, "; "))});
-    }
-    if (rows.size() == 1) {
-      output.Line("no settings have been changed yet");
-    } else {
-      for (const std::string& line : FormatTable(rows)) output.Line(line);
-    }
+  if (output.json()) {
+    output.Json({{"made", settings->at("made")}});
     return ExitCode::kOk;
-  } catch (const Json::exception&) {
-    return output.Fail(kUnreadable);
   }
+  std::vector<std::vector<std::string>> rows = {{"version", "at", "by", "changes"}};
+  for (const Json& made : settings->at("made")) {
+    std::vector<std::string> changes;
+    for (const Json& change : made.at("changes")) {
+      const Json& value = change.at("value");
+      changes.push_back(fmt::format("{} {}", change.at("name").get<std::string>(),
+                                    value.is_null() ? "dropped" : value.dump()));
+    }
+    rows.push_back({fmt::format("{}", made.at("version").get<uint64_t>()), MomentOf(made),
+                    made.at("by").get<std::string>(), fmt::format("{}", fmt::join(changes, "; "))});
+  }
+  if (rows.size() == 1) {
+    output.Line("no settings have been changed yet");
+  } else {
+    for (const std::string& line : FormatTable(rows)) output.Line(line);
+  }
+  return ExitCode::kOk;
 }
 
 // What the members' own configurations say otherwise.

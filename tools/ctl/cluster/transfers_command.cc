@@ -34,17 +34,13 @@ ExitCode ShowTransfers(const GlobalOptions& global) {
   for (size_t i = 0; i < said.size(); ++i) {
     answers.emplace_back(members[i].name, said[i] ? ParseNodeAnswer(*said[i]) : Json(nullptr));
   }
-  try {
-    const Json transfers = insight::MergeTransfers(answers);
-    if (output.json()) {
-      output.Json(transfers);
-    } else {
-      for (const std::string& line : insight::DescribeTransfers(transfers)) output.Line(line);
-    }
-    return transfers.at("silent").empty() ? ExitCode::kOk : ExitCode::kUnhealthy;
-  } catch (const Json::exception&) {
-    return output.Fail(kUnreadable);
+  const Json transfers = insight::MergeTransfers(answers);
+  if (output.json()) {
+    output.Json(transfers);
+  } else {
+    for (const std::string& line : insight::DescribeTransfers(transfers)) output.Line(line);
   }
+  return transfers.at("silent").empty() ? ExitCode::kOk : ExitCode::kUnhealthy;
 }
 
 ExitCode Transfers(const GlobalOptions& global, const TransfersOptions& options) {

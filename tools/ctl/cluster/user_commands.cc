@@ -67,16 +67,12 @@ ExitCode ListUsers(const GlobalOptions& global) {
     users.push_back({{"name", name}, {"passwords", passwords}, {"rules", shown}});
     rows.push_back({name, fmt::format("{}", passwords), shown});
   };
-  try {
-    if (!FindSetting(*settings, std::string(kUserPrefix) + "default").there) {
-      add("default", std::string(access::kOpenDefault));
-    }
-    for (const auto& [name, value] : settings->at("values").items()) {
-      if (!name.starts_with(kUserPrefix)) continue;
-      add(name.substr(std::string(kUserPrefix).size()), value.at("value").get<std::string>());
-    }
-  } catch (const Json::exception&) {
-    return output.Fail(kUnreadable);
+  if (!FindSetting(*settings, std::string(kUserPrefix) + "default").there) {
+    add("default", std::string(access::kOpenDefault));
+  }
+  for (const auto& [name, value] : settings->at("values").items()) {
+    if (!name.starts_with(kUserPrefix)) continue;
+    add(name.substr(std::string(kUserPrefix).size()), value.at("value").get<std::string>());
   }
   if (output.json()) {
     output.Json({{"users", std::move(users)}});

@@ -203,14 +203,10 @@ ExitCode ListBuckets(const GlobalOptions& global, const ListOptions& options) {
   // By name, what is said of each.
   std::map<std::string, Json> buckets;
   Json defaults;
-  try {
-    defaults = FindSetting(*settings, kBucketDefaults).value;
-    for (const auto& [name, value] : settings->at("values").items()) {
-      if (!name.starts_with(SettingOf(""))) continue;
-      buckets[name.substr(SettingOf("").size())] = value.at("value");
-    }
-  } catch (const Json::exception&) {
-    return output.Fail(kUnreadable);
+  defaults = FindSetting(*settings, kBucketDefaults).value;
+  for (const auto& [name, value] : settings->at("values").items()) {
+    if (!name.starts_with(SettingOf(""))) continue;
+    buckets[name.substr(SettingOf("").size())] = value.at("value");
   }
   UsageByBucket usage;
   if (options.usage) {

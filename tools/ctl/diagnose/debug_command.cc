@@ -17,6 +17,7 @@
 
 #include "base/figures.h"
 #include "base/version.h"
+#include "tools/backup/backup_place.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/diagnose/bundle.h"
@@ -49,14 +50,9 @@ struct BundleOptions {
   std::vector<std::string> logs;
 };
 
-WallTime Now() {
-  return WallTime(std::chrono::duration_cast<std::chrono::milliseconds>(
-      std::chrono::system_clock::now().time_since_epoch()));
-}
-
 // "2026-01-31T12-00-00Z"
 std::string NameOfNow() {
-  std::string text = FormatWallTime(Now());
+  std::string text = FormatWallTime(WallTimeNow());
   text = text.substr(0, 19) + "Z";
   for (char& c : text) {
     if (c == ':') c = '-';
@@ -127,9 +123,9 @@ ExitCode Bundle(const GlobalOptions& global, const BundleOptions& options) {
   const auto status = AskStatus(global);
   if (!status) return output.Fail(status.error());
   std::vector<BundleFile> files = {{"README.txt", kAbout}};
-  files.push_back(JsonFile(
-      "eddyctl.json",
-      {{"version", FullVersion()}, {"made_at", FormatWallTime(Now())}, {"asked", status->name}}));
+  files.push_back(JsonFile("eddyctl.json", {{"version", FullVersion()},
+                                            {"made_at", FormatWallTime(WallTimeNow())},
+                                            {"asked", status->name}}));
   files.push_back(JsonFile("status.json", AskSelf(global, "status")));
   files.push_back(JsonFile("doctor.json", AskSelf(global, "doctor")));
   const std::vector<wire::MemberStatus> members = MembersByName(*status);
@@ -159,7 +155,7 @@ ExitCode Bundle(const GlobalOptions& global, const BundleOptions& options) {
     files.push_back(*std::move(end));
   }
   const std::string path = options.file.empty() ? NameOfNow() : options.file;
-  const std::string tar = TarOf(files, Now());
+  const std::string tar = TarOf(files, WallTimeNow());
   if (const Status ok = WriteNew(path, tar); !ok) return output.Fail(ok.error());
   if (output.json()) {
     output.Json({{"file", path}, {"bytes", tar.size()}, {"files", files.size()}});

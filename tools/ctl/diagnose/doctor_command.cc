@@ -10,6 +10,7 @@
 
 #include "base/version.h"
 #include "server/insight/doctor.h"
+#include "tools/backup/backup_place.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/data/bucket_rule_calls.h"
@@ -22,16 +23,11 @@ namespace {
 using Json = nlohmann::ordered_json;
 using std::chrono::milliseconds;
 
-milliseconds TimeHere() {
-  return std::chrono::duration_cast<milliseconds>(
-      std::chrono::system_clock::now().time_since_epoch());
-}
-
 // One node after the other, so that nothing but the way there and back is in the reading.
 Status ReadProcess(const GlobalOptions& global, insight::NodeFacts* node) {
-  const milliseconds before = TimeHere();
+  const milliseconds before = WallTimeNow().time_since_epoch();
   auto said = AskJson(global, AddressOf(node->view.member), "process.show", Json::object());
-  const milliseconds after = TimeHere();
+  const milliseconds after = WallTimeNow().time_since_epoch();
   if (IsRefusal(said)) return std::unexpected(said.error());
   if (said) insight::TakeProcess(*std::move(said), before, after, node);
   return {};
@@ -90,11 +86,7 @@ ExitCode Doctor(const GlobalOptions& global) {
   std::vector<insight::NodeView> views;
   for (const insight::NodeFacts& node : *nodes) views.push_back(node.view);
   std::vector<insight::Finding> findings;
-  try {
-    findings = insight::Diagnose(*nodes, FullVersion(), AskBucketRules(global, *status, views));
-  } catch (const Json::exception&) {
-    return output.Fail({Code::kCorruption, "this version of eddyctl cannot read a node's reply"});
-  }
+  findings = insight::Diagnose(*nodes, FullVersion(), AskBucketRules(global, *status, views));
   const auto count = [&](insight::Weight weight) {
     return std::ranges::count(findings, weight, &insight::Finding::weight);
   };

@@ -71,38 +71,34 @@ ExitCode ShowAllHistory(const GlobalOptions& global) {
   const auto noted = AskJson(global, node, "cluster.events", Json::object());
   if (IsRefusal(noted)) return output.Fail(noted.error());
   if (!noted) output.Note("restarts and faults are not shown: " + noted.error().text);
-  try {
-    const Json events = noted ? noted->at("events") : Json::array();
-    const auto silent =
-        noted ? noted->at("silent").get<std::vector<std::string>>() : std::vector<std::string>();
-    if (!silent.empty())
-      output.Note(fmt::format("events that only {} recorded are not shown: no answer",
-                              fmt::join(silent, ", ")));
-    std::vector<Json> all;
-    AppendMade("layout", *layouts, &all);
-    AppendMade("settings", *settings, &all);
-    std::ranges::stable_sort(all, {},
-                             [](const Json& made) { return made.at("at_ms").get<int64_t>(); });
-    if (output.json()) {
-      output.Json({{"made", all}, {"events", events}});
-      return ExitCode::kOk;
-    }
-    std::vector<std::vector<std::string>> rows = {{"at", "what", "by", "changes"}};
-    for (const Json& made : all) rows.push_back(RowOf(made));
-    for (const Json& each : events) {
-      if (const auto event = insight::EventIn(each)) rows.push_back(RowOf(*event));
-    }
-    std::ranges::stable_sort(rows.begin() + 1, rows.end(), {},
-                             [](const auto& row) { return row[0]; });
-    if (rows.size() == 1) {
-      output.Line("no history yet");
-    } else {
-      for (const std::string& line : FormatTable(rows)) output.Paragraph(line);
-    }
+  const Json events = noted ? noted->at("events") : Json::array();
+  const auto silent =
+      noted ? noted->at("silent").get<std::vector<std::string>>() : std::vector<std::string>();
+  if (!silent.empty())
+    output.Note(fmt::format("events that only {} recorded are not shown: no answer",
+                            fmt::join(silent, ", ")));
+  std::vector<Json> all;
+  AppendMade("layout", *layouts, &all);
+  AppendMade("settings", *settings, &all);
+  std::ranges::stable_sort(all, {},
+                           [](const Json& made) { return made.at("at_ms").get<int64_t>(); });
+  if (output.json()) {
+    output.Json({{"made", all}, {"events", events}});
     return ExitCode::kOk;
-  } catch (const Json::exception&) {
-    return output.Fail(kUnreadable);
   }
+  std::vector<std::vector<std::string>> rows = {{"at", "what", "by", "changes"}};
+  for (const Json& made : all) rows.push_back(RowOf(made));
+  for (const Json& each : events) {
+    if (const auto event = insight::EventIn(each)) rows.push_back(RowOf(*event));
+  }
+  std::ranges::stable_sort(rows.begin() + 1, rows.end(), {},
+                           [](const auto& row) { return row[0]; });
+  if (rows.size() == 1) {
+    output.Line("no history yet");
+  } else {
+    for (const std::string& line : FormatTable(rows)) output.Paragraph(line);
+  }
+  return ExitCode::kOk;
 }
 
 }  // namespace

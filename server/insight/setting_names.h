@@ -5,7 +5,7 @@
 
 #include <string_view>
 
-namespace eddy::server {
+namespace eddy::insight {
 
 // Both take a section or a key, and return any other name unchanged.
 constexpr std::string_view CurrentName(std::string_view name) {
@@ -18,4 +18,4 @@ constexpr std::string_view FormerName(std::string_view name) {
   return name == "ca" ? "authority" : name;
 }
 
-}  // namespace eddy::server
+}  // namespace eddy::insight
