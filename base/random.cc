@@ -37,9 +37,9 @@ uint64_t Random::Next() {
 uint64_t Random::Below(uint64_t bound) {
   CHECK(bound != 0);
   // Draws from the incomplete last stretch are thrown away, so that every value is equally likely.
-  const uint64_t threshold = (0 - bound) % bound;
+  // That stretch is shorter than `bound`, so the first test nearly always saves a division.
   uint64_t draw = Next();
-  while (draw < threshold) draw = Next();
+  while (draw < bound && draw < (0 - bound) % bound) draw = Next();
   return draw % bound;
 }
 

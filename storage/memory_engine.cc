@@ -10,10 +10,10 @@ namespace eddy::storage {
 Result<Presence> MemoryEngine::Get(Space space, std::string_view key, Tier tier,
                                    std::string* value) {
   if (std::optional<Error> fault = TakeFault(Call::kGet)) return std::unexpected(*fault);
-  const Row row(space, key);
-  if (tier == Tier::kDisk) evicted_.erase(row);
-  if (evicted_.contains(row)) {
-    return mistakes_cold_rows_ ? Presence::kFound : Presence::kNotCached;
+  const RowView row(space, key);
+  if (const auto evicted = evicted_.find(row); evicted != evicted_.end()) {
+    if (tier != Tier::kDisk) return mistakes_cold_rows_ ? Presence::kFound : Presence::kNotCached;
+    evicted_.erase(evicted);
   }
   const auto found = rows_.find(row);
   if (found == rows_.end()) return Presence::kAbsent;
@@ -62,7 +62,7 @@ Status MemoryEngine::Flush() {
 Status MemoryEngine::Scan(Space space, std::string_view from, std::string_view to,
                           const Visitor& visit) {
   if (std::optional<Error> fault = TakeFault(Call::kGet)) return std::unexpected(*fault);
-  for (auto row = rows_.lower_bound(Row(space, from)); row != rows_.end(); ++row) {
+  for (auto row = rows_.lower_bound(RowView(space, from)); row != rows_.end(); ++row) {
     const auto& [row_space, key] = row->first;
     if (row_space != space || (!to.empty() && key >= to) || !visit(key, row->second)) break;
   }
@@ -108,7 +108,7 @@ bool MemoryEngine::Rot(Space space, std::string_view key, uint64_t bit) {
 }
 
 const std::string* MemoryEngine::Peek(Space space, std::string_view key) const {
-  const auto found = rows_.find(Row{space, std::string(key)});
+  const auto found = rows_.find(RowView(space, key));
   return found == rows_.end() ? nullptr : &found->second;
 }
 
@@ -120,11 +120,14 @@ void MemoryEngine::EvictAll() {
 
 void MemoryEngine::Apply(const WriteBatch& batch, Rows* rows) {
   for (const storage::Write& write : batch) {
-    Row row(write.space, write.key);
-    if (write.value.has_value()) {
-      rows->insert_or_assign(std::move(row), *write.value);
+    const RowView row(write.space, write.key);
+    const auto place = rows->lower_bound(row);
+    if (place == rows->end() || RowView(place->first) != row) {
+      if (write.value.has_value()) rows->emplace_hint(place, Row(row), *write.value);
+    } else if (write.value.has_value()) {
+      place->second = *write.value;
     } else {
-      rows->erase(row);
+      rows->erase(place);
     }
   }
 }

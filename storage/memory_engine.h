@@ -61,7 +61,13 @@ class MemoryEngine final : public Engine {
 
  private:
   using Row = std::pair<Space, std::string>;
-  using Rows = std::map<Row, std::string>;
+  using RowView = std::pair<Space, std::string_view>;
+  // Finds a row without copying its key.
+  struct RowOrder {
+    using is_transparent = void;
+    bool operator()(const RowView& a, const RowView& b) const { return a < b; }
+  };
+  using Rows = std::map<Row, std::string, RowOrder>;
   struct Fault {
     Call call;
     uint64_t calls_left;
@@ -78,7 +84,7 @@ class MemoryEngine final : public Engine {
   uint64_t revision_ = 0;
   uint64_t durable_revision_ = 0;  // what a crash leaves of it
 
-  std::set<Row> evicted_;
+  std::set<Row, RowOrder> evicted_;
   bool mistakes_cold_rows_ = false;
   std::vector<Fault> faults_;
 };

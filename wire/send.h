@@ -43,8 +43,9 @@ struct Send {
   // For whoever hands messages over one by one: `visit(to, message)`, each with its own.
   template <class Visit>
   void Unfold(Visit visit) && {
-    visit(to, also_to.empty() ? std::move(message) : message);
-    for (const NodeId other : also_to) visit(other, PeerMessage(message));
+    NodeId receiver = to;
+    for (const NodeId next : also_to) visit(std::exchange(receiver, next), PeerMessage(message));
+    visit(receiver, std::move(message));
   }
 };
 

@@ -114,7 +114,8 @@ bool Cluster::BringLateChunk() {
   for (size_t i = 0; i < nodes_.size(); ++i) {
     const std::string root = nodes_[i]->RecordOf(edits_.keys()[1]);
     if (!late) late = edits_.DrawLateChunk(root);
-    if (late && !root.empty()) nodes_[i]->Receive(nodes_[(i + 1) % nodes_.size()]->id(), *late);
+    if (late && !root.empty())
+      nodes_[i]->Receive(nodes_[(i + 1) % nodes_.size()]->id(), wire::PeerMessage(*late));
   }
   return late.has_value();
 }

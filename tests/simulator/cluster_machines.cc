@@ -35,7 +35,7 @@ Checker::Copies Cluster::CopiesOf(KeyIndex key, std::span<const lattice::Dot> do
   return copies;
 }
 
-void Cluster::Sent(NodeIndex from, NodeId to, wire::PeerMessage message) {
+void Cluster::Sent(NodeIndex from, NodeId to, wire::PeerMessage&& message) {
   const auto* vote = std::get_if<wire::LayoutVote>(&message);
   if (vote != nullptr && vote->accepts && vote->granted) {
     // A proposer's own vote is not sent.

@@ -43,7 +43,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   void Wrong(std::string what) override { checker_.Fail(std::move(what)); }
 
   // SimNodeListener, the rest.
-  void Sent(NodeIndex from, NodeId to, wire::PeerMessage message) override;
+  void Sent(NodeIndex from, NodeId to, wire::PeerMessage&& message) override;
   void Answered(NodeIndex at, uint64_t ticket, wire::ClientReply reply) override;
   void Applied(NodeIndex at, const AppliedWrite& write) override;
   void Raised(std::string_view key, const lattice::Sibling& put) override {

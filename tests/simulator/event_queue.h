@@ -87,7 +87,8 @@ class EventQueue {
   };
   struct Later {
     bool operator()(const Entry& a, const Entry& b) const {
-      return a.at != b.at ? a.at > b.at : a.sequence > b.sequence;
+      // Without branches, which no processor could predict here.
+      return (a.at > b.at) | ((a.at == b.at) & (a.sequence > b.sequence));
     }
   };
 

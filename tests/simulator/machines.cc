@@ -160,7 +160,7 @@ bool Machines::DispatchToMachines(const Event& event) {
   }
 }
 
-void Machines::Deliver(NodeIndex to, NodeIndex from, wire::PeerMessage message) {
+void Machines::Deliver(NodeIndex to, NodeIndex from, wire::PeerMessage&& message) {
   const bool newer = network_->VersionOf(from) > network_->VersionOf(to);
   if (bug_ == PlantedBug::kNewerRefused && newer) return;
   At(to).Receive(At(from).id(), std::move(message));
@@ -186,7 +186,7 @@ void Machines::PeerDown(NodeIndex at, NodeIndex peer, bool closed) {
   At(at).PeerDown(At(peer).id(), closed);
 }
 
-void Machines::Sent(NodeIndex from, NodeId to, wire::PeerMessage message) {
+void Machines::Sent(NodeIndex from, NodeId to, wire::PeerMessage&& message) {
   // Nobody else answers to the name of a node that is no more.
   if (At(IndexOf(to)).id() != to) return;
   network_->Send(from, IndexOf(to), std::move(message));

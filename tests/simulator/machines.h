@@ -25,7 +25,7 @@ class Machines : public NetworkListener, public SimNodeListener {
   static NodeIndex IndexOf(NodeId id) { return NodeIndex{static_cast<uint8_t>(id.low - 1)}; }
 
   // NetworkListener.
-  void Deliver(NodeIndex to, NodeIndex from, wire::PeerMessage message) override;
+  void Deliver(NodeIndex to, NodeIndex from, wire::PeerMessage&& message) override;
   void DeliverDatagram(NodeIndex to, NodeIndex from, std::string bytes) override;
   void DeliverAdmin(NodeIndex to, NodeIndex from, AdminMessage message) override;
   void PeerUp(NodeIndex at, NodeIndex peer) override;
@@ -33,7 +33,7 @@ class Machines : public NetworkListener, public SimNodeListener {
   uint64_t IdentityOf(NodeIndex node) const override { return nodes_[node.value]->births(); }
 
   // SimNodeListener, in part.
-  void Sent(NodeIndex from, NodeId to, wire::PeerMessage message) override;
+  void Sent(NodeIndex from, NodeId to, wire::PeerMessage&& message) override;
   void SentDatagram(NodeIndex from, const gossip::Address& to, std::string bytes) override;
   void SentAdmin(NodeIndex from, NodeId to, AdminMessage message) override;
   void Overfull(NodeIndex at, const TableSize& table) override;

@@ -54,7 +54,7 @@ Duration Network::DelayOf(const Direction& direction) {
   return Draw(plan_.delay) + direction.slowed;
 }
 
-void Network::Send(NodeIndex from, NodeIndex to, wire::PeerMessage message) {
+void Network::Send(NodeIndex from, NodeIndex to, wire::PeerMessage&& message) {
   world_->trace.Mix(message);
   if (world_->trace.told()) {
     world_->trace.Tell(world_->now, "n{} -> n{} {}", from.value, to.value, Describe(message));
@@ -177,7 +177,7 @@ void Network::ArrivePacket(uint64_t number) {
   Hand(packet.from, packet.to, std::get<wire::PeerMessage>(std::move(packet.content)));
 }
 
-void Network::Hand(NodeIndex from, NodeIndex to, wire::PeerMessage message) {
+void Network::Hand(NodeIndex from, NodeIndex to, wire::PeerMessage&& message) {
   ++delivered_;
   listener_->Deliver(to, from, std::move(message));
 }

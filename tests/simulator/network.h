@@ -36,7 +36,7 @@ using AdminMessage = std::variant<wire::AdminRequest, wire::AdminReply>;
 class NetworkListener {
  public:
   virtual ~NetworkListener() = default;
-  virtual void Deliver(NodeIndex to, NodeIndex from, wire::PeerMessage message) = 0;
+  virtual void Deliver(NodeIndex to, NodeIndex from, wire::PeerMessage&& message) = 0;
   virtual void DeliverDatagram(NodeIndex to, NodeIndex from, std::string bytes) = 0;
   virtual void DeliverAdmin(NodeIndex /*to*/, NodeIndex /*from*/, AdminMessage) {}
   virtual void PeerUp(NodeIndex at, NodeIndex peer) = 0;
@@ -52,7 +52,7 @@ class Network {
   Network(World* world, const NetworkPlan& plan, uint32_t nodes, bool codec, Random random,
           NetworkListener* listener);
 
-  void Send(NodeIndex from, NodeIndex to, wire::PeerMessage message);
+  void Send(NodeIndex from, NodeIndex to, wire::PeerMessage&& message);
   // To whoever is there when it arrives.
   void SendDatagram(NodeIndex from, NodeIndex to, std::string bytes);
   // Lost unless the two are connected.
@@ -130,7 +130,7 @@ class Network {
   uint64_t IdentitiesOf(NodeIndex a, NodeIndex b) const {
     return listener_->IdentityOf(a) << 32 | listener_->IdentityOf(b);
   }
-  void Hand(NodeIndex from, NodeIndex to, wire::PeerMessage message);
+  void Hand(NodeIndex from, NodeIndex to, wire::PeerMessage&& message);
   void Connect(NodeIndex a, NodeIndex b);
   void Break(NodeIndex a, NodeIndex b, Duration notice_most);
   // What a process hears of its connections: each one's end, before the next one's beginning.

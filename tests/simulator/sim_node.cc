@@ -345,7 +345,7 @@ void SimNode::ReceiveAdmin(NodeId from, AdminMessage message) {
   server_->Receive(from, std::move(message));
 }
 
-void SimNode::Receive(NodeId from, wire::PeerMessage message) {
+void SimNode::Receive(NodeId from, wire::PeerMessage&& message) {
   CHECK(running());
   PlantInMessage(from, &message);
   if (cluster::IsOfCluster(message)) {
@@ -455,7 +455,7 @@ void SimNode::TakeReport() {
 
 void SimNode::SendAll(std::vector<wire::Send>* sends) {
   for (wire::Send& send : *sends) {
-    std::move(send).Unfold([&](NodeId to, wire::PeerMessage message) {
+    std::move(send).Unfold([&](NodeId to, wire::PeerMessage&& message) {
       if (auto* news = std::get_if<wire::LayoutNews>(&message); news != nullptr && IsOld()) {
         news->disk_format = 0;
       }

@@ -54,7 +54,7 @@ struct AppliedWrite {
 class SimNodeListener {
  public:
   virtual ~SimNodeListener() = default;
-  virtual void Sent(NodeIndex from, NodeId to, wire::PeerMessage message) = 0;
+  virtual void Sent(NodeIndex from, NodeId to, wire::PeerMessage&& message) = 0;
   virtual void SentDatagram(NodeIndex from, const gossip::Address& to, std::string bytes) = 0;
   virtual void SentAdmin(NodeIndex from, NodeId to, AdminMessage message) = 0;
   virtual void Answered(NodeIndex at, uint64_t ticket, wire::ClientReply reply) = 0;
@@ -173,7 +173,7 @@ class SimNode {
   void NotifySockets();
   SimServer& server() { return *server_; }
   void ReceiveAdmin(NodeId from, AdminMessage message);
-  void Receive(NodeId from, wire::PeerMessage message);
+  void Receive(NodeId from, wire::PeerMessage&& message);
   void ReceiveDatagram(const gossip::Address& from, std::string_view bytes);
   void PeerUp(NodeId peer);
   void PeerDown(NodeId peer, bool closed);
@@ -378,6 +378,9 @@ class SimNode {
   cluster::Effects cluster_effects_;  // scratch
   node::Effects effects_;
   std::vector<storage::StoreResult> results_;
+  // Empty. They keep their memory from one turn to the next.
+  std::vector<storage::StoreVerb> spare_verbs_;
+  std::vector<storage::StoreResult> spare_results_;
 };
 
 }  // namespace eddy::sim

@@ -35,13 +35,13 @@ void SimNode::ScheduleTurn() {
 
 void SimNode::StoreTurn() {
   turn_scheduled_ = false;
-  std::vector<storage::StoreVerb> verbs;
-  std::swap(verbs, verbs_);
+  std::vector<storage::StoreVerb> verbs = std::exchange(verbs_, std::move(spare_verbs_));
   for (const storage::StoreVerb& verb : verbs) {
     if (disk_.miss_per_1000 == 0 || !random_.Chance(disk_.miss_per_1000, 1'000)) continue;
     for (const storage::RowName& row : storage::RowsOf(verb)) engine_.Evict(row.space, row.key);
   }
   turns_->Execute(&verbs, &results_);
+  spare_verbs_ = std::move(verbs);
   turns_->ExecuteBackground(&results_);
   if (turns_->has_background()) ScheduleTurn();
   EndTurn();
@@ -190,8 +190,7 @@ void SimNode::SyncDone() {
 
 void SimNode::CompleteResults() {
   if (results_.empty()) return;
-  std::vector<storage::StoreResult> results;
-  std::swap(results, results_);
+  std::vector<storage::StoreResult> results = std::exchange(results_, std::move(spare_results_));
   for (storage::StoreResult& result : results) {
     if (cluster::Cluster::IsMine(result.id)) {
       if (!result.record) node_->StoreFailed(result.record.error());
@@ -202,6 +201,8 @@ void SimNode::CompleteResults() {
       node_->Complete(ProcessNow(), std::move(result));
     }
   }
+  results.clear();
+  spare_results_ = std::move(results);
   Perform();
 }
 

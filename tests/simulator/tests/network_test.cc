@@ -29,7 +29,7 @@ class NetworkTest : public ::testing::Test, public NetworkListener {
     network_->ProcessUp(kNodeB);
   }
 
-  void Deliver(NodeIndex, NodeIndex, wire::PeerMessage message) override {
+  void Deliver(NodeIndex, NodeIndex, wire::PeerMessage&& message) override {
     arrived_.push_back(std::get<wire::WriteReply>(message).op);
   }
   void DeliverDatagram(NodeIndex, NodeIndex, std::string bytes) override {
