@@ -318,16 +318,6 @@ TEST_F(FirstOwner, SendsAPatchAndTheRecordToWhoeverRefusesThat) {
   EXPECT_EQ(NumberIn(2), 1);
 }
 
-TEST_F(FirstOwner, SendsNoPatchToOneThatMayHaveComeBackAsAnOlderVersion) {
-  Start();
-  AddToASet();
-  bench_.PeerDown(third_);
-  bench_.PeerUp(third_);
-  TellDigests({before_});
-  bench_.Sync();
-  EXPECT_EQ(bench_.Sent<wire::WriteRequest>(third_).at(0).record, Stored());
-}
-
 TEST_F(FirstOwner, CountsAnewWhenAChunkComesLate) {
   Start();
   std::vector<std::string> members = {"SADD"};

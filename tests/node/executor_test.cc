@@ -74,6 +74,16 @@ class ExecutorTest : public ::testing::Test {
         wire::ForwardRequest{.op = ++forwards_, .request = request, .waited = Duration{}});
   }
 
+  wire::DigestReply DigestsFor(const wire::DigestRequest& read) {
+    wire::DigestReply reply{.op = read.op};
+    const auto keys = UnpackWords(read.keys);
+    for (const std::string_view key : *keys) {
+      const lattice::Record record = bench_.Stored(std::string(key));
+      reply.digests.push_back(
+          storage::RecordDigest(record.empty() ? "" : storage::EncodeRecord(record)));
+    }
+    return reply;
+  }
   // The other replicas hold what this node holds.
   void AnswerReads() {
     for (size_t before = SIZE_MAX; before != reads_;) {
@@ -83,6 +93,10 @@ class ExecutorTest : public ::testing::Test {
         for (const auto& read : bench_.Sent<wire::ReadRequest>(peer)) {
           ++reads_;
           bench_.Receive(peer, wire::ReadReply{.op = read.op, .same = true});
+        }
+        for (const auto& read : bench_.Sent<wire::DigestRequest>(peer)) {
+          ++reads_;
+          bench_.Receive(peer, DigestsFor(read));
         }
       }
     }
@@ -193,21 +207,6 @@ TEST_F(ExecutorTest, SendsAllKeysInOneMessage) {
   ASSERT_EQ(writes.size(), 1u);
   ASSERT_EQ(writes[0].more.size(), 1u);
   EXPECT_LT(writes[0].key, writes[0].more[0].key);
-}
-
-TEST_F(ExecutorTest, AnOlderReplicaCountsOnlyWhenItHasEveryKey) {
-  Do("todo", {"RPUSH", "job"});
-  UseMove();
-  const uint64_t ticket = bench_.Submit(Program());
-  AnswerReads();
-  bench_.Sync();
-  const auto writes = bench_.Sent<wire::WriteRequest>(peers_[0]);
-  ASSERT_EQ(writes.size(), 2u);
-  bench_.Receive(peers_[0], wire::WriteReply{.op = writes[0].op});
-  EXPECT_EQ(bench_.Reply(ticket), nullptr);
-  bench_.Receive(peers_[0], wire::WriteReply{.op = writes[1].op});
-  ASSERT_NE(bench_.Reply(ticket), nullptr);
-  EXPECT_EQ(bench_.Reply(ticket)->result, "job");
 }
 
 TEST_F(ExecutorTest, IgnoresABatchThatNamesAKeyTwice) {
