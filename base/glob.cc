@@ -2,40 +2,51 @@
 
 #include <algorithm>
 #include <array>
+#include <climits>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
 #include <vector>
 
-#include <fmt/core.h>
-
 namespace eddy {
 
 namespace {
 
-// Matches one byte against the pattern at `*at`, which is no star, and moves it on.
-bool MatchesOne(std::string_view pattern, size_t* at, char byte) {
-  const char first = pattern[(*at)++];
+// Reads the item at `*at`, which is no star, and moves on. Calls `visit(low, high)` for each range
+// of bytes that the item names. True: it matches all other bytes instead.
+template <class Visit>
+bool ReadGlobItem(std::string_view pattern, size_t* at, Visit visit) {
+  char first = pattern[(*at)++];
   if (first == '?') return true;
-  if (first == '\\' && *at < pattern.size()) return pattern[(*at)++] == byte;
-  if (first != '[') return first == byte;
+  if (first != '[') {
+    if (first == '\\' && *at < pattern.size()) first = pattern[(*at)++];
+    visit(first, first);
+    return false;
+  }
   const bool negated = *at < pattern.size() && pattern[*at] == '^';
   if (negated) ++*at;
-  bool found = false;
   while (*at < pattern.size() && pattern[*at] != ']') {
     if (pattern[*at] == '\\' && *at + 1 < pattern.size()) ++*at;
-    char low = pattern[(*at)++];
+    const char low = pattern[(*at)++];
     char high = low;
     if (*at + 1 < pattern.size() && pattern[*at] == '-' && pattern[*at + 1] != ']') {
       high = pattern[*at + 1];
       *at += 2;
     }
-    if (low > high) std::swap(low, high);
-    found |= low <= byte && byte <= high;
+    visit(std::min(low, high), std::max(low, high));
   }
   if (*at < pattern.size()) ++*at;
+  return negated;
+}
+
+bool MatchesOne(std::string_view pattern, size_t* at, char byte) {
+  bool found = false;
+  const bool negated =
+      ReadGlobItem(pattern, at, [&](char low, char high) { found |= low <= byte && byte <= high; });
   return found != negated;
 }
+
+size_t RankOfByte(char byte) { return static_cast<size_t>(byte - CHAR_MIN); }
 
 // The part of a pattern up to the next star, each of whose items matches one byte.
 struct GlobSegment {
@@ -63,16 +74,22 @@ bool BeginsWith(std::string_view text, const GlobSegment& segment) {
 // Shift-and (Baeza-Yates and Gonnet): tries 64 items with each step, however the text is made.
 size_t FindInParallel(std::string_view text, const GlobSegment& segment) {
   const size_t words = (segment.items + 63) / 64;
-  std::array<std::vector<uint64_t>, 256> items_of_byte;  // filled when the byte is first seen
+  std::vector<uint64_t> items_of_byte(256 * words);
+  for (size_t item = 0, at = 0; item < segment.items; ++item) {
+    std::array<int, 257> ranges_begun = {};  // less those that have ended
+    const bool negated = ReadGlobItem(segment.pattern, &at, [&](char low, char high) {
+      ++ranges_begun[RankOfByte(low)];
+      --ranges_begun[RankOfByte(high) + 1];
+    });
+    int open = 0;
+    for (size_t byte = 0; byte < 256; ++byte) {
+      open += ranges_begun[byte];
+      items_of_byte[byte * words + item / 64] |= uint64_t{(open > 0) != negated} << item % 64;
+    }
+  }
   std::vector<uint64_t> matched(words);
   for (size_t in_text = 0; in_text < text.size(); ++in_text) {
-    std::vector<uint64_t>& items = items_of_byte[static_cast<unsigned char>(text[in_text])];
-    if (items.empty()) {
-      items.resize(words);
-      for (size_t item = 0, at = 0; item < segment.items; ++item) {
-        items[item / 64] |= uint64_t{MatchesOne(segment.pattern, &at, text[in_text])} << item % 64;
-      }
-    }
+    const uint64_t* const items = &items_of_byte[RankOfByte(text[in_text]) * words];
     uint64_t carry = 1;
     for (size_t word = 0; word < words; ++word) {
       const uint64_t before = matched[word];
@@ -108,8 +125,7 @@ size_t FindSegment(std::string_view text, const GlobSegment& segment) {
 
 }  // namespace
 
-Status CheckGlob(std::string_view pattern) {
-  size_t set_bytes = 0;
+GlobCost::GlobCost(std::string_view pattern) {
   size_t items = 0;  // since the last star
   bool is_plain = true;
   bool follows_star = false;
@@ -118,26 +134,22 @@ Status CheckGlob(std::string_view pattern) {
     if (first != '*') {
       const size_t begin = at;
       MatchesOne(pattern, &at, '\0');
-      if (first == '[') set_bytes += at - begin;
+      if (first == '[') set_bytes_ += at - begin;
       is_plain &= first != '[' && first != '?' && first != '\\';
       ++items;
       continue;
     }
-    if (follows_star && !is_plain && items > kGlobPartItemsMax) {
-      return Fail(Code::kTooLarge,
-                  fmt::format("the pattern has a part of {} characters between two stars; with ?, "
-                              "[...] or \\ in it, such a part may have {}",
-                              items, kGlobPartItemsMax));
-    }
-    if (follows_star && items == 0) ++set_bytes;
+    if (follows_star && !is_plain) part_items_ = std::max(part_items_, items);
+    if (follows_star && items == 0) ++set_bytes_;
     follows_star = is_plain = true;
     items = 0;
     ++at;
   }
-  if (set_bytes <= kGlobSetBytesMax) return {};
-  return Fail(Code::kTooLarge,
-              fmt::format("the pattern has {} bytes of [...] and repeated stars, and may have {}",
-                          set_bytes, kGlobSetBytesMax));
+}
+
+uint64_t GlobCost::StepsFor(size_t text_bytes) const {
+  const uint64_t items = std::min(part_items_, text_bytes);
+  return 4 * uint64_t{set_bytes_} + items / 64 * (text_bytes + 64 * 256);
 }
 
 bool GlobMatches(std::string_view pattern, std::string_view text) {

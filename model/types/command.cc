@@ -165,8 +165,10 @@ void ReplaceText(const Call& call, std::string value) {
   call.key.SetString(std::move(value), there ? std::optional(call.key.expires_at()) : std::nullopt);
 }
 
-std::optional<ScanOptions> ReadScanOptions(const Call& call) {
-  ScanOptions options;
+std::optional<ScanPage> BeginScanReply(const Call& call, Type type) {
+  ScanPage page;
+  std::string_view pattern = "*";
+  constexpr uint64_t kScanStepsMax = 2'000'000'000;  // as long as a request's deadline
   const auto fail = [&](std::string_view error) {
     call.reply.Error(error);
     return std::nullopt;
@@ -176,19 +178,31 @@ std::optional<ScanOptions> ReadScanOptions(const Call& call) {
   for (size_t at = 2; at < call.words.size(); ++at) {
     const bool more = at + 1 < call.words.size();
     if (WordIs(call.words[at], "MATCH") && more) {
-      options.pattern = call.words[++at];
-      if (const Status ok = CheckGlob(options.pattern); !ok) return fail("ERR " + ok.error().text);
+      pattern = call.words[++at];
     } else if (WordIs(call.words[at], "COUNT") && more) {
       const auto count = ParseInteger(call.words[++at]);
       if (!count) return fail(kNotAnInteger);
       if (*count < 1) return fail(kSyntaxError);
     } else if (WordIs(call.words[at], "NOVALUES")) {
-      options.no_values = true;
+      page.no_values = true;
     } else {
       return fail(kSyntaxError);
     }
   }
-  return options;
+  if (!call.Is(type)) return std::nullopt;
+  page.found = call.key.All();
+  const GlobCost cost(pattern);
+  uint64_t steps = 0;
+  for (const Elements::Element* element : page.found) steps += cost.StepsFor(element->name.size());
+  if (steps > kScanStepsMax) {
+    return fail(
+        "ERR this pattern would take seconds on elements of this size: use a lower COUNT "
+        "or a shorter pattern");
+  }
+  std::erase_if(page.found, [&](const auto* each) { return !GlobMatches(pattern, each->name); });
+  call.reply.Array(2);
+  call.reply.Bulk(std::to_string(call.key.next_page()));
+  return page;
 }
 
 Range RangeOf(int64_t start, int64_t stop, size_t size) {

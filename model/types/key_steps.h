@@ -24,8 +24,6 @@ struct KeyStep {
 
 // What a step says of the key: EDDY.CHECK and conditions (model/types/commands/conditional.cc).
 KeyStep CheckStep(std::string bucket, std::string key, std::string condition);
-// Shows a string with its version: EDDY.SHOW.
-KeyStep ShowStep(std::string bucket, std::string key);
 
 std::string PackSteps(std::span<const KeyStep> steps);
 // kInvalidArgument for what is no list of steps, of commands that this version knows.

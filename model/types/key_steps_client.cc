@@ -10,10 +10,6 @@ KeyStep CheckStep(std::string bucket, std::string key, std::string condition) {
   return {std::move(bucket), std::move(key), {std::string(kCheckCommand), std::move(condition)}};
 }
 
-KeyStep ShowStep(std::string bucket, std::string key) {
-  return {std::move(bucket), std::move(key), {"EDDY.SHOW"}};
-}
-
 std::string PackSteps(std::span<const KeyStep> steps) {
   std::vector<std::string> packed;
   for (const KeyStep& step : steps) {

@@ -139,12 +139,12 @@ uint64_t StreamDotsFor(std::span<const std::string_view> words);
 void ReplaceText(const Call& call, std::string value);
 
 // A page holds all that match of what the call sees (model/types/reach.h).
-struct ScanOptions {
-  std::string_view pattern = "*";
+struct ScanPage {
+  std::vector<const Elements::Element*> found;
   bool no_values = false;
 };
-// Of HSCAN, SSCAN and ZSCAN; answers the error where they are wrong.
-std::optional<ScanOptions> ReadScanOptions(const Call& call);
+// Of HSCAN, SSCAN and ZSCAN: writes the reply up to its array of elements, or else an error.
+std::optional<ScanPage> BeginScanReply(const Call& call, Type type);
 
 // From `start` to `stop`, both from the end where negative, as places of `size` elements; empty
 // where first > last.

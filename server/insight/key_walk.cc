@@ -57,6 +57,7 @@ std::vector<wire::ClientRequest> KeyWalk::Next() {
 }
 
 std::vector<wire::ClientRequest> KeyWalk::RequestPages() {
+  page_keys_ = static_cast<uint32_t>(std::min<size_t>(page_keys_, options_.round_keys_max));
   while (sources_.size() < partitions_at_once_ &&
          sources_.back().range.end < partitions_->range.end) {
     const uint64_t begin = sources_.back().range.end;
@@ -64,6 +65,7 @@ std::vector<wire::ClientRequest> KeyWalk::RequestPages() {
   }
   std::vector<wire::ClientRequest> requests;
   for (size_t i = 0; i < sources_.size(); ++i) {
+    if (requests.size() == options_.round_keys_max / page_keys_) break;
     if (!sources_[i].NeedsPage()) continue;
     asked_.push_back(i);
     // A request must have a key, though a listing ignores it.

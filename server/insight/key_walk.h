@@ -60,6 +60,8 @@ class KeyWalk {
     std::string type = {};  // with kType: only keys of this type; empty: any
     // The walk ends after this many keys. Keys that share a cursor stay together even then.
     size_t count = SIZE_MAX;
+    // For a slow filter, in a walk over partitions: a round lists at most this many keys.
+    size_t round_keys_max = SIZE_MAX;
   };
   struct Partitions {
     unsigned bits = 0;  // of the layout; with 0, pages are requested one at a time

@@ -35,11 +35,6 @@ struct RespCall {
   void Error(std::string_view text) const { pipeline.Answer().Error(text); }
   void SyntaxError() const { Error("ERR syntax error"); }
   void WrongArity() const;
-  // False: a glob pattern is over its limits (base/glob.h), and the error has been answered.
-  [[nodiscard]] bool CheckPatterns(std::span<const std::string_view> patterns) const;
-  [[nodiscard]] bool CheckPattern(std::string_view pattern) const {
-    return CheckPatterns({&pattern, 1});
-  }
   // A read of a key of the client's database.
   wire::ClientRequest Request(std::string_view key) const;
 };

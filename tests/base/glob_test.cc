@@ -63,21 +63,31 @@ TEST(Glob, CostsNoMoreThanBothLengthsTogether) {
   EXPECT_FALSE(GlobMatches("*?" + plain + "b", plain + plain));
 }
 
-TEST(Glob, RefusesThePatternsThatWouldCostMoreThanTheText) {
-  const std::string marks(kGlobPartItemsMax, '?');
-  EXPECT_TRUE(CheckGlob("*" + marks + "*"));
-  EXPECT_FALSE(CheckGlob("*" + marks + "a*"));
-  EXPECT_TRUE(CheckGlob(marks + marks + "*" + marks + marks)) << "those match at one place only";
-  EXPECT_TRUE(CheckGlob("*" + std::string(100'000, 'a') + "*"));
-  EXPECT_TRUE(CheckGlob("[" + std::string(kGlobSetBytesMax - 2, '*') + "]"));
-  EXPECT_FALSE(CheckGlob("[" + std::string(kGlobSetBytesMax, 'a') + "]"));
-  EXPECT_FALSE(CheckGlob(std::string(kGlobSetBytesMax + 2, '*')));
+TEST(Glob, ChargesOnlyForWhatCostsMoreThanTheText) {
+  const std::string marks(6400, '?');
+  const auto steps = [](const std::string& pattern) { return GlobCost(pattern).StepsFor(64'000); };
+  EXPECT_GE(steps("*" + marks + "*"), 100 * 64'000u);
+  EXPECT_EQ(GlobCost("*" + marks + "*").StepsFor(20), 0u) << "the text is too short to match";
+  EXPECT_EQ(steps(marks + "*" + marks), 0u) << "those match at one place only";
+  EXPECT_EQ(steps("*" + std::string(100'000, 'a') + "*"), 0u);
+  EXPECT_GE(steps("[" + std::string(5000, 'a') + "]"), 5000u);
+  EXPECT_GE(steps(std::string(5001, '*')), 5000u);
+}
+
+TEST(Glob, SetsMeanTheSameFarIntoAText) {
+  for (const std::string set : {"[a-f]", "[^a-f]", "[f-a\\]z]", "[\x80-\x10]", "[]", "\\?", "?"}) {
+    for (int value = 0; value < 256; ++value) {
+      const std::string end = {'<', static_cast<char>(value), '>'};
+      ASSERT_EQ(GlobMatches("*<" + set + ">*", std::string(2000, '.') + end),
+                GlobMatches("<" + set + ">", end))
+          << set << " " << value;
+    }
+  }
 }
 
 TEST(Glob, ReadsNoMoreOfAPatternThanTheTextCanMatch) {
   // Reading all of it for each text would take hours.
   const std::string pattern = "*" + std::string(10'000'000, '?');
-  ASSERT_TRUE(CheckGlob(pattern));
   for (int i = 0; i < 100'000; ++i) ASSERT_FALSE(GlobMatches(pattern, "key"));
 }
 

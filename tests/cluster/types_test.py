@@ -411,6 +411,19 @@ class TypesTest(unittest.TestCase):
             self.clients[1].ask("KEYS", "*")))
         self.assertEqual(self.clients[2].ask("SCAN", "0", "TYPE", "hash", "MATCH", "scan:*")[1], [])
 
+    def test_long_patterns_are_matched(self):
+        client, name = self.clients[0], b"glob:" + b"a" * 3000 + b"z"
+        client.ask("SET", name, "1")
+        client.ask("SADD", "globbed", name, "other")
+        for pattern in ("glob*" + "?" * 2000 + "z*", "glob:" + "*" * 2000 + "z", "glob:" + "[ab]" * 3000 + "z"):
+            self.assertEqual(client.ask("KEYS", pattern), [name])
+            self.assertEqual(client.ask("SSCAN", "globbed", "0", "MATCH", pattern)[1], [name])
+            listener = self.cluster.nodes[0].resp()
+            self.assertEqual(listener.ask("PSUBSCRIBE", pattern)[2], 1)
+            client.ask("PUBLISH", name, "heard")
+            self.assertEqual(listener.receive()[2:], [name, b"heard"])
+        client.ask("DEL", name, "globbed")
+
     def test_what_is_published_reaches_subscribers_of_all_nodes(self):
         listeners = [node.resp() for node in self.cluster.nodes]
         for listener in listeners:

@@ -5,7 +5,6 @@
 #include <string>
 #include <utility>
 
-#include "base/glob.h"
 #include "base/text.h"
 #include "model/types/run.h"
 
@@ -149,17 +148,12 @@ void RunHRandField(const Call& call) {
 }
 
 void RunHScan(const Call& call) {
-  const auto options = ReadScanOptions(call);
-  if (!options || !call.Is(Type::kHash)) return;
-  std::vector<const Element*> found = call.key.All();
-  std::erase_if(
-      found, [&](const Element* element) { return !GlobMatches(options->pattern, element->name); });
-  call.reply.Array(2);
-  call.reply.Bulk(std::to_string(call.key.next_page()));
-  call.reply.Array(found.size() * (options->no_values ? 1 : 2));
-  for (const Element* element : found) {
+  const auto page = BeginScanReply(call, Type::kHash);
+  if (!page) return;
+  call.reply.Array(page->found.size() * (page->no_values ? 1 : 2));
+  for (const Element* element : page->found) {
     call.reply.Bulk(element->name);
-    if (!options->no_values) call.reply.Bulk(element->value);
+    if (!page->no_values) call.reply.Bulk(element->value);
   }
 }
 

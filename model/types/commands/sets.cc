@@ -4,7 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "base/glob.h"
 #include "model/types/run.h"
 
 namespace eddy::types {
@@ -94,15 +93,10 @@ void RunSRandMember(const Call& call) {
 }
 
 void RunSScan(const Call& call) {
-  const auto options = ReadScanOptions(call);
-  if (!options || !call.Is(Type::kSet)) return;
-  std::vector<const Element*> found = call.key.All();
-  std::erase_if(
-      found, [&](const Element* element) { return !GlobMatches(options->pattern, element->name); });
-  call.reply.Array(2);
-  call.reply.Bulk(std::to_string(call.key.next_page()));
-  call.reply.Array(found.size());
-  for (const Element* element : found) call.reply.Bulk(element->name);
+  const auto page = BeginScanReply(call, Type::kSet);
+  if (!page) return;
+  call.reply.Array(page->found.size());
+  for (const Element* element : page->found) call.reply.Bulk(element->name);
 }
 
 }  // namespace

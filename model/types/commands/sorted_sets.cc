@@ -6,7 +6,6 @@
 #include <string>
 #include <utility>
 
-#include "base/glob.h"
 #include "model/types/run.h"
 #include "model/types/scores.h"
 
@@ -347,15 +346,10 @@ void RunZRandMember(const Call& call) {
 }
 
 void RunZScan(const Call& call) {
-  const auto options = ReadScanOptions(call);
-  if (!options || !call.Is(Type::kSortedSet)) return;
-  Listed found = call.key.All();
-  std::erase_if(
-      found, [&](const Element* element) { return !GlobMatches(options->pattern, element->name); });
-  call.reply.Array(2);
-  call.reply.Bulk(std::to_string(call.key.next_page()));
-  call.reply.Array(2 * found.size());
-  for (const Element* element : found) {
+  const auto page = BeginScanReply(call, Type::kSortedSet);
+  if (!page) return;
+  call.reply.Array(2 * page->found.size());
+  for (const Element* element : page->found) {
     call.reply.Bulk(element->name);
     call.reply.Bulk(FormatScore(element->score));
   }

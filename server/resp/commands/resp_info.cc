@@ -346,7 +346,6 @@ static void RespRunConfigGet(const RespCall& call) {
   settings.emplace_back("latency-monitor-threshold", latency);
   settings.emplace_back("slowlog-log-slower-than", slower_than);
   settings.emplace_back("slowlog-max-len", slow_max);
-  if (!call.CheckPatterns(call.arguments.subspan(2))) return;
   std::vector<std::string> patterns;
   for (const std::string_view each : call.arguments.subspan(2)) patterns.push_back(LowerCase(each));
   std::erase_if(settings, [&](const auto& setting) {

@@ -160,7 +160,6 @@ void RespRunCommandList(const RespCall& call) {
         !WordIs(call.arguments[3], "PATTERN")) {
       return call.SyntaxError();
     }
-    if (!call.CheckPattern(call.arguments[4])) return;
     const std::string pattern = LowerCase(call.arguments[4]);
     std::erase_if(commands, [&](const RespCommand* command) {
       return !GlobMatches(pattern, command->LowerName());

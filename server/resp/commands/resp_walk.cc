@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/glob.h"
+#include "base/limits.h"
 #include "model/types/reply.h"
 #include "node/bucket.h"
 #include "ring/token.h"
@@ -36,6 +37,8 @@ constexpr size_t kScannedMax = 10'000;
 constexpr size_t kCountedMax = 10'000;
 // How long DBSIZE waits before that for replicas that are still counting after a start.
 constexpr Duration kCountWaitMax = std::chrono::seconds(10);
+// What a pattern may cost in one round of a walk (base/glob.h), with keys of the greatest length.
+constexpr uint64_t kRoundStepsMax = 32'000'000;
 
 struct Wanted {
   std::string pattern = "*";
@@ -79,6 +82,9 @@ RespSteps WalkKeys(Way way, Wanted wanted, AnswerWalk answer) {
   const auto filter = [&wanted](std::string_view key) {
     return GlobMatches(wanted.pattern, key) && (wanted.visible == nullptr || wanted.visible(key));
   };
+  // Other clients are served between two rounds.
+  const uint64_t steps = GlobCost(wanted.pattern).StepsFor(kKeyBytesMax);
+  const size_t round_keys_max = 1 + kRoundStepsMax / (steps + 1);
   Walked walked;
   size_t scanned = 0;
   for (const CursorRange& part : wanted.shard) {
@@ -94,7 +100,8 @@ RespSteps WalkKeys(Way way, Wanted wanted, AnswerWalk answer) {
          .filter = filter,
          .read = KeyWalk::Read::kType,
          .type = wanted.type,
-         .count = wanted.count - walked.keys.size()},
+         .count = wanted.count - walked.keys.size(),
+         .round_keys_max = round_keys_max},
         KeyWalk::Partitions{.bits = way.front().layout().partition_bits(), .range = range});
     while (!walk.done()) {
       std::vector<wire::ClientRequest> requests = walk.Next();
@@ -289,7 +296,6 @@ std::optional<RespScan> RespReadScan(const RespCall& call) {
     if (at + 1 == call.arguments.size()) return refuse(types::kSyntaxError);
     const std::string_view value = call.arguments[at + 1];
     if (WordIs(call.arguments[at], "MATCH")) {
-      if (!call.CheckPattern(value)) return std::nullopt;
       scan.pattern = value;
     } else if (WordIs(call.arguments[at], "TYPE")) {
       scan.type = LowerCase(value);
@@ -319,7 +325,6 @@ static void RespRunScan(const RespCall& call) {
 }
 
 static void RespRunKeys(const RespCall& call) {
-  if (!call.CheckPattern(call.arguments[1])) return;
   RunSteps(call, WalkKeys,
            Wanted{.pattern = std::string(call.arguments[1]),
                   .visible = RespVisible(call),

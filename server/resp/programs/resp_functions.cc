@@ -147,7 +147,6 @@ void RespRunFunctionList(const RespCall& call) {
       with_code = true;
     } else if (WordIs(call.arguments[at], "LIBRARYNAME") && at + 1 < call.arguments.size()) {
       pattern = call.arguments[++at];
-      if (!call.CheckPattern(pattern)) return;
     } else {
       return call.Error("ERR Unknown argument " + Quoted(call.arguments[at]));
     }

@@ -216,7 +216,6 @@ class ProgramRun final : LuaHost {
     }
     if (call.command.name == "SCAN") return ScanListed(call);
     if (call.command.name == "KEYS") {
-      if (!call.CheckPattern(call.arguments[1])) return;
       return WriteListed(Listed(call.arguments[1]), call.pipeline.Answer());
     }
     if (!RespIsFlush(call)) return call.SyntaxError();

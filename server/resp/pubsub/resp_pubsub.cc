@@ -80,7 +80,6 @@ void SubscribeWhenAnnounced(const RespCall& call) {
 
 void RespRunSubscribe(const RespCall& call) {
   const Kind kind = KindOf(call.command);
-  if (kind == Kind::kPattern && !call.CheckPatterns(call.arguments.subspan(1))) return;
   const auto arrives = [&](std::string_view name) {
     return call.clients.channels().interest().Receives(name);
   };
@@ -126,8 +125,6 @@ void RespRunPubSub(const RespCall& call) {
   const RespChannels& channels = call.clients.channels();
   const bool sharded = call.command.name.find("|SHARD") != std::string_view::npos;
   const Kind kind = sharded ? Kind::kSharded : Kind::kChannel;
-  if (call.command.name.ends_with("CHANNELS") && !call.CheckPatterns(call.arguments.subspan(2)))
-    return;
   RespWriter writer = call.pipeline.Answer();
   if (call.command.name == "PUBSUB|NUMPAT") {
     return writer.Integer(static_cast<int64_t>(channels.patterns()));

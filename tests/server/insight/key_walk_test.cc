@@ -304,5 +304,17 @@ TEST(KeyWalk, ReadsTheKeysOfMembersBeforeItListsMore) {
   EXPECT_EQ(walk.NextMemberPage()->request.cursor, "more");
 }
 
+TEST(KeyWalk, GivesASlowFilterFewKeysInEachRound) {
+  WalkedBucket bucket;
+  bucket.AddMany(3000, "key");
+  for (const size_t round_keys_max : {1u, 7u, 2500u}) {
+    std::map<size_t, size_t> keys_by_round;
+    const auto filter = [&](std::string_view) { return ++keys_by_round[bucket.rounds] > 0; };
+    EXPECT_EQ(bucket.Walk({.filter = filter, .round_keys_max = round_keys_max}),
+              bucket.OfType("string"));
+    for (const auto& [round, keys] : keys_by_round) ASSERT_LE(keys, round_keys_max);
+  }
+}
+
 }  // namespace
 }  // namespace eddy::insight
