@@ -3,7 +3,7 @@ eddy_test(simulator_test
           network_test.cc next_version_test.cc planted_bugs_test.cc scenario_files_test.cc scenario_test.cc seeds_test.cc
   LINKS eddy_sim eddy_wire
   OPTIMISED
-  APART Seeds All/PlantedBugs)
+  APART Seeds ChosenSeeds SeedsBySize All/PlantedBugs)
 target_compile_definitions(simulator_test PRIVATE EDDY_SCENARIOS="${CMAKE_SOURCE_DIR}/tests/simulator/scenarios"
   EDDY_CATCHING_SEEDS="${CMAKE_SOURCE_DIR}/tests/simulator/catching_seeds.txt")
 eddy_allocator(simulator_test)

@@ -37,7 +37,7 @@ TEST(Seeds, KeepEveryPromise) {
   }
 }
 
-TEST(Seeds, KeepEveryPromiseWithSeveralCoresAndWithKeysThatComeAndGo) {
+TEST(ChosenSeeds, KeepEveryPromiseWithSeveralCoresAndWithKeysThatComeAndGo) {
   size_t worlds = 0;
   for (uint64_t seed = kPinnedSeedsMax + 1; worlds < 100; ++seed) {
     const Plan plan = DrawPlan({.seed = seed, .nodes = {}, .operations_per_second = {}});
@@ -47,7 +47,7 @@ TEST(Seeds, KeepEveryPromiseWithSeveralCoresAndWithKeysThatComeAndGo) {
   }
 }
 
-TEST(Seeds, KeepEveryPromiseWithACache) {
+TEST(ChosenSeeds, KeepEveryPromiseWithACache) {
   size_t worlds = 0;
   uint64_t evicted = 0;
   for (uint64_t seed = kFirstSeedWithCache; worlds < 30; ++seed) {
@@ -61,7 +61,7 @@ TEST(Seeds, KeepEveryPromiseWithACache) {
   EXPECT_GT(evicted, 100u);
 }
 
-TEST(Seeds, KeepEveryPromiseWithAWrongClockOrAFrozenNode) {
+TEST(ChosenSeeds, KeepEveryPromiseWithAWrongClockOrAFrozenNode) {
   for (const std::string_view focus : {kFocusWrongClock, kFocusFreeze}) {
     for (uint64_t seed = 1; seed <= 15; ++seed) {
       RunOptions options;
@@ -73,7 +73,7 @@ TEST(Seeds, KeepEveryPromiseWithAWrongClockOrAFrozenNode) {
   }
 }
 
-TEST(Seeds, KeepEveryPromiseAcrossRegions) {
+TEST(ChosenSeeds, KeepEveryPromiseAcrossRegions) {
   std::map<std::string, uint64_t> counters;
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     RunOptions options;
@@ -89,7 +89,7 @@ TEST(Seeds, KeepEveryPromiseAcrossRegions) {
   }
 }
 
-TEST(Seeds, KeepEveryPromiseInClustersOfAnySize) {
+TEST(SeedsBySize, KeepEveryPromiseInClustersOfAnySize) {
   for (const uint32_t nodes : {1, 2, 3, 4, 5, 6, 7, 8, 9, 15, 50}) {
     for (uint64_t seed = 1'000; seed < 1'005; ++seed) {
       EXPECT_EQ(RunSeed(seed, nodes).violation, "")
@@ -98,7 +98,7 @@ TEST(Seeds, KeepEveryPromiseInClustersOfAnySize) {
   }
 }
 
-TEST(Seeds, CommandsHaveOneOrderWhileAllIsWell) {
+TEST(ChosenSeeds, CommandsHaveOneOrderWhileAllIsWell) {
   uint64_t edits = 0;
   for (uint64_t seed = 2'000; seed < 2'200; ++seed) {
     RunOptions options{.length = std::chrono::seconds(5), .listener = {}};
