@@ -34,7 +34,7 @@ class Peer final : public PeerHandler {
     id = IdOf(seeds[self].name);
     options.hello = {
         .cluster = cluster,
-        .software = "eddyd test",
+        .software = options.hello.software.empty() ? "eddyd test" : options.hello.software,
         .node = id,
         .node_name = seeds[self].name,
         .doors = {.host = seeds[self].host, .native = 1234, .peer = seeds[self].peer_port}};
@@ -334,6 +334,20 @@ TEST_F(PeerTransportTest, RefusesANodeOfAnotherClusterAndBothSidesSayWhy) {
   }
   EXPECT_TRUE(a->up.empty());
   EXPECT_TRUE(foreign->up.empty());
+}
+
+TEST_F(PeerTransportTest, RefusesAPeerOfTheFirstVersionAndNamesTheWayForward) {
+  PeerOptions old;
+  old.hello.software = "eddyd 0.1.0+8c54374";
+  for (const size_t self : {0u, 1u}) {  // the one that dials, and the one that is dialled
+    Peer* current = Start(self);
+    Peer* other = Start(1 - self, old);
+    ASSERT_TRUE(loop_.Until([&] { return current->transport->counters().refusals > 0; }));
+    EXPECT_THAT(current->log.all, HasSubstr("runs 0.1: upgrade every node to 0.2 first"));
+    EXPECT_TRUE(current->up.empty());
+    Stop(current);
+    Stop(other);
+  }
 }
 
 TEST_F(PeerTransportTest, RefusesANodeOfAClusterThatWasFoundedApart) {
