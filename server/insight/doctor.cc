@@ -175,7 +175,7 @@ void ExamineVersions(Diagnosis* diagnosis, std::string_view version, std::string
   if (!too_old.empty() && std::ranges::any_of(nodes | std::views::keys, refuses_them)) {
     diagnosis->Problem(fmt::format("{} {} 0.1, which the newer nodes refuse", Listed(too_old),
                                    too_old.size() == 1 ? "runs" : "run"),
-                       std::string(wire::kUpgradeAdvice));
+                       {"{}", wire::kUpgradeAdvice});
   } else if (nodes.size() > 1) {
     std::vector<std::string> parts;
     for (const auto& [software, names] : nodes) {
@@ -398,8 +398,7 @@ void ExamineStandalonePorts(Diagnosis* diagnosis) {
     diagnosis->Warning(
         fmt::format("{} has no standalone port, although other nodes have", node.view.member.name),
         "clients of that port cannot fail over to it: set standalone in its [listeners] and "
-        "restart "
-        "it");
+        "restart it");
   }
 }
 
