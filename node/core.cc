@@ -110,6 +110,7 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
                             ? options_.deadline_default
                             : std::min(request.deadline, options_.deadline_max);
   const MonotonicTime deadline = now.monotonic + wait;
+  origin.patient |= origin.Is<ToClient>() && request.deadline == Duration{};
   if (has_regions && !origin.forwarder()) {
     // Behind those that wait already, which are routed again in their order.
     const Awaited home{Awaited::Kind::kHome, request.bucket};

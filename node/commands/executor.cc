@@ -18,6 +18,10 @@ constexpr size_t kClearedBytesMax = size_t{8} << 20;
 // A batch gets one more default deadline for each so many records.
 constexpr size_t kRecordsPerDeadline = 1024;
 
+// A script without a timeout of its own waits this long for memory, like any other write
+// (server/memory/admission.h). Its deadline begins afterwards.
+constexpr int kDeadlinesAtGateMax = 5;
+
 Error TooManyQueued() {
   return {Code::kBusy, "nothing done: too many commands wait on this node; slow down"};
 }
@@ -313,13 +317,20 @@ void Executor::ResumeGated(OpContext& context) {
     Run* const found = runs_.Find(*id);
     if (found == nullptr) continue;
     Run& run = *found;
-    // A write that begins with little time left would end with an unknown outcome.
     const Coordination& asked = run.coordination();
-    if (3 * context.Left(asked.deadline) < context.now.monotonic - asked.origin.since) {
+    const Duration waited = context.now.monotonic - asked.origin.since;
+    const Duration usual = node_.options.deadline_default;
+    const bool is_patient = std::ranges::all_of(run.requests, [](const Run::Request& request) {
+      return request.edit.coordination.origin.patient;
+    });
+    if (is_patient && waited < kDeadlinesAtGateMax * usual) {
+      run.MoveDeadline(context.now.monotonic + usual);
+    } else if (3 * context.Left(asked.deadline) < waited) {
+      // A write that begins with little time left would end with an unknown outcome.
       End(context, run, {.error = TooManyQueued()});
-    } else {
-      RunPrograms(context, run);
+      continue;
     }
+    RunPrograms(context, run);
   }
 }
 

@@ -113,6 +113,8 @@ class Run {
 
   uint64_t id() const { return coordination_.op; }
   const Coordination& coordination() const { return coordination_; }
+  // Only before it writes, because each write keeps the deadline that it began with.
+  void MoveDeadline(MonotonicTime deadline) { coordination_.deadline = deadline; }
   bool is_group() const { return kind == Kind::kProgram && requests.size() > 1; }
   // Whether all its requests are reads.
   bool OnlyLooks() const;

@@ -24,12 +24,7 @@ class ExecutorTest : public ::testing::Test {
 
   ExecutorTest() {
     bench_.GrantLeases();
-    const ring::Layout& layout = bench_.layout();
-    for (int i = 0; tag_.empty(); ++i) {
-      const std::string tag = "{" + std::to_string(i) + "}";
-      const auto list = layout.PreferenceList(layout.PartitionOf(ring::TokenOf("b", tag)), 3);
-      if (layout.member(list[0]).id == Bench::Self()) tag_ = tag;
-    }
+    tag_ = NextTag();
     bench_.node().SetProgramRunner([this](const ProgramInput& input) {
       ++runs_;
       return program_(input);
@@ -37,6 +32,16 @@ class ExecutorTest : public ::testing::Test {
     bench_.node().SetLocalReader([this](std::string_view key, storage::Tier tier) {
       return bench_.store().Peek(key, tier);
     });
+  }
+
+  // Another hash tag whose keys this node leads.
+  std::string NextTag() {
+    const ring::Layout& layout = bench_.layout();
+    for (;;) {
+      const std::string tag = "{" + std::to_string(tags_tried_++) + "}";
+      const auto list = layout.PreferenceList(layout.PartitionOf(ring::TokenOf("b", tag)), 3);
+      if (layout.member(list[0]).id == Bench::Self()) return tag;
+    }
   }
 
   // The text of the command's reply. Nullopt: it answers null.
@@ -166,6 +171,7 @@ class ExecutorTest : public ::testing::Test {
   const std::vector<NodeId> peers_ = {Bench::Peer(2), Bench::Peer(3)};
   std::string tag_;  // of keys that this node leads
   ProgramRunner program_;
+  size_t tags_tried_ = 0;
   size_t runs_ = 0;
   size_t reads_ = 0;
   uint64_t forwards_ = 0;
@@ -287,6 +293,28 @@ TEST_F(ExecutorTest, ALeaderWhoseReplicasAreOverloadedSaysSoAndRemainsTheLeader)
   }
   ASSERT_NE(bench_.Reply(ticket), nullptr);
   EXPECT_EQ(bench_.Reply(ticket)->error->code, Code::kBusy);
+}
+
+TEST_F(ExecutorTest, AScriptThatWaitedForMemoryIsRefusedOnlyIfItsClientSetATimeout) {
+  for (const Duration timeout : {Duration{}, Duration(std::chrono::seconds(2))}) {
+    program_ = [this](const ProgramInput& input) {
+      Call(input, "doing", {"SETRANGE", "5000000", "x"});
+      return ProgramOutput{.reply = "done"};
+    };
+    tag_ = NextTag();
+    bench_.Submit(Program());
+    AnswerReads();
+    tag_ = NextTag();
+    wire::ClientRequest second = Program();
+    second.deadline = timeout;
+    const uint64_t ticket = bench_.Submit(second);
+    AnswerReads();
+    for (int tick = 0; tick < 17; ++tick) bench_.Advance(std::chrono::milliseconds(100));
+    ASSERT_EQ(bench_.Reply(ticket), nullptr);
+    Settle();
+    ASSERT_NE(bench_.Reply(ticket), nullptr);
+    EXPECT_EQ(bench_.Reply(ticket)->error.has_value(), timeout != Duration{});
+  }
 }
 
 class ProgramGroupTest : public ExecutorTest {

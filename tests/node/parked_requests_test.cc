@@ -12,8 +12,9 @@ class RequestsHeldForAHome : public ::testing::Test {
   RequestsHeldForAHome() { bench_.GrantLeases(); }
 
   static ring::Layout TwoRegions() {
+    const ring::Layout layout = LayoutOf(2);
     ring::PlanRequest request;
-    for (const ring::Member& member : LayoutOf(2).members()) request.members.push_back(member);
+    for (const ring::Member& member : layout.members()) request.members.push_back(member);
     request.members[0].region = "eu";
     request.members[1].region = "us";
     return ring::PlanLayout(request)->layout;

@@ -64,6 +64,7 @@ class Others {
     for (const ring::Member& member : bench_.layout().members()) {
       const NodeId peer = member.id;
       const MonotonicTime at = bench_.now().monotonic + takes_[peer];
+      bench_.Sent<wire::LeaderNotice>(peer);  // the bench has answered them
       for (const auto& read : bench_.Sent<wire::ReadRequest>(peer)) {
         ++asked_[peer];
         const wire::ReadReply reply{.op = read.op, .same = read.have.has_value()};

@@ -110,7 +110,7 @@ class FakeCluster {
     } else if (get.record || !get.values) {
       shown.left_out_bytes = 1;
     } else {
-      reply->error = Error{Code::kInvalidArgument, "WRONGTYPE"};
+      reply->error = Error{Code::kInvalidArgument, "WRONGTYPE", Reason::kWrongType};
     }
   }
 

@@ -141,6 +141,11 @@ void Coordinator::Answer(NodeId peer, const wire::PeerMessage& message) {
     node_->Receive(now(), peer, std::move(reply));
   } else if (const auto* lease = std::get_if<wire::LeaseAnnouncement>(&message)) {
     node_->Receive(now(), peer, wire::LeaseAnswer{.op = lease->op, .granted = true});
+  } else if (const auto* notice = std::get_if<wire::LeaderNotice>(&message)) {
+    node_->Receive(
+        now(), peer,
+        wire::LeaderNotice{
+            .life = 1, .fitness = wire::Fitness::kFit, .acknowledged = notice->life + notice->op});
   }
 }
 
