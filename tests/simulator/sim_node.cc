@@ -123,7 +123,8 @@ bool SimNode::Start() {
   node_->SetLocalReader(
       [this](std::string_view key, storage::Tier tier) { return Guess(key, tier); });
   MakeServer();
-  layout_changes_ = 0;
+  // The checkers must also hear of the layouts that it starts with.
+  layout_changes_ = cluster_->layouts() != nullptr ? UINT64_MAX : 0;
   settings_learnt_ = 0;
   world_->trace.Mix(node_->actor().high);
   tick_at_ = world_->now;
