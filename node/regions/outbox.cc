@@ -80,12 +80,8 @@ void Outbox::ClosePage(Effects* effects) {
   open_verb_.reset();
 }
 
-MonotonicTime Outbox::TimeOf(const storage::OutboxPage& page, Now now) const {
-  if (page.boot == boot_) return page.at.monotonic;
-  // Both times are rounded down to a millisecond, and the age must not come out too small.
-  const Duration age = std::clamp<WallClock::duration>(
-      now.wall - page.at.wall + std::chrono::milliseconds(1), {}, std::chrono::days(10 * 365));
-  return std::min(now.monotonic - age, started_at_.value_or(now.monotonic));
+std::optional<MonotonicTime> Outbox::TimeOf(const storage::OutboxPage& page) const {
+  return page.boot == boot_ ? std::optional(page.at.monotonic) : std::nullopt;
 }
 
 storage::OutboxCursor Outbox::TakeCursor(ring::RegionId region) {
@@ -127,7 +123,6 @@ void Outbox::StoreCursors(OpContext& context, const storage::OutboxCursors& curs
 }
 
 void Outbox::Tick(OpContext& context, const storage::OutboxCursors& cursors) {
-  if (!started_at_) started_at_ = context.now.monotonic;
   // The cursor of a region that is gone must not pass to a later one with its id.
   found_cursors_.clear();
   lost_cursors_ = false;

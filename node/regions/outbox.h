@@ -48,8 +48,9 @@ class Outbox {
   const storage::OutboxPage& PageAt(uint64_t page) const {
     return tail_[page - first_in_memory()].page;
   }
-  // When the page was written, by this process's clock.
-  MonotonicTime TimeOf(const storage::OutboxPage& page, Now now) const;
+  // When the page was written. Nullopt: by an earlier process, and since then the wall clock may
+  // have been set back by any amount.
+  std::optional<MonotonicTime> TimeOf(const storage::OutboxPage& page) const;
   uint64_t BytesFrom(uint64_t page) const { return sizes_.BytesFrom(page); }
 
   // Where the region's cursor was at the last stop. Each is given out once.
@@ -73,7 +74,6 @@ class Outbox {
   void StoreCursors(OpContext& context, const storage::OutboxCursors& cursors, uint64_t passed);
 
   const uint64_t boot_;
-  std::optional<MonotonicTime> started_at_;
   uint64_t life_;
   uint64_t first_page_;
   uint64_t next_page_;

@@ -38,7 +38,7 @@ void RegionQueue::Add(Now now, uint64_t number, const storage::OutboxPage* page)
   if (number < unread_) return;
   unread_ = number + 1;
   if (page == nullptr) return OpenGap(now.monotonic);
-  read_until_ = outbox_.TimeOf(*page, now);
+  read_until_ = outbox_.TimeOf(*page);
   for (const storage::OutboxNote& note : page->notes) {
     Coordinator* coordinator = nullptr;
     if (note.life != 0) {
@@ -47,7 +47,7 @@ void RegionQueue::Add(Now now, uint64_t number, const storage::OutboxPage* page)
       if (note.page < coordinator->arrived_below) continue;
     }
     Item item{.key = note.key, .page = number, .is_own = note.life == 0, .is_hint = note.is_hint};
-    ++open_.try_emplace(number, OpenPage{.at = *read_until_}).first->second.notes;
+    ++open_.try_emplace(number, OpenPage{.at = read_until_}).first->second.notes;
     held_bytes_ += HeldBytesOf(item);
     if (coordinator == nullptr) {
       ++own_[number];

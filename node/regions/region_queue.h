@@ -77,7 +77,7 @@ class RegionQueue {
 
  private:
   struct OpenPage {
-    MonotonicTime at;
+    std::optional<MonotonicTime> at;  // as Outbox::TimeOf
     size_t notes = 0;
   };
   struct Coordinator {

@@ -45,8 +45,14 @@ std::string FormatCatchingSeeds(const CatchingSeeds& seeds) {
 
 Mutant HuntMutant(PlantedBug bug, uint64_t seeds_max, const CatchingSeeds& known) {
   Mutant mutant{.bug = bug};
-  if (const auto seed = known.find(bug); seed != known.end()) mutant = RunMutant(bug, seed->second);
-  for (uint64_t seed = 1; seed <= seeds_max && mutant.violation.empty(); ++seed) {
+  uint64_t first = 1;
+  if (const auto seed = known.find(bug); seed != known.end()) {
+    mutant = RunMutant(bug, seed->second);
+    for (const uint64_t begin : {kPinnedSeedsMax + 1, kFirstSeedWithCache}) {
+      if (seed->second >= begin) first = begin;
+    }
+  }
+  for (uint64_t seed = first; seed <= seeds_max && mutant.violation.empty(); ++seed) {
     mutant = RunMutant(bug, seed);
   }
   return mutant;

@@ -24,7 +24,8 @@ using CatchingSeeds = std::map<PlantedBug, uint64_t>;
 CatchingSeeds ParseCatchingSeeds(std::string_view text);
 std::string FormatCatchingSeeds(const CatchingSeeds& seeds);
 
-// Tries the known seed, and then the seeds from 1 to `seeds_max`, until the bug is caught.
+// Tries the known seed, and then the seeds up to `seeds_max`, until the bug is caught. The search
+// begins where the known seed's kind of world does, because earlier seeds have no such world.
 Mutant HuntMutant(PlantedBug bug, uint64_t seeds_max, const CatchingSeeds& known = {});
 
 }  // namespace eddy::sim

@@ -1,5 +1,8 @@
 // Every promise is kept in some hundred worlds. `./dev sim` runs thousands.
 
+#include <numeric>
+#include <vector>
+
 #include <gtest/gtest.h>
 
 #include "tests/simulator/cluster.h"
@@ -75,7 +78,10 @@ TEST(ChosenSeeds, KeepEveryPromiseWithAWrongClockOrAFrozenNode) {
 
 TEST(ChosenSeeds, KeepEveryPromiseAcrossRegions) {
   std::map<std::string, uint64_t> counters;
-  for (uint64_t seed = 1; seed <= 60; ++seed) {
+  std::vector<uint64_t> seeds(60);
+  std::iota(seeds.begin(), seeds.end(), 1);
+  seeds.push_back(21'015);  // a clock is set back across a restart
+  for (const uint64_t seed : seeds) {
     RunOptions options;
     options.plan.seed = seed;
     options.plan.regions = true;
