@@ -31,6 +31,10 @@ TEST_P(PlantedBugs, AreFound) {
   const std::string known{std::istreambuf_iterator<char>(file), {}};
   const Mutant mutant = HuntMutant(GetParam(), 5'000, ParseCatchingSeeds(known));
   EXPECT_NE(mutant.violation, "") << "not found in " << mutant.seeds << " seeds";
+  RunOptions without_bug;
+  without_bug.plan.seed = mutant.seeds;
+  without_bug.plan.regions = IsOfRegions(GetParam());
+  EXPECT_EQ(RunWorld(without_bug).violation, "") << "seed " << mutant.seeds << " fails anyway";
   RecordProperty("seeds_needed", std::to_string(mutant.seeds));
 }
 
