@@ -87,8 +87,7 @@ class EventQueue {
   };
   struct Later {
     bool operator()(const Entry& a, const Entry& b) const {
-      // Without branches, which no processor could predict here.
-      return (a.at > b.at) | ((a.at == b.at) & (a.sequence > b.sequence));
+      return a.at != b.at ? a.at > b.at : a.sequence > b.sequence;
     }
   };
 
