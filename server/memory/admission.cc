@@ -125,7 +125,8 @@ Admission::Request Admission::TakeFirst(Line line) {
 MonotonicTime Admission::ExpiryOf(const Request& request, Line line) const {
   if (!request.patient) return request.until;
   const Duration wait = request.until - request.since;
-  if (line == Line::kForSpace) return request.since + kPatience * wait;
+  // Space returns only when enough keys are evicted and a file has been rewritten without them.
+  if (line == Line::kForSpace) return request.since + kLargePatience * wait;
   const MonotonicTime moved_at = std::max(request.since, QueueOf(line).moved_at);
   // The running writes have that much time, too.
   const bool is_held = line != Line::kReads && (writes_held_ || IsLoaded(moved_at));
@@ -190,7 +191,12 @@ void Admission::WaitForSpace(NeedsSpace needs_space, MonotonicTime now) {
   if (needs_space_ || QueueOf(Line::kForSpace).waiting.empty()) return;
   // They come before the writes that wait in the main line.
   const size_t later = QueueOf(Line::kWrites).waiting.size();
-  while (!QueueOf(Line::kForSpace).waiting.empty()) Park(Line::kWrites, TakeFirst(Line::kForSpace));
+  while (!QueueOf(Line::kForSpace).waiting.empty()) {
+    Request write = TakeFirst(Line::kForSpace);
+    // Its wait in the main line begins now.
+    if (write.patient) write.until += now - std::exchange(write.since, now);
+    Park(Line::kWrites, std::move(write));
+  }
   std::deque<Request>& writes = QueueOf(Line::kWrites).waiting;
   std::ranges::rotate(writes, writes.begin() + static_cast<std::ptrdiff_t>(later));
   QueueOf(Line::kWrites).moved_at = QueueOf(Line::kLargeWrites).moved_at = now;

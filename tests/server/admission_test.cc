@@ -267,7 +267,7 @@ TEST_F(AdmissionTest, WritesWaitForSpaceInOrderWhileEvictionsPass) {
     EXPECT_FALSE(Admit(std::move(write)).has_value());
   }
   EXPECT_TRUE(Admit(Edit("k", {"DEL"})).has_value());
-  now_ += seconds(9);
+  now_ += seconds(40);
   EXPECT_TRUE(admission_.TakeExpired(now_).empty());
   admission_.WaitForSpace(nullptr, now_);
   const auto first = admission_.Next(now_);
