@@ -29,8 +29,9 @@ constexpr size_t kWriteWindowBytesMin = 256 * 1024;
 // The window of writes grows by this part with each round of quick writes.
 constexpr size_t kWindowGrowthPart = 4;
 constexpr int kWriteTimesPerDeadline = 4;
-// Writing this much within one deadline, about a memtable, counts as load.
-constexpr size_t kLoadBytesMin = size_t{16} << 20;
+// Writing this much within half of `write_time_max` counts as load: about a memtable in a deadline.
+// The period is short so that the first writes of a burst, which the others delay, benefit too.
+constexpr size_t kLoadBytesMin = size_t{2} << 20;
 
 size_t WaitingBytesOf(const wire::ClientRequest& request) {
   return kHeldByAny + ValueBytesOf(request);
@@ -222,7 +223,7 @@ Admission::Charge Admission::Began(const Request& request) {
   queue.running_bytes += charge.bytes;
   if (!IsApart(charge.line)) under_way_share_.Add(charge.bytes);
   costs_.Began(charge.cost);
-  if ((request.since - burst_since_) / kWriteTimesPerDeadline > write_time_max_) {
+  if (request.since - burst_since_ > write_time_max_ / 2) {
     burst_since_ = request.since;
     burst_bytes_ = 0;
   }

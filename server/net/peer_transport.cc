@@ -313,7 +313,12 @@ PeerTransport::Link* PeerTransport::LinkWithRoom(NodeId to) {
 }
 
 void PeerTransport::SendTo(NodeId to, const wire::PeerMessage& message, std::string_view* frame) {
-  Link* const link = LinkWithRoom(to);
+  // A dropped replica write becomes a hint, but a dropped forward would leave a client without an
+  // outcome. Admission bounds the forwards, so they may join a full queue.
+  const bool is_forward = std::holds_alternative<wire::ForwardRequest>(message);
+  const auto found = is_forward ? links_.find(to) : links_.end();
+  const bool may_join = found != links_.end() && found->second.connection != nullptr;
+  Link* const link = may_join ? &found->second : LinkWithRoom(to);
   if (link == nullptr) return;
   if (options_.faults != nullptr) {
     wire::PeerMessage copy = message;

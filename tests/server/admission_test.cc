@@ -162,7 +162,8 @@ TEST_F(AdmissionTest, APatientRequestWaitsLongerOnlyWhileItsQueueMoves) {
     request.patient = true;
     EXPECT_FALSE(Admit(std::move(request)).has_value());
   }
-  for (int second = 1; second < 5; ++second) {
+  // More of them would count as load.
+  for (int second = 1; second < 3; ++second) {
     now_ += seconds(1);
     EXPECT_TRUE(admission_.TakeExpired(now_).empty());
     admission_.Ended(held);
@@ -173,7 +174,7 @@ TEST_F(AdmissionTest, APatientRequestWaitsLongerOnlyWhileItsQueueMoves) {
   now_ += seconds(2);
   admission_.Ended(held);
   EXPECT_LE(admission_.Next(now_)->until, now_) << "as after a pause of the process";
-  EXPECT_EQ(admission_.TakeExpired(now_).size(), 15u);
+  EXPECT_EQ(admission_.TakeExpired(now_).size(), 17u);
 }
 
 TEST_F(AdmissionTest, WritesWaitWhileTheStoreIsBehind) {
@@ -195,8 +196,9 @@ TEST_F(AdmissionTest, AQueueThatStandsStillWaitsLongerOnlyUnderLoad) {
   };
   write(100, seconds(1));
   EXPECT_FALSE(admission_.IsLoaded(now_));
-  write(100, milliseconds(10));
-  EXPECT_TRUE(admission_.IsLoaded(now_));
+  write(6, milliseconds(10));
+  EXPECT_TRUE(admission_.IsLoaded(now_)) << "early in a burst";
+  write(94, milliseconds(10));
   const auto running = Begin(Put("filling", kFilling));
   Admission::Request next = Put("k", 10);
   next.patient = true;

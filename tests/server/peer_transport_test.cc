@@ -277,7 +277,9 @@ TEST_F(PeerTransportTest, DropsWhatAPeerIsTooSlowToTake) {
   for (int i = 0; i < 100; ++i) a->transport->Send(b->id, message);
   EXPECT_EQ(a->transport->counters().messages_sent, 11u);
   EXPECT_EQ(a->transport->counters().messages_dropped, 89u);
-  EXPECT_TRUE(loop_.Until([&] { return b->received.size() == 11; }));
+  a->transport->Send(b->id, wire::ForwardRequest{.op = 2, .request = {.bucket = "b", .key = "k"}});
+  EXPECT_EQ(a->transport->counters().messages_dropped, 89u) << "no hint would replace a forward";
+  EXPECT_TRUE(loop_.Until([&] { return b->received.size() == 12; }));
 }
 
 TEST_F(PeerTransportTest, HasRoomForOthersBehindALargeMessageWhileThatWaits) {
