@@ -606,6 +606,8 @@ void Store::Cache(std::string_view key, std::string_view record, uint64_t rememb
   if (cache_.Takes(key, record.size())) return cache_.Put(key, record, remembered_since);
   // An outline has no place for votes.
   if (!cache_.Takes(key, 0) || IsVoted(record)) return cache_.Erase(key);
+  // It keeps the names of elements, so making one of a large collection would copy it in vain.
+  if (HasFields(record) && !HasNotes(record)) return cache_.Erase(key);
   const Result<Record> outline = DecodeOutline(record);
   if (!outline.has_value()) return cache_.Erase(key);
   const Digest digest = RecordDigest(record);
@@ -614,7 +616,6 @@ void Store::Cache(std::string_view key, std::string_view record, uint64_t rememb
   AppendU64(&kept, digest.low);
   AppendVarint(&kept, record.size());
   kept += EncodeRecord(*outline);
-  // One of many fields is as large as its record.
   if (!cache_.Takes(key, kept.size())) return cache_.Erase(key);
   cache_.Put(key, kept, remembered_since, true);
 }
