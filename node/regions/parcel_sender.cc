@@ -16,8 +16,10 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr unsigned kRegionIdShift = 24;
-constexpr size_t kTransfersMax = 2048;
-static_assert(kTransfersMax <= ParcelCodec::kRecordsMax);
+constexpr size_t kTransfersMax = 32 * 1024;
+// Of those, the ones that are being read, and whose size is not known yet.
+constexpr size_t kUnsentMax = 2048;
+static_assert(kUnsentMax <= ParcelCodec::kRecordsMax);
 // Keys wait so long for others, or until so many have come, to share a parcel.
 constexpr Duration kGatherTime = milliseconds(10);
 constexpr size_t kGatheredKeys = 256;
@@ -99,18 +101,23 @@ void ParcelSender::OnPages(OpContext& context, const storage::StoreResult& resul
 void ParcelSender::Advance(OpContext& context, bool is_urgent) {
   const MonotonicTime now = context.now.monotonic;
   if (now < paused_until_) return;
+  while (is_reachable_ && queue_.has_urgent() && HasRoom(window_bytes_ + window_bytes_ / 2)) {
+    Begin(context, queue_.TakeUrgent());
+  }
   ReadPages(context);
   const bool is_due = is_urgent || now >= begin_at_ || queue_.size() >= kGatheredKeys;
   if (!is_reachable_ || !is_due || queue_.size() == 0) return;
   // A few keys at a time would make small parcels, which compress badly.
-  const size_t free_keys = kTransfersMax - transfers_.size();
-  if (now < begin_at_ && (free_keys < kGatheredKeys || 2 * bytes_in_flight_ > window_bytes_))
+  if (now < begin_at_ && (transfers_.size() > sent_ || 2 * bytes_in_flight_ > window_bytes_))
     return;
   begin_at_ = now + kGatherTime;
-  while (queue_.size() > 0 && !transfers_.full() && bytes_in_flight_ < window_bytes_) {
-    Begin(context, queue_.Take());
-  }
-  was_window_full_ |= bytes_in_flight_ >= window_bytes_;
+  while (queue_.size() > 0 && HasRoom(window_bytes_)) Begin(context, queue_.Take());
+  was_window_full_ = queue_.size() > 0 && 2 * bytes_in_flight_ >= window_bytes_;
+}
+
+bool ParcelSender::HasRoom(size_t bytes_max) const {
+  return !transfers_.full() && transfers_.size() < sent_ + kUnsentMax &&
+         bytes_in_flight_ < bytes_max;
 }
 
 void ParcelSender::Begin(OpContext& context, RegionQueue::Item item) {
@@ -219,6 +226,9 @@ void ParcelSender::Address(OpContext& context, uint64_t id, Transfer* transfer) 
 }
 
 void ParcelSender::EndTurn(OpContext& context) {
+  queue_.ReadUrgent([this](std::string_view key) {
+    return node_.buckets.Find(storage::BucketIn(key)).w_regions > 1;
+  });
   const auto transfer_of = [&](uint64_t id) -> const Transfer& { return *transfers_.Find(id); };
   for (auto& [to, ids] : std::exchange(ready_, {})) {
     std::ranges::stable_sort(
@@ -245,8 +255,11 @@ void ParcelSender::EndTurn(OpContext& context) {
 
 void ParcelSender::Send(OpContext& context, PeerIndex to, std::span<const uint64_t> ids) {
   std::vector<wire::KeyedRecord> records;
+  size_t bytes = 0;
+  sent_ += ids.size();
   for (const uint64_t id : ids) {
     Transfer& transfer = *transfers_.Find(id);
+    bytes += transfer.charged;
     records.push_back({.key = transfer.item.key, .record = std::exchange(transfer.record, {})});
   }
   wire::Parcel parcel{.op = ids.front(), .compressed = codec_.Pack(records)};
@@ -258,6 +271,7 @@ void ParcelSender::Send(OpContext& context, PeerIndex to, std::span<const uint64
       kParcelReplyMax + kReplyTimePerByte * static_cast<Duration::rep>(parcel.compressed.size());
   parcels_[parcel.op] = {.to = to,
                          .transfers = {ids.begin(), ids.end()},
+                         .bytes = bytes,
                          .sent_at = now,
                          .give_up_at = now + patience};
   context.Send(to, std::move(parcel));
@@ -270,6 +284,7 @@ void ParcelSender::Receive(OpContext& context, PeerIndex from, const wire::Parce
     return context.counters.Add(Count::kLateReplies);
   }
   const SentParcel parcel = std::move(parcels_.extract(found).mapped());
+  sent_ -= parcel.transfers.size();
   context.peers.Answered(from);
   if (reply.outcomes.empty()) AdaptWindow(context.now.monotonic, parcel);
   for (size_t at = 0; at < parcel.transfers.size(); ++at) {
@@ -284,19 +299,31 @@ void ParcelSender::Receive(OpContext& context, PeerIndex from, const wire::Parce
   }
 }
 
+void ParcelSender::ForgetLink() {
+  quickest_ = {Duration::max(), Duration::max()};
+  window_bytes_ = std::min(window_bytes_, kWindowBytesFirst);
+  doubles_below_ = SIZE_MAX;
+}
+
 void ParcelSender::AdaptWindow(MonotonicTime now, const SentParcel& parcel) {
   if (now >= period_ends_at_) {
     period_ends_at_ = now + kQuickestPeriod;
     quickest_ = {Duration::max(), quickest_[0]};
   }
   const Duration took = now - parcel.sent_at;
+  // So few bytes cause no queue, so a late reply means a longer route.
+  if (window_bytes_ == kWindowBytesMin && bytes_in_flight_ <= 2 * kWindowBytesMin &&
+      parcel.sent_at >= shrunk_at_) {
+    ForgetLink();
+  }
   quickest_[0] = std::min(quickest_[0], took);
   if (took <= std::min(quickest_[0], quickest_[1]) + kQueueingMax) {
-    if (std::exchange(was_window_full_, false)) window_bytes_ += window_bytes_ / 8;
+    if (was_window_full_) window_bytes_ += parcel.bytes / (window_bytes_ < doubles_below_ ? 1 : 8);
   } else if (parcel.sent_at >= shrunk_at_) {
     // Once for all parcels that were in flight together.
     shrunk_at_ = now;
     window_bytes_ -= window_bytes_ / 4;
+    doubles_below_ = window_bytes_;
   }
   window_bytes_ = std::clamp(window_bytes_, kWindowBytesMin, kWindowBytesMax);
 }
@@ -331,10 +358,12 @@ void ParcelSender::Tick(OpContext& context) {
   is_reachable_ = std::ranges::any_of(topology.others(), [&](PeerIndex peer) {
     return topology.RegionOf(peer) == region_ && context.peers.Reachable(peer);
   });
+  if (!is_reachable_) ForgetLink();
   std::erase_if(parcels_, [&](const auto& each) {
     const SentParcel& parcel = each.second;
     if (now < parcel.give_up_at && context.peers.Reachable(parcel.to)) return false;
     context.peers.LeftUnanswered(parcel.to);
+    sent_ -= parcel.transfers.size();
     for (const uint64_t id : parcel.transfers) Fail(now, id);
     return true;
   });

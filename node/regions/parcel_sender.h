@@ -50,7 +50,7 @@ class ParcelSender {
   std::vector<uint64_t> Carriers() const { return transfers_.Ids(); }
   bool Lives(uint64_t id) const { return transfers_.Find(id) != nullptr; }
   // It has something to do before the next idle tick.
-  bool is_busy() const { return is_reachable_ && queue_.size() > 0; }
+  bool is_busy() const { return is_reachable_ && (queue_.size() > 0 || queue_.has_urgent()); }
 
  private:
   // A key on its way.
@@ -66,12 +66,15 @@ class ParcelSender {
   struct SentParcel {
     PeerIndex to;
     std::vector<uint64_t> transfers;
+    size_t bytes = 0;  // of the window
     MonotonicTime sent_at;
     MonotonicTime give_up_at;
   };
 
   void ReadPages(OpContext& context);
   void OnPages(OpContext& context, const storage::StoreResult& result);
+  // Whether one more key may be read, if the bytes in flight are to stay below these.
+  bool HasRoom(size_t bytes_max) const;
   void Begin(OpContext& context, RegionQueue::Item item);
   void OnRead(OpContext& context, uint64_t id, Transfer* transfer, storage::StoreResult&& result);
   void OnReplicaAnswered(OpContext& context, uint64_t id, Transfer* transfer);
@@ -80,6 +83,8 @@ class ParcelSender {
   void Send(OpContext& context, PeerIndex to, std::span<const uint64_t> ids);
   RegionQueue::Item End(uint64_t id);
   void Fail(MonotonicTime now, uint64_t id);
+  // The route to the region may have changed.
+  void ForgetLink();
   void AdaptWindow(MonotonicTime now, const SentParcel& parcel);
 
   const Services& node_;
@@ -96,9 +101,11 @@ class ParcelSender {
   OperationTable<Transfer> transfers_;
   std::map<PeerIndex, std::vector<uint64_t>> ready_;  // by receiver
   std::map<uint64_t, SentParcel> parcels_;            // by the id of their first transfer
+  size_t sent_ = 0;                                   // transfers in those
   size_t asking_ = 0;                                 // transfers that await replicas
 
   size_t window_bytes_;
+  size_t doubles_below_ = SIZE_MAX;  // up to there the window doubles with each round trip
   size_t bytes_in_flight_ = 0;
   size_t usual_bytes_ = 256;  // of a key and its record
   bool was_window_full_ = false;

@@ -4,11 +4,16 @@
 #include <chrono>
 #include <utility>
 
+#include "base/hash.h"
+#include "storage/key.h"
+
 namespace eddy::node {
 
 namespace {
 
 constexpr size_t kHeldNoteBytesMax = size_t{4} << 20;
+constexpr size_t kUrgentNoteBytesMax = size_t{1} << 20;
+constexpr size_t kTakenKeysMax = 128 * 1024;
 // How long the notes of another coordinator wait while it confirms nothing: if it no longer reports
 // that life, and if it does, and so is probably just busy with a large record.
 constexpr Duration kSilentCoordinatorWait = std::chrono::seconds(1);
@@ -18,11 +23,17 @@ constexpr Duration kCoordinatorMemory = std::chrono::minutes(1);
 
 size_t HeldBytesOf(const RegionQueue::Item& item) { return 2 * sizeof(item) + item.key.size(); }
 
+template <class ByPage>
+uint64_t FirstPageOf(const ByPage& open, uint64_t unread) {
+  return open.empty() ? unread : std::min(unread, open.begin()->first);
+}
+
 }  // namespace
 
 RegionQueue::RegionQueue(const Outbox* outbox, const storage::OutboxCursor& cursor)
     : outbox_(*outbox),
       unread_(cursor.page),
+      urgent_unread_(outbox->end()),
       has_gap_(cursor.has_gap),
       has_new_gap_(cursor.has_gap) {}
 
@@ -31,7 +42,46 @@ bool RegionQueue::Read(Now now) {
     if (unread_ < outbox_.first_in_memory()) return true;
     Add(now, unread_, &outbox_.PageAt(unread_));
   }
+  if (unread_ >= outbox_.end() && !taken_.empty()) taken_ = decltype(taken_)();
   return false;
+}
+
+void RegionQueue::ReadUrgent(const std::function<bool(std::string_view key)>& is_urgent) {
+  for (; urgent_unread_ < outbox_.end(); ++urgent_unread_) {
+    if (urgent_unread_ < outbox_.first_in_memory() || urgent_bytes_ >= kUrgentNoteBytesMax) {
+      urgent_from_ = urgent_unread_ + 1;
+      continue;
+    }
+    const storage::OutboxPage& page = outbox_.PageAt(urgent_unread_);
+    for (const storage::OutboxNote& note : page.notes) {
+      if (note.life != 0 || !is_urgent(note.key)) continue;
+      const Item& item = urgent_.emplace_back(Item{.key = note.key,
+                                                   .page = urgent_unread_,
+                                                   .is_own = true,
+                                                   .is_hint = note.is_hint,
+                                                   .is_urgent = true});
+      Open(item, outbox_.TimeOf(page));
+      urgent_bytes_ += HeldBytesOf(item);
+    }
+  }
+}
+
+void RegionQueue::Open(const Item& item, std::optional<MonotonicTime> at) {
+  ++open_.try_emplace(item.page, OpenPage{.at = at}).first->second.notes;
+  if (item.is_own) ++own_[item.page];
+  if (item.is_urgent) ++urgent_open_[item.page];
+}
+
+void RegionQueue::NoteTaken(const Item& item) {
+  if (!item.is_own || unread_ >= outbox_.end() || taken_.size() >= kTakenKeysMax) return;
+  taken_[Hash64(item.key)] = {storage::TokenOfKey(item.key), item.page, outbox_.end()};
+}
+
+bool RegionQueue::WasTaken(uint64_t page, const storage::OutboxNote& note) const {
+  if (taken_.empty() || note.life != 0 || note.is_hint) return false;
+  const auto taken = taken_.find(Hash64(note.key));
+  return taken != taken_.end() && taken->second.token == storage::TokenOfKey(note.key) &&
+         taken->second.first_page <= page && page < taken->second.end_page;
 }
 
 void RegionQueue::Add(Now now, uint64_t number, const storage::OutboxPage* page) {
@@ -40,6 +90,7 @@ void RegionQueue::Add(Now now, uint64_t number, const storage::OutboxPage* page)
   if (page == nullptr) return OpenGap(now.monotonic);
   read_until_ = outbox_.TimeOf(*page);
   for (const storage::OutboxNote& note : page->notes) {
+    if (WasTaken(number, note)) continue;
     Coordinator* coordinator = nullptr;
     if (note.life != 0) {
       coordinator = &coordinators_.try_emplace(note.life, Coordinator{.advanced_at = now.monotonic})
@@ -47,10 +98,9 @@ void RegionQueue::Add(Now now, uint64_t number, const storage::OutboxPage* page)
       if (note.page < coordinator->arrived_below) continue;
     }
     Item item{.key = note.key, .page = number, .is_own = note.life == 0, .is_hint = note.is_hint};
-    ++open_.try_emplace(number, OpenPage{.at = read_until_}).first->second.notes;
+    Open(item, read_until_);
     held_bytes_ += HeldBytesOf(item);
     if (coordinator == nullptr) {
-      ++own_[number];
       Queue(std::move(item));
       continue;
     }
@@ -68,7 +118,7 @@ void RegionQueue::Queue(Item item) {
       (known->second->is_own || !item.is_own)) {
     known->second->is_hint |= item.is_hint;
     held_bytes_ -= HeldBytesOf(item);
-    return Close(item.page, item.is_own);
+    return Close(item);
   }
   Item& queued = queue_.emplace_back(std::move(item));
   queued_.try_emplace(queued.key, &queued);
@@ -80,22 +130,36 @@ RegionQueue::Item RegionQueue::Take() {
   Item item = std::move(queue_.front());
   queue_.pop_front();
   held_bytes_ -= HeldBytesOf(item);
+  NoteTaken(item);
+  return item;
+}
+
+RegionQueue::Item RegionQueue::TakeUrgent() {
+  Item item = std::move(urgent_.front());
+  urgent_.pop_front();
+  urgent_bytes_ -= HeldBytesOf(item);
+  NoteTaken(item);
   return item;
 }
 
 void RegionQueue::Retry(Item item) {
   // Its page may have been dropped meanwhile.
   if (!open_.contains(item.page)) return;
+  if (item.is_urgent) {
+    urgent_bytes_ += HeldBytesOf(item);
+    return urgent_.push_back(std::move(item));
+  }
   held_bytes_ += HeldBytesOf(item);
   if (item.failures > 0) return Queue(std::move(item));
   queue_.push_front(std::move(item));
 }
 
-void RegionQueue::Close(uint64_t page, bool is_own) {
-  const auto open = open_.find(page);
+void RegionQueue::Close(const Item& item) {
+  const auto open = open_.find(item.page);
   if (open == open_.end()) return;
   if (--open->second.notes == 0) open_.erase(open);
-  if (is_own && --own_.at(page) == 0) own_.erase(page);
+  if (item.is_own && --own_.at(item.page) == 0) own_.erase(item.page);
+  if (item.is_urgent && --urgent_open_.at(item.page) == 0) urgent_open_.erase(item.page);
 }
 
 void RegionQueue::Confirm(MonotonicTime now, uint64_t life, uint64_t arrived_below) {
@@ -108,7 +172,7 @@ void RegionQueue::Confirm(MonotonicTime now, uint64_t life, uint64_t arrived_bel
   auto& notes = coordinator.notes;
   for (; !notes.empty() && notes.front().first < coordinator.arrived_below; notes.pop_front()) {
     held_bytes_ -= HeldBytesOf(notes.front().second);
-    Close(notes.front().second.page, false);
+    Close(notes.front().second);
   }
 }
 
@@ -132,13 +196,18 @@ size_t RegionQueue::TakeOver(MonotonicTime now, bool is_reachable) {
 }
 
 void RegionQueue::OpenGap(MonotonicTime now) {
-  if (!has_gap_) gap_since_ = open_.empty() ? read_until_ : ArrivedUntil(now);
+  if (!has_gap_)
+    gap_since_ = FirstPageOf(open_, unread_) == unread_ ? read_until_ : ArrivedUntil(now);
   has_gap_ = has_new_gap_ = true;
 }
 
 void RegionQueue::Drop(MonotonicTime now) {
   OpenGap(now);
-  unread_ = outbox_.end();
+  unread_ = urgent_unread_ = outbox_.end();
+  taken_.clear();
+  urgent_.clear();
+  urgent_open_.clear();
+  urgent_bytes_ = 0;
   open_.clear();
   own_.clear();
   queued_.clear();
@@ -148,12 +217,19 @@ void RegionQueue::Drop(MonotonicTime now) {
 }
 
 storage::OutboxCursor RegionQueue::cursor() const {
-  return {.page = open_.empty() ? unread_ : open_.begin()->first, .has_gap = has_gap_};
+  return {.page = FirstPageOf(open_, unread_), .has_gap = has_gap_};
+}
+
+uint64_t RegionQueue::arrived_below() const { return FirstPageOf(own_, unread_); }
+
+uint64_t RegionQueue::urgent_arrived_below() const {
+  const uint64_t all = arrived_below();
+  return all < urgent_from_ ? all : std::max(all, FirstPageOf(urgent_open_, urgent_unread_));
 }
 
 std::optional<MonotonicTime> RegionQueue::ArrivedUntil(MonotonicTime now) const {
   if (has_gap_) return gap_since_;
-  if (!open_.empty()) return open_.begin()->second.at;
+  if (FirstPageOf(open_, unread_) < unread_) return open_.begin()->second.at;
   if (unread_ == outbox_.next_page()) return now;
   if (unread_ < outbox_.first_in_memory()) return read_until_;
   return outbox_.PageAt(unread_).at.monotonic;

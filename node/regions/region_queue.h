@@ -5,13 +5,15 @@
 //        └─ another coordinator's ── waits ─┬─ it is silent ─┘   └─ Retry: back in the queue
 //                                           └─ it confirms the page: the note is closed
 //
-// The cursor is the first page with an open note. Notes of one key that wait together are sent
-// once. Part of the node, on its thread.
+// The cursor is the first page with an open note. A key is sent once for all its notes that were
+// written before it was taken. Urgent notes, which clients wait for, are also taken up as soon as
+// they are written, in a queue of their own that passes any backlog. Part of the node, on its thread.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -31,6 +33,7 @@ class RegionQueue {
     uint64_t page = 0;
     bool is_own = false;   // this node has coordinated the write
     bool is_hint = false;  // so the record may have left this node
+    bool is_urgent = false;
     uint8_t failures = 0;
     size_t bytes = 0;  // of the record, if that is known to be large
   };
@@ -42,6 +45,8 @@ class RegionQueue {
   // `unread` on.
   bool Read(Now now);
   uint64_t unread() const { return unread_; }
+  // Takes up this node's notes of such keys from the new pages. Call it in every iteration.
+  void ReadUrgent(const std::function<bool(std::string_view key)>& is_urgent);
   // A page from the disk. `page` is null for one that is damaged.
   void Add(Now now, uint64_t number, const storage::OutboxPage* page);
   // There are no more pages on the disk before this one.
@@ -56,8 +61,10 @@ class RegionQueue {
   size_t size() const { return queue_.size(); }
   const Item& front() const { return queue_.front(); }
   Item Take();
-  // One of these follows each Take.
-  void Arrived(const Item& item) { Close(item.page, item.is_own); }
+  bool has_urgent() const { return !urgent_.empty(); }
+  Item TakeUrgent();
+  // One of these follows each of those two.
+  void Arrived(const Item& item) { Close(item); }
   void Retry(Item item);
 
   // The region may lack records of this node that have no note, until CloseGap.
@@ -71,7 +78,9 @@ class RegionQueue {
 
   storage::OutboxCursor cursor() const;
   // As in wire::LagReply.
-  uint64_t arrived_below() const { return own_.empty() ? unread_ : own_.begin()->first; }
+  uint64_t arrived_below() const;
+  // Likewise for the urgent notes alone.
+  uint64_t urgent_arrived_below() const;
   // All writes that were noted here before this time have arrived; nullopt: unknown.
   std::optional<MonotonicTime> ArrivedUntil(MonotonicTime now) const;
 
@@ -87,8 +96,19 @@ class RegionQueue {
     MonotonicTime advanced_at;
   };
 
+  // A key of this node's that is on its way, or has arrived. Its record was read after the notes of
+  // these pages, and its own note holds the cursor back for them.
+  struct Taken {
+    uint64_t token = 0;
+    uint64_t first_page = 0;
+    uint64_t end_page = 0;
+  };
+
+  void Open(const Item& item, std::optional<MonotonicTime> at);
   void Queue(Item item);
-  void Close(uint64_t page, bool is_own);
+  void NoteTaken(const Item& item);
+  bool WasTaken(uint64_t page, const storage::OutboxNote& note) const;
+  void Close(const Item& item);
 
   const Outbox& outbox_;
   uint64_t unread_;
@@ -100,6 +120,13 @@ class RegionQueue {
   std::unordered_map<std::string_view, Item*> queued_;  // lookup only
   std::map<uint64_t, Coordinator> coordinators_;        // by life
   size_t held_bytes_ = 0;                               // of the open notes, roughly
+  std::unordered_map<uint64_t, Taken> taken_;  // by a hash of the key, while pages are unread
+
+  std::deque<Item> urgent_;
+  size_t urgent_bytes_ = 0;
+  std::map<uint64_t, size_t> urgent_open_;  // like `own_`
+  uint64_t urgent_unread_;
+  uint64_t urgent_from_ = 0;  // urgent notes of earlier pages may be only in the ordinary queue
 
   bool has_gap_;
   bool has_new_gap_;

@@ -42,7 +42,7 @@ bool RegionWaits::Settle(OpContext& context, Wait* wait) const {
   // In a later life the other replicas send the write, and do not say when it has arrived.
   const bool is_known = wait->life == outbox_.life();
   const auto arrived = static_cast<ring::RegionMask>(
-      is_known ? arrived_at_(wait->page) & origin.awaited_regions : 0);
+      is_known ? arrived_at_(wait->page, origin.regions_needed > 0) & origin.awaited_regions : 0);
   const bool has_enough = std::popcount(arrived) >= origin.regions_needed;
   const bool is_done = origin.regions_needed == 0 ? arrived == origin.awaited_regions : has_enough;
   if (!is_done && is_known && context.now.monotonic < wait->until) return false;

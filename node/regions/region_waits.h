@@ -15,8 +15,9 @@ namespace eddy::node {
 
 class RegionWaits {
  public:
-  // The regions that have all writes of this node from before that page of its outbox.
-  using ArrivedAt = std::function<ring::RegionMask(uint64_t page)>;
+  // The regions that have all writes of this node from before that page of its outbox; or, if
+  // `only_urgent`, those to buckets with `w_regions`.
+  using ArrivedAt = std::function<ring::RegionMask(uint64_t page, bool only_urgent)>;
 
   // `outbox` outlives it.
   RegionWaits(const Outbox* outbox, ArrivedAt arrived_at)

@@ -31,10 +31,12 @@ Regions::Regions(const Services& node, Outbox* outbox, AntiEntropy* anti_entropy
              const ParcelSender* const sender = SenderTo(region);
              return sender != nullptr ? sender->queue().ArrivedUntil(now) : std::nullopt;
            }),
-      waits_(outbox, [this](uint64_t page) {
+      waits_(outbox, [this](uint64_t page, bool only_urgent) {
         ring::RegionMask arrived = 0;
         ForEachSender([&](ring::RegionId region, const ParcelSender& sender) {
-          if (sender.queue().arrived_below() >= page) arrived |= ring::RegionBit(region);
+          const RegionQueue& queue = sender.queue();
+          const uint64_t below = only_urgent ? queue.urgent_arrived_below() : queue.arrived_below();
+          if (below >= page) arrived |= ring::RegionBit(region);
         });
         return arrived;
       }) {}

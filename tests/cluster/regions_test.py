@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import http.client
+import itertools
 import json
 import os
 import re
@@ -163,6 +164,24 @@ class ReplicationTest(RegionsCase):
         self.link()
         self.catch_up()
         self.assertEqual(sum(us.ask("EXISTS", key) for key in keys), len(keys))
+
+    def test_a_backlog_sends_each_key_once_and_does_not_delay_w_regions(self):
+        self.start(("eu", "us"), verdict="")
+        self.set_bucket("create", "orders", "w_regions=2")
+        self.link("us")
+        wait_until(lambda: self.eu.ctl("put", "probe", "x", "--bucket", "orders").stderr.count(b"can be reached"), "the cut to be noticed")
+        eu = self.client(self.eu)
+        keys = [f"{k:0500}" for k in range(8000)]  # more than the sender holds in memory
+        for value, at in itertools.product("ab", range(0, len(keys), 1000)):
+            eu.ask("MSET", *(word for key in keys[at:at + 1000] for word in (key, value)))
+        self.cluster.set_links(600)
+        wait_until(lambda: self.eu.counter("parcel_records_sent") > 100, "the link to return")
+        eu.ask("EDDY.PUT", "orders", "order", "paid")
+        self.assertEqual(self.client(self.us).ask("EDDY.GET", "orders", "order")[1], [b"paid"])
+        self.link()
+        self.catch_up(("eu", "us"))
+        self.assertEqual(self.client(self.us).ask("MGET", *keys[::100]), [b"b"] * 80)
+        self.assertLess(self.eu.counter("parcel_records_sent"), 1.3 * len(keys))
 
     def test_both_regions_change_one_large_sorted_set(self):
         self.start()
