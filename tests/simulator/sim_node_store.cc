@@ -83,6 +83,8 @@ bool SimNode::WatchedTurns::Run(storage::StoreVerb* verb, storage::Fetch* fetch,
   }
   const auto* const join = std::get_if<storage::JoinVerb>(&verb->action);
   const storage::JoinVerb::Raise raise = join != nullptr ? join->raise : storage::JoinVerb::Raise();
+  // The other replicas get this record even if the store refuses it.
+  const std::string raised = raise.counter != 0 ? join->record : std::string();
   const bool reads = std::holds_alternative<storage::ReadVerb>(verb->action);
   const bool stands_in = verb->hint_owner.has_value();
   const std::string key = verb->key;
@@ -94,8 +96,8 @@ bool SimNode::WatchedTurns::Run(storage::StoreVerb* verb, storage::Fetch* fetch,
   if (setting.bug == PlantedBug::kErrorIsAbsent && reads && !result.record) {
     result.record = std::string();
   }
-  if (raise.counter != 0 && result.record) {
-    const Result<lattice::Record> record = storage::DecodeOutline(*result.record);
+  if (raise.counter != 0) {
+    const Result<lattice::Record> record = storage::DecodeOutline(result.record.value_or(raised));
     for (const lattice::Sibling& each : record->siblings()) {
       if (each.timestamp == raise.timestamp) setting.listener->Raised(key, each);
     }

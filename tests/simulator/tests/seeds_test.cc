@@ -76,6 +76,12 @@ TEST(ChosenSeeds, KeepEveryPromiseWithAWrongClockOrAFrozenNode) {
   }
 }
 
+TEST(ChosenSeeds, KeepEveryPromiseWhenAFullDiskRefusesTheSecondRoundOfAnOverwrite) {
+  RunOptions options;
+  options.plan.seed = 102'655;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
 TEST(ChosenSeeds, KeepEveryPromiseAcrossRegions) {
   std::map<std::string, uint64_t> counters;
   std::vector<uint64_t> seeds(60);
