@@ -41,6 +41,7 @@ enum class Reason : uint8_t {
   kWrongType = 2,     // the key holds another type
   kMustLogIn = 3,     // a login would help
   kNoPermission = 4,  // the user is known, and may not do that
+  kOverLimit = 5,     // the bucket has reached its bytes_max, and may evict nothing
 };
 
 struct Error {

@@ -16,10 +16,11 @@ eddy_library(eddy_node
           upkeep/partition_scan.cc upkeep/summary_build.cc
           commands/transactions/key_trial.cc commands/chunks/voted_chunks.cc
           upkeep/sync_page.cc upkeep/sync_row.cc upkeep/sync_server.cc upkeep/syncing.cc upkeep/tree_build.cc
-          requests/key_count.cc upkeep/evictor.cc upkeep/garbage_scan.cc upkeep/reaper_finding.cc upkeep/scrubber.cc upkeep/sweep.cc
+          requests/key_count.cc upkeep/garbage_scan.cc upkeep/reaper_finding.cc upkeep/scrubber.cc upkeep/sweep.cc
           leadership.cc requests/overwrite.cc requests/write_lanes.cc requests/write_notes.cc requests/write_router.cc
           core_failures.cc hang_detector.cc resend/batch_journal.cc resend/crash_recovery.cc resend/outcome_op.cc resend/receipts.cc
           resend/command_ids.cc resend/resender.cc resend/rollback_op.cc
+          caches/caches.cc caches/evictor.cc caches/key_uses.cc caches/use_reports.cc caches/write_credit.cc requests/write_size.cc
           bucket_regions.cc regions/homes.cc regions/outbox.cc regions/parcel.cc regions/parcel_receiver.cc regions/parcel_sender.cc
           regions/region_lag.cc regions/region_queue.cc regions/region_waits.cc regions/regions.cc
   LINKS eddy_base eddy_cluster eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_types eddy_wire fmt::fmt ${ZSTD_LIBRARY})

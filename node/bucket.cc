@@ -228,7 +228,7 @@ Status BucketTable::Set(const std::string& bucket, const BucketProperties& prope
 }
 
 Status BucketTable::MayBeDefault(const BucketProperties& properties) {
-  if (!properties.is_cache()) return {};
+  if (properties.bytes_max == 0) return {};
   return Fail(Code::kInvalidArgument,
               "bytes_max cannot be a default, because every bucket would evict keys: set it on "
               "each bucket that is a cache");
@@ -298,16 +298,14 @@ std::vector<std::string> BucketTable::Counted() const {
     names.insert(RedisBucket(database));
   }
   for (const auto& [name, properties] : named_) {
-    if (properties.is_cache()) names.insert(name);
+    if (properties.bytes_max > 0) names.insert(name);
   }
   return {names.begin(), names.end()};
 }
 
-std::vector<std::string> BucketTable::Caches() const {
-  const auto is_cache = [](const auto& named) { return named.second.is_cache(); };
-  if (std::ranges::none_of(named_, is_cache)) return {};
+std::vector<std::string> BucketTable::Limited() const {
   std::vector<std::string> names = Counted();
-  std::erase_if(names, [&](const std::string& name) { return !Find(name).is_cache(); });
+  std::erase_if(names, [&](const std::string& name) { return Find(name).bytes_max == 0; });
   return names;
 }
 

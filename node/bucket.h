@@ -15,6 +15,7 @@
 #include "base/hash.h"
 #include "base/status.h"
 #include "node/bucket_regions.h"
+#include "node/caches/eviction_policy.h"
 #include "node/replica_count.h"
 #include "node/staleness_target.h"
 #include "storage/store.h"
@@ -58,8 +59,9 @@ struct BucketProperties {
   bool closed = false;
   // Reads ask fewer than r where that meets it (node/read_choice.h).
   std::optional<StalenessTarget> staleness = {};
-  // The size at which keys are evicted (node/upkeep/evictor.h); 0: none are.
+  // Its size limit (node/caches/caches.h); 0: it has none.
   uint64_t bytes_max = 0;
+  std::optional<EvictionPolicy> eviction = {};  // see eviction_policy
   RegionShares regions = {};
   std::optional<RegionShares> regions_before = {};  // like n_before
   // The region that runs all its commands, as people name it; empty: the default of the bucket
@@ -72,7 +74,12 @@ struct BucketProperties {
   // As `home`: each region runs the commands of its own clients.
   static constexpr std::string_view kNoHome = "none";
 
-  bool is_cache() const { return bytes_max > 0; }
+  EvictionPolicy eviction_policy() const {
+    return eviction.value_or(bytes_max > 0 ? EvictionPolicy::kAllKeysLru
+                                           : EvictionPolicy::kNoEviction);
+  }
+  // Whether it evicts keys.
+  bool is_cache() const { return bytes_max > 0 && eviction != EvictionPolicy::kNoEviction; }
   bool one_order() const { return consistency == Consistency::kLinearizable; }
   ReplicaCount replicas() const { return {n_before.value_or(n), n, spread}; }
   // The replicas that form a quorum in this region: all of them if the bucket is linearizable.
@@ -159,10 +166,10 @@ class BucketTable {
   std::string_view LostWith(std::string_view bucket) const;
   // Tells tables apart in which some bucket has another number of replicas or consistency.
   Digest ReplicasDigest() const;
-  // The buckets whose keys the stores count, ascending: Redis's databases and the caches.
+  // The buckets whose keys the stores count, ascending: Redis's databases and those below.
   std::vector<std::string> Counted() const;
   // Those with a size limit.
-  std::vector<std::string> Caches() const;
+  std::vector<std::string> Limited() const;
   // The numbers of replicas that buckets have, each once, ascending.
   std::vector<ReplicaCount> ReplicaCounts() const;
   // By their ids.

@@ -133,7 +133,7 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
   const uint64_t op = operations_.NextId();
   const Placement& placement = placed->placement;
   if (bucket.is_cache() && !origin.forwarder()) {
-    background.evictor().NoteUse(context, token, placement);
+    background.caches().NoteUse(context, request, token, placement, bucket);
   }
   RecentWrite* const known = request.IsWrite() ? operations_.recent().Find(request.id) : nullptr;
   const bool handed_on = known != nullptr && known->state == RecentWrite::State::kHandedOn;
@@ -247,7 +247,15 @@ bool Node::Core::RecogniseRetry(OpContext& context, Coordination* retry, RecentW
   return true;
 }
 
+void Node::Core::BeginAdmittedWrites(Now now) {
+  for (WriteCredit::Write& write : background.caches().TakeAdmitted()) {
+    Coordinate(now, write.origin, std::move(write.request));
+  }
+}
+
 void Node::Core::Resume(OpContext& context) {
+  if (background.caches().has_admitted()) [[unlikely]]
+    BeginAdmittedWrites(context.now);
   if (inbox_.HasResends()) resender_.TakeInbox(context);
   commands_.Advance(context);
   while (router.has_work()) {
@@ -264,6 +272,11 @@ void Node::Core::Resume(OpContext& context) {
 void Node::Core::EndTurnOfRegions() {
   OpContext context = Context(regions_.last_event());
   regions_.EndTurn(context);
+}
+
+void Node::Core::EndTurnOfCaches() {
+  OpContext context = Context(background.caches().last_event());
+  background.caches().EndTurn(context);
 }
 
 void Node::Core::UpdateStanding() {

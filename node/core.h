@@ -123,11 +123,14 @@ class Node::Core final : public Router {
     outbox.EndTurn(&effects);
     if (regions_.active()) [[unlikely]]
       EndTurnOfRegions();
+    if (background.caches().is_busy()) [[unlikely]]
+      EndTurnOfCaches();
   }
   void Expect(uint64_t op) const { operations_.table().Fetch(op); }
   size_t operations() const {
     return operations_.size() + commands_.size() + parked_.size() + regions_.requests() +
-           router.parked() + (router.leadership().handing_over() ? 1 : 0);
+           background.caches().waiting() + router.parked() +
+           (router.leadership().handing_over() ? 1 : 0);
   }
   std::array<TableSize, kTables> Tables() const;
   NodeId id() const { return peers.IdOf(kSelf); }
@@ -137,6 +140,8 @@ class Node::Core final : public Router {
  private:
   // Not inlined, because every turn would pay for its stack frame.
   [[gnu::noinline]] void EndTurnOfRegions();
+  [[gnu::noinline]] void EndTurnOfCaches();
+  [[gnu::noinline]] void BeginAdmittedWrites(Now now);
   void Handle(OpContext& context, PeerIndex from, wire::ReadRequest&& request);
   void Handle(OpContext& context, PeerIndex from, wire::ReadReply&& reply);
   void Handle(OpContext& context, PeerIndex from, wire::DigestRequest request);

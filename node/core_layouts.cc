@@ -14,8 +14,8 @@ void Node::Core::Follow(Now now, BucketTable table) {
   topology.Follow(buckets);
   OpContext context = Context(now);
   regions_.Follow(context);
-  if (!owners_change) return;
-  background.FollowBuckets(context);
+  background.FollowLimits(context);
+  if (owners_change) background.FollowBuckets(context);
 }
 
 void Node::Core::Follow(Now now, cluster::View view) {

@@ -50,6 +50,7 @@ enum class Count : uint8_t {
   kReaped,
   kKeysExpired,
   kKeysEvicted,
+  kWritesDelayedByLimit,
   kCrowdedWrites,
   kRotFound,
   kMended,
@@ -73,7 +74,7 @@ enum class Count : uint8_t {
   kHomeChanges,
 };
 
-inline constexpr std::array<std::string_view, 60> kCountNames = {
+inline constexpr std::array<std::string_view, 61> kCountNames = {
     "gets",
     "puts",
     "deletes",
@@ -113,6 +114,7 @@ inline constexpr std::array<std::string_view, 60> kCountNames = {
     "tombstones_reaped",
     "keys_expired",
     "keys_evicted",
+    "writes_delayed_by_limit",
     "crowded_writes",
     "bad_records_found",
     "partitions_mended",

@@ -56,6 +56,12 @@ struct OversizedRead {
   bool patient = false;  // its client has set no timeout
 };
 
+// A request that deletes a key for which its cache has no room (node/caches/evictor.h).
+struct Eviction {
+  wire::ClientRequest request;
+  uint64_t bytes = 0;
+};
+
 struct Effects {
   std::vector<wire::Send> sends;
   std::vector<Crowded> crowded;  // for people

@@ -18,8 +18,11 @@ void Node::Submit(Now now, uint64_t ticket, wire::ClientRequest&& request) {
                       .request = request.id,
                       .since = now.monotonic,
                       .read_bytes_max = core_->read_bytes_max};
-  core_->Coordinate(now, origin, std::move(request));
   OpContext context = core_->Context(now);
+  Caches& caches = core_->background.caches();
+  if (!caches.has_limits() || !request.IsWrite() || caches.Admit(context, origin, &request)) {
+    core_->Coordinate(now, origin, std::move(request));
+  }
   core_->Resume(context);
 }
 
@@ -90,7 +93,7 @@ PauseState Node::pause_state(Now now) const {
 void Node::NoRoom(bool refused, bool caches_too) {
   if (std::exchange(core_->no_room, refused) && !refused) core_->lease.EndRounds();
   core_->UpdateStanding();
-  core_->background.evictor().NoRoom(refused, caches_too);
+  core_->background.caches().NoRoom(refused, caches_too);
 }
 
 bool Node::OthersHaveRoom() const {
@@ -100,12 +103,14 @@ bool Node::OthersHaveRoom() const {
   });
 }
 
-std::vector<wire::ListedKey> Node::TakeEvictions() {
-  return core_->background.evictor().TakeVictims();
+bool Node::has_evictions() const { return core_->background.caches().evictor().has_evictions(); }
+
+std::vector<Eviction> Node::TakeEvictions() {
+  return core_->background.caches().evictor().TakeEvictions();
 }
 
-void Node::EvictionEnded(bool deleted) {
-  core_->background.evictor().Ended();
+void Node::EvictionEnded(uint64_t bytes, bool deleted) {
+  core_->background.caches().evictor().Ended(bytes);
   if (deleted) core_->counters.Add(Count::kKeysEvicted);
 }
 

@@ -85,8 +85,13 @@ struct NodeOptions {
   Duration reap_after = std::chrono::hours(1);
   // Of each of the census's schedules of garbage (storage/census/token_schedule.h).
   size_t garbage_entries_max = 32 * 1024;
-  // Keys of caches whose last use is remembered (node/upkeep/key_uses.h).
+  // Keys of caches whose last use is remembered (node/caches/key_uses.h).
   size_t key_uses_max = 128 * 1024;
+  // Of the census's lists of the keys of caches (storage/census/live_keys.h).
+  size_t cache_lists_bytes_max = size_t{16} << 20;
+  // The part of a size limit that all nodes together may write between two counts of the bucket
+  // (node/caches/write_credit.h).
+  uint64_t cache_credit_percent = 5;
   // How often all that is stored is read, and so checked; zero: only after a start.
   Duration scrub_period = std::chrono::days(7);
   // How old a hash tree becomes before it is built anew; zero: any age.
@@ -208,10 +213,11 @@ class Node {
   // can be freed (Reaper::ReleaseExpired); and whether that is still going on.
   void ReleaseExpired();
   bool releases_expired() const;
-  // Keys that caches have no room for (node/upkeep/evictor.h). The caller submits a DEL of each,
-  // and calls EvictionEnded with each reply.
-  std::vector<wire::ListedKey> TakeEvictions();
-  void EvictionEnded(bool deleted);
+  // The caller submits each eviction at once, because writers may be waiting for it, and calls
+  // EvictionEnded with its reply.
+  bool has_evictions() const;
+  std::vector<Eviction> TakeEvictions();
+  void EvictionEnded(uint64_t bytes, bool deleted);
   // Who runs what comes to this node as the first owner of several keys (node/program.h).
   void SetProgramRunner(ProgramRunner runner);
   // Optional: without it a program finds one undeclared key in each run.

@@ -9,6 +9,7 @@
 
 #include "ring/token.h"
 #include "server/admin/admin_router.h"
+#include "server/config/cluster_buckets.h"
 #include "server/config/seed.h"
 #include "server/monitor/monitor.h"
 #include "server/net/announcement.h"
@@ -286,6 +287,8 @@ void Listeners::Follow(const cluster::Settings& settings) {
   if (const auto revoked = options_.authority->TakeChanges()) ReviewConnections(*revoked);
   key_watch_.Follow(settings);
   resp_clients_.libraries().Follow(settings);
+  resp_clients_.size_limits().Follow(backend_.shard->buckets(), settings,
+                                     BucketSettingsOf(context_.config));
   resp_clients_.eventual_databases.clear();
   for (uint32_t database = 0; database <= node::BucketTable::kStandaloneDatabase; ++database) {
     if (!backend_.shard->buckets().Find(node::BucketTable::RedisBucket(database)).one_order()) {

@@ -9,6 +9,7 @@
 #include <fmt/core.h>
 
 #include "node/cluster/cluster.h"
+#include "node/requests/write_size.h"
 #include "server/evictions.h"
 #include "server/monitor/process_figures.h"
 #include "storage/trees/kept_trees.h"
@@ -59,7 +60,8 @@ node::NodeOptions OptionsOf(const Config& config, const MemoryPlan& plan, unsign
   options.reap_after = config.reap_after;
   options.outbox_bytes_max = config.outbox_bytes_max;
   options.garbage_entries_max = *config.memory_limit_bytes / 8192;
-  options.key_uses_max = *config.memory_limit_bytes / 2048;
+  options.key_uses_max = *config.memory_limit_bytes / 512;
+  options.cache_lists_bytes_max = *config.memory_limit_bytes / 16;
   return options;
 }
 
@@ -113,6 +115,7 @@ void Shard::BeginTurn() {
   BeginWaiting();
   BeginLargeReads();
   AnswerRefused();
+  if (node_.has_evictions()) Evict();
   if (has_groups_) BeginGroups();
   if (std::exchange(arrived_, false)) {
     store_.TakeArrived(&results_);
@@ -198,7 +201,6 @@ void Shard::Tick(Now now) {
   tracer_.Tick(now.monotonic);
   keys_.Tick(now.monotonic);
   Govern();
-  Evict();
   RefuseWaitedTooLong(now.monotonic);
   if (now.monotonic - reads_chosen_at_ >= node::ReadChoice::kLookEvery) ChooseReads();
 }
@@ -215,11 +217,13 @@ void Shard::Govern() {
   forwarded_.AllowLargeWrites(allows_large_);
 }
 
+// Without admission, because the writes that wait for eviction may hold all of it.
 void Shard::Evict() {
   SubmitEvictions(
       &node_,
       [this](wire::ClientRequest&& request, Front::Done done) {
-        Submit(std::move(request), std::move(done));
+        node_.Submit(host_.now(), NewBareTicket(std::move(done)), std::move(request));
+        LookAtBegun();
       },
       [this](const wire::ListedKey& key) { host_.Evicted(key.bucket, key.key); });
 }
@@ -307,7 +311,8 @@ void Shard::RefuseWrites(std::optional<Error> why, bool spares_caches) {
 
 // While the others have room, the write goes to one of them.
 bool Shard::NeedsSpace(const wire::ClientRequest& request) const {
-  return buckets_.Find(request.bucket).is_cache() && !node_.OthersHaveRoom() && MayGrow(request);
+  return buckets_.Find(request.bucket).is_cache() && !node_.OthersHaveRoom() &&
+         node::MayGrow(request);
 }
 
 // --- The way of a client's request: not at all where it has come too late, begun when there is
@@ -402,8 +407,7 @@ void Shard::ParkLargeRead(node::OversizedRead&& read) {
     admission_.Ended(std::exchange(tickets_[id].charge, {}));
     read.patient = tickets_[id].patient;
   } else if (read.patient) {
-    host_.Send(
-        {forwarder, wire::ForwardReply{.op = id, .queued_for = patience + config_.deadline}});
+    host_.Send({forwarder, wire::ForwardReply{.op = id, .queued_for = 2 * patience}});
   }
   if (read.patient) read.deadline = clock() + patience;
   large_reads_.Add(std::move(read));
@@ -433,12 +437,12 @@ void Shard::BeginLargeReads() {
     // One whose time has just run out is the node's to refuse.
     read->request.deadline =
         std::max<Duration>(read->deadline - clock(), std::chrono::milliseconds(1));
+    // A large record takes as long to read as to write, so it gets as much time.
+    if (read->patient) read->request.deadline = Admission::kPatience * Duration(config_.deadline);
     const auto [forwarder, id] = read->requester;
     if (forwarder.IsNone()) {
-      if (read->patient) read->request.deadline = Duration::zero();
       node_.Submit(host_.now(), id, std::move(read->request));
     } else {
-      if (read->patient) read->request.deadline = config_.deadline;
       node_.Receive(host_.now(), forwarder,
                     wire::ForwardRequest{
                         .op = id, .request = std::move(read->request), .patient = read->patient});
@@ -507,9 +511,14 @@ void Shard::TraceBegun(uint32_t ticket, const wire::ClientRequest& request) {
                  request.bucket, request.key);
 }
 
-uint64_t Shard::Block(wire::ClientRequest request, Duration wait_max, Front::Done done) {
+uint64_t Shard::NewBareTicket(Front::Done done) {
   const uint64_t ticket = kBlockedTickets + blocked_count_++;
   blocked_.emplace(ticket, std::move(done));
+  return ticket;
+}
+
+uint64_t Shard::Block(wire::ClientRequest request, Duration wait_max, Front::Done done) {
+  const uint64_t ticket = NewBareTicket(std::move(done));
   node_.Block(host_.now(), ticket, std::move(request), wait_max);
   return ticket;
 }

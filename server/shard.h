@@ -107,7 +107,8 @@ class Shard {
   // Something is left to do at once; and: nothing waits here but the node's own timers.
   bool HasMore() const {
     return admission_.HasNext() || forwarded_.HasNext() || store_.turns().has_background() ||
-           (large_read_ended_ && large_reads_.waiting() > 0) || has_groups_;
+           (large_read_ended_ && large_reads_.waiting() > 0) || has_groups_ ||
+           node_.has_evictions();
   }
   bool IsIdle() const { return requests_waiting() == 0 && store_.turns().idle(); }
   void Tick(Now now);
@@ -197,6 +198,8 @@ class Shard {
   void NoteSize(size_t record_bytes);
   void Govern();
   void Evict();
+  // For a request that is not admitted, timed or sampled.
+  uint64_t NewBareTicket(Front::Done done);
   void ChooseReads();
   void ShowCrowded(const node::Crowded& crowded);
   void TraceBegun(uint32_t ticket, const wire::ClientRequest& request);
@@ -232,7 +235,7 @@ class Shard {
   std::vector<Ticket> tickets_;
   std::vector<uint32_t> free_tickets_;
   size_t tickets_out_ = 0;
-  // Those that wait for a key: beyond all other tickets, and each used once.
+  // Those that wait for a key, and evictions: beyond all other tickets, and each used once.
   static constexpr uint64_t kBlockedTickets = uint64_t{1} << 32;
   std::unordered_map<uint64_t, Front::Done> blocked_;
   uint64_t blocked_count_ = 0;

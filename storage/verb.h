@@ -214,7 +214,9 @@ struct CensusFeed {
 
 // Asks the store's census (storage/census/census.h), or builds it. Result: kApplied.
 struct CensusVerb {
-  std::variant<CensusBegin, CensusFeed, CensusSettings, GarbageTake, BucketCount> step;
+  std::variant<CensusBegin, CensusFeed, CensusSettings, GarbageTake, BucketCount, ListedKeysRead,
+               GrownCachesTake>
+      step;
 };
 
 // A scan found the row of this key bad, maybe a while ago: looks again, and writes it anew where it

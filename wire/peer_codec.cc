@@ -302,11 +302,17 @@ Offset<flat::CountReply> ToBody(FlatBufferBuilder* builder, const CountReply& re
   const auto counts = ToBytes(builder, reply.counts);
   return flat::CreateCountReply(*builder, reply.refused, counts);
 }
-Offset<flat::KeysUsed> ToBody(FlatBufferBuilder* builder, const KeysUsed& used) {
+Offset<flat::CacheNotice> ToBody(FlatBufferBuilder* builder, const CacheNotice& notice) {
   std::string bytes;
-  for (const uint64_t token : used.tokens) AppendU64(&bytes, token);
+  for (const uint64_t token : notice.used) AppendU64(&bytes, token);
   const auto tokens = ToBytes(builder, bytes);
-  return flat::CreateKeysUsed(*builder, tokens);
+  if (!notice.order) return flat::CreateCacheNotice(*builder, tokens);
+  bytes.clear();
+  for (const uint32_t partition : notice.order->partitions) AppendVarint(&bytes, partition);
+  const auto partitions = ToBytes(builder, bytes);
+  const auto bucket = ToBytesAlways(builder, notice.order->bucket);
+  return flat::CreateCacheNotice(*builder, tokens, bucket, partitions, notice.order->keep_bytes,
+                                 notice.order->excess_bytes);
 }
 Offset<flat::Publication> ToBody(FlatBufferBuilder* builder, const Publication& publication) {
   const auto channel = ToBytes(builder, publication.channel);
@@ -656,13 +662,25 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::CountReply& flat) {
   return CountReply{
       .op = op, .refused = flat.refused(), .counts = std::string(FromBytes(flat.counts()))};
 }
-Result<PeerMessage> FromBody(uint64_t op, const flat::KeysUsed& flat) {
-  KeysUsed used{.op = op, .tokens = {}};
+Result<PeerMessage> FromBody(uint64_t op, const flat::CacheNotice& flat) {
+  CacheNotice notice{.op = op};
   for (ByteReader tokens(FromBytes(flat.tokens())); !tokens.AtEnd();) {
-    used.tokens.push_back(tokens.U64());
-    if (!tokens.ok() || used.tokens.size() > kKeysUsedMax) return Malformed("list of used keys");
+    notice.used.push_back(tokens.U64());
+    if (!tokens.ok() || notice.used.size() > kKeysUsedMax) return Malformed("list of used keys");
   }
-  return used;
+  if (flat.bucket() == nullptr) return notice;
+  notice.order = {.bucket = std::string(FromBytes(flat.bucket())),
+                  .partitions = {},
+                  .keep_bytes = flat.keep_bytes(),
+                  .excess_bytes = flat.excess_bytes()};
+  std::vector<uint32_t>& partitions = notice.order->partitions;
+  for (ByteReader reader(FromBytes(flat.partitions())); !reader.AtEnd();) {
+    const uint64_t partition = reader.Varint();
+    const bool ascends = partitions.empty() || partition > partitions.back();
+    if (!reader.ok() || !ascends || partition > UINT16_MAX) return Malformed("list of partitions");
+    partitions.push_back(static_cast<uint32_t>(partition));
+  }
+  return notice;
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::Publication& flat) {
   return Publication{.op = op,
@@ -788,8 +806,8 @@ Result<PeerMessage> DecodePeerMessage(std::string_view payload) {
       return FromBody(op, *message.body_as_CountRequest());
     case flat::PeerBody::CountReply:
       return FromBody(op, *message.body_as_CountReply());
-    case flat::PeerBody::KeysUsed:
-      return FromBody(op, *message.body_as_KeysUsed());
+    case flat::PeerBody::CacheNotice:
+      return FromBody(op, *message.body_as_CacheNotice());
     case flat::PeerBody::Publication:
       return FromBody(op, *message.body_as_Publication());
     case flat::PeerBody::WaitNotice:

@@ -406,12 +406,24 @@ struct CountReply {
   friend bool operator==(const CountReply&, const CountReply&) = default;
 };
 
-// "Clients have just used the keys with these tokens" (node/upkeep/evictor.h). There is no reply.
-struct KeysUsed {
-  uint64_t op = 0;
-  std::vector<uint64_t> tokens;
+// "Evict keys of this cache from these partitions" (node/caches/evictor.h). Since it names what is
+// to stay, repeating it evicts no more.
+struct EvictionOrder {
+  std::string bucket;
+  std::vector<uint32_t> partitions;  // ascending
+  uint64_t keep_bytes = 0;
+  uint64_t excess_bytes = 0;  // the most to evict
 
-  friend bool operator==(const KeysUsed&, const KeysUsed&) = default;
+  friend bool operator==(const EvictionOrder&, const EvictionOrder&) = default;
+};
+
+// There is no reply.
+struct CacheNotice {
+  uint64_t op = 0;
+  std::vector<uint64_t> used = {};  // the tokens of keys that clients have just used
+  std::optional<EvictionOrder> order = {};
+
+  friend bool operator==(const CacheNotice&, const CacheNotice&) = default;
 };
 inline constexpr size_t kKeysUsedMax = 8192;
 
@@ -565,7 +577,7 @@ using PeerMessage =
                  SegmentReply, JoinRequest, JoinReply, LayoutNews, LayoutBallot, LayoutVote,
                  GossipPacket, GossipState, QuietRequest, QuietReply, FencePassed, Publication,
                  WaitNotice, DigestRequest, DigestReply, SweepRequest, SweepReply, CountRequest,
-                 CountReply, KeysUsed, LeaderNotice, OutcomeRequest, OutcomeReply, FailureNotice,
+                 CountReply, CacheNotice, LeaderNotice, OutcomeRequest, OutcomeReply, FailureNotice,
                  Parcel, ParcelReply, LagRequest, LagReply>;
 
 }  // namespace eddy::wire

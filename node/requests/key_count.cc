@@ -98,9 +98,20 @@ Progress KeyCount::Take(OpContext& context, PeerIndex from,
   return awaited_.size() > kFewAwaited ? Progress::kUnderWay : Decide(context);
 }
 
-void KeyCount::AddPartition(const Partition& partition, Verdict* verdict) {
+KeyCount::ReplicaAnswer KeyCount::ChooseForSize(ReplicaAnswers answers) {
+  const auto bytes_of = [](const ReplicaAnswer& answer) { return answer.count->totals.bytes; };
+  const ReplicaAnswer first = answers[0];
+  std::ranges::stable_sort(answers, {}, bytes_of);
+  const ReplicaAnswer median = answers[answers.size() / 2];
+  const auto [less, more] = std::minmax({bytes_of(first), bytes_of(median)});
+  constexpr uint64_t kToleratedPart = 64;
+  return more - less <= more / kToleratedPart ? first : median;
+}
+
+void KeyCount::AddPartition(const Partition& partition, std::optional<uint8_t> r,
+                            Verdict* verdict) {
   const storage::PartitionCount empty{.partition = partition.number, .counted = true};
-  std::vector<const storage::PartitionCount*> counts;
+  ReplicaAnswers answers;
   bool counting = false;
   for (const PeerIndex replica : partition.replicas) {
     const auto answer = answers_.find(replica);
@@ -108,40 +119,46 @@ void KeyCount::AddPartition(const Partition& partition, Verdict* verdict) {
     const auto found = std::ranges::lower_bound(answer->second, partition.number, {},
                                                 &storage::PartitionCount::partition);
     const bool is_empty = found == answer->second.end() || found->partition != partition.number;
-    if (is_empty || found->counted) counts.push_back(is_empty ? &empty : &*found);
+    if (is_empty || found->counted) answers.push_back({replica, is_empty ? &empty : &*found});
     counting = counting || !(is_empty || found->counted);
   }
   const size_t replicas = partition.replicas.size();
-  const size_t quorum =
-      std::min<size_t>(setting_.buckets.Find(bucket_).r.value_or(replicas / 2 + 1), replicas);
-  const auto agreed = std::ranges::find_if(counts, [&](const storage::PartitionCount* count) {
-    const auto same = std::ranges::count_if(counts, [&](const storage::PartitionCount* other) {
-      return other->totals.keys == count->totals.keys &&
-             other->totals.signature == count->totals.signature;
+  const size_t quorum = std::min<size_t>(r.value_or(replicas / 2 + 1), replicas);
+  const auto agreed = std::ranges::find_if(answers, [&](const ReplicaAnswer& one) {
+    const auto same = std::ranges::count_if(answers, [&](const ReplicaAnswer& other) {
+      return other.count->totals.keys == one.count->totals.keys &&
+             other.count->totals.signature == one.count->totals.signature;
     });
     return std::cmp_greater_equal(same, quorum);
   });
-  verdict->differs = verdict->differs || agreed == counts.end();
-  verdict->lacking = verdict->lacking || counts.size() < quorum;
-  verdict->counting = verdict->counting || (counts.size() < quorum && counting);
-  if (counts.empty()) return;
-  const storage::PartitionCount& count = agreed == counts.end() ? *counts.front() : **agreed;
-  if (count.totals.bytes > 0) counted_.partitions.push_back(count);
+  verdict->differs = verdict->differs || agreed == answers.end();
+  verdict->lacking = verdict->lacking || answers.size() < quorum;
+  verdict->counting = verdict->counting || (answers.size() < quorum && counting);
+  if (answers.empty()) return;
+  const ReplicaAnswer chosen = aim_ == Aim::kSize        ? ChooseForSize(answers)
+                               : agreed == answers.end() ? answers[0]
+                                                         : *agreed;
+  if (chosen.count->totals.bytes == 0) return;
+  counted_.partitions.push_back(*chosen.count);
+  counted_.replicas.push_back(chosen.replica);
 }
 
 Progress KeyCount::Decide(OpContext& context) {
+  const bool patient = context.now.monotonic < asked_at_ + kPatience;
+  if (aim_ == Aim::kSize && patient && !awaited_.empty()) return Progress::kUnderWay;
   counted_ = {};
   Verdict verdict;
-  for (const Partition& partition : partitions_) AddPartition(partition, &verdict);
-  if (!verdict.differs) return Progress::kDone;
+  const std::optional<uint8_t> r = setting_.buckets.Find(bucket_).r;
+  for (const Partition& partition : partitions_) AddPartition(partition, r, &verdict);
+  if (!verdict.differs || (aim_ == Aim::kSize && !verdict.lacking)) return Progress::kDone;
   const bool may_wait = context.now.monotonic < deadline_;
-  const bool patient = context.now.monotonic < asked_at_ + kPatience;
   if (!verdict.lacking) {
     if (awaited_.empty() && rounds_ < kRoundsMax) return AskAll(context);
     return !awaited_.empty() && patient ? Progress::kUnderWay : Progress::kDone;
   }
   if (may_wait && !awaited_.empty()) return Progress::kUnderWay;
-  if (may_wait && verdict.counting) return patient ? Progress::kUnderWay : AskAll(context);
+  if (may_wait && verdict.counting && aim_ == Aim::kKeys)
+    return patient ? Progress::kUnderWay : AskAll(context);
   counted_.incomplete =
       verdict.counting
           ? Error{Code::kBusy, "the replicas are still counting their keys; try again later"}
@@ -170,8 +187,8 @@ std::string CountResultOf(const CountedBucket& counted, std::string_view bucket,
   std::vector<uint64_t> numbers = {counted.partitions.size()};
   for (const storage::PartitionCount& count : counted.partitions) {
     const ring::Token first = ring::TokensOf({count.partition}, partition_bits).first;
-    numbers.insert(numbers.end(),
-                   {ListCursorAt(first.value), count.totals.keys, count.totals.expiring_keys});
+    numbers.insert(numbers.end(), {ListCursorAt(first.value), count.totals.keys,
+                                   count.totals.expiring_keys, count.totals.bytes});
   }
   const auto add_tokens = [&](uint64_t first, uint64_t last) {
     numbers.push_back(ListCursorAt(first));

@@ -22,6 +22,7 @@ namespace eddy::node {
 struct CountedBucket {
   // Those that hold something of the bucket, ascending.
   std::vector<storage::PartitionCount> partitions;
+  std::vector<PeerIndex> replicas;  // for each of those, the one whose count it is
   // Set if too few replicas of some partition have a count. kBusy: they are still counting.
   std::optional<Error> incomplete;
 
@@ -32,10 +33,18 @@ class KeyCount final : public Errand {
  public:
   using Done = std::move_only_function<void(OpContext&, CountedBucket)>;
 
+  enum class Aim : uint8_t {
+    kKeys,
+    // For eviction: one round, and the count of the first replica unless it is far from the median.
+    kSize,
+  };
+
   // Until `deadline` it waits for replicas that are slow, or still counting.
-  KeyCount(const Activity::Setting& setting, std::string bucket, MonotonicTime deadline, Done done)
+  KeyCount(const Activity::Setting& setting, std::string bucket, Aim aim, MonotonicTime deadline,
+           Done done)
       : setting_(setting),
         bucket_(std::move(bucket)),
+        aim_(aim),
         deadline_(deadline),
         done_(std::move(done)) {}
 
@@ -57,6 +66,11 @@ class KeyCount final : public Errand {
     uint32_t number = 0;
     std::vector<PeerIndex> replicas;
   };
+  struct ReplicaAnswer {
+    PeerIndex replica;
+    const storage::PartitionCount* count = nullptr;
+  };
+  using ReplicaAnswers = InlineVector<ReplicaAnswer, ring::kWalkMax>;
   struct Verdict {
     bool differs = false;   // no quorum has the same keys
     bool lacking = false;   // fewer than a quorum have a count
@@ -66,10 +80,13 @@ class KeyCount final : public Errand {
   Progress AskAll(OpContext& context);
   Progress Take(OpContext& context, PeerIndex from, std::optional<std::string_view> counts);
   Progress Decide(OpContext& context);
-  void AddPartition(const Partition& partition, Verdict* verdict);
+  void AddPartition(const Partition& partition, std::optional<uint8_t> r, Verdict* verdict);
+  // Requires some answers.
+  static ReplicaAnswer ChooseForSize(ReplicaAnswers answers);
 
   const Activity::Setting& setting_;
   const std::string bucket_;
+  const Aim aim_;
   const MonotonicTime deadline_;
   Done done_;
 

@@ -39,6 +39,11 @@ std::string_view ListedTypeOf(const Result<std::string>& record, WallTime now) {
   return type == types::Type::kNone ? std::string_view() : types::NameOf(type);
 }
 
+bool IsPlainTombstone(const Result<std::string>& record) {
+  return record && !record->empty() && !storage::IsVoted(*record) &&
+         storage::SiblingsIn(*record) == 0;
+}
+
 }  // namespace
 
 uint64_t ListCursorAt(uint64_t token) { return (token >> kBitsBelow) + 1; }
@@ -101,7 +106,8 @@ Progress KeyPage::OnStore(OpContext& context, storage::StoreResult result) {
   std::vector<Row> rows;
   for (storage::ScannedRow& row : result.rows) {
     if (storage::DecodeKey(row.key)->bucket != bucket_) continue;
-    rows.push_back({std::move(row.key), row.digest, ListedTypeOf(row.record, context.now.wall)});
+    rows.push_back({std::move(row.key), row.digest, ListedTypeOf(row.record, context.now.wall),
+                    action_.types && IsPlainTombstone(row.record)});
   }
   return Take(context, kSelf, std::move(rows), result.next);
 }
@@ -163,6 +169,7 @@ void KeyPage::MergeRows() {
     } else if (merged.back().digest == row.digest) {
       merged.back().holders += row.holders;
       if (!row.type.empty()) merged.back().type = row.type;
+      merged.back().is_deleted = merged.back().is_deleted || row.is_deleted;
     }
   }
   rows_ = std::move(merged);
@@ -191,6 +198,7 @@ Progress KeyPage::Finish(OpContext& context) {
   } else if (!segment_.end.empty()) {
     next = ListCursorAt(storage::TokenOfKey(segment_.end));
   }
+  std::erase_if(rows_, [&](const Row& row) { return row.is_deleted && row.holders >= needed_; });
   wire::ClientReply reply{.needed = static_cast<uint8_t>(needed_),
                           .answered = static_cast<uint8_t>(needed_)};
   types::ReplyWriter writer(&reply.result);

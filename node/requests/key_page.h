@@ -52,7 +52,8 @@ class KeyPage final : public Errand {
     std::string key;  // of the record
     Digest digest;
     std::string_view type = {};  // empty: not known to exist
-    size_t holders = 1;          // of a record with that digest
+    bool is_deleted = false;
+    size_t holders = 1;  // of a record with that digest
   };
 
   uint32_t rows_max() const;

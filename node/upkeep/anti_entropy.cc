@@ -9,7 +9,9 @@ namespace eddy::node {
 
 namespace {
 
-auto NameOf(const AntiEntropy::Task& task) { return std::tuple(task.partition, task.n, task.peer); }
+auto NameOfTask(const AntiEntropy::Task& task) {
+  return std::tuple(task.partition, task.n, task.peer);
+}
 
 Duration Growing(Duration pause, uint32_t misses) { return pause * (1 << std::min(misses, 10u)); }
 
@@ -74,8 +76,8 @@ void AntiEntropy::Follow(MonotonicTime now, const Topology& topology, const Peer
       owned = true;
       for (Task task : TasksOf(topology, peers, partition, n)) {
         task.due = now;
-        const auto known = std::ranges::lower_bound(before, NameOf(task), {}, NameOf);
-        if (known != before.end() && NameOf(*known) == NameOf(task)) {
+        const auto known = std::ranges::lower_bound(before, NameOfTask(task), {}, NameOfTask);
+        if (known != before.end() && NameOfTask(*known) == NameOfTask(task)) {
           task.equal_at = known->equal_at;
           task.levelled_at = known->levelled_at;
           task.asked = known->asked && (task.begins || !task.far);
@@ -93,7 +95,7 @@ void AntiEntropy::Follow(MonotonicTime now, const Topology& topology, const Peer
     }
     if (owned) partitions_.push_back(partition);
   }
-  std::ranges::sort(tasks_, {}, NameOf);
+  std::ranges::sort(tasks_, {}, NameOfTask);
   for (size_t index = 0; index < tasks_.size(); ++index) {
     const Task& task = tasks_[index];
     const bool goes_on = task.source || !IsMended(task) || (task.begins && enabled());
@@ -320,8 +322,9 @@ void AntiEntropy::Ended(OpContext& context, const SyncExchange& exchange) {
 
 void AntiEntropy::FoundEqual(MonotonicTime now, uint32_t partition, ReplicaCount n,
                              PeerIndex peer) {
-  const auto found = std::ranges::lower_bound(tasks_, std::tuple(partition, n, peer), {}, NameOf);
-  if (found != tasks_.end() && NameOf(*found) == std::tuple(partition, n, peer)) {
+  const auto found =
+      std::ranges::lower_bound(tasks_, std::tuple(partition, n, peer), {}, NameOfTask);
+  if (found != tasks_.end() && NameOfTask(*found) == std::tuple(partition, n, peer)) {
     found->equal_at = now;
   }
 }

@@ -23,7 +23,7 @@ Background::Background(const NodeOptions& options, const Topology& topology,
               identity.damaged),
       scrubber_(setting_, options),
       reaper_(setting_, scrubber_, options.reap_after),
-      evictor_(setting_, options),
+      caches_(setting_, options),
       server_(setting_, anti_entropy_, trees_),
       summaries_(topology.layout().partition_bits()),
       scan_(setting_, topology.layout().partition_bits(), {&summaries_, &trees_, &scrubber_}) {}
@@ -51,8 +51,16 @@ void Background::FollowBuckets(OpContext& context) {
   trees_.BuildAnew(context.now.monotonic);
 }
 
+void Background::FollowLimits(OpContext& context) {
+  caches_.FollowBuckets();
+  // A bucket that has rows before the census knows of it can only be counted by a scan.
+  scrubber_.SurveySoon();
+  if (running_) scrubber_.Start(context);
+}
+
 void Background::BeginStop() {
   running_ = false;
+  caches_.BeginStop();
   errands_.Clear();
   syncing_.Follow();
   handover_.Stop();
@@ -131,7 +139,8 @@ void Background::ListKeys(OpContext& context, const Origin& origin, std::string 
       const auto time = static_cast<uint64_t>(later.now.monotonic.time_since_epoch().count());
       Answer(later, origin, {.result = CountResultOf(counted, bucket, bits, id ^ time)});
     };
-    auto& count = errands_.Begin<KeyCount>(setting_, std::move(bucket), deadline, answer);
+    auto& count = errands_.Begin<KeyCount>(setting_, std::move(bucket), KeyCount::Aim::kKeys,
+                                           deadline, answer);
     return errands_.Settle(context, count, count.Begin(context));
   }
   auto& page =
@@ -145,7 +154,7 @@ void Background::PeerDown(OpContext& context, PeerIndex peer) {
 }
 
 void Background::Tick(OpContext& context) {
-  evictor_.Tick(context);
+  caches_.Tick(context);
   errands_.ForEach(context, [&](Errand& errand) { return errand.OnTick(context); });
 }
 

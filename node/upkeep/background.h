@@ -11,10 +11,10 @@
 #include <optional>
 #include <vector>
 
+#include "node/caches/caches.h"
 #include "node/topology.h"
 #include "node/upkeep/anti_entropy.h"
 #include "node/upkeep/errand.h"
-#include "node/upkeep/evictor.h"
 #include "node/upkeep/handover.h"
 #include "node/upkeep/hint_delivery.h"
 #include "node/upkeep/mender.h"
@@ -40,6 +40,8 @@ class Background {
   void Follow(OpContext& context);
   // Some bucket has another number of replicas.
   void FollowBuckets(OpContext& context);
+  // The size limits of buckets may have changed.
+  void FollowLimits(OpContext& context);
   // See AntiEntropy. Not while records are being removed that might be ours again.
   void BeginFill(OpContext& context) { anti_entropy_.BeginFill(context.now.monotonic); }
   bool Filled() const { return anti_entropy_.Filled(); }
@@ -64,8 +66,8 @@ class Background {
   void Receive(OpContext& context, PeerIndex from, const wire::SweepReply& reply);
   void Receive(OpContext& context, PeerIndex from, wire::CountRequest request);
   void Receive(OpContext& context, PeerIndex from, const wire::CountReply& reply);
-  void Receive(OpContext& context, PeerIndex /*from*/, const wire::KeysUsed& used) {
-    evictor_.Receive(context, used);
+  void Receive(OpContext& context, PeerIndex /*from*/, wire::CacheNotice notice) {
+    caches_.Receive(context, std::move(notice));
   }
   // Clients wait for this, but it is made of pages as comparisons are (node/requests/key_page.h).
   void ListKeys(OpContext& context, const Origin& origin, std::string bucket,
@@ -81,7 +83,10 @@ class Background {
   void Run(OpContext& context);
   // Until Begin, and from BeginStop on, nothing is started; BeginStop also gives up what is under
   // way.
-  void Begin() { running_ = true; }
+  void Begin() {
+    running_ = true;
+    caches_.Begin();
+  }
   // Nothing new begins meanwhile.
   void Pause(bool paused) { paused_ = paused; }
   void BeginStop();
@@ -105,7 +110,8 @@ class Background {
   Reaper& reaper() { return reaper_; }
   const Reaper& reaper() const { return reaper_; }
   const Scrubber& scrubber() const { return scrubber_; }
-  Evictor& evictor() { return evictor_; }
+  Caches& caches() { return caches_; }
+  const Caches& caches() const { return caches_; }
   Mender& mender() { return mender_; }
   const Mender& mender() const { return mender_; }
 
@@ -126,13 +132,13 @@ class Background {
   Mender mender_;
   Scrubber scrubber_;
   Reaper reaper_;
-  Evictor evictor_;
+  Caches caches_;
   SyncServer server_;
   SummaryBuild summaries_;
   PartitionScan scan_;
   // What brings a replica up to date comes before what looks for more of it.
-  const std::array<Activity*, 8> activities_{&hints_,    &mender_,   &syncing_, &scan_,
-                                             &handover_, &scrubber_, &reaper_,  &evictor_};
+  const std::array<Activity*, 7> activities_{&hints_,    &mender_,   &syncing_, &scan_,
+                                             &handover_, &scrubber_, &reaper_};
   bool running_ = false;
   bool paused_ = false;
 };

@@ -152,6 +152,11 @@ void Reaper::PlanPass(OpContext& context) {
       const std::optional<Duration> wait = WaitOf(static_cast<Garbage>(kind), rank);
       since[kind] = wait ? WallTimeBefore(context.now.wall, *wait - delay_max) : WallTime::min();
     }
+    // A cache has so many tombstones that reading a range of them is cheaper than seeking each.
+    WallTime& in_cache = since[static_cast<size_t>(Garbage::kCacheTombstone)];
+    if (in_cache != WallTime::min() && after_ >= kCacheAge) {
+      in_cache -= in_cache.time_since_epoch() % (kCacheAge / 2);
+    }
     return since;
   };
   const storage::GarbageTimes of_first_owner = times_for(0);

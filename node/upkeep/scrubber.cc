@@ -22,7 +22,8 @@ Scrubber::Scrubber(const Setting& setting, const NodeOptions& options)
     : setting_(setting),
       scrub_period_(options.scrub_period),
       survey_period_(SurveyPeriodFor(options.reap_after)),
-      schedule_entries_max_(options.garbage_entries_max) {}
+      schedule_entries_max_(options.garbage_entries_max),
+      list_bytes_max_(options.cache_lists_bytes_max) {}
 
 bool Scrubber::all_counted() const {
   return surveys_ > 0 && std::ranges::all_of(survey_, &storage::PartitionSurvey::counted);
@@ -37,7 +38,8 @@ void Scrubber::Start(OpContext& context) {
   storage::CensusSettings settings{.buckets = {},
                                    .now = context.now.wall,
                                    .died_at = died_at,
-                                   .schedule_entries_max = schedule_entries_max_};
+                                   .schedule_entries_max = schedule_entries_max_,
+                                   .list_bytes_max = list_bytes_max_};
   for (std::string& name : setting_.buckets.Counted()) {
     const bool is_cache = setting_.buckets.Find(name).is_cache();
     settings.buckets.push_back({std::move(name), is_cache});
@@ -52,7 +54,8 @@ void Scrubber::Start(OpContext& context) {
         survey_ = storage::DecodeSurvey(result.reply);
         ++surveys_;
         for (uint32_t partition = 0; partition < survey_.size(); ++partition) {
-          if (!survey_[partition].counted && reading_ != partition) unread_.insert(partition);
+          const bool is_lacking = !survey_[partition].counted || survey_[partition].outdated;
+          if (is_lacking && reading_ != partition) unread_.insert(partition);
         }
       },
       Errands::Lasts::kForAny);

@@ -1,6 +1,6 @@
 // Reads all that the store holds (node/upkeep/partition_scan.h): after a start,
 // and then once every scrub period. That checks every row (storage/damage.h), and builds the
-// store's census (storage/census/census.h). A partition that the census has forgotten is read again
+// store's census (storage/census/census.h). A partition that the census lacks something of is read again
 // at once.
 //
 // It also keeps the census supplied with the time and the buckets. Part of the node, on its thread.
@@ -24,6 +24,7 @@ class Scrubber final : public Activity, public ScanConsumer {
 
   // Takes a survey, if one is due.
   void Start(OpContext& context) override;
+  void SurveySoon() { survey_at_ = {}; }
 
   Rows rows() const override { return Rows::kRecords; }
   std::optional<uint32_t> Due(MonotonicTime now) override;
@@ -46,6 +47,7 @@ class Scrubber final : public Activity, public ScanConsumer {
   const Duration scrub_period_;
   const Duration survey_period_;
   const size_t schedule_entries_max_;
+  const size_t list_bytes_max_;
 
   MonotonicTime survey_at_;
   bool surveying_ = false;

@@ -10,6 +10,7 @@
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
 
+#include "base/size_text.h"
 #include "server/admin/region_checks.h"
 #include "server/admin/replica_moves.h"
 #include "server/auth/authority.h"
@@ -17,6 +18,7 @@
 #include "server/config/cluster_buckets.h"
 #include "server/resp/programs/resp_libraries.h"
 #include "server/resp/pubsub/resp_events.h"
+#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -85,6 +87,28 @@ Json ShowMade(const Settings::Made& made) {
           {"changes", std::move(changes)}};
 }
 
+// Version 0.2 reads "2MiB", but not "2mb".
+Json WithExactSize(Json bucket) {
+  const auto size = bucket.find("bytes_max");
+  if (size == bucket.end() || !size->is_string()) return bucket;
+  const auto text = size->get<std::string>();
+  const auto bytes = ParseTypedSize(text);
+  if (bytes && text != std::to_string(*bytes)) *size = SizeForNodes(*bytes);
+  return bucket;
+}
+
+// A node of version 0.2 would ignore all settings of buckets for a property that it does not know.
+Status CheckUpgraded(const ProcessSubject& process, const node::BucketTable& buckets) {
+  const auto names_policy = [](const auto& named) { return named.second.eviction.has_value(); };
+  if (process.cluster.View().common_format >= storage::kFormatOfNotes ||
+      (!buckets.defaults().eviction && std::ranges::none_of(buckets.named(), names_policy))) {
+    return {};
+  }
+  return Fail(Code::kUnavailable,
+              "nothing was changed: an eviction policy can be set only when all members have "
+              "reported version 0.3 or later; 'eddyctl status' shows their versions");
+}
+
 Result<SettingsChange> ReadChange(const Json& json) {
   if (!json.is_object()) return Fail(Code::kInvalidArgument, "a change must be a JSON object");
   if (Status ok = CheckAdminNames(json, {"name", "value", "seen"}); !ok) {
@@ -123,7 +147,7 @@ Result<SettingsChange> ReadChange(const Json& json) {
   if (of_users && std::ranges::any_of(change.name, [](unsigned char c) { return c <= ' '; })) {
     return Fail(Code::kInvalidArgument, "a user's name has no spaces or control characters");
   }
-  if (const Json& value = json.at("value"); !value.is_null()) change.value = value.dump();
+  if (!wanted.is_null()) change.value = (of_buckets ? WithExactSize(wanted) : wanted).dump();
   const auto seen = NumberWithin(json, "seen", 0, UINT64_MAX);
   if (!seen) return std::unexpected(seen.error());
   change.seen = seen->value_or(0);
@@ -303,6 +327,7 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
   if (!next) return std::unexpected(next.error());
   const auto buckets = BucketsOf(*next);
   if (!buckets) return std::unexpected(buckets.error());
+  if (Status ok = CheckUpgraded(process, *buckets); !ok) return std::unexpected(ok.error());
   if (const ring::LayoutHistory* const layouts = process.cluster.layouts()) {
     const Status fits = CheckRegionsOfBuckets(layouts->newest(), process.buckets, *buckets);
     if (!fits) return std::unexpected(fits.error());

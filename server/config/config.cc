@@ -8,6 +8,7 @@
 
 #include <fmt/core.h>
 
+#include "base/size_text.h"
 #include "ring/layout.h"
 #include "server/config/config_fields.h"
 #include "server/config/cores.h"
@@ -170,6 +171,14 @@ Field ChoiceField(std::string_view key, std::vector<std::pair<std::string_view, 
           }};
 }
 
+std::vector<std::pair<std::string_view, node::EvictionPolicy>> EvictionChoices() {
+  std::vector<std::pair<std::string_view, node::EvictionPolicy>> choices;
+  for (const std::string_view name : node::kEvictionPolicyNames) {
+    choices.emplace_back(name, static_cast<node::EvictionPolicy>(choices.size()));
+  }
+  return choices;
+}
+
 const std::vector<std::pair<std::string_view, storage::Durability>> kDurabilities = {
     {"sync", storage::Durability::kSync},
     {"os", storage::Durability::kOs},
@@ -250,6 +259,7 @@ std::vector<Field> BucketFields(node::BucketProperties* bucket) {
       NumberField("reap_minutes", 0, 10 * 365 * 24 * 60, &bucket->reap_age),
       NumberField("siblings_max", 1, 10'000, &bucket->siblings_max),
       BytesField("bytes_max", 0, uint64_t{1} << 50, &bucket->bytes_max),
+      ChoiceField("eviction", EvictionChoices(), &bucket->eviction),
       SwitchField("closed", &bucket->closed),
       StalenessField("staleness", &bucket->staleness),
       RegionsField("regions", &bucket->regions),
@@ -467,19 +477,6 @@ MemoryNeeds NeedsOf(const Config& config) {
           .replica_counts = config.buckets.ReplicaCounts().size()};
 }
 
-std::optional<uint64_t> BytesFromText(std::string_view text) {
-  uint64_t number = 0;
-  const auto [end, failed] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (failed != std::errc{}) return std::nullopt;
-  const std::string_view unit = text.substr(static_cast<size_t>(end - text.data()));
-  static constexpr std::pair<std::string_view, unsigned> kUnits[] = {
-      {"", 0}, {"B", 0}, {"KiB", 10}, {"MiB", 20}, {"GiB", 30}, {"TiB", 40}};
-  for (const auto& [name, shift] : kUnits) {
-    if (unit != name) continue;
-    if (number > (~uint64_t{0} >> shift)) return std::nullopt;
-    return number << shift;
-  }
-  return std::nullopt;
-}
+std::optional<uint64_t> BytesFromText(std::string_view text) { return ParseTypedSize(text); }
 
 }  // namespace eddy::server

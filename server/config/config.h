@@ -172,7 +172,7 @@ bool IsWildcardHost(std::string_view host);
 // What its memory is shared out by.
 MemoryNeeds NeedsOf(const Config& config);
 
-// "256MiB", "64KiB", "1GiB", or plain bytes; nullopt for anything else.
+// As ParseTypedSize (base/size_text.h).
 std::optional<uint64_t> BytesFromText(std::string_view text);
 
 }  // namespace eddy::server

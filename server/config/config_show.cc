@@ -152,9 +152,11 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
     {kBucketSection, "siblings_max",
      "Number of siblings at which a key refuses writes that would add another."},
     {kBucketSection, "bytes_max",
-     "Size limit that makes the bucket a cache: above it, keys are evicted, first those that "
-     "expire "
-     "soonest and then the least recently used. 0 means no limit. Not for bucket_defaults."},
+     "Size limit, at which the bucket does what `eviction` says. 0 means no limit. Not for "
+     "bucket_defaults."},
+    {kBucketSection, "eviction",
+     "Which keys are evicted at bytes_max, as with Redis's maxmemory-policy. By default the least "
+     "recently used ones."},
     {kBucketSection, "closed", "Whether the bucket refuses all writes except deletes."},
     {kBucketSection, "staleness",
      "Freshness target. Nodes lower r while this share of reads is predicted to see a write this "

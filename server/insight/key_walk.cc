@@ -69,11 +69,13 @@ std::vector<wire::ClientRequest> KeyWalk::RequestPages() {
     if (!sources_[i].NeedsPage()) continue;
     asked_.push_back(i);
     // A request must have a key, though a listing ignores it.
-    requests.push_back({.bucket = options_.bucket,
-                        .key = "*",
-                        .action = wire::ListAction{.cursor = sources_[i].cursor,
-                                                   .limit = page_keys_,
-                                                   .types = options_.read == Read::kType}});
+    requests.push_back(
+        {.bucket = options_.bucket,
+         .key = "*",
+         .action = wire::ListAction{
+             .cursor = sources_[i].cursor,
+             .limit = page_keys_,
+             .types = options_.read == Read::kType || options_.read == Read::kUnlessDeleted}});
   }
   return requests;
 }
@@ -211,7 +213,7 @@ bool KeyWalk::Exists(const wire::ClientReply& read) const {
 void KeyWalk::FindWithoutReads() {
   while (!queue_.empty() && !full()) {
     const std::string& type = queue_.front().type;
-    if (type.empty() && options_.read != Read::kNone) return;
+    if (type.empty() && options_.read >= Read::kSiblings) return;
     if (options_.type.empty() || type == options_.type) {
       Find({});
     } else {

@@ -49,9 +49,10 @@ class KeyWalk {
   static constexpr size_t kReadsMax = 256;
 
   enum class Read : uint8_t {
-    kNone,      // every listed key is found, whether it exists or not
-    kSiblings,  // a key exists if it has a sibling
-    kType,      // a key exists if the Redis command TYPE says so
+    kNone,           // every listed key is found, whether it exists or not
+    kUnlessDeleted,  // likewise, except for keys that their page knows to be deleted
+    kSiblings,       // a key exists if it has a sibling
+    kType,           // a key exists if the Redis command TYPE says so
   };
   struct Options {
     std::string bucket = {};  // empty, with Members only: all buckets

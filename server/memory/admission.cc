@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "node/requests/write_size.h"
 
 namespace eddy::server {
 
@@ -34,7 +35,7 @@ constexpr int kWriteTimesPerDeadline = 4;
 constexpr size_t kLoadBytesMin = size_t{2} << 20;
 
 size_t WaitingBytesOf(const wire::ClientRequest& request) {
-  return kHeldByAny + ValueBytesOf(request);
+  return kHeldByAny + node::ValueBytesOf(request);
 }
 
 }  // namespace
@@ -68,7 +69,7 @@ Admission::Line Admission::LineOf(const wire::ClientRequest& request,
   const auto has_key = [&](Line line) {
     return memory_.parked_apart > 0 && QueueOf(line).keys.contains(Hash64(request.key));
   };
-  // Only the writes of a connection have an order to keep, and an eviction must not wait for space.
+  // Only the writes of a connection have an order to keep.
   if (needs_space_ &&
       (needs_space_(request) || (request.connection != 0 && has_key(Line::kForSpace)))) {
     return Line::kForSpace;

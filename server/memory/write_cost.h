@@ -14,14 +14,8 @@
 
 namespace eddy::server {
 
-// Of the value, command or record that the request brings.
-size_t ValueBytesOf(const wire::ClientRequest& request);
-
 // Whether it is a step of a transaction that has been admitted, and that others may wait for.
 bool IsTransactionStep(const wire::ClientRequest& request);
-
-// Whether the write may need more disk space than it frees.
-bool MayGrow(const wire::ClientRequest& request);
 
 class WriteCosts {
  public:

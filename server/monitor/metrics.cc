@@ -102,6 +102,8 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"handed_over", "Records deleted from this node after their new replicas had stored them."},
     {"keys_expired", "Expired keys whose values this node had removed from all replicas."},
     {"keys_evicted", "Keys that this node deleted to keep a bucket within its bytes_max."},
+    {"writes_delayed_by_limit",
+     "Writes that waited for a count of their bucket's size, or for eviction."},
     {"tombstones_reaped", "Tombstones and expired records whose removal this node coordinated."},
     {"bad_records_found", "Times this node found corrupt data and marked a hash slot as damaged."},
     {"partitions_mended", "Damaged partitions that this node repaired from the other replicas."},

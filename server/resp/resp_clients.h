@@ -21,6 +21,7 @@
 #include "server/resp/pubsub/resp_tracking.h"
 #include "server/resp/resp_pause.h"
 #include "server/resp/resp_port.h"
+#include "server/resp/resp_size_limits.h"
 #include "server/resp/resp_statistics.h"
 #include "server/resp/resp_times.h"
 #include "server/resp/resp_writer.h"
@@ -105,6 +106,8 @@ class RespClients {
   RespPause& pause() { return pause_; }
   RespSentinel& sentinel() { return sentinel_; }
   const RespSentinel& sentinel() const { return sentinel_; }
+  RespSizeLimits& size_limits() { return size_limits_; }
+  const RespSizeLimits& size_limits() const { return size_limits_; }
   RespStatistics& statistics() { return statistics_; }
   const RespStatistics& statistics() const { return statistics_; }
   RespTimes& times() { return times_; }
@@ -139,6 +142,7 @@ class RespClients {
   RespMonitors monitors_;
   RespPause pause_;
   RespSentinel sentinel_;
+  RespSizeLimits size_limits_;
   RespStatistics statistics_;
   RespTimes times_;
   RespTracking tracking_{&clients_, &channels_};

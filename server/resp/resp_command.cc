@@ -106,7 +106,6 @@ constexpr auto kAbsent = std::to_array<AbsentCommand>({
     {"MEMORY|DOCTOR", kWhyNoMemory},
     {"MEMORY|MALLOC-STATS", kWhyNoMemory},
     {"MEMORY|PURGE", kWhyNoMemory},
-    {"MEMORY|STATS", kWhyNoMemory},
     {"MIGRATE", "use DUMP here and RESTORE on the other server, or redis-cli --rdb for all keys"},
     {"MODULE|LOAD", kWhyNoModules},
     {"MODULE|LOADEX", kWhyNoModules},

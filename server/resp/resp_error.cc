@@ -44,6 +44,9 @@ std::string RespErrorText(const wire::ClientReply& reply, bool starting) {
   CHECK(reply.error);
   // Where the error has a code of Redis's own, clients look for that.
   if (reply.error->reason == Reason::kWrongType) return std::string(types::kWrongType);
+  if (reply.error->reason == Reason::kOverLimit) {
+    return fmt::format("{} Eddy: {}", kRespOverLimit, reply.error->text);
+  }
   std::string text =
       fmt::format("{} {}", RespErrorPrefix(reply.error->code, starting), reply.error->text);
   if (reply.needed > 0) {

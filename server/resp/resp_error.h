@@ -18,6 +18,9 @@
 
 namespace eddy::server {
 
+inline constexpr std::string_view kRespOverLimit =
+    "OOM command not allowed when used memory > 'maxmemory'.";
+
 // Requires reply.error. `starting`: the node that was asked is not ready yet.
 std::string RespErrorText(const wire::ClientReply& reply, bool starting);
 

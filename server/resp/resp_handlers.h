@@ -38,7 +38,8 @@ std::span<const RespCommand> RespWalkCommands();
 
 // Passes a command on one key to its handler in model/types/.
 void RespRunOnKey(const RespCall& call);
-// CONFIG SET notify-keyspace-events.
-void RespSetEvents(const RespCall& call, std::string_view letters);
+void RespRunConfigSet(const RespCall& call);
+// As Redis has it, so that CLIENT LIST stays one line a client.
+bool RespIsClientName(std::string_view name);
 
 }  // namespace eddy::server

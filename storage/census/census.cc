@@ -5,6 +5,8 @@
 #include <utility>
 #include <variant>
 
+#include "base/bytes.h"
+#include "base/hash.h"
 #include "base/prefetch.h"
 #include "storage/key.h"
 #include "storage/lifetime.h"
@@ -24,21 +26,16 @@ BucketTally::Row CensusRowOf(std::string_view key, std::string_view record) {
           .lifetime = LifetimeOf(record, is_chunk)};
 }
 
+std::optional<size_t> IndexOfBucket(const std::vector<CensusSettings::Bucket>& buckets,
+                                    std::string_view name) {
+  // Usually the first, which is Redis's database 0.
+  if (!buckets.empty() && buckets.front().name == name) return 0;
+  const auto found = std::ranges::lower_bound(buckets, name, {}, &CensusSettings::Bucket::name);
+  if (found == buckets.end() || found->name != name) return std::nullopt;
+  return static_cast<size_t>(found - buckets.begin());
+}
+
 }  // namespace
-
-BucketTally& Census::Counts::TallyOf(size_t bucket) {
-  for (auto& [index, tally] : tallies) {
-    if (index == bucket) return tally;
-  }
-  return tallies.emplace_back(bucket, BucketTally()).second;
-}
-
-void Census::Counts::Replace(std::optional<size_t> bucket, const BucketTally::Row& before,
-                             const BucketTally::Row& after) {
-  if (before.bytes > 0 && rows > 0) --rows;
-  if (after.bytes > 0) ++rows;
-  if (bucket) TallyOf(*bucket).Replace(before, after);
-}
 
 Census::Census(unsigned partition_bits)
     : partition_bits_(partition_bits),
@@ -50,13 +47,20 @@ uint32_t Census::PartitionOf(uint64_t token) const {
 }
 
 std::optional<size_t> Census::BucketOf(std::string_view key) const {
-  const std::string_view name = BucketIn(key);
-  const auto& buckets = settings_.buckets;
-  // Usually the first, which is Redis's database 0.
-  if (!buckets.empty() && buckets.front().name == name) return 0;
-  const auto found = std::ranges::lower_bound(buckets, name, {}, &CensusSettings::Bucket::name);
-  if (found == buckets.end() || found->name != name) return std::nullopt;
-  return static_cast<size_t>(found - buckets.begin());
+  return IndexOfBucket(settings_.buckets, BucketIn(key));
+}
+
+size_t Census::UncountedBitOf(std::string_view bucket) { return Hash64(bucket) % kUncountedBits; }
+
+void Census::Count(PartitionCounts* counts, std::string_view key, std::optional<size_t> bucket,
+                   const BucketTally::Row& before, const BucketTally::Row& after) {
+  const bool is_cache = bucket && settings_.buckets[*bucket].is_cache;
+  if (!bucket && before.bytes == 0) uncounted_.set(UncountedBitOf(BucketIn(key)));
+  if (is_cache && after.bytes > before.bytes) has_grown_[*bucket] = true;
+  const size_t room = settings_.list_bytes_max - std::min(list_bytes_, settings_.list_bytes_max);
+  list_bytes_ -= counts->list_bytes();
+  counts->Apply({key, bucket, is_cache, before, after}, room);
+  list_bytes_ += counts->list_bytes();
 }
 
 bool Census::IsInCache(std::string_view key) const {
@@ -66,9 +70,9 @@ bool Census::IsInCache(std::string_view key) const {
 
 void Census::Fetch(std::span<const std::string_view> keys) const {
   for (const std::string_view key : keys) {
-    const std::optional<Counts>& counts = counts_[PartitionOf(TokenOfKey(key))];
-    if (!counts || counts->tallies.empty()) continue;
-    Prefetch(counts->tallies.data(), sizeof(counts->tallies.front()));
+    const std::optional<PartitionCounts>& counts = counts_[PartitionOf(TokenOfKey(key))];
+    if (!counts || counts->tallies().empty()) continue;
+    Prefetch(counts->tallies().data(), sizeof(PartitionCounts::Tally));
   }
 }
 
@@ -81,14 +85,18 @@ std::optional<WallTime> Census::Change(std::string_view key, Before before,
                              .lifetime = LifetimeOf(before.record, row.is_chunk)};
   const uint32_t partition = PartitionOf(row.token);
   const std::optional<size_t> bucket = BucketOf(key);
-  if (counts_[partition]) counts_[partition]->Replace(bucket, old, row);
+  if (counts_[partition]) Count(&*counts_[partition], key, bucket, old, row);
   if (recount_ && recount_->partition == partition) {
     if (key < recount_->next) {
-      recount_->counts.Replace(bucket, old, row);
+      Count(&recount_->counts, key, bucket, old, row);
     } else {
       recount_->changed.insert_or_assign(std::string(key), row);
       if (recount_->changed.size() > kChangedMax) recount_.reset();
     }
+  }
+  // A cache has a tombstone for each write, and each replica would look for it once more.
+  if (after.empty() && !row.is_chunk && bucket && settings_.buckets[*bucket].is_cache) {
+    garbage_[static_cast<size_t>(Garbage::kCacheTombstone)].Cancel(partition, row.token);
   }
   const WallTime garbage_at = row.lifetime.garbage_at;
   if (after.empty() || garbage_at == Lifetime::kNever) return std::nullopt;
@@ -133,16 +141,52 @@ Result<std::string> Census::Execute(const CensusVerb& verb, const std::vector<St
   return std::visit([&](const auto& step) { return Run(step, staged); }, verb.step);
 }
 
+void Census::FollowBuckets(const std::vector<CensusSettings::Bucket>& buckets) {
+  const std::vector<CensusSettings::Bucket>& before = settings_.buckets;
+  const auto for_each_partition = [this](const auto& visit) {
+    for (std::optional<PartitionCounts>& counts : counts_) {
+      if (counts) visit(*counts);
+    }
+    if (recount_) visit(recount_->counts);
+  };
+  std::vector<std::optional<size_t>> index_of;
+  std::vector<bool> has_grown(buckets.size());
+  for (size_t was = 0; was < before.size(); ++was) {
+    const std::optional<size_t> is =
+        index_of.emplace_back(IndexOfBucket(buckets, before[was].name));
+    if (is) has_grown[*is] = has_grown_[was];
+    if (!is) uncounted_.set(UncountedBitOf(before[was].name));
+  }
+  has_grown_ = std::move(has_grown);
+  for_each_partition(
+      [&](PartitionCounts& counts) { counts.Renumber([&](size_t was) { return index_of[was]; }); });
+  for (size_t is = 0; is < buckets.size(); ++is) {
+    const std::optional<size_t> was = IndexOfBucket(before, buckets[is].name);
+    if (!was && uncounted_.test(UncountedBitOf(buckets[is].name))) {
+      for_each_partition([&](PartitionCounts& counts) { counts.AddIncomplete(is); });
+    } else if (was && before[*was].is_cache != buckets[is].is_cache) {
+      for_each_partition(
+          [&](PartitionCounts& counts) { counts.SetListsKeys(is, buckets[is].is_cache); });
+    }
+  }
+}
+
 Result<std::string> Census::Run(const CensusSettings& settings,
                                 const std::vector<Staged>& /*staged*/) {
   // A clock that was ahead has dropped keys from the tallies that have not expired.
-  const bool clock_went_back = settings.now + std::chrono::minutes(1) < settings_.now;
-  if (clock_went_back || settings.buckets != settings_.buckets) ForgetAll();
+  if (settings.now + std::chrono::minutes(1) < settings_.now) ForgetAll();
+  if (settings.buckets != settings_.buckets) FollowBuckets(settings.buckets);
   settings_ = settings;
   for (TokenSchedule& schedule : garbage_) schedule.set_entries_max(settings.schedule_entries_max);
-  for (std::optional<Counts>& counts : counts_) {
-    if (!counts) continue;
-    for (auto& [bucket, tally] : counts->tallies) tally.Expire(settings.now);
+  // That only frees memory, because a count expires what it reads. So it can be spread over time.
+  constexpr size_t kExpiredParts = 16;
+  for (size_t i = 0; i <= counts_.size() / kExpiredParts; ++i) {
+    std::optional<PartitionCounts>& counts = counts_[next_to_expire_++ % counts_.size()];
+    if (counts) counts->Expire(settings.now);
+  }
+  list_bytes_ = recount_ ? recount_->counts.list_bytes() : 0;
+  for (const std::optional<PartitionCounts>& counts : counts_) {
+    if (counts) list_bytes_ += counts->list_bytes();
   }
   return Survey();
 }
@@ -150,8 +194,10 @@ Result<std::string> Census::Run(const CensusSettings& settings,
 std::string Census::Survey() const {
   std::string reply;
   for (uint32_t partition = 0; partition < counts_.size(); ++partition) {
-    const std::optional<Counts>& counts = counts_[partition];
-    PartitionSurvey survey{.counted = counts.has_value(), .rows = counts ? counts->rows : 0};
+    const std::optional<PartitionCounts>& counts = counts_[partition];
+    PartitionSurvey survey{.counted = counts.has_value(),
+                           .outdated = counts && counts->is_outdated(),
+                           .rows = counts ? counts->rows() : 0};
     for (size_t kind = 0; kind < kGarbageKinds; ++kind) {
       survey.first_garbage[kind] = garbage_[kind].next_due(partition);
     }
@@ -180,7 +226,7 @@ Result<std::string> Census::Run(const CensusFeed& feed, const std::vector<Staged
   const auto add = [&](std::string_view key, const BucketTally::Row& row,
                        std::optional<WallTime> died_at) {
     const std::optional<size_t> bucket = BucketOf(key);
-    recount_->counts.Replace(bucket, {}, row);
+    Count(&recount_->counts, key, bucket, {}, row);
     Schedule(row, bucket, died_at);
     if (row.is_chunk) NoteLateChunk(key);
   };
@@ -191,8 +237,11 @@ Result<std::string> Census::Run(const CensusFeed& feed, const std::vector<Staged
   for (const auto& [key, row] : recount_->changed) {
     if (feed.next.empty() || key < feed.next) add(key, row, std::nullopt);
   }
-  for (auto& [bucket, tally] : recount_->counts.tallies) tally.Expire(settings_.now);
+  list_bytes_ -= recount_->counts.list_bytes();
+  recount_->counts.Expire(settings_.now);
+  list_bytes_ += recount_->counts.list_bytes();
   if (feed.next.empty()) {
+    if (const auto& former = counts_[recount_->partition]) list_bytes_ -= former->list_bytes();
     counts_[recount_->partition] = std::move(recount_->counts);
     recount_.reset();
   } else {
@@ -218,35 +267,62 @@ Result<std::string> Census::Run(const GarbageTake& take, const std::vector<Stage
   // Reading a few rows in between is cheaper than seeking past them.
   constexpr size_t kRowsPerSeek = 4;
   if (!spans.empty() && counts_[partition] &&
-      kRowsPerSeek * spans.size() >= counts_[partition]->rows) {
+      kRowsPerSeek * spans.size() >= counts_[partition]->rows()) {
     spans = {{spans.front().first, spans.back().last}};
   }
   return EncodeSpans(spans);
 }
 
 Result<std::string> Census::Run(const BucketCount& count, const std::vector<Staged>& /*staged*/) {
-  const auto& buckets = settings_.buckets;
-  const auto bucket = static_cast<size_t>(
-      std::ranges::find(buckets, count.bucket, &CensusSettings::Bucket::name) - buckets.begin());
+  const std::optional<size_t> bucket = IndexOfBucket(settings_.buckets, count.bucket);
   std::string reply;
   for (uint32_t partition = 0; partition < counts_.size(); ++partition) {
-    std::optional<Counts>& counts = counts_[partition];
-    if (!counts || bucket == buckets.size()) {
+    std::optional<PartitionCounts>& counts = counts_[partition];
+    PartitionCounts::Tally* const tally = counts && bucket ? counts->Find(*bucket) : nullptr;
+    if (!counts || !bucket || (tally != nullptr && !tally->is_complete)) {
       AppendCount(&reply, {.partition = partition, .counted = false});
       continue;
     }
-    for (auto& [index, tally] : counts->tallies) {
-      if (index != bucket) continue;
-      tally.Expire(count.now);
-      if (tally.totals().bytes == 0) continue;
-      AppendCount(&reply, {.partition = partition,
-                           .counted = true,
-                           .totals = tally.totals(),
-                           .rows = counts->rows,
-                           .sample = tally.Sample(count.random)});
-    }
+    if (tally == nullptr) continue;
+    tally->sums.Expire(count.now);
+    if (tally->sums.totals().bytes == 0) continue;
+    AppendCount(&reply, {.partition = partition,
+                         .counted = true,
+                         .totals = tally->sums.totals(),
+                         .rows = counts->rows(),
+                         .sample = tally->sums.Sample(count.random)});
   }
   return reply;
+}
+
+Result<std::string> Census::Run(const ListedKeysRead& read, const std::vector<Staged>& /*staged*/) {
+  const std::optional<size_t> bucket = IndexOfBucket(settings_.buckets, read.bucket);
+  ListedKeys listed{.keys = {}, .next = read.wanted.from};
+  LiveKeys::Wanted wanted = read.wanted;
+  for (const uint32_t partition : read.partitions) {
+    std::optional<PartitionCounts>& counts = counts_[partition];
+    PartitionCounts::Tally* const tally = counts && bucket ? counts->Find(*bucket) : nullptr;
+    listed.has_no_list = tally == nullptr || !tally->keys;
+    if (listed.has_no_list) break;
+    const size_t size = tally->keys->size();
+    const std::optional<uint64_t> next = tally->keys->Read(wanted, &listed.keys);
+    wanted.from = listed.next = next.value_or(0);
+    if (next) break;
+    ++listed.partitions_ended;
+    if (size >= wanted.keys_max) break;
+    wanted.keys_max -= size;
+  }
+  return EncodeListedKeys(listed);
+}
+
+Result<std::string> Census::Run(const GrownCachesTake& /*take*/,
+                                const std::vector<Staged>& /*staged*/) {
+  std::string names;
+  for (size_t bucket = 0; bucket < has_grown_.size(); ++bucket) {
+    if (has_grown_[bucket]) AppendBytes(&names, settings_.buckets[bucket].name);
+    has_grown_[bucket] = false;
+  }
+  return names;
 }
 
 }  // namespace eddy::storage

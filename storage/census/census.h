@@ -1,5 +1,6 @@
 // What a store knows about its records without reading them: how many keys and bytes some buckets
-// have in each partition, and where garbage lies (docs/internals/decisions/key-counts.md).
+// have in each partition, which keys caches have, and where garbage lies
+// (docs/internals/decisions/tombstone-removal.md).
 //
 // It lives in memory, so a write pays for no extra row. Each change of a record keeps it current,
 // and a scan builds it after a start, while records go on changing:
@@ -11,6 +12,7 @@
 // its thread; deterministic.
 #pragma once
 
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -24,6 +26,7 @@
 
 #include "storage/census/bucket_tally.h"
 #include "storage/census/census_verb.h"
+#include "storage/census/partition_counts.h"
 #include "storage/census/token_schedule.h"
 #include "storage/verb.h"
 
@@ -55,7 +58,7 @@ class Census {
   // Prefetches what Change needs for these keys.
   void Fetch(std::span<const std::string_view> keys) const;
 
-  // Whether the encoded key is in a bucket with a size limit, as of the last settings.
+  // Whether the encoded key is in a bucket that evicts keys, as of the last settings.
   bool IsInCache(std::string_view key) const;
 
   // Returns the verb's reply; kBusy for a page that has to be read again from Begin on.
@@ -64,24 +67,22 @@ class Census {
  private:
   // Of keys that change while one page is read.
   static constexpr size_t kChangedMax = 64 * 1024;
+  static constexpr size_t kUncountedBits = 64 * 1024;
 
-  struct Counts {
-    uint64_t rows = 0;
-    std::vector<std::pair<size_t, BucketTally>> tallies;  // by index in settings_.buckets
-
-    BucketTally& TallyOf(size_t bucket);
-    void Replace(std::optional<size_t> bucket, const BucketTally::Row& before,
-                 const BucketTally::Row& after);
-  };
   struct Recount {
     uint32_t partition = 0;
-    Counts counts = {};  // of the keys before `next`
+    PartitionCounts counts = {};  // of the keys before `next`
     std::string next = {};
     std::map<std::string, BucketTally::Row, std::less<>> changed = {};
   };
 
   uint32_t PartitionOf(uint64_t token) const;
   std::optional<size_t> BucketOf(std::string_view key) const;
+  static size_t UncountedBitOf(std::string_view bucket);
+  void Count(PartitionCounts* counts, std::string_view key, std::optional<size_t> bucket,
+             const BucketTally::Row& before, const BucketTally::Row& after);
+  // Keeps the counts of all buckets that were counted before.
+  void FollowBuckets(const std::vector<CensusSettings::Bucket>& buckets);
   void Schedule(const BucketTally::Row& row, std::optional<size_t> bucket,
                 std::optional<WallTime> died_at);
   void Schedule(const GarbageNote& note);
@@ -93,12 +94,20 @@ class Census {
   Result<std::string> Run(const CensusFeed& feed, const std::vector<Staged>& staged);
   Result<std::string> Run(const GarbageTake& take, const std::vector<Staged>& staged);
   Result<std::string> Run(const BucketCount& count, const std::vector<Staged>& staged);
+  Result<std::string> Run(const ListedKeysRead& read, const std::vector<Staged>& staged);
+  Result<std::string> Run(const GrownCachesTake& take, const std::vector<Staged>& staged);
 
   const unsigned partition_bits_;
   CensusSettings settings_;
-  std::vector<std::optional<Counts>> counts_;  // by partition; nullopt: not counted
+  std::vector<std::optional<PartitionCounts>> counts_;  // by partition; nullopt: not counted
   std::optional<Recount> recount_;
   std::vector<TokenSchedule> garbage_;  // by kind
+  size_t list_bytes_ = 0;               // of all partitions, or more
+  size_t next_to_expire_ = 0;           // a partition
+  std::vector<bool> has_grown_;         // by bucket
+  // By a hash of their names, the buckets that have had rows and are not counted. Any other bucket
+  // is known to be empty, so it can be counted without a scan.
+  std::bitset<kUncountedBits> uncounted_;
 };
 
 }  // namespace eddy::storage

@@ -6,12 +6,23 @@
 
 namespace eddy::storage {
 
+namespace {
+
+void AppendCensusTime(std::string* reply, WallTime time) {
+  AppendU64(reply, static_cast<uint64_t>(time.time_since_epoch().count()));
+}
+
+WallTime ReadCensusTime(ByteReader* reader) {
+  return WallTime(std::chrono::milliseconds(static_cast<int64_t>(reader->U64())));
+}
+
+}  // namespace
+
 void AppendSurvey(std::string* reply, const PartitionSurvey& partition) {
   AppendU8(reply, partition.counted ? 1 : 0);
+  AppendU8(reply, partition.outdated ? 1 : 0);
   AppendVarint(reply, partition.rows);
-  for (const WallTime time : partition.first_garbage) {
-    AppendU64(reply, static_cast<uint64_t>(time.time_since_epoch().count()));
-  }
+  for (const WallTime time : partition.first_garbage) AppendCensusTime(reply, time);
 }
 
 std::vector<PartitionSurvey> DecodeSurvey(std::string_view reply) {
@@ -19,10 +30,9 @@ std::vector<PartitionSurvey> DecodeSurvey(std::string_view reply) {
   for (ByteReader reader(reply); !reader.rest().empty() && reader.ok();) {
     PartitionSurvey& partition = survey.emplace_back();
     partition.counted = reader.U8() != 0;
+    partition.outdated = reader.U8() != 0;
     partition.rows = reader.Varint();
-    for (WallTime& time : partition.first_garbage) {
-      time = WallTime(std::chrono::milliseconds(static_cast<int64_t>(reader.U64())));
-    }
+    for (WallTime& time : partition.first_garbage) time = ReadCensusTime(&reader);
   }
   return survey;
 }
@@ -76,6 +86,37 @@ std::optional<std::vector<PartitionCount>> DecodeCounts(std::string_view reply) 
     if (reader.U8() != 0) count.sample = reader.U64();
   }
   return counts;
+}
+
+std::string EncodeListedKeys(const ListedKeys& listed) {
+  std::string reply;
+  AppendVarint(&reply, listed.partitions_ended);
+  AppendU64(&reply, listed.next);
+  AppendU8(&reply, listed.has_no_list ? 1 : 0);
+  for (const CacheKey& key : listed.keys) {
+    AppendU64(&reply, key.token);
+    AppendBytes(&reply, key.key);
+    AppendVarint(&reply, key.bytes);
+    AppendCensusTime(&reply, key.expires_at);
+    AppendCensusTime(&reply, key.written_at);
+  }
+  return reply;
+}
+
+ListedKeys DecodeListedKeys(std::string_view reply) {
+  ByteReader reader(reply);
+  ListedKeys listed{.keys = {},
+                    .partitions_ended = reader.Varint(),
+                    .next = reader.U64(),
+                    .has_no_list = reader.U8() != 0};
+  while (reader.ok() && !reader.AtEnd()) {
+    listed.keys.push_back({.token = reader.U64(),
+                           .key = std::string(reader.Bytes()),
+                           .bytes = reader.Varint(),
+                           .expires_at = ReadCensusTime(&reader),
+                           .written_at = ReadCensusTime(&reader)});
+  }
+  return listed;
 }
 
 }  // namespace eddy::storage

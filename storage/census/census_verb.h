@@ -12,11 +12,12 @@
 
 #include "base/time.h"
 #include "storage/census/bucket_tally.h"
+#include "storage/census/live_keys.h"
 #include "storage/census/token_schedule.h"
 
 namespace eddy::storage {
 
-// Garbage is collected at different times by its kind. A cache is a bucket with a size limit.
+// Garbage is collected at different times by its kind. A cache is a bucket that evicts keys.
 enum class Garbage : uint8_t { kTombstone, kExpired, kCacheTombstone, kCacheExpired };
 inline constexpr size_t kGarbageKinds = 4;
 using GarbageTimes = std::array<WallTime, kGarbageKinds>;
@@ -39,10 +40,12 @@ struct CensusSettings {
   // Set: tombstones are stored with this time of death, which needs format 9.
   std::optional<WallTime> died_at;
   size_t schedule_entries_max = 0;  // for each kind of garbage
+  size_t list_bytes_max = 0;        // of the lists of live keys of all caches
 };
 
 struct PartitionSurvey {
   bool counted = false;
+  bool outdated = false;  // it was counted before some bucket in it got a size limit
   uint64_t rows = 0;
   GarbageTimes first_garbage{};  // WallTime::max(): none of this kind
 };
@@ -83,5 +86,24 @@ struct PartitionCount {
 // travel between nodes. nullopt: they are malformed.
 std::optional<std::vector<PartitionCount>> DecodeCounts(std::string_view reply);
 void AppendCount(std::string* reply, const PartitionCount& count);
+
+// Reads the lists of a cache's live keys, one partition after the other, until it has met about
+// `wanted.keys_max` keys. `wanted.from` applies to the first partition.
+struct ListedKeysRead {
+  std::string bucket;
+  std::vector<uint32_t> partitions;
+  LiveKeys::Wanted wanted;
+};
+struct ListedKeys {
+  std::vector<CacheKey> keys;
+  size_t partitions_ended = 0;
+  uint64_t next = 0;         // the token at which to continue in the partition after those
+  bool has_no_list = false;  // that partition must be read from the disk
+};
+ListedKeys DecodeListedKeys(std::string_view reply);
+std::string EncodeListedKeys(const ListedKeys& listed);
+
+// Its reply is the packed names of the caches that have grown since it was last asked.
+struct GrownCachesTake {};
 
 }  // namespace eddy::storage

@@ -8,7 +8,10 @@ namespace eddy::storage {
 void TokenSchedule::Add(uint32_t partition, uint64_t token, WallTime due) {
   Partition& into = partitions_[partition];
   into.next_due = std::min(into.next_due, due);
-  if (!into.entries.empty() && into.entries.back().span == TokenSpan{token, token}) {
+  const bool may_be_cancelled =
+      !into.cancelled.empty() && into.cancelled.back().second == into.entries.size();
+  if (!into.entries.empty() && into.entries.back().span == TokenSpan{token, token} &&
+      !may_be_cancelled) {
     into.entries.back().due = std::min(into.entries.back().due, due);
     return;
   }
@@ -21,8 +24,34 @@ void TokenSchedule::Add(uint32_t partition, uint64_t token, WallTime due) {
                                    [](const Partition& each) { return each.entries.size(); }));
 }
 
-void TokenSchedule::Halve(Partition* partition) {
+void TokenSchedule::Cancel(uint32_t partition, uint64_t token) {
+  Partition& from = partitions_[partition];
+  from.cancelled.emplace_back(token, from.entries.size());
+  if (2 * from.cancelled.size() > from.entries.size()) DropCancelled(&from);
+}
+
+void TokenSchedule::DropCancelled(Partition* partition) {
+  if (partition->cancelled.empty()) return;
+  auto cancelled = std::exchange(partition->cancelled, {});
+  std::ranges::sort(cancelled);
   std::vector<Entry>& entries = partition->entries;
+  size_t kept = 0;
+  for (size_t place = 0; place < entries.size(); ++place) {
+    const TokenSpan span = entries[place].span;
+    const auto later = std::ranges::upper_bound(cancelled, std::pair(span.first, place));
+    const bool is_cancelled =
+        span.first == span.last && later != cancelled.end() && later->first == span.first;
+    if (!is_cancelled) entries[kept++] = entries[place];
+  }
+  size_ -= entries.size() - kept;
+  entries.resize(kept);
+}
+
+void TokenSchedule::Halve(Partition* partition) {
+  const size_t size_before = size_;
+  DropCancelled(partition);
+  std::vector<Entry>& entries = partition->entries;
+  if (size_before - size_ >= entries.size() / 2) return;
   const size_t wanted = entries.size() / 2;
   std::ranges::sort(entries, {}, [](const Entry& entry) { return entry.span.first; });
   const auto join_where = [&entries](auto joins) {
@@ -59,6 +88,7 @@ void TokenSchedule::Halve(Partition* partition) {
 void TokenSchedule::Take(uint32_t partition, WallTime now, std::vector<TokenSpan>* spans) {
   Partition& from = partitions_[partition];
   if (from.next_due > now) return;
+  DropCancelled(&from);
   from.next_due = WallTime::max();
   size_ -= std::erase_if(from.entries, [&](const Entry& entry) {
     if (entry.due <= now) {

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "base/time.h"
@@ -30,6 +31,8 @@ class TokenSchedule {
   void set_entries_max(size_t entries_max) { entries_max_ = entries_max; }
 
   void Add(uint32_t partition, uint64_t token, WallTime due);
+  // Removes the entries for this token alone that were added so far.
+  void Cancel(uint32_t partition, uint64_t token);
   // Removes the entries that are due at `now`, and appends their tokens in any order.
   void Take(uint32_t partition, WallTime now, std::vector<TokenSpan>* spans);
 
@@ -45,8 +48,11 @@ class TokenSchedule {
   struct Partition {
     std::vector<Entry> entries;
     WallTime next_due = WallTime::max();
+    // Tokens, each with the number of entries at that time. They are applied together.
+    std::vector<std::pair<uint64_t, size_t>> cancelled;
   };
 
+  void DropCancelled(Partition* partition);
   void Halve(Partition* partition);
 
   std::vector<Partition> partitions_;

@@ -1,5 +1,6 @@
 """Eddy as a cache: the counts of keys, and eviction from a bucket with a size limit."""
 
+import concurrent.futures
 import unittest
 
 import redis
@@ -52,7 +53,19 @@ class CacheTest(CacheCase):
             wait_until(lambda: other.info("keyspace").get("db1", {}).get("expires") == 2, "INFO to count the keys that expire")
         self.assertEqual({client.randomkey() for _ in range(100)} - live, set())
 
-    def test_keys_that_expire_go_first_and_then_those_least_recently_used(self):
+    def configure(self, database, policy, keys=LIMIT_KEYS):
+        client = self.client(self.n2, database)
+        wanted = {"maxmemory": str(keys * len(VALUE)), "maxmemory-policy": policy}
+        self.assertEqual(client.execute_command("CONFIG", "SET", *(word for pair in wanted.items() for word in pair)), b"OK")
+        for node in self.cluster.nodes:
+            other = self.client(node, database)
+            wait_until(lambda: other.config_get("maxmemory*") == wanted, "all nodes to have the limit")
+        return client
+
+    def names(self, prefix, count):
+        return ["%s:%d" % (prefix, number) for number in range(count)]
+
+    def test_the_least_recently_used_keys_go_whether_they_expire_or_not(self):
         self.limit("redis:2")
         client = self.client(self.n2, 2)
         client.config_set("notify-keyspace-events", "Ee")
@@ -63,19 +76,73 @@ class CacheTest(CacheCase):
         self.addCleanup(events.close)
         events.subscribe("__keyevent@2__:evicted")
         self.assertEqual(events.get_message(timeout=60)["type"], "subscribe")
-        used, unused, expiring, new = (["%s:%d" % (name, i) for i in range(count)]
-                                       for name, count in (("used", 10), ("unused", 70), ("expiring", 10), ("new", 30)))
-        self.set_all(client, used, VALUE)
+        used, unused, new = self.names("used", 10), self.names("unused", 80), self.names("new", 30)
+        self.set_all(client, used, VALUE, ex=3600)
         self.set_all(client, unused, VALUE)
-        self.set_all(client, expiring, VALUE, ex=3600)
-        for node in self.cluster.nodes:
-            self.assertEqual(self.client(node, 2).exists(*used), len(used))
+        self.assertEqual(client.mget(used), [VALUE] * len(used))
         self.set_all(client, new, VALUE)
         wait_until(lambda: client.dbsize() <= LIMIT_KEYS, "the bucket to fit its limit")
-        wait_until(lambda: client.exists(*expiring) == 0, "the keys that expire to be evicted")
         self.assertEqual(client.exists(*used, *new), len(used + new))
-        self.assertIn(wait_until(events.get_message, "an event")["data"].decode(), expiring + unused)
+        self.assertIn(wait_until(events.get_message, "an event")["data"].decode(), unused)
         wait_until(lambda: sum(node.counter("keys_evicted") for node in self.cluster.nodes) >= 20, "the evictions to be counted")
+        memory = client.info("memory")
+        self.assertEqual((memory["maxmemory"], memory["maxmemory_policy"]), (LIMIT_KEYS * len(VALUE), "allkeys-lru"))
+        wait_until(lambda: 0.8 < client.info("memory")["used_memory"] / memory["maxmemory"] <= 1, "INFO to show the size")
+        self.assertEqual(self.client(self.n2, 9).info("memory")["maxmemory_policy"], "noeviction")
+
+    def test_lfu_keeps_keys_that_were_used_often_through_a_scan(self):
+        client = self.configure(3, "allkeys-lfu")
+        often = self.names("often", 10)
+        self.set_all(client, often, VALUE)
+        for _ in range(5):
+            client.mget(often)
+        self.set_all(client, self.names("once", 3 * LIMIT_KEYS), VALUE)
+        self.assertEqual(client.exists(*often), len(often))
+
+    def test_volatile_policies_evict_only_keys_that_expire(self):
+        client = self.configure(4, "volatile-ttl")
+        kept, late = self.names("kept", 30), self.names("late", 30)
+        self.set_all(client, kept, VALUE)
+        self.set_all(client, late, VALUE, ex=7200)
+        self.set_all(client, self.names("soon", 2 * LIMIT_KEYS), VALUE, ex=3600)
+        self.assertEqual(client.exists(*kept, *late), len(kept + late))
+        with self.assertRaisesRegex(redis.ResponseError, "maxmemory"):
+            for key in self.names("more", 2 * LIMIT_KEYS):
+                client.set(key, VALUE)
+                kept.append(key)
+        self.assertEqual((client.exists(*kept), client.exists(*late)), (len(kept), 0))
+
+    def test_noeviction_refuses_growth_and_allows_reads_and_deletes(self):
+        client = self.configure(5, "noeviction")
+        stored = []
+        with self.assertRaisesRegex(redis.ResponseError, "command not allowed when used memory > 'maxmemory'.*redis:5"):
+            for key in self.names("job", 2 * LIMIT_KEYS):
+                client.set(key, VALUE)
+                stored.append(key)
+        self.assertTrue(0.95 * LIMIT_KEYS <= len(stored) <= 1.1 * LIMIT_KEYS, len(stored))
+        with self.assertRaisesRegex(redis.ResponseError, "maxmemory"):
+            client.eval("redis.call('DEL', KEYS[1]) redis.pcall('LPUSH', KEYS[2], 'x')", 2, stored[0], "list")
+        self.assertEqual(client.eval("return redis.call('EXISTS', unpack(KEYS))", len(stored), *stored), len(stored))
+        self.assertEqual(client.pipeline().delete(*stored[:20]).execute(), [20])
+        self.assertTrue(client.set("again", VALUE))
+
+    def test_a_limit_without_a_unit_and_an_unknown_policy_are_refused(self):
+        client = self.client(self.n1, 6)
+        for words, text in ((("maxmemory", "512", "maxmemory-policy", "allkeys-lru"), "give maxmemory a unit"),
+                            (("maxmemory", "much"), "such as 100mb"), (("maxmemory-policy", "lru"), "allkeys-lru, allkeys-lfu")):
+            with self.assertRaisesRegex(redis.ResponseError, text):
+                client.execute_command("CONFIG", "SET", *words)
+        client.config_set("maxmemory", "1.5GiB")
+        self.assertEqual(client.config_get("maxmemory*"), {"maxmemory": str(1536 << 20), "maxmemory-policy": "noeviction"})
+
+    def test_commands_about_the_server_run_in_transactions_and_scripts(self):
+        client = self.client(self.n1, 7)
+        queued = client.pipeline().set("a", 1).dbsize().execute_command("SELECT", 7).script_load("return 7").client_setname("worker")
+        _, size, _, name, _, info = queued.info("server").execute()
+        self.assertEqual((size, client.evalsha(name, 0), client.client_getname(), info["server_name"]), (1, 7, "worker", "eddy"))
+        self.assertEqual(client.eval("return redis.call('PUBSUB', 'NUMSUB', 'news')", 0), [b"news", 0])
+        with self.assertRaisesRegex(redis.ResponseError, "stays in its database"):
+            client.pipeline().execute_command("SELECT", 8).execute()
 
     def test_a_cache_on_all_nodes_takes_every_write_and_leaves_other_buckets_alone(self):
         self.limit("cache")
@@ -91,6 +158,40 @@ class CacheTest(CacheCase):
         ended = self.n1.ctl("bucket", "defaults", "bytes_max=1GiB")
         self.assertNotEqual(ended.returncode, OK)
         self.assertIn(b"set it on each bucket", ended.stderr)
+
+
+class LoadTest(CacheCase):
+    def flood(self, nodes, database, prefix):
+        """The most keys that the database has held."""
+        def write(node):
+            client = self.client(node, database)
+            for batch in range(5):
+                self.set_all(client, ("%s:%s:%d:%d" % (prefix, node.address, batch, number) for number in range(400)), VALUE[:1000])
+
+        watcher, sizes = self.client(nodes[0], database), []
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            writers = [pool.submit(write, node) for node in nodes]
+            while not sizes or not all(writer.done() for writer in writers):
+                sizes.append(watcher.dbsize())
+            for writer in writers:
+                writer.result()
+        return max(sizes)
+
+    def test_pipelines_stay_within_the_limit_also_with_a_node_down(self):
+        with Cluster(3) as cluster:
+            first = self.client(cluster.nodes[0])
+            first.execute_command("CONFIG", "SET", "maxmemory", "1mb", "maxmemory-policy", "allkeys-lru")
+            for node in cluster.nodes:
+                wait_until(lambda: self.client(node, 1).config_get("maxmemory") == {"maxmemory": "1048576"}, "the inherited limit")
+            standalone = cluster.nodes[0].admin("settings.show")["values"]["bucket/redis:0"]["value"]
+            self.assertEqual(standalone, {"bytes_max": "0B", "eviction": "noeviction"})
+            keys_max = 1.1 * (1 << 20) / 1060
+            for database in (0, 1):
+                self.assertLessEqual(self.flood(cluster.nodes, database, "all"), keys_max)
+            cluster.nodes[0].kill()
+            for database in (0, 1):
+                self.assertLessEqual(self.flood(cluster.nodes[1:], database, "two"), keys_max)
+                self.assertGreater(self.client(cluster.nodes[1], database).dbsize(), 0.7 * keys_max)
 
 
 class CountsTest(CacheCase):

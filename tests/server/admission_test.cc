@@ -8,6 +8,7 @@
 
 #include "base/words.h"
 #include "node/program.h"
+#include "node/requests/write_size.h"
 #include "ring/token.h"
 #include "server/memory/forwarded_writes.h"
 #include "storage/key.h"
@@ -245,8 +246,8 @@ TEST_F(AdmissionTest, LargeWritesWaitForEachOtherAndHoldUpOnlyTheirKeys) {
   EXPECT_TRUE(Admit(Get()).has_value());
   EXPECT_FALSE(admission_.HasNext());
   admission_.Ended(running);
-  EXPECT_EQ(ValueBytesOf(admission_.Next(now_)->request), 2'000'000u);
-  EXPECT_EQ(ValueBytesOf(admission_.Next(now_)->request), 1u);
+  EXPECT_EQ(node::ValueBytesOf(admission_.Next(now_)->request), 2'000'000u);
+  EXPECT_EQ(node::ValueBytesOf(admission_.Next(now_)->request), 1u);
   EXPECT_EQ(admission_.waiting(), 0u);
 }
 
@@ -256,12 +257,12 @@ TEST_F(AdmissionTest, ALargeWriteDoesNotOvertakeASmallOneToItsKey) {
   EXPECT_FALSE(Admit(Put("k", 2'000'000)).has_value());
   EXPECT_FALSE(admission_.HasNext());
   admission_.Ended(running);
-  EXPECT_EQ(ValueBytesOf(admission_.Next(now_)->request), 1u);
+  EXPECT_EQ(node::ValueBytesOf(admission_.Next(now_)->request), 1u);
   EXPECT_EQ(admission_.Next(now_)->charge.line, Admission::Line::kLargeWrites);
 }
 
 TEST_F(AdmissionTest, WritesWaitForSpaceInOrderWhileEvictionsPass) {
-  admission_.WaitForSpace(MayGrow, now_);
+  admission_.WaitForSpace(node::MayGrow, now_);
   for (const bool deletes : {false, true}) {
     Admission::Request write = deletes ? Edit("k", {"DEL"}) : Put("k", 1);
     write.request.connection = 7;
@@ -273,9 +274,9 @@ TEST_F(AdmissionTest, WritesWaitForSpaceInOrderWhileEvictionsPass) {
   EXPECT_TRUE(admission_.TakeExpired(now_).empty());
   admission_.WaitForSpace(nullptr, now_);
   const auto first = admission_.Next(now_);
-  EXPECT_TRUE(MayGrow(first->request));
+  EXPECT_TRUE(node::MayGrow(first->request));
   EXPECT_GT(first->until, now_);
-  EXPECT_FALSE(MayGrow(admission_.Next(now_)->request));
+  EXPECT_FALSE(node::MayGrow(admission_.Next(now_)->request));
 }
 
 TEST_F(AdmissionTest, ForwardedWritesToALargeKeyRunOneAtATime) {

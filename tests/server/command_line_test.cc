@@ -311,7 +311,8 @@ TEST(CommandLine, RefusesValuesOfTheWrongType) {
   EXPECT_EQ(Flags({"--native-port", "-1"}).exit, ExitCode::kConfig);
   EXPECT_THAT(Flags({"--durability", "never"}).text, HasSubstr("--durability: expected one of"));
   EXPECT_THAT(Flags({"--seeds", "n1"}).text, HasSubstr("--seeds: seed 'n1'"));
-  EXPECT_THAT(Flags({"--memory-limit", "1 MB"}).text, HasSubstr("--memory-limit: expected a size"));
+  EXPECT_THAT(Flags({"--memory-limit", "1 bucket"}).text,
+              HasSubstr("--memory-limit: expected a size"));
   EXPECT_THAT(Flags({"--memory-limit", "1MiB"}).text,
               HasSubstr("memory_limit is 1 MiB, and must be 67 MiB at least"));
 }

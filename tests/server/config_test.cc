@@ -336,7 +336,9 @@ TEST(Config, ReadsSizesWithTheirUnit) {
   EXPECT_EQ(BytesFromText("4096"), 4096u);
   EXPECT_EQ(BytesFromText("64KiB"), 65536u);
   EXPECT_EQ(BytesFromText("2GiB"), uint64_t{2} << 30);
-  for (const std::string_view bad : {"", "MiB", "1MB", "1.5GiB", "-1", "1 MiB", "99999999TiB"}) {
+  EXPECT_EQ(BytesFromText("2MB"), 2u << 20);
+  EXPECT_EQ(BytesFromText("1.5 GiB"), 1536u << 20);
+  for (const std::string_view bad : {"", "MiB", "1XB", "1.5", "-1", "99999999TiB"}) {
     EXPECT_EQ(BytesFromText(bad), std::nullopt) << bad;
   }
 }

@@ -65,6 +65,7 @@ node::BucketTable MakeBuckets(const Plan& plan) {
     CHECK(buckets.Set(other, node::BucketProperties(buckets.Find(other))).has_value());
     node::BucketProperties limited = buckets.Find(cache);
     limited.bytes_max = RedisPlan::kCacheBytes;
+    limited.eviction = plan.redis->eviction;
     CHECK(buckets.Set(cache, limited).has_value());
   }
   if (plan.sessions) {

@@ -337,6 +337,12 @@ void DrawRedis(Random random, const PlanOptions& options, Plan* plan) {
   }
   if (options.seed < kFirstSeedWithCache || options.seed % 2 == 0) return;
   plan->redis->cache = plan->redis->database != 0 && random.Chance(2, 3) ? 0u : 3u;
+  // By the seed, so that the draws below stay as they were.
+  const uint64_t variant = options.seed / 2;
+  plan->redis->eviction =
+      static_cast<node::EvictionPolicy>(variant % node::kEvictionPolicyNames.size());
+  // Without lists of keys, the evictor reads the disk.
+  if (variant % 3 == 0) plan->node.cache_lists_bytes_max = 200;
   // So that slow replicas get hints early.
   if (random.Chance(1, 2)) plan->node.lingering_bytes_max = random.Below(500);
 }
@@ -488,7 +494,9 @@ std::string DescribePlan(const Plan& plan) {
   if (plan.redis) {
     text += fmt::format("Redis clients use database {}{}\n", plan.redis->database,
                         plan.redis->linearizable() ? ", which is linearizable" : "");
-    if (plan.redis->cache) text += fmt::format("database {} is a cache\n", *plan.redis->cache);
+    if (plan.redis->cache)
+      text += fmt::format("database {} has a size limit and {}\n", *plan.redis->cache,
+                          NameOf(plan.redis->eviction));
   }
   if (!plan.focus.empty()) text += fmt::format("one fault at a time: {}\n", plan.focus);
   if (plan.node.operations_max != node::NodeOptions().operations_max) {

@@ -130,6 +130,7 @@ struct RedisPlan {
   Duration burst_every{};
   uint32_t burst_max = 1;              // operations that begin at the same moment
   std::optional<uint32_t> cache = {};  // another database, which has a size limit
+  node::EvictionPolicy eviction = node::EvictionPolicy::kAllKeysLru;
 
   bool linearizable() const { return database == kLinearizableDatabase; }
 };

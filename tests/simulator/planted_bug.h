@@ -106,6 +106,8 @@ enum class PlantedBug : uint8_t {
   kAddSkipsPresent,    // ZADD writes nothing for a member that is present
   kEvictedReturns,     // an old write is taken for a new one after its key was evicted
   kEvictNever,         // the keys that the evictor names are not deleted
+  kEvictsPersistent,   // a volatile policy evicts keys that have no expiry
+  kCreditUnlimited,    // writers never wait for eviction
   kCountsExpired,      // the counts of keys do not notice that time passes
   kFlushDropped,       // a flush stores nothing in the chunks, and then removes the log
   kReceiptsDropped,    // a batch travels without the receipts of its commands
@@ -235,6 +237,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "add-skips-present",
                         "evicted-returns",
                         "evict-never",
+                        "evicts-persistent",
+                        "credit-unlimited",
                         "counts-expired",
                         "flush-dropped",
                         "receipts-dropped",

@@ -208,6 +208,12 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
         if (auto* count = std::get_if<storage::BucketCount>(&census->step)) count->now = {};
       }
       return true;
+    case PlantedBug::kEvictsPersistent:
+      if (auto* census = std::get_if<storage::CensusVerb>(&verb->action)) {
+        auto* const read = std::get_if<storage::ListedKeysRead>(&census->step);
+        if (read != nullptr) read->wanted.only_expiring = false;
+      }
+      return true;
     case PlantedBug::kFlipBit:
       if (put != nullptr && random_.Chance(1, 50)) put->sibling.value.back() ^= 1;
       return true;

@@ -115,6 +115,7 @@ void SimServer::Tick() {
 void SimServer::Evict() {
   const auto submit = [this](wire::ClientRequest&& request, Done done) {
     if (setting_.bug == PlantedBug::kEvictNever) return done({});
+    if (setting_.bug == PlantedBug::kEvictsPersistent) request.action = wire::DeleteAction();
     node_.Submit(now(), NewTicket(std::move(done)), std::move(request));
   };
   server::SubmitEvictions(&node_, submit, [this](const wire::ListedKey& key) {

@@ -130,7 +130,7 @@ void Trace::Mix(const wire::PeerMessage& message) {
           hash_ = Chain<2>(hash_, {kind, body.op}, body.held);
         } else if constexpr (std::is_same_v<Body, wire::CountRequest> ||
                              std::is_same_v<Body, wire::CountReply> ||
-                             std::is_same_v<Body, wire::KeysUsed>) {
+                             std::is_same_v<Body, wire::CacheNotice>) {
           hash_ = Chain<2>(hash_, {kind, body.op});
         } else if constexpr (std::is_same_v<Body, wire::Publication>) {
           hash_ = Chain<1>(Hash64(body.channel, hash_), {kind}, body.message);
@@ -287,8 +287,9 @@ std::string Describe(const wire::PeerMessage& message) {
         } else if constexpr (std::is_same_v<Body, wire::CountRequest> ||
                              std::is_same_v<Body, wire::CountReply>) {
           return fmt::format("count {:x}", body.op);
-        } else if constexpr (std::is_same_v<Body, wire::KeysUsed>) {
-          return fmt::format("{} keys were used", body.tokens.size());
+        } else if constexpr (std::is_same_v<Body, wire::CacheNotice>) {
+          return body.order ? fmt::format("evict down to {} bytes", body.order->keep_bytes)
+                            : fmt::format("{} keys were used", body.used.size());
         } else if constexpr (std::is_same_v<Body, wire::GossipState>) {
           return fmt::format("gossip state{}, {} bytes", body.answers ? " in answer" : "",
                              body.bytes.size());

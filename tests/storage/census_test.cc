@@ -79,6 +79,18 @@ TEST(TokenSchedule, StaysWithinItsSizeAndLosesNoToken) {
   EXPECT_GT(schedule.next_due(1), CensusTime(5));
 }
 
+TEST(TokenSchedule, CancelsOnlyWhatWasAddedBefore) {
+  TokenSchedule schedule(1, 50);
+  for (const uint64_t token : {1U, 2U, 3U, 4U, 5U, 2U, 6U}) schedule.Add(0, token, kCensusStart);
+  schedule.Cancel(0, 2);
+  schedule.Cancel(0, 6);
+  schedule.Add(0, 6, kCensusStart);
+  std::vector<TokenSpan> spans;
+  schedule.Take(0, kCensusStart, &spans);
+  EXPECT_EQ(spans, (std::vector<TokenSpan>{{1, 1}, {3, 3}, {4, 4}, {5, 5}, {6, 6}}));
+  EXPECT_EQ(schedule.size(), 0U);
+}
+
 TEST(BucketTally, CountsAnExpiredKeyForLessThanAHundredthOfItsLife) {
   BucketTally tally;
   const WallTime expiry = CensusTime(3'600'001);
@@ -103,11 +115,16 @@ TEST(RecordSeal, KeepsATimeOfDeathApartFromTheRecord) {
 // One partition whose records change at random, also between the steps of a count.
 class CensusModel {
  public:
-  explicit CensusModel(uint64_t seed) : random_(seed) {
-    Run(CensusSettings{.buckets = {{"b"}},
-                       .now = kCensusStart,
-                       .died_at = kCensusStart,
-                       .schedule_entries_max = 16});
+  explicit CensusModel(uint64_t seed) : random_(seed) { Follow({{"b", true}}); }
+
+  PartitionSurvey Follow(std::vector<CensusSettings::Bucket> buckets,
+                         size_t list_bytes_max = SIZE_MAX) {
+    return DecodeSurvey(Run(CensusSettings{.buckets = std::move(buckets),
+                                           .now = kCensusStart,
+                                           .died_at = kCensusStart,
+                                           .schedule_entries_max = 16,
+                                           .list_bytes_max = list_bytes_max}))
+        .at(0);
   }
 
   void ChangeSome() {
@@ -136,8 +153,32 @@ class CensusModel {
       Run(std::move(feed));
     } while (!from.empty());
   }
-  std::vector<PartitionCount> Counts(WallTime now) {
-    return *DecodeCounts(Run(BucketCount{.bucket = "b", .now = now}));
+  std::vector<PartitionCount> Counts(WallTime now, std::string bucket = "b") {
+    return *DecodeCounts(Run(BucketCount{.bucket = std::move(bucket), .now = now}));
+  }
+  ListedKeys List(WallTime now, uint64_t from) {
+    return DecodeListedKeys(
+        Run(ListedKeysRead{"b", {0}, {.from = from, .keys_max = 7, .now = now}}));
+  }
+  void ExpectListAt(WallTime now) {
+    std::map<uint64_t, uint64_t> listed;
+    for (ListedKeys page; page.partitions_ended == 0;) {
+      page = List(now, page.next);
+      ASSERT_FALSE(page.has_no_list);
+      for (const CacheKey& key : page.keys)
+        EXPECT_TRUE(listed.emplace(key.token, key.bytes).second);
+    }
+    std::map<uint64_t, uint64_t> live;
+    for (const auto& [key, record] : records_) {
+      if (BucketIn(key) == "b" && IsVisibleAt(record, now))
+        live[TokenOfKey(key)] = key.size() + record.size();
+    }
+    EXPECT_EQ(listed, live);
+  }
+  std::string TakeGrown() { return Run(GrownCachesTake()); }
+  void Fill() {
+    for (int i = 0; i < 10; ++i) ChangeSome();
+    Recount();
   }
   void ExpectCountAt(WallTime now) {
     uint64_t keys = 0;
@@ -183,9 +224,47 @@ TEST(Census, AgreesWithReadingEveryRecord) {
       if (ms % 50 == 0) model.Recount();
       model.ChangeSome();
       model.ExpectCountAt(CensusTime(ms));
+      model.ExpectListAt(CensusTime(ms));
     }
     model.ExpectAllGarbageScheduled(CensusTime(50));
   }
+}
+
+TEST(Census, CountsANewEmptyBucketAtOnceAndKeepsTheOtherCounts) {
+  CensusModel model(1);
+  model.Fill();
+  EXPECT_FALSE(model.Follow({{"a", true}, {"b", true}}).outdated);
+  EXPECT_TRUE(model.Counts(kCensusStart, "a").empty());
+  model.ChangeSome();
+  model.ExpectCountAt(kCensusStart);
+  model.ExpectListAt(kCensusStart);
+}
+
+TEST(Census, ReadsAPartitionAgainForANewBucketThatHasKeys) {
+  CensusModel model(1);
+  model.Fill();
+  const PartitionSurvey survey = model.Follow({{"b", true}, {"x", true}});
+  EXPECT_TRUE(survey.counted && survey.outdated);
+  EXPECT_FALSE(model.Counts(kCensusStart, "x").at(0).counted);
+  model.ExpectCountAt(kCensusStart);
+  model.Recount();
+  EXPECT_GT(model.Counts(kCensusStart, "x").at(0).totals.keys, 0U);
+  EXPECT_FALSE(model.Follow({{"b", true}, {"x", true}}).outdated);
+}
+
+TEST(Census, DropsAListThatOutgrowsItsMemoryAndStillCounts) {
+  CensusModel model(1);
+  model.Follow({{"b", true}}, 500);
+  model.Fill();
+  EXPECT_TRUE(model.List(kCensusStart, 0).has_no_list);
+  model.ExpectCountAt(kCensusStart);
+}
+
+TEST(Census, NamesACacheOnceAfterItHasGrown) {
+  CensusModel model(1);
+  model.Fill();
+  EXPECT_EQ(model.TakeGrown(), "\1b");
+  EXPECT_EQ(model.TakeGrown(), "");
 }
 
 }  // namespace

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tools/ctl/size_text.h"
+#include "base/size_text.h"
 
 namespace eddy::tools {
 namespace {
@@ -24,6 +24,16 @@ TEST(TypedSize, ReadsTheUnitsThatPeopleType) {
   }
   EXPECT_EQ(SizeForNodes(1536u << 20), "1536MiB");
   EXPECT_EQ(SizeForNodes(3000), "3000B");
+}
+
+TEST(BucketLosses, APolicyThatReachesMoreKeysEvictsToo) {
+  const auto policy = [](const char* name) {
+    return BucketSettings::Own{{"pages", {{"bytes_max", "1024"}, {"eviction", name}}}};
+  };
+  EXPECT_FALSE(MayLoseData({{}, policy(R"("noeviction")")}));
+  EXPECT_TRUE(MayLoseData({policy(R"("noeviction")"), policy(R"("volatile-lru")")}));
+  EXPECT_TRUE(MayLoseData({policy(R"("volatile-lru")"), policy(R"("allkeys-lru")")}));
+  EXPECT_FALSE(MayLoseData({policy(R"("allkeys-lru")"), policy(R"("allkeys-lfu")")}));
 }
 
 TEST(BucketLosses, OnlyALimitBelowTheStoredSizeEvicts) {

@@ -29,7 +29,7 @@ COMMANDS = {
                 "man, version, help",
 }
 PROPERTIES = {
-    "asks if stored keys are affected": "bytes_max, conflict, n, regions",
+    "asks if stored keys are affected": "bytes_max, conflict, eviction, n, regions",
     "is refused while the bucket has keys": "consistency",
     "applies only to later writes": "ttl_ms, durability, w, pw, w_regions, sloppy, siblings_max, closed",
     "harmless": "r, pr, staleness, home, reap_minutes",

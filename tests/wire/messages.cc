@@ -348,7 +348,10 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
     case 29:
       return CountReply{op, random->Chance(1, 2), MakeBytes(random, 0, 3000)};
     case 30:
-      return KeysUsed{op, std::vector<uint64_t>(random->Below(4), random->Next())};
+      return CacheNotice{op, std::vector<uint64_t>(random->Below(4), random->Next()),
+                         op % 2 == 0
+                             ? std::optional(EvictionOrder{"pages", {0, 300}, op / 2, op / 3})
+                             : std::nullopt};
     case 31:
       return LeaderNotice{op,
                           MakeNumber(random),

@@ -18,6 +18,7 @@ sys.dont_write_bytecode = True
 import bench_against
 import bench_apps
 import bench_backup
+import bench_cache
 import bench_commands
 import bench_cores
 import bench_fault
@@ -35,7 +36,8 @@ from bench_servers import Eddy, Floor, Redis, settle
 OTHERS = {"--commands": bench_commands.main, "--scaling": bench_scaling.main, "--fault": bench_fault.main,
           "--moves": bench_moves.main, "--cores": bench_cores.main, "--one-order": bench_order.main,
           "--against": bench_against.main, "--backup": bench_backup.main, "--large": bench_large.main,
-          "--limits": bench_limits.main, "--apps": bench_apps.main, "--regions": bench_regions.main}
+          "--limits": bench_limits.main, "--apps": bench_apps.main, "--regions": bench_regions.main,
+          "--cache": bench_cache.main}
 
 
 def kinds_of(options, durability):
@@ -102,7 +104,7 @@ def parse_options(arguments):
 --commands measures instead what Redis's commands cost beside a SET, --one-order what a linearizable bucket costs, --scaling how the cost
 of an operation grows, --fault what clients notice when a node is slow, dies, comes back, or joins, --moves how fast a node that joins is
 filled, --backup how fast import, backup and restore are, --large what large collections cost, --limits whether memory, disk and
-time stay bounded, --apps how fast job queues run, --regions what a second region costs, and --cores what more cores give;
+time stay bounded, --cache how a cache compares with Redis, --apps how fast job queues run, --regions what a second region costs, and --cores what more cores give;
 each has its own --help.""")
     parser.add_argument("--rounds", type=positive, help="how often each cell is measured [3]")
     parser.add_argument("--durability", type=list_of(str, ("os", "sync")), help="os and sync [both]")

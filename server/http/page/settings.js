@@ -27,15 +27,15 @@ async function lookAtSettings() {
 
 // ---- A change of a bucket: first shown as what it would be, then ordered
 
-const kBucketSettings = ['ttl_ms', 'conflict', 'r', 'w', 'pr', 'pw', 'sloppy', 'durability', 'reap_minutes', 'siblings_max', 'bytes_max', 'staleness',
+const kBucketSettings = ['ttl_ms', 'conflict', 'r', 'w', 'pr', 'pw', 'sloppy', 'durability', 'reap_minutes', 'siblings_max', 'bytes_max', 'eviction', 'staleness',
   'home', 'w_regions'];
 
 // One sentence for each bucket that loses values, including the Redis databases that inherit from the bucket redis.
 async function sayLosses(bucket, setting, value) {
   const run = seen.status && ring.partitions ? await countBuckets() : null;
   const losses = run?.left.size === 0 ? [] : ['This may delete keys, which could not all be counted.'];
-  const [, number, unit] = /^(\d+)(?:([KMGT])iB|B)?$/.exec(value) ?? [];
-  const limit = number * 1024 ** (1 + 'KMGT'.indexOf(unit));
+  const [, number, unit, binary] = /^([\d.]+) ?([KMGTP])?(iB|i|B)?$/i.exec(value) ?? [];
+  const limit = number * (binary ? 1024 : 1000) ** (1 + 'KMGTP'.indexOf(unit?.toUpperCase()));
   for (const [name, held] of run?.usage ?? []) {
     const inherits = bucket === 'redis' && /^redis:\d+$/.test(name) && !buckets.configured.includes(name);
     if (name !== bytesOf(bucket) && !inherits) continue;
@@ -62,10 +62,12 @@ function bucketForm(values) {
     const change = {name, value: {...before.value, [setting]: value}, seen: before.version};
     const was = before.value[setting] === undefined ? 'the default' : before.value[setting];
     const plan = h('p', {}, `In bucket ${form.bucket.value}, change ${setting} from ${was} to ${value}.`);
-    const deletes = (setting === 'bytes_max' && value !== 0) || (setting === 'conflict' && value === 'lww');
+    const limits = {...values[name.startsWith('bucket/redis:') ? 'bucket/redis' : 'bucket_defaults']?.value, ...change.value};
+    const evicts = ['bytes_max', 'eviction'].includes(setting) && parseFloat(limits.bytes_max) > 0 && limits.eviction !== 'noeviction';
+    const deletes = evicts || (setting === 'conflict' && value === 'lww');
     const counting = h('p', {}, 'Counting the keys that this may delete.');
     staged.replaceChildren(counting);
-    const losses = deletes ? await sayLosses(form.bucket.value, setting, value) : [];
+    const losses = deletes ? await sayLosses(form.bucket.value, ...(evicts ? ['bytes_max', limits.bytes_max] : [setting, value])) : [];
     // Another change may have been staged meanwhile.
     counting.replaceWith(h('div', {class: 'plan'}, plan, losses.map((loss) => h('p', {class: 'wrong'}, loss)),
       h('p', {class: 'line'}, h('button', {type: 'button', onclick: () => changeSetting(change, staged)}, 'Commit this change'),

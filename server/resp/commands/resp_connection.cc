@@ -22,12 +22,6 @@ namespace {
 
 constexpr size_t kNameBytesMax = 256;
 
-// As Redis has it, so that CLIENT LIST stays one line a client.
-bool IsName(std::string_view name) {
-  return name.size() <= kNameBytesMax &&
-         std::ranges::all_of(name, [](char c) { return c >= '!' && c <= '~'; });
-}
-
 void RunSwitch(const RespCall& call, bool RespClient::* flag) {
   if (WordIs(call.arguments[2], "ON")) {
     call.client.*flag = true;
@@ -132,7 +126,7 @@ std::optional<HelloOptions> ParseHello(const RespCall& call) {
     if (!WordIs(words[at], "SETNAME") || ++at == words.size()) {
       return fail("ERR Syntax error in HELLO");
     }
-    if (!IsName(words[at])) {
+    if (!RespIsClientName(words[at])) {
       return fail("ERR Client names cannot contain spaces, newlines or special characters.");
     }
     options.name = words[at];
@@ -240,7 +234,7 @@ void RespRunClientGetName(const RespCall& call) {
 }
 
 void RespRunClientSetName(const RespCall& call) {
-  if (!IsName(call.arguments[2])) {
+  if (!RespIsClientName(call.arguments[2])) {
     return call.Error("ERR Client names cannot contain spaces, newlines or special characters.");
   }
   call.client.name = call.arguments[2];
@@ -249,7 +243,7 @@ void RespRunClientSetName(const RespCall& call) {
 
 void RespRunClientSetInfo(const RespCall& call) {
   const std::string_view value = call.arguments[3];
-  if (!IsName(value)) {
+  if (!RespIsClientName(value)) {
     return call.Error(fmt::format("ERR {} cannot contain spaces, newlines or special characters.",
                                   call.arguments[2].substr(0, kNameBytesMax)));
   }
@@ -291,6 +285,7 @@ void RespRunClientList(const RespCall& call) {
   const MonotonicTime now = call.front.now().monotonic;
   std::string text;
   for (const auto& [id, client] : call.clients.clients()) {
+    if (client->pipeline->closed()) continue;
     if (!ids.empty() && !std::ranges::binary_search(ids, id)) continue;
     if (type && TypeOfClient(call, *client) != *type) continue;
     text += RespClientLine(*client, call.clients.channels(), now) + "\n";
@@ -365,6 +360,11 @@ void RespRunClientNoEvict(const RespCall& call) { RunSwitch(call, &RespClient::n
 void RespRunClientNoTouch(const RespCall& call) { RunSwitch(call, &RespClient::no_touch); }
 
 }  // namespace
+
+bool RespIsClientName(std::string_view name) {
+  return name.size() <= kNameBytesMax &&
+         std::ranges::all_of(name, [](char c) { return c >= '!' && c <= '~'; });
+}
 
 std::span<const RespCommand> RespConnectionCommands() {
   using enum RespCommand::Flag;

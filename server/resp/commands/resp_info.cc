@@ -74,15 +74,18 @@ std::string ClientsSection(const RespInfoFacts& facts) {
 
 std::string MemorySection(const RespInfoFacts& facts) {
   const uint64_t resident = ResidentBytes().value_or(0);
-  return MemoryFields("used_memory", resident) + MemoryFields("used_memory_rss", resident) +
+  const RespSizeLimits::Limit& limit = facts.clients.size_limits().Of(facts.database);
+  // Clients and dashboards compare the two, so both must be about the same thing.
+  const uint64_t used = limit.bytes == 0 ? resident : facts.database_bytes;
+  return MemoryFields("used_memory", used) + MemoryFields("used_memory_rss", resident) +
          MemoryFields("used_memory_peak",
                       std::max(resident, UsageOfProcess().resident_bytes_peak)) +
          MemoryFields("used_memory_lua", facts.clients.lua().bytes()) +
-         MemoryFields("maxmemory", 0) +
+         MemoryFields("maxmemory", limit.bytes) +
          fmt::format(
-             "maxmemory_policy:noeviction\r\nmem_fragmentation_ratio:1.00\r\n"
+             "maxmemory_policy:{}\r\nmem_fragmentation_ratio:1.00\r\n"
              "number_of_cached_scripts:{}\r\n",
-             facts.clients.scripts().size());
+             NameOf(limit.policy), facts.clients.scripts().size());
 }
 
 std::string PersistenceSection(const RespInfoFacts& facts) {
@@ -231,6 +234,7 @@ std::string EddySection(const RespInfoFacts& facts) {
   return text;
 }
 
+constexpr std::string_view kMemory = "Memory";
 constexpr std::string_view kKeyspace = "Keyspace";
 constexpr std::string_view kCommandStats = "Commandstats";
 constexpr std::string_view kLatencyStats = "Latencystats";
@@ -238,7 +242,7 @@ constexpr std::string_view kLatencyStats = "Latencystats";
 constexpr auto kSections = std::to_array<std::pair<std::string_view, Section>>({
     {"Server", ServerSection},
     {"Clients", ClientsSection},
-    {"Memory", MemorySection},
+    {kMemory, MemorySection},
     {"Persistence", PersistenceSection},
     {"Stats", StatsSection},
     {"Replication", ReplicationSection},
@@ -274,8 +278,6 @@ constexpr auto kSettings = std::to_array<std::pair<std::string_view, std::string
     {"appendfsync", "always"},
     {"appendonly", "yes"},
     {"databases", "16"},
-    {"maxmemory", "0"},
-    {"maxmemory-policy", "noeviction"},
     {"save", ""},
     {"timeout", "0"},
 });
@@ -302,28 +304,52 @@ static void RespRunInfo(const RespCall& call) {
   // StackExchange.Redis accepts a Sentinel only by its redis_mode. It sends SENTINEL MASTERS before
   // INFO on every connection, but CLIENT and CONFIG only on those for data.
   const bool is_sentinel = call.client.asked_sentinel && !call.client.left_sentinel;
-  // A node that is starting can count nothing, and clients wait to hear that it has started.
-  if (!status.ready || call.client.port == RespPort::kSentinel || !IsWanted(kKeyspace, sections)) {
+  const uint32_t database = call.client.database;
+  // A node that is starting can count nothing, and clients wait to hear that it has started. A
+  // script cannot wait.
+  const bool can_count =
+      status.ready && call.client.port != RespPort::kSentinel && !call.client.is_forwarded;
+  const bool counts_keys = can_count && IsWanted(kKeyspace, sections);
+  const bool counts_bytes =
+      can_count && IsWanted(kMemory, sections) && call.clients.size_limits().Of(database).bytes > 0;
+  if (!counts_keys && !counts_bytes) {
     return call.pipeline.Answer().Verbatim(RespInfoText(
-        {status, call.clients, call.client.port, {}, 1, is_healthy, is_sentinel}, sections));
+        {status, call.clients, call.client.port, {}, 1, is_healthy, is_sentinel, database},
+        sections));
   }
-  const bool is_named = std::ranges::any_of(
-      sections, [](std::string_view section) { return WordIs(section, kKeyspace); });
+  const bool is_named = std::ranges::any_of(sections, [](std::string_view section) {
+    return WordIs(section, kKeyspace) || WordIs(section, kMemory);
+  });
   call.clients.keyspace().Tell(
       &call.front, is_named,
       [front = &call.front, clients = &call.clients, port = call.client.port, is_healthy,
-       is_sentinel, answer = call.pipeline.AnswerLater(),
+       is_sentinel, database, answer = call.pipeline.AnswerLater(),
        names = std::vector<std::string>(sections.begin(), sections.end())](
           const RespKeyspace::Counts& keys) mutable {
         answer([&](RespWriter* writer) {
           const wire::NodeStatus now = front->Status();
           const std::vector<std::string_view> wanted(names.begin(), names.end());
+          const auto bytes = static_cast<uint64_t>(keys[database].value_or(RespKeyCount()).bytes);
           writer->Verbatim(
               RespInfoText({now, *clients, port, keys, ShareOfKeys(port, front->layout(), now),
-                            is_healthy, is_sentinel},
+                            is_healthy, is_sentinel, database, bytes},
                            wanted));
         });
       });
+}
+
+static void RespRunMemoryStats(const RespCall& call) {
+  const uint64_t resident = ResidentBytes().value_or(0);
+  const std::pair<std::string_view, uint64_t> fields[] = {
+      {"peak.allocated", std::max(resident, UsageOfProcess().resident_bytes_peak)},
+      {"total.allocated", resident},
+      {"lua.caches", call.clients.lua().bytes()}};
+  RespWriter writer = call.pipeline.Answer();
+  writer.Map(std::size(fields));
+  for (const auto& [name, bytes] : fields) {
+    writer.Bulk(name);
+    writer.Integer(static_cast<int64_t>(bytes));
+  }
 }
 
 static void RespRunConfigGet(const RespCall& call) {
@@ -336,6 +362,10 @@ static void RespRunConfigGet(const RespCall& call) {
   settings.emplace_back("cluster-enabled",
                         call.client.port == RespPort::kStandalone ? "no" : "yes");
   settings.emplace_back("maxclients", clients_max);
+  const RespSizeLimits::Limit& limit = call.clients.size_limits().Of(call.client.database);
+  const std::string bytes_max = std::to_string(limit.bytes);
+  settings.emplace_back("maxmemory", bytes_max);
+  settings.emplace_back("maxmemory-policy", NameOf(limit.policy));
   settings.emplace_back("notify-keyspace-events", events);
   settings.emplace_back("port", port);
   settings.emplace_back("proto-max-bulk-len", bulk_max);
@@ -393,6 +423,8 @@ std::span<const RespCommand> RespInfoCommands() {
        "Resets the statistics of this node."},
       {"INFO", -1, kDoor | kDangerous, kNoKeys, RespRunInfo, "server", "1.0.0",
        "Returns information and statistics about this node."},
+      {"MEMORY|STATS", 2, kDoor, kNoKeys, RespRunMemoryStats, "server", "4.0.0",
+       "Returns the memory that this node's process uses."},
       {"TIME", 1, kDoor | kFast, kNoKeys, RespRunTime, "server", "2.6.0",
        "Returns the time of this node."},
       {"WAIT", 3, kNoFlags, kNoKeys, RespRunWait, "generic", "3.0.0",

@@ -19,9 +19,11 @@ struct RespInfoFacts {
   const RespClients& clients;
   RespPort port;  // on which the client asks
   const RespKeyspace::Counts& keys;
-  double share = 1;          // of the keys of database 0 that this port answers for
-  bool is_healthy = true;    // see server/resp/resp_health.h
-  bool is_sentinel = false;  // the client takes this node for a Sentinel
+  double share = 1;             // of the keys of database 0 that this port answers for
+  bool is_healthy = true;       // see server/resp/resp_health.h
+  bool is_sentinel = false;     // the client takes this node for a Sentinel
+  uint32_t database = 0;        // that the client has selected
+  uint64_t database_bytes = 0;  // of that one, if it has a size limit
 };
 
 // The sections named. `all` and `everything` name them all; `default`, or no name, all but those

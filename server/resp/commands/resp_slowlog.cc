@@ -1,7 +1,6 @@
-// SLOWLOG, LATENCY and CONFIG SET, which says what they note: all of this node.
+// SLOWLOG and LATENCY, which are about this node.
 #include <algorithm>
 #include <array>
-#include <limits>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -45,17 +44,6 @@ void WriteFigures(const RespTimes::Figures& figures, RespWriter* writer) {
     writer->Integer(static_cast<int64_t>(within));
   }
 }
-
-struct Setting {
-  std::string_view name;
-  int64_t least;
-  int64_t most;
-};
-constexpr auto kSettable = std::to_array<Setting>({
-    {"latency-monitor-threshold", 0, std::numeric_limits<int64_t>::max()},
-    {"slowlog-log-slower-than", -1, std::numeric_limits<int64_t>::max()},
-    {"slowlog-max-len", 0, SlowLimits::kEntriesMax},
-});
 
 void RespRunSlowLogGet(const RespCall& call) {
   int64_t count = 10;
@@ -170,51 +158,13 @@ void RespRunLatencyHistogram(const RespCall& call) {
   }
 }
 
-void RespRunConfigSet(const RespCall& call) {
-  const auto pairs = call.arguments.subspan(2);
-  if (pairs.size() % 2 != 0) return call.SyntaxError();
-  if (pairs.size() == 2 && WordIs(pairs[0], "notify-keyspace-events")) {
-    return RespSetEvents(call, pairs[1]);
-  }
-  RespTimes& times = call.clients.times();
-  SlowLimits limits = times.limits();
-  int64_t latency_ms_min = times.latency_ms_min;
-  for (size_t at = 0; at < pairs.size(); at += 2) {
-    const auto setting = std::ranges::find_if(
-        kSettable, [&](const Setting& each) { return WordIs(pairs[at], each.name); });
-    if (setting == kSettable.end()) {
-      return call.Error(
-          "ERR CONFIG SET is not supported: clients can set only notify-keyspace-events (in a "
-          "command of its own), slowlog-log-slower-than, slowlog-max-len and "
-          "latency-monitor-threshold; for other settings, see the configuration file and eddyctl");
-    }
-    const auto value = types::ParseInteger(pairs[at + 1]);
-    if (!value || *value < setting->least || *value > setting->most) {
-      return call.Error(fmt::format(
-          "ERR CONFIG SET failed (possibly related to argument '{}') - argument {}", setting->name,
-          value ? fmt::format("must be between {} and {} inclusive", setting->least, setting->most)
-                : "couldn't be parsed into an integer"));
-    }
-    if (setting->name == "slowlog-log-slower-than") {
-      limits.slower_than_us = *value;
-    } else if (setting->name == "slowlog-max-len") {
-      limits.entries_max = static_cast<size_t>(*value);
-    } else {
-      latency_ms_min = *value;
-    }
-  }
-  times.SetLimits(limits);
-  times.latency_ms_min = latency_ms_min;
-  call.Ok();
-}
-
 }  // namespace
 
 std::span<const RespCommand> RespSlowLogCommands() {
   using enum RespCommand::Flag;
   static constexpr auto kCommands = std::to_array<RespCommand>({
       {"CONFIG|SET", -4, kDoor | kAdmin, kNoKeys, RespRunConfigSet, "server", "2.0.0",
-       "Configures keyspace events on all nodes, or SLOWLOG and LATENCY on this one."},
+       "Sets the size limit and keyspace events on all nodes, or SLOWLOG and LATENCY on this one."},
       {"LATENCY", -2, kNoFlags, kNoKeys, nullptr, "server", "2.8.13",
        "Inspects command latency on this node."},
       {"LATENCY|DOCTOR", 2, kDoor | kAdmin, kNoKeys, RespRunLatencyDoctor, "server", "2.8.13",

@@ -125,8 +125,9 @@ RespSteps WalkKeys(Way way, Wanted wanted, AnswerWalk answer) {
 RespSteps Flush(Way way, uint32_t first, uint32_t last) {
   bool has_deleted = false;
   for (uint32_t database = first; database <= last; ++database) {
-    KeyWalk walk({.bucket = node::BucketTable::RedisBucket(database)},
-                 KeyWalk::Partitions{.bits = way.front().layout().partition_bits()});
+    KeyWalk walk(
+        {.bucket = node::BucketTable::RedisBucket(database), .read = KeyWalk::Read::kUnlessDeleted},
+        KeyWalk::Partitions{.bits = way.front().layout().partition_bits()});
     while (!walk.done()) {
       auto pages = co_await way.Ask(walk.Next());
       if (has_deleted ? way.FailedMidway(pages) : way.Failed(pages)) co_return;
@@ -216,13 +217,16 @@ KeptCount KeptCountIn(const wire::ClientReply& reply,
   KeptCount kept;
   for (int64_t partitions = reader.Next()->number; partitions > 0; --partitions) {
     const uint64_t begin = cursor();
-    const RespKeyCount count{.keys = reader.Next()->number, .expires = reader.Next()->number};
+    const RespKeyCount count{.keys = reader.Next()->number,
+                             .expires = reader.Next()->number,
+                             .bytes = reader.Next()->number};
     const auto holds = [&](const CursorRange& part) {
       return part.begin <= begin && begin < part.end;
     };
     if (std::ranges::none_of(shard, holds)) continue;
     kept.count.keys += count.keys;
     kept.count.expires += count.expires;
+    kept.count.bytes += count.bytes;
   }
   while (const auto begin = reader.Next()) {
     kept.ranges.push_back({.begin = static_cast<uint64_t>(begin->number), .end = cursor()});

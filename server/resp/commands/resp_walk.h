@@ -13,6 +13,7 @@ namespace eddy::server {
 struct RespKeyCount {
   int64_t keys = 0;
   int64_t expires = 0;  // of them, those with an expiry
+  int64_t bytes = 0;    // as bytes_max counts them
 };
 
 // Counts the keys of a database as DBSIZE does. `counted` is called once, with nothing where too

@@ -133,6 +133,10 @@ std::optional<RespProgram> RespProgram::Unpack(std::string_view packed) {
       program.peeks = true;
       continue;
     }
+    if (command && command->size() == 1 && command->front() == node::kNoGrowthMark) {
+      program.may_grow = false;
+      continue;
+    }
     const RespCommand* const row = command ? FindRespCommand(*command) : nullptr;
     if (row == nullptr || row->handler == nullptr || !row->TakesArguments(command->size()) ||
         !RespIsForPrograms(*row)) {
@@ -148,15 +152,22 @@ bool RespIsScript(const RespCommand& command) {
 }
 
 bool RespWalksKeys(const RespCommand& command) {
-  return command.name == "KEYS" || command.name == "SCAN" || command.name == "FLUSHDB";
+  return command.name == "KEYS" || command.name == "SCAN" || command.name == "FLUSHDB" ||
+         command.name == "DBSIZE";
+}
+
+bool RespIsOnlyForTransactions(const RespCommand& command) {
+  return command.name == "SCRIPT|LOAD" || command.name == "CLIENT|SETNAME";
 }
 
 bool RespIsForPrograms(const RespCommand& command) {
-  static constexpr auto kOthers =
-      std::to_array<std::string_view>({"ECHO", "PING", "PUBLISH", "SPUBLISH", "TIME", "UNWATCH"});
+  static constexpr auto kOthers = std::to_array<std::string_view>(
+      {"ECHO", "INFO", "PING", "PUBLISH", "SELECT", "SPUBLISH", "TIME", "UNWATCH"});
   const bool has_keys =
       command.first_key != 0 || command.keys_counted_at != 0 || command.NamesStreams();
   return (has_keys && command.group != "eddy") || RespWalksKeys(command) ||
+         RespIsOnlyForTransactions(command) ||
+         (command.name.starts_with("PUBSUB|") && !command.name.ends_with("HELP")) ||
          std::ranges::find(kOthers, command.name) != kOthers.end();
 }
 

@@ -39,7 +39,8 @@ struct RespProgram {
   std::vector<RespWatched> watched = {};
   std::vector<std::string> commands = {};  // packed
   std::vector<RespListed> listed = {};
-  bool peeks = false;  // answers as it would, and changes nothing
+  bool peeks = false;    // answers as it would, and changes nothing
+  bool may_grow = true;  // false by node::kNoGrowthMark, which only the node adds
 
   std::string Pack() const;
   static std::optional<RespProgram> Unpack(std::string_view packed);
@@ -69,6 +70,8 @@ wire::ClientRequest RespRequestOf(const RespProgram& program, const std::vector<
 
 // Whether a command may be part of a transaction or a script: what is about keys, and a few others.
 bool RespIsForPrograms(const RespCommand& command);
+// Of those, the ones that a script may not call.
+bool RespIsOnlyForTransactions(const RespCommand& command);
 bool RespIsScript(const RespCommand& command);
 // Whether it needs a RespListed there.
 bool RespWalksKeys(const RespCommand& command);

@@ -7,11 +7,14 @@
 #include <set>
 #include <utility>
 
+#include <fmt/core.h>
+
 #include "base/base64.h"
 #include "base/glob.h"
 #include "base/words.h"
 #include "model/types/reply.h"
 #include "node/bucket.h"
+#include "node/requests/write_size.h"
 #include "server/resp/commands/resp_walk.h"
 #include "server/resp/programs/resp_blocking.h"
 #include "server/resp/programs/resp_eval.h"
@@ -27,14 +30,18 @@ namespace eddy::server {
 class RespProgramDoor final : public Front, public Outlet {
  public:
   // Borrows both until the next program.
-  void Open(const RespProgramHost& host, types::Overlay* keys, uint32_t database) {
+  void Open(const RespProgramHost& host, types::Overlay* keys, const RespProgram& program) {
     node_ = host.front;
     events_ = &host.clients->events();
     keys_ = keys;
-    bucket_ = node::BucketTable::RedisBucket(database);
+    bucket_ = node::BucketTable::RedisBucket(program.database);
+    may_grow_ = program.may_grow;
+    was_refused_ = false;
     published_.clear();
   }
   RespPipeline& pipeline() { return pipeline_; }
+  // The program has tried to add data to a database that is over its limit.
+  bool was_refused() const { return was_refused_; }
   // Of the command that was given to the pipeline.
   std::string TakeReply() {
     while (!asked_.empty()) {
@@ -73,6 +80,10 @@ class RespProgramDoor final : public Front, public Outlet {
  private:
   wire::ClientReply Do(const wire::ClientRequest& request) {
     if (request.bucket != bucket_) return Refusal("a transaction or script stays in its database");
+    if (!may_grow_ && node::MayGrow(request)) {
+      was_refused_ = true;
+      return Refusal(std::string(kRespOverLimit));
+    }
     if (const auto* get = std::get_if<wire::GetAction>(&request.action)) {
       return get->words.empty() ? Get(request.key) : Run(request.key, get->words);
     }
@@ -112,6 +123,8 @@ class RespProgramDoor final : public Front, public Outlet {
   const RespEvents* events_ = nullptr;
   types::Overlay* keys_ = nullptr;
   std::string bucket_;
+  bool may_grow_ = true;
+  bool was_refused_ = false;
   std::deque<std::pair<wire::ClientRequest, Done>> asked_;
   std::vector<wire::Publication> published_;
   std::string reply_;
@@ -133,7 +146,7 @@ class ProgramRun final : LuaHost {
 
   ProgramRun(const RespProgramHost& host, const RespProgram& program, types::Overlay* keys)
       : host_(host), program_(program), keys_(*keys), door_(ProgramDoorOf(host.clients)) {
-    door_.Open(host, keys, program.database);
+    door_.Open(host, keys, program);
     options_.clients = host.clients;
     options_.authority = host.authority;
     client_.user = program.user;
@@ -164,6 +177,7 @@ class ProgramRun final : LuaHost {
                                   : RunCommand(*command, words, program_.version);
   }
 
+  bool was_refused() const { return door_.was_refused(); }
   std::vector<wire::Publication> TakePublished() { return door_.TakePublished(); }
 
  private:
@@ -215,6 +229,9 @@ class ProgramRun final : LuaHost {
       return call.Error("ERR a transaction or script stays in its database");
     }
     if (call.command.name == "SCAN") return ScanListed(call);
+    if (call.command.name == "DBSIZE") {
+      return call.pipeline.Answer().Integer(std::ssize(Listed("*")));
+    }
     if (call.command.name == "KEYS") {
       return WriteListed(Listed(call.arguments[1]), call.pipeline.Answer());
     }
@@ -270,7 +287,8 @@ class ProgramRun final : LuaHost {
     if (!command->TakesArguments(words.size())) {
       return "ERR Wrong number of args calling Redis command from script";
     }
-    if ((!RespIsForPrograms(*command) && command->name != "SELECT") || RespIsScript(*command)) {
+    if (!RespIsForPrograms(*command) || RespIsOnlyForTransactions(*command) ||
+        RespIsScript(*command)) {
       return "ERR This Redis command is not allowed from script";
     }
     if (reads_only_ && (command->flags & RespCommand::kWrite) != 0) {
@@ -353,11 +371,12 @@ node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::Prog
   for (const std::string& command : program->commands) {
     const std::string reply = run.Run(*UnpackWords(command));
     output.reply += reply;
-    if (is_batch && (input.keys->taken_back() || run.lacks_listed() ||
+    if (is_batch && (input.keys->taken_back() || run.lacks_listed() || run.was_refused() ||
                      output.reply.size() > kValueBytesMax || lua.now() > began + kBatchTimeMax)) {
       return undone(kRespOneByOne);
     }
     if (run.lacks_listed()) return undone(ReplyLacking(*run.lacks_listed()));
+    if (run.was_refused()) return undone(fmt::format("-{}\r\n", kRespOverLimit));
     // A script has passed a limit, which takes back what came before it too.
     if (input.keys->taken_back()) return undone(reply);
   }

@@ -53,6 +53,21 @@ RespSteps Watch(RespSteps::Way way, std::shared_ptr<RespTransaction> transaction
   way.Ok();
 }
 
+bool SelectsOwnDatabase(const RespCall& call) {
+  const auto index = types::ParseInteger(call.arguments[1]);
+  return index && *index >= 0 && *index < node::BucketTable::kRedisDatabases &&
+         RespDatabaseAt(call.client.port, *index) == call.client.database;
+}
+
+// The transaction runs at its keys' leader, which does not have the connection.
+void NameConnection(const RespTransaction& transaction, RespClient* client) {
+  for (size_t i = 0; i < transaction.commands.size(); ++i) {
+    if (transaction.sent_as[i]->name != "CLIENT|SETNAME") continue;
+    const std::string_view name = UnpackWords(transaction.commands[i])->at(2);
+    if (RespIsClientName(name)) client->name = name;
+  }
+}
+
 // Empty: the client may still run all that it has queued.
 std::string DenialOfQueued(const RespCall& call, const RespTransaction& transaction) {
   if (!transaction.rights_changed) return {};
@@ -95,6 +110,9 @@ bool RespQueue(const RespCall& call) {
   };
   if (!RespIsForPrograms(call.command)) {
     return refuse(fmt::format("ERR {} is not allowed in a transaction", call.command.LowerName()));
+  }
+  if (call.command.name == "SELECT" && !SelectsOwnDatabase(call)) {
+    return refuse("ERR a transaction stays in its database: SELECT before MULTI");
   }
   if (transaction.commands.size() >= kCommandsMax) {
     return refuse(fmt::format("ERR a transaction has {} commands at most", kCommandsMax));
@@ -144,6 +162,7 @@ static void RespRunExec(const RespCall& call) {
   if (!transaction->watched_in.empty()) {
     return call.Error("EXECABORT a transaction stays in its database: SELECT before WATCH");
   }
+  NameConnection(*transaction, &call.client);
   std::vector<std::string> keys = std::move(transaction->keys);
   for (const RespWatched& watched : transaction->watched) keys.push_back(watched.key);
   std::ranges::sort(keys);

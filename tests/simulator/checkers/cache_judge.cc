@@ -1,8 +1,9 @@
 // Clients fill a database with a size limit, several times over, and read it. Each value carries
 // the number of its write. A key may be evicted at any time, but once a newer write has been
 // acknowledged, or a read has found the key gone, no acknowledged older value may be read again.
-// At rest the cache must fit its limit, and DBSIZE must be the number of keys that SCAN lists, in
-// the cache and in the database of the other judges.
+// A policy that spares a key must never lose it. Without faults, bursts of writes may exceed the
+// limit by a tenth and one value for each node. At rest the cache must fit its limit, and DBSIZE
+// must be the number of keys that SCAN lists, in the cache and in the database of the other judges.
 #include <algorithm>
 #include <cstdint>
 #include <map>
@@ -27,6 +28,7 @@ class CacheJudge final : public RedisJudge {
       : context_(*context), random_(context->random()), cache_(*context->plan().redis->cache) {}
 
   void Step() override {
+    if (context_.plan().focus == kFocusNone && random_.Chance(1, 20)) return Burst();
     const std::string key = fmt::format("cached{}", random_.Below(kKeys));
     keys_[key].writing || random_.Chance(1, 2) ? Read(key) : Write(key);
   }
@@ -53,6 +55,7 @@ class CacheJudge final : public RedisJudge {
 
   struct Key {
     bool writing = false;
+    int64_t spared = 0;  // its last write, if that was acknowledged and the policy may not evict it
     std::set<int64_t> acknowledged;
     int64_t gone_below = 0;  // acknowledged writes before this one have been replaced or evicted
   };
@@ -61,19 +64,47 @@ class CacheJudge final : public RedisJudge {
     context_.clients().Ask(context_.DrawNode(), cache_, {command}, std::move(then));
   }
 
+  node::EvictionPolicy policy() const { return context_.plan().redis->eviction; }
+  bool EvictsAnyKey() const {
+    return policy() != node::EvictionPolicy::kNoEviction && !EvictsOnlyExpiring(policy());
+  }
+
+  void Burst() {
+    for (size_t number = 0; number < kKeys; ++number) {
+      const std::string key = fmt::format("cached{}", number);
+      if (!keys_[key].writing) Write(key);
+    }
+  }
+
+  void CheckSize() {
+    if (context_.plan().focus != kFocusNone || std::exchange(is_sizing_, true)) return;
+    Ask({"DBSIZE"}, [this](const RedisClients::Replies& replies) {
+      is_sizing_ = false;
+      const uint64_t keys_max =
+          RedisPlan::kCacheBytes * 11 / 10 / kValueBytes + context_.plan().nodes;
+      if (!replies[0].done() || std::cmp_less_equal(replies[0].value.number(), keys_max)) return;
+      context_.Violated(Rule::kEvictions, fmt::format("the cache holds {} keys while clients write",
+                                                      replies[0].value.number()));
+    });
+  }
+
   void Write(const std::string& name) {
     const int64_t number = ++writes_;
     RedisCommand set = {"SET", name, fmt::format("{:x<{}}", number, kValueBytes)};
     const Plan& plan = context_.plan();
-    if (random_.Chance(1, 3)) {
+    const bool expires = random_.Chance(EvictsOnlyExpiring(policy()) ? 11 : 4, 12);
+    if (expires) {
       const bool clocks_agree = plan.clock_skew_max.count() == 0 && plan.drift_ppm_max == 0;
       set.insert(set.end(), {"PX", clocks_agree && random_.Chance(1, 2) ? "300" : "100000000"});
     }
     keys_[name].writing = true;
-    Ask(set, [this, name, number](const RedisClients::Replies& replies) {
+    keys_[name].spared = 0;
+    Ask(set, [this, name, number, expires](const RedisClients::Replies& replies) {
       Key& key = keys_[name];
       key.writing = false;
-      if (!replies[0].done()) return;
+      if (!replies[0].done() || replies[0].value.text != "OK") return;
+      CheckSize();
+      if (!expires && !EvictsAnyKey()) key.spared = number;
       key.acknowledged.insert(number);
       key.gone_below = std::max(key.gone_below, number);
     });
@@ -82,12 +113,17 @@ class CacheJudge final : public RedisJudge {
   void Read(const std::string& name) {
     const Key& before = keys_[name];
     const int64_t newest = before.acknowledged.empty() ? 0 : *before.acknowledged.rbegin();
-    Ask({"GET", name}, [this, name, newest,
+    Ask({"GET", name}, [this, name, newest, spared = before.spared,
                         least = before.gone_below](const RedisClients::Replies& replies) {
       if (!replies[0].done() || !context_.plan().AllConnected()) return;
       Key& key = keys_[name];
       const std::string& value = replies[0].value.text;
       if (replies[0].value.null()) {
+        if (spared != 0 && spared == key.spared) {
+          context_.Violated(
+              Rule::kEvictions,
+              fmt::format("{} has no expiry, and was evicted under {}", name, NameOf(policy())));
+        }
         key.gone_below = std::max(key.gone_below, newest + 1);
         return;
       }
@@ -126,7 +162,8 @@ class CacheJudge final : public RedisJudge {
     if (std::cmp_not_equal(counted, listed)) {
       wrong = {Rule::kCounts, fmt::format("DBSIZE of database {} is {}, and SCAN lists {} keys",
                                           database, counted, listed)};
-    } else if (database == cache_ && listed * kValueBytes > RedisPlan::kCacheBytes) {
+    } else if (database == cache_ && EvictsAnyKey() &&
+               listed * kValueBytes > RedisPlan::kCacheBytes) {
       wrong = {Rule::kEvictions,
                fmt::format("the cache keeps {} keys, which is over its limit", listed)};
     }
@@ -136,6 +173,7 @@ class CacheJudge final : public RedisJudge {
   Random& random_;
   const uint32_t cache_;
   int64_t writes_ = 0;
+  bool is_sizing_ = false;
   std::map<std::string, Key> keys_;
   std::optional<std::string> cursor_ = "0";  // nullopt: all keys are listed
   std::set<std::string> listed_;

@@ -49,6 +49,14 @@ class Commands(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertEqual([result > 0 for result in json.loads(done.stdout).values()], [True] * 5)
 
+    def test_a_cache_stands_beside_redis(self):
+        done = commands("--json", "--quick", "--policy", "allkeys-lfu", kind="--cache")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        result = json.loads(done.stdout)
+        self.assertEqual([row["eddy"] > row["redis"] - 5 for row in result["hits"]], [True])
+        self.assertEqual([row["peak_of_limit"] <= 1.1 for row in result["cost"]], [True] * 2)
+        self.assertEqual([row["database"] for row in result["flush"]], ["spread", "colocated"])
+
     def test_one_build_stands_beside_another(self):
         done = commands(os.environ["EDDY_BIN"], "--json", "--quick", "--depth", "4", "--keys", "50", "--requests", "2000", kind="--against")
         self.assertEqual(done.returncode, 0, done.stderr)

@@ -18,6 +18,7 @@
 #include "base/base64.h"
 #include "base/figures.h"
 #include "base/nearest.h"
+#include "base/size_text.h"
 #include "base/table.h"
 #include "base/text.h"
 #include "ring/region.h"
@@ -38,7 +39,6 @@
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"
 #include "tools/ctl/session.h"
-#include "tools/ctl/size_text.h"
 #include "tools/json_input.h"
 
 namespace eddy::tools {

@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/figures.h"
-#include "tools/ctl/size_text.h"
+#include "base/size_text.h"
 
 namespace eddy::tools {
 
@@ -43,10 +43,20 @@ class BucketLosses {
   }
 
  private:
+  // Which keys a limit may evict.
+  enum class Reach : uint8_t { kNoKeys, kExpiringKeys, kAllKeys };
+  static Reach ReachOf(const BucketSettings& settings, const std::string& bucket) {
+    const std::string policy = settings.TextOf(bucket, "eviction");
+    if (policy == "noeviction") return Reach::kNoKeys;
+    return policy.starts_with("volatile") ? Reach::kExpiringKeys : Reach::kAllKeys;
+  }
+
   void AddEviction(const std::string& bucket, const BucketUsage& usage) {
     const uint64_t was = ParseTypedSize(before_.TextOf(bucket, "bytes_max")).value_or(0);
     const uint64_t limit = ParseTypedSize(after_.TextOf(bucket, "bytes_max")).value_or(0);
-    if (limit == 0 || (was != 0 && limit >= was) || usage.stored_bytes <= limit) return;
+    if (limit == 0 || ReachOf(after_, bucket) == Reach::kNoKeys) return;
+    const bool reaches_further = was != 0 && ReachOf(after_, bucket) > ReachOf(before_, bucket);
+    if (usage.stored_bytes <= limit || (was != 0 && limit >= was && !reaches_further)) return;
     const uint64_t excess = usage.stored_bytes - limit;
     const double share = static_cast<double>(excess) / static_cast<double>(usage.stored_bytes);
     const auto keys = static_cast<uint64_t>(std::ceil(share * static_cast<double>(usage.keys)));

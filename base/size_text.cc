@@ -1,4 +1,4 @@
-#include "tools/ctl/size_text.h"
+#include "base/size_text.h"
 
 #include <algorithm>
 #include <array>
@@ -9,7 +9,7 @@
 
 #include "base/text.h"
 
-namespace eddy::tools {
+namespace eddy {
 
 namespace {
 
@@ -46,4 +46,4 @@ std::string SizeForNodes(uint64_t bytes) {
   return fmt::format("{}{}", bytes, kUnits[unit]);
 }
 
-}  // namespace eddy::tools
+}  // namespace eddy
