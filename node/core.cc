@@ -17,6 +17,9 @@ namespace eddy::node {
 
 namespace {
 
+// A read without a timeout of its own waits so many deadlines for a region to take over as the home.
+constexpr int kTakeoverDeadlines = 5;
+
 bool IsDurability(uint8_t value) {
   return value >= static_cast<uint8_t>(storage::Durability::kSync) &&
          value <= static_cast<uint8_t>(storage::Durability::kMemory);
@@ -167,6 +170,12 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
   } else if (const auto here = ReadsHere(context, origin, placement, sloppy, damaged); !here) {
     return refuse(here.error());
   } else if (!*here) {
+    if (has_regions && origin.Is<ToClient>() &&
+        regions_.MayLoseHome(request.bucket, bucket, placement)) {
+      const bool has_default = request.deadline == Duration{};
+      routing.follows_home_until =
+          has_default ? origin.since + kTakeoverDeadlines * wait : deadline;
+    }
     return forward(kSelf);
   }
   if ((known == nullptr || handed_on) && commands_.pause().Stops(now.monotonic, origin, request)) {

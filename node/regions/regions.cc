@@ -57,6 +57,17 @@ bool Regions::AwaitsHome(OpContext& context, std::string_view bucket) {
   return order.size() >= 2 && homes_.Holds(context, order) && !stops_;
 }
 
+bool Regions::MayLoseHome(std::string_view name, const BucketProperties& bucket,
+                          const Placement& placement) const {
+  const Topology& topology = node_.topology;
+  if (!BucketTable::HasHome(name, bucket) || placement.replicas.empty()) return false;
+  const ring::RegionId home = topology.RegionOf(placement.replicas[0]);
+  return home != topology.region() &&
+         std::ranges::any_of(topology.OrderOf(bucket), [&](ring::RegionId region) {
+           return region != home && topology.IsAvailable(region);
+         });
+}
+
 Result<Topology::Placed> Regions::PlaceNow(const wire::ClientRequest& request) const {
   const Topology& topology = node_.topology;
   const BucketProperties& bucket = node_.buckets.Find(request.bucket);

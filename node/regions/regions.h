@@ -36,6 +36,9 @@ class Regions {
 
   // Whether the requests of this node's clients have to wait for the bucket's home. In any cluster.
   bool AwaitsHome(OpContext& context, std::string_view bucket);
+  // Whether the placement is at the bucket's home, which another region could take over from.
+  bool MayLoseHome(std::string_view name, const BucketProperties& bucket,
+                   const Placement& placement) const;
   // Also says in `origin` which regions the answer waits for, if this node coordinates it.
   Result<Topology::Placed> Place(Origin* origin, const BucketProperties& bucket,
                                  const wire::ClientRequest& request) const;

@@ -6,6 +6,7 @@
 
 #include "node/hang_detector.h"
 #include "node/requests/inbox.h"
+#include "node/requests/parked_requests.h"
 #include "node/requests/write_router.h"
 
 namespace eddy::node {
@@ -250,6 +251,14 @@ bool ForwardOp::OnTick(OpContext& context) {
 }
 
 bool ForwardOp::GiveUp(OpContext& context, Error error) {
+  constexpr Duration kPause = std::chrono::milliseconds(50);
+  const MonotonicTime again_at = context.now.monotonic + kPause;
+  if (again_at + kPause < routing_.follows_home_until) {
+    Awaited home{Awaited::Kind::kHome, request_.bucket};
+    context.parked.Park(context, std::move(home),
+                        {origin_, std::move(request_), routing_.follows_home_until, again_at});
+    return true;
+  }
   AnswerError(context, origin_, std::move(error), 0, 0);
   return true;
 }

@@ -287,6 +287,14 @@ class BucketsTest(RegionsCase):
                    "the home to return", SECONDS)
         self.assertEqual(us.ask("LRANGE", "queue", 0, -1), jobs[32:])
 
+    def test_a_read_waits_for_the_next_region_to_take_over(self):
+        self.start(("eu", "us"), verdict="")
+        us = self.client(self.us, 1)
+        us.ask("SET", "session", "ann")
+        self.catch_up()
+        self.link("us")
+        self.assertEqual(us.ask("GET", "session"), b"ann")
+
     def test_a_linearizable_bucket_over_three_regions_survives_each(self):
         self.start(("eu", "us", "ap"), verdict="DEGRADED: Region eu is WORKING")
         self.set_bucket("create", "redis:2", "consistency=linearizable", "regions=eu:1,us:1,ap:1")
