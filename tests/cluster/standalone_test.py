@@ -97,6 +97,14 @@ class Ports(unittest.TestCase):
         self.plain.ask("PUBLISH", "end", "end")
         self.assertEqual([self.messages(each) for each in subscribers], [[b"colocated", b"by hand"], [b"spread"]])
 
+    def test_a_message_follows_the_writes_before_it(self):
+        subscriber, reader = self.connect(STANDALONE), self.connect(STANDALONE, 1)
+        subscriber.ask("SUBSCRIBE", "ready")
+        for number in range(100):
+            self.standalone.socket.sendall(b"HSET job:%d state new\r\nPUBLISH ready job:%d\r\n" % (number, number))
+            self.assertEqual(reader.ask("HGET", subscriber.receive()[2], "state"), b"new")
+            self.assertEqual([self.standalone.receive(), self.standalone.receive()], [1, 1])
+
     def test_a_cluster_client_sees_each_key_and_event_once(self):
         self.enable_events()
         subscribers = [self.subscribe(SHARD, k) for k in range(3)]

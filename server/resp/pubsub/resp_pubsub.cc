@@ -116,6 +116,19 @@ void RespRunPublish(const RespCall& call) {
   }
   const std::string channel = RespChannels::PublishedAs(call.client, call.arguments[1]);
   const std::string_view message = call.arguments[2];
+  // A subscriber of one Redis server finds what the publisher has written before.
+  if (call.client.port == RespPort::kStandalone && call.pipeline.Awaits()) {
+    return call.pipeline.RunAlone(
+        [front = &call.front, channels = &call.clients.channels(),
+         publication = wire::Publication{.channel = channel,
+                                         .message = std::string(message),
+                                         .sharded = sharded}](RespPipeline::Finish finish) {
+          front->Publish(publication);
+          const auto receivers =
+              channels->Deliver(publication.channel, publication.message, publication.sharded);
+          finish([receivers](RespWriter* writer) { writer->Integer(receivers); });
+        });
+  }
   call.front.Publish({.channel = channel, .message = std::string(message), .sharded = sharded});
   call.pipeline.Answer().Integer(call.clients.channels().Deliver(channel, message, sharded));
 }
