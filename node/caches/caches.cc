@@ -19,9 +19,16 @@ namespace {
 
 // What a record adds to its key and value, generously.
 constexpr uint64_t kRecordOverheadBytes = 96;
-// A script may write far more than it brings, so it is charged an average key, up to this part of
-// the credit.
-constexpr uint64_t kScriptsPerCreditMin = 16;
+
+// A script may write far more than it brings, so it is charged an average key. That has a bound,
+// because scripts on a few large collections add little each, and must still run side by side.
+uint64_t ScriptBytes(const storage::KeyTotals& counted, const WriteCredit& credit) {
+  constexpr uint64_t kScriptsPerCredit = 16;
+  constexpr uint64_t kAlwaysChargedBytes = 64 * 1024;
+  const uint64_t part = credit.bytes_max() / kScriptsPerCredit;
+  if (counted.keys == 0) return part;
+  return std::min(counted.bytes / counted.keys, std::max(part, kAlwaysChargedBytes));
+}
 
 uint64_t ShareOf(uint64_t bytes, uint64_t part, uint64_t whole) {
   __extension__ using Wide = unsigned __int128;
@@ -101,9 +108,9 @@ bool Caches::Admit(OpContext& context, const Origin& origin, wire::ClientRequest
     bytes = kRecordOverheadBytes + request->bucket.size() + request->key.size() +
             ValueBytesOf(*request) + PaddedBytesOf(*request);
   }
-  if (bytes > 0 && bucket.counted && RunsProgram(*request)) {
-    const uint64_t average = bucket.counted->bytes / std::max<uint64_t>(bucket.counted->keys, 1);
-    bytes = std::max(bytes, std::min(average, bucket.credit.bytes_max() / kScriptsPerCreditMin));
+  if (bytes > 0 && RunsProgram(*request)) {
+    bytes =
+        std::max(bytes, ScriptBytes(bucket.counted.value_or(storage::KeyTotals()), bucket.credit));
   }
   // Only the writes of a connection have an order to keep, and evictions have no connection.
   if (bytes == 0 && request->connection == 0) return true;

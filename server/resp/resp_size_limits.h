@@ -19,6 +19,7 @@ class RespSizeLimits {
     uint64_t bytes = 0;
     node::EvictionPolicy policy = node::EvictionPolicy::kNoEviction;
 
+    bool evicts() const { return bytes > 0 && policy != node::EvictionPolicy::kNoEviction; }
     friend bool operator==(const Limit&, const Limit&) = default;
   };
 

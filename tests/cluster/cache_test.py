@@ -126,6 +126,20 @@ class CacheTest(CacheCase):
         self.assertEqual(client.pipeline().delete(*stored[:20]).execute(), [20])
         self.assertTrue(client.set("again", VALUE))
 
+    def test_scripts_that_write_more_than_they_bring_wait_too(self):
+        client = self.configure(8, "allkeys-lru")
+        self.set_all(client, self.names("first", 2 * LIMIT_KEYS), VALUE)
+        sizes = []
+        pipeline = client.pipeline(transaction=False)
+        for key in self.names("made", 3 * LIMIT_KEYS):
+            pipeline.eval("redis.call('SET', KEYS[1], string.rep('x', 10000))", 1, key)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            written = pool.submit(pipeline.execute)
+            while not sizes or not written.done():
+                sizes.append(client.dbsize())
+            written.result()
+        self.assertLessEqual(max(sizes), 1.1 * LIMIT_KEYS)
+
     def test_a_limit_without_a_unit_and_an_unknown_policy_are_refused(self):
         client = self.client(self.n1, 6)
         for words, text in ((("maxmemory", "512", "maxmemory-policy", "allkeys-lru"), "give maxmemory a unit"),

@@ -120,8 +120,7 @@ Status ReadParameters(std::span<const std::string_view> pairs, ClientSettings* s
 }
 
 Status CheckNewLimit(const RespSizeLimits::Limit& limit) {
-  const bool evicts = limit.bytes > 0 && limit.policy != node::EvictionPolicy::kNoEviction;
-  if (!evicts || limit.bytes >= kEvictingLimitBytesMin) return {};
+  if (!limit.evicts() || limit.bytes >= kEvictingLimitBytesMin) return {};
   return RefuseParameter("maxmemory",
                          fmt::format("a limit of {} bytes would evict nearly every key; "
                                      "give maxmemory a unit, such as 100mb",

@@ -91,7 +91,10 @@ void RespRunScript(const RespCall& call, std::string packed, std::vector<std::st
   const RespProgramHost host{&call.front, &call.clients, call.options.authority};
   const bool has_slot =
       !keys.empty() && call.clients.eventual_databases.contains(call.client.database);
-  if (!keys.empty() && call.client.database != 0 && !call.pipeline.gathers()) {
+  // A batch would take the credit of one write (node/caches/write_credit.h), and overfill a cache.
+  const bool may_batch =
+      call.client.database != 0 && !call.clients.size_limits().Of(call.client.database).evicts();
+  if (!keys.empty() && may_batch && !call.pipeline.gathers()) {
     auto batch = std::make_unique<RespScriptBatch>(host, RespProgramOf(call, {}));
     batch->closes_on_unknown = call.client.port == RespPort::kStandalone;
     call.client.batch = batch.get();
