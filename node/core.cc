@@ -17,7 +17,7 @@ namespace eddy::node {
 
 namespace {
 
-// A read without a timeout of its own waits so many deadlines for a region to take over as the home.
+// A read without a timeout of its own waits so many deadlines for the next home.
 constexpr int kTakeoverDeadlines = 5;
 
 bool IsDurability(uint8_t value) {

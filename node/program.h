@@ -19,8 +19,8 @@ namespace eddy::node {
 
 // The name of the edit that brings one: then its bytes, and its keys.
 inline constexpr std::string_view kProgramCommand = "EDDY.RUN";
-// A program's bytes are packed lists of words. The node appends a list of this word if the bucket is
-// over its size limit: a program that would add data must then change nothing.
+// A program's bytes are packed lists of words. The node appends a list of this word if the bucket
+// is over its size limit: a program that would add data must then change nothing.
 inline constexpr std::string_view kNoGrowthMark = "EDDY.NOGROWTH";
 
 struct ProgramInput {

@@ -88,8 +88,8 @@ struct ListAction {
   uint32_t limit = 100;
   // Within a node only, for a Redis database or a cache: no keys are listed. The result is an array
   // of integers. First comes the number of partitions with keys, and for each its first cursor, its
-  // keys, how many of those expire, and their bytes. Pairs of cursors [begin, end) follow, between which to look
-  // for a random key, in the order in which to try them.
+  // keys, how many of those expire, and their bytes. Pairs of cursors [begin, end) follow, between
+  // which to look for a random key, in the order in which to try them.
   bool count = false;
   // Within a node only: a key that is known to exist is followed by its Redis type, as a status.
   // Keys that are known to be deleted are left out.

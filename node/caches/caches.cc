@@ -81,7 +81,7 @@ void Caches::FollowBuckets() {
 }
 
 void Caches::NoRoom(bool no_room, bool shrink) {
-  no_room_ = no_room;
+  if (std::exchange(no_room_, no_room) != no_room) growth_at_ = {};
   shrinks_ = no_room && shrink;
   if (no_room_ && !shrinks_) return;
   for (auto& [name, bucket] : buckets_) bucket.full_disk_bytes_max.reset();
@@ -90,7 +90,12 @@ void Caches::NoRoom(bool no_room, bool shrink) {
 // --- Writes
 
 void Caches::SetCredit(Bucket* bucket) const {
-  bucket->credit.set_bytes_max(ShareOf(bucket->limit(), credit_percent_, 100 * members()));
+  // The next count fixes the limit on a full disk, so little may be written before it.
+  const bool awaits_limit = no_room_ && !shrinks_ && !bucket->full_disk_bytes_max &&
+                            bucket->policy != EvictionPolicy::kNoEviction;
+  const uint64_t limit =
+      awaits_limit ? std::min(bucket->limit(), kFullDiskGrowthBytes) : bucket->limit();
+  bucket->credit.set_bytes_max(ShareOf(limit, credit_percent_, 100 * members()));
 }
 
 void Caches::NoteCharge(Bucket* bucket, const Origin& origin, uint64_t bytes) {

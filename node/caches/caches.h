@@ -124,7 +124,7 @@ class Caches {
   Now last_event_;
   std::map<std::string, Bucket, std::less<>> buckets_;
   std::set<std::string> watched_;                 // those that Tick has to look at
-  std::unordered_map<uint64_t, Charge> charges_;  // by ticket
+  std::unordered_map<uint64_t, Charge> charges_;  // lookup only, by ticket
   std::vector<WriteCredit::Write> admitted_;
   size_t waiting_ = 0;
   size_t counts_ = 0;  // under way

@@ -65,14 +65,14 @@ void Evictor::Advance(OpContext& context) {
       {.key = {},
        .action = storage::CensusVerb{storage::BucketCount{.bucket = last_served_,
                                                           .now = context.now.wall}}},
-      [this](OpContext& later, storage::StoreResult counts) {
-        BeginSample(later, last_served_, std::move(counts));
+      [this](OpContext& later, const storage::StoreResult& counts) {
+        BeginSample(later, last_served_, counts);
       },
       Errands::Lasts::kForAny);
 }
 
 void Evictor::BeginSample(OpContext& context, const std::string& bucket,
-                          storage::StoreResult counts) {
+                          const storage::StoreResult& counts) {
   const wire::EvictionOrder& order = orders_.at(bucket);
   sample_ = {.bucket = bucket};
   uint64_t held_bytes = 0;
@@ -111,11 +111,11 @@ void Evictor::ReadList(OpContext& context) {
                  .now = context.now.wall}};
   setting_.errands.Ask(
       context, {.key = {}, .action = storage::CensusVerb{std::move(read)}},
-      [this](OpContext& later, storage::StoreResult result) { OnListed(later, std::move(result)); },
+      [this](OpContext& later, const storage::StoreResult& result) { OnListed(later, result); },
       Errands::Lasts::kForAny);
 }
 
-void Evictor::OnListed(OpContext& context, storage::StoreResult result) {
+void Evictor::OnListed(OpContext& context, const storage::StoreResult& result) {
   if (!result.record) {
     sample_.partitions.clear();
     return Continue(context);

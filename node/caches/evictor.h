@@ -71,9 +71,10 @@ class Evictor {
   };
 
   bool HasRoom() const { return running_ < kEvictionsMax && running_bytes_ < kEvictionBytesMax; }
-  void BeginSample(OpContext& context, const std::string& bucket, storage::StoreResult counts);
+  void BeginSample(OpContext& context, const std::string& bucket,
+                   const storage::StoreResult& counts);
   void ReadList(OpContext& context);
-  void OnListed(OpContext& context, storage::StoreResult result);
+  void OnListed(OpContext& context, const storage::StoreResult& result);
   void ReadDisk(OpContext& context);
   void OnScanned(OpContext& context, storage::StoreResult page);
   void AddRow(const storage::ScannedRow& row, WallTime now);

@@ -1,6 +1,6 @@
 // When and how often the keys of caches were used, by their tokens. The table has a fixed size.
-// When it is full, the key that was used least recently among eight is forgotten, and then counts as
-// not used since it was written.
+// When it is full, the key that was used least recently among eight is forgotten, and then counts
+// as not used since it was written.
 #pragma once
 
 #include <array>

@@ -1,7 +1,7 @@
 // How much this node's clients may still write to one bucket with a size limit, and their writes
 // that wait for more. A write takes credit when it begins. The credit returns when a count that
-// began after the write had ended finds room in the bucket. So the bucket never holds more than such
-// a count has found plus the credit of all nodes, however fast clients write. Pure.
+// began after the write had ended finds room in the bucket. So the bucket never holds more than
+// such a count has found plus the credit of all nodes, however fast clients write. Pure.
 #pragma once
 
 #include <cstddef>

@@ -7,7 +7,7 @@
 //
 // The cursor is the first page with an open note. A key is sent once for all its notes that were
 // written before it was taken. Urgent notes, which clients wait for, are also taken up as soon as
-// they are written, in a queue of their own that passes any backlog. Part of the node, on its thread.
+// they are written, in a queue that passes any backlog. Part of the node, on its thread.
 #pragma once
 
 #include <cstddef>
@@ -120,7 +120,7 @@ class RegionQueue {
   std::unordered_map<std::string_view, Item*> queued_;  // lookup only
   std::map<uint64_t, Coordinator> coordinators_;        // by life
   size_t held_bytes_ = 0;                               // of the open notes, roughly
-  std::unordered_map<uint64_t, Taken> taken_;  // by a hash of the key, while pages are unread
+  std::unordered_map<uint64_t, Taken> taken_;           // lookup only, by a hash of the key
 
   std::deque<Item> urgent_;
   size_t urgent_bytes_ = 0;

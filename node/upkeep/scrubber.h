@@ -1,7 +1,7 @@
 // Reads all that the store holds (node/upkeep/partition_scan.h): after a start,
 // and then once every scrub period. That checks every row (storage/damage.h), and builds the
-// store's census (storage/census/census.h). A partition that the census lacks something of is read again
-// at once.
+// store's census (storage/census/census.h). A partition that the census lacks something of is
+// read again at once.
 //
 // It also keeps the census supplied with the time and the buckets. Part of the node, on its thread.
 #pragma once

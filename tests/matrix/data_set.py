@@ -24,7 +24,7 @@ BUCKETS = {
     "default": {},
     "profiles": {"conflict": "lww", "durability": "sync"},
     "bank": {"consistency": "linearizable"},
-    "sessions": {"ttl_ms": YEAR_MS, "bytes_max": 1_000_000_000},
+    "sessions": {"ttl_ms": YEAR_MS, "bytes_max": 1_000_000_000, "eviction": "allkeys-lfu"},
     "tuned": {"n": 2, "r": 1, "w": 2, "pr": 1, "pw": 1, "sloppy": False, "durability": "os", "reap_minutes": 600, "siblings_max": 5},
     "fresh": {"n": 3, "w": 3, "staleness": "99% @ 10ms"},
     "archive": {"closed": True},
@@ -124,9 +124,10 @@ class DataSet:
         self.defaults = dict(BUCKET_DEFAULTS)
         self.buckets = copy.deepcopy(BUCKETS)
         if not standalone:
-            # Version 0.1 has neither.
+            # Version 0.1 has none of these.
             del self.buckets["redis:0"]
             del self.buckets["sessions"]["bytes_max"]
+            del self.buckets["sessions"]["eviction"]
         self.values = []
         self.absent = []  # (bucket, key) of other keys that were written once and must not exist
         self.transactions = 0

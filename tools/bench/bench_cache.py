@@ -97,7 +97,8 @@ def hit_rates(options: argparse.Namespace, policy: str) -> dict[str, Any]:
     with contextlib.ExitStack() as running:
         redis = running.enter_context(RedisServer(options, running.enter_context(folder_of(options))))
         redis.wait_until(redis.answers, "Redis did not answer")
-        clients = {"eddy": connect(running, start_eddy(options, running).node, RESP_PORT), "redis": connect(running, redis.host(1), REDIS_PORT)}
+        clients = {"eddy": connect(running, start_eddy(options, running).node, RESP_PORT),
+                   "redis": connect(running, redis.host(1), REDIS_PORT)}
         hits = dict.fromkeys(clients, 0)
         for client in clients.values():
             client.fill_to_limit(map(write, keys[-len(keys) // 10:]), policy)

@@ -1,5 +1,5 @@
-// CONFIG SET. The members decide keyspace events and size limits together, and the answer comes when
-// they have. What SLOWLOG and LATENCY record is set for this node.
+// CONFIG SET. The members decide keyspace events and size limits together, and the answer comes
+// when they have. What SLOWLOG and LATENCY record is set for this node.
 #include <algorithm>
 #include <array>
 #include <limits>
