@@ -16,7 +16,7 @@ BUCKET_DEFAULTS = {"siblings_max": 50}
 # The Redis databases hold every model. All but the first are colocated: all their keys have the same replicas.
 BUCKETS = {
     "redis": {},
-    "redis:0": {},
+    "redis:0": {"bytes_max": 1_000_000_000, "eviction": "noeviction"},
     "redis:1": {},
     "redis:2": {"conflict": "siblings"},
     "redis:3": {"ttl_ms": YEAR_MS},
