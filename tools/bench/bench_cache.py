@@ -18,7 +18,8 @@ from typing import Any
 
 from bench_clients import PATIENCE_SECONDS, SLOTS, TURNS, Load, packed, scripts_of
 from bench_console import check_programs, fail, folder_of, list_of, parser_of, positive, say, show, show_json
-from bench_servers import REDIS_PORT, RESP_PORT, Eddy, Redis, Servers, cpu_seconds, settle
+from bench_servers import REDIS_PORT, RESP_PORT, Eddy, Redis, Servers, settle
+from local_cluster import cpu_seconds
 
 CASES = ("hits", "cost", "flush")
 POLICIES = ("allkeys-lru", "allkeys-lfu", "volatile-lru", "volatile-ttl")
@@ -79,7 +80,9 @@ class RedisServer(Servers):
 
 
 def start_eddy(options: argparse.Namespace, running: contextlib.ExitStack) -> Eddy:
-    return running.enter_context(Eddy(options, running.enter_context(folder_of(options)), options.durability, door="resp"))
+    eddy = Eddy(options, running.enter_context(folder_of(options)), options.durability, door="resp")
+    running.enter_context(eddy)
+    return eddy
 
 
 def connect(running: contextlib.ExitStack, host: str, port: int, database: int = 0) -> Client:
@@ -108,8 +111,8 @@ def hit_rates(options: argparse.Namespace, policy: str) -> dict[str, Any]:
             missed = [key for key, value in zip(batch, client.ask_all(["GET", key] for key in batch)) if value is None]
             client.ask_all(map(write, missed))
             hits[name] += len(batch) - len(missed) if at >= warm else 0
-        return {"policy": policy, **{name: round(100 * count / (len(requests) - warm), 1) for name, count in hits.items()},
-                **{name + "_keys": int(client.ask("DBSIZE")) for name, client in clients.items()}}
+        held = {name + "_keys": int(client.ask("DBSIZE")) for name, client in clients.items()}
+    return {"policy": policy, **{name: round(100 * count / (len(requests) - warm), 1) for name, count in hits.items()}, **held}
 
 
 def load_of_new_keys(options: argparse.Namespace, eddy: Eddy, database: int) -> Load:
@@ -189,7 +192,8 @@ def main(arguments: list[str]) -> None:
             say(options, "%s, %s" % (case, variant))
             results.setdefault(case, []).append(measure(options, variant))
     if options.json:
-        return show_json(results)
+        show_json(results)
+        return
     for rows in results.values():
         show([name.replace("_", " ") for name in rows[0]], [[str(value) for value in row.values()] for row in rows])
         print()
