@@ -67,7 +67,8 @@ void Caches::Suspect(Bucket* bucket) {
 
 void Caches::FollowBuckets() {
   const std::vector<std::string> limited = setting_.buckets.Limited();
-  has_limits_ = !limited.empty();
+  // Writes may still wait for a limit that was lifted, and later ones must not overtake them.
+  has_limits_ = !limited.empty() || waiting_ > 0;
   for (const std::string& name : limited) buckets_.try_emplace(name, Bucket{.name = name});
   for (auto& [name, bucket] : buckets_) {
     const BucketProperties& properties = setting_.buckets.Find(name);
