@@ -22,7 +22,7 @@ find_package(fmt REQUIRED)
 find_package(FlatBuffers CONFIG REQUIRED)
 
 # One library a folder, each linking only its row of the include table (docs/internals/architecture.md).
-set(client_folders base model/record model/types ring wire client)
+set(client_folders base model/record model/tables model/types ring wire client)
 if(EDDY_CLIENT_ONLY)
   set(EDDY_UNITS ON)
   foreach(folder ${client_folders})

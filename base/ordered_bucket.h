@@ -1,0 +1,46 @@
+// The hidden buckets of tables (docs/internals/decisions/tables.md). Their keys sort by their bytes
+// within a partition key, and clients cannot name them. Pure functions.
+//
+//   name = "\0table/" ("t" | "i") id "/" parent
+//
+// `id` is a decimal number that the cluster never gives out twice. `parent` is the bucket whose
+// replicas and consistency it has; empty: the built-in one, which is linearizable.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace eddy {
+
+struct OrderedBucket {
+  enum class Kind : char { kItems = 't', kIndex = 'i' };
+  static constexpr std::string_view kPrefix{"\0table/", 7};
+  // Of the items that Eddy keeps for the tables of one parent, such as idempotency tokens.
+  static constexpr uint64_t kSystemId = 0;
+  static constexpr size_t kParentBytesMax = 200;
+
+  Kind kind = Kind::kItems;
+  uint64_t id = 0;
+  std::string_view parent;
+
+  std::string Name() const;
+  // Borrows from `name`. nullopt: it is another bucket's.
+  static std::optional<OrderedBucket> Parse(std::string_view name);
+};
+
+// Inline, because every request asks, and the first byte usually tells.
+inline bool IsOrderedBucket(std::string_view name) {
+  return name.starts_with('\0') && OrderedBucket::Parse(name);
+}
+inline bool IsIndexBucket(std::string_view name) {
+  return IsOrderedBucket(name) &&
+         name[OrderedBucket::kPrefix.size()] == static_cast<char>(OrderedBucket::Kind::kIndex);
+}
+
+// The bytes with which all keys of one partition key begin: its length as a varint, and itself.
+std::string_view PartitionPrefixOf(std::string_view key);
+
+}  // namespace eddy

@@ -1,0 +1,1 @@
+#include "model/tables/item_key.h"

@@ -1,0 +1,59 @@
+// The cluster's tables as this node knows them, and changes to them. Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/status.h"
+#include "node/cluster/settings.h"
+#include "server/insight/table_definition.h"
+#include "server/tables/table_context.h"
+
+namespace eddy::server {
+
+// A request keeps the definition with which it began.
+using TableRef = std::shared_ptr<const insight::Table>;
+
+class Catalogue {
+ public:
+  // Gets the table as it is, or nullopt, and makes of it what it is to be; nullopt deletes it. The
+  // catalogue gives ids to a table without one, and to each index that has neither an id nor a
+  // building_id, or whose building_id is kNewId. An edit runs again if another node was quicker.
+  using Edit = std::function<Status(std::optional<insight::Table>* table)>;
+  static constexpr uint64_t kNewId = UINT64_MAX;
+
+  explicit Catalogue(TableContext* context) : context_(*context) {}
+
+  void Follow(const cluster::Settings& settings);
+  uint64_t version() const { return version_; }
+
+  // Null: there is no such table.
+  TableRef Find(std::string_view name) const;
+  const std::map<std::string, TableRef, std::less<>>& tables() const { return tables_; }
+  // Whether it is linearizable; otherwise it is a global table.
+  bool IsLinearizable(const insight::Table& table) const;
+
+  // Ends when every reachable member knows the result. Returns the edit's error as it is; kTooLarge
+  // beyond insight::kTablesMax; kInvalidArgument for a parent that cannot have tables;
+  // kUnavailable or kUnknownOutcome without a majority. `by`: for the history of the settings.
+  Task<Status> Change(std::string name, Edit edit, std::string by);
+
+ private:
+  Task<Status> ChangeInTurn(std::string name, Edit edit, std::string by);
+
+  TableContext& context_;
+  uint64_t version_ = 0;  // of the settings
+  std::map<std::string, TableRef, std::less<>> tables_;
+  std::map<std::string, uint64_t, std::less<>> versions_;  // in which each setting last changed
+  uint64_t next_id_ = 1;
+  // Changes take turns, because they would all conflict on the next id.
+  std::deque<std::function<void(bool)>> turns_;
+};
+
+}  // namespace eddy::server

@@ -1,0 +1,54 @@
+// What the parts of server/tables/ share: requests to the node and pauses, as futures. Loop thread
+// only.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+
+#include "base/random.h"
+#include "base/time.h"
+#include "server/tables/table_host.h"
+#include "server/tables/task.h"
+#include "wire/client_message.h"
+
+namespace eddy::server {
+
+class TableContext {
+ public:
+  // Totals since the start.
+  struct Counters {
+    uint64_t entries_written = 0;
+    uint64_t entries_removed = 0;
+    uint64_t stale_entries = 0;  // that a read of an index has skipped
+    uint64_t items_expired = 0;
+    uint64_t items_backfilled = 0;
+    uint64_t unrecognized_retries = 0;  // of writes to global tables, which run again
+  };
+
+  // The host outlives it. `deadline`: the node's default for one request.
+  TableContext(TableHost* host, Duration deadline, Random random)
+      : host_(*host), deadline_(deadline), random_(random) {}
+
+  Future<wire::ClientReply> Submit(wire::ClientRequest request);
+  // Ends with the first tick after that time.
+  Future<bool> Pause(Duration length);
+  void Tick();
+  bool wants_tick() const;
+
+  TableHost& host() { return host_; }
+  Now now() { return host_.front().now(); }
+  Duration deadline() const { return deadline_; }
+  Random& random() { return random_; }
+  Counters& counters() { return counters_; }
+  const Counters& counters() const { return counters_; }
+
+ private:
+  TableHost& host_;
+  const Duration deadline_;
+  Random random_;
+  Counters counters_;
+  std::multimap<MonotonicTime, std::function<void(bool)>> pauses_;
+};
+
+}  // namespace eddy::server

@@ -1,0 +1,103 @@
+// Coroutines for work that takes several requests to the node, so that it reads from top to bottom.
+// A Task runs from its call until it first has to wait, so tasks that are called one after the
+// other and awaited afterwards run side by side. Destroying a task cancels it. One thread only.
+//
+// g++ 12 destroys some temporaries of a co_await expression twice. So await only a variable, or a
+// call whose arguments are variables: no braces, lambdas or conditional operators.
+#pragma once
+
+#include <coroutine>
+#include <cstdlib>
+#include <memory>
+#include <optional>
+#include <utility>
+
+namespace eddy::server {
+
+template <class T>
+class [[nodiscard]] Task {
+ public:
+  struct promise_type {
+    struct ResumeWaiter : std::suspend_always {
+      std::coroutine_handle<> await_suspend(std::coroutine_handle<promise_type> ended) noexcept {
+        return ended.promise().waiter;
+      }
+    };
+
+    Task get_return_object() { return Task(Handle::from_promise(*this)); }
+    std::suspend_never initial_suspend() { return {}; }
+    ResumeWaiter final_suspend() noexcept { return {}; }
+    void return_value(T value) { result.emplace(std::move(value)); }
+    void unhandled_exception() { std::abort(); }
+
+    std::optional<T> result = {};
+    std::coroutine_handle<> waiter = std::noop_coroutine();
+
+    // Or the compiler would initialize an aggregate with the coroutine's arguments.
+    promise_type() = default;
+  };
+
+  Task(Task&& other) noexcept : handle_(std::exchange(other.handle_, {})) {}
+  Task& operator=(Task&& other) noexcept {
+    std::swap(handle_, other.handle_);
+    return *this;
+  }
+  ~Task() {
+    if (handle_) handle_.destroy();
+  }
+
+  bool done() const { return handle_.done(); }
+  // Requires done().
+  T& result() const { return *handle_.promise().result; }
+
+  // A task is awaited once.
+  auto operator co_await() const { return Awaiter{handle_}; }
+
+ private:
+  using Handle = std::coroutine_handle<promise_type>;
+  struct Awaiter {
+    bool await_ready() const { return task.done(); }
+    void await_suspend(std::coroutine_handle<> waiter) const { task.promise().waiter = waiter; }
+    T await_resume() const { return *std::move(task.promise().result); }
+
+    Handle task;
+  };
+
+  explicit Task(Handle handle) : handle_(handle) {}
+
+  Handle handle_;
+};
+
+// A value that a callback brings. The callback may be called at once, or after the future is gone.
+template <class T>
+class [[nodiscard]] Future {
+ public:
+  auto Callback() const {
+    return [weak = std::weak_ptr(state_)](T value) {
+      const std::shared_ptr<State> state = weak.lock();
+      if (state == nullptr) return;
+      state->value.emplace(std::move(value));
+      if (state->waiter) std::exchange(state->waiter, {}).resume();
+    };
+  }
+
+  // A future is awaited once.
+  auto operator co_await() const { return Awaiter{state_.get()}; }
+
+ private:
+  struct State {
+    std::optional<T> value;
+    std::coroutine_handle<> waiter;
+  };
+  struct Awaiter {
+    bool await_ready() const { return state->value.has_value(); }
+    void await_suspend(std::coroutine_handle<> waiter) const { state->waiter = waiter; }
+    T await_resume() const { return *std::move(state->value); }
+
+    State* state;
+  };
+
+  std::shared_ptr<State> state_ = std::make_shared<State>();
+};
+
+}  // namespace eddy::server
