@@ -15,11 +15,14 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
+
+#include "base/bytes.h"
 
 namespace eddy::tables {
 
@@ -39,9 +42,17 @@ enum class Type : uint8_t {
 };
 // "S", "N", "BOOL" and so on.
 std::string_view NameOf(Type type);
+// Type::kNone for any other text.
+Type TypeNamed(std::string_view name);
+// The type of a set's elements; Type::kNone if it is no set.
+Type ElementTypeOf(Type set);
 
 inline constexpr size_t kItemBytesMax = 400 * 1024;  // as Value::StoredBytes counts
-inline constexpr size_t kDepthMax = 32;
+inline constexpr size_t kDepthMax = 32;              // as Value::Depth counts an attribute
+
+template <class Part>
+class Parts;
+struct Attribute;
 
 class Value {
  public:
@@ -56,8 +67,24 @@ class Value {
 
   // Of a map; Type::kNone if it is none, or has no such attribute.
   Value Find(std::string_view name) const;
+  // Of a list; Type::kNone if it is none, or is too short.
+  Value At(size_t index) const;
+
+  // For range-based loops, which allocate nothing. Each is empty for a value of another type.
+  Parts<std::string_view> elements() const;  // the payloads in a set
+  Parts<Value> values() const;               // of a list
+  Parts<Attribute> attributes() const;       // of a map
+  // The number of those.
+  size_t Count() const;
+
   // The size by which DynamoDB limits and bills an item, which this is.
   size_t StoredBytes() const;
+  // The same for the value of one attribute, without its name.
+  size_t ValueBytes() const;
+  // 1 for a value that holds no other. It stops counting a little above kDepthMax.
+  size_t Depth() const;
+  // Whether these bytes are the canonical encoding of a value that is no deeper than an item.
+  bool IsWellFormed() const;
 
   friend bool operator==(const Value&, const Value&) = default;
 
@@ -65,7 +92,48 @@ class Value {
   std::string_view encoded_;
 };
 
+struct Attribute {
+  std::string_view name;
+  Value value;
+};
+
+// The parts of a set, a list or a map, and its own iterator. It ends at the first malformed part.
+template <class Part>
+class Parts {
+ public:
+  struct End {};
+
+  explicit Parts(std::string_view payload) : reader_(payload) { ++*this; }
+
+  Parts begin() const { return *this; }
+  End end() const { return {}; }
+  bool empty() const { return !reader_.ok(); }
+
+  const Part& operator*() const { return part_; }
+  Parts& operator++() {
+    Read(&part_);
+    return *this;
+  }
+  bool operator==(End /*end*/) const { return empty(); }
+
+ private:
+  void Read(std::string_view* element) { *element = reader_.Bytes(); }
+  void Read(Value* value) { *value = Value(reader_.Bytes()); }
+  void Read(Attribute* attribute) {
+    Read(&attribute->name);
+    Read(&attribute->value);
+  }
+
+  ByteReader reader_;
+  Part part_;
+};
+
+// A list can also be built in place: MakeValue(Type::kList, ""), and AppendBytes for each value.
 std::string MakeValue(Type type, std::string_view payload);
+std::string MakeBoolean(bool value);
+// `elements`: payloads, in any order. nullopt: two are equal.
+std::optional<std::string> MakeSet(Type type, std::vector<std::string_view> elements);
+std::string MakeList(std::span<const Value> values);
 // In any order. Of two attributes with one name the later counts.
 std::string MakeMap(std::vector<std::pair<std::string_view, Value>> attributes);
 
