@@ -57,6 +57,17 @@ Result<access::User> ReadUser(std::string_view setting, const std::string& text)
 
 }  // namespace
 
+Result<AccessKey> AccessKey::Decode(std::string_view json) {
+  const auto key = nlohmann::ordered_json::parse(json, nullptr, false);
+  const auto text_of = [&](const char* name) {
+    const auto found = key.find(name);
+    return found != key.end() && found->is_string() ? found->get<std::string>() : std::string();
+  };
+  AccessKey read{.user = text_of("user"), .secret = text_of("secret")};
+  if (key.size() == 2 && !read.user.empty() && !read.secret.empty()) return read;
+  return Fail(Code::kInvalidArgument, R"(an access key is {"user": NAME, "secret": SECRET})");
+}
+
 Result<std::map<std::string, access::User, std::less<>>> UsersOf(const cluster::Settings& settings,
                                                                  const Authority* known) {
   std::map<std::string, access::User, std::less<>> users;
@@ -100,6 +111,7 @@ std::string RefusalText(std::string_view user, const access::Request& request,
 }
 
 Status Authority::Follow(const cluster::Settings& settings) {
+  FollowAccessKeys(settings);
   Status result;
   const auto note_change = [&](const std::string& name, bool revoked) {
     right_.erase(name);
@@ -131,6 +143,35 @@ Status Authority::Follow(const cluster::Settings& settings) {
     return true;
   });
   return result;
+}
+
+void Authority::FollowAccessKeys(const cluster::Settings& settings) {
+  std::map<std::string, AccessKey, std::less<>> keys;
+  const auto& values = settings.values();
+  for (auto each = values.lower_bound(kAccessKeyPrefixName);
+       each != values.end() && each->first.starts_with(kAccessKeyPrefixName); ++each) {
+    std::string id = each->first.substr(kAccessKeyPrefixName.size());
+    if (each->second.version <= followed_ && access_keys_.contains(id)) {
+      keys.insert(access_keys_.extract(id));
+    } else if (auto key = AccessKey::Decode(each->second.text)) {
+      keys.emplace(std::move(id), *std::move(key));
+    }
+  }
+  access_keys_ = std::move(keys);
+}
+
+const AccessKey* Authority::FindAccessKey(std::string_view id) const {
+  const auto found = access_keys_.find(id);
+  return found == access_keys_.end() ? nullptr : &found->second;
+}
+
+void Authority::NoteBadSignature(std::string_view user, std::string_view from,
+                                 std::string_view why) {
+  NoteFailedLogin(user, from, why);
+  NoteDenial({.reason = Denial::Reason::kPassword,
+              .user = std::string(user),
+              .what = "signature",
+              .from = std::string(from)});
 }
 
 // A node that was cut off gets the newest settings without the versions in between, so it looks at

@@ -24,6 +24,7 @@
 namespace eddy::server {
 
 inline constexpr std::string_view kUserPrefixName = "user/";
+inline constexpr std::string_view kAccessKeyPrefixName = "access_key/";
 using access::kDefaultUser;
 using access::kOpenDefault;
 // What is said to whom nothing is allowed before he logs in.
@@ -57,6 +58,16 @@ struct Denial {
   std::string from;  // the client's address
   uint64_t count = 1;
   WallTime at;
+};
+
+// The setting `access_key/ID`, with which a client of DynamoDB's API signs its requests. A
+// signature can be checked only with the secret itself, so it is not hashed.
+struct AccessKey {
+  // Of {"user": NAME, "secret": SECRET}. kInvalidArgument.
+  static Result<AccessKey> Decode(std::string_view json);
+
+  std::string user;
+  std::string secret;
 };
 
 class Authority;
@@ -105,6 +116,10 @@ class Authority {
   // Whose password this is, for clients that name nobody. Only one that was drawn can say so (64
   // hexadecimal digits, access::NewPassword): nobody else has the same. kDenied.
   Result<std::string> LogInByToken(std::string_view token, std::string_view from);
+  // Null: there is no such key. Valid until the next Follow.
+  const AccessKey* FindAccessKey(std::string_view id) const;
+  // Counts and records a signed request that was refused, as a failed login.
+  void NoteBadSignature(std::string_view user, std::string_view from, std::string_view why);
   // The user of a client that has not logged in: the one that its certificate names, if that is on;
   // otherwise `default`, if that is on and needs no password; otherwise nobody (empty).
   std::string_view UserOf(std::string_view certified_name) const;
@@ -139,6 +154,7 @@ class Authority {
   static constexpr Duration kSlowChecksAhead = std::chrono::milliseconds(500);
   static constexpr Duration kWrongCosts = std::chrono::milliseconds(350);
 
+  void FollowAccessKeys(const cluster::Settings& settings);
   bool IsLocal(std::string_view from) const;
   bool IsTrusted(const Caller& caller) const;
   // Whether the user was dropped or turned off after the settings that were followed last.
@@ -152,7 +168,8 @@ class Authority {
   std::set<std::string, std::less<>> own_addresses_;
   std::map<std::string, access::User, std::less<>> users_;
   std::map<std::string, uint64_t, std::less<>> versions_;
-  uint64_t followed_ = 0;  // the version of the settings
+  std::map<std::string, AccessKey, std::less<>> access_keys_;  // by id
+  uint64_t followed_ = 0;                                      // the version of the settings
   std::optional<RevokedUsers> changes_;
   const access::User open_default_ = *access::User::Parse(kOpenDefault);
   Audit audit_;

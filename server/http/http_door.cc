@@ -20,6 +20,7 @@
 #include "server/http/http_keys.h"
 #include "server/http/http_kv.h"
 #include "server/http/http_page.h"
+#include "server/http/http_tables.h"
 #include "server/http/http_transaction.h"
 #include "server/insight/cluster_verdict.h"
 #include "server/insight/health.h"
@@ -452,6 +453,11 @@ class HttpSession final : public Session {
   bool asking_ = false;
   bool ended_ = false;
 };
+
+HttpDoor::HttpDoor(Front* front, HttpOptions options)
+    : front_(front), options_(std::move(options)) {}
+
+HttpDoor::~HttpDoor() = default;
 
 std::unique_ptr<Session> HttpDoor::MakeSession(Outlet* outlet, std::string from) {
   return std::make_unique<HttpSession>(this, outlet, std::move(from));

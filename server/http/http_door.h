@@ -10,6 +10,7 @@
 //   GET /kv/BUCKET/                which keys there are (server/http/http_keys.h)
 //   GET /changes/BUCKET            what changes there, as it does (server/http/http_changes.h)
 //   POST /txn                      several keys at one moment (server/http/http_transaction.h)
+//   POST / with X-Amz-Target       DynamoDB's API (server/http/http_tables.h)
 //
 // Also answers HEAD. A connection's requests are answered one after the other. Loop thread only.
 #pragma once
@@ -43,13 +44,14 @@ struct HttpOptions {
 };
 
 class HttpSession;
+class HttpTables;
 
 // What the sessions of the door share. Outlives them.
 class HttpDoor {
  public:
   // `front` outlives the door.
-  explicit HttpDoor(Front* front, HttpOptions options = {})
-      : front_(front), options_(std::move(options)) {}
+  explicit HttpDoor(Front* front, HttpOptions options = {});
+  ~HttpDoor();
 
   // `from`: the client's address.
   std::unique_ptr<Session> MakeSession(Outlet* outlet, std::string from = {});
@@ -66,6 +68,7 @@ class HttpDoor {
 
   Front* const front_;
   const HttpOptions options_;
+  std::unique_ptr<HttpTables> tables_;  // null: the options name none
   // By number, for replies that come when the client may have left.
   std::unordered_map<uint64_t, HttpSession*> sessions_;
   uint64_t next_session_ = 1;
