@@ -5,7 +5,7 @@ if(NOT EDDY_TESTS)
 endif()
 
 # Tests mirror the tree: tests/X holds the promises of X.
-foreach(folder base model/record ring gossip model/types storage wire node server client tools cluster matrix docker fuzz lint)
+foreach(folder base model/record ring gossip model/types model/tables storage wire node server client tools cluster matrix docker fuzz lint)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()

@@ -1,5 +1,8 @@
 # Values and expressions.
-eddy_library(eddy_expressions SOURCES value.cc LINKS eddy_base fmt::fmt)
+eddy_library(eddy_expressions
+  SOURCES condition.cc expression.cc expression_mistakes.cc expression_parser.cc expression_tokens.cc key_condition.cc
+          number.cc placeholders.cc reserved_words.cc update.cc value.cc
+  LINKS eddy_base fmt::fmt)
 
 # Items as the store keeps them.
 eddy_library(eddy_items SOURCES item_key.cc LINKS eddy_expressions eddy_lattice)

@@ -24,6 +24,8 @@ struct PathStep {
 };
 // Begins with a name, and has at most kDepthMax steps.
 using Path = std::vector<PathStep>;
+// Type::kNone if the item has nothing there.
+Value ValueAt(const Path& path, Value item);
 
 // Numbers travel; never renumber. The comments give the operands.
 enum class Operator : uint8_t {

@@ -46,9 +46,14 @@ std::string_view NameOf(Type type);
 Type TypeNamed(std::string_view name);
 // The type of a set's elements; Type::kNone if it is no set.
 Type ElementTypeOf(Type set);
+// Whether values of the type have an order, which is that of their payloads.
+inline bool IsOrdered(Type type) { return type >= Type::kString && type <= Type::kBinary; }
 
 inline constexpr size_t kItemBytesMax = 400 * 1024;  // as Value::StoredBytes counts
 inline constexpr size_t kDepthMax = 32;              // as Value::Depth counts an attribute
+inline constexpr std::string_view kTooDeep =
+    "Nesting Levels have exceeded supported limits: Attributes in the item have nested levels "
+    "beyond supported limit";
 
 template <class Part>
 class Parts;
