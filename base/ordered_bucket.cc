@@ -1,10 +1,12 @@
 #include "base/ordered_bucket.h"
 
+#include <algorithm>
 #include <charconv>
 
 #include <fmt/core.h>
 
 #include "base/bytes.h"
+#include "base/hash.h"
 
 namespace eddy {
 
@@ -27,6 +29,16 @@ std::string_view PartitionPrefixOf(std::string_view key) {
   ByteReader reader(key);
   reader.Bytes();
   return reader.ok() ? key.substr(0, key.size() - reader.rest().size()) : key;
+}
+
+SlotShare SlotShareOf(std::string_view bucket) {
+  constexpr unsigned kBucketBits = 18;
+  const uint64_t first = Hash64(bucket) >> (64 - kBucketBits) << 32;
+  return {first, first | UINT32_MAX};
+}
+
+bool DroppedTables::Contains(uint64_t id) const {
+  return id != OrderedBucket::kSystemId && id < next_id && !std::ranges::binary_search(live, id);
 }
 
 }  // namespace eddy

@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace eddy {
 
@@ -42,5 +43,22 @@ inline bool IsIndexBucket(std::string_view name) {
 
 // The bytes with which all keys of one partition key begin: its length as a varint, and itself.
 std::string_view PartitionPrefixOf(std::string_view key);
+
+// A token of such a bucket has 14 bits from the partition key, 18 from the bucket and 32 from both.
+// So within each hash slot, a table's rows lie between these two values of the lower 50 bits.
+struct SlotShare {
+  uint64_t first = 0;
+  uint64_t last = 0;
+};
+SlotShare SlotShareOf(std::string_view bucket);
+
+// Which ids belong to tables and indexes that have been deleted.
+struct DroppedTables {
+  uint64_t next_id = 1;             // no table or index has had it, or a greater one
+  std::vector<uint64_t> live = {};  // ascending
+
+  bool Contains(uint64_t id) const;
+  friend bool operator==(const DroppedTables&, const DroppedTables&) = default;
+};
 
 }  // namespace eddy

@@ -42,6 +42,7 @@ enum class Reason : uint8_t {
   kMustLogIn = 3,     // a login would help
   kNoPermission = 4,  // the user is known, and may not do that
   kOverLimit = 5,     // the bucket has reached its bytes_max, and may evict nothing
+  kTableChanged = 6,  // two nodes know different definitions of the table
 };
 
 struct Error {

@@ -2,8 +2,8 @@ find_library(ZSTD_LIBRARY zstd REQUIRED)
 eddy_library(eddy_node
   SOURCES actor_lease.cc bucket.cc core.cc core_layouts.cc core_reaping.cc lease_keeper.cc node.cc operation.cc peers.cc
           read_choice.cc staleness.cc staleness_target.cc topology.cc
-          requests/batch_write.cc requests/chunk_scan.cc requests/digest_read.cc requests/elect_op.cc requests/forward_op.cc
-          requests/get_answer.cc requests/get_op.cc requests/key_page.cc requests/operations.cc requests/put_op.cc
+          requests/batch_write.cc requests/chunk_page.cc requests/digest_read.cc requests/elect_op.cc requests/forward_op.cc
+          requests/get_answer.cc requests/get_op.cc requests/key_list.cc requests/operations.cc requests/put_op.cc
           requests/parked_requests.cc requests/recent_requests.cc requests/served_op.cc requests/writes.cc
           commands/transactions/ask.cc commands/blocking/blocked_clients.cc commands/blocking/blocking.cc commands/chunks/chunk_books.cc commands/chunks/chunk_reader.cc
           commands/blocking/blocking_runs.cc commands/chunks/collection_runs.cc
@@ -13,7 +13,7 @@ eddy_library(eddy_node
           commands/transactions/transactions.cc commands/transactions/unsettled_keys.cc commands/blocking/waiting_room.cc
           upkeep/anti_entropy.cc upkeep/background.cc upkeep/background_budget.cc upkeep/errand.cc upkeep/fences.cc
           upkeep/handover.cc upkeep/hint_delivery.cc upkeep/mender.cc upkeep/reaper.cc upkeep/segment.cc upkeep/sync_exchange.cc
-          upkeep/partition_scan.cc upkeep/summary_build.cc
+          requests/item_list.cc requests/range_page.cc upkeep/dropped_rows.cc upkeep/partition_scan.cc upkeep/summary_build.cc
           commands/transactions/key_trial.cc commands/chunks/voted_chunks.cc
           upkeep/sync_page.cc upkeep/sync_row.cc upkeep/sync_server.cc upkeep/syncing.cc upkeep/tree_build.cc
           requests/key_count.cc upkeep/garbage_scan.cc upkeep/reaper_finding.cc upkeep/scrubber.cc upkeep/sweep.cc

@@ -33,6 +33,23 @@ std::unexpected<Error> RefuseFigure(std::string_view name, uint8_t value, uint8_
                           value, of, most, name, of));
 }
 
+// Tables take only the placement of their parent. Pages ask no fallback node, and rely on majorities.
+BucketProperties PropertiesOfTables(const BucketProperties& parent) {
+  return {.consistency = parent.consistency,
+          .n = parent.n,
+          .n_before = parent.n_before,
+          .r = {},
+          .w = {},
+          .sloppy = false,
+          .conflict = Conflict::kLastWriter,
+          .durability = parent.durability,
+          .reap_age = parent.reap_age,
+          .regions = parent.regions,
+          .regions_before = parent.regions_before,
+          .w_regions = parent.w_regions,
+          .spread = parent.spread};
+}
+
 }  // namespace
 
 Result<Quorum> ResolveQuorum(const BucketProperties& properties, const wire::QuorumOptions& request,
@@ -157,6 +174,8 @@ void BucketTable::SetSpread(BucketProperties* properties) const {
 
 void BucketTable::Complete(std::string_view name, BucketProperties* properties) {
   SetSpread(properties);
+  if (!name.empty())
+    tables_of_.insert_or_assign(std::string(name), PropertiesOfTables(*properties));
   const std::string suffix = storage::TransactionSuffixOf(name);
   transactions_of_.erase(suffix);
   // Also without `regions`, because records may be left from the time when it had them.
@@ -173,6 +192,7 @@ void BucketTable::Complete(std::string_view name, BucketProperties* properties) 
 std::string BucketTable::TransactionSuffix(std::string_view bucket) const {
   const BucketProperties& properties = Find(bucket);
   if (properties.regions.empty()) return {};
+  if (const auto table = OrderedBucket::Parse(bucket)) bucket = table->parent;
   if (&properties == &default_) return storage::TransactionSuffixOf("");
   return storage::TransactionSuffixOf(named_.contains(bucket) ? bucket : kRedisBucket);
 }
@@ -213,7 +233,7 @@ BucketTable::BucketTable() {
 
 Status BucketTable::Set(const std::string& bucket, const BucketProperties& properties) {
   if (auto ok = CheckKey(bucket, "k"); !ok) return ok;
-  if (storage::HoldsTransactions(bucket)) {
+  if (!IsOfClients(bucket)) {
     return Fail(Code::kInvalidArgument,
                 fmt::format("bucket {} is for Eddy's own records: take another name", bucket));
   }
@@ -235,6 +255,10 @@ Status BucketTable::MayBeDefault(const BucketProperties& properties) {
 }
 
 Status BucketTable::IsForClients(std::string_view bucket) {
+  if (IsOrderedBucket(bucket)) {
+    return Fail(Code::kDenied, "no permissions: this bucket holds a table; use DynamoDB's API",
+                Reason::kNoPermission);
+  }
   if (!storage::HoldsTransactions(bucket)) return {};
   return Fail(Code::kDenied,
               fmt::format("no permissions: bucket {} holds Eddy's own records", bucket),
@@ -247,6 +271,10 @@ const BucketProperties& BucketTable::Find(std::string_view bucket) const {
   if (storage::HoldsTransactions(bucket)) {
     const auto records = transactions_of_.find(bucket.substr(kTransactionsBucket.size()));
     return records == transactions_of_.end() ? transactions_ : records->second;
+  }
+  if (IsOrderedBucket(bucket)) {
+    const auto tables = tables_of_.find(OrderedBucket::Parse(bucket)->parent);
+    return tables == tables_of_.end() ? transactions_ : tables->second;
   }
   const bool is_database = bucket.size() > kRedisBucket.size() + 1 &&
                            bucket.size() <= kRedisBucket.size() + 3 &&
@@ -268,9 +296,32 @@ void BucketTable::SetBefore(uint64_t since, const std::map<std::string, uint8_t>
 
 std::string_view BucketTable::LostWith(std::string_view bucket) const {
   if (lost_.empty() || storage::HoldsTransactions(bucket)) return {};
+  if (const auto table = OrderedBucket::Parse(bucket)) bucket = table->parent;
   auto found = lost_.find(bucket);
   if (found == lost_.end()) found = lost_.find("");
   return found == lost_.end() ? std::string_view() : found->second;
+}
+
+void BucketTable::SetTables(std::map<uint64_t, uint64_t> newest_ids, uint64_t next_id) {
+  newest_table_ids_ = std::move(newest_ids);
+  dropped_tables_ = {.next_id = next_id};
+  for (const auto& [id, newest] : newest_table_ids_) dropped_tables_.live.push_back(id);
+}
+
+Status BucketTable::CheckTable(std::string_view bucket, uint64_t known_id) const {
+  const OrderedBucket table = *OrderedBucket::Parse(bucket);
+  const auto refuse = [](Code code, std::string_view why) {
+    return Fail(code, fmt::format("nothing done: {}", why), Reason::kTableChanged);
+  };
+  if (dropped_tables_.Contains(table.id)) {
+    return refuse(Code::kInvalidArgument, "the table or index has been deleted");
+  }
+  const bool knows_parent = table.parent.empty() || named_.contains(table.parent);
+  if (table.id >= dropped_tables_.next_id || !knows_parent) {
+    return refuse(Code::kUnavailable, "a replica does not know the table yet; try again");
+  }
+  if (table.id == OrderedBucket::kSystemId || known_id >= newest_table_ids_.at(table.id)) return {};
+  return refuse(Code::kInvalidArgument, "the table has got a new index; try again");
 }
 
 Digest BucketTable::ReplicasDigest() const {

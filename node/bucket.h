@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/hash.h"
+#include "base/ordered_bucket.h"
 #include "base/status.h"
 #include "node/bucket_regions.h"
 #include "node/caches/eviction_policy.h"
@@ -133,6 +134,9 @@ class BucketTable {
   static constexpr std::string_view kTransactionsBucket = storage::kTransactionsBucket;
   // What the name of a record ends with if the transaction is in this bucket.
   std::string TransactionSuffix(std::string_view bucket) const;
+  static bool IsOfClients(std::string_view bucket) {
+    return !storage::HoldsTransactions(bucket) && !IsOrderedBucket(bucket);
+  }
   // kDenied for a bucket of Eddy's own.
   [[nodiscard]] static Status IsForClients(std::string_view bucket);
 
@@ -164,6 +168,14 @@ class BucketTable {
   void SetLost(std::map<std::string, std::string, std::less<>> lost) { lost_ = std::move(lost); }
   // Empty unless the bucket is lost. A lost bucket takes only restored records.
   std::string_view LostWith(std::string_view bucket) const;
+  // The ids of the tables and indexes that exist, each with its table's newest id, and the least id
+  // that none has had (base/ordered_bucket.h).
+  void SetTables(std::map<uint64_t, uint64_t> newest_ids, uint64_t next_id);
+  const DroppedTables& dropped_tables() const { return dropped_tables_; }
+  // Whether this node can serve a request for a table's bucket. A write says which ids its sender
+  // knew. The reason of an error is kTableChanged, and its code is kUnavailable if this node is the
+  // one that is behind.
+  [[nodiscard]] Status CheckTable(std::string_view bucket, uint64_t known_id = UINT64_MAX) const;
   // Tells tables apart in which some bucket has another number of replicas or consistency.
   Digest ReplicasDigest() const;
   // The buckets whose keys the stores count, ascending: Redis's databases and those below.
@@ -187,6 +199,9 @@ class BucketTable {
   // By suffix, one for each linearizable bucket, with its replicas.
   std::map<std::string, BucketProperties, std::less<>> transactions_of_;
   BucketProperties transactions_{.consistency = Consistency::kLinearizable};
+  std::map<std::string, BucketProperties, std::less<>> tables_of_;  // by parent
+  std::map<uint64_t, uint64_t> newest_table_ids_;
+  DroppedTables dropped_tables_;
   uint64_t replicas_since_ = 0;
   std::map<std::string, std::string, std::less<>> lost_;
 };

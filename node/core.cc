@@ -9,6 +9,8 @@
 #include "base/limits.h"
 #include "base/words.h"
 #include "node/cluster/messages.h"
+#include "node/requests/item_list.h"
+#include "node/requests/key_list.h"
 #include "ring/planner.h"
 #include "ring/token.h"
 #include "storage/key.h"
@@ -101,10 +103,12 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
                                "'eddyctl doctor' says how",
                                request.bucket, region)});
   }
-  if (const auto* list = std::get_if<wire::ListAction>(&request.action)) {
-    const Duration wait = std::max<Duration>(request.deadline, options_.deadline_default);
-    return background.ListKeys(context, origin, std::move(request.bucket), request.quorum, *list,
-                               now.monotonic + std::min(wait, options_.deadline_max));
+  const bool is_table = IsOrderedBucket(request.bucket);
+  if (is_table) {
+    if (auto ok = buckets.CheckTable(request.bucket); !ok) return refuse(ok.error());
+  }
+  if (std::holds_alternative<wire::ListAction>(request.action)) {
+    return List(context, origin, std::move(request));
   }
   const ring::Token token = ring::TokenOf(request.bucket, request.key);
   const BucketProperties& bucket = buckets.Find(request.bucket);
@@ -148,15 +152,16 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
     operations_.Settle(op, made, made.Begin(context));
   };
   if (request.IsWrite()) {
-    const WriteRouter::Target target{.placement = placement,
-                                     .token = token.value,
-                                     .sloppy = sloppy,
-                                     .linearizable = bucket.one_order(),
-                                     .colocated = request.bucket.starts_with(ring::kTogetherPrefix),
-                                     .overwrites = Writes::Overwrites(bucket, request),
-                                     .damaged = damaged,
-                                     .no_room = no_room,
-                                     .known = known};
+    const WriteRouter::Target target{
+        .placement = placement,
+        .token = token.value,
+        .sloppy = sloppy,
+        .linearizable = bucket.one_order() && !(is_table && IsIndexBucket(request.bucket)),
+        .colocated = request.bucket.starts_with(ring::kTogetherPrefix),
+        .overwrites = Writes::Overwrites(bucket, request),
+        .damaged = damaged,
+        .no_room = no_room,
+        .known = known};
     const auto to = router.Route(context, target, &origin, &request, deadline, &routing);
     if (!to) return;
     if (*to != kSelf) {
@@ -220,6 +225,32 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
   CoordinateWrite(context, bucket, std::move(coordination), std::move(request));
 }
 
+void Node::Core::List(OpContext& context, const Origin& origin, wire::ClientRequest&& request) {
+  auto& list = std::get<wire::ListAction>(request.action);
+  const Duration wait = std::max<Duration>(request.deadline, options_.deadline_default);
+  const MonotonicTime deadline = context.now.monotonic + std::min(wait, options_.deadline_max);
+  if (list.count) return background.CountKeys(context, origin, std::move(request.bucket), deadline);
+  const BucketProperties& bucket = buckets.Find(request.bucket);
+  const unsigned partition_bits = topology.layout().partition_bits();
+  RangePage::Range range = list.end.empty()
+                               ? RangeOfKeys(list, partition_bits)
+                               : RangeOfItems(request.bucket, std::move(list), options_);
+  auto placed = topology.Place({storage::TokenOfKey(range.from)}, bucket, request.quorum);
+  if (placed && operations_.full()) placed = std::unexpected(TooManyOperations());
+  if (!placed) return AnswerError(context, origin, placed.error(), 0, 0);
+  const uint64_t op = operations_.NextId();
+  auto& page = operations_.Make<RangePage>(Coordination{.op = op,
+                                                        .origin = origin,
+                                                        .bucket = std::move(request.bucket),
+                                                        .quorum = placed->quorum,
+                                                        .deadline = deadline,
+                                                        .placement = placed->placement,
+                                                        .epoch = topology.epoch(),
+                                                        .one_order = bucket.one_order()},
+                                           std::move(range), bucket.replicas(), partition_bits);
+  operations_.Settle(op, page, page.Begin(context));
+}
+
 void Node::Core::CoordinateWrite(OpContext& context, const BucketProperties& bucket,
                                  Coordination&& coordination, wire::ClientRequest&& request) {
   if (bucket.closed && !Writes::OnlyDeletes(request)) {
@@ -237,7 +268,8 @@ void Node::Core::CoordinateWrite(OpContext& context, const BucketProperties& buc
   // An overwrite takes its turn, or it would land between a command's read and its write.
   const bool takes_turn = !commands_.executor().IsFree(coordination.key) &&
                           Writes::Overwrites(bucket, request) && !coordination.repeats_since;
-  if (!coordination.one_order && !takes_turn) {
+  // An index entry is written once and removed once, so it needs no vote.
+  if ((!coordination.one_order || IsIndexBucket(coordination.bucket)) && !takes_turn) {
     return writes_.Begin(context, bucket, std::move(coordination), std::move(request));
   }
   auto command = writes_.AsCommand(coordination, request);
@@ -419,8 +451,8 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::SegmentRequest
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, wire::SegmentReply reply) {
   if (Background::IsMine(reply.op)) return background.Receive(context, from, std::move(reply));
-  With<ChunkScan>(
-      reply.op, [&](ChunkScan& op) { return op.OnSegmentReply(context, from, std::move(reply)); });
+  With<RangePage>(
+      reply.op, [&](RangePage& op) { return op.OnSegmentReply(context, from, std::move(reply)); });
 }
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::WriteReply& reply) {

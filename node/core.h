@@ -186,6 +186,7 @@ class Node::Core final : public Router {
   }
 
   void Route(Now now, Origin origin, wire::ClientRequest&& request, Routing&& routing);
+  void List(OpContext& context, const Origin& origin, wire::ClientRequest&& request);
   void CoordinateWrite(OpContext& context, const BucketProperties& bucket,
                        Coordination&& coordination, wire::ClientRequest&& request);
   // A retry of a write that is known: true if it was dealt with.

@@ -251,6 +251,14 @@ Node::BucketMembers Node::MembersOf(std::string_view bucket) const {
   return found;
 }
 
+bool Node::IsFirstReplica(std::string_view bucket, ring::PartitionId partition) const {
+  const ReplicaCount replicas = core_->buckets.Find(bucket).replicas();
+  for (const PeerIndex replica : core_->topology.Readers(partition, replicas)) {
+    if (core_->peers.Reachable(replica)) return replica == kSelf;
+  }
+  return false;
+}
+
 bool Node::RunsInSeveralRegions(std::string_view bucket) const {
   return core_->topology.RunsInSeveralRegions(bucket, core_->buckets.Find(bucket));
 }

@@ -65,7 +65,8 @@ struct NodeOptions {
   size_t operations_max = 64 * 1024;       // in flight; beyond: kBusy
   size_t recent_requests_max = 64 * 1024;  // remembered for retries
   size_t value_bytes_max = 16 * 1024 * 1024;
-  types::ChunkLimits chunks;  // of collections
+  types::ChunkLimits chunks;       // of collections
+  uint32_t range_rows_max = 1024;  // that a replica lists of a table at once
   // Of what running scripts write beyond the size of their keys (node/commands/growth_gate.h).
   size_t script_growth_bytes_max = size_t{4} << 20;
   // Of the records of answered writes that still wait for a slow replica, besides the largest.
@@ -315,6 +316,8 @@ class Node {
     size_t replicas = 0;
   };
   BucketMembers MembersOf(std::string_view bucket) const;
+  // Whether this node is the first reachable replica of the bucket's keys in that partition.
+  bool IsFirstReplica(std::string_view bucket, ring::PartitionId partition) const;
   // Whether several regions run the bucket's commands, each for its own clients.
   bool RunsInSeveralRegions(std::string_view bucket) const;
   // Of what this node has coordinated.

@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/hash.h"
+#include "base/ordered_bucket.h"
 
 namespace eddy::ring {
 
@@ -79,6 +80,12 @@ uint16_t SlotOf(std::string_view key) {
 }
 
 Token TokenOf(std::string_view bucket, std::string_view key) {
+  if (IsOrderedBucket(bucket)) [[unlikely]] {
+    const uint64_t hash = Hash64(PartitionPrefixOf(key));
+    const uint64_t share = SlotShareOf(bucket).first;
+    return Token{hash >> (64 - kSlotBits) << (64 - kSlotBits) | share |
+                 ((hash ^ (share >> 32)) & UINT32_MAX)};
+  }
   const uint64_t slot = SlotOf(bucket.starts_with(kTogetherPrefix) ? bucket : key);
   return Token{slot << (64 - kSlotBits) | HashOfPair(bucket, key) >> kSlotBits};
 }

@@ -28,7 +28,7 @@ uint16_t SlotOf(std::string_view key);
 inline constexpr std::string_view kTogetherPrefix = "redis:";
 
 // slot << 50 | XXH3(length-prefixed bucket and key) >> 14. Allocates only for keys beyond some 500
-// bytes.
+// bytes. All items of a table that share a partition key have one token (base/ordered_bucket.h).
 Token TokenOf(std::string_view bucket, std::string_view key);
 
 constexpr uint16_t SlotOf(Token token) {

@@ -23,6 +23,7 @@ eddy_library(eddy_resp_writer SOURCES resp/resp_writer.cc LINKS eddy_base fmt::f
 add_subdirectory(auth/acl)
 add_subdirectory(insight)
 add_subdirectory(script)
+add_subdirectory(tables)
 eddy_library(eddy_process_figures SOURCES monitor/process_figures.cc)
 
 # The RESP door knows no socket, so it is tested, and fuzzed, without libuv.
@@ -69,6 +70,7 @@ eddy_library(eddy_server
           monitor/disk_monitor.cc monitor/monitor.cc monitor/node_events.cc monitor/node_metrics.cc monitor/readiness_log.cc
           admin/admin.cc admin/admin_changes.cc admin/region_checks.cc admin/admin_cluster.cc admin/admin_faults.cc admin/admin_hints.cc admin/admin_keys.cc
           admin/admin_looks.cc admin/admin_process.cc admin/admin_settings.cc admin/admin_slow.cc admin/admin_table.cc admin/admin_tasks.cc admin/cluster_answers.cc admin/member_rounds.cc admin/replica_moves.cc admin/settings_waits.cc
+          admin/table_checks.cc process_tables.cc
           changes/cache_feed.cc
           config/cluster_buckets.cc config/command_line.cc config/config.cc config/config_environment.cc config/config_file.cc
           config/config_show.cc config/file_plan.cc config/machine_memory.cc config/memory_plan.cc config/seed.cc
@@ -84,7 +86,7 @@ eddy_library(eddy_server
           config/cores.cc core_processes.cc monitor/event_log.cc fatal_signals.cc
           admin/admin_buckets.cc admin/admin_history.cc monitor/request_history.cc
           memory/forwarded_writes.cc memory/memory_governor.cc memory/write_cost.cc
-  LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_changes eddy_tls
+  LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_changes eddy_tables eddy_tls
         PkgConfig::UV eddy_http_parser Threads::Threads fmt::fmt)
 target_link_libraries(eddy_server PUBLIC eddy_version)
 

@@ -2,7 +2,6 @@
 
 #include "node/bucket.h"
 #include "storage/key.h"
-#include "storage/transaction_buckets.h"
 
 namespace eddy::server {
 
@@ -33,7 +32,7 @@ wire::KeyListReply ListKeys(storage::Engine* engine, const wire::KeyListRequest&
     // A row that is no record of ours is the scrubber's business, and not listed.
     const auto key = storage::DecodeKey(place);
     const bool is_wanted = key && !key->IsChunk() &&
-                           (request.bucket.empty() ? !storage::HoldsTransactions(key->bucket)
+                           (request.bucket.empty() ? node::BucketTable::IsOfClients(key->bucket)
                                                    : key->bucket == request.bucket);
     if (is_wanted) {
       listed_bytes += key->bucket.size() + key->key.size();

@@ -19,6 +19,7 @@
 #include "server/resp/programs/resp_program.h"
 #include "server/resp/resp_revocation.h"
 #include "server/resp/resp_session.h"
+#include "server/tables/table_service.h"
 
 namespace eddy::server {
 
@@ -265,7 +266,8 @@ void Listeners::Serve(const Backend& backend) {
                             .followers = &backend.admin->change_hub(),
                             .hosts = options_.exposure->beyond_machine() ? std::nullopt
                                                                          : std::optional(hosts),
-                            .hosts_of_orders = hosts});
+                            .hosts_of_orders = hosts,
+                            .tables = backend.tables});
   cache_feed_.emplace(&backend.admin->change_hub(), &resp_clients_.tracking());
   backend.shard->node().SetProgramRunner([this](const node::ProgramInput& input) {
     // Several scripts in one turn are not one stall.
@@ -286,6 +288,7 @@ void Listeners::Follow(const cluster::Settings& settings) {
   }
   if (const auto revoked = options_.authority->TakeChanges()) ReviewConnections(*revoked);
   key_watch_.Follow(settings);
+  backend_.tables->Follow(settings);
   resp_clients_.libraries().Follow(settings);
   resp_clients_.size_limits().Follow(backend_.shard->buckets(), settings,
                                      BucketSettingsOf(context_.config));

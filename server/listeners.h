@@ -40,6 +40,7 @@ namespace eddy::server {
 class AdminRouter;
 class Monitor;
 class PeerNetwork;
+class TableService;
 
 class Listeners {
  public:
@@ -59,6 +60,7 @@ class Listeners {
     PeerNetwork* peers = nullptr;
     AdminRouter* admin = nullptr;
     Monitor* monitor = nullptr;
+    TableService* tables = nullptr;
   };
 
   Listeners(const ProcessContext& context, Options options);
@@ -106,6 +108,8 @@ class Listeners {
   const std::vector<std::unique_ptr<TcpListener>>& ports() const { return ports_; }
   const TcpShared& tcp() const { return tcp_; }
   size_t change_subscribers() const;
+  TableService* tables() const { return backend_.tables; }
+  const HttpDoor& http() const { return *http_; }  // from Serve on
   KeyWatch& key_watch() { return key_watch_; }
 
  private:

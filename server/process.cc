@@ -16,6 +16,7 @@
 #include "server/config/file_plan.h"
 #include "server/config/seed.h"
 #include "server/net/announcement.h"
+#include "server/process_tables.h"
 #include "server/reload.h"
 #include "server/service_manager.h"
 #include "server/store/cache_limits.h"
@@ -135,7 +136,9 @@ Process::~Process() {
   Close();
   loop_.Run();
   clock_.Follow(nullptr);
-  // First, because the callbacks of its unanswered requests refer to the other parts.
+  // Its tasks must not go on while their node goes.
+  tables_.reset();
+  // Next, because the callbacks of its unanswered requests refer to the other parts.
   shard_.reset();
 }
 
@@ -277,8 +280,13 @@ void Process::MakeNode(DataDirectory::Claimed claimed, MonotonicTime started_at)
                                     .clients_max = listeners_->tcp().connections_max},
                  random_.Fork());
   peers_->Serve(self.id, &*cluster_);
-  listeners_->Serve(
-      {.shard = &*shard_, .peers = &*peers_, .admin = &*admin_, .monitor = &*monitor_});
+  tables_ = std::make_unique<ProcessTables>(listeners_->http_front(), &*cluster_, &shard_->node(),
+                                            config_.deadline, random_.Fork());
+  listeners_->Serve({.shard = &*shard_,
+                     .peers = &*peers_,
+                     .admin = &*admin_,
+                     .monitor = &*monitor_,
+                     .tables = &tables_->service()});
   listeners_->Follow(cluster_->settings());
 }
 
@@ -315,8 +323,9 @@ void Process::RunTurn() {
   shard_->EndTurn();
 
   static_assert(2 * node::Node::kIdleTickPeriod <= InputAge::kStallMin);
-  const bool idle =
-      shutdown_.serving() && shard_->IsIdle() && faults_ == nullptr && !admin_->wants_tick();
+  const bool idle = shutdown_.serving() && shard_->IsIdle() && faults_ == nullptr &&
+                    !admin_->wants_tick() &&
+                    !tables_->service().context().HasPauseWithin(node::Node::kIdleTickPeriod);
   loop_.Schedule(idle ? shard_->node().TickPeriod() : node::Node::kTickPeriod,
                  listeners_->has_woken() || shard_->HasMore());
 }
@@ -372,6 +381,7 @@ void Process::Tick() {
   peers_->Tick(moment.monotonic);
   admin_->Tick(moment);
   listeners_->Tick(moment);
+  tables_->service().Tick();
   if (moment.monotonic - sampled_at_ >= kSampleEvery) {
     sampled_at_ = moment.monotonic;
     monitor_->Sample(moment.monotonic);
@@ -475,6 +485,7 @@ void Process::BeginStop(Shutdown::Then then) {
   cluster_->BeginStop(clock_.ReadOwn());
   shard_->node().BeginStop();
   admin_->change_hub().Stop(now());
+  tables_->service().BeginStop();
   listeners_->StopConsuming();
 }
 

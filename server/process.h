@@ -51,6 +51,8 @@
 
 namespace eddy::server {
 
+class ProcessTables;
+
 class Process final : private EventLoop::Handler, private PeerHandler, private ShardHost {
  public:
   struct Problem {
@@ -150,6 +152,7 @@ class Process final : private EventLoop::Handler, private PeerHandler, private S
   std::optional<Shard> shard_;
   std::optional<Monitor> monitor_;
   std::optional<AdminRouter> admin_;
+  std::unique_ptr<ProcessTables> tables_;
   RegionLoss region_loss_;
 
   uint64_t settings_version_ = 0;  // that the shard and the listeners use

@@ -5,7 +5,7 @@ eddy_library(eddy_storage
           record_sizes.cc
           outbox_rows.cc resend_rows.cc
           voted/outcomes.cc record_patch.cc store.cc store_upkeep.cc trees/tree_keeper.cc turns.cc verb.cc voted/voted.cc
-          census/bucket_tally.cc census/census.cc census/census_verb.cc census/live_keys.cc census/partition_counts.cc lifetime.cc census/token_schedule.cc
+          census/bucket_directory.cc census/bucket_tally.cc census/census.cc census/census_verb.cc census/live_keys.cc census/partition_counts.cc lifetime.cc census/token_schedule.cc
   LINKS eddy_types eddy_lattice eddy_base)
 
 # RocksDB apart, so that what is pure can be built and tested without it.

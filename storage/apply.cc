@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/limits.h"
 #include "base/words.h"
+#include "model/tables/item_edit.h"
 #include "model/types/chunks/chunk_edit.h"
 #include "model/types/command.h"
 #include "model/types/excerpt_edit.h"
@@ -328,6 +329,36 @@ bool IsOutdated(EditVerb* edit, const Voted& before, std::string* outcomes) {
   return false;
 }
 
+// Whether the edit's request, or its invocation, was done before. Then `*reply` is its answer.
+Result<bool> WasEditDone(const EditVerb& edit, const tables::ItemHeader& header,
+                         const Voted& before, std::string* reply) {
+  const Result<bool> done =
+      edit.request ? WasDone(*edit.request, before, edit.terms.now, reply) : false;
+  if (!done.has_value() || *done || header.invocation.IsNone()) return done;
+  // Where the list cannot tell, the write runs again, as it would on DynamoDB.
+  return WasDone({.id = header.invocation, .sent_at = {}, .is_command = true}, before,
+                 edit.terms.now, reply);
+}
+
+// The key's outcomes after an edit that was not done before.
+std::string OutcomesAfter(const EditVerb& edit, const tables::ItemHeader& header, Voted before,
+                          std::string_view record, const std::string& reply) {
+  const WallTime now = edit.terms.now;
+  const bool has_changed = record != before.record;
+  std::string outcomes(before.outcomes);
+  // What was resent is recorded even if it changes nothing, or its first try could still do so.
+  if (edit.request && (has_changed || (edit.request->is_command && edit.request->repeated))) {
+    before.outcomes = outcomes = NoteOutcome(*edit.request, before, record, reply, now);
+  }
+  if (header.invocation.IsNone() || !(has_changed || header.is_repeated)) return outcomes;
+  const auto answer = types::ReplyReader(reply).Next();
+  if (!answer || tables::AsksForEntries(answer->text)) return outcomes;
+  const Outcomes none = FirstOutcomes(before, now);
+  Outcomes noted = outcomes.empty() ? none : Outcomes::Decode(outcomes).value_or(none);
+  noted.AddInvocation(header.invocation, now, reply);
+  return noted.Encode();
+}
+
 // An edit of a key whose changes have one order.
 Result<std::string> ApplyVotedEdit(EditVerb* edit, std::string_view stored,
                                    uint64_t remembered_since, Applied* applied) {
@@ -352,12 +383,10 @@ Result<std::string> ApplyVotedEdit(EditVerb* edit, std::string_view stored,
   }
   const bool has_outcomes = !voted_outcomes.empty() && voted_outcomes != before.outcomes;
   if (has_outcomes) before.outcomes = voted_outcomes;
-  bool was_done = false;
-  if (edit->request.has_value()) {
-    const Result<bool> known = WasDone(*edit->request, before, edit->terms.now, &applied->reply);
-    if (!known.has_value()) return std::unexpected(known.error());
-    was_done = *known;
-  }
+  const tables::ItemHeader header = tables::HeaderIn(edit->words);
+  const Result<bool> known = WasEditDone(*edit, header, before, &applied->reply);
+  if (!known.has_value()) return std::unexpected(known.error());
+  const bool was_done = *known;
   if (edit->seen.has_value() && !was_done) {
     const Result<bool> as_read = IsAsRead(*edit->seen, before.record, edit->terms.now);
     if (!as_read.has_value()) return std::unexpected(as_read.error());
@@ -385,18 +414,15 @@ Result<std::string> ApplyVotedEdit(EditVerb* edit, std::string_view stored,
       change->record = EncodeRecord(*there);
     }
   }
-  // A resent command is recorded even if it changes nothing, or its first try could still do so.
-  const bool is_resent = edit->request && edit->request->is_command && edit->request->repeated;
-  const bool is_news = edit->request && !was_done && (change->record != before.record || is_resent);
+  const std::string noted =
+      was_done ? std::string(before.outcomes)
+               : OutcomesAfter(*edit, header, before, change->record, applied->reply);
   lattice::Ballot accepted = before.accepted;
-  if (is_news || change->record != before.record || change->holder != before.holder ||
-      accepted.round != round || has_outcomes) {
+  if (noted != before.outcomes || change->record != before.record ||
+      change->holder != before.holder || accepted.round != round || has_outcomes) {
     accepted = {round, terms.first_counter + terms.dots - 1};
   }
-  const std::string outcomes =
-      change->outcomes ? *std::move(change->outcomes)
-      : is_news ? NoteOutcome(*edit->request, before, change->record, applied->reply, terms.now)
-                : std::string(before.outcomes);
+  const std::string& outcomes = change->outcomes ? *change->outcomes : noted;
   return EncodeVoted({.accepted = accepted,
                       .promised = round,
                       .record = change->record,

@@ -48,6 +48,11 @@ class Damage {
     return !ranges_.empty() && ranges_.contains(TokenRangeOf(token));
   }
 
+  bool HoldsAny(uint64_t first, uint64_t last) const {
+    const auto range = ranges_.lower_bound(TokenRangeOf(first));
+    return range != ranges_.end() && range->first <= TokenRangeOf(last);
+  }
+
   // The row of this record key is bad. `*to_write`: the range's own row has to be written, with the
   // same batch as anything that takes the bad row's place.
   FoundDamage Found(std::string_view key, bool* to_write);

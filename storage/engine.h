@@ -2,8 +2,8 @@
 // and explicit durability. RocksDB is behind it in eddyd, a memory twin (which loses what was not
 // synced when it crashes) in tests and in the simulator.
 //
-// Threads: one thread owns an engine and calls everything; Get with Tier::kDisk, Scan and Sync may
-// also be called from other threads at the same time.
+// Threads: one thread owns an engine and calls everything; Get with Tier::kDisk, Scan, Browse and
+// Sync may also be called from other threads at the same time.
 #pragma once
 
 #include <cstdint>
@@ -90,6 +90,15 @@ class Engine {
   using Visitor = std::function<bool(std::string_view key, std::string_view value)>;
   [[nodiscard]] virtual Status Scan(Space space, std::string_view from, std::string_view to,
                                     const Visitor& visit) = 0;
+
+  // Likewise in Space::kData, for a client that waits: what it reads is cached, and it can go from
+  // `to` down to `from`. Requires a `to`.
+  enum class Direction : uint8_t { kAscending, kDescending };
+  [[nodiscard]] virtual Status Browse(std::string_view from, std::string_view to,
+                                      Direction direction, const Visitor& visit) {
+    if (direction == Direction::kAscending) return Scan(Space::kData, from, to, visit);
+    return Fail(Code::kUnsupported, "this engine cannot read in descending order");
+  }
 
   virtual EngineEstimate Estimate() = 0;
 

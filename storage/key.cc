@@ -5,8 +5,15 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/ordered_bucket.h"
 
 namespace eddy::storage {
+
+namespace {
+
+constexpr uint32_t kOrderedLength = UINT32_MAX;
+
+}  // namespace
 
 std::string EncodeKey(const RecordKey& key) {
   CHECK(CheckKey(key.bucket, key.key).has_value());
@@ -21,7 +28,9 @@ std::string EncodeKey(const RecordKey& key) {
           at += count;
         };
         const uint64_t token = std::byteswap(key.token);
-        const auto key_bytes = std::byteswap(static_cast<uint32_t>(key.key.size()));
+        const uint32_t key_bytes = IsOrderedBucket(key.bucket)
+                                       ? kOrderedLength
+                                       : std::byteswap(static_cast<uint32_t>(key.key.size()));
         append(&token, sizeof(token));
         *at++ = static_cast<char>(key.bucket.size());
         append(key.bucket.data(), key.bucket.size());
@@ -39,7 +48,9 @@ Result<RecordKey> DecodeKey(std::string_view encoded) {
   RecordKey key;
   key.token = reader.BigEndian64();
   key.bucket = reader.Raw(reader.U8());
-  key.key = reader.Raw(reader.BigEndian32());
+  const uint32_t length = reader.BigEndian32();
+  const bool is_ordered = length == kOrderedLength && IsOrderedBucket(key.bucket);
+  key.key = reader.Raw(is_ordered ? reader.rest().size() - 1 : length);
   const uint8_t kind = reader.U8();
   key.chunk = reader.rest();
   const bool is_kind = key.IsChunk() ? kind == static_cast<uint8_t>(RecordKind::kChunk) &&
@@ -100,6 +111,21 @@ bool IsKeyEmpty(std::string_view encoded) {
 uint64_t TokenOfKey(std::string_view encoded) {
   CHECK(encoded.size() >= sizeof(uint64_t));
   return ByteReader(encoded).BigEndian64();
+}
+
+bool IsOrderedKey(std::string_view encoded) {
+  ByteReader reader(encoded);
+  reader.BigEndian64();
+  reader.Raw(reader.U8());
+  return reader.BigEndian32() == kOrderedLength;
+}
+
+std::string OrderedBoundOf(uint64_t token, std::string_view bucket, std::string_view key) {
+  std::string bound = FirstKeyOf(token);
+  AppendU8(&bound, static_cast<uint8_t>(bucket.size()));
+  bound += bucket;
+  AppendBigEndian32(&bound, kOrderedLength);
+  return bound.append(key);
 }
 
 std::string FirstKeyOf(uint64_t token) {

@@ -8,6 +8,9 @@
 //
 // A large collection has records of its own beside the key's: chunks (model/types/chunks/chunks.h).
 // They follow the key's own record. Whoever lists keys leaves them out; to all else they are keys.
+//
+// The keys of tables (base/ordered_bucket.h) have FF FF FF FF in place of their length, so that they
+// sort by their bytes. They have no chunks.
 #pragma once
 
 #include <cstddef>
@@ -15,6 +18,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/hash.h"
 #include "base/limits.h"
 #include "base/status.h"
 
@@ -57,6 +61,17 @@ bool IsKeyEmpty(std::string_view encoded);
 
 // The first 8 bytes, which every encoded key has.
 uint64_t TokenOfKey(std::string_view encoded);
+
+// Whether it is the key of an item or an index entry. Of other bytes, anything.
+bool IsOrderedKey(std::string_view encoded);
+// For hash tables. The token, except where a whole partition key shares that.
+inline uint64_t HashOfKey(std::string_view encoded) {
+  const bool may_be_ordered = encoded.size() > 9 && encoded[9] == '\0';
+  return may_be_ordered && IsOrderedKey(encoded) ? Hash64(encoded) : TokenOfKey(encoded);
+}
+
+// A bound in a table's bucket: the keys with this token follow it from `key` on.
+std::string OrderedBoundOf(uint64_t token, std::string_view bucket, std::string_view key);
 
 // Bounds of scans: what all keys of this token and greater ones follow; and what all keys of
 // greater tokens follow, empty if there is no greater token.

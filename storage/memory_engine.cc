@@ -69,6 +69,17 @@ Status MemoryEngine::Scan(Space space, std::string_view from, std::string_view t
   return {};
 }
 
+Status MemoryEngine::Browse(std::string_view from, std::string_view to, Direction direction,
+                            const Visitor& visit) {
+  if (direction == Direction::kAscending) return Scan(Space::kData, from, to, visit);
+  if (std::optional<Error> fault = TakeFault(Call::kGet)) return std::unexpected(*fault);
+  for (auto row = rows_.lower_bound(RowView(Space::kData, to)); row != rows_.begin();) {
+    const auto& [space, key] = (--row)->first;
+    if (space != Space::kData || key < from || !visit(key, row->second)) break;
+  }
+  return {};
+}
+
 EngineEstimate MemoryEngine::Estimate() {
   EngineEstimate estimate;
   for (const auto& [row, value] : rows_) {

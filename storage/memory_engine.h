@@ -24,6 +24,8 @@ class MemoryEngine final : public Engine {
   Status Flush() override;
   Status Scan(Space space, std::string_view from, std::string_view to,
               const Visitor& visit) override;
+  Status Browse(std::string_view from, std::string_view to, Direction direction,
+                const Visitor& visit) override;
   EngineEstimate Estimate() override;
   uint64_t Revision() override { return revision_; }
 

@@ -40,7 +40,7 @@ void RecordCache::Clear() {
 
 uint32_t RecordCache::HashOf(std::string_view key) {
   // The token's upper half says where on the ring the key lies, and this node has a part of it.
-  const auto hash = static_cast<uint32_t>(TokenOfKey(key));
+  const auto hash = static_cast<uint32_t>(HashOfKey(key));
   const std::string_view chunk = ChunkIn(key);
   return chunk.empty() ? hash : static_cast<uint32_t>(Hash64(chunk, hash));
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/ordered_bucket.h"
 #include "storage/chunk_summaries.h"
 #include "storage/hint_key.h"
 #include "storage/key.h"
@@ -33,11 +34,106 @@ StoreResult ScanMetaPage(Engine* engine, const StoreVerb& verb, const ScanVerb& 
   return page;
 }
 
+// Returns the bytes that it counts for.
+size_t AppendScannedRow(const ScanVerb& scan, std::string_view row_key, std::string_view key,
+                        std::string_view stored, StoreResult* page) {
+  ScannedRow& row = page->rows.emplace_back(ScannedRow{std::string(key), {}, {}});
+  std::string record(stored);
+  if (const auto since = UnsealRecord(row_key, &record, &row.died_at); !since.has_value()) {
+    row.record = std::unexpected(since.error());
+    return 0;
+  }
+  if (const auto named = DecodeKey(key); !named.has_value()) {
+    row.record = std::unexpected(named.error());
+    return 0;
+  }
+  row.digest = RecordDigest(record);
+  row.bytes = static_cast<uint32_t>(record.size());
+  if (!scan.digests_only && row.bytes <= scan.record_bytes_max) row.record = std::move(record);
+  return key.size() + row.bytes;
+}
+
+StoreResult ScanBucketPage(Engine* engine, const StoreVerb& verb, const ScanVerb& scan) {
+  // So that a page of a sparse bucket does not hold a reader for long.
+  constexpr size_t kSkippedMax = 4096;
+  constexpr uint64_t kCursorTokens = 4096;  // that share a cursor (node/requests/key_list.h)
+  StoreResult page{verb.id, Stage::kApplied, std::string()};
+  size_t bytes = 0;
+  size_t skipped = 0;
+  const uint64_t first_token = TokensOfScan(verb).first;
+  std::string from = verb.key;
+  auto span = scan.spans.begin();
+  bool seeks = true;
+  const auto visit = [&](std::string_view key, std::string_view stored) {
+    if (span != scan.spans.end() && TokenOfKey(key) > span->last) {
+      span =
+          std::ranges::lower_bound(span, scan.spans.end(), TokenOfKey(key), {}, &TokenSpan::last);
+      seeks = span != scan.spans.end();
+      return false;
+    }
+    if (IsSummaryKey(key)) return true;
+    const bool is_wanted = BucketIn(key) == scan.bucket;
+    const bool is_full =
+        page.rows.size() >= scan.rows_max || bytes >= scan.bytes_max || skipped >= kSkippedMax;
+    // A strict page ends at a row of its own, so that an empty one is the last. Any other page
+    // must advance its cursor.
+    const bool may_end = scan.is_strict
+                             ? is_wanted && !page.rows.empty()
+                             : is_wanted || TokenOfKey(key) - first_token > kCursorTokens;
+    if (is_full && may_end) {
+      page.next = key;
+      return false;
+    }
+    // A partition key of another table may have millions of rows. No item key begins with FF FF FF.
+    if (!is_wanted && IsOrderedKey(key) && !scan.descends) {
+      from = OrderedBoundOf(TokenOfKey(key), BucketIn(key), "\xff\xff\xff");
+      skipped += 4;
+      seeks = from > key;
+      return !seeks;
+    }
+    if (is_wanted) bytes += AppendScannedRow(scan, key, key, stored, &page);
+    skipped += is_wanted ? 0 : 1 + stored.size() / 4096;
+    return true;
+  };
+  const auto direction =
+      scan.descends ? Engine::Direction::kDescending : Engine::Direction::kAscending;
+  while (std::exchange(seeks, false)) {
+    const std::string begin = scan.spans.empty() ? from : std::max(from, FirstKeyOf(span->first));
+    // A scan of a whole table must not push what queries read out of the cache.
+    const Status scanned = scan.is_strict && scan.spans.empty()
+                               ? engine->Browse(begin, scan.end, direction, visit)
+                               : engine->Scan(Space::kData, begin, scan.end, visit);
+    if (!scanned) return {verb.id, Stage::kApplied, std::unexpected(scanned.error())};
+  }
+  return page;
+}
+
 }  // namespace
+
+TokenSpan TokensOfScan(const StoreVerb& verb) {
+  const std::string& end = std::get<ScanVerb>(verb.action).end;
+  const uint64_t first = verb.key.empty() ? 0 : TokenOfKey(verb.key);
+  if (end.empty()) return {first, UINT64_MAX};
+  const bool includes_token = end.size() > sizeof(uint64_t);
+  return {first, TokenOfKey(end) - (includes_token ? 0 : 1)};
+}
+
+std::vector<TokenSpan> SpansOfTable(std::string_view bucket, TokenSpan within) {
+  const SlotShare share = SlotShareOf(bucket);
+  std::vector<TokenSpan> spans;
+  for (uint64_t slot = TokenRangeOf(within.first); slot <= TokenRangeOf(within.last); ++slot) {
+    const uint64_t base = slot << (64 - kTokenRangeBits);
+    const TokenSpan span{std::max(base | share.first, within.first),
+                         std::min(base | share.last, within.last)};
+    if (span.first <= span.last) spans.push_back(span);
+  }
+  return spans;
+}
 
 StoreResult ScanPage(Engine* engine, const StoreVerb& verb) {
   const auto& scan = std::get<ScanVerb>(verb.action);
   if (scan.meta) return ScanMetaPage(engine, verb, scan);
+  if (!scan.bucket.empty()) return ScanBucketPage(engine, verb, scan);
   const bool hints = verb.hint_owner.has_value();
   std::string from = verb.key;
   std::string to = scan.end;
@@ -69,19 +165,7 @@ StoreResult ScanPage(Engine* engine, const StoreVerb& verb) {
       bytes += key.size() + stored.size();
       return true;
     }
-    ScannedRow row{.key = std::string(key.substr(prefix)), .record = {}, .digest = {}};
-    std::string record(stored);
-    if (const auto since = UnsealRecord(key, &record, &row.died_at); !since.has_value()) {
-      row.record = std::unexpected(since.error());
-    } else if (const auto named = DecodeKey(row.key); !named.has_value()) {
-      row.record = std::unexpected(named.error());
-    } else {
-      row.digest = RecordDigest(record);
-      row.bytes = static_cast<uint32_t>(record.size());
-      bytes += row.key.size() + record.size();
-      if (!scan.digests_only && row.bytes <= scan.record_bytes_max) row.record = std::move(record);
-    }
-    page.rows.push_back(std::move(row));
+    bytes += AppendScannedRow(scan, key, key.substr(prefix), stored, &page);
     return true;
   };
   Status scanned;

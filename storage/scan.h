@@ -2,6 +2,9 @@
 // any thread beside the store: eddyd gives it to its readers.
 #pragma once
 
+#include <string_view>
+#include <vector>
+
 #include "storage/engine.h"
 #include "storage/store.h"
 
@@ -10,5 +13,10 @@ namespace eddy::storage {
 // Requires a ScanVerb. A row that cannot be trusted is part of the page, with its error; an error
 // of the engine is the result's.
 StoreResult ScanPage(Engine* engine, const StoreVerb& verb);
+
+// Those that the rows of a scan of Space::kData can have.
+TokenSpan TokensOfScan(const StoreVerb& verb);
+// Where a table's bucket can have rows among these tokens: its share of each hash slot.
+std::vector<TokenSpan> SpansOfTable(std::string_view bucket, TokenSpan within);
 
 }  // namespace eddy::storage

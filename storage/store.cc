@@ -111,7 +111,9 @@ void Store::Expect(std::span<const StoreVerb> verbs) const {
 bool Store::Execute(StoreVerb* verb, Tier tier, std::vector<StoreResult>* results) {
   if (std::holds_alternative<ScanVerb>(verb->action)) {
     if (tier == Tier::kCache) return false;
-    results->push_back(ScanPage(engine_, *verb));
+    std::optional<StoreResult> page = PrepareScan(verb);
+    if (!page) page = ScanPage(engine_, *verb);
+    FinishScan(*verb, &results->emplace_back(*std::move(page)));
     return true;
   }
   Fetch fetch;
@@ -167,7 +169,7 @@ bool Store::Execute(const Call& call, const ReadVerb* read) {
   const Result<bool> joined = JoinHints(verb, call.fetch, &record);
   if (!joined.has_value()) return call.Refuse(joined.error());
   if (!*joined) return false;
-  const bool unsynced = unsynced_tokens_.contains(TokenOfKey(verb.key));
+  const bool unsynced = AwaitsSync(verb.key);
   if (!unsynced && !ReadsStaged(verb)) {
     return call.Answer({verb.id, Stage::kApplied, std::move(record)});
   }
@@ -203,8 +205,7 @@ std::string Store::Peek(std::string_view key, Tier tier) {
 }
 
 std::optional<std::string_view> Store::AtHand(std::string_view key, std::string* row) {
-  const uint64_t token = TokenOfKey(key);
-  if ((damage_.any() && damage_.Holds(token)) || unsynced_tokens_.contains(token) ||
+  if ((damage_.any() && damage_.Holds(TokenOfKey(key))) || AwaitsSync(key) ||
       turn_records_[static_cast<size_t>(Space::kData)].contains(key)) {
     return std::nullopt;
   }
@@ -327,6 +328,12 @@ Store::Step Store::PrepareWrite(const Call& call, Found* found) {
     if (twin_of == actor_) actor_ = {};
     return refuse(record.error(), twin_of);
   }
+  // Or replicas would copy the rows of a deleted table back to each other.
+  if (stored.record.empty() && std::holds_alternative<JoinVerb>(verb.action) &&
+      census_.IsDropped(verb.key)) {
+    found->record.clear();
+    return Step::kReady;
+  }
   if (refuse_new_values_ && !IsSpared(verb) && std::holds_alternative<JoinVerb>(verb.action) &&
       HasNewValues(*record, stored.record)) {
     return refuse(*refuse_new_values_);
@@ -400,7 +407,7 @@ void Store::Await(const StoreVerb& verb, const std::optional<FoundDamage>& damag
   waiting.damage = damage;
   waiting.left = std::move(left);
   if (verb.durability != Durability::kSync) return;
-  const uint64_t token = TokenOfKey(verb.key);
+  const uint64_t token = HashOfKey(verb.key);
   ++unsynced_tokens_[token];
   waiting.token = token;
 }
@@ -492,9 +499,8 @@ void Store::NeedFormat(uint32_t format) {
   if (format_ != said) StageMeta(FormatRowKey(), FormatRowValue(format_));
 }
 
-static bool HasEmptyKey(Space space, std::string_view row_key) {
-  if (space == Space::kHints) row_key = DecodeHintKey(row_key).value_or(HintKey()).record_key;
-  return IsKeyEmpty(row_key);
+static std::string_view RecordKeyIn(Space space, std::string_view row_key) {
+  return space == Space::kHints ? row_key.substr(kHintOwnerBytes) : row_key;
 }
 
 void Store::StageRecord(const Place& place, std::string record, uint64_t remembered_since,
@@ -504,8 +510,9 @@ void Store::StageRecord(const Place& place, std::string record, uint64_t remembe
   wrote_unlogged_ = wrote_unlogged_ || logging == Logging::kUnlogged;
   NeedFormat(died_at ? kFormatOfDeathTimes : FormatNeeded(record));
   if (format_ < kFormatOfNotes && HasNotes(record)) NeedFormat(kFormatOfNotes);
-  if (format_ < kFormatOfEmptyKey && HasEmptyKey(place.space, place.key))
-    NeedFormat(kFormatOfEmptyKey);
+  const std::string_view key = RecordKeyIn(place.space, place.key);
+  if (format_ < kFormatOfEmptyKey && IsKeyEmpty(key)) NeedFormat(kFormatOfEmptyKey);
+  if (format_ < kFormatOfTables && IsOrderedKey(key)) NeedFormat(kFormatOfTables);
   // Its key, too, is one that older versions cannot read.
   const std::string_view chunk = place.space == Space::kData ? ChunkIn(place.key) : "";
   if (types::IsOfPending(chunk)) NeedFormat(kFormatOfPendingChunks);

@@ -39,6 +39,7 @@
 #include "storage/fetch.h"
 #include "storage/hint_ledger.h"
 #include "storage/identity.h"
+#include "storage/key.h"
 #include "storage/record_cache.h"
 #include "storage/record_sizes.h"
 #include "storage/trees/tree_keeper.h"
@@ -90,8 +91,13 @@ class Store {
   // Tier::kCache.
   std::string Peek(std::string_view key, Tier tier);
 
-  // Whether a write of a record with this token waits for a sync.
-  bool AwaitsSync(uint64_t token) const { return unsynced_tokens_.contains(token); }
+  // Whether a write of this record waits for a sync; or of one that has the same hash.
+  bool AwaitsSync(std::string_view key) const { return unsynced_tokens_.contains(HashOfKey(key)); }
+
+  // Before and after ScanPage runs on another thread. The first narrows the scan to where its
+  // bucket has rows, and returns its result if that is known without reading.
+  std::optional<StoreResult> PrepareScan(StoreVerb* verb) const;
+  void FinishScan(const StoreVerb& verb, StoreResult* page) const;
 
   // Writes what Execute staged, as one batch per logging class, and appends the durable results
   // that need no sync. Returns the number of this commit, for Synced; the same number as before
@@ -157,7 +163,7 @@ class Store {
   struct Waiting {
     uint64_t id;
     Durability durability;
-    std::optional<uint64_t> token;    // of the record written
+    std::optional<uint64_t> token;    // HashOfKey of the record written
     std::optional<std::string> read;  // what a reader that waits will be shown
     std::optional<std::string> left;  // what a removal left, or an overwrite found
     std::optional<NodeId> hint_owner;
@@ -298,7 +304,7 @@ class Store {
 
   // Committed, waiting for a sync; in commit order.
   std::deque<Waiting> unsynced_;
-  // By token of a record that a staged or unsynced verb wrote: how many did.
+  // By HashOfKey of a record that a staged or unsynced verb wrote: how many did.
   std::unordered_map<uint64_t, uint32_t> unsynced_tokens_;  // lookup only
   // Those of them whose sync failed, each counted once above: the next sync that does not fail
   // covers them, and until then a crash could take back what they would show.

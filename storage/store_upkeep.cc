@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
+#include "storage/scan.h"
 #include "storage/store.h"
 #include "storage/voted/voted.h"
 
@@ -14,6 +15,11 @@ namespace {
 
 std::unexpected<Error> NoTrees() {
   return Fail(Code::kUnsupported, "this store keeps no Merkle trees");
+}
+
+Error BeingRepaired() {
+  return {Code::kUnavailable,
+          "this replica has lost records near this key and is being repaired from the others"};
 }
 
 }  // namespace
@@ -101,6 +107,33 @@ bool Store::Execute(const Call& call, const CensusVerb* census) {
   Result<std::string> reply = census_.Execute(*census, staged);
   if (!reply) return call.Refuse(reply.error());
   return call.Answer({.id = call.verb->id, .record = std::string(), .reply = *std::move(reply)});
+}
+
+std::optional<StoreResult> Store::PrepareScan(StoreVerb* verb) const {
+  auto& scan = std::get<ScanVerb>(verb->action);
+  if (scan.bucket.empty()) return std::nullopt;
+  const TokenSpan tokens = TokensOfScan(*verb);
+  if (scan.is_strict && damage_.HoldsAny(tokens.first, tokens.last)) {
+    return StoreResult{.id = verb->id, .record = std::unexpected(BeingRepaired())};
+  }
+  if (tokens.first == tokens.last) return std::nullopt;
+  std::optional<std::vector<TokenSpan>> spans = census_.SpansOf(scan.bucket, tokens);
+  if (!spans && IsOrderedBucket(scan.bucket)) spans = SpansOfTable(scan.bucket, tokens);
+  if (spans && spans->empty()) return StoreResult{.id = verb->id, .record = std::string()};
+  if (spans) scan.spans = *std::move(spans);
+  return std::nullopt;
+}
+
+void Store::FinishScan(const StoreVerb& verb, StoreResult* page) const {
+  if (!std::get<ScanVerb>(verb.action).is_strict) return;
+  const TokenSpan tokens = TokensOfScan(verb);
+  if (damage_.HoldsAny(tokens.first, tokens.last)) {
+    *page = {.id = verb.id, .record = std::unexpected(BeingRepaired())};
+  }
+  if (unsynced_tokens_.empty()) return;
+  for (ScannedRow& row : page->rows) {
+    if (AwaitsSync(row.key)) row.digest = {};
+  }
 }
 
 bool Store::Execute(const Call& call, const MendVerb* mend) {
@@ -226,8 +259,7 @@ std::optional<Error> Store::Refuses(const StoreVerb& verb) const {
   if (const auto* remove = std::get_if<DeleteVerb>(&verb.action))
     answers = remove->seen.has_value();
   if (answers || !damage_.Holds(TokenOfKey(verb.key))) return std::nullopt;
-  return Error{Code::kUnavailable,
-               "this replica has lost records near this key and is being repaired from the others"};
+  return BeingRepaired();
 }
 
 }  // namespace eddy::storage

@@ -256,8 +256,8 @@ void Turns::GlanceWhenSynced(StoreVerb verb, std::vector<StoreResult>* results) 
   if (last_commit_ > synced_commit_ && !failure_ &&
       synced_glances_.size() < limits_.reads_waiting_max) {
     const std::vector<std::string_view> keys = *UnpackWords(std::get<GlanceVerb>(verb.action).keys);
-    const auto unsynced = static_cast<size_t>(std::ranges::count_if(
-        keys, [&](std::string_view key) { return store_->AwaitsSync(TokenOfKey(key)); }));
+    const auto unsynced = static_cast<size_t>(
+        std::ranges::count_if(keys, [&](std::string_view key) { return store_->AwaitsSync(key); }));
     if (unsynced * kKeysPerUnsynced >= keys.size()) {
       synced_glances_.emplace_back(last_commit_, std::move(verb));
       return;
@@ -278,13 +278,20 @@ void Turns::Glance(StoreVerb verb, std::vector<StoreResult>* results) {
 }
 
 void Turns::Scan(StoreVerb verb, std::vector<StoreResult>* results) {
-  if (scans_under_way_ >= limits_.scans_waiting_max) {
+  if (std::optional<StoreResult> known = store_->PrepareScan(&verb)) {
+    results->push_back(*std::move(known));
+    return;
+  }
+  const bool is_strict = std::get<ScanVerb>(verb.action).is_strict;
+  if (is_strict ? strict_scans_under_way_ >= limits_.strict_scans_waiting_max
+                : scans_under_way_ - strict_scans_under_way_ >= limits_.scans_waiting_max) {
     ++counters_.refused_busy;
     results->push_back(Refusal(
         verb, Error{Code::kBusy, fmt::format("{} scans are under way already", scans_under_way_)}));
     return;
   }
   ++scans_under_way_;
+  if (is_strict) ++strict_scans_under_way_;
   reads_.push_back({.key = {}, .fetch = {}, .scan = std::move(verb)});
 }
 
@@ -293,7 +300,8 @@ std::vector<DiskRead> Turns::TakeReads() { return std::exchange(reads_, {}); }
 void Turns::Arrived(DiskRead read, std::vector<StoreResult>* results) {
   if (read.page) {
     --scans_under_way_;
-    results->push_back(*std::move(read.page));
+    if (std::get<ScanVerb>(read.scan->action).is_strict) --strict_scans_under_way_;
+    store_->FinishScan(*read.scan, &results->emplace_back(*std::move(read.page)));
     return;
   }
   std::vector<std::string> freed;

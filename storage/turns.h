@@ -61,6 +61,7 @@ struct TurnLimits {
   size_t reads_waiting_max = 16 * 1024;
   size_t writes_waiting_max = 256 * 1024;
   size_t scans_waiting_max = 64;
+  size_t strict_scans_waiting_max = 4096;  // besides: those of tables, for which clients wait
   // What those hold that wait for a read, besides the largest, or, executed, for an engine that
   // takes nothing. One that takes it is given a turn with more in several writes.
   size_t bytes_waiting_max = 128 * 1024 * 1024;
@@ -198,6 +199,7 @@ class Turns {
   size_t waiting_bytes_ = 0;
   LargestWaiting largest_;
   size_t scans_under_way_ = 0;
+  size_t strict_scans_under_way_ = 0;                          // of those
   std::vector<DiskRead> reads_;                                // not taken yet
   std::vector<StoreVerb> glances_;                             // that wait for the end of the turn
   std::deque<std::pair<uint64_t, StoreVerb>> synced_glances_;  // that wait for this commit's sync

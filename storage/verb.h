@@ -181,6 +181,14 @@ struct ScanVerb {
   size_t record_bytes_max = SIZE_MAX;  // of a larger record, only the digest is shown
   // The range is of Space::kMeta, and each row's `record` is its unsealed value.
   bool meta = false;
+  // Not empty: only the rows of this bucket are wanted. The store skips what its census rules out,
+  // so a page may be empty and yet not the last.
+  std::string bucket = {};
+  // For a range of a table (node/requests/range_page.h), which requires an `end`. kUnavailable if
+  // some of it is damaged. A row that is not yet on the disk has the digest zero.
+  bool is_strict = false;
+  // Requires a strict scan within one token. The page's `next` is the greatest key that is left.
+  bool descends = false;
 };
 
 // The hashes of a tree (storage/trees/hash_tree.h), if the partition's are known. Result: kApplied,

@@ -81,7 +81,7 @@ struct EditAction {
 // Of all its words.
 inline constexpr size_t kWordsBytesMax = 2 * kValueBytesMax + 1024 * 1024;
 
-// The next keys of the bucket, in the order of the ring (node/requests/key_page.h). The request's
+// The next keys of the bucket, in the order of the ring (node/requests/key_list.h). The request's
 // key means nothing. The reply's result is an array: the next cursor, 0 at the end, and the keys.
 struct ListAction {
   uint64_t cursor = 0;  // 0: from the beginning
@@ -94,6 +94,13 @@ struct ListAction {
   // Within a node only: a key that is known to exist is followed by its Redis type, as a status.
   // Keys that are known to be deleted are left out.
   bool types = false;
+
+  // Within a node only, for a table's bucket: the rows between these two bounds of one partition
+  // (storage/key.h) are listed instead. The result is a node::ItemList.
+  bool descends = false;       // requires that the bounds have one token
+  bool asks_everyone = false;  // all replicas, and not only a quorum
+  std::string from = {};
+  std::string end = {};
 
   friend bool operator==(const ListAction&, const ListAction&) = default;
 };

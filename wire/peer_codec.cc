@@ -227,10 +227,11 @@ Offset<flat::TreeReply> ToBody(FlatBufferBuilder* builder, const TreeReply& repl
 Offset<flat::SegmentRequest> ToBody(FlatBufferBuilder* builder, const SegmentRequest& request) {
   const auto from = ToBytes(builder, request.from);
   const auto bucket = ToBytes(builder, request.bucket);
+  const auto end = ToBytes(builder, request.end);
   return flat::CreateSegmentRequest(*builder, request.partition, static_cast<uint8_t>(request.n),
                                     request.first_leaf, request.last_leaf, from, request.records,
                                     request.durable, request.rows_max, bucket, request.chunks,
-                                    request.n >> 8);
+                                    request.n >> 8, end, request.descends);
 }
 Offset<flat::SegmentReply> ToBody(FlatBufferBuilder* builder, const SegmentReply& reply) {
   const auto rows =
@@ -265,7 +266,7 @@ Offset<flat::LayoutNews> ToBody(FlatBufferBuilder* builder, const LayoutNews& ne
   const auto log = ToBytes(builder, news.log);
   return flat::CreateLayoutNews(*builder, history, stage, news.settings_next, settings, log,
                                 news.settings_format, /*reads_outcomes=*/true,
-                                /*counts_machines=*/true, news.disk_format);
+                                /*counts_machines=*/true, news.disk_format, news.settings_stored);
 }
 Offset<flat::GossipPacket> ToBody(FlatBufferBuilder* builder, const GossipPacket& packet) {
   const auto bytes = ToBytesAlways(builder, packet.bytes);
@@ -536,7 +537,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::TreeReply& flat) {
 Result<PeerMessage> FromBody(uint64_t op, const flat::SegmentRequest& flat) {
   const std::string_view from = FromBytes(flat.from());
   const std::string_view bucket = FromBytes(flat.bucket());
-  if (from.size() > kRecordKeyBytesMax || bucket.size() > kBucketBytesMax) {
+  const std::string_view end = FromBytes(flat.end());
+  if (std::max(from.size(), end.size()) > kRecordKeyBytesMax || bucket.size() > kBucketBytesMax) {
     return Malformed("segment request");
   }
   return SegmentRequest{.op = op,
@@ -549,7 +551,9 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::SegmentRequest& flat) {
                         .durable = flat.durable(),
                         .rows_max = flat.rows_max(),
                         .bucket = std::string(bucket),
-                        .chunks = flat.chunks()};
+                        .chunks = flat.chunks(),
+                        .end = std::string(end),
+                        .descends = flat.descends()};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::SegmentReply& flat) {
   SegmentReply reply{.op = op,
@@ -616,7 +620,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::LayoutNews& flat) {
                     .settings = std::string(settings),
                     .log = std::string(log),
                     .settings_format = std::max(flat.settings_format(), uint8_t{1}),
-                    .disk_format = flat.disk_format()};
+                    .disk_format = flat.disk_format(),
+                    .settings_stored = flat.settings_stored()};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::GossipPacket& flat) {
   const std::string_view packet = FromBytes(flat.packet());

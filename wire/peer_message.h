@@ -218,6 +218,10 @@ struct SegmentRequest {
   std::string bucket = {};  // only its keys, whatever n is; empty: those with n replicas
   // Only digests, of the chunks of the key that `from` is a chunk of. Older nodes list more.
   bool chunks = false;
+  // Not empty: the rows of a table's `bucket` from `from` on and before this, whatever the leaves
+  // are, as a strict scan finds them (storage/verb.h).
+  std::string end = {};
+  bool descends = false;
 
   friend bool operator==(const SegmentRequest&, const SegmentRequest&) = default;
 };
@@ -280,6 +284,8 @@ struct LayoutNews {
   std::string log = {};         // empty: none
   uint8_t settings_format = 1;  // of settings, the newest that the sender reads
   uint32_t disk_format = 0;     // the newest that the sender reads; 0: 11 or older
+  // The version of the settings on the sender's disk; 0 if the cluster has never had a table.
+  uint64_t settings_stored = 0;
 
   friend bool operator==(const LayoutNews&, const LayoutNews&) = default;
 };

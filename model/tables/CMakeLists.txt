@@ -5,4 +5,4 @@ eddy_library(eddy_expressions
   LINKS eddy_base fmt::fmt)
 
 # Items as the store keeps them.
-eddy_library(eddy_items SOURCES item_key.cc LINKS eddy_expressions eddy_lattice)
+eddy_library(eddy_items SOURCES item_command.cc item_edit.cc item_key.cc stored_item.cc LINKS eddy_expressions eddy_lattice fmt::fmt)

@@ -7,5 +7,5 @@ eddy_library(eddy_types
     chunks/chunked_counting.cc
     chunks/chunked_pending.cc
     chunks/chunked_changes.cc chunks/chunked_view.cc excerpt_edit.cc
-    commands/list_claims.cc string_notes.cc
-  LINKS eddy_replies eddy_base eddy_lattice fmt::fmt)
+    commands/items.cc commands/list_claims.cc string_notes.cc
+  LINKS eddy_replies eddy_base eddy_items eddy_lattice fmt::fmt)

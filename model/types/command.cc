@@ -66,7 +66,7 @@ std::vector<const Command*> Commands() {
         GeoCommands(),         GeoSearchCommands(),   HyperLogLogCommands(), StreamCommands(),
         StreamGroupCommands(), StreamInfoCommands(),  TraitCommands(),       TransferCommands(),
         WholeCommands(),       ConditionalCommands(), LockCommands(),        VerdictCommands(),
-        ListClaimCommands()}) {
+        ListClaimCommands(),   ItemCommands()}) {
     for (const Command& command : commands) all.push_back(&command);
   }
   return all;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/words.h"
+#include "model/tables/item_edit.h"
 #include "model/types/command.h"
 #include "model/types/reply.h"
 
@@ -50,8 +51,9 @@ std::string RunSteps(std::span<const KeyStep> steps, Overlay* keys) {
   for (const KeyStep& step : steps) {
     const std::vector<std::string_view> words(step.words.begin(), step.words.end());
     replies.push_back(keys->Run(NameOfKey(step.bucket, step.key), PackWords(words)));
-    done = StepIsDone(step, replies.back());
-    if (!done) break;
+    done &= StepIsDone(step, replies.back());
+    // DynamoDB gives a reason for each item of a transaction that it cancels.
+    if (!done && !step.words.front().starts_with(tables::kItemCommand)) break;
   }
   if (!done) keys->TakeBack();
   std::vector<std::string_view> words = {done ? "done" : "failed"};

@@ -115,6 +115,7 @@ std::span<const Command> GeoCommands();
 std::span<const Command> GeoSearchCommands();
 std::span<const Command> HashCommands();
 std::span<const Command> HyperLogLogCommands();
+std::span<const Command> ItemCommands();
 std::span<const Command> KeyCommands();
 std::span<const Command> ListClaimCommands();
 std::span<const Command> ListCommands();

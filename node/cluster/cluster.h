@@ -95,6 +95,8 @@ class Cluster {
   const LayoutLog& log() const { return membership_.log(); }
   // What is decided beside the layouts, and has a change of it made: see Membership::Order.
   const Settings& settings() const { return membership_.settings().now(); }
+  // The version of the settings on that member's disk, as far as is known here; 0 without tables.
+  uint64_t SettingsStoredBy(NodeId member) const { return membership_.SettingsStoredBy(member); }
   bool Waits(std::string_view settings_order) const {
     return membership_.settings().Waits(settings_order);
   }

@@ -458,7 +458,15 @@ wire::LayoutNews Membership::News(Detail detail) const {
           .settings = with_settings ? settings.Encode() : "",
           .log = log_told_,
           .settings_format = Settings::kFormat,
-          .disk_format = storage::kFormatVersion};
+          .disk_format = storage::kFormatVersion,
+          .settings_stored = SettingsStoredBy(self_.id)};
+}
+
+uint64_t Membership::SettingsStoredBy(NodeId member) const {
+  if (settings_.now().Find(Settings::kTableIdsName) == nullptr) return 0;
+  if (member == self_.id) return settings_.durable_version();
+  const auto stored = settings_stored_.find(member);
+  return stored == settings_stored_.end() ? 0 : stored->second;
 }
 
 bool Membership::AllAreAmong(const std::set<NodeId>& some) const {
@@ -482,6 +490,7 @@ void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& 
   } else {
     older_settings_.erase(from);
   }
+  if (news.settings_stored != 0) settings_stored_[from] = news.settings_stored;
   // Only together with all that the sender knows to be decided: it may have decided some of that
   // by a majority of the members, before its upgrade.
   if (news.settings_next <= settings_.now().version() + 1 || !news.settings.empty()) {

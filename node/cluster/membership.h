@@ -102,6 +102,8 @@ class Membership {
   // kUnsupported while a member runs a version of Eddy that cannot read them, and what
   // SettingsBook::Order says.
   const SettingsBook& settings() const { return settings_; }
+  // As wire::LayoutNews::settings_stored.
+  uint64_t SettingsStoredBy(NodeId member) const;
   Status Order(MonotonicTime now, SettingsOrder order);
   // Whether an order can be given that has data moved. kBusy: some moves.
   Status MayMoveData() const;
@@ -224,6 +226,7 @@ class Membership {
   SettingsBook settings_;
   // Whose version of Eddy reads only settings of an older format than ours; 0: none.
   std::map<NodeId, uint8_t> older_settings_;
+  std::map<NodeId, uint64_t> settings_stored_;  // as each member has said
   // Who counts votes by machine: all that were heard since this start. The others may run 0.1.
   std::set<NodeId> machine_counters_;
 

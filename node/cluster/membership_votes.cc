@@ -168,7 +168,11 @@ std::optional<std::string> Membership::NextRow(Row row) {
 }
 
 void Membership::RowWritten(Context& context, Row row, bool done) {
-  if (row == Row::kSettings) return settings_.RowWritten(done);
+  if (row == Row::kSettings) {
+    settings_.RowWritten(done);
+    if (done && SettingsStoredBy(self_.id) != 0) TellAll(context);
+    return;
+  }
   if (row == Row::kLog) {
     log_writing_ = false;
     log_due_ |= !done;

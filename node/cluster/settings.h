@@ -69,6 +69,9 @@ class Settings {
   // changing it an order says that data moves: it counts from the next layout on, which the members
   // make for its sake.
   static constexpr std::string_view kReplicasBeforeName = "replicas_before";
+  // The value that is there once a table has been created (server/insight/table_definition.h).
+  // From then on members tell each other which version they have stored.
+  static constexpr std::string_view kTableIdsName = "table_ids";
   static constexpr size_t kMadeMax = 100;
   // Of the orders that are remembered, and never less than the last one.
   static constexpr size_t kMadeBytesMax = size_t{256} << 10;

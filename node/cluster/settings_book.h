@@ -48,6 +48,7 @@ class SettingsBook {
 
   // No layout may be kept before the settings that it was known with.
   bool durable() const { return durable_ == now_.version(); }
+  uint64_t durable_version() const { return durable_; }
   std::optional<std::string> NextRow(const ring::LayoutHistory& layouts);
   void RowWritten(bool done);
 

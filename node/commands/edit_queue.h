@@ -130,11 +130,11 @@ class EditQueue {
     // the store.
     bool plain = true;
   };
-  // Its token is the hash of a key. Not noexcept, so that the table keeps it beside the key.
-  struct ByToken {
-    size_t operator()(const std::string& key) const { return storage::TokenOfKey(key); }
+  // Not noexcept, so that the table keeps the hash beside the key.
+  struct KeyHash {
+    size_t operator()(const std::string& key) const { return storage::HashOfKey(key); }
   };
-  using WaitingKeys = std::unordered_map<std::string, Waiting, ByToken>;  // lookup only, or any_of
+  using WaitingKeys = std::unordered_map<std::string, Waiting, KeyHash>;  // lookup only, or any_of
 
   // The next read serves who has waited for it.
   void Serve(WaitingKeys::iterator key);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/words.h"
+#include "model/tables/item_edit.h"
 #include "node/resend/receipts.h"
 #include "storage/key.h"
 #include "storage/voted/intent.h"
@@ -25,11 +26,24 @@ storage::EditVerb::Request RequestOfCommand(const wire::CommandId& command) {
           .is_command = true};
 }
 
+// Of an item command, also within a transaction's lock. Other edits write no item.
+uint64_t KnownTableIdIn(std::string_view packed) {
+  const auto words = UnpackWords(packed);
+  const auto hold = words ? storage::HoldIn(*words) : std::nullopt;
+  const auto several = hold ? UnpackWords(hold->words) : std::nullopt;
+  return tables::HeaderIn(several ? several->back() : packed).known_id;
+}
+
 }  // namespace
 
 void KeyWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opened) {
   Operations& operations = node_.operations;
   Coordination& coordination = edit.coordination;
+  // Only now that the key has its round: a backfill that begins later will list the key.
+  if (IsOrderedBucket(coordination.bucket)) {
+    Status current = node_.buckets.CheckTable(coordination.bucket, KnownTableIdIn(edit.words));
+    if (!current) return edit.Answer(context, {.error = std::move(current.error())});
+  }
   const uint64_t dots = edit.dots > 0 ? edit.dots : storage::DotsForEdit(*UnpackWords(edit.words));
   auto verb = VerbOf(context, coordination, std::move(edit.words), dots, opened);
   if (!verb) return edit.Answer(context, {.error = LeasingCounters()});

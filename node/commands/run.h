@@ -19,7 +19,7 @@
 #include "node/commands/key_writer.h"
 #include "node/operation.h"
 #include "node/program.h"
-#include "node/requests/chunk_scan.h"
+#include "node/requests/chunk_page.h"
 #include "storage/voted/chunk_log.h"
 
 namespace eddy::node {

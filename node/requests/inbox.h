@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "node/operation.h"
-#include "node/requests/chunk_scan.h"
+#include "node/requests/chunk_page.h"
 #include "node/requests/write_lanes.h"
 #include "wire/client_message.h"
 

@@ -5,7 +5,7 @@
 
 #include "base/random.h"
 #include "model/types/reply.h"
-#include "node/requests/key_page.h"
+#include "node/requests/key_list.h"
 #include "ring/partition.h"
 #include "ring/token.h"
 

@@ -12,12 +12,12 @@
 
 #include "node/operation.h"
 #include "node/operation_table.h"
-#include "node/requests/chunk_scan.h"
 #include "node/requests/digest_read.h"
 #include "node/requests/elect_op.h"
 #include "node/requests/forward_op.h"
 #include "node/requests/get_op.h"
 #include "node/requests/put_op.h"
+#include "node/requests/range_page.h"
 #include "node/requests/recent_requests.h"
 #include "node/requests/served_op.h"
 #include "node/resend/outcome_op.h"
@@ -37,7 +37,7 @@ inline Error TooManyOperations() {
 
 class Operations {
  public:
-  using Operation = std::variant<GetOp, PutOp, ElectOp, ChunkScan, ForwardOp, DigestRead,
+  using Operation = std::variant<GetOp, PutOp, ElectOp, RangePage, ForwardOp, DigestRead,
                                  ServedRead, ServedDigests, ServedWrite, ServedLease, LeaseRow,
                                  OutcomeOp, ServedOutcome, RollbackOp>;
   // Called with an encoded key as soon as every read finds a write of this node there. Not for

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "node/requests/key_count.h"
-#include "node/requests/key_page.h"
 #include "node/upkeep/sweep.h"
 
 namespace eddy::node {
@@ -126,26 +125,20 @@ void Background::Receive(OpContext& context, PeerIndex from, const wire::CountRe
        [&](Errand& errand) { return errand.OnCountReply(context, from, reply); });
 }
 
-void Background::ListKeys(OpContext& context, const Origin& origin, std::string bucket,
-                          const wire::QuorumOptions& quorum, const wire::ListAction& action,
-                          MonotonicTime deadline) {
+void Background::CountKeys(OpContext& context, const Origin& origin, std::string bucket,
+                           MonotonicTime deadline) {
   if (errands_.full()) {
     return AnswerError(context, origin, {Code::kBusy, "too many operations"}, 0, 0);
   }
-  if (action.count) {
-    const auto answer = [origin, bucket, bits = setting_.topology.layout().partition_bits(),
-                         id = errands_.NextId()](OpContext& later, const CountedBucket& counted) {
-      if (counted.incomplete) return AnswerError(later, origin, *counted.incomplete, 0, 0);
-      const auto time = static_cast<uint64_t>(later.now.monotonic.time_since_epoch().count());
-      Answer(later, origin, {.result = CountResultOf(counted, bucket, bits, id ^ time)});
-    };
-    auto& count = errands_.Begin<KeyCount>(setting_, std::move(bucket), KeyCount::Aim::kKeys,
-                                           deadline, answer);
-    return errands_.Settle(context, count, count.Begin(context));
-  }
-  auto& page =
-      errands_.Begin<KeyPage>(setting_, origin, std::move(bucket), quorum, action, deadline);
-  errands_.Settle(context, page, page.Begin(context));
+  const auto answer = [origin, bucket, bits = setting_.topology.layout().partition_bits(),
+                       id = errands_.NextId()](OpContext& later, const CountedBucket& counted) {
+    if (counted.incomplete) return AnswerError(later, origin, *counted.incomplete, 0, 0);
+    const auto time = static_cast<uint64_t>(later.now.monotonic.time_since_epoch().count());
+    Answer(later, origin, {.result = CountResultOf(counted, bucket, bits, id ^ time)});
+  };
+  auto& count =
+      errands_.Begin<KeyCount>(setting_, std::move(bucket), KeyCount::Aim::kKeys, deadline, answer);
+  errands_.Settle(context, count, count.Begin(context));
 }
 
 void Background::PeerDown(OpContext& context, PeerIndex peer) {

@@ -14,6 +14,7 @@
 #include "node/caches/caches.h"
 #include "node/topology.h"
 #include "node/upkeep/anti_entropy.h"
+#include "node/upkeep/dropped_rows.h"
 #include "node/upkeep/errand.h"
 #include "node/upkeep/handover.h"
 #include "node/upkeep/hint_delivery.h"
@@ -69,10 +70,9 @@ class Background {
   void Receive(OpContext& context, PeerIndex /*from*/, wire::CacheNotice notice) {
     caches_.Receive(context, std::move(notice));
   }
-  // Clients wait for this, but it is made of pages as comparisons are (node/requests/key_page.h).
-  void ListKeys(OpContext& context, const Origin& origin, std::string bucket,
-                const wire::QuorumOptions& quorum, const wire::ListAction& action,
-                MonotonicTime deadline);
+  // For a client (node/requests/key_count.h).
+  void CountKeys(OpContext& context, const Origin& origin, std::string bucket,
+                 MonotonicTime deadline);
   void PeerUp(OpContext& context, PeerIndex peer) {
     anti_entropy_.PeerUp(context.now.monotonic, peer);
   }
@@ -132,13 +132,14 @@ class Background {
   Mender mender_;
   Scrubber scrubber_;
   Reaper reaper_;
+  DroppedRows dropped_rows_{setting_, scrubber_};
   Caches caches_;
   SyncServer server_;
   SummaryBuild summaries_;
   PartitionScan scan_;
   // What brings a replica up to date comes before what looks for more of it.
-  const std::array<Activity*, 7> activities_{&hints_,    &mender_,   &syncing_, &scan_,
-                                             &handover_, &scrubber_, &reaper_};
+  const std::array<Activity*, 8> activities_{&hints_,    &mender_,   &syncing_, &scan_,
+                                             &handover_, &scrubber_, &reaper_,  &dropped_rows_};
   bool running_ = false;
   bool paused_ = false;
 };

@@ -39,7 +39,8 @@ void Scrubber::Start(OpContext& context) {
                                    .now = context.now.wall,
                                    .died_at = died_at,
                                    .schedule_entries_max = schedule_entries_max_,
-                                   .list_bytes_max = list_bytes_max_};
+                                   .list_bytes_max = list_bytes_max_,
+                                   .dropped = setting_.buckets.dropped_tables()};
   for (std::string& name : setting_.buckets.Counted()) {
     const bool is_cache = setting_.buckets.Find(name).is_cache();
     settings.buckets.push_back({std::move(name), is_cache});

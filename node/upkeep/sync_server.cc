@@ -67,6 +67,13 @@ class SyncServer::Segment final : public Errand {
     if (request_.chunks) {
       scan.end = storage::KeyBehindChunks(storage::KeyWithoutChunk(request_.from));
       scan.summaries = storage::ScanVerb::Summaries::kInstead;
+    } else {
+      scan.bucket = request_.bucket;
+    }
+    if (IsStrict()) {
+      scan.end = request_.end;
+      scan.is_strict = true;
+      scan.descends = request_.descends;
     }
     context.effects.verbs.push_back(
         storage::StoreVerb{.id = id(),
@@ -91,7 +98,7 @@ class SyncServer::Segment final : public Errand {
     }
     reply_.op = request_.op;
     reply_.durable = request_.durable;
-    if (request_.records) context.budget.Served();
+    if (request_.records && !IsStrict()) context.budget.Served();
     reply_.held_back = static_cast<uint8_t>(context.budget.held_back());
     context.Send(from_, std::move(reply_));
     return Progress::kDone;
@@ -101,13 +108,17 @@ class SyncServer::Segment final : public Errand {
  private:
   static constexpr size_t kPageBytes = size_t{1} << 20;
 
+  bool IsStrict() const { return !request_.end.empty(); }
+
   void TakePage(OpContext& context, storage::StoreResult* page) {
     const ReplicaCount n = ReplicaCount::OfTree(request_.n);
     for (storage::ScannedRow& row : page->rows) {
       // A row that rotted is as good as missing: the peer's mends it.
       if (!row.record) context.Check(row.key);
-      // A chunk scan must not treat the row as absent. No replica agrees with this digest.
-      if (!row.record && request_.chunks) reply_.rows.push_back({.key = row.key, .digest = {}});
+      // A range page must not treat the row as absent. No replica agrees with this digest.
+      if (!row.record && (request_.chunks || IsStrict())) {
+        reply_.rows.push_back({.key = row.key, .digest = {}});
+      }
       if (!row.record) continue;
       const auto key = storage::DecodeKey(row.key);
       const bool asked_for = request_.bucket.empty()
@@ -148,6 +159,14 @@ void SyncServer::Receive(OpContext& context, PeerIndex from, const wire::TreeReq
 
 bool SyncServer::IsValid(const wire::SegmentRequest& request) const {
   const ring::Layout& layout = setting_.topology.layout();
+  if (!request.end.empty()) {
+    return IsOrderedBucket(request.bucket) && !request.chunks && request.from < request.end &&
+           std::min(request.from.size(), request.end.size()) >= sizeof(uint64_t) &&
+           request.partition < layout.partition_count() && request.last_leaf == 0 &&
+           request.first_leaf == 0 &&
+           (!request.descends ||
+            storage::TokenOfKey(request.from) == storage::TokenOfKey(request.end));
+  }
   if (request.partition >= layout.partition_count() || request.first_leaf > request.last_leaf ||
       request.last_leaf >= storage::HashTree::kLeaves) {
     return false;
@@ -165,6 +184,11 @@ bool SyncServer::IsValid(const wire::SegmentRequest& request) const {
 void SyncServer::Receive(OpContext& context, PeerIndex from, const wire::SegmentRequest& request) {
   if (!IsValid(request)) {
     context.counters.Add(Count::kRefusedMalformed);
+  } else if (const Status known =
+                 request.end.empty() ? Status() : setting_.buckets.CheckTable(request.bucket);
+             !known && known.error().code != Code::kUnavailable) {
+    // Some of the rows may be gone already.
+    context.Send(from, wire::SegmentReply{.op = request.op, .error = known.error()});
   } else if (setting_.errands.full()) {
     context.counters.Add(Count::kRefusedBusy);
     context.Send(from, wire::SegmentReply{.op = request.op,

@@ -104,7 +104,7 @@ class BucketCounter {
     }
     ++records_;
     bytes_ += place.size() + row.size();
-    if (!key || storage::HoldsTransactions(key->bucket)) return true;
+    if (!key || !node::BucketTable::IsOfClients(key->bucket)) return true;
     std::string encoded(row);
     if (!storage::UnsealRecord(place, &encoded)) return true;
     const auto record = storage::DecodeRecord(encoded);
@@ -229,7 +229,7 @@ AdminAnswer ListStoredKeysPage(storage::Engine* engine, const nlohmann::ordered_
     bytes += place.size() + row.size();
     const size_t owner_bytes = of_hints ? std::min(storage::kHintOwnerBytes, place.size()) : 0;
     const auto key = storage::DecodeKey(place.substr(owner_bytes));
-    if (!key || storage::HoldsTransactions(key->bucket)) return true;
+    if (!key || !node::BucketTable::IsOfClients(key->bucket)) return true;
     if (!buckets->empty() && !buckets->contains(key->bucket)) return true;
     if (auto stored = StoredKeyOf(*key, place, std::string(row))) {
       keys.push_back(*std::move(stored));

@@ -13,9 +13,11 @@
 #include "base/size_text.h"
 #include "server/admin/region_checks.h"
 #include "server/admin/replica_moves.h"
+#include "server/admin/table_checks.h"
 #include "server/auth/authority.h"
 #include "server/auth/door_access.h"
 #include "server/config/cluster_buckets.h"
+#include "server/insight/table_definition.h"
 #include "server/resp/programs/resp_libraries.h"
 #include "server/resp/pubsub/resp_events.h"
 #include "storage/identity.h"
@@ -128,7 +130,9 @@ Result<SettingsChange> ReadChange(const Json& json) {
   const bool of_events = change.name == kEventsName;
   const bool of_library = change.name.starts_with(kLibraryPrefixName);
   const bool of_losses = change.name == insight::LostBuckets::kSetting;
-  if (!of_buckets && !of_users && !of_events && !of_library && !of_losses) {
+  const bool of_tables = change.name == insight::kTableIdsSetting ||
+                         change.name.starts_with(insight::kTableSettingPrefix);
+  if (!of_tables && !of_buckets && !of_users && !of_events && !of_library && !of_losses) {
     return Fail(
         Code::kInvalidArgument,
         fmt::format("there is no setting '{}'; there are {}, {}NAME, {}NAME and {}", change.name,
@@ -328,6 +332,9 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
   const auto buckets = BucketsOf(*next);
   if (!buckets) return std::unexpected(buckets.error());
   if (Status ok = CheckUpgraded(process, *buckets); !ok) return std::unexpected(ok.error());
+  if (Status ok = CheckTables(process, *next, *buckets, &unused); !ok) {
+    return std::unexpected(ok.error());
+  }
   if (const ring::LayoutHistory* const layouts = process.cluster.layouts()) {
     const Status fits = CheckRegionsOfBuckets(layouts->newest(), process.buckets, *buckets);
     if (!fits) return std::unexpected(fits.error());

@@ -19,6 +19,7 @@
 #include "server/changes/change_question.h"
 #include "server/json_input.h"
 #include "server/resp/resp_access.h"
+#include "storage/record_codec.h"
 
 namespace eddy::server {
 
@@ -79,6 +80,12 @@ Asked AskedBy(const wire::ClientRequest& request) {
 
 // Commands that clients have no use for: a key that one of them holds is held for ever.
 Status MayAsk(const wire::ClientRequest& request) {
+  // A backup brings items back as they were stored: plain values, without fields or chunks.
+  const auto* const restore = std::get_if<wire::RestoreAction>(&request.action);
+  if (restore != nullptr && IsOrderedBucket(request.bucket) && !IsIndexBucket(request.bucket) &&
+      restore->chunk.empty() && !storage::HasFields(restore->record)) {
+    return {};
+  }
   if (Status ok = BucketTable::IsForClients(request.bucket); !ok) return ok;
   const auto* const edit = std::get_if<wire::EditAction>(&request.action);
   if (edit == nullptr) return {};

@@ -9,6 +9,7 @@
 
 #include "base/nearest.h"
 #include "server/config/config_fields.h"
+#include "server/insight/table_definition.h"
 
 namespace eddy::server {
 
@@ -70,6 +71,28 @@ Status ReadReplicasBefore(const cluster::Settings& settings, const std::string& 
   return {};
 }
 
+Status ReadTables(const cluster::Settings& settings, node::BucketTable* buckets) {
+  const auto* const counter = settings.Find(insight::kTableIdsSetting);
+  const Json next = counter == nullptr ? Json(1U) : Json::parse(counter->text, nullptr, false);
+  if (!next.is_number_unsigned() || next == 0) {
+    return Fail(Code::kInvalidArgument, "table_ids must be a number from 1 on");
+  }
+  std::map<uint64_t, uint64_t> newest_ids;
+  for (const auto& [name, value] : settings.values()) {
+    if (!name.starts_with(insight::kTableSettingPrefix)) continue;
+    const auto table =
+        insight::Table::Decode(name.substr(insight::kTableSettingPrefix.size()), value.text);
+    if (!table) return std::unexpected(table.error());
+    for (const uint64_t id : table->Ids()) {
+      if (table->newest_id < next && newest_ids.emplace(id, table->newest_id).second) continue;
+      return Fail(Code::kInvalidArgument,
+                  fmt::format("{} has an id that is taken, or not below table_ids", name));
+    }
+  }
+  buckets->SetTables(std::move(newest_ids), next.get<uint64_t>());
+  return {};
+}
+
 Json Shown(node::BucketProperties properties) {
   Json shown = Json::object();
   for (const Field& field : BucketFields(&properties)) shown[std::string(field.key)] = field.show();
@@ -123,6 +146,7 @@ Result<node::BucketTable> BucketsOf(const cluster::Settings& settings) {
       return std::unexpected(ok.error());
     }
   }
+  if (Status ok = ReadTables(settings, &table); !ok) return std::unexpected(ok.error());
   table.SetLost(LostBucketsOf(settings).regions);
   return table;
 }

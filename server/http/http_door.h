@@ -34,6 +34,8 @@
 
 namespace eddy::server {
 
+class TableService;
+
 struct HttpOptions {
   size_t value_bytes_max = kValueBytesMax;
   Authority* authority = nullptr;       // borrowed; null: everybody may do everything
@@ -41,6 +43,7 @@ struct HttpOptions {
   std::optional<HttpHosts> hosts = {};  // requests for others are refused; nullopt: for nobody
   // Likewise, of orders that a browser sends for somebody who is not logged in.
   std::optional<HttpHosts> hosts_of_orders = {};
+  TableService* tables = nullptr;  // borrowed; null: there are none
 };
 
 class HttpSession;

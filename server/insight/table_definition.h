@@ -34,6 +34,8 @@ struct TableIndex {
   // Of the entries that a backfill is writing, which then take the place of those; 0: none.
   uint64_t building_id = 0;
   std::string details = "{}";  // as in Table
+  // Of the entries that a rebuild has replaced. Writers keep them up until no member reads them.
+  uint64_t retired_id = 0;
 
   friend bool operator==(const TableIndex&, const TableIndex&) = default;
 };
@@ -53,6 +55,8 @@ struct Table {
 
   std::string Bucket() const;
   std::string BucketOfIndex(uint64_t index_id) const;
+  // Its own, and all that its indexes have.
+  std::vector<uint64_t> Ids() const;
   // For the items that Eddy keeps beside the table.
   std::string SystemBucket() const;
   // Null: there is none of that name.

@@ -36,6 +36,11 @@ class LockedEngine final : public storage::Engine {
     const std::lock_guard lock(mutex_);
     return engine_->Scan(space, from, to, visit);
   }
+  Status Browse(std::string_view from, std::string_view to, Direction direction,
+                const Visitor& visit) override {
+    const std::lock_guard lock(mutex_);
+    return engine_->Browse(from, to, direction, visit);
+  }
   storage::EngineEstimate Estimate() override {
     const std::lock_guard lock(mutex_);
     return engine_->Estimate();

@@ -2,18 +2,19 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/status.h"
 #include "node/cluster/settings.h"
 #include "server/insight/table_definition.h"
 #include "server/tables/table_context.h"
+#include "server/tables/turnstiles.h"
 
 namespace eddy::server {
 
@@ -44,16 +45,28 @@ class Catalogue {
   // kUnavailable or kUnknownOutcome without a majority. `by`: for the history of the settings.
   Task<Status> Change(std::string name, Edit edit, std::string by);
 
+  // After a request has failed with Reason::kTableChanged: waits a moment for this node or the other
+  // one to catch up, and returns the table as it is then. kConflict: it has been deleted.
+  Task<Result<TableRef>> Refresh(TableRef table);
+  // kInvalidArgument unless one transaction can use both.
+  [[nodiscard]] Status CheckTransaction(const insight::Table& first,
+                                        const insight::Table& other) const;
+  // Of the settings in which the table has last changed.
+  uint64_t VersionOf(std::string_view name) const;
+
  private:
-  Task<Status> ChangeInTurn(std::string name, Edit edit, std::string by);
+  // The changes to the settings that the edit comes to; none if it changes nothing.
+  Result<std::vector<cluster::SettingsChange>> ChangesFor(const std::string& name,
+                                                          const Edit& edit) const;
+  uint64_t VersionOfSetting(std::string_view setting) const;
+  Task<bool> AwaitMembers();
 
   TableContext& context_;
   uint64_t version_ = 0;  // of the settings
   std::map<std::string, TableRef, std::less<>> tables_;
   std::map<std::string, uint64_t, std::less<>> versions_;  // in which each setting last changed
   uint64_t next_id_ = 1;
-  // Changes take turns, because they would all conflict on the next id.
-  std::deque<std::function<void(bool)>> turns_;
+  Turnstiles changes_{&context_};  // take turns, because they would all conflict on the next id
 };
 
 }  // namespace eddy::server

@@ -5,12 +5,16 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
 #include "base/status.h"
 #include "model/tables/item_key.h"
+#include "node/requests/item_list.h"
 #include "server/tables/catalogue.h"
+#include "server/tables/index_entries.h"
+#include "server/tables/row_range.h"
 
 namespace eddy::server {
 
@@ -49,7 +53,8 @@ struct TableSize {
 
 class ItemReader {
  public:
-  ItemReader(TableContext* context, Catalogue* catalogue);
+  ItemReader(TableContext* context, Catalogue* catalogue, IndexEntries* entries)
+      : context_(*context), catalogue_(*catalogue), entries_(*entries) {}
 
   Task<Result<std::string>> Get(ItemName item);
   // kInvalidArgument unless the tables are linearizable and in the same regions.
@@ -59,6 +64,47 @@ class ItemReader {
   Task<Result<ItemPage>> Scan(PageRequest request, ScanSegment segment);
   // Of a table's or an index's bucket. It lags by a second, and is zero while nodes cannot tell.
   Task<TableSize> Measure(std::string bucket);
+
+  // A page of one partition, for background work. `range` moves on, and is empty at the end.
+  Task<Result<ItemPage>> Walk(PageRequest request, RowRange* range);
+
+ private:
+  // A page that is being filled.
+  struct Filling {
+    PageRequest request;
+    ItemPage page = {};
+    size_t bytes = 0;
+    size_t skipped = 0;  // rows without an item
+    // Keys without stamps: the last one of which all rows have been added, and the one after it.
+    std::string last_row = {};
+    std::string open_row = {};
+    bool is_full = false;
+
+    // As many as are likely to fill it.
+    uint32_t RowsWanted() const;
+    size_t ReadsWanted() const;
+    size_t PartitionsWanted(size_t listed) const;
+    ItemPage Finish();
+    // Requires that it is not full. `item` is empty for a row without one.
+    void Add(std::string_view key, std::string_view item);
+  };
+
+  using Rows = std::function<RowRange(const std::string& bucket)>;
+
+  // Returns the error, unless it calls for another try with the table's present definition.
+  Task<Result<TableRef>> Refresh(TableRef table, Error error, MonotonicTime until);
+  // Begins anew if the index has been rebuilt meanwhile.
+  Task<Result<ItemPage>> Read(PageRequest request, Rows rows);
+  Task<Result<ItemPage>> Fill(PageRequest request, RowRange rest);
+  // Adds the rows of a listing, as far as the page takes them, and moves the range on.
+  Task<Status> TakeRows(Filling* filling, RowRange* range, Future<wire::ClientReply> listing);
+  // Returns how many of them the page has taken.
+  Task<Result<size_t>> ReadRows(Filling* filling, const std::vector<node::ItemList::Row>* rows);
+  void TakeEntry(Filling* filling, const node::ItemList::Row& row, const wire::ClientReply& item);
+
+  TableContext& context_;
+  Catalogue& catalogue_;
+  IndexEntries& entries_;
 };
 
 }  // namespace eddy::server

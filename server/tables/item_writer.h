@@ -6,14 +6,20 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "base/hash.h"
 #include "base/ids.h"
 #include "base/status.h"
+#include "model/tables/item_command.h"
 #include "model/tables/item_write.h"
+#include "model/types/key_steps.h"
 #include "server/tables/catalogue.h"
+#include "server/tables/index_entries.h"
+#include "server/tables/turnstiles.h"
 
 namespace eddy::server {
 
@@ -47,13 +53,45 @@ struct TransactionResult {
 
 class ItemWriter {
  public:
-  ItemWriter(TableContext* context, Catalogue* catalogue);
+  ItemWriter(TableContext* context, Catalogue* catalogue, IndexEntries* entries)
+      : context_(*context), catalogue_(*catalogue), entries_(*entries) {}
 
   Task<Result<tables::ItemResult>> Write(TableWrite write, Invocation invocation);
   // Requires distinct items. kInvalidArgument unless the tables are linearizable and in the same
   // regions.
   Task<Result<TransactionResult>> Transact(std::vector<TableWrite> writes, IdempotencyToken token,
                                            Invocation invocation);
+  // Deletes the item if its TTL attribute still has the value that it has in `item`.
+  Task<Result<tables::ItemResult>> Expire(TableRef table, std::string item);
+
+ private:
+  // One item's part in a request, through all rounds of asking for entries and writing them.
+  struct Part {
+    TableRef table;
+    tables::ItemCommand command = {};
+    std::string key = {};
+  };
+
+  // Derives its key, and gives its command the table's definition.
+  [[nodiscard]] Status Complete(Part* part) const;
+  Task<Result<tables::ItemResult>> WritePart(Part part);
+  // nullopt: it has to be sent again.
+  Task<Result<std::optional<TransactionResult>>> TryTransaction(
+      std::vector<Part>* parts, std::optional<types::KeyStep> token);
+  Task<Result<TransactionResult>> Cancel(types::KeyStep token, TransactionResult canceled);
+  // Writes the entries that the reply asks for, in place of those that were prepared.
+  Task<Status> Prepare(Part* part, tables::ItemReply reply);
+  // Removes the entries that no item names after this reply, or after a refusal.
+  void Tidy(Part* part, const tables::ItemReply& reply);
+  // Continues with newer definitions if the error calls for them, and otherwise returns it.
+  Task<Status> Recover(std::span<Part> parts, Error error, MonotonicTime until);
+
+  TableContext& context_;
+  Catalogue& catalogue_;
+  IndexEntries& entries_;
+  // By item, the writes whose entries depend on its value. Side by side, all but one would have to
+  // prepare theirs again.
+  Turnstiles contended_{&context_};
 };
 
 }  // namespace eddy::server

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <vector>
 
 #include "base/random.h"
 #include "base/time.h"
@@ -33,8 +34,15 @@ class TableContext {
   Future<wire::ClientReply> Submit(wire::ClientRequest request);
   // Ends with the first tick after that time.
   Future<bool> Pause(Duration length);
+  void After(Duration length, std::function<void()> call);
+  // Keeps a task that nobody awaits until it ends.
+  void Detach(Task<Status> task);
   void Tick();
-  bool wants_tick() const;
+  // Cancels those tasks. Nothing is resumed afterwards.
+  void Close();
+  bool is_closed() const { return is_closed_; }
+  // Whether some pause ends within so long.
+  bool HasPauseWithin(Duration time);
 
   TableHost& host() { return host_; }
   Now now() { return host_.front().now(); }
@@ -48,7 +56,9 @@ class TableContext {
   const Duration deadline_;
   Random random_;
   Counters counters_;
-  std::multimap<MonotonicTime, std::function<void(bool)>> pauses_;
+  std::multimap<MonotonicTime, std::function<void()>> pauses_;
+  std::vector<Task<Status>> detached_;
+  bool is_closed_ = false;
 };
 
 }  // namespace eddy::server

@@ -37,6 +37,8 @@ class TableHost {
 
   // Whether this node does the background work of a partition: it is its first reachable replica.
   virtual bool Tends(std::string_view bucket, ring::PartitionId partition) = 0;
+  // The share of its time that background work may use now, as node::Node has it.
+  virtual unsigned BackgroundPercent() = 0;
   // Whether this region has all writes that other regions had acknowledged so long ago.
   virtual bool HasWritesOfOtherRegions(Duration ago) = 0;
 };

@@ -3,27 +3,24 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
-#include <vector>
 
 #include "base/random.h"
 #include "node/cluster/settings.h"
+#include "server/tables/backfill.h"
 #include "server/tables/catalogue.h"
 #include "server/tables/item_reader.h"
 #include "server/tables/item_writer.h"
+#include "server/tables/table_walk.h"
 
 namespace eddy::server {
-
-struct BackfillProgress {
-  uint32_t percent = 0;
-  uint64_t items = 0;
-  std::vector<std::string> waits_for = {};  // members that do not know the index yet
-};
 
 class TableService {
  public:
   // The host outlives it. `deadline`: the node's default for one request.
   TableService(TableHost* host, Duration deadline, Random random);
+  ~TableService() { context_.Close(); }
+  TableService(const TableService&) = delete;
+  TableService& operator=(const TableService&) = delete;
 
   // Requires that the node has the buckets of these settings.
   void Follow(const cluster::Settings& settings);
@@ -40,9 +37,13 @@ class TableService {
 
  private:
   TableContext context_;
-  Catalogue catalogue_;
-  ItemReader reader_;
-  ItemWriter writer_;
+  Catalogue catalogue_{&context_};
+  IndexEntries entries_{&context_, &catalogue_};
+  ItemReader reader_{&context_, &catalogue_, &entries_};
+  ItemWriter writer_{&context_, &catalogue_, &entries_};
+  Backfill backfill_{&context_, &catalogue_, &entries_};
+  TableWalk walk_{&context_, &catalogue_, &reader_, &writer_};
+  bool is_stopping_ = false;
 };
 
 }  // namespace eddy::server

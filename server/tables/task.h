@@ -69,13 +69,14 @@ class [[nodiscard]] Task {
 };
 
 // A value that a callback brings. The callback may be called at once, or after the future is gone.
+// Of several calls the first counts.
 template <class T>
 class [[nodiscard]] Future {
  public:
   auto Callback() const {
     return [weak = std::weak_ptr(state_)](T value) {
       const std::shared_ptr<State> state = weak.lock();
-      if (state == nullptr) return;
+      if (state == nullptr || state->value) return;
       state->value.emplace(std::move(value));
       if (state->waiter) std::exchange(state->waiter, {}).resume();
     };

@@ -56,6 +56,7 @@ void Census::Count(PartitionCounts* counts, std::string_view key, std::optional<
                    const BucketTally::Row& before, const BucketTally::Row& after) {
   const bool is_cache = bucket && settings_.buckets[*bucket].is_cache;
   if (!bucket && before.bytes == 0) uncounted_.set(UncountedBitOf(BucketIn(key)));
+  if (before.bytes == 0 && IsDropped(key)) may_have_dropped_rows_ = true;
   if (is_cache && after.bytes > before.bytes) has_grown_[*bucket] = true;
   const size_t room = settings_.list_bytes_max - std::min(list_bytes_, settings_.list_bytes_max);
   list_bytes_ -= counts->list_bytes();
@@ -66,6 +67,19 @@ void Census::Count(PartitionCounts* counts, std::string_view key, std::optional<
 bool Census::IsInCache(std::string_view key) const {
   const std::optional<size_t> bucket = BucketOf(key);
   return bucket && settings_.buckets[*bucket].is_cache;
+}
+
+bool Census::IsDropped(std::string_view key) const {
+  if (settings_.dropped.next_id == settings_.dropped.live.size() + 1) return false;
+  const auto bucket = OrderedBucket::Parse(BucketIn(key));
+  return bucket && settings_.dropped.Contains(bucket->id);
+}
+
+std::optional<std::vector<TokenSpan>> Census::SpansOf(std::string_view bucket,
+                                                      TokenSpan within) const {
+  const uint32_t partition = PartitionOf(within.first);
+  if (!counts_[partition] || PartitionOf(within.last) != partition) return std::nullopt;
+  return counts_[partition]->directory().SpansOf(bucket, within);
 }
 
 void Census::Fetch(std::span<const std::string_view> keys) const {
@@ -176,6 +190,7 @@ Result<std::string> Census::Run(const CensusSettings& settings,
   // A clock that was ahead has dropped keys from the tallies that have not expired.
   if (settings.now + std::chrono::minutes(1) < settings_.now) ForgetAll();
   if (settings.buckets != settings_.buckets) FollowBuckets(settings.buckets);
+  may_have_dropped_rows_ |= settings.dropped != settings_.dropped;
   settings_ = settings;
   for (TokenSchedule& schedule : garbage_) schedule.set_entries_max(settings.schedule_entries_max);
   // That only frees memory, because a count expires what it reads. So it can be spread over time.
@@ -191,8 +206,9 @@ Result<std::string> Census::Run(const CensusSettings& settings,
   return Survey();
 }
 
-std::string Census::Survey() const {
+std::string Census::Survey() {
   std::string reply;
+  const bool looks_for_dropped = std::exchange(may_have_dropped_rows_, false);
   for (uint32_t partition = 0; partition < counts_.size(); ++partition) {
     const std::optional<PartitionCounts>& counts = counts_[partition];
     PartitionSurvey survey{.counted = counts.has_value(),
@@ -201,6 +217,8 @@ std::string Census::Survey() const {
     for (size_t kind = 0; kind < kGarbageKinds; ++kind) {
       survey.first_garbage[kind] = garbage_[kind].next_due(partition);
     }
+    if (looks_for_dropped && counts) survey.dropped = counts->directory().Among(settings_.dropped);
+    may_have_dropped_rows_ |= !survey.dropped.empty();
     AppendSurvey(&reply, survey);
   }
   return reply;
@@ -231,6 +249,7 @@ Result<std::string> Census::Run(const CensusFeed& feed, const std::vector<Staged
     if (row.is_chunk) NoteLateChunk(key);
   };
   for (const ScannedRow& row : feed.rows) {
+    if (!row.record) recount_->counts.directory().NoteUnreadableRow();
     if (!row.record || recount_->changed.contains(row.key)) continue;
     add(row.key, CensusRowOf(row.key, *row.record), row.died_at);
   }
@@ -242,6 +261,7 @@ Result<std::string> Census::Run(const CensusFeed& feed, const std::vector<Staged
   list_bytes_ += recount_->counts.list_bytes();
   if (feed.next.empty()) {
     if (const auto& former = counts_[recount_->partition]) list_bytes_ -= former->list_bytes();
+    may_have_dropped_rows_ |= !recount_->counts.directory().Among(settings_.dropped).empty();
     counts_[recount_->partition] = std::move(recount_->counts);
     recount_.reset();
   } else {
@@ -273,7 +293,19 @@ Result<std::string> Census::Run(const GarbageTake& take, const std::vector<Stage
   return EncodeSpans(spans);
 }
 
+std::string Census::CountOfTable(std::string_view bucket) const {
+  std::string reply;
+  for (uint32_t partition = 0; partition < counts_.size(); ++partition) {
+    const std::optional<PartitionCounts>& counts = counts_[partition];
+    const KeyTotals totals = counts ? counts->directory().TotalsOfTable(bucket) : KeyTotals();
+    if (counts && totals.keys == 0) continue;
+    AppendCount(&reply, {.partition = partition, .counted = counts.has_value(), .totals = totals});
+  }
+  return reply;
+}
+
 Result<std::string> Census::Run(const BucketCount& count, const std::vector<Staged>& /*staged*/) {
+  if (IsOrderedBucket(count.bucket)) return CountOfTable(count.bucket);
   const std::optional<size_t> bucket = IndexOfBucket(settings_.buckets, count.bucket);
   std::string reply;
   for (uint32_t partition = 0; partition < counts_.size(); ++partition) {

@@ -61,6 +61,11 @@ class Census {
   // Whether the encoded key is in a bucket that evicts keys, as of the last settings.
   bool IsInCache(std::string_view key) const;
 
+  // Whether it is a row of a deleted table, likewise.
+  bool IsDropped(std::string_view key) const;
+  // Where the bucket has rows among these tokens of one partition, ascending; nullopt: anywhere.
+  std::optional<std::vector<TokenSpan>> SpansOf(std::string_view bucket, TokenSpan within) const;
+
   // Returns the verb's reply; kBusy for a page that has to be read again from Begin on.
   Result<std::string> Execute(const CensusVerb& verb, const std::vector<Staged>& staged);
 
@@ -86,7 +91,8 @@ class Census {
   void Schedule(const BucketTally::Row& row, std::optional<size_t> bucket,
                 std::optional<WallTime> died_at);
   void Schedule(const GarbageNote& note);
-  std::string Survey() const;
+  std::string Survey();
+  std::string CountOfTable(std::string_view bucket) const;
   void KeepStaged(const std::vector<Staged>& staged);
 
   Result<std::string> Run(const CensusSettings& settings, const std::vector<Staged>& staged);
@@ -105,6 +111,7 @@ class Census {
   size_t list_bytes_ = 0;               // of all partitions, or more
   size_t next_to_expire_ = 0;           // a partition
   std::vector<bool> has_grown_;         // by bucket
+  bool may_have_dropped_rows_ = false;
   // By a hash of their names, the buckets that have had rows and are not counted. Any other bucket
   // is known to be empty, so it can be counted without a scan.
   std::bitset<kUncountedBits> uncounted_;

@@ -23,6 +23,8 @@ void AppendSurvey(std::string* reply, const PartitionSurvey& partition) {
   AppendU8(reply, partition.outdated ? 1 : 0);
   AppendVarint(reply, partition.rows);
   for (const WallTime time : partition.first_garbage) AppendCensusTime(reply, time);
+  AppendVarint(reply, partition.dropped.size());
+  for (const std::string& bucket : partition.dropped) AppendBytes(reply, bucket);
 }
 
 std::vector<PartitionSurvey> DecodeSurvey(std::string_view reply) {
@@ -33,6 +35,8 @@ std::vector<PartitionSurvey> DecodeSurvey(std::string_view reply) {
     partition.outdated = reader.U8() != 0;
     partition.rows = reader.Varint();
     for (WallTime& time : partition.first_garbage) time = ReadCensusTime(&reader);
+    partition.dropped.resize(reader.Varint());
+    for (std::string& bucket : partition.dropped) bucket = reader.Bytes();
   }
   return survey;
 }

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/ordered_bucket.h"
 #include "base/time.h"
 #include "storage/census/bucket_tally.h"
 #include "storage/census/live_keys.h"
@@ -41,13 +42,15 @@ struct CensusSettings {
   std::optional<WallTime> died_at;
   size_t schedule_entries_max = 0;  // for each kind of garbage
   size_t list_bytes_max = 0;        // of the lists of live keys of all caches
+  DroppedTables dropped = {};
 };
 
 struct PartitionSurvey {
   bool counted = false;
   bool outdated = false;  // it was counted before some bucket in it got a size limit
   uint64_t rows = 0;
-  GarbageTimes first_garbage{};  // WallTime::max(): none of this kind
+  GarbageTimes first_garbage{};           // WallTime::max(): none of this kind
+  std::vector<std::string> dropped = {};  // some buckets of deleted tables that still have rows
 };
 // By partition.
 std::vector<PartitionSurvey> DecodeSurvey(std::string_view reply);

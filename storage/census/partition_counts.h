@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "storage/census/bucket_directory.h"
 #include "storage/census/bucket_tally.h"
 #include "storage/census/live_keys.h"
 
@@ -45,6 +46,8 @@ class PartitionCounts {
   // Null: the partition has nothing of the bucket.
   Tally* Find(size_t bucket);
   const std::vector<Tally>& tallies() const { return tallies_; }
+  BucketDirectory& directory() { return directory_; }
+  const BucketDirectory& directory() const { return directory_; }
   uint64_t rows() const { return rows_; }
   // An upper bound, which Expire makes exact.
   size_t list_bytes() const { return list_bytes_; }
@@ -57,6 +60,7 @@ class PartitionCounts {
 
   uint64_t rows_ = 0;           // of all buckets
   std::vector<Tally> tallies_;  // ascending by bucket
+  BucketDirectory directory_;
   size_t list_bytes_ = 0;
   bool is_outdated_ = false;
 };

@@ -278,6 +278,25 @@ Status RocksEngine::Scan(Space space, std::string_view from, std::string_view to
   return ToStatus(row->status());
 }
 
+Status RocksEngine::Browse(std::string_view from, std::string_view to, Direction direction,
+                           const Visitor& visit) {
+  CountNothing();
+  const rocksdb::Slice begin = ToSlice(from);
+  const rocksdb::Slice end = ToSlice(to);
+  rocksdb::ReadOptions options;
+  options.ignore_range_deletions = true;  // as in Scan
+  options.iterate_lower_bound = &begin;
+  options.iterate_upper_bound = &end;
+  const std::unique_ptr<rocksdb::Iterator> row(db_->NewIterator(options, HandleOf(Space::kData)));
+  const bool ascends = direction == Direction::kAscending;
+  ascends ? row->Seek(begin) : row->SeekToLast();
+  while (row->Valid() && visit(row->key().ToStringView(), row->value().ToStringView())) {
+    ascends ? row->Next() : row->Prev();
+  }
+  if (!row->status().ok()) watch_->OnReadError(ToError(row->status()));
+  return ToStatus(row->status());
+}
+
 EngineEstimate RocksEngine::Estimate() {
   const auto property = [&](const std::string& name) {
     uint64_t value = 0;

@@ -102,6 +102,7 @@ void Outcomes::Add(Outcome outcome, uint64_t done_below) {
   kept_.push_back(std::move(outcome));
   if (kept_.size() <= kMax) return;
   auto oldest = std::ranges::find(kept_, State::kResentAndHeard, &Outcome::state);
+  if (oldest == kept_.end()) oldest = std::ranges::find(kept_, State::kInvocation, &Outcome::state);
   if (oldest == kept_.end()) {
     oldest = std::ranges::find(kept_.begin(), kept_.end() - 1, State::kOfClient, &Outcome::state);
     if (oldest == kept_.end() - 1) oldest = kept_.begin();
@@ -109,6 +110,25 @@ void Outcomes::Add(Outcome outcome, uint64_t done_below) {
     if (oldest->state != State::kOfClient) evicted_ = std::max(*evicted_, oldest->at);
   }
   kept_.erase(oldest);
+}
+
+void Outcomes::AddInvocation(RequestId id, WallTime now, std::string reply) {
+  // An SDK repeats a request within a few seconds, unless that has timed out.
+  constexpr std::chrono::seconds kRecent{10};
+  constexpr size_t kOlderMax = 16;
+  constexpr size_t kOlderBytesMax = 2048;
+  size_t newer = 1;
+  size_t bytes = 0;
+  for (size_t place = kept_.size(); place-- > 0;) {
+    Outcome& each = kept_[place];
+    if (each.state != Outcome::State::kInvocation) continue;
+    const bool is_recent = now <= each.at + kRecent;
+    bytes += each.reply.size();
+    if (bytes > (is_recent ? kCommandReplyBytesMax : kOlderBytesMax)) each.reply.clear();
+    if (++newer > kOlderMax && !is_recent) kept_.erase(kept_.begin() + std::ptrdiff_t(place));
+  }
+  Add({.request = id, .at = now, .reply = std::move(reply), .state = Outcome::State::kInvocation},
+      0);
 }
 
 void Outcomes::Settle(bool committed) {

@@ -37,6 +37,7 @@ struct Outcome {
     // stays after its reply was heard.
     kResent = 2,
     kResentAndHeard = 3,
+    kInvocation = 4,  // of an SDK, which never says that it has its answer
   };
 
   RequestId request;
@@ -75,6 +76,8 @@ class Outcomes {
                                                            WallTime now) const;
   // `done_below`: the same client has the answers of all requests with a lesser sequence.
   void Add(Outcome outcome, uint64_t done_below);
+  // Every vote carries the list, so it keeps only the latest invocations, and few long replies.
+  void AddInvocation(RequestId id, WallTime now, std::string reply);
   // Keeps or drops the tentative outcomes.
   void Settle(bool committed);
 

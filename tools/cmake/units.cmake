@@ -6,7 +6,7 @@ option(EDDY_UNITS "Compile each target as one or two large units instead of file
 # Code that no Redis GET or SET runs. It is compiled with -O1, in a unit of its own.
 set(eddy_cold_code
   "^server/(admin|config|http|insight)/"
-  "^server/(core_processes|json_input|reload|shutdown)\\.cc"
+  "^server/(core_processes|json_input|process_tables|reload|shutdown)\\.cc"
   "^server/store/(backup_keeper|cache_limits|data_directory|inspector)\\.cc"
   "^server/changes/change_(hub|question)\\.cc"
   "^server/monitor/(event_log|log_sink|metrics|node_events|node_metrics)\\.cc"

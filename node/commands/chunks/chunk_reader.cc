@@ -239,10 +239,8 @@ void ChunkReader::BeginScan(OpContext& context, Run& run, const std::string& key
   Coordination scan = ChunkReadOf(context, run, run.KeyOf(key));
   const uint64_t id = scan.op = operations.NextId();
   const ReplicaCount n = node_.buckets.Find(scan.bucket).replicas();
-  const auto wants = run.reads.counts && !run.KeyOf(key).large->chunked->lacking().records
-                         ? ChunkScan::Wants::kSummaries
-                         : ChunkScan::Wants::kRecords;
-  auto& made = operations.Make<ChunkScan>(std::move(scan), from, wants, n,
+  const bool summaries = run.reads.counts && !run.KeyOf(key).large->chunked->lacking().records;
+  auto& made = operations.Make<RangePage>(std::move(scan), RangeOfChunks(key, from, summaries), n,
                                           node_.topology.layout().partition_bits());
   operations.Settle(id, made, made.Begin(context));
 }

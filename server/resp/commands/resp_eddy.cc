@@ -99,7 +99,7 @@ std::optional<wire::ClientRequest> ParseRequest(const RespCall& call, size_t at,
   };
   const auto words = call.arguments;
   if (auto ok = CheckKey(words[1], words[2]); !ok) return fail("ERR " + ok.error().text);
-  if (storage::HoldsTransactions(words[1])) {
+  if (!node::BucketTable::IsOfClients(words[1])) {
     return fail("NOPERM this bucket holds Eddy's own records");
   }
   while (at < words.size()) {

@@ -25,7 +25,7 @@ uint64_t CursorOfWalkedKey(std::string_view bucket, std::string_view key) {
   return (ring::TokenOf(bucket, key).value >> 12) + 1;
 }
 
-// One bucket that answers as a node does (node/requests/key_page.h), and counts its work.
+// One bucket that answers as a node does (node/requests/key_list.h), and counts its work.
 class WalkedBucket {
  public:
   static constexpr unsigned kPartitionBits = 6;

@@ -1,0 +1,157 @@
+#include "model/tables/item_command.h"
+
+#include <utility>
+
+#include "base/bytes.h"
+#include "model/tables/stored_item.h"
+
+namespace eddy::tables {
+
+namespace {
+
+void AppendKeyAttribute(std::string* out, const KeyAttribute& attribute) {
+  AppendU8(out, static_cast<uint8_t>(attribute.type));
+  AppendBytes(out, attribute.name);
+}
+
+KeyAttribute ReadKeyAttribute(ByteReader* reader) {
+  const auto type = static_cast<Type>(reader->U8());
+  return {std::string(reader->Bytes()), type};
+}
+
+void AppendEntries(std::string* out, const std::vector<Entry>& entries) {
+  AppendVarint(out, entries.size());
+  for (const Entry& entry : entries) {
+    AppendVarint(out, entry.index_id);
+    AppendBytes(out, entry.index_key);
+    AppendStamp(out, entry.stamp);
+  }
+}
+
+std::vector<Entry> ReadEntries(ByteReader* reader) {
+  std::vector<Entry> entries;
+  for (uint64_t left = reader->Varint(); left > 0 && reader->ok(); --left) {
+    entries.push_back({reader->Varint(), std::string(reader->Bytes()), ReadStamp(reader)});
+  }
+  return entries;
+}
+
+void AppendOptional(std::string* out, const std::optional<Expression>& expression) {
+  AppendU8(out, expression ? 1 : 0);
+  if (expression) AppendExpression(out, *expression);
+}
+
+bool ReadOptional(ByteReader* reader, std::optional<Expression>* expression) {
+  if (reader->U8() == 0) return true;
+  *expression = ReadExpression(reader);
+  return expression->has_value();
+}
+
+}  // namespace
+
+std::string ItemHeader::Encode() const {
+  std::string out;
+  AppendVarint(&out, known_id);
+  AppendU64(&out, invocation.client);
+  AppendU64(&out, invocation.sequence);
+  AppendU8(&out, is_repeated ? 1 : 0);
+  return out;
+}
+
+ItemHeader HeaderIn(std::string_view words) {
+  ByteReader reader(words);
+  if (!reader.Bytes().starts_with(kItemCommand)) return {};
+  reader = ByteReader(reader.Bytes());
+  const ItemHeader header{reader.Varint(), {reader.U64(), reader.U64()}, reader.U8() != 0};
+  return reader.AtEnd() ? header : ItemHeader();
+}
+
+std::string_view ItemCommand::name() const {
+  if (kind != Kind::kWrite || write.kind == ItemWrite::Kind::kDelete) return kItemShrinkCommand;
+  return write.kind == ItemWrite::Kind::kCheck ? kItemCheckCommand : kItemCommand;
+}
+
+std::string ItemCommand::EncodeBody() const {
+  constexpr size_t kBytesBesidesItem = 128;
+  std::string out;
+  out.reserve(write.item.size() + kBytesBesidesItem);
+  for (const int field : {int(kind), int(is_global), int(write.kind), int(write.returns),
+                          int(write.returns_old_on_failure), int(write.returns_images)}) {
+    AppendU8(&out, static_cast<uint8_t>(field));
+  }
+  AppendBytes(&out, write.item);
+  AppendOptional(&out, write.condition);
+  AppendOptional(&out, write.update);
+  AppendVarint(&out, indexes.size());
+  for (const IndexSchema& index : indexes) {
+    AppendVarint(&out, index.id);
+    AppendBytes(&out, index.name);
+    AppendKeyAttribute(&out, index.keys.partition);
+    AppendKeyAttribute(&out, index.keys.sort.value_or(KeyAttribute{"", Type::kNone}));
+  }
+  AppendVarint(&out, epoch);
+  AppendEntries(&out, entries);
+  return out;
+}
+
+std::optional<ItemCommand> ItemCommand::DecodeBody(std::string_view body) {
+  ByteReader reader(body);
+  ItemCommand command{.kind = static_cast<Kind>(reader.U8()), .is_global = reader.U8() != 0};
+  ItemWrite& write = command.write;
+  write.kind = static_cast<ItemWrite::Kind>(reader.U8());
+  write.returns = static_cast<ItemWrite::Returns>(reader.U8());
+  write.returns_old_on_failure = reader.U8() != 0;
+  write.returns_images = reader.U8() != 0;
+  write.item = reader.Bytes();
+  if (!ReadOptional(&reader, &write.condition) || !ReadOptional(&reader, &write.update)) return {};
+  for (uint64_t left = reader.Varint(); left > 0 && reader.ok(); --left) {
+    IndexSchema index{reader.Varint(), std::string(reader.Bytes()), {ReadKeyAttribute(&reader)}};
+    if (KeyAttribute sort = ReadKeyAttribute(&reader); sort.type != Type::kNone) {
+      index.keys.sort = std::move(sort);
+    }
+    command.indexes.push_back(std::move(index));
+  }
+  command.epoch = reader.Varint();
+  command.entries = ReadEntries(&reader);
+  if (!reader.AtEnd() || command.kind > Kind::kFence || write.kind > ItemWrite::Kind::kCheck) {
+    return std::nullopt;
+  }
+  return command;
+}
+
+bool AsksForEntries(std::string_view reply) { return ByteReader(reply).Varint() > 0; }
+
+std::string ItemReply::Encode() const {
+  std::string out;
+  AppendEntries(&out, needed);
+  AppendVarint(&out, epoch);
+  AppendU8(&out, static_cast<uint8_t>(result.outcome));
+  AppendVarint(&out, result.old_bytes);
+  AppendVarint(&out, result.new_bytes);
+  for (const std::string* text :
+       {&result.message, &result.attributes, &result.old_image, &result.new_image}) {
+    AppendBytes(&out, *text);
+  }
+  AppendEntries(&out, named);
+  AppendEntries(&out, obsolete);
+  return out;
+}
+
+std::optional<ItemReply> ItemReply::Decode(std::string_view encoded) {
+  ByteReader reader(encoded);
+  ItemReply reply{.needed = ReadEntries(&reader), .epoch = reader.Varint()};
+  ItemResult& result = reply.result;
+  result.outcome = static_cast<ItemResult::Outcome>(reader.U8());
+  result.old_bytes = reader.Varint();
+  result.new_bytes = reader.Varint();
+  for (std::string* text :
+       {&result.message, &result.attributes, &result.old_image, &result.new_image}) {
+    *text = reader.Bytes();
+  }
+  reply.named = ReadEntries(&reader);
+  reply.obsolete = ReadEntries(&reader);
+  if (!reader.AtEnd()) return std::nullopt;
+  return reply;
+}
+
+}  // namespace eddy::tables

@@ -1,0 +1,76 @@
+// A command on one item, which its key leader runs, and its reply. Plain values and their
+// encodings.
+//
+// An index entry must be at a majority before its item names it. So a write that needs new entries
+// is not done at first. Its reply asks for them, and names the item's epoch. The sender writes the
+// entries under fresh stamps and sends the write again, which is then valid in that epoch only:
+//
+//   write ──▶ "needs these entries, in epoch 7" ──▶ entries ──▶ write, prepared in 7 ──▶ done
+//
+// Whoever wants to remove an entry that its item does not name fences the item first. That begins a
+// new epoch, so the write that has prepared the entry can no longer be done. No epoch returns.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "model/tables/item_edit.h"
+#include "model/tables/item_key.h"
+#include "model/tables/item_write.h"
+
+namespace eddy::tables {
+
+struct IndexSchema {
+  uint64_t id = 0;
+  std::string name;  // for errors
+  KeySchema keys;
+};
+
+// An entry of the item that the command is about.
+struct Entry {
+  uint64_t index_id = 0;
+  std::string index_key;
+  Stamp stamp = {};
+
+  friend bool operator==(const Entry&, const Entry&) = default;
+};
+
+struct ItemCommand {
+  // Numbers travel; never renumber.
+  enum class Kind : uint8_t {
+    kWrite,
+    kVote,   // changes nothing, and replies with the entries that the item names
+    kFence,  // likewise, but begins a new epoch unless it has one and names all `entries`
+  };
+
+  Kind kind = Kind::kWrite;
+  ItemHeader header = {};
+  // Of a global table, where regions write concurrently. There are no epochs, and each write takes
+  // new stamps, so that no two siblings name one entry.
+  bool is_global = false;
+  std::vector<IndexSchema> indexes = {};
+  ItemWrite write = {};
+  uint64_t epoch = 0;               // in which `entries` were prepared
+  std::vector<Entry> entries = {};  // of a write: those that are at a majority
+
+  std::string_view name() const;
+  std::string EncodeBody() const;
+  static std::optional<ItemCommand> DecodeBody(std::string_view body);
+};
+
+struct ItemReply {
+  std::vector<Entry> needed = {};  // without stamps; if there are any, nothing else has happened
+  uint64_t epoch = 0;              // 0: the item has none until it is fenced
+  ItemResult result = {};
+  // Of a write, those of the command's entries that the item names now. Otherwise all that it names.
+  std::vector<Entry> named = {};
+  std::vector<Entry> obsolete = {};  // that it has named until this write
+
+  std::string Encode() const;
+  static std::optional<ItemReply> Decode(std::string_view encoded);
+};
+
+}  // namespace eddy::tables

@@ -1,0 +1,56 @@
+// What the store and the node see of the commands on items (model/tables/item_command.h), without
+// the types of values and expressions. Pure.
+//
+//   words  = name header body
+//   header = known_id(varint) invocation(two u64) is_repeated(1 byte)
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/ids.h"
+#include "model/record/record.h"
+
+namespace eddy::tables {
+
+// The names of all commands on items begin with the first, which may need room on the disk.
+inline constexpr std::string_view kItemCommand = "EDDY.ITEM";
+inline constexpr std::string_view kItemShrinkCommand = "EDDY.ITEMSHRINK";
+inline constexpr std::string_view kItemCheckCommand = "EDDY.ITEMCHECK";
+inline constexpr std::string_view kTokenCommand = "EDDY.TOKEN";  // model/types/commands/items.cc
+
+struct ItemHeader {
+  uint64_t known_id = UINT64_MAX;  // the newest id of the table's definition at the sender
+  RequestId invocation = {};       // of an SDK, which takes effect once; none: there is none
+  bool is_repeated = false;        // an earlier attempt of it may still arrive
+
+  std::string Encode() const;
+};
+// Of packed words; the default for any other command.
+ItemHeader HeaderIn(std::string_view words);
+
+// The command has not been done, and will be sent again.
+bool AsksForEntries(std::string_view reply);
+
+struct ItemEffect {
+  enum class Change : uint8_t {
+    kNone,
+    kSet,
+    kClear,
+    kMark,  // the value is stored as expired: it gives an absent item an epoch
+  };
+  Change change = Change::kNone;
+  std::string value = {};
+  std::string reply = {};  // an encoded ItemReply
+  bool is_done = false;    // false cancels a transaction
+};
+
+struct ItemTerms {
+  uint64_t random = 0;
+  bool is_provisional = false;  // it runs in a transaction, which may store nothing of it
+};
+ItemEffect RunItemCommand(std::string_view body, const lattice::Record& record,
+                          const ItemTerms& terms);
+
+}  // namespace eddy::tables

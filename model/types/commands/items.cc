@@ -1,0 +1,77 @@
+// The commands of tables (model/tables/item_edit.h). Each replies with a status, or with an error
+// where it cancels a transaction.
+//
+//   EDDY.TOKEN use|cancel request invocation attempt
+//
+// keeps a transaction's idempotency token for ten minutes. "use" is a step of the transaction.
+// "cancel" records that an attempt was canceled, so that no earlier one of its invocation commits
+// afterwards. The errors are "same" and "other", for a token that has committed this request or
+// another one, and "over" for such an earlier attempt.
+#include <array>
+#include <chrono>
+#include <utility>
+
+#include "base/words.h"
+#include "model/tables/item_edit.h"
+#include "model/types/number.h"
+#include "model/types/run.h"
+
+namespace eddy::types {
+
+namespace {
+
+void ReplyOfItem(const Call& call, const tables::ItemEffect& effect) {
+  effect.is_done ? call.reply.Status(effect.reply) : call.reply.Error(effect.reply);
+}
+
+void RunItemCheck(const Call& call) {
+  ReplyOfItem(call, tables::RunItemCommand(call.words[2], call.key.record(), {}));
+}
+
+void RunItemEdit(const Call& call) {
+  using Change = tables::ItemEffect::Change;
+  if (!call.Is(Type::kString)) return;
+  tables::ItemEffect effect = tables::RunItemCommand(
+      call.words[2], call.key.record(),
+      {.random = call.random.Next(), .is_provisional = call.key.terms().is_provisional});
+  ReplyOfItem(call, effect);
+  if (effect.change == Change::kNone) return;
+  // In a global table the last writer wins, with its whole item.
+  call.key.Overwrite();
+  if (effect.change == Change::kClear) return call.key.Clear();
+  call.key.SetString(std::move(effect.value),
+                     effect.change == Change::kMark ? WallTime() : lattice::Sibling::kNever);
+}
+
+void RunToken(const Call& call) {
+  constexpr std::chrono::minutes kKeptFor{10};
+  if (!call.Is(Type::kString)) return;
+  const auto asked = call.arguments().first(4);
+  if (const auto stored = UnpackWords(call.key.text()); stored && stored->size() == asked.size()) {
+    if ((*stored)[0] == "use") return call.reply.Error((*stored)[1] == asked[1] ? "same" : "other");
+    if ((*stored)[2] == asked[2] && ParseInteger(asked[3]) <= ParseInteger((*stored)[3])) {
+      return call.reply.Error("over");
+    }
+  }
+  call.key.SetString(PackWords(asked), call.key.now() + kKeptFor);
+  call.reply.Status("OK");
+}
+
+}  // namespace
+
+std::span<const Command> ItemCommands() {
+  using enum Command::Flag;
+  constexpr auto step = [](std::string_view name, int words, uint32_t flags, Run run) {
+    return Step(name, words, flags | kShows, Scope::kWhole, kNoGrowth, kNoEvent, run);
+  };
+  static constexpr auto kCommands = std::to_array<Command>({
+      step(tables::kItemCommand, 3, kStore, RunItemEdit),
+      step(tables::kItemShrinkCommand, 3, kWrite, RunItemEdit),
+      step(tables::kItemCheckCommand, 3, kReadOnly, RunItemCheck),
+      // A full disk has to take transactions that only delete.
+      step(tables::kTokenCommand, 5, kWrite, RunToken),
+  });
+  return kCommands;
+}
+
+}  // namespace eddy::types

@@ -1,0 +1,81 @@
+#include "server/admin/table_checks.h"
+
+#include <algorithm>
+
+#include <fmt/core.h>
+
+#include "server/config/cluster_buckets.h"
+#include "server/insight/table_definition.h"
+#include "storage/identity.h"
+
+namespace eddy::server {
+
+namespace {
+
+// `former`: the setting before the change; null: there was none.
+Status CheckChangedTable(const insight::Table& table, const cluster::Settings::Value* former) {
+  const auto was = insight::Table::Decode(table.name, former == nullptr ? "" : former->text);
+  if (!was || was->id != table.id) return {};
+  if (was->keys == table.keys && was->parent == table.parent && was->newest_id <= table.newest_id) {
+    return {};
+  }
+  return Fail(
+      Code::kInvalidArgument,
+      fmt::format("the keys and the parent bucket of table {} cannot be changed: export it, "
+                  "and import it into another table",
+                  table.name));
+}
+
+}  // namespace
+
+Status CheckTables(const ProcessSubject& process, const cluster::Settings& next,
+                   const node::BucketTable& buckets, std::set<std::string>* unused) {
+  const DroppedTables& before = process.buckets.dropped_tables();
+  const DroppedTables& after = buckets.dropped_tables();
+  const auto was_dropped = [&](uint64_t id) { return before.Contains(id); };
+  if (after.next_id < before.next_id || std::ranges::any_of(after.live, was_dropped)) {
+    return Fail(Code::kInvalidArgument, "the id of a deleted table or index cannot be used again");
+  }
+  if (before.next_id == 1 && next.Find(insight::kTableIdsSetting) != nullptr &&
+      process.cluster.View().common_format < storage::kFormatOfTables) {
+    return Fail(Code::kUnavailable,
+                "nothing was changed: tables can be created only when all members have reported "
+                "version 0.3 or later; 'eddyctl status' shows their versions");
+  }
+  size_t count = 0;
+  for (const auto& [name, value] : next.values()) {
+    if (!name.starts_with(insight::kTableSettingPrefix)) continue;
+    const insight::Table table =
+        *insight::Table::Decode(name.substr(insight::kTableSettingPrefix.size()), value.text);
+    if (++count > insight::kTablesMax) {
+      return Fail(Code::kTooLarge, fmt::format("a cluster has at most {} tables: delete one first",
+                                               insight::kTablesMax));
+    }
+    if (value.version == next.version()) {
+      if (Status ok = CheckChangedTable(table, process.cluster.settings().Find(name)); !ok)
+        return ok;
+    }
+    if (table.parent.empty()) continue;
+    const bool is_new = table.id >= before.next_id;
+    if (next.Find(std::string(kBucketPrefixName) + table.parent) == nullptr) {
+      return Fail(Code::kInvalidArgument,
+                  is_new
+                      ? fmt::format("there is no bucket {0} for table {1}: create it first, with "
+                                    "'eddyctl bucket create {0}'",
+                                    table.parent, table.name)
+                      : fmt::format("bucket {} holds table {}: delete the table first",
+                                    table.parent, table.name));
+    }
+    if (!is_new &&
+        process.buckets.Find(table.parent).one_order() != buckets.Find(table.parent).one_order()) {
+      return Fail(Code::kInvalidArgument,
+                  fmt::format("the consistency of bucket {} cannot be changed, because it holds "
+                              "table {}: delete the table first",
+                              table.parent, table.name));
+    }
+    unused->erase(table.parent);
+  }
+  return {};
+}
+
+}  // namespace eddy::server

@@ -1,0 +1,48 @@
+#include "server/process_tables.h"
+
+#include <chrono>
+#include <utility>
+
+#include <nlohmann/json.hpp>
+
+#include "server/insight/regions.h"
+
+namespace eddy::server {
+
+void ProcessTables::ChangeSettings(std::vector<cluster::SettingsChange> changes, std::string by,
+                                   Changed done) {
+  using Json = nlohmann::ordered_json;
+  Json all = Json::array();
+  for (const cluster::SettingsChange& change : changes) {
+    all.push_back({{"name", change.name},
+                   {"value", change.value ? Json::parse(*change.value, nullptr, false) : Json()},
+                   {"seen", change.seen}});
+  }
+  const Json arguments = {{"changes", std::move(all)}, {"by", std::move(by)}, {"wait", true}};
+  front_.Admin({.call = "settings.change",
+                .arguments = arguments.dump(-1, ' ', false, Json::error_handler_t::replace)},
+               [done = std::move(done)](const wire::AdminReply& reply) mutable {
+                 done(reply.error ? std::unexpected(*reply.error) : Status());
+               });
+}
+
+std::vector<TableHost::Member> ProcessTables::MembersWithoutSettings(uint64_t version) {
+  std::vector<Member> members;
+  if (cluster_.layouts() == nullptr) return members;
+  for (const ring::Member& member : cluster_.layouts()->newest().members()) {
+    if (cluster_.SettingsStoredBy(member.id) >= version) continue;
+    members.push_back({member.name, member.id == node_.id() || node_.Reachable(member.id)});
+  }
+  return members;
+}
+
+bool ProcessTables::Tends(std::string_view bucket, ring::PartitionId partition) {
+  std::string_view reason;
+  return node_.Ready(&reason) && node_.IsFirstReplica(bucket, partition);
+}
+
+bool ProcessTables::HasWritesOfOtherRegions(Duration ago) {
+  return !insight::WhyBehind(front_.Status(), std::chrono::floor<std::chrono::milliseconds>(ago));
+}
+
+}  // namespace eddy::server

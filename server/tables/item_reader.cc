@@ -1,0 +1,366 @@
+#include "server/tables/item_reader.h"
+
+#include <algorithm>
+#include <deque>
+#include <utility>
+
+#include "base/ordered_bucket.h"
+#include "base/words.h"
+#include "model/types/reply.h"
+#include "ring/token.h"
+#include "server/tables/item_requests.h"
+
+namespace eddy::server {
+
+namespace {
+
+using RowState = node::ItemList::State;
+
+constexpr uint32_t kListedRowsMax = 1024;
+// Segments divide the bits of a token that depend on the partition key: the slot, and the lower 32.
+constexpr uint64_t kScanPositions = uint64_t{1} << (ring::kSlotBits + 32);
+
+ring::Token TokenAtPosition(std::string_view bucket, uint64_t position) {
+  return {position >> 32 << (64 - ring::kSlotBits) | SlotShareOf(bucket).first |
+          (position & UINT32_MAX)};
+}
+
+ring::TokenRange TokensOfSegment(std::string_view bucket, const ScanSegment& segment) {
+  const uint64_t width = kScanPositions / segment.total;
+  const uint64_t next = uint64_t{segment.segment} + 1;
+  const uint64_t end = next == segment.total ? kScanPositions : next * width;
+  return {TokenAtPosition(bucket, segment.segment * width), TokenAtPosition(bucket, end - 1)};
+}
+
+std::string BucketOfPage(const PageRequest& request) {
+  const insight::Table& table = *request.table;
+  return request.index != nullptr ? table.BucketOfIndex(request.index->id) : table.Bucket();
+}
+
+// What the rows begin with after which the page starts.
+std::string StartKeyOf(const PageRequest& request) {
+  const tables::Value start(request.start);
+  const std::string key = tables::KeyOf(request.table->keys, start).value_or("");
+  if (request.index == nullptr) return key;
+  return tables::KeyOf(request.index->keys, start).value_or("") + key;
+}
+
+// The reverse.
+std::string AttributesOfRow(const PageRequest& request, const std::string& key) {
+  if (request.index == nullptr) return tables::AttributesOf(request.table->keys, key);
+  const std::string stamped = tables::EntryKey{key, "", {}}.Encode();
+  const tables::EntryKey entry = tables::EntryKey::Decode(stamped).value_or(tables::EntryKey());
+  const std::string of_index = tables::AttributesOf(request.index->keys, entry.index_key);
+  const std::string of_item = tables::AttributesOf(request.table->keys, entry.item_key);
+  std::vector<std::pair<std::string_view, tables::Value>> attributes;
+  for (const std::string* map : {&of_index, &of_item}) {
+    for (const auto& [name, value] : tables::Value(*map).attributes()) {
+      attributes.emplace_back(name, value);
+    }
+  }
+  return tables::MakeMap(std::move(attributes));
+}
+
+std::string_view WithoutStamp(const tables::EntryKey& entry) {
+  return {entry.index_key.data(), entry.index_key.size() + entry.item_key.size()};
+}
+
+bool IsTableChanged(const Error& error) { return error.reason == Reason::kTableChanged; }
+
+}  // namespace
+
+bool ScanSegment::Contains(std::string_view bucket, std::string_view key) const {
+  const ring::TokenRange tokens = TokensOfSegment(bucket, *this);
+  const ring::Token token = ring::TokenOf(bucket, key);
+  return token >= tokens.first && token <= tokens.last;
+}
+
+// --- Items by their keys
+
+Task<Result<std::string>> ItemReader::Get(ItemName item) {
+  const MonotonicTime until = context_.now().monotonic + context_.deadline();
+  for (;;) {
+    const auto sent = context_.Submit(GetRequest(item.table->Bucket(), item.key));
+    const wire::ClientReply reply = co_await sent;
+    if (!reply.error) co_return std::string(StoredItemIn(reply).item().encoded());
+    const auto refreshed = Refresh(item.table, *reply.error, until);
+    const Result<TableRef> table = co_await refreshed;
+    if (!table) co_return std::unexpected(table.error());
+    item.table = *table;
+  }
+}
+
+Task<Result<TableRef>> ItemReader::Refresh(TableRef table, Error error, MonotonicTime until) {
+  if (!IsTableChanged(error)) co_return std::unexpected(std::move(error));
+  if (context_.now().monotonic >= until) co_return Fail(Code::kUnavailable, std::move(error.text));
+  const auto refreshed = catalogue_.Refresh(std::move(table));
+  co_return co_await refreshed;
+}
+
+Task<Result<std::vector<std::string>>> ItemReader::GetAtomically(std::vector<ItemName> items) {
+  std::vector<types::KeyStep> steps;
+  std::vector<std::string> found;
+  for (const ItemName& item : items) {
+    const Status ok = catalogue_.CheckTransaction(*items.front().table, *item.table);
+    if (!ok) co_return std::unexpected(ok.error());
+    steps.push_back({item.table->Bucket(), item.key, std::vector<std::string>(1, "GET")});
+  }
+  const MonotonicTime until = context_.now().monotonic + context_.deadline();
+  while (found.size() < items.size()) {
+    const auto sent = context_.Submit(StepsRequest(steps));
+    const wire::ClientReply reply = co_await sent;
+    if (reply.error) {
+      Error error = *reply.error;
+      if (error.code == Code::kUnknownOutcome) error.code = Code::kTimeout;  // it only reads
+      for (const ItemName& item : items) {
+        // Any of the tables may be the one that is gone.
+        const TableRef now = catalogue_.Find(item.table->name);
+        if (&item != &items.back() && now != nullptr && now->id == item.table->id) continue;
+        const auto refreshed = Refresh(item.table, error, until);
+        const Result<TableRef> table = co_await refreshed;
+        if (!table) co_return std::unexpected(table.error());
+      }
+      continue;
+    }
+    const auto words = UnpackWords(reply.result);
+    if (!words || words->size() != items.size() + 1) {
+      co_return Fail(Code::kCorruption, "the transaction's reply is malformed");
+    }
+    for (size_t place = 1; place < words->size(); ++place) {
+      const auto value = types::ReplyReader((*words)[place]).Next();
+      found.emplace_back(tables::StoredItem(value ? value->text : "").item().encoded());
+    }
+  }
+  co_return found;
+}
+
+Task<TableSize> ItemReader::Measure(std::string bucket) {
+  wire::ClientRequest request{.bucket = std::move(bucket), .key = "*"};
+  request.action = wire::ListAction{.count = true};
+  // A description must not wait for a node that is counting its rows after a start.
+  const Future<std::optional<wire::ClientReply>> first;
+  context_.host().front().Submit(std::move(request), first.Callback());
+  context_.After(context_.deadline() / 10, [end = first.Callback()] { end(std::nullopt); });
+  const std::optional<wire::ClientReply> reply = co_await first;
+  TableSize size;
+  types::ReplyReader reader(reply ? std::string_view(reply->result) : "");
+  const auto next = [&] {
+    return static_cast<uint64_t>(reader.Next().value_or(types::ReplyValue()).number);
+  };
+  next();
+  for (uint64_t partitions = next(); partitions > 0; --partitions) {
+    next();
+    size.items += next();
+    next();
+    size.bytes += next();
+  }
+  co_return size;
+}
+
+// --- Pages
+
+uint32_t ItemReader::Filling::RowsWanted() const {
+  constexpr size_t kFirstRows = 256;
+  const size_t room =
+      page.items.empty() || is_full
+          ? kFirstRows
+          : (ItemPage::kBytesMax - bytes) * page.items.size() / std::max<size_t>(bytes, 1) + 1;
+  const size_t wanted = std::min<size_t>(request.limit - page.items.size(), room);
+  // Where many rows have had no item, many more will follow.
+  return static_cast<uint32_t>(std::min<size_t>(wanted + 4 * skipped, kListedRowsMax));
+}
+
+size_t ItemReader::Filling::ReadsWanted() const {
+  // Items may have 400 KB each, so few are read until their size is known.
+  constexpr size_t kFirstReads = 16;
+  constexpr size_t kReadsMax = 256;
+  return std::min<size_t>(RowsWanted(), page.items.empty() ? kFirstReads : kReadsMax);
+}
+
+size_t ItemReader::Filling::PartitionsWanted(size_t listed) const {
+  constexpr size_t kPartitionsMax = 32;
+  const size_t expected =
+      page.items.empty() ? kPartitionsMax : listed * RowsWanted() / page.items.size();
+  return std::clamp<size_t>(std::min(expected, 4 * listed), 1, kPartitionsMax);
+}
+
+void ItemReader::Filling::Add(std::string_view key, std::string_view item) {
+  // An item can have a stale entry and a live one under one index key, so a page may end after a
+  // row without an item only when the next key has been seen.
+  if (key != open_row) {
+    if (!open_row.empty()) last_row.swap(open_row);
+    open_row = key;
+  }
+  if (item.empty() || key == last_row) {
+    ++skipped;
+    return;
+  }
+  last_row = key;
+  page.items.emplace_back(item);
+  bytes += tables::Value(item).StoredBytes();
+  is_full = page.items.size() >= request.limit || bytes >= ItemPage::kBytesMax;
+}
+
+ItemPage ItemReader::Filling::Finish() {
+  page.last_key = AttributesOfRow(request, last_row);
+  return std::move(page);
+}
+
+Task<Result<ItemPage>> ItemReader::Query(PageRequest request, tables::KeyRange range,
+                                         bool reverse) {
+  return Read(std::move(request), [range = std::move(range), reverse](const std::string& bucket) {
+    return RowRange::OfKeys(bucket, range, reverse);
+  });
+}
+
+Task<Result<ItemPage>> ItemReader::Scan(PageRequest request, ScanSegment segment) {
+  return Read(std::move(request), [segment](const std::string& bucket) {
+    return RowRange::OfTokens(bucket, TokensOfSegment(bucket, segment));
+  });
+}
+
+Task<Result<ItemPage>> ItemReader::Read(PageRequest request, Rows rows) {
+  const MonotonicTime until = context_.now().monotonic + context_.deadline();
+  for (;;) {
+    RowRange range = rows(BucketOfPage(request));
+    if (!request.start.empty()) range.SkipKey(StartKeyOf(request));
+    const auto filled = Fill(request, std::move(range));
+    Result<ItemPage> page = co_await filled;
+    if (page) co_return page;
+    const auto refreshed = Refresh(request.table, page.error(), until);
+    const Result<TableRef> table = co_await refreshed;
+    if (!table) co_return std::unexpected(table.error());
+    if (request.index != nullptr) {
+      const insight::TableIndex* const index = (*table)->FindIndex(request.index->name);
+      if (index == nullptr || index->id == 0 || index->keys != request.index->keys) {
+        co_return Fail(Code::kConflict, "the index has been deleted");
+      }
+      request.index = index;
+    }
+    request.table = *table;
+  }
+}
+
+Task<Result<ItemPage>> ItemReader::Fill(PageRequest request, RowRange rest) {
+  // Applications take an empty page for the end, so it goes on over deleted rows for a while.
+  const MonotonicTime until = context_.now().monotonic + context_.deadline() / 2;
+  const unsigned partition_bits = context_.host().front().layout().partition_bits();
+  Filling filling{.request = std::move(request)};
+  std::deque<std::pair<RowRange, Future<wire::ClientReply>>> ahead;
+  for (size_t listed = 0; !ahead.empty() || !rest.empty();) {
+    while (!rest.empty() && ahead.size() < filling.PartitionsWanted(listed)) {
+      RowRange range = rest.TakePartition(partition_bits);
+      if (range.empty()) continue;
+      auto list = context_.Submit(range.ListRequest(filling.RowsWanted()));
+      ahead.emplace_back(std::move(range), std::move(list));
+    }
+    if (ahead.empty()) break;
+    RowRange& range = ahead.front().first;
+    Future<wire::ClientReply>& list = ahead.front().second;
+    const Task<Status> taking = TakeRows(&filling, &range, list);
+    const Status taken = co_await taking;
+    if (!taken) co_return std::unexpected(taken.error());
+    const bool is_late = context_.now().monotonic >= until && !filling.last_row.empty();
+    if (filling.is_full || is_late) co_return filling.Finish();
+    if (range.empty()) {
+      ahead.pop_front();
+      ++listed;
+    } else {
+      list = context_.Submit(range.ListRequest(filling.RowsWanted()));
+    }
+  }
+  co_return std::move(filling.page);
+}
+
+Task<Result<ItemPage>> ItemReader::Walk(PageRequest request, RowRange* range) {
+  Filling filling{.request = std::move(request)};
+  const auto list = context_.Submit(range->ListRequest(filling.RowsWanted()));
+  const Task<Status> taking = TakeRows(&filling, range, list);
+  const Status taken = co_await taking;
+  if (!taken) co_return std::unexpected(taken.error());
+  co_return std::move(filling.page);
+}
+
+Task<Status> ItemReader::TakeRows(Filling* filling, RowRange* range,
+                                  Future<wire::ClientReply> listing) {
+  wire::ClientReply reply = co_await listing;
+  if (reply.error) co_return std::unexpected(*reply.error);
+  node::ItemList list = node::ItemList::Decode(reply.result);
+  std::string end = range->end;  // of what the list covers, if it is the last
+  bool ends_range = true;
+  if (std::ranges::count(list.rows, RowState::kUncertain, &node::ItemList::Row::state) > 0) {
+    // The replicas have listed at different times. An item that one of them shows may have been
+    // written after another one that neither shows, and a second list finds that one.
+    RowRange seen = *range;
+    seen.end = (range->descends ? list.rows.front() : list.rows.back()).record_key;
+    seen.end.push_back('\0');
+    end = seen.end;
+    ends_range = list.is_last || range->descends;
+    const auto again = context_.Submit(seen.ListRequest(filling->RowsWanted()));
+    reply = co_await again;
+    if (reply.error) co_return std::unexpected(*reply.error);
+    list = node::ItemList::Decode(reply.result);
+  }
+  const Task<Result<size_t>> reading = ReadRows(filling, &list.rows);
+  const Result<size_t> taken = co_await reading;
+  if (!taken) co_return std::unexpected(taken.error());
+  if (list.is_last && *taken == list.rows.size()) {
+    range->from = ends_range ? range->end : end;
+  } else if (*taken > 0) {
+    range->SkipRow(list.rows[*taken - 1].record_key);
+  }
+  co_return Status();
+}
+
+Task<Result<size_t>> ItemReader::ReadRows(Filling* filling,
+                                          const std::vector<node::ItemList::Row>* rows) {
+  const bool is_index = filling->request.index != nullptr;
+  const std::string bucket = filling->request.table->Bucket();
+  const auto key_to_read = [&](const node::ItemList::Row& row) -> std::string_view {
+    if (row.state != (is_index ? RowState::kLive : RowState::kUncertain)) return {};
+    if (!is_index) return row.key();
+    return tables::EntryKey::Decode(row.key()).value_or(tables::EntryKey()).item_key;
+  };
+  std::deque<Future<wire::ClientReply>> reads;
+  size_t asked = 0;
+  size_t taken = 0;
+  for (; taken < rows->size() && !filling->is_full; ++taken) {
+    for (; asked < rows->size() && reads.size() < filling->ReadsWanted(); ++asked) {
+      const std::string_view key = key_to_read((*rows)[asked]);
+      if (!key.empty()) reads.push_back(context_.Submit(GetRequest(bucket, key)));
+    }
+    const node::ItemList::Row& row = (*rows)[taken];
+    wire::ClientReply reply;
+    if (!key_to_read(row).empty()) {
+      const Future<wire::ClientReply>& read = reads.front();
+      reply = co_await read;
+      reads.pop_front();
+      if (reply.error) co_return std::unexpected(*reply.error);
+    }
+    if (is_index) {
+      TakeEntry(filling, row, reply);
+    } else {
+      const bool is_listed = row.state == RowState::kLive;
+      const auto stored = is_listed ? tables::StoredItem(row.value) : StoredItemIn(reply);
+      filling->Add(row.key(), stored.item().encoded());
+    }
+  }
+  co_return taken;
+}
+
+void ItemReader::TakeEntry(Filling* filling, const node::ItemList::Row& row,
+                           const wire::ClientReply& item) {
+  const auto entry = tables::EntryKey::Decode(row.key());
+  if (!entry) return;
+  const insight::TableIndex& index = *filling->request.index;
+  const tables::StoredItem stored = StoredItemIn(item);
+  const auto named = stored.EntryIn(index.id, index.keys);
+  const bool is_named =
+      named && named->index_key == entry->index_key && named->stamp == entry->stamp;
+  filling->Add(WithoutStamp(*entry), is_named ? stored.item().encoded() : "");
+  if (!is_named && row.state == RowState::kLive) {
+    entries_.NoteStale(filling->request.table, *entry, index.id);
+  }
+}
+
+}  // namespace eddy::server

@@ -1,0 +1,68 @@
+#include "server/tables/item_requests.h"
+
+#include <utility>
+
+#include "base/bytes.h"
+#include "model/types/reply.h"
+
+namespace eddy::server {
+
+void UseDefinition(const insight::Table& table, bool is_linearizable,
+                   tables::ItemCommand* command) {
+  command->header.known_id = table.newest_id;
+  command->is_global = !is_linearizable;
+  command->indexes.clear();
+  for (const insight::TableIndex& index : table.indexes) {
+    for (const uint64_t id : {index.id, index.building_id, index.retired_id}) {
+      if (id != 0) command->indexes.push_back({id, index.name, index.keys});
+    }
+  }
+}
+
+std::vector<std::string> WordsOf(const tables::ItemCommand& command) {
+  std::vector<std::string> words;
+  words.reserve(3);
+  words.emplace_back(command.name());
+  words.push_back(command.header.Encode());
+  words.push_back(command.EncodeBody());
+  return words;
+}
+
+wire::ClientRequest EditRequest(std::string bucket, std::string key,
+                                const std::vector<std::string>& words) {
+  wire::EditAction edit;
+  for (const std::string& word : words) AppendBytes(&edit.words, word);
+  return {.bucket = std::move(bucket), .key = std::move(key), .action = std::move(edit)};
+}
+
+wire::ClientRequest StepsRequest(const std::vector<types::KeyStep>& steps) {
+  return {.bucket = steps.front().bucket,
+          .key = steps.front().key,
+          .action = wire::EditAction{types::PackSteps(steps)}};
+}
+
+wire::ClientRequest GetRequest(std::string bucket, std::string_view key) {
+  return {.bucket = std::move(bucket), .key = std::string(key), .action = wire::GetAction()};
+}
+
+Result<tables::ItemReply> ItemReplyIn(std::string_view result) {
+  const auto value = types::ReplyReader(result).Next();
+  std::optional<tables::ItemReply> reply = tables::ItemReply::Decode(value ? value->text : "");
+  if (!reply) return Fail(Code::kUnknownOutcome, "the item's leader has sent a malformed reply");
+  return *std::move(reply);
+}
+
+Result<tables::ItemReply> ItemReplyIn(const wire::ClientReply& reply) {
+  return reply.error ? std::unexpected(*reply.error) : ItemReplyIn(reply.result);
+}
+
+tables::StoredItem StoredItemIn(const wire::ClientReply& reply) {
+  if (reply.siblings.empty()) return {};
+  return tables::StoredItem(reply.siblings.front().value, reply.siblings.front().dot);
+}
+
+std::string SystemKeyOf(std::string_view name) {
+  return tables::RangeOf(name, {.kind = tables::SortCondition::Kind::kEqual}).from;
+}
+
+}  // namespace eddy::server

@@ -1,0 +1,270 @@
+#include "server/tables/item_writer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/words.h"
+#include "model/types/reply.h"
+#include "server/tables/item_requests.h"
+
+namespace eddy::server {
+
+namespace {
+
+using Outcome = TransactionResult::Outcome;
+
+// For all rounds of a write together.
+constexpr int kDeadlinesOfRounds = 4;
+
+std::unexpected<Error> KeptChanging() {
+  return Fail(Code::kBusy, "nothing written: other clients kept changing the item; try again");
+}
+
+bool MayBeWritten(const Error& error) {
+  return error.code != Code::kBusy && error.code != Code::kUnavailable &&
+         error.code != Code::kTimeout && error.code != Code::kInvalidArgument &&
+         error.code != Code::kTooLarge;
+}
+
+std::string BytesOfPair(uint64_t first, uint64_t second) {
+  std::string bytes;
+  AppendU64(&bytes, first);
+  AppendU64(&bytes, second);
+  return bytes;
+}
+
+std::optional<types::KeyStep> TokenStep(const insight::Table& table, const IdempotencyToken& token,
+                                        const Invocation& invocation) {
+  if (token.name.empty() && invocation.id.IsNone()) return std::nullopt;
+  const std::string id = BytesOfPair(invocation.id.client, invocation.id.sequence);
+  return types::KeyStep{
+      .bucket = table.SystemBucket(),
+      .key = SystemKeyOf(token.name.empty() ? "invocation/" + id : "token/" + token.name),
+      .words = {std::string(tables::kTokenCommand), "use",
+                BytesOfPair(token.request.high, token.request.low), id,
+                std::to_string(invocation.attempt)}};
+}
+
+// What the reply of a token's step means for its transaction; nullopt: nothing.
+Result<std::optional<TransactionResult>> ResultOfToken(std::string_view reply) {
+  const std::string_view text = types::ReplyReader(reply).Next().value_or(types::ReplyValue()).text;
+  if (text == "same") return TransactionResult{Outcome::kCommittedBefore};
+  if (text == "other") return TransactionResult{Outcome::kTokenMismatch};
+  if (text == "OK") return std::nullopt;
+  return Fail(Code::kUnknownOutcome, "a later attempt of this request has been answered");
+}
+
+}  // namespace
+
+Task<Result<tables::ItemResult>> ItemWriter::Write(TableWrite write, Invocation invocation) {
+  Part part{.table = std::move(write.table), .command = {.write = std::move(write.write)}};
+  part.command.header = {.invocation = invocation.id, .is_repeated = invocation.attempt > 1};
+  if (invocation.attempt > 1 && !catalogue_.IsLinearizable(*part.table)) {
+    ++context_.counters().unrecognized_retries;
+  }
+  return WritePart(std::move(part));
+}
+
+Task<Result<tables::ItemResult>> ItemWriter::Expire(TableRef table, std::string item) {
+  using tables::Expression;
+  const tables::Value expiry = tables::Value(item).Find(table->ttl_attribute);
+  tables::ItemWrite write{
+      .kind = tables::ItemWrite::Kind::kDelete,
+      .item = tables::AttributesOf(table->keys,
+                                   tables::KeyOf(table->keys, tables::Value(item)).value_or("")),
+      .condition = Expression::Of(
+          tables::Operator::kEqual,
+          {Expression::OfAttribute(table->ttl_attribute), Expression::OfValue(expiry)})};
+  return WritePart({.table = std::move(table), .command = {.write = std::move(write)}});
+}
+
+Status ItemWriter::Complete(Part* part) const {
+  std::optional<std::string> key =
+      tables::KeyOf(part->table->keys, tables::Value(part->command.write.item));
+  if (!key)
+    return Fail(Code::kInvalidArgument, "The provided key element does not match the schema");
+  part->key = *std::move(key);
+  UseDefinition(*part->table, catalogue_.IsLinearizable(*part->table), &part->command);
+  return {};
+}
+
+Task<Result<tables::ItemResult>> ItemWriter::WritePart(Part part) {
+  if (Status ok = Complete(&part); !ok) co_return std::unexpected(ok.error());
+  const MonotonicTime until = context_.now().monotonic + kDeadlinesOfRounds * context_.deadline();
+  std::optional<Turnstiles::Turn> turn;
+  for (;;) {
+    const auto sent =
+        context_.Submit(EditRequest(part.table->Bucket(), part.key, WordsOf(part.command)));
+    const wire::ClientReply answer = co_await sent;
+    Result<tables::ItemReply> reply = ItemReplyIn(answer);
+    if (!reply) {
+      const Task<Status> recovery = Recover(std::span(&part, 1), reply.error(), until);
+      const Status recovered = co_await recovery;
+      if (!recovered) co_return std::unexpected(recovered.error());
+      continue;
+    }
+    const bool has_lost_race = !part.command.entries.empty();
+    Tidy(&part, *reply);
+    if (reply->needed.empty()) co_return std::move(reply->result);
+    const std::string name = part.table->Bucket() + part.key;
+    if (!turn && (has_lost_race || contended_.IsTaken(name))) {
+      const bool waits = contended_.IsTaken(name);
+      const Future<Turnstiles::Turn> entered = contended_.Enter(name);
+      turn.emplace(co_await entered);
+      if (waits && context_.now().monotonic < until) continue;
+    }
+    if (context_.now().monotonic >= until) co_return KeptChanging();
+    const Task<Status> preparation = Prepare(&part, *std::move(reply));
+    const Status prepared = co_await preparation;
+    if (prepared) continue;
+    const Task<Status> recovery = Recover(std::span(&part, 1), prepared.error(), until);
+    const Status recovered = co_await recovery;
+    if (!recovered) co_return std::unexpected(recovered.error());
+  }
+}
+
+Task<Status> ItemWriter::Prepare(Part* part, tables::ItemReply reply) {
+  tables::ItemCommand& command = part->command;
+  command.epoch = reply.epoch;
+  if (command.epoch == 0 && !command.is_global) {
+    tables::ItemCommand fence{.kind = tables::ItemCommand::Kind::kFence};
+    UseDefinition(*part->table, true, &fence);
+    const auto sent =
+        context_.Submit(EditRequest(part->table->Bucket(), part->key, WordsOf(fence)));
+    const wire::ClientReply answer = co_await sent;
+    const Result<tables::ItemReply> fenced = ItemReplyIn(answer);
+    if (!fenced) {
+      Error error = fenced.error();
+      if (MayBeWritten(error)) error = {Code::kUnavailable, "nothing written: try again"};
+      co_return std::unexpected(std::move(error));
+    }
+    command.epoch = fenced->epoch;
+  }
+  command.entries = std::move(reply.needed);
+  for (tables::Entry& entry : command.entries) {
+    entry.stamp = {.made_at = context_.now().wall, .random = context_.random().Next()};
+  }
+  const Task<Status> written = entries_.Write(part->table, part->key, command.entries);
+  co_return co_await written;
+}
+
+void ItemWriter::Tidy(Part* part, const tables::ItemReply& reply) {
+  std::vector<tables::Entry> unused = std::exchange(part->command.entries, {});
+  std::erase_if(unused, [&](const tables::Entry& entry) {
+    return std::ranges::count(reply.named, entry) > 0;
+  });
+  entries_.Remove(*part->table, part->key, unused);
+  entries_.Remove(*part->table, part->key, reply.obsolete);
+}
+
+Task<Status> ItemWriter::Recover(std::span<Part> parts, Error error, MonotonicTime until) {
+  if (MayBeWritten(error)) co_return Fail(Code::kUnknownOutcome, std::move(error.text));
+  for (Part& part : parts) Tidy(&part, {});
+  if (error.reason != Reason::kTableChanged) co_return std::unexpected(std::move(error));
+  if (context_.now().monotonic >= until) co_return Fail(Code::kUnavailable, std::move(error.text));
+  std::vector<Task<Result<TableRef>>> refreshed;
+  for (const Part& part : parts) refreshed.push_back(catalogue_.Refresh(part.table));
+  for (size_t place = 0; place < parts.size(); ++place) {
+    const Task<Result<TableRef>>& awaited = refreshed[place];
+    const Result<TableRef> table = co_await awaited;
+    if (!table) co_return std::unexpected(table.error());
+    parts[place].table = *table;
+    UseDefinition(**table, !parts[place].command.is_global, &parts[place].command);
+  }
+  co_return Status();
+}
+
+Task<Result<TransactionResult>> ItemWriter::Transact(std::vector<TableWrite> writes,
+                                                     IdempotencyToken token,
+                                                     Invocation invocation) {
+  std::vector<Part> parts;
+  for (TableWrite& write : writes) {
+    Part& part = parts.emplace_back(Part{.table = std::move(write.table)});
+    part.command.write = std::move(write.write);
+    Status ok = catalogue_.CheckTransaction(*parts.front().table, *part.table);
+    if (ok) ok = Complete(&part);
+    if (!ok) co_return std::unexpected(ok.error());
+  }
+  if (parts.empty()) co_return TransactionResult();
+  const std::optional<types::KeyStep> step = TokenStep(*parts.front().table, token, invocation);
+  const MonotonicTime until = context_.now().monotonic + kDeadlinesOfRounds * context_.deadline();
+  for (;;) {
+    const auto attempt = TryTransaction(&parts, step);
+    Result<std::optional<TransactionResult>> result = co_await attempt;
+    if (result && !*result && context_.now().monotonic >= until) result = KeptChanging();
+    if (!result) {
+      const Task<Status> recovery = Recover(parts, result.error(), until);
+      const Status recovered = co_await recovery;
+      if (!recovered) co_return std::unexpected(recovered.error());
+    } else if (*result) {
+      const bool may_be_overtaken = invocation.attempt > 1 && !invocation.id.IsNone();
+      if ((*result)->outcome != Outcome::kCanceled || !may_be_overtaken) co_return **result;
+      const auto canceled = Cancel(*step, **std::move(result));
+      co_return co_await canceled;
+    }
+  }
+}
+
+Task<Result<std::optional<TransactionResult>>> ItemWriter::TryTransaction(
+    std::vector<Part>* parts, std::optional<types::KeyStep> token) {
+  std::vector<types::KeyStep> steps;
+  for (const Part& part : *parts) {
+    steps.push_back({part.table->Bucket(), part.key, WordsOf(part.command)});
+  }
+  if (token) steps.push_back(*token);
+  const auto sent = context_.Submit(StepsRequest(steps));
+  const wire::ClientReply answer = co_await sent;
+  if (answer.error) co_return std::unexpected(*answer.error);
+  const auto words = UnpackWords(answer.result);
+  if (!words || words->size() != steps.size() + 1) {
+    co_return Fail(Code::kUnknownOutcome, "the transaction's reply is malformed");
+  }
+  const bool is_committed = words->front() == "done";
+  TransactionResult result;
+  std::vector<tables::ItemReply> replies;
+  for (size_t place = 0; place < parts->size(); ++place) {
+    Result<tables::ItemReply> reply = ItemReplyIn((*words)[place + 1]);
+    if (!reply) co_return std::unexpected(reply.error());
+    if (reply->result.outcome != tables::ItemResult::Outcome::kDone) {
+      result.outcome = Outcome::kCanceled;
+    }
+    result.results.push_back(std::move(reply->result));
+    replies.push_back(*std::move(reply));
+  }
+  Result<std::optional<TransactionResult>> by_token = std::nullopt;
+  if (token) by_token = ResultOfToken(words->back());
+  const bool has_ended = !by_token || *by_token || result.outcome == Outcome::kCanceled;
+  if (is_committed || has_ended) {
+    for (size_t place = 0; place < parts->size(); ++place) {
+      Tidy(&(*parts)[place], is_committed ? replies[place] : tables::ItemReply());
+    }
+    if (!by_token || *by_token) co_return by_token;
+    co_return result;
+  }
+  std::vector<Task<Status>> preparations;
+  for (size_t place = 0; place < parts->size(); ++place) {
+    if (replies[place].needed.empty()) continue;
+    Tidy(&(*parts)[place], {});
+    preparations.push_back(Prepare(&(*parts)[place], std::move(replies[place])));
+  }
+  for (const Task<Status>& preparation : preparations) {
+    const Status prepared = co_await preparation;
+    if (!prepared) co_return std::unexpected(prepared.error());
+  }
+  co_return std::nullopt;
+}
+
+// The client is about to hear that nothing was written, so no earlier attempt may commit later.
+Task<Result<TransactionResult>> ItemWriter::Cancel(types::KeyStep token,
+                                                   TransactionResult canceled) {
+  token.words[1] = "cancel";
+  const auto sent = context_.Submit(EditRequest(token.bucket, token.key, token.words));
+  const wire::ClientReply answer = co_await sent;
+  if (answer.error) co_return Fail(Code::kUnknownOutcome, answer.error->text);
+  const Result<std::optional<TransactionResult>> by_token = ResultOfToken(answer.result);
+  if (!by_token) co_return std::unexpected(by_token.error());
+  co_return by_token->value_or(std::move(canceled));
+}
+
+}  // namespace eddy::server

@@ -1,0 +1,45 @@
+#include "server/tables/table_context.h"
+
+#include <utility>
+
+namespace eddy::server {
+
+Future<wire::ClientReply> TableContext::Submit(wire::ClientRequest request) {
+  Future<wire::ClientReply> reply;
+  host_.front().Submit(std::move(request), reply.Callback());
+  return reply;
+}
+
+Future<bool> TableContext::Pause(Duration length) {
+  Future<bool> end;
+  After(length, [resume = end.Callback()] { resume(true); });
+  return end;
+}
+
+void TableContext::After(Duration length, std::function<void()> call) {
+  pauses_.emplace(now().monotonic + length, std::move(call));
+}
+
+void TableContext::Detach(Task<Status> task) {
+  if (!task.done()) detached_.push_back(std::move(task));
+}
+
+void TableContext::Tick() {
+  const MonotonicTime time = now().monotonic;
+  // Strictly before, or a pause that begins here could end here.
+  while (!pauses_.empty() && pauses_.begin()->first < time) {
+    pauses_.extract(pauses_.begin()).mapped()();
+  }
+  std::erase_if(detached_, [](const Task<Status>& task) { return task.done(); });
+}
+
+void TableContext::Close() {
+  is_closed_ = true;
+  detached_.clear();
+}
+
+bool TableContext::HasPauseWithin(Duration time) {
+  return !pauses_.empty() && pauses_.begin()->first < now().monotonic + time;
+}
+
+}  // namespace eddy::server

@@ -1,0 +1,63 @@
+// Which buckets have rows in one partition, and where the small ones have theirs, so that listing a
+// small bucket does not read the large ones beside it. It also counts the items of tables. Part of
+// the census (storage/census/census.h); deterministic.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ordered_bucket.h"
+#include "storage/census/bucket_tally.h"
+#include "storage/census/token_schedule.h"
+
+namespace eddy::storage {
+
+class BucketDirectory {
+ public:
+  // Of a small bucket. One that has had more counts as large until it is empty.
+  static constexpr size_t kTokensMax = 16;
+  // That are listed with their tokens. Beyond, only tables are listed, and as large ones.
+  static constexpr size_t kBucketsMax = 64;
+
+  void Replace(std::string_view key, const BucketTally::Row& before, const BucketTally::Row& after);
+  // The row could be of any bucket, and may read well later.
+  void NoteUnreadableRow() { is_exact_ = false; }
+
+  // Ascending; nullopt: the bucket's rows may be anywhere.
+  std::optional<std::vector<TokenSpan>> SpansOf(std::string_view bucket, TokenSpan within) const;
+  // Of its live items.
+  KeyTotals TotalsOfTable(std::string_view bucket) const;
+  // The names of some of those that have rows here.
+  std::vector<std::string> Among(const DroppedTables& dropped) const;
+
+ private:
+  struct Place {
+    uint64_t token = 0;
+    uint64_t rows = 0;
+  };
+  // Two buckets with the same hash share one, which then lists too much.
+  struct Bucket {
+    uint64_t hash = 0;
+    uint64_t rows = 0;
+    bool is_large = false;
+    std::vector<Place> places = {};  // ascending; empty if it is large
+    // Only of a table.
+    std::string name = {};
+    uint64_t items = 0;
+    uint64_t item_bytes = 0;
+  };
+
+  const Bucket* Find(std::string_view name) const;
+  static void AddRow(Bucket* bucket, uint64_t token);
+  void RemoveRow(Bucket* bucket, uint64_t token);
+
+  std::vector<Bucket> buckets_;  // ascending by hash
+  bool lists_all_ = true;        // of the buckets that are no tables
+  bool is_exact_ = true;
+};
+
+}  // namespace eddy::storage
