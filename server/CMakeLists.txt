@@ -21,6 +21,7 @@ eddy_library(eddy_authority
 # Apart, because scripts write their replies with it too.
 eddy_library(eddy_resp_writer SOURCES resp/resp_writer.cc LINKS eddy_base fmt::fmt)
 add_subdirectory(auth/acl)
+add_subdirectory(dynamodb)
 add_subdirectory(insight)
 add_subdirectory(script)
 add_subdirectory(tables)
@@ -76,7 +77,7 @@ eddy_library(eddy_server
           config/config_show.cc config/file_plan.cc config/machine_memory.cc config/memory_plan.cc config/seed.cc
           config/service_variables.cc
           http/http_admin.cc http/http_changes.cc http/http_conditions.cc http/http_browser.cc http/http_door.cc http/http_hosts.cc http/http_json.cc http/http_keys.cc http/http_kv.cc http/http_message.cc
-          http/http_page.cc http/http_transaction.cc ${page}
+          http/http_page.cc http/http_tables.cc http/http_transaction.cc ${page}
           net/fault_gate.cc net/fault_table.cc net/gossip_door.cc net/handshake.cc net/input_buffer.cc
           net/native_door.cc net/peer_dialling.cc net/peer_transport.cc net/refusals.cc net/socket_address.cc net/tcp_connection.cc
           net/tcp_listener.cc
@@ -84,9 +85,9 @@ eddy_library(eddy_server
           net/announcement.cc
           auth/first_user.cc
           config/cores.cc core_processes.cc monitor/event_log.cc fatal_signals.cc
-          admin/admin_buckets.cc admin/admin_history.cc monitor/request_history.cc
+          auth/access_key_settings.cc admin/admin_buckets.cc admin/admin_history.cc monitor/request_history.cc
           memory/forwarded_writes.cc memory/memory_governor.cc memory/write_cost.cc
-  LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_changes eddy_tables eddy_tls
+  LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_changes eddy_tables eddy_dynamodb eddy_tls
         PkgConfig::UV eddy_http_parser Threads::Threads fmt::fmt)
 target_link_libraries(eddy_server PUBLIC eddy_version)
 

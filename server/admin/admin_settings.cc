@@ -14,6 +14,7 @@
 #include "server/admin/region_checks.h"
 #include "server/admin/replica_moves.h"
 #include "server/admin/table_checks.h"
+#include "server/auth/access_key_settings.h"
 #include "server/auth/authority.h"
 #include "server/auth/door_access.h"
 #include "server/config/cluster_buckets.h"
@@ -51,7 +52,8 @@ Json ShowValues(const ProcessSubject& process, bool with_passwords) {
   auto& members = values.get_ref<Json::object_t&>();
   members.reserve(settings.values().size());
   for (const auto& [name, value] : settings.values()) {
-    Json shown = ValueOf(value.text);
+    Json shown =
+        name.starts_with(kAccessKeyPrefixName) ? ShowAccessKey(value.text) : ValueOf(value.text);
     if (!with_passwords && name.starts_with(kUserPrefixName) && shown.is_string()) {
       shown = access::HidePasswords(shown.get<std::string>());
     }
@@ -68,6 +70,7 @@ Json WithoutSecrets(std::string_view name, const std::string& text) {
     for (const LuaFunction& function : library.functions) names.push_back(function.name);
     return names;
   }
+  if (name.starts_with(kAccessKeyPrefixName)) return ShowAccessKey(text);
   if (!name.starts_with(kUserPrefixName)) return ValueOf(text);
   const Json value = ValueOf(text);
   const std::string rules = value.is_string() ? value.get<std::string>() : "";
@@ -132,7 +135,9 @@ Result<SettingsChange> ReadChange(const Json& json) {
   const bool of_losses = change.name == insight::LostBuckets::kSetting;
   const bool of_tables = change.name == insight::kTableIdsSetting ||
                          change.name.starts_with(insight::kTableSettingPrefix);
-  if (!of_tables && !of_buckets && !of_users && !of_events && !of_library && !of_losses) {
+  const bool of_keys = change.name.starts_with(kAccessKeyPrefixName);
+  if (!of_tables && !of_keys && !of_buckets && !of_users && !of_events && !of_library &&
+      !of_losses) {
     return Fail(
         Code::kInvalidArgument,
         fmt::format("there is no setting '{}'; there are {}, {}NAME, {}NAME and {}", change.name,
@@ -327,6 +332,9 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
     }
   }
   if (Status ok = ReviewLostBuckets(settings, &order); !ok) return std::unexpected(ok.error());
+  if (Status ok = ReviewAccessKeys(settings, process.cluster.View().common_format, &order); !ok) {
+    return std::unexpected(ok.error());
+  }
   const auto next = settings.With(order);
   if (!next) return std::unexpected(next.error());
   const auto buckets = BucketsOf(*next);

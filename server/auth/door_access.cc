@@ -17,6 +17,7 @@
 #include "server/admin/admin_table.h"
 #include "server/changes/change_hub.h"
 #include "server/changes/change_question.h"
+#include "server/dynamodb/api.h"
 #include "server/json_input.h"
 #include "server/resp/resp_access.h"
 #include "storage/record_codec.h"
@@ -168,6 +169,7 @@ std::string AuthorOf(const Caller& caller, const nlohmann::ordered_json& claim) 
 
 bool IsCommandName(std::string_view name) {
   if (name == kRestore.name || name == kKeys.name || name == kAdminPrefix) return true;
+  if (dynamodb::IsCommandName(name)) return true;
   if (!name.starts_with(kAdminPrefix)) return IsRespCommandName(name);
   const std::string_view call = name.substr(name.find('|') + 1);
   return std::ranges::any_of(AdminTable(),

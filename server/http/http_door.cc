@@ -46,11 +46,19 @@ HttpReply RefuseHost(std::string_view host) {
                        Quoted(host)));
 }
 
+// Null: it has none, or a signature, which DynamoDB's API checks and whose key may be made up.
+const std::string* LoginIn(const HttpRequest& request) {
+  const std::string* const given = request.Header("authorization");
+  const bool is_signed =
+      given != nullptr && given->starts_with("AWS4-") && IsDynamoDbRequest(request);
+  return is_signed ? nullptr : given;
+}
+
 // Who asks: by the password that comes with each request, or the client's certificate.
 Result<std::string> HttpUser(Authority* authority, const HttpRequest& request, const Outlet& outlet,
                              const std::string& from) {
   if (authority == nullptr) return std::string(kDefaultUser);
-  const std::string* const given = request.Header("authorization");
+  const std::string* const given = LoginIn(request);
   if (given == nullptr) return std::string(authority->UserOf(outlet.certified_name()));
   constexpr std::string_view kBearer = "bearer ";
   if (LowerCase(given->substr(0, kBearer.size())) == kBearer) {
@@ -112,7 +120,8 @@ HttpReply TellReadiness(const wire::NodeStatus& status, std::string_view query) 
   return TextReply(200, "ready");
 }
 
-HttpReply TellOf(Front* front, const HttpRequest& request, std::string_view client_address) {
+HttpReply TellOf(Front* front, const HttpTables* tables, const HttpRequest& request,
+                 std::string_view client_address) {
   const std::string_view path = request.path();
   const bool known =
       path == "/livez" || path == "/readyz" || path == "/metrics" || path == kStatusPath;
@@ -128,7 +137,8 @@ HttpReply TellOf(Front* front, const HttpRequest& request, std::string_view clie
   }
   if (path == "/livez") return TextReply(200, "live");
   if (path == "/metrics") {
-    return {.type = "text/plain; version=0.0.4; charset=utf-8", .body = front->Metrics()};
+    return {.type = "text/plain; version=0.0.4; charset=utf-8",
+            .body = front->Metrics() + (tables != nullptr ? tables->Metrics() : "")};
   }
   if (path == kStatusPath) {
     return {.type = "application/json",
@@ -214,6 +224,7 @@ class HttpSession final : public Session {
     if (hosts && !request.host.empty() && !hosts->Knows(request.host)) {
       return Reply(RefuseHost(request.host), asked);
     }
+    if (door_->tables_ != nullptr && IsDynamoDbRequest(request)) return AskTables(request, asked);
     if (IsPagePath(request.path())) return Reply(PageReply(request), asked);
     const bool from_page = IsFromPage(request);
     Authority* const authority = door_->options_.authority;
@@ -243,7 +254,9 @@ class HttpSession final : public Session {
     }
     if (IsChangesPath(request.path())) return Follow(request, *user, asked);
     if (request.path() == kTransactionPath) return AskTransaction(request, *user, asked);
-    if (!IsKvPath(request.path())) return Reply(TellOf(door_->front_, request, from_), asked);
+    if (!IsKvPath(request.path())) {
+      return Reply(TellOf(door_->front_, door_->tables_.get(), request, from_), asked);
+    }
     auto call = ReadKvCall(std::move(request), door_->front_->now().wall);
     if (!call) return Reply(call.error(), asked);
     if (Status may = MayRequest(authority, *user, call->request, from_); !may) {
@@ -268,6 +281,22 @@ class HttpSession final : public Session {
                           });
   }
 
+  std::optional<HttpReply> RefuseBrowser(const HttpRequest& request) const {
+    if (request.Header("origin") == nullptr) return std::nullopt;
+    const auto& own = door_->options_.hosts_of_orders;
+    return RefuseForeignPage(request, own ? &*own : nullptr,
+                             LoginIn(request) != nullptr || !outlet_->certified_name().empty());
+  }
+
+  void AskTables(const HttpRequest& request, const Asked& asked) {
+    if (auto refusal = RefuseBrowser(request)) return Reply(*refusal, asked);
+    asked_ = asked;
+    asking_ = true;
+    door_->tables_->Handle(request, HttpUser(door_->options_.authority, request, *outlet_, from_),
+                           from_, Later<HttpReply>(std::identity()));
+    asking_ = false;
+  }
+
   void OnAdminRequest(HttpRequest request, const std::string& user, const Asked& asked) {
     Authority* const authority = door_->options_.authority;
     const bool from_page = IsFromPage(request);
@@ -276,12 +305,7 @@ class HttpSession final : public Session {
       if (Status may = MayBeginCall(authority, user, *name, from_); !may) return deny(may);
     }
     DropBodyUnlessLoggedIn(authority, {user, from_}, &request.body);
-    const auto& own = door_->options_.hosts_of_orders;
-    const bool logged_in =
-        request.Header("authorization") != nullptr || !outlet_->certified_name().empty();
-    if (auto refusal = RefuseForeignPage(request, own ? &*own : nullptr, logged_in)) {
-      return Reply(*refusal, asked);
-    }
+    if (auto refusal = RefuseBrowser(request)) return Reply(*refusal, asked);
     HttpAdminCall call = ReadAdminCall(request);
     if (auto* admin = std::get_if<wire::AdminRequest>(&call)) {
       if (Status may = AuthorizeCall(authority, user, admin, from_); !may) return deny(may);
@@ -398,8 +422,8 @@ class HttpSession final : public Session {
   }
 
   // What gives a reply, made of an answer that may come when the client has left.
-  template <class Answer>
-  auto Later(HttpReply (*read)(const Answer&)) {
+  template <class Answer, class Read>
+  std::move_only_function<void(const Answer&)> Later(Read read) {
     return [door = door_, number = number_, read](const Answer& answer) {
       const auto found = door->sessions_.find(number);
       if (found == door->sessions_.end() || found->second->ended_) return;
@@ -426,7 +450,8 @@ class HttpSession final : public Session {
   void Reply(const HttpReply& reply, const Asked& asked) {
     standing_.reset();
     if (!asked.keep_alive) return End(reply, asked.head);
-    outlet_->out()->append(FormatHttp(reply, true, asked.head, door_->Date()));
+    outlet_->out()->append(FormatHttp(reply, true, /*head_only=*/true, door_->Date()));
+    if (!asked.head) outlet_->out()->append(reply.body);
   }
 
   void End(const HttpReply& reply, bool head) {
@@ -455,7 +480,11 @@ class HttpSession final : public Session {
 };
 
 HttpDoor::HttpDoor(Front* front, HttpOptions options)
-    : front_(front), options_(std::move(options)) {}
+    : front_(front), options_(std::move(options)) {
+  if (options_.tables == nullptr) return;
+  tables_ = std::make_unique<HttpTables>(dynamodb::Api::Parts{
+      .tables = options_.tables, .front = front, .authority = options_.authority});
+}
 
 HttpDoor::~HttpDoor() = default;
 

@@ -9,6 +9,7 @@
 
 #include "base/nearest.h"
 #include "base/text.h"
+#include "server/dynamodb/request.h"
 
 namespace eddy::server {
 
@@ -303,7 +304,15 @@ int HttpReader::CheckTransferCodings() {
 int HttpReader::OnBody(const char* at, size_t size) {
   std::string_view what;
   if (const size_t most = BodyBytesMax(&what); request_.body.size() + size > most) {
-    return Refuse(413, fmt::format("the body is over {} bytes, the limit of {}", most, what));
+    const std::string text = fmt::format("the body is over {} bytes, the limit of {}", most, what);
+    if (request_.Header(dynamodb::kTargetHeader) == nullptr) return Refuse(413, text);
+    refusal_ = HttpReply{
+        .status = 413,
+        .type = dynamodb::kContentType,
+        .body = fmt::format(
+            R"({{"__type":"com.amazon.coral.validate#ValidationException","message":"{}"}})",
+            text)};
+    return -1;
   }
   request_.body.append(at, size);
   return 0;
@@ -313,6 +322,10 @@ size_t HttpReader::BodyBytesMax(std::string_view* what) const {
   if (request_.method == HTTP_PUT) {
     *what = "a value (value_bytes_max in [limits])";
     return value_bytes_max_;
+  }
+  if (request_.method == HTTP_POST && request_.Header(dynamodb::kTargetHeader) != nullptr) {
+    *what = "a request to DynamoDB's API";
+    return dynamodb::kRequestBytesMax;
   }
   if (request_.method == HTTP_POST && request_.path() == "/txn") {
     *what = "a transaction (value_bytes_max in [limits])";

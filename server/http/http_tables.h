@@ -1,8 +1,33 @@
-// Tables on the HTTP port. Loop thread only.
+// Tables on the HTTP port: DynamoDB's API (server/dynamodb/api.h) and its metrics. Loop thread only.
 #pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "base/status.h"
+#include "server/dynamodb/api.h"
+#include "server/http/http_message.h"
 
 namespace eddy::server {
 
-class HttpTables {};
+bool IsDynamoDbRequest(const HttpRequest& request);
+
+class HttpTables {
+ public:
+  explicit HttpTables(dynamodb::Api::Parts parts) : parts_(parts), api_(parts) {}
+
+  // `login`: as in dynamodb::Request. `done` is called at most once, perhaps from inside.
+  using Done = std::move_only_function<void(const HttpReply&)>;
+  void Handle(const HttpRequest& request, Result<std::string> login, std::string_view from,
+              Done done);
+
+  // Families for the end of /metrics.
+  std::string Metrics() const;
+
+ private:
+  const dynamodb::Api::Parts parts_;
+  dynamodb::Api api_;
+};
 
 }  // namespace eddy::server

@@ -5,5 +5,5 @@ eddy_library(eddy_access
 # Hashes apart, so that what is pure needs no cryptography.
 find_package(OpenSSL REQUIRED)
 eddy_library(eddy_password
-  SOURCES hashed/password.cc hashed/typed_rules.cc
+  SOURCES hashed/password.cc hashed/signature_v4.cc hashed/typed_rules.cc
   LINKS eddy_access eddy_base OpenSSL::Crypto fmt::fmt)

@@ -1,0 +1,78 @@
+#include "server/dynamodb/requests/api_error.h"
+
+#include <algorithm>
+#include <array>
+
+#include "base/text.h"
+#include "server/dynamodb/requests/json.h"
+
+namespace eddy::dynamodb {
+
+namespace {
+
+constexpr std::string_view kOfFramework = "com.amazon.coral.service";
+constexpr std::string_view kOfService = "com.amazonaws.dynamodb.v20120810";
+
+struct ErrorName {
+  std::string_view space;
+  std::string_view name;
+  std::string_view message_member = "message";
+};
+
+// In the order of ErrorType.
+constexpr auto kErrorNames = std::to_array<ErrorName>({
+    {"com.amazon.coral.validate", "ValidationException"},
+    {kOfFramework, "SerializationException", "Message"},
+    {kOfFramework, "UnknownOperationException"},
+    {kOfService, "ResourceNotFoundException"},
+    {kOfService, "ResourceInUseException"},
+    {kOfService, "TableNotFoundException"},
+    {kOfService, "PolicyNotFoundException"},
+    {kOfService, "LimitExceededException"},
+    {kOfService, "IdempotentParameterMismatchException", "Message"},
+    {kOfService, "ConditionalCheckFailedException"},
+    {kOfService, "TransactionCanceledException", "Message"},
+    {kOfFramework, "AccessDeniedException", "Message"},
+    {kOfFramework, "MissingAuthenticationTokenException"},
+    {kOfFramework, "UnrecognizedClientException"},
+    {kOfFramework, "IncompleteSignatureException"},
+    {kOfFramework, "InvalidSignatureException"},
+    {"com.amazon.coral.availability", "ThrottlingException"},
+    {kOfService, "InternalServerError"},
+    {kOfFramework, "ServiceUnavailable"},
+});
+static_assert(kErrorNames.size() == static_cast<size_t>(ErrorType::kServiceUnavailable) + 1);
+
+// A message may quote a header or a part of a character, and any amount of the request.
+std::string PrintableMessage(std::string_view message) {
+  constexpr size_t kMessageBytesMax = 64 * 1024;
+  std::string text;
+  while (!message.empty() && text.size() < kMessageBytesMax) {
+    const size_t bytes = Utf8CharacterBytes(message);
+    text.append(bytes == 0 ? "?" : message.substr(0, bytes));
+    message.remove_prefix(std::max<size_t>(bytes, 1));
+  }
+  return text;
+}
+
+}  // namespace
+
+int ApiError::HttpStatus() const {
+  if (type == ErrorType::kInternalServerError) return 500;
+  return type == ErrorType::kServiceUnavailable ? 503 : 400;
+}
+
+std::string ApiError::Body() const {
+  const ErrorName& names = kErrorNames[static_cast<size_t>(type)];
+  JsonWriter out;
+  out.BeginObject().Name("__type").String(fmt::format("{}#{}", names.space, names.name));
+  if (!members.empty()) out.Raw(members);
+  return out.Name(names.message_member).String(PrintableMessage(message)).EndObject().Take();
+}
+
+void Validation::RefuseWith(std::string_view prefix, fmt::string_view format,
+                            fmt::format_args arguments) {
+  if (ok()) error_ = ApiError{.message = std::string(prefix) + fmt::vformat(format, arguments)};
+}
+
+}  // namespace eddy::dynamodb

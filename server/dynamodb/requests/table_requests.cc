@@ -1,0 +1,566 @@
+#include "server/dynamodb/requests/table_requests.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/dynamodb/requests/key_checks.h"
+#include "server/dynamodb/requests/shape.h"
+#include "server/dynamodb/requests/table_details.h"
+
+namespace eddy::dynamodb {
+
+using insight::Table;
+using insight::TableIndex;
+using tables::KeyAttribute;
+using tables::KeySchema;
+
+namespace {
+
+using Tags = std::map<std::string, std::string>;
+
+constexpr size_t kLocalIndexesMax = 5;
+constexpr size_t kGlobalIndexesMax = 20;
+constexpr size_t kProjectedMax = 100;
+constexpr size_t kTagsMax = 50;
+// More than the keys of a table and all its indexes can use.
+constexpr size_t kDefinitionsMax = 100;
+constexpr int64_t kUnitsMax = 1'000'000'000'000;
+constexpr int64_t kDayMs = 24 * 60 * 60 * 1000;
+
+constexpr std::string_view kUnitsOnDemand =
+    "Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is "
+    "PAY_PER_REQUEST";
+
+struct LeftOut {
+  std::string_view member;
+  std::string_view why;
+};
+constexpr auto kLeftOut = std::to_array<LeftOut>({
+    {"ResourcePolicy", "use ACL rules"},
+    {"ReplicaUpdates", "create the table with the tag eddy:bucket, in a bucket with regions"},
+    {"GlobalTableSourceArn", "create the table with the tag eddy:bucket, in a bucket with regions"},
+    {"VectorIndexes", "it has no vector search"},
+    {"VectorIndexUpdates", "it has no vector search"},
+});
+
+void RefuseLeftOut(Json request, Validation* validation) {
+  const Json stream = request["StreamSpecification"];
+  if (stream["StreamEnabled"].is_true()) {
+    validation->Refuse(
+        "Eddy does not support DynamoDB Streams: leave out StreamSpecification, or set "
+        "StreamEnabled to false");
+  }
+  for (const auto& [member, why] : kLeftOut) {
+    if (request[member]) validation->Refuse("Eddy does not support {}: {}", member, why);
+  }
+}
+
+// The throughput that a request gives to a table or an index.
+struct Throughput {
+  Units provisioned;
+  Units on_demand_max;
+  Units warm;
+
+  explicit operator bool() const { return provisioned || on_demand_max || warm; }
+};
+
+Throughput ReadThroughput(Json owner, Validation* validation) {
+  const auto read = [&](std::string_view group, std::string_view name) {
+    const Json units = owner[group][name];
+    // -1 removes a maximum.
+    if (units && (units.integer() > kUnitsMax || units.integer() == 0 || units.integer() < -1)) {
+      validation->Refuse("Given value {} for {} is out of bounds", units.integer(), name);
+    }
+    return units.integer();
+  };
+  return {{read("ProvisionedThroughput", "ReadCapacityUnits"),
+           read("ProvisionedThroughput", "WriteCapacityUnits")},
+          {read("OnDemandThroughput", "MaxReadRequestUnits"),
+           read("OnDemandThroughput", "MaxWriteRequestUnits")},
+          {read("WarmThroughput", "ReadUnitsPerSecond"),
+           read("WarmThroughput", "WriteUnitsPerSecond")}};
+}
+
+void SetThroughput(const Throughput& wanted, int64_t now_ms, Details* details) {
+  const Units before = details->provisioned;
+  const auto set = [](const Units& given, Units* units) {
+    if (given.read != 0) units->read = std::max<int64_t>(given.read, 0);
+    if (given.write != 0) units->write = std::max<int64_t>(given.write, 0);
+  };
+  set(wanted.provisioned, &details->provisioned);
+  set(wanted.on_demand_max, &details->on_demand_max);
+  set(wanted.warm, &details->warm);
+  const Units& after = details->provisioned;
+  if (!before) return;
+  if (after.read > before.read || after.write > before.write) details->increased_at_ms = now_ms;
+  if (after.read < before.read || after.write < before.write) {
+    const bool is_same_day = details->decreased_at_ms / kDayMs == now_ms / kDayMs;
+    details->decreases = is_same_day ? std::min(details->decreases, kUnitsMax) + 1 : 1;
+    details->decreased_at_ms = now_ms;
+  }
+}
+
+// The members that CreateTable and UpdateTable share.
+struct TableOptions {
+  void ApplyTo(int64_t now_ms, Details* details, Validation* validation) const {
+    const bool was_on_demand = !details->provisioned;
+    const bool on_demand = billing.empty() ? was_on_demand : billing == "PAY_PER_REQUEST";
+    if (on_demand && throughput.provisioned) validation->RefuseParameter("{}", kUnitsOnDemand);
+    if (!on_demand && throughput.on_demand_max) {
+      validation->RefuseParameter(
+          "MaxReadRequestUnits and MaxWriteRequestUnits for OnDemandThroughput cannot be specified "
+          "when table BillingMode is PROVISIONED");
+    }
+    if (on_demand && (!was_on_demand || details->on_demand_since_ms == 0)) {
+      details->on_demand_since_ms = now_ms;
+    }
+    (on_demand ? details->provisioned : details->on_demand_max) = {};
+    SetThroughput(throughput, now_ms, details);
+    if (is_protected) details->is_protected = *is_protected;
+    if (kms_key) details->kms_key = *kms_key;
+    if (!table_class.empty()) details->table_class = table_class;
+  }
+
+  std::string billing;
+  Throughput throughput;
+  std::string table_class;
+  std::optional<bool> is_protected = {};
+  std::optional<std::string> kms_key = {};
+};
+
+TableOptions ReadTableOptions(Json request, Validation* validation) {
+  RefuseLeftOut(request, validation);
+  TableOptions options{.billing = std::string(request["BillingMode"].text()),
+                       .throughput = ReadThroughput(request, validation),
+                       .table_class = std::string(request["TableClass"].text())};
+  if (const Json flag = request["DeletionProtectionEnabled"]) options.is_protected = flag.is_true();
+  if (const Json sse = request["SSESpecification"]) {
+    const std::string_view key = sse["KMSMasterKeyId"].text();
+    options.kms_key = !sse["Enabled"].is_true() ? "" : key.empty() ? "alias/aws/dynamodb" : key;
+  }
+  return options;
+}
+
+std::vector<KeyAttribute> ReadDefinitions(Json request, Validation* validation) {
+  std::vector<KeyAttribute> definitions;
+  for (const Json each : request["AttributeDefinitions"].elements()) {
+    const std::string_view name = each["AttributeName"].text();
+    if (!each) validation->RefuseParameter("An AttributeDefinition is null");
+    if (std::ranges::count(definitions, name, &KeyAttribute::name) > 0) {
+      validation->RefuseParameter("Duplicate AttributeName in AttributeDefinitions: {}", name);
+    }
+    if (definitions.size() == kDefinitionsMax) {
+      validation->RefuseParameter("Some AttributeDefinitions are not used");
+    }
+    if (!validation->ok()) break;
+    definitions.push_back({std::string(name), tables::TypeNamed(each["AttributeType"].text())});
+  }
+  return definitions;
+}
+
+std::string NamesOfAttributes(std::span<const KeyAttribute> attributes) {
+  std::vector<std::string_view> names;
+  for (const KeyAttribute& attribute : attributes) names.push_back(attribute.name);
+  return Bracketed(names);
+}
+
+KeySchema ReadKeySchema(Json elements, std::span<const KeyAttribute> definitions,
+                        Validation* validation) {
+  std::vector<KeyAttribute> keys;
+  std::vector<std::string_view> roles;
+  for (const Json element : elements.elements()) {
+    const std::string_view name = element["AttributeName"].text();
+    const auto defined = std::ranges::find(definitions, name, &KeyAttribute::name);
+    keys.push_back(
+        {std::string(name), defined == definitions.end() ? tables::Type::kNone : defined->type});
+    roles.push_back(element["KeyType"].text());
+  }
+  if (keys.empty() || std::ranges::count(keys, tables::Type::kNone, &KeyAttribute::type) > 0) {
+    validation->RefuseParameter(
+        "Some index key attributes are not defined in AttributeDefinitions. Keys: {}, "
+        "AttributeDefinitions: {}",
+        NamesOfAttributes(keys), NamesOfAttributes(definitions));
+    return {};
+  }
+  if (keys.size() == 2 && keys[0].name == keys[1].name) {
+    validation->Refuse(
+        "Both the Hash Key and the Range Key element in the KeySchema have the same name");
+  }
+  if (roles[0] != "HASH") {
+    validation->Refuse("Invalid KeySchema: The first KeySchemaElement is not a HASH key type");
+  }
+  if (keys.size() == 1) return {keys[0]};
+  if (roles[1] != "RANGE") {
+    validation->Refuse("Invalid KeySchema: The second KeySchemaElement is not a RANGE key type");
+  }
+  return {keys[0], keys[1]};
+}
+
+void ReadProjection(Json projection, TableIndex* index, Validation* validation) {
+  const std::string_view type = projection["ProjectionType"].text();
+  if (type.empty()) validation->RefuseParameter("Unknown ProjectionType: null");
+  if (type == "KEYS_ONLY") index->projection = TableIndex::Projection::kKeysOnly;
+  if (type == "INCLUDE") index->projection = TableIndex::Projection::kInclude;
+  for (const Json name : projection["NonKeyAttributes"].elements()) {
+    if (!name || std::ranges::count(index->included, name.text()) > 0) {
+      validation->RefuseParameter("Duplicate or null element in NonKeyAttributes: {}", name.text());
+    }
+    index->included.emplace_back(name.text());
+  }
+  if ((type == "INCLUDE") == index->included.empty()) {
+    validation->RefuseParameter("ProjectionType is {}, but NonKeyAttributes is {}specified", type,
+                                index->included.empty() ? "not " : "");
+  }
+}
+
+TableIndex ReadLocalIndex(Json json, const Table& table, std::span<const KeyAttribute> definitions,
+                          Validation* validation) {
+  TableIndex index{.name = std::string(json["IndexName"].text()),
+                   .keys = ReadKeySchema(json["KeySchema"], definitions, validation),
+                   .is_local = true};
+  if (!index.keys.sort) {
+    validation->RefuseParameter("Index KeySchema does not have a range key for index: {}",
+                                index.name);
+  }
+  if (index.keys.partition != table.keys.partition) {
+    validation->RefuseParameter(
+        "Index KeySchema does not have the same leading hash key as table KeySchema for index: {}. "
+        "index hash key: {}, table hash key: {}",
+        index.name, index.keys.partition.name, table.keys.partition.name);
+  }
+  ReadProjection(json["Projection"], &index, validation);
+  return index;
+}
+
+TableIndex ReadGlobalIndex(Json json, std::span<const KeyAttribute> definitions,
+                           Validation* validation) {
+  TableIndex index{.name = std::string(json["IndexName"].text()),
+                   .keys = ReadKeySchema(json["KeySchema"], definitions, validation)};
+  ReadProjection(json["Projection"], &index, validation);
+  Details details;
+  SetThroughput(ReadThroughput(json, validation), 0, &details);
+  index.details = details.Encode();
+  return index;
+}
+
+void AddIndex(TableIndex index, Table* table, Validation* validation) {
+  if (table->FindIndex(index.name) != nullptr) {
+    validation->RefuseParameter("Duplicate index name: {}", index.name);
+  }
+  const auto alike = static_cast<size_t>(
+      std::ranges::count(table->indexes, index.is_local, &TableIndex::is_local));
+  if (index.is_local && alike == kLocalIndexesMax) {
+    validation->RefuseParameter("Number of LocalSecondaryIndexes exceeds per-table limit of {}",
+                                kLocalIndexesMax);
+  } else if (alike == kGlobalIndexesMax) {
+    validation->RefuseParameter("GlobalSecondaryIndex count exceeds the per-table limit of {}",
+                                kGlobalIndexesMax);
+  }
+  size_t projected = index.included.size();
+  for (const TableIndex& other : table->indexes) projected += other.included.size();
+  if (projected > kProjectedMax) {
+    validation->RefuseParameter(
+        "Number of projected attributes in all indexes exceeds limit of {}, number of projected "
+        "attributes: {}",
+        kProjectedMax, projected);
+  }
+  if (validation->ok()) table->indexes.push_back(std::move(index));
+}
+
+void ReadIndexes(Json request, std::span<const KeyAttribute> definitions, Table* table,
+                 Validation* validation) {
+  const Json locals = request["LocalSecondaryIndexes"];
+  const Json globals = request["GlobalSecondaryIndexes"];
+  if (!locals && !globals && definitions.size() != request["KeySchema"].size()) {
+    validation->RefuseParameter(
+        "Number of attributes in KeySchema does not exactly match number of attributes defined in "
+        "AttributeDefinitions");
+  }
+  if (locals && locals.size() == 0) {
+    validation->RefuseParameter("List of LocalSecondaryIndexes is empty");
+  }
+  if (locals && !table->keys.sort) {
+    validation->RefuseParameter(
+        "Table KeySchema does not have a range key, which is required when specifying a "
+        "LocalSecondaryIndex");
+  }
+  for (const Json json : locals.elements()) {
+    if (!validation->ok()) return;
+    AddIndex(ReadLocalIndex(json, *table, definitions, validation), table, validation);
+  }
+  if (globals && globals.size() == 0) {
+    validation->RefuseParameter("List of GlobalSecondaryIndexes is empty");
+  }
+  for (const Json json : globals.elements()) {
+    if (!validation->ok()) return;
+    AddIndex(ReadGlobalIndex(json, definitions, validation), table, validation);
+  }
+}
+
+// Global indexes are billed as their table is.
+void CheckIndexBilling(const Table& table, Validation* validation) {
+  const bool on_demand = !Details::Decode(table.details).provisioned;
+  for (const TableIndex& index : table.indexes) {
+    if (index.is_local || on_demand == !Details::Decode(index.details).provisioned) continue;
+    if (on_demand) {
+      validation->RefuseParameter(
+          "ProvisionedThroughput should not be specified for index: {} when BillingMode is "
+          "PAY_PER_REQUEST",
+          index.name);
+    }
+    validation->RefuseParameter("ProvisionedThroughput must be specified for index: {}",
+                                index.name);
+  }
+}
+
+Tags ReadTags(Json list, Validation* validation) {
+  Tags tags;
+  for (const Json tag : list.elements()) {
+    const std::string_view key = tag["Key"].text();
+    if (!tag) validation->RefuseParameter("A Tag is null");
+    if (key.starts_with("aws:")) {
+      validation->RefuseParameter("Tag keys that begin with aws: are reserved: {}", key);
+    }
+    if (!tags.emplace(key, tag["Value"].text()).second) {
+      validation->RefuseParameter(
+          "Duplicate Tag Keys provided as input: Duplicate Tag Key found {}", key);
+    }
+    // One more is enough for AddTags to refuse them, and one may name the parent.
+    if (!validation->ok() || tags.size() > kTagsMax + 1) break;
+  }
+  return tags;
+}
+
+void RefuseNewParent(Validation* validation) {
+  validation->Refuse("The tag {} is set when a table is created, and cannot change", kParentTag);
+}
+
+void AddTags(const Tags& tags, Table* table, Validation* validation) {
+  Details details = Details::Decode(table->details);
+  for (const auto& [key, value] : tags) {
+    if (key != kParentTag) {
+      details.tags[key] = value;
+    } else if (value != table->parent) {
+      RefuseNewParent(validation);
+    }
+  }
+  if (details.tags.size() > kTagsMax) {
+    validation->RefuseParameter("A table can have at most {} tags", kTagsMax);
+  }
+  table->details = details.Encode();
+}
+
+struct TableUpdate {
+  void operator()(Table* table, Validation* validation) const {
+    Details details = Details::Decode(table->details);
+    const Units before = details.provisioned;
+    if (before && before == options.throughput.provisioned && only_sets_throughput) {
+      validation->Refuse(
+          "The provisioned throughput for the table will not change. The requested value equals "
+          "the current value. Current ReadCapacityUnits provisioned for the table: {0}. Requested "
+          "ReadCapacityUnits: {0}. Current WriteCapacityUnits provisioned for the table: {1}. "
+          "Requested WriteCapacityUnits: {1}. Refer to the Amazon DynamoDB Developer Guide for "
+          "current limits and how to request higher limits.",
+          before.read, before.write);
+    }
+    options.ApplyTo(now_ms, &details, validation);
+    table->details = details.Encode();
+    for (const auto& [name, throughput] : named_indexes) {
+      const TableIndex* const index = table->FindIndex(name);
+      if (index == nullptr || index->is_local) validation->Refuse(NoSuchIndex(table->name, name));
+    }
+    std::erase_if(table->indexes, [&](const TableIndex& index) { return index.name == deleted; });
+    for (TableIndex& index : table->indexes) {
+      Details of_index = Details::Decode(index.details);
+      (details.provisioned ? of_index.on_demand_max : of_index.provisioned) = {};
+      const auto named = named_indexes.find(index.name);
+      if (named != named_indexes.end()) SetThroughput(named->second, now_ms, &of_index);
+      index.details = of_index.Encode();
+    }
+    if (created) Create(table, validation);
+    CheckIndexBilling(*table, validation);
+  }
+
+  void Create(Table* table, Validation* validation) const {
+    if (table->FindIndex(created->name) != nullptr) {
+      validation->Refuse("Attempting to create an index which already exists");
+    }
+    for (const KeyAttribute& defined : KeyAttributesOf(*table)) {
+      ForEachKey(created->keys, [&](const KeyAttribute& attribute, size_t /*bytes_max*/) {
+        if (attribute.name != defined.name || attribute.type == defined.type) return;
+        validation->RefuseParameter("Attribute {} is already defined with the type {}",
+                                    defined.name, tables::NameOf(defined.type));
+      });
+    }
+    AddIndex(*created, table, validation);
+  }
+
+  int64_t now_ms = 0;
+  TableOptions options;
+  bool only_sets_throughput = false;
+  std::map<std::string, Throughput> named_indexes = {};  // updated or deleted
+  std::string deleted = {};
+  std::optional<TableIndex> created = {};
+};
+
+void ReadIndexUpdates(Json request, TableUpdate* update, Validation* validation) {
+  const std::vector<KeyAttribute> definitions = ReadDefinitions(request, validation);
+  std::set<std::string_view> names;
+  size_t online_changes = 0;
+  for (const Json entry : request["GlobalSecondaryIndexUpdates"].elements()) {
+    if (!entry["Update"] && !entry["Create"] && !entry["Delete"]) {
+      validation->RefuseParameter(
+          "One of GlobalSecondaryIndexUpdate.Update, GlobalSecondaryIndexUpdate.Create, "
+          "GlobalSecondaryIndexUpdate.Delete must not be null");
+    }
+    for (const std::string_view kind : {"Update", "Create", "Delete"}) {
+      const Json action = entry[kind];
+      if (!action) continue;
+      const std::string_view name = action["IndexName"].text();
+      if (!names.insert(name).second) {
+        validation->RefuseParameter(
+            "Only one global secondary index update per index is allowed simultaneously. Index: {}",
+            name);
+      }
+      if (kind != "Update") ++online_changes;
+      if (kind == "Delete") update->deleted = name;
+      if (kind == "Create") {
+        update->created = ReadGlobalIndex(action, definitions, validation);
+      } else {
+        update->named_indexes.emplace(name, ReadThroughput(action, validation));
+      }
+    }
+    if (online_changes > 1 || names.size() > kGlobalIndexesMax + 1) {
+      validation->Refuse({ErrorType::kLimitExceeded,
+                          "Subscriber limit exceeded: Only 1 online index can be created or "
+                          "deleted simultaneously per table"});
+    }
+    if (!validation->ok()) return;
+  }
+}
+
+}  // namespace
+
+Checked<Table> DecodeCreateTable(Json request, WallTime now) {
+  Validation validation;
+  Table table{.name = std::string(TableNameIn(request["TableName"].text())), .created_at = now};
+  TableOptions options = ReadTableOptions(request, &validation);
+  if (options.billing.empty()) options.billing = "PROVISIONED";
+  Details details;
+  options.ApplyTo(now.time_since_epoch().count(), &details, &validation);
+  table.details = details.Encode();
+
+  const std::vector<KeyAttribute> definitions = ReadDefinitions(request, &validation);
+  if (request["KeySchema"].size() > definitions.size()) {
+    validation.Refuse("Invalid KeySchema: Some index key attribute have no definition");
+  }
+  table.keys = ReadKeySchema(request["KeySchema"], definitions, &validation);
+  ReadIndexes(request, definitions, &table, &validation);
+  if (const auto used = KeyAttributesOf(table); used.size() != definitions.size()) {
+    validation.RefuseParameter(
+        "Some AttributeDefinitions are not used. AttributeDefinitions: {}, keys used: {}",
+        NamesOfAttributes(definitions), NamesOfAttributes(used));
+  }
+  if (options.billing == "PROVISIONED" && !options.throughput.provisioned) {
+    validation.RefuseParameter(
+        "ReadCapacityUnits and WriteCapacityUnits must both be specified when BillingMode is "
+        "PROVISIONED");
+  }
+  CheckIndexBilling(table, &validation);
+
+  const Tags tags = ReadTags(request["Tags"], &validation);
+  if (const auto parent = tags.find(std::string(kParentTag)); parent != tags.end()) {
+    table.parent = parent->second;
+  }
+  AddTags(tags, &table, &validation);
+  if (!validation.ok()) return validation.error();
+  return table;
+}
+
+Checked<TableChange> DecodeUpdateTable(Json request, WallTime now) {
+  Validation validation;
+  TableUpdate update{.now_ms = now.time_since_epoch().count(),
+                     .options = ReadTableOptions(request, &validation)};
+  const TableOptions& options = update.options;
+  update.only_sets_throughput = request["GlobalSecondaryIndexUpdates"].size() == 0 &&
+                                !request["StreamSpecification"] && options.table_class.empty() &&
+                                !options.is_protected && !options.kms_key &&
+                                options.billing != "PAY_PER_REQUEST" && !options.throughput.warm;
+  if (update.only_sets_throughput && !options.throughput && options.billing.empty()) {
+    validation.Refuse(
+        "At least one of ProvisionedThroughput, BillingMode, UpdateStreamEnabled, "
+        "GlobalSecondaryIndexUpdates or SSESpecification or ReplicaUpdates is required");
+  }
+  if (options.billing == "PROVISIONED" && !options.throughput.provisioned) {
+    validation.RefuseParameter(
+        "ProvisionedThroughput must be specified when BillingMode is PROVISIONED");
+  }
+  ReadIndexUpdates(request, &update, &validation);
+  if (!validation.ok()) return validation.error();
+  return TableChange(std::move(update));
+}
+
+Checked<TableChange> DecodeUpdateTimeToLive(Json request) {
+  const Json wanted = request["TimeToLiveSpecification"];
+  return
+      [enables = wanted["Enabled"].is_true(), name = std::string(wanted["AttributeName"].text())](
+          Table* table, Validation* validation) {
+        const bool is_enabled = !table->ttl_attribute.empty();
+        if (is_enabled && table->ttl_attribute != name) {
+          validation->Refuse(
+              "TimeToLive is active on a different AttributeName: current AttributeName is {}",
+              table->ttl_attribute);
+        }
+        if (enables == is_enabled) {
+          validation->Refuse("TimeToLive is already {}", enables ? "enabled" : "disabled");
+        }
+        table->ttl_attribute = enables ? name : "";
+      };
+}
+
+Checked<TableChange> DecodeTagResource(Json request) {
+  Validation validation;
+  Tags tags = ReadTags(request["Tags"], &validation);
+  if (tags.empty()) validation.Refuse("Atleast one Tag needs to be provided as Input.");
+  if (!validation.ok()) return validation.error();
+  return std::bind_front(AddTags, std::move(tags));
+}
+
+Checked<TableChange> DecodeUntagResource(Json request) {
+  std::vector<std::string> keys;
+  for (const Json key : request["TagKeys"].elements()) keys.emplace_back(key.text());
+  if (keys.empty()) {
+    return Refusal(ErrorType::kValidation, "Atleast one Tag Key needs to be provided as Input.");
+  }
+  return [keys = std::move(keys)](Table* table, Validation* validation) {
+    Details details = Details::Decode(table->details);
+    for (const std::string& key : keys) {
+      if (key == kParentTag && !table->parent.empty()) RefuseNewParent(validation);
+      details.tags.erase(key);
+    }
+    table->details = details.Encode();
+  };
+}
+
+Checked<TableChange> DecodeRebuildIndex(Json request) {
+  return [name = std::string(request["IndexName"].text())](Table* table, Validation* validation) {
+    if (!name.empty() && table->FindIndex(name) == nullptr) {
+      validation->Refuse(NoSuchIndex(table->name, name));
+    }
+    for (TableIndex& index : table->indexes) {
+      if (name.empty() || index.name == name) index.building_id = server::Catalogue::kNewId;
+    }
+  };
+}
+
+ApiError NoSuchIndex(std::string_view table, std::string_view index) {
+  return {ErrorType::kResourceNotFound,
+          fmt::format("{}: Index {} for table {}", kNoSuchResource, index, table)};
+}
+
+}  // namespace eddy::dynamodb

@@ -1,0 +1,61 @@
+#include "server/http/http_tables.h"
+
+#include <utility>
+
+#include "server/monitor/metrics.h"
+#include "server/tables/table_service.h"
+
+namespace eddy::server {
+
+bool IsDynamoDbRequest(const HttpRequest& request) {
+  return request.method == HTTP_POST && request.Header(dynamodb::kTargetHeader) != nullptr;
+}
+
+void HttpTables::Handle(const HttpRequest& request, Result<std::string> login,
+                        std::string_view from, Done done) {
+  const dynamodb::Request call{.path = request.path(),
+                               .query = request.query(),
+                               .headers = request.headers,
+                               .body = request.body,
+                               .from = from,
+                               .login = std::move(login)};
+  api_.Handle(call, [done = std::move(done)](dynamodb::Reply reply) mutable {
+    HttpReply http{
+        .status = reply.status, .type = dynamodb::kContentType, .body = std::move(reply.body)};
+    http.headers.reserve(2);
+    http.headers.emplace_back("x-amzn-RequestId", std::move(reply.request_id));
+    http.headers.emplace_back("x-amz-crc32", std::to_string(reply.crc32));
+    done(http);
+  });
+}
+
+std::string HttpTables::Metrics() const {
+  MetricsPage page;
+  page.Family("eddy_dynamodb_requests_total", "counter",
+              "Requests to DynamoDB's API. Labels: operation, and outcome (ok, invalid, "
+              "condition_failed, canceled, denied, throttled, unavailable or unknown).");
+  api_.ForEachCount([&](std::string_view operation, std::string_view outcome, uint64_t count) {
+    page.Sample({{"operation", operation}, {"outcome", outcome}}, count);
+  });
+  const TableContext::Counters& counters = parts_.tables->context().counters();
+  page.Counter("eddy_table_index_entries_written_total",
+               "Entries of secondary indexes that this node has written.",
+               counters.entries_written);
+  page.Counter("eddy_table_index_entries_removed_total",
+               "Entries of secondary indexes that this node has removed.",
+               counters.entries_removed);
+  page.Counter("eddy_table_index_entries_skipped_total",
+               "Stale index entries that queries and scans have skipped.", counters.stale_entries);
+  page.Counter("eddy_table_items_expired_total",
+               "Items of tables that this node has deleted because their TTL had passed.",
+               counters.items_expired);
+  page.Counter("eddy_table_items_backfilled_total",
+               "Items that this node has visited to build an index.", counters.items_backfilled);
+  page.Counter(
+      "eddy_table_unrecognized_retries_total",
+      "Writes that an SDK repeated and that may have taken effect twice, as in a global table.",
+      counters.unrecognized_retries);
+  return page.text();
+}
+
+}  // namespace eddy::server
