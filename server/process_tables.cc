@@ -9,9 +9,14 @@
 
 namespace eddy::server {
 
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+}  // namespace
+
 void ProcessTables::ChangeSettings(std::vector<cluster::SettingsChange> changes, std::string by,
                                    Changed done) {
-  using Json = nlohmann::ordered_json;
   Json all = Json::array();
   for (const cluster::SettingsChange& change : changes) {
     all.push_back({{"name", change.name},

@@ -38,7 +38,7 @@ constexpr std::array<TaskKind, 7> kTaskKinds = {{
     {"mend", "this node serves no reads for the corrupt records until they are repaired"},
 }};
 
-Json StoppableTask(std::string_view kind, Json progress) {
+Json TaskJson(std::string_view kind, Json progress) {
   Json task = {{"kind", kind}};
   task.update(progress);
   for (const TaskKind& each : kTaskKinds) {
@@ -56,35 +56,36 @@ AdminAnswer ShowTasks(const AdminSubject& subject, const Json& /*none*/) {
   if (const size_t left = node.syncs_left(); left > 0) {
     const size_t asked = std::max(node.syncs_asked(), left);
     tasks.push_back(
-        StoppableTask("repair", {{"done", asked - left}, {"total", asked}, {"unit", "comparisons"}}));
+        TaskJson("repair", {{"done", asked - left}, {"total", asked}, {"unit", "comparisons"}}));
   }
   if (node.filled() < node.fills()) {
-    tasks.push_back(StoppableTask(
+    tasks.push_back(TaskJson(
         "transfer", {{"done", node.filled()}, {"total", node.fills()}, {"unit", "comparisons"}}));
   }
   if (layouts != nullptr && !node.handed_over()) {
-    tasks.push_back(StoppableTask("handover", Json::object()));
+    tasks.push_back(TaskJson("handover", Json::object()));
   }
   if (const size_t missing = node.trees_missing(); missing > 0) {
     const size_t wanted = node.trees_wanted();
     tasks.push_back(
-        StoppableTask("trees", {{"done", wanted - missing}, {"total", wanted}, {"unit", "partitions"}}));
+        TaskJson("trees", {{"done", wanted - missing}, {"total", wanted}, {"unit", "partitions"}}));
   }
   if (const auto partition = node.scrubbing()) {
-    tasks.push_back(StoppableTask("scrub", {{"done", *partition},
-                                   {"total", ring::PartitionCount(node.layout().partition_bits())},
-                                   {"unit", "partitions"},
-                                   {"recurs", true}}));
+    tasks.push_back(
+        TaskJson("scrub", {{"done", *partition},
+                           {"total", ring::PartitionCount(node.layout().partition_bits())},
+                           {"unit", "partitions"},
+                           {"recurs", true}}));
   }
   if (const size_t partitions = node.damaged_partitions(); partitions > 0) {
-    tasks.push_back(StoppableTask("mend", {{"left", partitions}, {"unit", "partitions"}}));
+    tasks.push_back(TaskJson("mend", {{"left", partitions}, {"unit", "partitions"}}));
   }
   for (const auto& [owner, usage] : subject.hints.usage()) {
     const ring::Member* member = layouts == nullptr ? nullptr : layouts->newest().Find(owner);
-    tasks.push_back(StoppableTask("hints", {{"for", member == nullptr ? owner.ToHex() : member->name},
-                                   {"waits", member != nullptr && !node.Reachable(owner)},
-                                   {"left", usage.rows},
-                                   {"unit", "keys"}}));
+    tasks.push_back(TaskJson("hints", {{"for", member == nullptr ? owner.ToHex() : member->name},
+                                       {"waits", member != nullptr && !node.Reachable(owner)},
+                                       {"left", usage.rows},
+                                       {"unit", "keys"}}));
   }
   return Json{{"tasks", std::move(tasks)}};
 }
