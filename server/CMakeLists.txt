@@ -76,7 +76,7 @@ eddy_library(eddy_server
           config/cluster_buckets.cc config/command_line.cc config/config.cc config/config_environment.cc config/config_file.cc
           config/config_show.cc config/file_plan.cc config/machine_memory.cc config/memory_plan.cc config/seed.cc
           config/service_variables.cc
-          http/http_admin.cc http/http_changes.cc http/http_conditions.cc http/http_browser.cc http/http_door.cc http/http_hosts.cc http/http_json.cc http/http_keys.cc http/http_kv.cc http/http_message.cc
+          http/http_admin.cc http/http_changes.cc http/http_conditions.cc http/http_browser.cc http/http_door.cc http/http_hosts.cc http/http_items.cc http/http_json.cc http/http_keys.cc http/http_kv.cc http/http_message.cc
           http/http_page.cc http/http_tables.cc http/http_transaction.cc ${page}
           net/fault_gate.cc net/fault_table.cc net/gossip_door.cc net/handshake.cc net/input_buffer.cc
           net/native_door.cc net/peer_dialling.cc net/peer_transport.cc net/refusals.cc net/socket_address.cc net/tcp_connection.cc

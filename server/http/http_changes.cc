@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/hash.h"
+#include "server/http/http_items.h"
 #include "server/http/http_json.h"
 #include "server/http/http_kv.h"
 #include "wire/context_token.h"
@@ -30,7 +31,7 @@ std::string EventText(std::string_view event, const nlohmann::ordered_json& data
 
 bool IsChangesPath(std::string_view path) { return path.starts_with(kChangesPrefix); }
 
-std::expected<ChangesCall, HttpReply> ReadChangesCall(const HttpRequest& request) {
+std::expected<ChangesCall, HttpReply> ReadChangesCall(const HttpRequest& request, TableRef table) {
   const auto wrong = [](std::string_view text) { return std::unexpected(RefuseInJson(400, text)); };
   if (request.method != HTTP_GET) {
     HttpReply reply = RefuseInJson(405, "a change feed takes GET");
@@ -42,9 +43,12 @@ std::expected<ChangesCall, HttpReply> ReadChangesCall(const HttpRequest& request
   if (!bucket || bucket->empty() || name.find('/') != std::string_view::npos) {
     return wrong("the path is /changes/BUCKET, percent-encoded; ?key= or ?prefix= choose keys");
   }
-  const auto parameters = ReadQueryPairs(request, {"key", "prefix", "since"});
+  const auto parameters = table ? ReadQueryPairs(request, {"since"})
+                                : ReadQueryPairs(request, {"key", "prefix", "since"});
   if (!parameters) return wrong(parameters.error().text);
-  ChangesCall call{.wanted = {.bucket = *std::move(bucket)}, .since = {}};
+  ChangesCall call{.wanted = {.bucket = table ? table->Bucket() : *std::move(bucket)},
+                   .since = {},
+                   .table = std::move(table)};
   std::optional<std::string> since;
   for (const auto& [parameter, text] : *parameters) {
     if (parameter == "since") {
@@ -73,6 +77,7 @@ Result<std::unique_ptr<EventStream>> EventStream::Open(Setting setting, ChangesC
   ChangeHub* const hub = setting.hub;
   std::unique_ptr<EventStream> stream(new EventStream(std::move(setting)));
   stream->bucket_ = call.wanted.bucket;
+  stream->table_ = std::move(call.table);
   const auto follower = hub->Follow(std::move(call.wanted), std::move(call.since),
                                     [self = stream.get()](Now now) { self->Look(now); });
   if (!follower) return std::unexpected(follower.error());
@@ -86,6 +91,12 @@ void EventStream::Look(Now now) {
   if (ended_) return;
   ChangeTail& tail = setting_.hub->TailOf(follower_);
   if (tail.refused()) return End(*tail.refused());
+  if (table_) {
+    const TableRef present = setting_.catalogue->Find(table_->name);
+    if (!present || present->id != table_->id) {
+      return End({Code::kConflict, "the table has been deleted"});
+    }
+  }
   if (!begun_) {
     if (!tail.begun()) return;
     Begin(now);
@@ -151,10 +162,18 @@ void EventStream::ReadOn() {
                           .bucket = bucket_,
                           .key = key,
                           .quorum = setting_.hub->QuorumOf(bucket_),
-                          .action = wire::GetAction{.record = true}},
+                          .action = wire::GetAction{.record = !table_}},
                          [this, key](const wire::ClientReply& reply) { OnRead(key, reply); });
   }
   Settle();
+}
+
+std::string EventStream::EventOf(const std::string& key, const wire::ClientReply& reply) const {
+  if (table_) return fmt::format("data: {}\n", ItemEventData(*table_, key, reply));
+  nlohmann::ordered_json data = nlohmann::ordered_json::object();
+  SetBytesInJson("key", key, &data);
+  data.update(ShownJson(reply, now_.wall, kValuesBytesMax));
+  return EventText({}, data);
 }
 
 void EventStream::OnRead(const std::string& key, const wire::ClientReply& reply) {
@@ -163,10 +182,7 @@ void EventStream::OnRead(const std::string& key, const wire::ClientReply& reply)
   if (reply.error) {
     again_[key] = now_.monotonic + kReadAgain;
   } else if (wire::HasSeenWrites(reply.context)) {
-    nlohmann::ordered_json data = nlohmann::ordered_json::object();
-    SetBytesInJson("key", key, &data);
-    data.update(ShownJson(reply, now_.wall, kValuesBytesMax));
-    std::string event = EventText({}, data);
+    std::string event = EventOf(key, reply);
     const uint64_t place = Hash64(key);
     const uint64_t hash = Hash64(event, place);
     uint64_t& sent = sent_[place % kSentSlots];

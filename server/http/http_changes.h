@@ -22,6 +22,7 @@
 #include "server/changes/change_hub.h"
 #include "server/http/http_message.h"
 #include "server/net/session.h"
+#include "server/tables/catalogue.h"
 #include "wire/client_message.h"
 
 namespace eddy::server {
@@ -31,9 +32,11 @@ bool IsChangesPath(std::string_view path);
 struct ChangesCall {
   storage::ChangesWanted wanted;
   std::optional<ChangePosition> since;
+  TableRef table = {};  // whose items are the keys of `wanted`
 };
-// The call, or the refusal of what is wrong with it.
-std::expected<ChangesCall, HttpReply> ReadChangesCall(const HttpRequest& request);
+// The call, or the refusal of what is wrong with it. `table`: the one that the path names, if any.
+std::expected<ChangesCall, HttpReply> ReadChangesCall(const HttpRequest& request,
+                                                      TableRef table = {});
 
 class EventStream {
  public:
@@ -49,7 +52,8 @@ class EventStream {
   struct Setting {
     ChangeHub* hub;
     Outlet* outlet;
-    std::string date;  // of the head
+    std::string date;                      // of the head
+    const Catalogue* catalogue = nullptr;  // required for a table
   };
 
   // As ChangeHub::Follow refuses.
@@ -69,6 +73,7 @@ class EventStream {
   void TakePage(ChangePage page);
   void ReadOn();
   void OnRead(const std::string& key, const wire::ClientReply& reply);
+  std::string EventOf(const std::string& key, const wire::ClientReply& reply) const;
   // Once all is read: says how far the client has come.
   void Settle();
   void Send(std::string event);
@@ -77,6 +82,7 @@ class EventStream {
   const Setting setting_;
   uint64_t follower_ = 0;
   std::string bucket_;
+  TableRef table_;
   bool begun_ = false;
   bool ended_ = false;
   Now now_;  // of the last look

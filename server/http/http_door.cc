@@ -233,6 +233,9 @@ class HttpSession final : public Session {
     if (IsAdminPath(request.path()) && request.path() != kStatusPath) {
       return OnAdminRequest(std::move(request), *user, asked);
     }
+    const TableRef table = door_->tables_ ? door_->tables_->TableIn(request.path()) : nullptr;
+    if (IsChangesPath(request.path())) return Follow(request, table, *user, asked);
+    if (table) return ReadItems(request, *table, *user, asked);
     if (IsKeyWalk(request)) {
       auto wanted = ReadKeyWalk(request);
       if (!wanted) return Reply(wanted.error(), asked);
@@ -252,7 +255,6 @@ class HttpSession final : public Session {
                     door_->front_->now().monotonic);
       return WalkOn();
     }
-    if (IsChangesPath(request.path())) return Follow(request, *user, asked);
     if (request.path() == kTransactionPath) return AskTransaction(request, *user, asked);
     if (!IsKvPath(request.path())) {
       return Reply(TellOf(door_->front_, door_->tables_.get(), request, from_), asked);
@@ -297,6 +299,14 @@ class HttpSession final : public Session {
     asking_ = false;
   }
 
+  void ReadItems(const HttpRequest& request, const insight::Table& table, const std::string& user,
+                 const Asked& asked) {
+    asked_ = asked;
+    asking_ = true;
+    door_->tables_->Read(request, table, user, from_, Later<HttpReply>(std::identity()));
+    asking_ = false;
+  }
+
   void OnAdminRequest(HttpRequest request, const std::string& user, const Asked& asked) {
     Authority* const authority = door_->options_.authority;
     const bool from_page = IsFromPage(request);
@@ -320,18 +330,22 @@ class HttpSession final : public Session {
     AskAdmin(std::move(call), asked);
   }
 
-  void Follow(const HttpRequest& request, const std::string& user, const Asked& asked) {
-    auto call = ReadChangesCall(request);
+  void Follow(const HttpRequest& request, const TableRef& table, const std::string& user,
+              const Asked& asked) {
+    auto call = ReadChangesCall(request, table);
     if (!call) return Reply(call.error(), asked);
     Authority* const authority = door_->options_.authority;
-    const auto may = [authority, user, wanted = call->wanted, from = from_] {
-      return MayFollow(authority, user, wanted, from);
+    const auto may = [authority, user, table, wanted = call->wanted, from = from_] {
+      return MayFollow(authority, user,
+                       table ? storage::ChangesWanted{"table:" + table->name} : wanted, from);
     };
     if (Status ok = may(); !ok) return Reply(HttpDenied(ok.error(), IsFromPage(request)), asked);
     if (door_->options_.followers == nullptr) return Reply(NobodyFollows(), asked);
-    auto stream = EventStream::Open(
-        {.hub = door_->options_.followers, .outlet = outlet_, .date = std::string(door_->Date())},
-        *std::move(call));
+    auto stream = EventStream::Open({.hub = door_->options_.followers,
+                                     .outlet = outlet_,
+                                     .date = std::string(door_->Date()),
+                                     .catalogue = table ? &door_->tables_->catalogue() : nullptr},
+                                    *std::move(call));
     if (!stream) return Reply(FollowRefused(stream.error()), asked);
     stream_ = *std::move(stream);
     standing_ = Standing{user, IsFromPage(request), may};

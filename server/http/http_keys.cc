@@ -7,6 +7,7 @@
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
 
+#include "base/ordered_bucket.h"
 #include "base/text.h"
 #include "server/http/http_json.h"
 #include "server/http/http_kv.h"
@@ -37,6 +38,10 @@ std::expected<KeysWanted, HttpReply> ReadKeyWalk(const HttpRequest& request) {
   name.remove_suffix(1);
   auto bucket = DecodePercent(name);
   if (!bucket) return wrong("the bucket's name has a '%' without two hex digits");
+  if (IsOrderedBucket(*bucket)) {
+    return std::unexpected(
+        RefuseInJson(403, "this bucket holds a table; use DynamoDB's API", Code::kDenied));
+  }
   const auto parameters = ReadQueryPairs(request, {"prefix", "after", "limit"});
   if (!parameters) return wrong(parameters.error().text);
   KeysWanted wanted{.bucket = *std::move(bucket), .prefix = {}};

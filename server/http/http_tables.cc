@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "server/http/http_items.h"
 #include "server/monitor/metrics.h"
 #include "server/tables/table_service.h"
 
@@ -27,6 +28,25 @@ void HttpTables::Handle(const HttpRequest& request, Result<std::string> login,
     http.headers.emplace_back("x-amz-crc32", std::to_string(reply.crc32));
     done(http);
   });
+}
+
+const Catalogue& HttpTables::catalogue() const { return parts_.tables->catalogue(); }
+
+TableRef HttpTables::TableIn(std::string_view path) const {
+  const std::optional<std::string> name = TableNameIn(path);
+  return name ? catalogue().Find(*name) : nullptr;
+}
+
+void HttpTables::Read(const HttpRequest& request, const insight::Table& table, std::string user,
+                      std::string_view from, Done done) {
+  const auto call = ReadItemsCall(request, table);
+  if (!call) return done(call.error());
+  const std::pair<std::string, std::string> target(
+      dynamodb::kTargetHeader, "DynamoDB_20120810." + std::string(call->operation));
+  api_.Handle({.headers = {&target, 1}, .body = call->body, .from = from, .login = std::move(user)},
+              [done = std::move(done)](dynamodb::Reply reply) mutable {
+                done(ItemsReply(std::move(reply)));
+              });
 }
 
 std::string HttpTables::Metrics() const {

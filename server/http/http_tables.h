@@ -1,4 +1,5 @@
-// Tables on the HTTP port: DynamoDB's API (server/dynamodb/api.h) and its metrics. Loop thread only.
+// Tables on the HTTP port: DynamoDB's API (server/dynamodb/api.h), reads under /kv/, and metrics.
+// Loop thread only.
 #pragma once
 
 #include <functional>
@@ -8,6 +9,7 @@
 #include "base/status.h"
 #include "server/dynamodb/api.h"
 #include "server/http/http_message.h"
+#include "server/tables/catalogue.h"
 
 namespace eddy::server {
 
@@ -21,6 +23,13 @@ class HttpTables {
   using Done = std::move_only_function<void(const HttpReply&)>;
   void Handle(const HttpRequest& request, Result<std::string> login, std::string_view from,
               Done done);
+
+  // The table that a path under /kv/ or /changes/ names. Null: it names a bucket.
+  TableRef TableIn(std::string_view path) const;
+  const Catalogue& catalogue() const;
+  // Answers a request under /kv/ (server/http/http_items.h), as Handle does.
+  void Read(const HttpRequest& request, const insight::Table& table, std::string user,
+            std::string_view from, Done done);
 
   // Families for the end of /metrics.
   std::string Metrics() const;
