@@ -277,7 +277,10 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                             random->Chance(1, 2),
                             random->Chance(1, 2),
                             static_cast<uint32_t>(random->Below(2000)),
-                            MakeBytes(random, 0, 255)};
+                            MakeBytes(random, 0, 255),
+                            op % 2 == 0,
+                            std::string(op % 5, 'e'),
+                            op % 3 == 0};
     case 12: {
       JoinRequest request{op, {}, MakeText(random), random->Chance(1, 2)};
       request.member.id = random->NextId<NodeId>();
@@ -299,7 +302,8 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                         MakeBytes(random, 0, 300),
                         MakeBytes(random, 0, 300),
                         static_cast<uint8_t>(random->Between(1, 255)),
-                        static_cast<uint32_t>(op % 20)};
+                        static_cast<uint32_t>(op % 20),
+                        op % 7};
     case 15:
       return LayoutBallot{op, MakeNumber(random), MakeBallot(random), MakeBytes(random, 0, 3000)};
     case 16:

@@ -1,0 +1,209 @@
+// Commands on one item, as the store runs them on a key of a linearizable bucket.
+#include "model/tables/item_edit.h"
+
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "base/words.h"
+#include "model/tables/item_command.h"
+#include "model/tables/stored_item.h"
+#include "model/types/reply.h"
+#include "storage/apply.h"
+#include "storage/record_codec.h"
+#include "storage/voted/outcomes.h"
+#include "tests/model/tables/notation.h"
+
+namespace eddy::tables {
+namespace {
+
+using notation::Encoded;
+
+class ItemEditTest : public testing::Test {
+ protected:
+  static constexpr ActorId kLeader{1, 1};
+  static constexpr uint64_t kIndex = 7;
+  static constexpr lattice::Round kRound{.number = 1, .proposer = {kLeader, 1}};
+
+  ItemEditTest() { Reap(); }
+
+  // The key is as if it had never been written, and has its round.
+  void Reap() { row_ = storage::EncodeVoted({.accepted = {kRound, 1}, .promised = kRound}); }
+
+  static ItemCommand Command(ItemCommand::Kind kind, ItemWrite write = {}) {
+    return {.kind = kind,
+            .indexes = {{kIndex, "by-city", {{"city", Type::kString}}}},
+            .write = std::move(write)};
+  }
+  static ItemCommand Put(std::string_view item) {
+    return Command(ItemCommand::Kind::kWrite, {.item = Encoded(item)});
+  }
+  static ItemCommand Delete() {
+    return Command(ItemCommand::Kind::kWrite, {.kind = ItemWrite::Kind::kDelete});
+  }
+  static ItemCommand Increment(uint64_t invocation) {
+    ItemCommand command =
+        Command(ItemCommand::Kind::kWrite,
+                {.kind = ItemWrite::Kind::kUpdate,
+                 .item = Encoded("{id:1}"),
+                 .update = notation::Parsed(ExpressionKind::kUpdate, "ADD n :one").value(),
+                 .returns = ItemWrite::Returns::kUpdatedNew});
+    command.header.invocation = {1, invocation};
+    return command;
+  }
+
+  Result<ItemReply> TryRun(const ItemCommand& command) {
+    const std::string header = command.header.Encode();
+    const std::string body = command.EncodeBody();
+    counter_ += 10;
+    storage::StoreVerb verb{
+        .action = storage::EditVerb{
+            .words = PackWords(std::vector<std::string_view>{command.name(), header, body}),
+            .terms = {.author = {kLeader, {}},
+                      .first_counter = counter_,
+                      .dots = 5,
+                      .now = now_,
+                      .random = counter_},
+            .round = kRound}};
+    storage::Applied applied;
+    Result<std::string> row = storage::Apply(&verb, row_, 0, {kLeader, counter_ + 5}, &applied);
+    if (!row) return std::unexpected(row.error());
+    row_ = *row;
+    return ItemReply::Decode(types::ReplyReader(applied.reply).Next().value().text).value();
+  }
+  ItemReply Run(const ItemCommand& command) { return TryRun(command).value(); }
+
+  // Sends the write once, and gives it the entries that it asks for.
+  ItemCommand Prepared(ItemCommand command) {
+    const ItemReply reply = Run(command);
+    EXPECT_EQ(reply.needed.size(), 1U);
+    command.epoch = reply.epoch;
+    command.entries = reply.needed;
+    command.entries.at(0).stamp = {now_, ++stamps_};
+    return command;
+  }
+  ItemReply Fence(const std::vector<Entry>& entries) {
+    ItemCommand fence = Command(ItemCommand::Kind::kFence);
+    fence.entries = entries;
+    return Run(fence);
+  }
+  std::string Shown() const {
+    const lattice::Record record = storage::DecodeRecord(row_).value();
+    const lattice::Sibling* const value = record.LastWriter(now_);
+    return value == nullptr ? "" : notation::Shown(StoredItem(value->value).item());
+  }
+
+  std::string row_;
+  WallTime now_{std::chrono::seconds(1'700'000'000)};
+  uint64_t counter_ = 0;
+  uint64_t stamps_ = 0;
+};
+
+TEST_F(ItemEditTest, AWriteWaitsForItsEntryAndThenInheritsIt) {
+  const ItemCommand first = Prepared(Put("{id:1,city:'Oslo'}"));
+  EXPECT_EQ(Shown(), "");
+  EXPECT_EQ(Run(first).named, first.entries);
+  const ItemReply same_city = Run(Put("{id:1,city:'Oslo',n:2}"));
+  EXPECT_TRUE(same_city.needed.empty() && same_city.obsolete.empty());
+  EXPECT_EQ(Shown(), "{city:'Oslo',id:1,n:2}");
+  const ItemCommand moved = Prepared(Put("{id:1,city:'Rome'}"));
+  EXPECT_EQ(Run(moved).obsolete, first.entries);
+  EXPECT_EQ(Run(Delete()).obsolete, moved.entries);
+}
+
+TEST_F(ItemEditTest, AFencedWriteIsNeverDoneWithItsEntry) {
+  enum class Before : uint8_t { kUnwritten, kPresent, kDeleted };
+  for (const Before before : {Before::kUnwritten, Before::kPresent, Before::kDeleted}) {
+    Reap();
+    if (before != Before::kUnwritten) Run(Put("{id:1}"));
+    if (before == Before::kDeleted) Run(Delete());
+    const ItemCommand late = Prepared(Put("{id:1,city:'Oslo'}"));
+    EXPECT_TRUE(Fence(late.entries).named.empty());
+    EXPECT_FALSE(Run(late).needed.empty());
+    Run(Put("{id:1}"));
+    EXPECT_FALSE(Run(late).needed.empty());
+    Run(Delete());
+    EXPECT_FALSE(Run(late).needed.empty());
+    Reap();
+    EXPECT_FALSE(Run(late).needed.empty());
+  }
+}
+
+TEST_F(ItemEditTest, OtherWritesAndFencesOfNamedEntriesLeaveAPreparedWriteValid) {
+  const ItemCommand first = Prepared(Put("{id:1,city:'Oslo'}"));
+  Run(first);
+  const ItemCommand second = Prepared(Put("{id:1,city:'Rome'}"));
+  Run(Increment(1));
+  EXPECT_EQ(Fence(first.entries).named, first.entries);
+  EXPECT_EQ(Run(second).named, second.entries);
+}
+
+TEST_F(ItemEditTest, AnItemFromBeforeItsIndexKeepsTheEntryThatTheBackfillWasTold) {
+  ItemCommand unaware = Put("{id:1,city:'Oslo'}");
+  unaware.indexes.clear();
+  Run(unaware);
+  const std::vector<Entry> told = Run(Command(ItemCommand::Kind::kVote)).named;
+  ASSERT_EQ(told.size(), 1U);
+  Run(Increment(1));
+  EXPECT_EQ(Fence({{kIndex, "stale"}}).named, told);
+  EXPECT_EQ(Run(Delete()).obsolete, told);
+}
+
+TEST_F(ItemEditTest, AWrongIndexKeyIsRefusedUnlessTheItemHasItAlready) {
+  EXPECT_EQ(Run(Put("{id:1,city:5}")).result.outcome, ItemResult::Outcome::kInvalid);
+  ItemCommand unaware = Put("{id:1,city:5}");
+  unaware.indexes.clear();
+  Run(unaware);
+  EXPECT_EQ(Run(Increment(1)).result.outcome, ItemResult::Outcome::kDone);
+}
+
+TEST_F(ItemEditTest, AnInvocationTakesEffectOnceAndGetsItsFirstReply) {
+  for (uint64_t invocation = 1; invocation <= 100; ++invocation) Run(Increment(invocation));
+  EXPECT_EQ(Run(Increment(1)).result.attributes, Encoded("{n:1}"));
+  Run(Delete());
+  EXPECT_EQ(Run(Increment(100)).result.attributes, Encoded("{n:100}"));
+  EXPECT_EQ(Shown(), "");
+}
+
+TEST_F(ItemEditTest, AnItemCarriesFewOldInvocations) {
+  for (uint64_t invocation = 1; invocation <= 100; ++invocation) Run(Increment(invocation));
+  now_ += std::chrono::minutes(1);
+  Run(Increment(101));
+  const auto outcomes = storage::Outcomes::Decode(storage::DecodeVoted(row_)->outcomes);
+  EXPECT_NE(outcomes->Find({1, 86}), nullptr);
+  EXPECT_EQ(outcomes->Find({1, 85}), nullptr);
+}
+
+TEST_F(ItemEditTest, AFirstAttemptThatArrivesAfterAFailedRetryDoesNothing) {
+  ItemCommand first = Increment(1);
+  first.write.condition =
+      notation::Parsed(ExpressionKind::kCondition, "attribute_exists(id)").value();
+  ItemCommand retry = first;
+  retry.header.is_repeated = true;
+  EXPECT_EQ(Run(retry).result.outcome, ItemResult::Outcome::kConditionFailed);
+  Run(Put("{id:1}"));
+  EXPECT_EQ(Run(first).result.outcome, ItemResult::Outcome::kConditionFailed);
+  EXPECT_EQ(Shown(), "{id:1}");
+}
+
+TEST_F(ItemEditTest, ARetryWhoseReplyWasTooLongToKeepIsUnknownAndNotRepeated) {
+  Run(Put("{id:1,text:'" + std::string(20'000, 'x') + "'}"));
+  ItemCommand command = Increment(1);
+  command.write.returns = ItemWrite::Returns::kAllNew;
+  Run(command);
+  EXPECT_EQ(TryRun(command).error().code, Code::kUnknownOutcome);
+  EXPECT_EQ(Run(Increment(2)).result.attributes, Encoded("{n:2}"));
+}
+
+TEST(ItemCommand, IsRefusedWhenCutShort) {
+  const std::string body = ItemCommand{.write = {.item = Encoded("{id:1}")}}.EncodeBody();
+  for (size_t size = 0; size < body.size(); ++size) {
+    const ItemEffect effect = RunItemCommand(body.substr(0, size), {}, {});
+    EXPECT_TRUE(!effect.is_done && effect.change == ItemEffect::Change::kNone) << size;
+  }
+}
+
+}  // namespace
+}  // namespace eddy::tables

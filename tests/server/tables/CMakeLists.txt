@@ -1,0 +1,1 @@
+eddy_test(table_pages_test SOURCES range_page_test.cc LINKS eddy_tables)
