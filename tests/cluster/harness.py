@@ -1,6 +1,8 @@
 """Real eddyd processes for tests: the clusters of tools/local_cluster.py in a folder that goes with them, and clients for their
 nodes. Waiting is polling with a bounded deadline; only processes started here are ended, and all of them."""
 
+import contextlib
+import http.client
 import json
 import os
 import re
@@ -93,6 +95,16 @@ class Node(local_cluster.Node):
     def counter(self, name):
         nodes = json.loads(self.ctl("status", "--json").stdout)["nodes"]
         return next(node for node in nodes if node["name"] == self.name)["counters"][name]
+
+    def dynamodb(self, operation, request):
+        """One request of DynamoDB's API, without an SDK."""
+        connection = http.client.HTTPConnection(self.address, HTTP, timeout=60)
+        with contextlib.closing(connection):
+            connection.request("POST", "/", json.dumps(request), {"X-Amz-Target": "DynamoDB_20120810." + operation})
+            response = connection.getresponse()
+            reply = json.load(response)
+        assert response.status == 200, (operation, reply)
+        return reply
 
     def resp(self, port=RESP):
         return RespClient(self.address, port)

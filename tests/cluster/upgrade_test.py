@@ -76,6 +76,21 @@ class UpgradeTest(unittest.TestCase):
             with self.subTest(os.path.basename(os.path.dirname(path))):
                 self.check(os.path.dirname(path), records)
 
+    def test_tables_show_what_every_earlier_version_has_left(self):
+        known = sorted(glob.glob(os.path.join(GOLDEN, "*", "tables.json")))
+        self.assertTrue(known)
+        for path in known:
+            with self.subTest(path), Cluster(2, start=False) as cluster:
+                for node in cluster.nodes:
+                    shutil.copytree(os.path.join(os.path.dirname(path), node.name), node.directory)
+                    inspected = subprocess.run([harness.EDDYCTL, "inspect", node.directory], capture_output=True, timeout=60)
+                    self.assertEqual(inspected.returncode, OK, inspected)
+                cluster.start()
+                with open(path, encoding="utf-8") as file:
+                    for operation, request, reply in json.load(file):
+                        for node in cluster.nodes:
+                            self.assertEqual(node.dynamodb(operation, request), reply)
+
     def test_regions_send_the_outboxes_that_every_earlier_version_has_left(self):
         known = sorted(glob.glob(os.path.join(GOLDEN, "*", "regions.json")))
         self.assertTrue(known)
