@@ -214,8 +214,8 @@ class SimNode {
     WatchedTurns(SimNode* node, std::unique_ptr<storage::Store> store)
         : Turns(&node->engine_, std::move(store), node->TurnLimits()), node_(node) {}
 
-    // Tells the checker of a delete's second round (node/requests/overwrite.h). The other replicas
-    // get that round even if this store is slow, or too busy to run it.
+    // Tells the checker of an overwrite's second round (node/requests/overwrite.h). The other
+    // replicas get that round even if this store is slow, or refuses to run it.
     void ReportSecondRound(const storage::StoreVerb& verb);
 
    private:

@@ -12,6 +12,18 @@
 
 namespace eddy::sim {
 
+namespace {
+
+void ReportRaised(SimNodeListener* listener, std::string_view key, std::string_view record,
+                  Timestamp raised_to) {
+  const Result<lattice::Record> outline = storage::DecodeOutline(record);
+  for (const lattice::Sibling& each : outline->siblings()) {
+    if (each.timestamp == raised_to) listener->Raised(key, each);
+  }
+}
+
+}  // namespace
+
 void SimNode::TellReaped(const storage::StoreVerb& verb) {
   const auto* remove = std::get_if<storage::RemoveVerb>(&verb.action);
   if (remove == nullptr || !remove->is_garbage) return;
@@ -56,6 +68,9 @@ void SimNode::EndTurn() {
 
 void SimNode::WatchedTurns::ReportSecondRound(const storage::StoreVerb& verb) {
   const auto* const join = std::get_if<storage::JoinVerb>(&verb.action);
+  if (join != nullptr && join->raise.counter != 0) {
+    ReportRaised(node_->setting_.listener, verb.key, join->record, join->raise.timestamp);
+  }
   // A hint of the first round has the same id, so the id is not forgotten.
   if (join == nullptr || !blind_deletes_.contains(verb.id)) return;
   node_->setting_.listener->Applied(node_->setting_.index,
@@ -83,8 +98,6 @@ bool SimNode::WatchedTurns::Run(storage::StoreVerb* verb, storage::Fetch* fetch,
   }
   const auto* const join = std::get_if<storage::JoinVerb>(&verb->action);
   const storage::JoinVerb::Raise raise = join != nullptr ? join->raise : storage::JoinVerb::Raise();
-  // The other replicas get this record even if the store refuses it.
-  const std::string raised = raise.counter != 0 ? join->record : std::string();
   const bool reads = std::holds_alternative<storage::ReadVerb>(verb->action);
   const bool stands_in = verb->hint_owner.has_value();
   const std::string key = verb->key;
@@ -96,11 +109,9 @@ bool SimNode::WatchedTurns::Run(storage::StoreVerb* verb, storage::Fetch* fetch,
   if (setting.bug == PlantedBug::kErrorIsAbsent && reads && !result.record) {
     result.record = std::string();
   }
-  if (raise.counter != 0) {
-    const Result<lattice::Record> record = storage::DecodeOutline(result.record.value_or(raised));
-    for (const lattice::Sibling& each : record->siblings()) {
-      if (each.timestamp == raise.timestamp) setting.listener->Raised(key, each);
-    }
+  // The store also raises the later puts of this coordinator.
+  if (raise.counter != 0 && result.record) {
+    ReportRaised(setting.listener, key, *result.record, raise.timestamp);
   }
   if (coordinated && result.record) {
     setting.listener->Applied(setting.index, AppliedWrite{.key = key,

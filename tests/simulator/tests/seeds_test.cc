@@ -82,6 +82,10 @@ TEST(ChosenSeeds, KeepEveryPromiseWhenAFullDiskRefusesTheSecondRoundOfAnOverwrit
   EXPECT_EQ(RunWorld(options).violation, "");
 }
 
+TEST(ChosenSeeds, KeepEveryPromiseWhenAFailedSyncRefusesTheSecondRoundOfAnOverwrite) {
+  EXPECT_EQ(RunSeed(207'374).violation, "");
+}
+
 TEST(ChosenSeeds, KeepEveryPromiseAcrossRegions) {
   std::map<std::string, uint64_t> counters;
   std::vector<uint64_t> seeds(60);
