@@ -12,11 +12,11 @@ from bench_console import fail
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 
-from local_cluster import READY_SECONDS, RESP, Cluster, ClusterError, ProcessGroup, cpu_seconds, wait_until  # noqa: E402
+from local_cluster import HTTP, READY_SECONDS, RESP, Cluster, ClusterError, ProcessGroup, cpu_seconds, wait_until  # noqa: E402
 
 SETTLE_SECONDS = 20
 STOP_SECONDS = 10
-FLOOR_PORT, REDIS_PORT, RESP_PORT = 7500, 6379, RESP
+FLOOR_PORT, REDIS_PORT, RESP_PORT, HTTP_PORT = 7500, 6379, RESP, HTTP
 
 
 class Servers:

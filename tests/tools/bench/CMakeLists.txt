@@ -10,6 +10,7 @@ eddy_python_test(scaling_bench_test SCRIPT scaling_bench_test.py COST 20 PROCESS
 eddy_python_test(soak_cache_test SCRIPT soak_cache_test.py TIMEOUT 900 COST 370 LONG)
 eddy_python_test(soak_test SCRIPT soak_test.py COST 80 PROCESSORS 2 LONG)
 eddy_python_test(store_bench_test SCRIPT store_bench_test.py COST 10 PROCESSORS 2 LONG)
+eddy_python_test(tables_bench_test SCRIPT tables_bench_test.py COST 25 PROCESSORS 2 LONG)
 # What is counted depends on how it was compiled.
 if(CMAKE_CXX_FLAGS MATCHES "-O2" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT EDDY_SANITIZE)
   eddy_python_test(turn_cost_test SCRIPT turn_cost_test.py)

@@ -1,0 +1,25 @@
+"""./dev bench --tables measures every target."""
+
+import json
+import os
+import subprocess
+import unittest
+
+
+class TablesBenchTest(unittest.TestCase):
+    def test_every_part_gives_its_rows_and_small_sizes_are_not_judged(self):
+        sizes = ("--requests=100", "--items=200", "--members=4", "--partition-items=1100", "--tombstones=100", "--other-keys=1000",
+                 "--backfill-items=300")
+        ended = subprocess.run([os.path.join(os.environ["EDDY_ROOT"], "tools", "bench", "bench.py"), os.environ["EDDY_BIN"], "--tables",
+                                "--quick", "--json", *sizes], capture_output=True, text=True, timeout=280)
+        self.assertEqual(ended.returncode, 0, ended.stderr)
+        rows = {row["name"]: row for row in json.loads(ended.stdout)["rows"]}
+        self.assertTrue(all(row["value"] > 0 for row in rows.values()), rows)
+        for name in ("UpdateItem", "PutItem, new index key", "Query of 100 on an index, 4 members", "CreateTable", "backfill of 300"):
+            self.assertIn(rows[name]["met"], (True, False), name)
+        for name in ("GetItem, partition key of 1,100", "first item behind 100 tombstones", "Scan of 10 beside 1,000 keys"):
+            self.assertIsNone(rows[name]["met"], name)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,355 @@
+"""What tables cost, against their targets: the CPU time of all nodes per request, with items of 1 KB, beside /kv in a linearizable
+bucket and beside one dynalite process that keeps its data in memory. Clients spread their requests over all nodes, and send
+the headers of an SDK with made-up credentials.
+
+  items       GetItem, PutItem, UpdateItem and Query, without and with an index
+  members     a query on an index with 12 members
+  partition   a partition key of a million items, against one of a thousand
+  tombstones  the first item behind 100,000 deleted ones
+  scan        CreateTable, and a Scan of ten items, alone and beside a million other keys
+  backfill    adding an index to 10,000 and to 100,000 items
+  memory      ten times as much data as storage.memory_limit; only if --only names it
+
+--quick divides the sizes by ten or more. A target that names a size is then not judged."""
+
+import argparse
+import contextlib
+import http.client
+import itertools
+import json
+import os
+import random
+import re
+import shutil
+import socket
+import statistics
+import time
+import uuid
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any
+
+from bench_clients import PATIENCE_SECONDS, Address, Load, Script, costs_in_turns
+from bench_console import check_programs, count, fail, folder_of, list_of, parser_of, positive, say, show, show_json
+from bench_load import load_without_errors
+from bench_servers import HTTP_PORT, Eddy, Servers, settle
+
+ITEM_BYTES = 1000
+PAGE_ITEMS = 100
+QUERIES_FEWER = 10  # than other requests, because they cost more
+FILL_ITEMS_AT_ONCE = 20_000
+INDEX = {"IndexName": "by-group", "KeySchema": [{"AttributeName": "group", "KeyType": "HASH"}], "Projection": {"ProjectionType": "ALL"}}
+# The option, its help, and its value in a full and in a quick run.
+SIZES = (("rounds", "how often each cost is measured", 3, 1), ("requests", "per measurement", 10_000, 4000),
+         ("items", "in the tables of items and members", 5000, 2000), ("members", "of the larger cluster", 12, 12),
+         ("partition-items", "of the large partition key", 1_000_000, 30_000), ("tombstones", "before the first item", 100_000, 10_000),
+         ("other-keys", "beside the scanned table", 1_000_000, 100_000), ("backfill-items", "of the larger backfill", 100_000, 5000),
+         ("memory-mib", "storage.memory_limit of the part memory", 128, 128), ("connections", "of each measurement", 24, 24))
+
+Options = argparse.Namespace
+Json = dict[str, Any]
+Requests = Callable[[int], bytes]  # makes the request with this number
+
+
+class Dynalite(Servers):
+    def __init__(self, options: Options, folder: str) -> None:
+        super().__init__(options, folder)
+        self.spawn("dynalite", ["node", os.path.join(options.dynalite, "cli.js"), "--host", self.host(1), "--port", str(HTTP_PORT),
+                                "--createTableMs", "0"])
+        try:
+            self.wait_until(self.listens, "dynalite did not listen")
+        except BaseException:
+            self.stop()
+            raise
+
+    def listens(self) -> bool:
+        with socket.socket() as probe:
+            return probe.connect_ex((self.host(1), HTTP_PORT)) == 0
+
+
+def addresses_of(servers: Servers) -> list[Address]:
+    return [(servers.host(k + 1), HTTP_PORT) for k in range(len(servers.processes))]
+
+
+def http_request(method: str, path: str, body: bytes = b"", headers: str = "") -> bytes:
+    return f"{method} {path} HTTP/1.1\r\nHost: localhost\r\n{headers}Content-Length: {len(body)}\r\n\r\n".encode() + body
+
+
+def api_request(operation: str, **body: Any) -> bytes:
+    now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
+    headers = (f"X-Amz-Target: DynamoDB_20120810.{operation}\r\nContent-Type: application/x-amz-json-1.0\r\nX-Amz-Date: {now}\r\n"
+               f"Authorization: AWS4-HMAC-SHA256 Credential=madeup/{now[:8]}/us-east-1/dynamodb/aws4_request, "
+               f"SignedHeaders=host;x-amz-date;x-amz-target, Signature={'0' * 64}\r\n"
+               f"amz-sdk-invocation-id: {uuid.uuid4()}\r\namz-sdk-request: attempt=1\r\n")
+    return http_request("POST", "/", json.dumps(body).encode(), headers)
+
+
+def http_replies_in(received: bytearray) -> int:
+    """Of a connection that has one request outstanding."""
+    end = received.find(b"\r\n\r\n")
+    length = re.search(rb"(?i)content-length: *(\d+)", received[:max(end, 0)])
+    if end < 0 or len(received) < end + 4 + (int(length[1]) if length else 0):
+        return 0
+    if not received.startswith(b"HTTP/1.1 2"):
+        fail("a request has failed: " + received[end + 4:].decode(errors="replace"))
+    return 1
+
+
+def call(servers: Servers, request: bytes) -> Json:
+    with socket.create_connection(addresses_of(servers)[0], PATIENCE_SECONDS) as connection:
+        connection.sendall(request)
+        with http.client.HTTPResponse(connection) as response:
+            response.begin()
+            body = response.read()
+    if response.status != http.client.OK:
+        fail("a request has failed: " + body.decode(errors="replace"))
+    return dict(json.loads(body))
+
+
+def load_of(options: Options, servers: Servers, requests: Iterable[bytes]) -> Load:
+    batches = [(request, 1) for request in requests]
+    addresses = zip(range(options.connections), itertools.cycle(addresses_of(servers)))
+    return Load(servers, [Script(address, batches[k::options.connections]) for k, address in addresses], http_replies_in)
+
+
+def send_all(options: Options, servers: Servers, requests: Requests, total: int) -> None:
+    for first in range(0, total, FILL_ITEMS_AT_ONCE):
+        with load_of(options, servers, map(requests, range(first, min(first + FILL_ITEMS_AT_ONCE, total)))) as load:
+            load.play()
+
+
+class Table:
+    """Items 0 to `size` - 1. Each run of `run` items has one partition key, and each group of the index has PAGE_ITEMS items
+    from all over the table."""
+
+    def __init__(self, options: Options, servers: Servers, name: str, size: int, run: int = PAGE_ITEMS, indexed: bool = False) -> None:
+        self.servers, self.name, self.size, self.run = servers, name, size, run
+        self.groups = max(size // PAGE_ITEMS, 1)
+        self.serial = itertools.count()
+        attributes = [{"AttributeName": each, "AttributeType": "S"} for each in ("pk", "sk", "group")[:3 if indexed else 2]]
+        keys = [{"AttributeName": "pk", "KeyType": "HASH"}, {"AttributeName": "sk", "KeyType": "RANGE"}]
+        call(servers, api_request("CreateTable", TableName=name, KeySchema=keys, AttributeDefinitions=attributes,
+                                  BillingMode="PAY_PER_REQUEST", **({"GlobalSecondaryIndexes": [INDEX]} if indexed else {})))
+        self.wait_until_active()
+        send_all(options, servers, self.put, size)
+
+    def wait_until_active(self) -> None:
+        while True:
+            table = call(self.servers, api_request("DescribeTable", TableName=self.name))["Table"]
+            if {table["TableStatus"], *(index["IndexStatus"] for index in table.get("GlobalSecondaryIndexes", ()))} == {"ACTIVE"}:
+                return
+            time.sleep(0.02)
+
+    def key(self, number: int) -> Json:
+        number %= self.size
+        return {"pk": {"S": f"p{number // self.run}"}, "sk": {"S": f"{number:010}"}}
+
+    def put(self, number: int, group: str = "") -> bytes:
+        item = {**self.key(number), "group": {"S": group or f"g{number % self.size % self.groups}"}, "count": {"N": "0"},
+                "text": {"S": random.randbytes((ITEM_BYTES - 50) // 2).hex()}}
+        return api_request("PutItem", TableName=self.name, Item=item)
+
+    def move(self, number: int) -> bytes:
+        return self.put(number, f"moved{next(self.serial)}")
+
+    def get(self, number: int) -> bytes:
+        return api_request("GetItem", TableName=self.name, Key=self.key(number), ConsistentRead=True)
+
+    def delete(self, number: int) -> bytes:
+        return api_request("DeleteItem", TableName=self.name, Key=self.key(number))
+
+    def update(self, number: int) -> bytes:
+        return api_request("UpdateItem", TableName=self.name, Key=self.key(number), UpdateExpression="SET #c = #c + :one",
+                           ExpressionAttributeNames={"#c": "count"}, ExpressionAttributeValues={":one": {"N": "1"}})
+
+    def query(self, number: int, limit: int = PAGE_ITEMS) -> bytes:
+        first = self.key(number % self.size // PAGE_ITEMS * PAGE_ITEMS)
+        return api_request("Query", TableName=self.name, KeyConditionExpression="pk = :p AND sk >= :s", Limit=limit,
+                           ExpressionAttributeValues={":p": first["pk"], ":s": first["sk"]}, ConsistentRead=True)
+
+    def query_index(self, number: int) -> bytes:
+        return api_request("Query", TableName=self.name, IndexName=INDEX["IndexName"], KeyConditionExpression="#g = :g", Limit=PAGE_ITEMS,
+                           ExpressionAttributeNames={"#g": "group"}, ExpressionAttributeValues={":g": {"S": f"g{number % self.groups}"}})
+
+
+def costs_of(options: Options, cells: dict[str, tuple[Servers, Requests]]) -> dict[str, float]:
+    """The median CPU time of each cell's requests, in microseconds."""
+    totals = [max(options.requests // QUERIES_FEWER, 1) if "Query" in name else options.requests for name in cells]
+    for name, (servers, requests) in cells.items():
+        if "Query" in name and (found := call(servers, requests(0))["Count"]) != PAGE_ITEMS:
+            fail(f"{name} has found {found} items instead of {PAGE_ITEMS}")
+    rounds = [costs_in_turns([load_of(options, servers, (requests(random.getrandbits(40)) for _ in range(total)))
+                              for (servers, requests), total in zip(cells.values(), totals)], 1) for _ in range(options.rounds)]
+    return {name: statistics.median(costs[k].us for costs in rounds) / totals[k] for k, name in enumerate(cells)}
+
+
+def milliseconds_of(action: Callable[[int], object]) -> float:
+    times = []
+    for number in range(5):
+        began = time.monotonic()
+        action(number)
+        times.append(1000 * (time.monotonic() - began))
+    return statistics.median(times)
+
+
+def row(name: str, value: float, unit: str, base: tuple[str, float] | None = None, most: float | None = None, judged: bool = True) -> Json:
+    """`most` is the target: of the ratio to `base`, or else of the value."""
+    ratio = value / base[1] if base else None
+    return {"name": name, "value": round(value, 1), "unit": unit, "base": base and base[0], "ratio": ratio and round(ratio, 2),
+            "most": most, "met": (ratio or value) <= most if most and judged else None}
+
+
+def cost_rows(costs: dict[str, float], targets: dict[str, tuple[str, float | None]], judged: bool = True) -> Iterator[Json]:
+    for name, us in costs.items():
+        base, most = targets.get(name, ("", None))
+        yield row(name, us, "us", (base, costs[base]) if base else None, most, judged)
+
+
+@contextlib.contextmanager
+def cluster(options: Options, nodes: int = 3, settings: dict[str, str] | None = None) -> Iterator[Eddy]:
+    with folder_of(options) as folder, Eddy(options, folder, options.durability, nodes, settings=settings) as servers:
+        yield servers
+
+
+def measure_items(options: Options) -> Iterator[Json]:
+    def put_key(number: int) -> bytes:
+        return http_request("PUT", f"/kv/bench/{number % options.items}", random.randbytes(ITEM_BYTES // 2).hex().encode())
+
+    with cluster(options) as eddy, contextlib.ExitStack() as running:
+        eddy.create_bucket("bench", "consistency=linearizable")
+        plain, indexed, moving = (Table(options, eddy, name, options.items, indexed=name != "plain")
+                                  for name in ("plain", "indexed", "moving"))
+        send_all(options, eddy, put_key, options.items)
+        cells: dict[str, tuple[Servers, Requests]] = {
+            "/kv GET": (eddy, lambda number: http_request("GET", f"/kv/bench/{number % options.items}")), "/kv PUT": (eddy, put_key),
+            "GetItem": (eddy, plain.get), "PutItem": (eddy, plain.put), "UpdateItem": (eddy, plain.update),
+            "Query of 100": (eddy, plain.query), "Query of 100 on an index": (eddy, indexed.query_index),
+            "PutItem, same index key": (eddy, indexed.put), "PutItem, new index key": (eddy, moving.move)}
+        if options.dynalite:
+            dynalite = running.enter_context(Dynalite(options, running.enter_context(folder_of(options))))
+            other = Table(options, dynalite, "plain", options.items)
+            cells |= {"dynalite GetItem": (dynalite, other.get), "dynalite PutItem": (dynalite, other.put),
+                      "dynalite UpdateItem": (dynalite, other.update), "dynalite Query of 100": (dynalite, other.query)}
+        costs = costs_of(options, cells)
+    yield from cost_rows(costs, {"GetItem": ("/kv GET", 1.5), "PutItem": ("/kv PUT", 1.5), "UpdateItem": ("/kv PUT", 1.5),
+                                 "Query of 100": ("GetItem", 15), "Query of 100 on an index": ("GetItem", 50),
+                                 "PutItem, same index key": ("PutItem", 1.1), "PutItem, new index key": ("PutItem", 3)})
+    for name in ("GetItem", "PutItem", "UpdateItem") if options.dynalite else ():
+        yield row(name, costs[name], "us", ("dynalite " + name, costs["dynalite " + name]), 1)
+
+
+def measure_members(options: Options) -> Iterator[Json]:
+    get, query = (f"{name}, {options.members} members" for name in ("GetItem", "Query of 100 on an index"))
+    with cluster(options, options.members) as eddy:
+        table = Table(options, eddy, "indexed", options.items, indexed=True)
+        yield from cost_rows(costs_of(options, {get: (eddy, table.get), query: (eddy, table.query_index)}), {query: (get, 50)})
+
+
+def compare_sizes(options: Options, small: Table, large: Table, what: str, most: float | None, judged: bool) -> Iterator[Json]:
+    cells: dict[str, tuple[Servers, Requests]] = {}
+    targets: dict[str, tuple[str, float | None]] = {}
+    for name, method in (("GetItem", "get"), ("PutItem", "put"), ("Query of 100", "query")):
+        names = [f"{name}, {what} of {count(table.size)}" for table in (small, large)]
+        cells |= {each: (table.servers, getattr(table, method)) for each, table in zip(names, (small, large))}
+        targets[names[1]] = (names[0], most)
+    return cost_rows(costs_of(options, cells), targets, judged)
+
+
+def measure_partition(options: Options) -> Iterator[Json]:
+    # Apart, so that the small one does not pay for the other's compactions and anti-entropy.
+    with cluster(options) as one, cluster(options) as other:
+        small, large = (Table(options, eddy, "items", size, run=size) for eddy, size in ((one, 1000), (other, options.partition_items)))
+        yield from compare_sizes(options, small, large, "partition key", 1.5, large.size >= 1_000_000)
+
+
+def measure_memory(options: Options) -> Iterator[Json]:
+    settings = {"EDDY_STORAGE_MEMORY_LIMIT": f"{options.memory_mib}MiB"}
+    with cluster(options, settings=settings) as one, cluster(options, settings=settings) as other:
+        size = 10 * options.memory_mib * 2 ** 20 // ITEM_BYTES // PAGE_ITEMS * PAGE_ITEMS
+        small, large = Table(options, one, "items", options.items), Table(options, other, "items", size)
+        yield from compare_sizes(options, small, large, "table", None, False)
+
+
+def measure_tombstones(options: Options) -> Iterator[Json]:
+    def read_first(_: int) -> None:
+        if call(eddy, table.query(0, 1))["Count"] != 1:
+            fail("a query has ended among the tombstones without an item")
+
+    with cluster(options) as eddy:
+        table = Table(options, eddy, "queue", options.tombstones + 1, run=options.tombstones + 1)
+        send_all(options, eddy, table.delete, options.tombstones)
+        settle(eddy)
+        yield row(f"first item behind {count(options.tombstones)} tombstones", milliseconds_of(read_first), "ms", most=250,
+                  judged=options.tombstones >= 100_000)
+
+
+def measure_scan(options: Options) -> Iterator[Json]:
+    def scan(_: int) -> None:
+        if call(eddy, api_request("Scan", TableName="ten"))["Count"] != 10:
+            fail("a Scan has not found its ten items at once")
+
+    with cluster(options) as eddy:
+        Table(options, eddy, "ten", 10, run=1)
+        alone = ("Scan of 10", milliseconds_of(scan))
+        yield row("CreateTable", milliseconds_of(lambda number: Table(options, eddy, f"new{number}", 0)), "ms", most=200)
+        load_without_errors(eddy, op="set", depth=16, fill=True, value_bytes=100, connections=options.connections, keys=options.other_keys,
+                            duration="100ms", warm_up="100ms")
+        settle(eddy)
+        beside = milliseconds_of(scan)
+    name, judged = f"Scan of 10 beside {count(options.other_keys)} keys", options.other_keys >= 1_000_000
+    yield from (row(*alone, "ms"), row(name, beside, "ms", most=100, judged=judged), row(name, beside, "ms", alone, 2, judged))
+
+
+def measure_backfill(options: Options) -> Iterator[Json]:
+    base = None
+    with cluster(options) as eddy:
+        for size in (options.backfill_items // 10, options.backfill_items):
+            table = Table(options, eddy, f"items{size}", size)
+            settle(eddy)
+            began = time.monotonic()
+            call(eddy, api_request("UpdateTable", TableName=table.name, GlobalSecondaryIndexUpdates=[{"Create": INDEX}],
+                                   AttributeDefinitions=[{"AttributeName": "group", "AttributeType": "S"}]))
+            table.wait_until_active()
+            measured = (f"backfill of {count(size)}", 1000 * (time.monotonic() - began))
+            yield row(*measured, "ms", base, 12 if base else None)
+            base = measured
+
+
+PARTS = {"items": measure_items, "members": measure_members, "partition": measure_partition, "tombstones": measure_tombstones,
+         "scan": measure_scan, "backfill": measure_backfill, "memory": measure_memory}
+
+
+def parse_options(arguments: list[str]) -> Options:
+    parser = parser_of("./dev bench --tables", __doc__)
+    parser.add_argument("--only", type=list_of(str, PARTS), default=list(PARTS)[:-1], metavar="PART,..", help="[all but memory]")
+    parser.add_argument("--durability", choices=("os", "sync"), default="os", help="[os]")
+    parser.add_argument("--dynalite", metavar="DIR", help="the folder of npm's package dynalite [the one in NODE_PATH]")
+    for name, about, full, _ in SIZES:
+        parser.add_argument("--" + name, type=positive, metavar="N", help=f"{about} [{full}]")
+    options: Options = parser.parse_args(arguments)
+    for name, _, full, quick in SIZES:
+        name = name.replace("-", "_")
+        setattr(options, name, getattr(options, name) or (quick if options.quick else full))
+    if options.items % PAGE_ITEMS or options.partition_items % PAGE_ITEMS:
+        fail(f"--items and --partition-items must be multiples of {PAGE_ITEMS}")
+    check_programs(options, "eddyd", "eddyctl")
+    options.dynalite = options.dynalite or os.path.join(os.environ.get("NODE_PATH", ""), "dynalite")
+    if not (os.path.exists(os.path.join(options.dynalite, "cli.js")) and shutil.which("node")):
+        options.dynalite = None
+        say(options, "without dynalite: install Node.js, run 'npm install dynalite', and pass --dynalite node_modules/dynalite")
+    return options
+
+
+def main(arguments: list[str]) -> None:
+    options = parse_options(arguments)
+    rows = []
+    for part in options.only:
+        for each in PARTS[part](options):
+            say(options, f"{each['name']}: {each['value']} {each['unit']}")
+            rows.append(each)
+    if options.json:
+        show_json({"rows": rows})
+        return
+    show(["measured", "time", "compared with", "times", "target", "met"],
+         [[each["name"], f"{each['value']:,.1f} {each['unit']}", each["base"] or "", f"{each['ratio']:.2f}" if each["base"] else "",
+           f"{each['most']} {'times' if each['base'] else each['unit']}" if each["most"] else "",
+           {True: "yes", False: "NO", None: ""}[each["met"]]] for each in rows])
