@@ -49,6 +49,15 @@ Status CheckIndexKey(const IndexSchema& index, const KeyAttribute& attribute, si
       is_update ? "" : fmt::format(" IndexName: {}, IndexKey: {}", index.name, attribute.name)));
 }
 
+// DynamoDB does not create a missing item for an update whose actions all remove something.
+bool OnlyRemoves(const Expression& update) {
+  return !update.operands.empty() &&
+         std::ranges::all_of(update.operands, [](const Expression& action) {
+           return action.op == Operator::kRemove || action.op == Operator::kDelete ||
+                  action.op == Operator::kLegacyDelete;
+         });
+}
+
 // Runs one command on what a record holds.
 class ItemEditor {
  public:
@@ -115,6 +124,7 @@ class ItemEditor {
                                 : write.update ? ApplyUpdate(*write.update, base)
                                                : std::string(base.encoded());
     if (!after) return after;
+    if (!before && write.update && OnlyRemoves(*write.update)) return std::string();
     reply_.result.new_bytes = Value(*after).StoredBytes();
     if (reply_.result.new_bytes > kItemBytesMax) {
       return Fail(Code::kInvalidArgument,

@@ -70,7 +70,7 @@ Status ReviewAccessKeys(const cluster::Settings& settings, uint32_t common_forma
     const std::string user = fmt::format("{}{}", kUserPrefixName, owner);
     const cluster::SettingsChange* const change = ChangeNamed(*order, user);
     if (change == nullptr || owner == kDefaultUser) continue;
-    // A key that was added while its user was being removed must not pass to a new user of that name.
+    // A key that was added while its user was being removed must not pass to a namesake.
     if (!change->value || settings.Find(user) == nullptr) {
       order->changes.push_back({.name = name, .value = {}, .seen = value.version});
     }

@@ -1,5 +1,6 @@
 """boto3 against real nodes. Importing it keeps the SDK away from AWS's endpoints, the user's credentials and the metadata service."""
 
+import atexit
 import http.client
 import json
 import os
@@ -26,8 +27,10 @@ def endpoint(node):
 
 def client(node, key="madeupkey", secret="madeupsecret", **config):
     """With the SDK's defaults, retries included. `config` goes to botocore's Config."""
-    return SESSION.client("dynamodb", endpoint_url=endpoint(node), aws_access_key_id=key, aws_secret_access_key=secret,
+    made = SESSION.client("dynamodb", endpoint_url=endpoint(node), aws_access_key_id=key, aws_secret_access_key=secret,
                           config=Config(proxies={}, **config))
+    atexit.register(made.close)
+    return made
 
 
 def typed(plain):
@@ -50,7 +53,9 @@ def definitions(*keys):
 
 def index(name, *keys, projection="ALL"):
     """`projection`: ALL, KEYS_ONLY, or a list of the attributes to include."""
-    shown = {"ProjectionType": "INCLUDE", "NonKeyAttributes": projection} if isinstance(projection, list) else {"ProjectionType": projection}
+    shown = {"ProjectionType": projection}
+    if isinstance(projection, list):
+        shown = {"ProjectionType": "INCLUDE", "NonKeyAttributes": projection}
     return {"IndexName": name, "KeySchema": key_schema(*keys), "Projection": shown}
 
 

@@ -7,11 +7,11 @@ eddy_library(fuzz_parsers
           ../../storage/voted/chunk_log.cc
           ../../storage/voted/voted.cc ../../server/insight/collection_json.cc ../../server/insight/transaction_json.cc
           ../tools/rdb/writer.cc ../wire/messages.cc
-  LINKS eddy_expressions eddy_gossip eddy_lua eddy_rdb eddy_types eddy_wire eddy_http_parser nlohmann_json::nlohmann_json)
+  LINKS eddy_dynamodb_requests eddy_expressions eddy_gossip eddy_lua eddy_rdb eddy_types eddy_wire eddy_http_parser nlohmann_json::nlohmann_json)
 
 eddy_library(fuzz_targets
-  SOURCES commands_fuzz.cc expressions_fuzz.cc frames_fuzz.cc gossip_fuzz.cc http_fuzz.cc lua_fuzz.cc rdb_fuzz.cc record_fuzz.cc
-          resp_fuzz.cc target.cc tokens_fuzz.cc transaction_fuzz.cc typed_key.cc
+  SOURCES commands_fuzz.cc dynamodb_fuzz.cc expressions_fuzz.cc frames_fuzz.cc gossip_fuzz.cc http_fuzz.cc lua_fuzz.cc rdb_fuzz.cc
+          record_fuzz.cc resp_fuzz.cc target.cc tokens_fuzz.cc transaction_fuzz.cc typed_key.cc
   LINKS fuzz_parsers)
 target_compile_definitions(fuzz_targets PUBLIC EDDY_TESTS_DIR="${PROJECT_SOURCE_DIR}/tests")
 

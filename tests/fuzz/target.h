@@ -22,6 +22,7 @@ struct Target {
 
 // Each is defined in NAME_fuzz.cc.
 Target CommandsTarget();
+Target DynamodbTarget();
 Target ExpressionsTarget();
 Target FramesTarget();
 Target GossipTarget();

@@ -88,11 +88,7 @@ class ValueEncoder {
     for (size_t i = 0; i < members.size() && validation_.ok(); ++i) {
       const auto& [name, value] = members[i];
       if (i + 1 < members.size() && members[i + 1].name == name) continue;
-      if (name.empty()) validation_.RefuseParameter("Empty attribute name");
-      if (name.size() > kAttributeNameBytesMax) {
-        validation_.RefuseParameter("Attribute name is too large, must be less than {} bytes",
-                                    kAttributeNameBytesMax + 1);
-      }
+      CheckAttributeName(name, &validation_);
       AppendBytes(&out_, name);
       AppendNested(value, depth + 1);
     }
@@ -204,6 +200,14 @@ void AppendMapJson(std::string* out, Value map, size_t depth) {
 }
 
 }  // namespace
+
+void CheckAttributeName(std::string_view name, Validation* validation) {
+  if (name.empty()) validation->RefuseParameter("Empty attribute name");
+  if (name.size() > kAttributeNameBytesMax) {
+    validation->RefuseParameter("Attribute name is too large, must be less than {} bytes",
+                                kAttributeNameBytesMax + 1);
+  }
+}
 
 std::string ReadValue(Json value, Validation* validation) {
   ValueEncoder encoder(validation);

@@ -15,6 +15,8 @@ inline constexpr std::string_view kNestedTooDeeply =
     "Nesting Levels have exceeded supported limits: Attributes in the item have nested levels "
     "beyond supported limit";
 
+void CheckAttributeName(std::string_view name, Validation* validation);
+
 // Of {"S": "text"} and the like. Both give up on what is several times as large as an item, and
 // return nothing after an error.
 std::string ReadValue(Json value, Validation* validation);

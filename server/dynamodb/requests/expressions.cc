@@ -87,7 +87,7 @@ class LegacyReader {
     std::set<std::string_view> seen;
     for (const Json name : names.elements()) {
       if (!Count(name.text().size())) break;
-      if (name.text().empty()) validation_.RefuseParameter("Empty attribute name");
+      CheckAttributeName(name.text(), &validation_);
       if (!seen.insert(name.text()).second) {
         validation_.RefuseParameter("Duplicate value in attribute name: {}", name.text());
       }
@@ -100,7 +100,7 @@ class LegacyReader {
     Expression update{.op = Operator::kUpdate};
     for (const auto [attribute, entry] : updates.members()) {
       if (!Count(attribute.size())) break;
-      if (attribute.empty()) validation_.RefuseParameter("Empty attribute name");
+      CheckAttributeName(attribute, &validation_);
       update.operands.push_back(Action(attribute, entry));
     }
     return update;
@@ -110,6 +110,7 @@ class LegacyReader {
     Expression all{.op = is_any ? Operator::kOr : Operator::kAnd};
     for (const auto [attribute, entry] : entries.members()) {
       if (!Count(attribute.size())) break;
+      CheckAttributeName(attribute, &validation_);
       const tables::KeyComparison test =
           parameter_ == "Expected" ? Expectation(attribute, entry) : Comparison(attribute, entry);
       if (test.op != Operator::kNot) {
@@ -275,6 +276,7 @@ tables::Placeholders ReadPlaceholders(Json names, Json values, Validation* valid
     if (!validation->ok()) break;
     count(key.size() + name.text().size());
     validation->Check(placeholders.DefineName(key, name.text()));
+    CheckAttributeName(name.text(), validation);
   }
   if (values && values.size() == 0) {
     validation->Refuse("ExpressionAttributeValues must not be empty");

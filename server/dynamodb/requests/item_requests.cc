@@ -57,11 +57,12 @@ class NamedItems {
   std::set<std::pair<uint64_t, std::string>> keys_;
 };
 
-// A key that does not fit its table cancels a transaction, where it fails another request.
+// A key that does not fit its table cancels a transaction, where it fails another request. Only the
+// first one is named.
 class Mismatches {
  public:
   void Note(const Validation& of_action) {
-    if (of_action.ok()) return reasons_.push_back({});
+    if (of_action.ok() || has_any_) return reasons_.push_back({});
     reasons_.push_back({"ValidationError", of_action.error().error().message});
     has_any_ = true;
   }
@@ -339,7 +340,7 @@ Checked<WriteRequest> DecodeTransactWrite(Json request, const TableMap& known) {
     names.push_back(action["TableName"].text());
     bytes += BytesOfWrite(decoded.writes.back().write);
     if (bytes > kTransactionBytesMax) {
-      validation.Refuse("Transaction request cannot be larger than 4 MB");
+      validation.Refuse("Transaction payload size cannot exceed 4MB. Payload Size: {}", bytes);
     }
     if (!validation.ok()) return validation.error();
   }

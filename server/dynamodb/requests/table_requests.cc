@@ -1,7 +1,6 @@
 #include "server/dynamodb/requests/table_requests.h"
 
 #include <algorithm>
-#include <array>
 #include <map>
 #include <set>
 #include <string>
@@ -10,7 +9,7 @@
 
 #include "server/dynamodb/requests/key_checks.h"
 #include "server/dynamodb/requests/shape.h"
-#include "server/dynamodb/requests/table_details.h"
+#include "server/dynamodb/requests/table_options.h"
 
 namespace eddy::dynamodb {
 
@@ -29,122 +28,6 @@ constexpr size_t kProjectedMax = 100;
 constexpr size_t kTagsMax = 50;
 // More than the keys of a table and all its indexes can use.
 constexpr size_t kDefinitionsMax = 100;
-constexpr int64_t kUnitsMax = 1'000'000'000'000;
-constexpr int64_t kDayMs = 24 * 60 * 60 * 1000;
-
-constexpr std::string_view kUnitsOnDemand =
-    "Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is "
-    "PAY_PER_REQUEST";
-
-struct LeftOut {
-  std::string_view member;
-  std::string_view why;
-};
-constexpr auto kLeftOut = std::to_array<LeftOut>({
-    {"ResourcePolicy", "use ACL rules"},
-    {"ReplicaUpdates", "create the table with the tag eddy:bucket, in a bucket with regions"},
-    {"GlobalTableSourceArn", "create the table with the tag eddy:bucket, in a bucket with regions"},
-    {"VectorIndexes", "it has no vector search"},
-    {"VectorIndexUpdates", "it has no vector search"},
-});
-
-void RefuseLeftOut(Json request, Validation* validation) {
-  const Json stream = request["StreamSpecification"];
-  if (stream["StreamEnabled"].is_true()) {
-    validation->Refuse(
-        "Eddy does not support DynamoDB Streams: leave out StreamSpecification, or set "
-        "StreamEnabled to false");
-  }
-  for (const auto& [member, why] : kLeftOut) {
-    if (request[member]) validation->Refuse("Eddy does not support {}: {}", member, why);
-  }
-}
-
-// The throughput that a request gives to a table or an index.
-struct Throughput {
-  Units provisioned;
-  Units on_demand_max;
-  Units warm;
-
-  explicit operator bool() const { return provisioned || on_demand_max || warm; }
-};
-
-Throughput ReadThroughput(Json owner, Validation* validation) {
-  const auto read = [&](std::string_view group, std::string_view name) {
-    const Json units = owner[group][name];
-    // -1 removes a maximum.
-    if (units && (units.integer() > kUnitsMax || units.integer() == 0 || units.integer() < -1)) {
-      validation->Refuse("Given value {} for {} is out of bounds", units.integer(), name);
-    }
-    return units.integer();
-  };
-  return {{read("ProvisionedThroughput", "ReadCapacityUnits"),
-           read("ProvisionedThroughput", "WriteCapacityUnits")},
-          {read("OnDemandThroughput", "MaxReadRequestUnits"),
-           read("OnDemandThroughput", "MaxWriteRequestUnits")},
-          {read("WarmThroughput", "ReadUnitsPerSecond"),
-           read("WarmThroughput", "WriteUnitsPerSecond")}};
-}
-
-void SetThroughput(const Throughput& wanted, int64_t now_ms, Details* details) {
-  const Units before = details->provisioned;
-  const auto set = [](const Units& given, Units* units) {
-    if (given.read != 0) units->read = std::max<int64_t>(given.read, 0);
-    if (given.write != 0) units->write = std::max<int64_t>(given.write, 0);
-  };
-  set(wanted.provisioned, &details->provisioned);
-  set(wanted.on_demand_max, &details->on_demand_max);
-  set(wanted.warm, &details->warm);
-  const Units& after = details->provisioned;
-  if (!before) return;
-  if (after.read > before.read || after.write > before.write) details->increased_at_ms = now_ms;
-  if (after.read < before.read || after.write < before.write) {
-    const bool is_same_day = details->decreased_at_ms / kDayMs == now_ms / kDayMs;
-    details->decreases = is_same_day ? std::min(details->decreases, kUnitsMax) + 1 : 1;
-    details->decreased_at_ms = now_ms;
-  }
-}
-
-// The members that CreateTable and UpdateTable share.
-struct TableOptions {
-  void ApplyTo(int64_t now_ms, Details* details, Validation* validation) const {
-    const bool was_on_demand = !details->provisioned;
-    const bool on_demand = billing.empty() ? was_on_demand : billing == "PAY_PER_REQUEST";
-    if (on_demand && throughput.provisioned) validation->RefuseParameter("{}", kUnitsOnDemand);
-    if (!on_demand && throughput.on_demand_max) {
-      validation->RefuseParameter(
-          "MaxReadRequestUnits and MaxWriteRequestUnits for OnDemandThroughput cannot be specified "
-          "when table BillingMode is PROVISIONED");
-    }
-    if (on_demand && (!was_on_demand || details->on_demand_since_ms == 0)) {
-      details->on_demand_since_ms = now_ms;
-    }
-    (on_demand ? details->provisioned : details->on_demand_max) = {};
-    SetThroughput(throughput, now_ms, details);
-    if (is_protected) details->is_protected = *is_protected;
-    if (kms_key) details->kms_key = *kms_key;
-    if (!table_class.empty()) details->table_class = table_class;
-  }
-
-  std::string billing;
-  Throughput throughput;
-  std::string table_class;
-  std::optional<bool> is_protected = {};
-  std::optional<std::string> kms_key = {};
-};
-
-TableOptions ReadTableOptions(Json request, Validation* validation) {
-  RefuseLeftOut(request, validation);
-  TableOptions options{.billing = std::string(request["BillingMode"].text()),
-                       .throughput = ReadThroughput(request, validation),
-                       .table_class = std::string(request["TableClass"].text())};
-  if (const Json flag = request["DeletionProtectionEnabled"]) options.is_protected = flag.is_true();
-  if (const Json sse = request["SSESpecification"]) {
-    const std::string_view key = sse["KMSMasterKeyId"].text();
-    options.kms_key = !sse["Enabled"].is_true() ? "" : key.empty() ? "alias/aws/dynamodb" : key;
-  }
-  return options;
-}
 
 std::vector<KeyAttribute> ReadDefinitions(Json request, Validation* validation) {
   std::vector<KeyAttribute> definitions;
@@ -318,11 +201,23 @@ void CheckIndexBilling(const Table& table, Validation* validation) {
   }
 }
 
+// Beyond ASCII, DynamoDB takes only letters, digits and spaces, and this takes everything.
+bool IsTagText(std::string_view text) {
+  return std::ranges::all_of(text, [](char c) {
+    return static_cast<unsigned char>(c) >= 0x80 || HasOnlyNameCharacters({&c, 1}) ||
+           std::string_view(" +=:/@").contains(c);
+  });
+}
+
 Tags ReadTags(Json list, Validation* validation) {
   Tags tags;
   for (const Json tag : list.elements()) {
     const std::string_view key = tag["Key"].text();
     if (!tag) validation->RefuseParameter("A Tag is null");
+    if (!IsTagText(key) || (key != kParentTag && !IsTagText(tag["Value"].text()))) {
+      validation->RefuseParameter(
+          "The Tag {} has characters other than letters, digits, spaces and + - = . _ : / @", key);
+    }
     if (key.starts_with("aws:")) {
       validation->RefuseParameter("Tag keys that begin with aws: are reserved: {}", key);
     }
@@ -372,7 +267,11 @@ struct TableUpdate {
     table->details = details.Encode();
     for (const auto& [name, throughput] : named_indexes) {
       const TableIndex* const index = table->FindIndex(name);
-      if (index == nullptr || index->is_local) validation->Refuse(NoSuchIndex(table->name, name));
+      if (index == nullptr) {
+        validation->Refuse(NoSuchIndex(table->name, name));
+      } else if (index->is_local) {
+        validation->RefuseParameter("Index {} is not a global secondary index", name);
+      }
     }
     std::erase_if(table->indexes, [&](const TableIndex& index) { return index.name == deleted; });
     for (TableIndex& index : table->indexes) {
@@ -393,8 +292,10 @@ struct TableUpdate {
     for (const KeyAttribute& defined : KeyAttributesOf(*table)) {
       ForEachKey(created->keys, [&](const KeyAttribute& attribute, size_t /*bytes_max*/) {
         if (attribute.name != defined.name || attribute.type == defined.type) return;
-        validation->RefuseParameter("Attribute {} is already defined with the type {}",
-                                    defined.name, tables::NameOf(defined.type));
+        validation->RefuseParameter(
+            "Attributes cannot be redefined. Please check that your attribute has the same type as "
+            "previously defined. Existing schema: {0}:{1} New schema: {0}:{2}",
+            defined.name, tables::NameOf(defined.type), tables::NameOf(attribute.type));
       });
     }
     AddIndex(*created, table, validation);
@@ -413,7 +314,11 @@ void ReadIndexUpdates(Json request, TableUpdate* update, Validation* validation)
   std::set<std::string_view> names;
   size_t online_changes = 0;
   for (const Json entry : request["GlobalSecondaryIndexUpdates"].elements()) {
-    if (!entry["Update"] && !entry["Create"] && !entry["Delete"]) {
+    const int actions =
+        (entry["Update"] ? 1 : 0) + (entry["Create"] ? 1 : 0) + (entry["Delete"] ? 1 : 0);
+    if (actions > 1) {
+      validation->RefuseParameter("Only one action is allowed in each GlobalSecondaryIndexUpdate");
+    } else if (actions == 0) {
       validation->RefuseParameter(
           "One of GlobalSecondaryIndexUpdate.Update, GlobalSecondaryIndexUpdate.Create, "
           "GlobalSecondaryIndexUpdate.Delete must not be null");

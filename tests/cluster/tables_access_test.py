@@ -1,0 +1,151 @@
+"""Access keys, signatures and ACL rules for DynamoDB's API, on a node whose user `default` is off."""
+
+import base64
+import datetime
+import hashlib
+import http.client
+import itertools
+import json
+import unittest
+
+import dynamodb_support as support
+import harness
+from dynamodb_support import error_of, index, typed
+
+from botocore.auth import SigV4Auth
+from botocore.awsrequest import AWSRequest
+from botocore.credentials import Credentials
+
+NUMBERS = itertools.count()
+ADMIN = {"Authorization": "Basic " + base64.b64encode(b"admin:password").decode()}
+SECRET = "s3cr3t/with+signs"
+GET = {"TableName": "orders", "Key": typed({"customer": "acme#1", "number": 1})}
+
+
+class AccessTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.node = cls.enterClassContext(harness.Cluster(1)).nodes[0]
+        cls.redis = cls.enterClassContext(cls.node.resp())
+        support.create_table(support.client(cls.node), "orders", "customer", "number:N", index_keys=("stage",),
+                             GlobalSecondaryIndexes=[index("staged", "stage")], LocalSecondaryIndexes=[index("own", "customer", "stage")])
+        cls.redis.ask("ACL", "SETUSER", "admin", "on", ">password", "allkeys", "allcommands")
+        cls.redis.ask("AUTH", "admin", "password")
+        cls.redis.ask("ACL", "SETUSER", "default", "off")
+
+    def http(self, method, path, body=None, headers=ADMIN):
+        connection = http.client.HTTPConnection(self.node.address, harness.HTTP, timeout=60)
+        self.addCleanup(connection.close)
+        connection.request(method, path, body and json.dumps(body), {"Content-Type": "application/json", **headers})
+        reply = connection.getresponse()
+        return reply.status, reply.read().decode()
+
+    def settings(self):
+        return json.loads(self.http("GET", "/admin/v1/settings.show")[1])["values"]
+
+    def change(self, name, value):
+        return self.http("POST", "/admin/v1/settings.change", {"changes": [{"name": name, "value": value}]})[0]
+
+    def user(self, *rules):
+        """The name of a new user, which is also the id of its access key."""
+        name = "user%d" % next(NUMBERS)
+        self.redis.ask("ACL", "SETUSER", name, "on", *rules)
+        self.assertEqual(self.change("access_key/" + name, {"user": name, "secret": SECRET}), 200)
+        harness.wait_until(lambda: "access_key/" + name in self.settings(), "the key")
+        return name
+
+    def client(self, *rules):
+        return support.client(self.node, self.user(*rules), SECRET)
+
+    def signed(self, key, body, service="dynamodb", minutes=0, target="GetItem"):
+        headers = {"X-Amz-Target": "DynamoDB_20120810." + target} if target else {}
+        request = AWSRequest("POST", support.endpoint(self.node) + "/", headers, body)
+        signer = SigV4Auth(Credentials(key, SECRET), service, "eu-north-1")
+        at = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(minutes=minutes)
+        request.context["timestamp"] = request.headers["X-Amz-Date"] = at.strftime("%Y%m%dT%H%M%SZ")
+        text = signer.string_to_sign(request, signer.canonical_request(request))
+        names = signer.signed_headers(signer.headers_to_sign(request))
+        parts = signer.scope(request), names, signer.signature(text, request)
+        return {"X-Amz-Date": request.context["timestamp"],
+                "Authorization": "AWS4-HMAC-SHA256 Credential=%s, SignedHeaders=%s, Signature=%s" % parts}
+
+    def outcome(self, operation, body, headers=None):
+        status, reply = support.post(self.node.address, operation, body, headers)
+        return "ok" if status == 200 else reply["__type"].partition("#")[2]
+
+    def assert_denied(self, call, **request):
+        self.assertEqual(error_of(call, **request)["Error"]["Code"], "AccessDeniedException")
+
+    def test_an_unsigned_altered_or_stale_request_is_refused_before_it_is_parsed(self):
+        key, body = self.user("allkeys", "allcommands"), json.dumps(GET).encode()
+        self.assertEqual(self.outcome("GetItem", body, self.signed(key, body, minutes=-14)), "ok")
+        self.assertEqual(self.outcome("GetItem", b"{", self.signed(key, b"{")), "SerializationException")
+        self.assertEqual(self.outcome("GetItem", b"{"), "MissingAuthenticationTokenException")
+        self.assertEqual(self.outcome("GetItem", b"{", self.signed("unknown", b"{")), "UnrecognizedClientException")
+        for headers in (self.signed(key, body), self.signed(key, b"{", minutes=-16), self.signed(key, b"{", minutes=16),
+                        self.signed(key, b"{", service="s3"), self.signed(key, b"{", target="Scan")):
+            self.assertEqual(self.outcome("GetItem", b"{", headers), "InvalidSignatureException")
+        self.assertEqual(self.outcome("DeleteItem", body, self.signed(key, body, target=None)), "IncompleteSignatureException")
+        self.assertEqual(error_of(support.client(self.node, key, "wrong").list_tables)["Error"]["Code"], "InvalidSignatureException")
+
+    def test_passwords_and_tokens_work_too(self):
+        token = "5a" * 32
+        self.user("#" + hashlib.sha256(token.encode()).hexdigest(), "allkeys", "+@read")
+        self.assertEqual(self.outcome("GetItem", GET, ADMIN), "ok")
+        self.assertEqual(self.outcome("GetItem", GET, {"Authorization": "Bearer " + token}), "ok")
+        self.assertEqual(self.outcome("DeleteItem", GET, {"Authorization": "Bearer " + token}), "AccessDeniedException")
+        self.assertEqual(self.outcome("GetItem", GET, {"Authorization": "Bearer " + "00" * 32}), "UnrecognizedClientException")
+
+    def test_key_patterns_match_partition_keys(self):
+        db = self.client("~@table:orders/acme#*", "+@all", "-@dangerous")
+        own, foreign = GET["Key"], typed({"customer": "other", "number": 1})
+        by_customer = {"TableName": "orders", "KeyConditionExpression": "customer = :c"}
+        db.put_item(TableName="orders", Item=own)
+        db.describe_table(TableName="orders")
+        self.assertEqual(db.query(**by_customer, ExpressionAttributeValues=typed({":c": "acme#1"}))["Items"], [own])
+        db.query(**by_customer, IndexName="own", ExpressionAttributeValues=typed({":c": "acme#1"}))
+        self.assert_denied(db.query, **by_customer, ExpressionAttributeValues=typed({":c": "other"}))
+        self.assert_denied(db.get_item, TableName="orders", Key=foreign)
+        self.assert_denied(db.batch_get_item, RequestItems={"orders": {"Keys": [own, foreign]}})
+        self.assert_denied(db.batch_write_item, RequestItems={"orders": [{"DeleteRequest": {"Key": key}} for key in (own, foreign)]})
+        self.assert_denied(db.transact_get_items, TransactItems=[{"Get": {"TableName": "orders", "Key": key}} for key in (own, foreign)])
+        self.assert_denied(db.transact_write_items,
+                           TransactItems=[{"Delete": {"TableName": "orders", "Key": key}} for key in (own, foreign)])
+        self.assert_denied(db.scan, TableName="orders")
+        self.assert_denied(db.query, TableName="orders", IndexName="staged", KeyConditionExpression="stage = :s",
+                           ExpressionAttributeValues=typed({":s": "acme#1"}))
+        self.assert_denied(db.delete_table, TableName="orders")
+        self.assertEqual(db.get_item(**GET)["Item"], own)
+
+    def test_rules_name_operations_and_tell_reading_from_writing(self):
+        writer = self.client("%W~@table:orders/*", "+dynamodb", "-dynamodb|deleteitem")
+        item = typed({"customer": "w", "number": 1})
+        writer.put_item(TableName="orders", Item=item)
+        self.assert_denied(writer.put_item, TableName="orders", Item=item, ReturnValues="ALL_OLD")
+        self.assert_denied(writer.put_item, TableName="orders", Item=item, ConditionExpression="attribute_exists(secret)")
+        self.assert_denied(writer.delete_item, TableName="orders", Key=item)
+        self.assert_denied(lambda: support.create_table(writer, "another", "id"))
+        self.assertGreater(self.client("%R~@table:orders/*", "+@read").scan(TableName="orders")["Count"], 0)
+        with self.assertRaisesRegex(harness.RespError, "no command"):
+            self.redis.ask("ACL", "SETUSER", "typo", "+dynamodb|getitems")
+
+    def test_secrets_are_never_shown_and_keys_go_with_their_user(self):
+        name = self.user("allkeys", "allcommands")
+        db = support.client(self.node, name, SECRET)
+        self.assertEqual(self.settings()["access_key/" + name]["value"], {"user": name})
+        self.assertNotIn(SECRET, self.http("GET", "/admin/v1/settings.show")[1] + self.node.log())
+        for key, value in (("a/b", {"user": name, "secret": "s"}), ("k", {"user": "nobody", "secret": "s"}), ("k", {"user": name})):
+            self.assertEqual(self.change("access_key/" + key, value), 400)
+        self.redis.ask("ACL", "SETUSER", name, "off")
+        self.assertEqual(error_of(db.list_tables)["Error"]["Code"], "UnrecognizedClientException")
+        self.redis.ask("ACL", "DELUSER", name)
+        self.redis.ask("ACL", "SETUSER", name, "on", "allkeys", "allcommands")
+        self.assertNotIn("access_key/" + name, self.settings())
+        self.assertEqual(error_of(db.list_tables)["Error"]["Code"], "UnrecognizedClientException")
+
+    def test_a_foreign_web_page_is_refused(self):
+        self.assertEqual(support.post(self.node.address, "GetItem", GET, {**ADMIN, "Origin": "http://elsewhere.example"})[0], 403)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)

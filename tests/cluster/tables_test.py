@@ -1,0 +1,320 @@
+"""DynamoDB's API with boto3 on three nodes: tables, items, pages, indexes, transactions, expiry, and a node that is killed."""
+
+import itertools
+import json
+import threading
+import time
+import unittest
+import urllib.request
+import uuid
+from concurrent.futures import ThreadPoolExecutor
+from decimal import Decimal
+
+import dynamodb_support as support
+import harness
+from dynamodb_support import all_items, error_of, index, typed, untyped
+
+NUMBERS = itertools.count()
+INVALID = "One or more parameter values were invalid: "
+
+
+class TablesCase(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(harness.Cluster(3))
+        cls.node = cls.cluster.nodes[0]
+        cls.db, cls.other, _ = [support.client(node) for node in cls.cluster.nodes]
+
+    def table(self, *keys, **more):
+        name = "table%d" % next(NUMBERS)
+        support.create_table(self.db, name, *keys, **more)
+        return name
+
+    def load(self, table, items):
+        for at in range(0, len(items), 25):
+            left = {table: [{"PutRequest": {"Item": typed(item)}} for item in items[at:at + 25]]}
+            while left:
+                left = self.db.batch_write_item(RequestItems=left)["UnprocessedItems"]
+
+    def get(self, table, **key):
+        item = self.other.get_item(TableName=table, Key=typed(key)).get("Item")
+        return item and untyped(item)
+
+    def query(self, table, condition, values, **more):
+        return all_items(self.other.query, TableName=table, KeyConditionExpression=condition,
+                         ExpressionAttributeValues=typed(values), **more)
+
+    def assert_fails(self, code, call, **request):
+        reply = error_of(call, **request)
+        self.assertEqual(reply["Error"]["Code"], code, reply)
+        return reply
+
+
+class TablesTest(TablesCase):
+    def test_a_table_is_described_changed_and_deleted_through_any_node(self):
+        name = self.table("id", "at:N", ProvisionedThroughput={"ReadCapacityUnits": 5, "WriteCapacityUnits": 6},
+                          Tags=[{"Key": "team", "Value": "shop"}])
+        table = self.other.describe_table(TableName=name)["Table"]
+        self.assertEqual((table["TableStatus"], table["KeySchema"], table["AttributeDefinitions"]),
+                         ("ACTIVE", support.key_schema("id", "at"), support.definitions("id", "at:N")))
+        self.assertEqual(table["ProvisionedThroughput"], {"ReadCapacityUnits": 5, "WriteCapacityUnits": 6, "NumberOfDecreasesToday": 0})
+        self.assertIn(name, self.other.list_tables()["TableNames"])
+        self.assert_fails("ResourceInUseException", lambda: support.create_table(self.other, name, "id"))
+
+        arn = table["TableArn"]
+        self.other.tag_resource(ResourceArn=arn, Tags=[{"Key": "stage", "Value": "test"}])
+        self.other.untag_resource(ResourceArn=arn, TagKeys=["team"])
+        self.assertEqual(self.db.list_tags_of_resource(ResourceArn=arn)["Tags"], [{"Key": "stage", "Value": "test"}])
+        self.assert_fails("ValidationException", self.db.tag_resource, ResourceArn=arn, Tags=[{"Key": "eddy:bucket", "Value": "other"}])
+
+        self.db.put_item(TableName=arn, Item=typed({"id": "a", "at": 1}))
+        harness.wait_until(lambda: self.db.describe_table(TableName=name)["Table"]["ItemCount"] == 1, "the item to be counted")
+        # Debian 12's boto3 predates deletion protection.
+        support.post(self.node.address, "UpdateTable", {"TableName": name, "DeletionProtectionEnabled": True})
+        self.assert_fails("ValidationException", self.db.delete_table, TableName=name)
+        support.post(self.node.address, "UpdateTable", {"TableName": name, "DeletionProtectionEnabled": False})
+        changed = self.db.update_table(TableName=name, BillingMode="PAY_PER_REQUEST")["TableDescription"]
+        self.assertEqual(changed["BillingModeSummary"]["BillingMode"], "PAY_PER_REQUEST")
+        self.assertEqual(self.db.delete_table(TableName=name)["TableDescription"]["TableStatus"], "DELETING")
+        self.assert_fails("ResourceNotFoundException", self.other.get_item, TableName=name, Key=typed({"id": "a", "at": 1}))
+        support.create_table(self.db, name, "id", "at:N")
+        self.assertIsNone(self.get(name, id="a", at=1))
+
+    def test_an_item_keeps_values_of_every_type(self):
+        name = self.table("id:B")
+        item = {"id": b"\0\xff", "text": "a\"\\\n\1\u00e9\U0001f600" * 9, "empty": "", "number": Decimal("-1." + "2" * 37), "flag": False,
+                "nothing": None, "sets": [{"a", "b"}, {1, 2}, {b"\0"}], "map": {"list": [], "map": {"long": "x" * 20000}}}
+        self.db.put_item(TableName=name, Item=typed(item))
+        self.assertEqual(self.get(name, id=item["id"]), item)
+
+    def test_conditions_updates_and_their_legacy_forms(self):
+        name, key = self.table("id"), typed({"id": "a"})
+        self.db.put_item(TableName=name, Item=typed({"id": "a", "n": 1, "tags": {"x"}}), Expected={"id": {"Exists": False}})
+        self.assert_fails("ConditionalCheckFailedException", self.db.put_item, TableName=name, Item=key,
+                          ConditionExpression="attribute_not_exists(id)")
+        reply = self.db.update_item(TableName=name, Key=key, UpdateExpression="SET n = n + :d", ConditionExpression="n < :d",
+                                    ExpressionAttributeValues=typed({":d": 2}), ReturnValues="UPDATED_NEW")
+        self.assertEqual(untyped(reply["Attributes"]), {"n": 3})
+        reply = self.db.update_item(TableName=name, Key=key, ReturnValues="ALL_NEW", ConditionalOperator="OR",
+                                    AttributeUpdates={"tags": {"Action": "ADD", "Value": {"SS": ["y"]}}, "n": {"Action": "DELETE"}},
+                                    Expected={"n": {"Value": {"N": "9"}}, "tags": {"ComparisonOperator": "NOT_NULL"}})
+        self.assertEqual(untyped(reply["Attributes"]), {"id": "a", "tags": {"x", "y"}})
+        _, refusal = support.post(self.node.address, "DeleteItem", {"TableName": name, "Key": key, "ConditionExpression": "n = tags",
+                                                                    "ReturnValuesOnConditionCheckFailure": "ALL_OLD"})
+        self.assertEqual(refusal["Item"], reply["Attributes"])
+        self.assertEqual(self.db.delete_item(TableName=name, Key=key, ReturnValues="ALL_OLD")["Attributes"], reply["Attributes"])
+        self.assertNotIn("Attributes", self.db.update_item(TableName=name, Key=key, UpdateExpression="REMOVE n", ReturnValues="ALL_NEW"))
+        self.assertIsNone(self.get(name, id="a"))
+
+    def test_queries_and_scans_page_through_items_in_order(self):
+        name = self.table("id", "at:N")
+        items = [{"id": id, "at": at, "even": at % 2 == 0} for id in "abc" for at in range(-10, 10)]
+        self.load(name, items)
+        self.assertEqual(self.query(name, "id = :id", {":id": "b"}, Limit=7), items[20:40])
+        found = self.query(name, "id = :id AND #a BETWEEN :low AND :high", {":id": "a", ":low": -3, ":high": 4, ":yes": True}, Limit=3,
+                           ExpressionAttributeNames={"#a": "at"}, FilterExpression="even = :yes", ProjectionExpression="#a",
+                           ScanIndexForward=False)
+        self.assertEqual(found, [{"at": at} for at in (4, 2, 0, -2)])
+        scanned = [item for segment in range(3)
+                   for item in all_items(self.db.scan, TableName=name, Segment=segment, TotalSegments=3, Limit=25)]
+        self.assertCountEqual(scanned, items)
+        counted = self.db.scan(TableName=name, Select="COUNT",
+                               ScanFilter={"at": {"ComparisonOperator": "GE", "AttributeValueList": [{"N": "8"}]}})
+        self.assertEqual((counted["Count"], counted["ScannedCount"], "Items" in counted), (6, 60, False))
+
+    def test_a_batch_read_leaves_what_exceeds_16_mb_unprocessed(self):
+        name = self.table("id:N")
+        self.load(name, [{"id": id, "filler": "x" * 400_000} for id in range(45)])
+        request = {name: {"Keys": [typed({"id": id}) for id in range(50)], "ProjectionExpression": "id"}}
+        first = self.db.batch_get_item(RequestItems=request)
+        second = self.db.batch_get_item(RequestItems=first["UnprocessedKeys"])
+        self.assertEqual((len(first["Responses"][name]), second["UnprocessedKeys"]), (41, {}))
+        self.assertCountEqual(map(untyped, first["Responses"][name] + second["Responses"][name]), [{"id": id} for id in range(45)])
+
+    def test_indexes_follow_their_items_at_once_and_apply_their_projections(self):
+        name = self.table("id", "at:N", index_keys=("stage", "price:N"),
+                          GlobalSecondaryIndexes=[index("staged", "stage", projection=["note"])],
+                          LocalSecondaryIndexes=[index("priced", "id", "price", projection="KEYS_ONLY")])
+        self.load(name, [{"id": "a", "at": 1, "stage": "open", "price": 9, "note": "n"}, {"id": "a", "at": 2, "price": 5, "note": "m"}])
+        self.assertEqual(self.query(name, "stage = :s", {":s": "open"}, IndexName="staged"),
+                         [{"id": "a", "at": 1, "stage": "open", "note": "n"}])
+        self.assertEqual(self.query(name, "id = :id", {":id": "a"}, IndexName="priced", Limit=1),
+                         [{"id": "a", "at": 2, "price": 5}, {"id": "a", "at": 1, "price": 9}])
+        self.assertEqual(self.query(name, "id = :id", {":id": "a"}, IndexName="priced", ProjectionExpression="note"),
+                         [{"note": "m"}, {"note": "n"}])
+        reply = self.db.update_item(TableName=name, Key=typed({"id": "a", "at": 1}), UpdateExpression="SET stage = :s",
+                                    ExpressionAttributeValues=typed({":s": "sent"}), ReturnConsumedCapacity="INDEXES",
+                                    ReturnItemCollectionMetrics="SIZE")
+        self.assertEqual(reply["ConsumedCapacity"], {"TableName": name, "CapacityUnits": 3, "Table": {"CapacityUnits": 1},
+                                                     "GlobalSecondaryIndexes": {"staged": {"CapacityUnits": 2}}})
+        self.assertEqual(reply["ItemCollectionMetrics"]["ItemCollectionKey"], typed({"id": "a"}))
+        self.assertEqual([item["stage"] for item in all_items(self.other.scan, TableName=name, IndexName="staged")], ["sent"])
+        self.assert_fails("ValidationException", self.db.scan, TableName=name, IndexName="staged", Select="ALL_ATTRIBUTES")
+        self.assert_fails("ValidationException", self.db.put_item, TableName=name, Item=typed({"id": "a", "at": 3, "stage": 1}))
+
+    def test_an_index_is_added_to_a_table_in_use_then_rebuilt_and_deleted(self):
+        name = self.table("id:N")
+        self.load(name, [{"id": id, "colour": "red"} for id in range(50)] + [{"id": 50}, {"id": 51, "colour": 7}])
+        created = self.db.update_table(TableName=name, AttributeDefinitions=support.definitions("colour"),
+                                       GlobalSecondaryIndexUpdates=[{"Create": index("coloured", "colour")}])
+        self.assertEqual(created["TableDescription"]["GlobalSecondaryIndexes"][0]["IndexName"], "coloured")
+        self.load(name, [{"id": id, "colour": "blue"} for id in range(25)])
+        support.wait_for_indexes(self.other, name)
+
+        def reds():
+            return sorted(item["id"] for item in self.query(name, "colour = :c", {":c": "red"}, IndexName="coloured"))
+
+        def is_rebuilt():
+            return "EddyBackfill" not in json.dumps(support.post(self.node.address, "DescribeTable", {"TableName": name}))
+
+        self.assertEqual(reds(), list(range(25, 50)))
+        self.assertEqual(support.post(self.node.address, "EddyRebuildIndex", {"TableName": name})[0], 200)
+        self.assertEqual(reds(), list(range(25, 50)))
+        harness.wait_until(is_rebuilt, "the rebuild", harness.READY_SECONDS)
+        self.assertEqual(reds(), list(range(25, 50)))
+        deleted = self.db.update_table(TableName=name, GlobalSecondaryIndexUpdates=[{"Delete": {"IndexName": "coloured"}}])
+        self.assertEqual(deleted["TableDescription"]["AttributeDefinitions"], support.definitions("id:N"))
+        self.assert_fails("ValidationException", reds)
+
+    def test_a_transaction_applies_all_or_nothing_and_once_for_its_token(self):
+        first, second = self.table("id"), self.table("id")
+        self.load(first, [{"id": "ann", "credit": 5}])
+
+        def pay(amount, token):
+            values = typed({":n": amount})
+            return self.db.transact_write_items(ClientRequestToken=token, ReturnConsumedCapacity="TOTAL", TransactItems=[
+                {"Update": {"TableName": second, "Key": typed({"id": "shop"}), "UpdateExpression": "ADD credit :n",
+                            "ExpressionAttributeValues": values}},
+                {"Update": {"TableName": first, "Key": typed({"id": "ann"}), "UpdateExpression": "SET credit = credit - :n",
+                            "ConditionExpression": "credit >= :n", "ExpressionAttributeValues": values,
+                            "ReturnValuesOnConditionCheckFailure": "ALL_OLD"}}])
+
+        self.assertEqual(pay(3, "one")["ConsumedCapacity"][0], {"TableName": second, "CapacityUnits": 2, "WriteCapacityUnits": 2})
+        pay(3, "one")
+        self.assert_fails("IdempotentParameterMismatchException", lambda: pay(1, "one"))
+        reasons = self.assert_fails("TransactionCanceledException", lambda: pay(3, "two"))["CancellationReasons"]
+        self.assertEqual(reasons, [{"Code": "None"}, {"Code": "ConditionalCheckFailed", "Message": "The conditional request failed",
+                                                      "Item": typed({"id": "ann", "credit": 2})}])
+        gets = [{"Get": {"TableName": table, "Key": typed({"id": id})}} for table, id in ((first, "ann"), (first, "bob"), (second, "shop"))]
+        self.assertEqual(self.other.transact_get_items(TransactItems=gets)["Responses"],
+                         [{"Item": typed({"id": "ann", "credit": 2})}, {}, {"Item": typed({"id": "shop", "credit": 3})}])
+
+    def test_an_attempt_that_the_sdk_repeats_takes_effect_once(self):
+        name = self.table("id")
+        request = {"TableName": name, "Key": typed({"id": "a"}), "UpdateExpression": "ADD n :one", "ReturnValues": "UPDATED_NEW",
+                   "ConditionExpression": "attribute_not_exists(n)", "ExpressionAttributeValues": typed({":one": 1})}
+        creation = {"TableName": name + "b", "KeySchema": support.key_schema("id"), "AttributeDefinitions": support.definitions("id"),
+                    "BillingMode": "PAY_PER_REQUEST"}
+        invocation = str(uuid.uuid4())
+        for attempt, node in enumerate(self.cluster.nodes, 1):
+            headers = {"amz-sdk-invocation-id": invocation, "amz-sdk-request": "attempt=%d; max=10" % attempt}
+            self.assertEqual(support.post(node.address, "UpdateItem", request, headers), (200, {"Attributes": typed({"n": 1})}))
+            self.assertEqual(support.post(node.address, "CreateTable", creation, headers)[0], 200)
+        self.assertEqual(support.post(self.node.address, "UpdateItem", request, {"amz-sdk-invocation-id": str(uuid.uuid4())})[0], 400)
+
+    def test_items_expire_and_leave_their_indexes(self):
+        name, now = self.table("id", index_keys=("kind",), GlobalSecondaryIndexes=[index("kinds", "kind")]), int(time.time())
+        times = {"expired": now - 5, "later": now + 3600, "ancient": 1, "text": str(now - 5)}
+        self.load(name, [{"id": id, "kind": "k", "ends": ends} for id, ends in times.items()])
+        self.db.update_time_to_live(TableName=name, TimeToLiveSpecification={"Enabled": True, "AttributeName": "ends"})
+        self.assertEqual(self.other.describe_time_to_live(TableName=name)["TimeToLiveDescription"],
+                         {"TimeToLiveStatus": "ENABLED", "AttributeName": "ends"})
+        harness.wait_until(lambda: self.get(name, id="expired") is None, "the item to expire", 120)
+        self.assertCountEqual([item["id"] for item in self.query(name, "kind = :k", {":k": "k"}, IndexName="kinds")],
+                              ["later", "ancient", "text"])
+
+    def test_a_table_in_an_eventual_bucket_has_no_transactions(self):
+        self.node.ctl("bucket", "create", "loose").check_returncode()
+        name = self.table("id", Tags=[{"Key": "eddy:bucket", "Value": "loose"}])
+        self.assertEqual(support.post(self.node.address, "DescribeTable", {"TableName": name})[1]["Table"]["EddyConsistency"], "eventual")
+        put = {"TableName": name, "Item": typed({"id": "a"})}
+        self.assert_fails("ValidationException", self.db.transact_write_items, TransactItems=[{"Put": put}])
+        self.db.put_item(**put)
+        self.assertEqual(self.get(name, id="a"), {"id": "a"})
+
+    def test_bad_requests_get_dynamodbs_errors(self):
+        name = self.table("id")
+        key, deep = {"TableName": name, "Key": typed({"id": "a"})}, {"S": "x"}
+        for _ in range(32):
+            deep = {"L": [deep]}
+
+        def put(**attributes):
+            return "PutItem", {"TableName": name, "Item": {"id": {"S": "a"}, **attributes}}
+
+        cases = [
+            (("GetItem", b"{"), "Serialization", ""),
+            (("GetItem", {"TableName": 7}), "Serialization", "NUMBER_VALUE cannot be converted to String"),
+            (("GetItem", {}), "Validation", "1 validation error detected: Value null at 'tableName' failed to satisfy constraint"),
+            (("DeleteItem", {**key, "ReturnValues": "X", "ReturnConsumedCapacity": "Y"}), "Validation", "2 validation errors detected"),
+            (("GetItem", {**key, "TableName": "missing"}), "ResourceNotFound", "Requested resource not found"),
+            (("GetItem", {**key, "Key": typed({"id": 1})}), "Validation", "The provided key element does not match the schema"),
+            (("GetItem", {**key, "ProjectionExpression": "a", "AttributesToGet": ["a"]}), "Validation", "Can not use both"),
+            (put(id={"S": ""}), "Validation", "One or more parameter values are not valid. The AttributeValue for a key"),
+            (put(a={"SS": ["x", "x"]}), "Validation", INVALID + "Input collection [x, x] contains duplicates."),
+            (put(a={"S": "x" * 409_600}), "Validation", "Item size has exceeded the maximum allowed size"),
+            (put(a=deep), "Validation", "Nesting Levels have exceeded supported limits"),
+            (("PutItem", b"[" * 100_000 + b"]" * 100_000), "Validation", "Nesting Levels have exceeded supported limits"),
+            (("UpdateItem", {**key, "UpdateExpression": "REMOVE id"}), "Validation", INVALID + "Cannot update attribute id."),
+            (("BatchGetItem", {"RequestItems": {name: {"Keys": [key["Key"]] * 2}}}), "Validation", "Provided list of item keys"),
+            (("TransactWriteItems", {"TransactItems": [{"Delete": key}] * 2}), "Validation", "Transaction request cannot include multiple"),
+            (("TransactGetItems", {"TransactItems": [{"Get": {**key, "Key": {}}}]}), "TransactionCanceled", "Transaction cancelled"),
+            (("UpdateTable", {"TableName": name, "StreamSpecification": {"StreamEnabled": True}}), "Validation", "Eddy does not support"),
+            (("ExecuteStatement", {}), "UnknownOperation", "The operation 'DynamoDB_20120810.ExecuteStatement' is left out"),
+        ]
+        for (operation, body), kind, beginning in cases:
+            with self.subTest(operation=operation, beginning=beginning):
+                status, error = support.post(self.node.address, operation, body)
+                self.assertEqual((status, error["__type"].partition("#")[2]), (400, kind + "Exception"))
+                self.assertEqual(error.get("message", error.get("Message"))[:len(beginning)], beginning)
+        status, error = support.post(self.node.address, "PutItem", b"", {"Content-Length": str(17 * 1024 * 1024)})
+        self.assertEqual((status, error["__type"].partition("#")[2]), (413, "ValidationException"))
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(support.endpoint(self.node) + "/metrics") as page:
+            self.assertIn(b'eddy_dynamodb_requests_total{operation="PutItem",outcome="invalid"}', page.read())
+
+
+class KilledNodeTest(TablesCase):
+    def test_no_write_is_lost_or_repeated(self):
+        name = self.table("id", index_keys=("n:N",), GlobalSecondaryIndexes=[index("counted", "n")])
+        counts, stop = [0] * 9, threading.Event()
+        clients = [support.client(node) for node in self.cluster.nodes]
+
+        def write(writer):
+            def add(id):
+                return {"TableName": name, "Key": typed({"id": id}), "UpdateExpression": "ADD n :one",
+                        "ExpressionAttributeValues": typed({":one": 1})}
+
+            db = clients[writer % 3]
+            while not stop.is_set():
+                if writer < 6:
+                    reply = db.update_item(**add("w%d" % writer), ReturnValues="UPDATED_NEW")
+                    self.assertEqual(untyped(reply["Attributes"]), {"n": counts[writer] + 1})
+                else:
+                    db.transact_write_items(TransactItems=[{"Update": add("w%d" % writer)}, {"Update": add("twin%d" % writer)}])
+                counts[writer] += 1
+
+        with ThreadPoolExecutor(len(counts)) as pool:
+            writers = [pool.submit(write, writer) for writer in range(len(counts))]
+
+            def await_progress(of):
+                before = list(counts)
+                harness.wait_until(lambda: all(counts[each] >= before[each] + 3 or writers[each].done() for each in of), "more writes", 120)
+
+            try:
+                for k in (1, 2, 0) * 3 if harness.LONG else (1,):
+                    await_progress(range(len(counts)))
+                    self.cluster.nodes[k].kill()
+                    await_progress([writer for writer in range(len(counts)) if writer % 3 != k])
+                    self.cluster.nodes[k].restart()
+                await_progress(range(len(counts)))
+            finally:
+                stop.set()
+            for writer in writers:
+                writer.result()
+        expected = [{"id": "w%d" % writer, "n": n} for writer, n in enumerate(counts)]
+        expected += [{"id": "twin%d" % w, "n": counts[w]} for w in (6, 7, 8)]
+        self.assertCountEqual(all_items(self.db.scan, TableName=name), expected)
+        self.assertCountEqual(all_items(self.db.scan, TableName=name, IndexName="counted"), expected)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
