@@ -199,8 +199,10 @@ void ChooseRange(std::span<const KeyComparison> comparisons, PageQuery* query,
   const Value start(query->page.start);
   const std::optional<std::string> key = tables::KeyOf(keys, start);
   if (!key || query->range.Contains(*key)) return;
-  if (has_sort && start.Find(keys.partition.name) == Value(query->partition)) {
+  if (!tables::RangeOf(start.Find(keys.partition.name).payload(), sort).Contains(*key)) {
     validation->Refuse("The provided starting key does not match the range key predicate");
+  } else if (sort.kind == SortCondition::Kind::kEqual) {
+    validation->Refuse("The query can return at most one row and cannot be restarted");
   }
   validation->Refuse(
       "The provided starting key is outside query boundaries based on provided conditions");

@@ -183,6 +183,9 @@ void ReadIndexes(Json request, std::span<const KeyAttribute> definitions, Table*
     if (!validation->ok()) return;
     AddIndex(ReadGlobalIndex(json, definitions, validation), table, validation);
   }
+  // Of two indexes with the same key attribute, DynamoDB's messages name the global one.
+  std::ranges::rotate(table->indexes,
+                      std::ranges::find(table->indexes, false, &TableIndex::is_local));
 }
 
 // Global indexes are billed as their table is.
