@@ -18,7 +18,7 @@ from botocore.credentials import Credentials
 
 NUMBERS = itertools.count()
 ADMIN = {"Authorization": "Basic " + base64.b64encode(b"admin:password").decode()}
-SECRET = "s3cr3t/with+signs"
+SECRET = "s3cr3t/with+signs" * 4  # longer than a block of SHA-256, which HMAC hashes first
 GET = {"TableName": "orders", "Key": typed({"customer": "acme#1", "number": 1})}
 
 

@@ -100,9 +100,9 @@ class ValueEncoder {
     const size_t at = out_.size();
     out_.push_back(0);
     AppendValue(value, depth);
-    std::string length;
-    AppendVarint(&length, out_.size() - at - 1);
-    out_.replace(at, 1, length);
+    const size_t bytes = out_.size() - at - 1;
+    if (VarintBytes(bytes) > 1) out_.insert(at, VarintBytes(bytes) - 1, 0);
+    ByteWriter(out_.data() + at).Varint(bytes);
   }
 
   void AppendSet(Type type, Json elements) {
@@ -189,9 +189,29 @@ void AppendValueJson(std::string* out, Value value, size_t depth) {
   out->append("},");
 }
 
+// The most common attribute, in one step instead of ten. False if it needs escapes.
+bool AppendPlainString(std::string* out, std::string_view name, std::string_view text) {
+  constexpr std::string_view kBetween = R"(":{"S":")";
+  constexpr std::string_view kAfter = R"("},)";
+  if (PlainJsonBytes(name) != name.size() || PlainJsonBytes(text) != text.size()) return false;
+  const size_t before = out->size();
+  const size_t after = before + 1 + name.size() + kBetween.size() + text.size() + kAfter.size();
+  out->resize_and_overwrite(after, [&](char* begin, size_t /*room*/) {
+    char* at = begin + before;
+    *at++ = '"';
+    at += name.copy(at, name.size());
+    at += kBetween.copy(at, kBetween.size());
+    at += text.copy(at, text.size());
+    kAfter.copy(at, kAfter.size());
+    return after;
+  });
+  return true;
+}
+
 void AppendMapJson(std::string* out, Value map, size_t depth) {
   out->push_back('{');
   for (const auto& [name, value] : map.attributes()) {
+    if (value.type() == Type::kString && AppendPlainString(out, name, value.payload())) continue;
     AppendJsonString(out, name);
     out->push_back(':');
     AppendValueJson(out, value, depth + 1);

@@ -12,7 +12,6 @@ namespace {
 
 namespace dom = simdjson::dom;
 
-// simdjson's elements and iterators are a pointer and an index.
 template <class T>
 JsonPosition PositionOf(const T& part) {
   return std::bit_cast<JsonPosition>(part);
@@ -24,21 +23,6 @@ bool GetAs(const JsonPosition& at, T* value) {
 }
 
 bool NeedsEscape(char c) { return static_cast<unsigned char>(c) < ' ' || c == '"' || c == '\\'; }
-
-// The length of the beginning that needs no escapes, found eight bytes at a time.
-size_t PlainBytes(std::string_view text) {
-  constexpr uint64_t kOnes = 0x0101010101010101;
-  const auto below = [](uint64_t word, uint64_t bound) { return (word - kOnes * bound) & ~word; };
-  size_t at = 0;
-  for (uint64_t word = 0; at + sizeof(word) <= text.size(); at += sizeof(word)) {
-    std::memcpy(&word, text.data() + at, sizeof(word));
-    const uint64_t found =
-        below(word, ' ') | below(word ^ (kOnes * '"'), 1) | below(word ^ (kOnes * '\\'), 1);
-    if ((found & (kOnes * 0x80)) != 0) break;
-  }
-  while (at < text.size() && !NeedsEscape(text[at])) ++at;
-  return at;
-}
 
 }  // namespace
 
@@ -157,11 +141,26 @@ JsonWriter& JsonWriter::Raw(std::string_view json) {
   return *this;
 }
 
+// Eight bytes at a time.
+size_t PlainJsonBytes(std::string_view text) {
+  constexpr uint64_t kOnes = 0x0101010101010101;
+  const auto below = [](uint64_t word, uint64_t bound) { return (word - kOnes * bound) & ~word; };
+  size_t at = 0;
+  for (uint64_t word = 0; at + sizeof(word) <= text.size(); at += sizeof(word)) {
+    std::memcpy(&word, text.data() + at, sizeof(word));
+    const uint64_t found =
+        below(word, ' ') | below(word ^ (kOnes * '"'), 1) | below(word ^ (kOnes * '\\'), 1);
+    if ((found & (kOnes * 0x80)) != 0) break;
+  }
+  while (at < text.size() && !NeedsEscape(text[at])) ++at;
+  return at;
+}
+
 void AppendJsonString(std::string* out, std::string_view text) {
   constexpr std::string_view kDigits = "0123456789abcdef";
   out->push_back('"');
   while (true) {
-    const size_t plain = PlainBytes(text);
+    const size_t plain = PlainJsonBytes(text);
     out->append(text.substr(0, plain));
     if (plain == text.size()) break;
     const auto c = static_cast<unsigned char>(text[plain]);

@@ -2,7 +2,6 @@
 // compile. It never fails: a value of another kind reads as empty, zero or absent.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -13,7 +12,13 @@
 
 namespace eddy::dynamodb {
 
-using JsonPosition = std::array<uint64_t, 2>;
+// Holds one of simdjson's elements or iterators. All zero: there is none.
+struct JsonPosition {
+  uint64_t document = 0;
+  uint64_t index = 0;
+
+  friend bool operator==(const JsonPosition&, const JsonPosition&) = default;
+};
 struct JsonMember;
 
 // The elements of an array or the members of an object, and its own iterator.
@@ -110,6 +115,8 @@ class JsonWriter {
   std::string text_;
 };
 
+// The length of its beginning that needs no escapes.
+size_t PlainJsonBytes(std::string_view text);
 // In quotes.
 void AppendJsonString(std::string* out, std::string_view text);
 

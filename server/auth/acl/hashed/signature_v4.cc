@@ -6,7 +6,6 @@
 #include <fmt/core.h>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
-#include <openssl/hmac.h>
 #include <openssl/sha.h>
 
 #include "base/check.h"
@@ -17,12 +16,29 @@ namespace {
 
 using SignatureDigest = std::array<unsigned char, SHA256_DIGEST_LENGTH>;
 
-SignatureDigest HmacOf(std::string_view key, std::string_view text) {
+SignatureDigest Sha256Of(std::string_view bytes) {
+  // OpenSSL would look up the algorithm for each call, which takes longer than the hash.
+  static const EVP_MD* const kSha256 = EVP_MD_fetch(nullptr, "SHA256", nullptr);
   SignatureDigest digest = {};
-  CHECK(HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
-             reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data(),
-             nullptr) != nullptr);
+  CHECK(EVP_Digest(bytes.data(), bytes.size(), digest.data(), nullptr, kSha256, nullptr) == 1);
   return digest;
+}
+
+// RFC 2104. OpenSSL's HMAC() makes three such look-ups.
+SignatureDigest HmacOf(std::string_view key, std::string_view text) {
+  std::string block(key);
+  if (key.size() > SHA256_CBLOCK) {
+    const SignatureDigest hashed = Sha256Of(key);
+    block.assign(hashed.begin(), hashed.end());
+  }
+  block.resize(SHA256_CBLOCK);
+  const auto padded = [&](char pad) {
+    std::string bytes = block;
+    for (char& byte : bytes) byte = static_cast<char>(byte ^ pad);
+    return bytes;
+  };
+  const SignatureDigest inner = Sha256Of(padded(0x36).append(text));
+  return Sha256Of(padded(0x5c).append(inner.begin(), inner.end()));
 }
 
 std::string HexOfDigest(const SignatureDigest& digest) {
@@ -71,10 +87,6 @@ bool SignaturesAreEqual(std::string_view left, std::string_view right) {
   return left.size() == right.size() && CRYPTO_memcmp(left.data(), right.data(), left.size()) == 0;
 }
 
-std::string HashOfBody(std::string_view body) {
-  SignatureDigest digest = {};
-  CHECK(EVP_Digest(body.data(), body.size(), digest.data(), nullptr, EVP_sha256(), nullptr) == 1);
-  return HexOfDigest(digest);
-}
+std::string HashOfBody(std::string_view body) { return HexOfDigest(Sha256Of(body)); }
 
 }  // namespace eddy::access
