@@ -105,7 +105,7 @@ void Capacity::Write(JsonWriter* out, const OfTable& used, std::string_view also
         WriteUnits(&members.Name(index.name).BeginObject(), used.index_halves[i], also);
         members.EndObject();
       }
-      if (members.text()->empty()) continue;
+      if (members.size() == 0) continue;
       out->Name(local ? "LocalSecondaryIndexes" : "GlobalSecondaryIndexes");
       out->BeginObject().Raw(members.Take()).EndObject();
     }

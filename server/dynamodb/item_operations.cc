@@ -23,6 +23,8 @@ using tables::Value;
 namespace {
 
 constexpr size_t kBatchReplyBytesMax = 16 * 1024 * 1024;
+// Of its JSON, in which a number of three bytes can take 130.
+constexpr size_t kBatchTextBytesMax = 2 * kBatchReplyBytesMax;
 // Bounds the items that a batch holds beyond its reply.
 constexpr size_t kBatchReadsAtOnce = 32;
 constexpr std::string_view kConditionFailed = "The conditional request failed";
@@ -80,7 +82,9 @@ class BatchReply {
     found_.BeginObject().Name("Responses").BeginObject();
   }
 
-  bool is_full() const { return bytes_ > kBatchReplyBytesMax; }
+  bool is_full() const {
+    return bytes_ > kBatchReplyBytesMax || found_.size() > kBatchTextBytesMax;
+  }
   bool has_processed() const { return has_processed_; }
 
   // nullopt: the key was not read.
@@ -96,7 +100,7 @@ class BatchReply {
     }
     if (&key != &read.keys.back()) return;
     found_.EndArray();
-    if (keys_left_.text()->empty()) return;
+    if (keys_left_.size() == 0) return;
     left_.Name(read.given_name).BeginObject().Raw(read.given_members);
     left_.Name("Keys")
         .BeginArray()
@@ -328,6 +332,13 @@ Task<Answer> TransactGetItems(Call call, Json request) {
   auto reading = call.service->reader().GetAtomically(std::move(names));
   Result<std::vector<std::string>> items = co_await reading;
   if (!items) co_return std::unexpected(TransactionError(call, items.error(), reads.size()));
+  size_t bytes = 0;
+  for (const std::string& item : *items) bytes += Value(item).StoredBytes();
+  if (bytes > kTransactionBytesMax) {
+    co_return Refusal(
+        ErrorType::kValidation,
+        fmt::format("Transaction payload size cannot exceed 4MB. Payload Size: {}", bytes));
+  }
   Capacity capacity(decoded->capacity);
   JsonWriter out;
   out.BeginObject().Name("Responses").BeginArray();

@@ -122,7 +122,7 @@ class TablesTest(TablesCase):
                                ScanFilter={"at": {"ComparisonOperator": "GE", "AttributeValueList": [{"N": "8"}]}})
         self.assertEqual((counted["Count"], counted["ScannedCount"], "Items" in counted), (6, 60, False))
 
-    def test_a_batch_read_leaves_what_exceeds_16_mb_unprocessed(self):
+    def test_a_batch_reads_at_most_16_mb_and_a_transaction_4_mb(self):
         name = self.table("id:N")
         self.load(name, [{"id": id, "filler": "x" * 400_000} for id in range(45)])
         request = {name: {"Keys": [typed({"id": id}) for id in range(50)], "ProjectionExpression": "id"}}
@@ -130,6 +130,8 @@ class TablesTest(TablesCase):
         second = self.db.batch_get_item(RequestItems=first["UnprocessedKeys"])
         self.assertEqual((len(first["Responses"][name]), second["UnprocessedKeys"]), (41, {}))
         self.assertCountEqual(map(untyped, first["Responses"][name] + second["Responses"][name]), [{"id": id} for id in range(45)])
+        gets = [{"Get": {"TableName": name, "Key": typed({"id": id})}} for id in range(11)]
+        self.assert_fails("ValidationException", self.db.transact_get_items, TransactItems=gets)
 
     def test_indexes_follow_their_items_at_once_and_apply_their_projections(self):
         name = self.table("id", "at:N", index_keys=("stage", "price:N"),
@@ -249,6 +251,7 @@ class TablesTest(TablesCase):
             (("GetItem", {**key, "TableName": "missing"}), "ResourceNotFound", "Requested resource not found"),
             (("GetItem", {**key, "Key": typed({"id": 1})}), "Validation", "The provided key element does not match the schema"),
             (("GetItem", {**key, "ProjectionExpression": "a", "AttributesToGet": ["a"]}), "Validation", "Can not use both"),
+            (("GetItem", {**key, **dict.fromkeys(map(str, range(100)))}), "Validation", "A structure of the request has more than"),
             (put(id={"S": ""}), "Validation", "One or more parameter values are not valid. The AttributeValue for a key"),
             (put(a={"SS": ["x", "x"]}), "Validation", INVALID + "Input collection [x, x] contains duplicates."),
             (put(a={"S": "x" * 409_600}), "Validation", "Item size has exceeded the maximum allowed size"),

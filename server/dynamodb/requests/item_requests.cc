@@ -21,7 +21,7 @@ using WriteKind = ItemWrite::Kind;
 
 constexpr size_t kBatchKeysMax = 100;
 constexpr size_t kBatchWritesMax = 25;
-constexpr size_t kTransactionBytesMax = 4 * 1024 * 1024;
+constexpr size_t kProjectionsBytesMax = 4 * 1024 * 1024;
 constexpr std::string_view kDuplicateKeys = "Provided list of item keys contains duplicates";
 constexpr std::string_view kDuplicateActions =
     "Transaction request cannot include multiple operations on one item";
@@ -79,6 +79,21 @@ template <class Request>
 Checked<Request> Conclude(Request request, const Validation& validation) {
   if (!validation.ok()) return validation.error();
   return request;
+}
+
+// Of its values and names, which placeholders can make far longer than the request.
+size_t BytesOf(const tables::Expression& expression) {
+  size_t bytes = expression.value.size();
+  for (const tables::PathStep& step : expression.path) bytes += step.name.size();
+  for (const tables::Expression& operand : expression.operands) bytes += BytesOf(operand);
+  return bytes;
+}
+
+void CountProjection(const TableRead& read, size_t* bytes, Validation* validation) {
+  if (read.projection && (*bytes += BytesOf(*read.projection)) > kProjectionsBytesMax) {
+    validation->Refuse("The projections of the request name more than {} bytes together",
+                       kProjectionsBytesMax);
+  }
 }
 
 // Without its table.
@@ -166,15 +181,9 @@ std::pair<WriteKind, Json> ActionOf(Json entry, Validation* validation) {
   return action;
 }
 
-size_t BytesOfValues(const tables::Expression& expression) {
-  size_t bytes = expression.value.size();
-  for (const tables::Expression& operand : expression.operands) bytes += BytesOfValues(operand);
-  return bytes;
-}
-
 size_t BytesOfWrite(const ItemWrite& write) {
-  return Value(write.item).StoredBytes() + (write.update ? BytesOfValues(*write.update) : 0) +
-         (write.condition ? BytesOfValues(*write.condition) : 0);
+  return Value(write.item).StoredBytes() + (write.update ? BytesOf(*write.update) : 0) +
+         (write.condition ? BytesOf(*write.condition) : 0);
 }
 
 // Of what the writes mean, because a client may order the members of its JSON differently.
@@ -220,6 +229,7 @@ Checked<ReadRequest> DecodeBatchGet(Json request, const TableMap& known) {
     validation.Refuse("The requestItems parameter is required for BatchGetItem");
   }
   size_t count = 0;
+  size_t bytes = 0;
   for (const auto [name, entry] : entries.members()) {
     if (!entry) validation.RefuseParameter("Keys are required for table {}", name);
     count += entry["Keys"].size();
@@ -232,6 +242,7 @@ Checked<ReadRequest> DecodeBatchGet(Json request, const TableMap& known) {
                   .is_consistent = entry["ConsistentRead"].is_true(),
                   .given_name = std::string(name),
                   .given_members = EchoOfBatchMembers(entry)});
+    CountProjection(read, &bytes, &validation);
     for (const Json key : entry["Keys"].elements()) {
       std::string attributes = ReadAttributes(key, &validation);
       if (std::ranges::count(read.keys, attributes) > 0) validation.Refuse("{}", kDuplicateKeys);
@@ -254,9 +265,11 @@ Checked<ReadRequest> DecodeTransactGet(Json request, const TableMap& known) {
   Validation validation;
   ReadRequest decoded{.capacity = CapacityReportOf(request)};
   std::vector<std::string_view> names;
+  size_t bytes = 0;
   for (const Json entry : request["TransactItems"].elements()) {
     if (!entry) validation.Refuse("TransactItems can only contain Get");
     decoded.reads.push_back(ReadGet(entry["Get"], Within::kTransaction, &validation));
+    CountProjection(decoded.reads.back(), &bytes, &validation);
     names.push_back(entry["Get"]["TableName"].text());
   }
   NamedItems named;

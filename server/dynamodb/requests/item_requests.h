@@ -16,6 +16,9 @@
 
 namespace eddy::dynamodb {
 
+// Of what a transaction writes, or reads.
+inline constexpr size_t kTransactionBytesMax = 4 * 1024 * 1024;
+
 // ReturnConsumedCapacity.
 enum class CapacityReport : uint8_t { kNone, kTotal, kIndexes };
 CapacityReport CapacityReportOf(Json request);

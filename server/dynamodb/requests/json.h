@@ -104,6 +104,7 @@ class JsonWriter {
 
   // For what the caller appends itself to the last value.
   std::string* text() { return &text_; }
+  size_t size() const { return text_.size(); }
   std::string Take() { return std::move(text_); }
 
  private:

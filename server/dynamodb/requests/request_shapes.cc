@@ -208,7 +208,7 @@ constexpr Structure kTag("Tag", {{"Key", &kTagKey, kRequired}, {"Value", &kTagVa
 constexpr Shape kDefinitions = ListOf(kDefinition);
 constexpr Shape kKeyElements = ListOf(kKeyElement, 1, 2);
 constexpr Shape kTags = ListOf(kTag);
-constexpr Shape kTagKeys = ListOf(kTagKey);
+constexpr Shape kTagKeys = ListOf(kTagKey, 0, 1000);
 
 constexpr Field kNamedTable{"TableName", &kTable, kNamedIfMissing};
 constexpr Field kNamedIndex{"IndexName", &kPlainName, kRequired};

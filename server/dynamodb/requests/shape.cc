@@ -12,6 +12,8 @@ namespace {
 using ShapeKind = Shape::Kind;
 
 constexpr size_t kViolationsMax = 10;
+// Each look-up of a member passes those before it.
+constexpr size_t kMembersMax = 100;
 constexpr size_t kShownBytesMax = 4096;
 constexpr std::string_view kNamePattern =
     "Member must satisfy regular expression pattern: [a-zA-Z0-9_.-]+";
@@ -238,6 +240,11 @@ std::string WhyNotConvertible(Json value, ShapeKind kind) {
 }  // namespace
 
 bool CheckKind(Json value, Shape::Kind kind, Validation* validation) {
+  if (kind == ShapeKind::kStructure && value.kind() == Json::Kind::kObject &&
+      value.size() > kMembersMax) {
+    validation->Refuse("A structure of the request has more than {} members", kMembersMax);
+    return false;
+  }
   const Json::Kind given = value.kind();
   const Json::Kind wanted = ConversionTo(kind).from;
   if (given == wanted || given == Json::Kind::kNull) return true;

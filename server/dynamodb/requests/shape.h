@@ -56,7 +56,7 @@ struct Shape {
 const Shape* ShapeOfRequest(std::string_view operation);
 
 void CheckShape(Json request, const Shape& shape, Validation* validation);
-// A SerializationException, unless the value is null or of a kind that can be converted.
+// False, with an error, unless the value is null or can be converted to that kind.
 bool CheckKind(Json value, Shape::Kind kind, Validation* validation);
 
 struct TableArn {
