@@ -45,7 +45,7 @@ std::vector<SimKey> MakeKeys(const Plan& plan, const ring::Layout& layout) {
 bool IsOfAnotherBucket(std::string_view key) {
   const std::string_view bucket = storage::DecodeKey(key)->bucket;
   return bucket == node::BucketTable::kTransactionsBucket || bucket == kSessionBucket ||
-         bucket.starts_with(node::BucketTable::kRedisBucket);
+         IsOrderedBucket(bucket) || bucket.starts_with(node::BucketTable::kRedisBucket);
 }
 
 }  // namespace
@@ -81,10 +81,15 @@ Cluster::Cluster(const RunOptions& options)
   }
   workload_ = std::make_unique<Workload>(&world_, plan_, keys_, &checker_, this, random_.Fork());
   faults_ = std::make_unique<Faults>(&world_, plan_, this, random_.Fork());
-  if (!plan_.redis) return;
   const auto fail = [this](std::string what) {
     if (KeptAllDisks()) checker_.Fail(std::move(what));
   };
+  if (plan_.tables) {
+    tables_ = std::make_unique<TableClients>(
+        TableClients::Setting{.world = &world_, .plan = &plan_, .nodes = &nodes_, .fail = fail},
+        random_.Fork());
+  }
+  if (!plan_.redis) return;
   redis_ = std::make_unique<RedisWorkload>(
       RedisWorkload::Setting{.world = &world_, .plan = &plan_, .nodes = &nodes_, .fail = fail},
       random_.Fork());
@@ -128,6 +133,7 @@ Report Cluster::Run() {
   report.replies_checked = checker_.checked();
   report.faults = faults_->counts();
   if (redis_) report.counters = redis_->Counters();
+  if (tables_) report.counters = tables_->Counters();
   for (const auto& node : nodes_) {
     for (const wire::Counter& counter : node->Counters()) {
       report.counters[counter.name] += counter.value;
@@ -150,6 +156,9 @@ void Cluster::Dispatch(const Event& event) {
     case Event::Kind::kRedisStep:
     case Event::Kind::kRedisReplied:
       return redis_->OnEvent(event);
+    case Event::Kind::kTableCall:
+    case Event::Kind::kTableStep:
+      return tables_->calls().OnEvent(event);
     case Event::Kind::kFaultBegins:
     case Event::Kind::kFaultEnds:
       return faults_->OnEvent(event);

@@ -79,7 +79,7 @@ void Cluster::CheckLimp() {
 }
 
 void Cluster::BeginReadingBack() {
-  redis_ ? EnterPhase(Phase::kReadingBack, kReadBackMax) : BeginReaping();
+  redis_ || tables_ ? EnterPhase(Phase::kReadingBack, kReadBackMax) : BeginReaping();
 }
 
 // A row of a linearizable bucket stays until every clock has passed the number of its last round,
@@ -117,6 +117,7 @@ void Cluster::OnPhase() {
       faults_->Heal();
       workload_->Quiesce();
       if (redis_) redis_->Quiesce();
+      if (tables_) tables_->Quiesce();
       // The upgrade ends.
       if (plan_.MixesVersions() && nodes_[0]->running() && nodes_[0]->life() == 1) {
         TakeDown(NodeIndex{0}, Fault::kKill);
@@ -166,7 +167,7 @@ void Cluster::OnPhase() {
       if (AllProvenEqual()) BeginReadingBack();
       break;
     case Phase::kReadingBack:
-      if (redis_->Finish()) BeginReaping();
+      if (redis_ ? redis_->Finish() : tables_->Finish()) BeginReaping();
       break;
     case Phase::kReaping:
       if (AllReaped()) EnterPhase(Phase::kDraining, kDrainMax);
@@ -176,6 +177,7 @@ void Cluster::OnPhase() {
       CheckEdits();
       CheckRegisters();
       CheckTransactions();
+      if (tables_) tables_->CheckDroppedRows();
       EnterPhase(Phase::kOver, Duration{});
       break;
     case Phase::kOver:
@@ -191,7 +193,7 @@ void Cluster::OnPhase() {
         "hints were left undelivered",
         "the replicas did not converge",
         "equal replicas were not found equal",
-        "the Redis clients could not read their keys",
+        "the clients could not read their keys",
         "tombstones were left behind",
         "operations were left in flight"};
     return checker_.Fail(
@@ -221,7 +223,8 @@ bool Cluster::Healed() const {
            node->settings().replicas_since() <= newest->version();
   });
   return all_ready && all_staged && all_set && KnowEachOther() && workload_->idle() &&
-         (!redis_ || redis_->idle()) && newest->members().size() == plan_.nodes &&
+         (!redis_ || redis_->idle()) && (!tables_ || tables_->idle()) &&
+         newest->members().size() == plan_.nodes &&
          std::ranges::none_of(newest->members(), &ring::Member::leaving);
 }
 

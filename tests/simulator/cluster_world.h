@@ -26,6 +26,7 @@
 #include "tests/simulator/faults.h"
 #include "tests/simulator/machines.h"
 #include "tests/simulator/redis_workload.h"
+#include "tests/simulator/tables/table_clients.h"
 #include "tests/simulator/workload.h"
 
 namespace eddy::sim {
@@ -62,7 +63,10 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   // FaultTarget.
   Network& network() override { return *network_; }
   SimNode& node(NodeIndex index) override { return *nodes_[index.value]; }
-  void LoseReplies(bool lose) override { workload_->LoseReplies(lose); }
+  void LoseReplies(bool lose) override {
+    workload_->LoseReplies(lose);
+    if (tables_) tables_->calls().LoseReplies(lose);
+  }
   void TakeDown(NodeIndex node, Fault how) override;
   void BringUp(NodeIndex node) override { ScheduleStart(node, Duration{}); }
   bool Healthy() const override;
@@ -187,6 +191,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
 
   std::unique_ptr<Workload> workload_;
   std::unique_ptr<RedisWorkload> redis_;  // null: the plan has no Redis clients
+  std::unique_ptr<TableClients> tables_;  // likewise
   std::unique_ptr<Faults> faults_;
 
   Phase phase_ = Phase::kBreaking;

@@ -46,6 +46,7 @@ struct Options {
   std::string focus;
   bool linearizable = false;
   bool regions = false;
+  bool tables = false;
   std::vector<std::string> scenarios;
   uint64_t minutes = 0;
   unsigned jobs = 0;  // 0: one a core
@@ -88,6 +89,7 @@ RunOptions RunOptionsOf(const Options& options, uint64_t seed) {
   run.plan.linearizable = options.linearizable;
   run.bug = PlantedOf(options);
   run.plan.regions = options.regions || IsOfRegions(run.bug);
+  run.plan.tables = options.tables || IsOfTables(run.bug);
   run.listener = ListenerOf(options);
   return run;
 }
@@ -166,6 +168,7 @@ std::string Reproduction(const RunOptions& run) {
   if (!run.plan.focus.empty()) command += " --focus " + run.plan.focus;
   if (run.plan.linearizable) command += " --linearizable";
   if (run.plan.regions) command += " --regions";
+  if (run.plan.tables) command += " --tables";
   if (run.bug != PlantedBug::kNone) {
     command += fmt::format(" --plant {}", kPlantedBugNames[static_cast<size_t>(run.bug)]);
   }
@@ -381,6 +384,7 @@ void AddRedisOptions(CLI::App* app, Options* options) {
       ->check(CLI::IsMember(focuses));
   app->add_flag("--regions", options->regions,
                 "Simulate two or three regions, whose links are slow and get cut");
+  app->add_flag("--tables", options->tables, "Give every seed clients of tables and indexes");
   app->add_flag("--linearizable", options->linearizable,
                 "Give every seed with an ordered network Redis clients of a linearizable database");
 }

@@ -62,6 +62,10 @@ struct Event {
     kFaultBegins,
     kFaultEnds,
     kPhase,
+    // Of the clients of tables; `argument` is the step. These come last, because the numbers of all
+    // kinds are part of the trace hashes.
+    kTableCall,  // arrives at `node`
+    kTableStep,
   };
 
   Kind kind;

@@ -91,6 +91,7 @@ bool IsForProcess(Event::Kind kind) {
     case Event::Kind::kReport:
     case Event::Kind::kSockets:
     case Event::Kind::kSubmit:
+    case Event::Kind::kTableCall:
       return true;
     default:
       return false;

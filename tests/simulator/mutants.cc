@@ -16,6 +16,7 @@ Mutant RunMutant(PlantedBug bug, uint64_t seed) {
   RunOptions options;
   options.plan.seed = seed;
   options.plan.regions = IsOfRegions(bug);
+  options.plan.tables = IsOfTables(bug);
   options.bug = bug;
   return {.bug = bug, .seeds = seed, .violation = RunWorld(options).violation};
 }

@@ -6,6 +6,7 @@
 
 #include "base/random.h"
 #include "tests/simulator/checkers/session_judge.h"
+#include "tests/simulator/tables/table_plan.h"
 
 namespace eddy::sim {
 
@@ -428,6 +429,7 @@ Plan DrawPlan(const PlanOptions& options) {
   }
   plan.sessions = plan.focus.empty() && Random(options.seed ^ 0x73657373).Chance(1, 2) &&
                   SessionJudge::MayWatch(plan);
+  if (options.tables) AddTables(options, &plan);
   return plan;
 }
 
@@ -498,6 +500,7 @@ std::string DescribePlan(const Plan& plan) {
       text += fmt::format("database {} has a size limit and {}\n", *plan.redis->cache,
                           NameOf(plan.redis->eviction));
   }
+  if (plan.tables) text += DescribeTables(plan);
   if (!plan.focus.empty()) text += fmt::format("one fault at a time: {}\n", plan.focus);
   if (plan.node.operations_max != node::NodeOptions().operations_max) {
     text += fmt::format("at most {} operations in flight on a node\n", plan.node.operations_max);

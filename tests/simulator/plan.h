@@ -166,6 +166,18 @@ struct RegionPlan {
   std::vector<uint32_t> region_of;  // by node
 };
 
+// Clients of tables (tests/simulator/tables/table_clients.h).
+struct TablePlan {
+  std::string parent;                        // of the linearizable tables
+  std::optional<std::string> global_parent;  // nullopt: there is no global table
+  Duration deadline{};                       // as server::TableService is told
+  Duration pause_max{};                      // between two requests of a client
+  unsigned background_percent = 100;
+  bool transactions = false;
+  bool log = false;
+  bool definitions_change = false;  // indexes and tables come and go
+};
+
 struct Plan {
   uint64_t seed = 0;
   uint32_t nodes = 3;
@@ -214,6 +226,7 @@ struct Plan {
       false;  // and several of its keys at once (tests/simulator/checkers/transaction_judge.h)
   std::optional<RedisPlan> redis;
   std::optional<RegionPlan> regions;
+  std::optional<TablePlan> tables;
   std::string focus;  // empty: the run is not focused
   // Whether nodes stop in order or leave, and nothing else happens.
   bool HandsOver() const {
@@ -254,6 +267,7 @@ struct PlanOptions {
   std::string focus = {};               // empty: as the seed says
   bool linearizable = false;  // Redis clients use such a database, where the network allows any
   bool regions = false;       // a world of tests/simulator/region_world.h
+  bool tables = false;
 };
 
 inline constexpr uint32_t kNodesMax = 50;

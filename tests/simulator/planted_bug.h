@@ -139,6 +139,31 @@ enum class PlantedBug : uint8_t {
   kMajorityOfOwnRegion,    // each region votes on a linearizable key by itself
   kFallbackAbroad,         // a hint goes to a fallback node in another region
   kDrainUnsent,            // the nodes of a drained region leave without sending their last writes
+  // Of tables (tests/simulator/tables/table_bugs.h).
+  kPageLongest,             // a page ends where the list with the records ends, not the shortest
+  kPageHidesTombstones,     // replicas list only live items
+  kPageTrustsUnsettled,     // equal rows count although a later round was promised
+  kPageUnsynced,            // a replica lists rows that are not on its disk yet
+  kPageIgnoresLock,         // a page shows an item that a transaction holds
+  kPageListsOnce,           // a page that has met a difference does not list again
+  kIndexKeepsCopies,        // a query of an index shows a copy instead of reading the item
+  kEntryAfterItem,          // an entry is written when its item may have been voted on
+  kEntryRemovedEarly,       // the old entry is removed before the vote has succeeded
+  kLockWithoutEntry,        // a transaction writes no entries
+  kCleanByRead,             // a cleaner removes an entry without beginning a new epoch
+  kStaleEntriesKept,        // no entry is removed
+  kBackfillUnfenced,        // a backfill begins before every member knows the index
+  kBackfillSkipsUncertain,  // a backfill leaves out the rows on which replicas differ
+  kOldDefinitionAccepted,   // a leader takes a write that does not know an index
+  kInheritEventual,         // a write to a global table keeps the entries of the item it replaces
+  kExpiryUnconditional,     // TTL deletes an item that has been renewed since it was read
+  kExpiryNever,             // TTL deletes nothing
+  kRetryRunsAgain,          // an item does not remember invocations
+  kRefusalUnrecorded,       // a retry whose condition fails lets an earlier attempt succeed
+  kTokenForgotten,          // a transaction does not find its idempotency token
+  kTransactionTorn,         // a transaction leaves out its second write
+  kTableIdReused,           // a new table gets the id of a deleted one
+  kDroppedRowsKept,         // the rows of a deleted table stay
   kCount
 };
 
@@ -268,9 +293,37 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "book-misses-parcel",
                         "majority-of-own-region",
                         "fallback-abroad",
-                        "drain-unsent"};
+                        "drain-unsent",
+                        "page-longest",
+                        "page-hides-tombstones",
+                        "page-trusts-unsettled",
+                        "page-unsynced",
+                        "page-ignores-lock",
+                        "page-lists-once",
+                        "index-keeps-copies",
+                        "entry-after-item",
+                        "entry-removed-early",
+                        "lock-without-entry",
+                        "clean-by-read",
+                        "stale-entries-kept",
+                        "backfill-unfenced",
+                        "backfill-skips-uncertain",
+                        "old-definition-accepted",
+                        "inherit-eventual",
+                        "expiry-unconditional",
+                        "expiry-never",
+                        "retry-runs-again",
+                        "refusal-unrecorded",
+                        "token-forgotten",
+                        "transaction-torn",
+                        "table-id-reused",
+                        "dropped-rows-kept"};
 
-constexpr bool IsOfRegions(PlantedBug bug) { return bug >= PlantedBug::kCoordinatorNotesAlone; }
+constexpr bool IsOfTables(PlantedBug bug) { return bug > PlantedBug::kDrainUnsent; }
+constexpr bool IsOfRegions(PlantedBug bug) {
+  return bug == PlantedBug::kInheritEventual ||
+         (bug >= PlantedBug::kCoordinatorNotesAlone && !IsOfTables(bug));
+}
 
 // Too few seeds expose these, so a scenario names each after "fails with".
 inline constexpr std::array kBugsOfScenarios = {

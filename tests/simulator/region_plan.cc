@@ -7,6 +7,7 @@
 
 #include "base/random.h"
 #include "tests/simulator/checkers/register_judge.h"
+#include "tests/simulator/tables/table_plan.h"
 
 namespace eddy::sim {
 
@@ -85,6 +86,9 @@ Plan DrawRegionPlan(const PlanOptions& options) {
   Plan plan;
   plan.seed = options.seed;
   DrawRegions(&random, &plan);
+  // A lost region takes acknowledged writes and entries with it.
+  if (options.tables && plan.regions->change == Change::kLose)
+    plan.regions->change = Change::kDrain;
   plan.buckets = DrawRegionBuckets(*plan.regions, &random);
   plan.partition_bits = plan.node.partition_bits = static_cast<unsigned>(random.Between(2, 4));
   plan.node.chunks.elements = 4;
@@ -108,6 +112,7 @@ Plan DrawRegionPlan(const PlanOptions& options) {
   plan.codec = random.Chance(1, 4);
   DrawRegionFaults(&random, options, &plan);
   plan.transactions = random.Chance(1, 3);
+  if (options.tables) AddTables(options, &plan);
   return plan;
 }
 

@@ -20,6 +20,7 @@
 #include "tests/simulator/machines.h"
 #include "tests/simulator/region_plan.h"
 #include "tests/simulator/replica_changes.h"
+#include "tests/simulator/tables/table_clients.h"
 
 namespace eddy::sim {
 
@@ -44,7 +45,11 @@ class RegionWorld final : public Machines, public FaultTarget {
         judge_(&world_, &plan_, &nodes_),
         registers_(plan_),
         transactions_(plan_),
-        faults_(&world_, plan_, this, random_.Fork()) {}
+        faults_(&world_, plan_, this, random_.Fork()) {
+    if (!plan_.tables) return;
+    const auto fail = [this](std::string what) { Wrong(std::move(what)); };
+    tables_.emplace(TableClients::Setting{&world_, &plan_, &nodes_, fail}, random_.Fork());
+  }
 
   Report Run();
 
@@ -55,7 +60,9 @@ class RegionWorld final : public Machines, public FaultTarget {
 
   // SimNodeListener and Machines.
   void Answered(NodeIndex at, uint64_t ticket, wire::ClientReply reply) override;
-  void Applied(NodeIndex at, const AppliedWrite& write) override { judge_.Applied(at, write); }
+  void Applied(NodeIndex at, const AppliedWrite& write) override {
+    if (!storage::IsOrderedKey(write.key)) judge_.Applied(at, write);
+  }
   void Reaped(NodeIndex at, std::string_view key, std::string_view /*tombstone*/) override;
   void Learnt(NodeIndex at, const ring::LayoutHistory& layouts) override;
   void Learnt(NodeIndex /*at*/, const cluster::Settings& /*settings*/) override {}
@@ -103,6 +110,7 @@ class RegionWorld final : public Machines, public FaultTarget {
   TransactionJudge transactions_;
   SettingsJudge settings_;
   Faults faults_;
+  std::optional<TableClients> tables_;
 
   Phase phase_ = Phase::kFaults;
   VirtualTime rested_at_;
@@ -139,6 +147,7 @@ Report RegionWorld::Run() {
   report.done = report.replies_checked = judge_.done();
   report.not_done = judge_.failed();
   report.faults = faults_.counts();
+  if (tables_) report.counters = tables_->Counters();
   for (const auto& node : nodes_) {
     for (const wire::Counter& each : node->Counters()) report.counters[each.name] += each.value;
   }
@@ -148,6 +157,7 @@ Report RegionWorld::Run() {
 void RegionWorld::Dispatch(const Event& event) {
   if (event.kind == Event::Kind::kStart) return BringUp(event.node);
   if (event.kind == Event::Kind::kClient) return NextRequest();
+  if (event.kind >= Event::Kind::kTableCall) return tables_->calls().OnEvent(event);
   if (event.kind != Event::Kind::kPhase) return faults_.OnEvent(event);
   Schedule(kLagCheckPeriod, Event::Kind::kPhase);
   judge_.CheckLag(DrawNode());
@@ -203,7 +213,7 @@ void RegionWorld::Reaped(NodeIndex at, std::string_view key, std::string_view /*
   if (world_.trace.told()) {
     world_.trace.Tell(world_.now, "n{} drops {}", at.value, storage::DecodeKey(key)->key);
   }
-  judge_.Reaped(key);
+  if (!storage::IsOrderedKey(key)) judge_.Reaped(key);
 }
 
 // --- Processes
@@ -314,6 +324,7 @@ void RegionWorld::CheckTransactions() {
 
 std::string RegionWorld::Unfinished() {
   if (!Healthy()) return "the members do not become healthy, or a move of data does not end";
+  if (tables_ && !tables_->idle()) return "the clients of tables do not end";
   for (const ring::Member& member : NewestLayout()->members()) {
     SimNode& node = At(IndexOf(member.id));
     if (node.HoldsHints()) return fmt::format("arrives: {} keeps hints", member.name);
@@ -326,7 +337,8 @@ std::string RegionWorld::Unfinished() {
 }
 
 void RegionWorld::Review() {
-  if (phase_ == Phase::kReading && judge_.final_reads_open() == 0) {
+  if (phase_ == Phase::kReading && judge_.final_reads_open() == 0 &&
+      (!tables_ || tables_->Finish())) {
     phase_ = Phase::kOver;
     if (plan_.transactions) CheckTransactions();
   }
@@ -337,6 +349,7 @@ void RegionWorld::Review() {
     if (world_.now < heal_at_) return;
     world_.trace.Tell(world_.now, "all faults end");
     faults_.Heal();
+    if (tables_) tables_->Quiesce();
     // A node whose clock is wrong removes no tombstones, so the clocks that are behind catch up.
     for (NodeIndex at; at.value < plan_.nodes; ++at.value) At(at).SetSkew(plan_.clock_skew_max);
     phase_ = Phase::kHealing;

@@ -10,6 +10,7 @@
 #include "storage/trees/kept_trees.h"
 #include "tests/simulator/replica_changes.h"
 #include "tests/simulator/sim_server.h"
+#include "tests/simulator/tables/sim_tables.h"
 
 namespace eddy::sim {
 
@@ -169,6 +170,29 @@ void SimNode::MakeServer() {
       Random(life_));
   server_->Follow(cluster_->View());
   node_->SetProgramRunner([this](const node::ProgramInput& input) { return Run(input); });
+  const std::optional<TablePlan>& tables = setting_.plan->tables;
+  if (!tables) return;
+  tables_ = std::make_unique<SimTables>(
+      SimTables::Setting{.front = server_.get(),
+                         .cluster = cluster_.get(),
+                         .node = node_.get(),
+                         .deadline = tables->deadline,
+                         .background_percent = tables->background_percent,
+                         .bug = setting_.bug},
+      random_.Fork());
+  FollowTables();
+}
+
+void SimNode::FollowTables() {
+  if (!tables_) return;
+  SetTablesOf(settings(), setting_.bug, &buckets_);
+  node_->Follow(ProcessNow(), buckets_);
+  tables_->service().Follow(settings());
+}
+
+void SimNode::CallTables(const std::function<void(SimTables*)>& call) {
+  call(tables_.get());
+  Perform();
 }
 
 node::BucketTable SimNode::BucketsNow() const {
@@ -176,10 +200,13 @@ node::BucketTable SimNode::BucketsNow() const {
       BucketsOf(*setting_.buckets, settings(), setting_.bug == PlantedBug::kReplicasAtOnce);
   buckets.UseRegions(cluster_->has_regions());
   region_bugs_.PlantInBuckets(&buckets);
+  SetTablesOf(settings(), setting_.bug, &buckets);
   return buckets;
 }
 
 void SimNode::Stop() {
+  if (tables_) tables_->AbandonCalls();
+  tables_.reset();
   server_.reset();
   node_.reset();
   cluster_.reset();
@@ -230,14 +257,15 @@ void SimNode::BeginStop() {
   cluster_->BeginStop(MachineNow());
   node_->BeginStop();
   server_->BeginStop();
+  if (tables_) tables_->service().BeginStop();
   Perform();
   stop_by_ = world_->now + kStopPatience;
   ScheduleMine(Duration{}, Event::Kind::kStopCheck);
 }
 
 void SimNode::StopCheck() {
-  const bool idle = node_->operations_in_flight() == 0 && server_->idle() && verbs_.empty() &&
-                    turns_->idle() && !syncing_;
+  const bool idle = node_->operations_in_flight() == 0 && server_->idle() &&
+                    (!tables_ || tables_->idle()) && verbs_.empty() && turns_->idle() && !syncing_;
   if (!idle && world_->now < stop_by_)
     return ScheduleMine(kStopCheckPeriod, Event::Kind::kStopCheck);
   const bool clean = idle && storage::CloseIdentity(&engine_, node_->history()).has_value();
@@ -389,6 +417,7 @@ void SimNode::OnEvent(const Event& event) {
       cluster_->Tick(MachineNow());
       node_->Tick(ProcessNow());
       server_->Tick();
+      if (tables_) tables_->service().Tick();
       CheckTables();
       return Perform();
     case Event::Kind::kStoreTurn:
@@ -440,6 +469,7 @@ void SimNode::TakeView() {
                        news.buckets->uses_regions() != buckets_.uses_regions();
     if (moves && setting_.bug != PlantedBug::kTreesMiscount) trees_->ForgetAll();
     buckets_ = *std::move(news.buckets);
+    SetTablesOf(settings(), setting_.bug, &buckets_);
     node_->Follow(ProcessNow(), buckets_);
   }
   server_->Follow(news.view);
@@ -471,6 +501,7 @@ void SimNode::SendAll(std::vector<wire::Send>* sends) {
 void SimNode::Perform() {
   do {
     PerformEffects();
+    if (tables_) tables_->Serve();
   } while (server_->Serve() || BeginGroups());
 }
 
@@ -488,6 +519,7 @@ void SimNode::PerformEffects() {
   if (settings_learnt_ != settings().version()) {
     settings_learnt_ = settings().version();
     setting_.listener->Learnt(setting_.index, settings());
+    FollowTables();
   }
   ExchangeViews();
   cluster_->TakeEffects(&cluster_effects_);
@@ -528,7 +560,9 @@ void SimNode::CheckTables() {
 }
 
 void SimNode::ArmTick() {
-  const Duration period = node_->TickPeriod();
+  const bool is_due =
+      tables_ && tables_->service().context().HasPauseWithin(node::Node::kIdleTickPeriod);
+  const Duration period = is_due ? node::Node::kTickPeriod : node_->TickPeriod();
   if (tick_at_ > world_->now && tick_at_ <= world_->now + period) return;
   tick_at_ = world_->now + period;
   ScheduleMine(period, Event::Kind::kTick);

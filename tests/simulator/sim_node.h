@@ -38,6 +38,7 @@
 namespace eddy::sim {
 
 class SimServer;
+class SimTables;
 
 // A write as the store of its coordinating replica applied it.
 struct AppliedWrite {
@@ -172,6 +173,9 @@ class SimNode {
   // A Redis client has written to its socket, or has hung up.
   void NotifySockets();
   SimServer& server() { return *server_; }
+  // Requires a plan with tables.
+  void CallTables(const std::function<void(SimTables*)>& call);
+  const node::BucketTable& buckets() const { return buckets_; }
   void ReceiveAdmin(NodeId from, AdminMessage message);
   void Receive(NodeId from, wire::PeerMessage&& message);
   void ReceiveDatagram(const gossip::Address& from, std::string_view bytes);
@@ -192,6 +196,8 @@ class SimNode {
 
   // Whether any row on the disk has this text in its key or its value.
   bool Stores(std::string_view text);
+  // The records of all tables and indexes, by their keys.
+  std::map<std::string, std::string> RowsOfTables();
   bool HoldsHints();
   // By owner.
   std::map<NodeId, storage::HintUsage> Hints();
@@ -252,6 +258,8 @@ class SimNode {
   void Stop();  // whatever it ended by: the process is no more
   void MakeCluster(const storage::Identity& identity);
   void MakeServer();
+  // At once, as in eddyd, because a member that has stored a definition must obey it.
+  void FollowTables();
   void Perform();
   void PerformEffects();
   // False: no program waits for that.
@@ -324,6 +332,7 @@ class SimNode {
   std::unique_ptr<node::Node> node_;
   std::optional<storage::ChangeLog> changes_;
   std::unique_ptr<SimServer> server_;
+  std::unique_ptr<SimTables> tables_;  // null: the plan has none
   // On their way, and what was sent last.
   struct News {
     cluster::View view;

@@ -208,6 +208,11 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
         if (auto* count = std::get_if<storage::BucketCount>(&census->step)) count->now = {};
       }
       return true;
+    case PlantedBug::kDroppedRowsKept:
+      if (auto* census = std::get_if<storage::CensusVerb>(&verb->action)) {
+        if (auto* known = std::get_if<storage::CensusSettings>(&census->step)) known->dropped = {};
+      }
+      return true;
     case PlantedBug::kEvictsPersistent:
       if (auto* census = std::get_if<storage::CensusVerb>(&verb->action)) {
         auto* const read = std::get_if<storage::ListedKeysRead>(&census->step);
@@ -261,6 +266,7 @@ void SimNode::PlantInTransaction(const std::string& key, std::string* packed) {
 }
 
 void SimNode::PlantInPage(const storage::StoreVerb& scan, storage::StoreResult* page) const {
+  server_->table_bugs().PlantInPage(scan, page);
   if (setting_.bug == PlantedBug::kHintsStay && scan.hint_owner) {
     page->rows.clear();
     page->next.clear();
@@ -376,6 +382,7 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
     if (self != nullptr && self->leaving) return false;
   }
   region_bugs_.PlantInSend(to, message);
+  server_->table_bugs().PlantInSend(*message);
   return true;
 }
 
@@ -397,6 +404,7 @@ void SimNode::PlantInDigests(wire::DigestReply* reply) {
 
 void SimNode::PlantInMessage(NodeId from, wire::PeerMessage* message) {
   if (auto* const told = std::get_if<wire::DigestReply>(message)) PlantInDigests(told);
+  server_->table_bugs().PlantInMessage(message);
   if (auto reply = region_bugs_.PlantInMessage(world_->now, from, message)) {
     setting_.listener->Sent(setting_.index, from, *std::move(reply));
   }

@@ -167,6 +167,20 @@ uint64_t SimNode::RottenCopies(const std::string& key) {
   return record + hints;
 }
 
+std::map<std::string, std::string> SimNode::RowsOfTables() {
+  std::map<std::string, std::string> rows;
+  ScanAll(
+      storage::Space::kData, [] {},
+      [&](std::string_view key, std::string_view stored) {
+        std::string record(stored);
+        if (storage::IsOrderedKey(key) && storage::UnsealRecord(key, &record).has_value()) {
+          rows.emplace(key, std::move(record));
+        }
+        return true;
+      });
+  return rows;
+}
+
 bool SimNode::HoldsHints() {
   bool any = false;
   ScanAll(

@@ -69,7 +69,10 @@ SimServer::SimServer(Setting setting, Random random)
       random_(random),
       clients_([this] { return script_clock_ += kScriptClockStep; }),
       change_desk_(setting_.changes, [this] { return node_.equal_since(); }),
-      change_hub_(this, this) {
+      change_hub_(this, this),
+      table_bugs_(setting_.bug, [this](wire::ClientRequest request, Done done) {
+        node_.Submit(now(), NewTicket(std::move(done)), std::move(request));
+      }) {
   for (uint32_t database = 0; database < node::BucketTable::kRedisDatabases; ++database) {
     if (!Buckets().Find(node::BucketTable::RedisBucket(database)).one_order()) {
       clients_.eventual_databases.insert(database);
@@ -106,6 +109,7 @@ void SimServer::Tick() {
     Serve();
     node_.Submit(now(), NewTicket([](wire::ClientReply&&) {}), std::move(request));
   }
+  table_bugs_.Tick();
   if (!stopping_) Evict();
   const Now at = now();
   change_desk_.Look(at.monotonic);
@@ -139,7 +143,7 @@ uint64_t SimServer::NewTicket(Done done) {
 }
 
 void SimServer::Submit(wire::ClientRequest&& request, Done done) {
-  if (!PlantInRequest(&request, &done)) return;
+  if (!PlantInRequest(&request, &done) || !table_bugs_.PlantInRequest(&request, &done)) return;
   node_.Submit(now(), NewTicket(std::move(done)), std::move(request));
 }
 

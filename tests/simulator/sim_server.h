@@ -22,6 +22,7 @@
 #include "tests/simulator/network.h"
 #include "tests/simulator/planted_bug.h"
 #include "tests/simulator/sim_socket.h"
+#include "tests/simulator/tables/table_bugs.h"
 
 namespace eddy::sim {
 
@@ -59,6 +60,7 @@ class SimServer final : public server::Front, server::ChangeHost {
   void Receive(NodeId from, AdminMessage message);
   node::ProgramOutput RunProgram(const node::ProgramInput& input);
   server::ChangeHub& change_hub() { return change_hub_; }
+  TableBugs& table_bugs() { return table_bugs_; }
 
   // server::Front. No simulated client uses the keys of one node, admin calls or channels.
   void Submit(wire::ClientRequest&& request, Done done) override;
@@ -104,6 +106,7 @@ class SimServer final : public server::Front, server::ChangeHost {
   bool stopping_ = false;
   bool gone_ = false;
 
+  TableBugs table_bugs_;
   std::vector<std::pair<wire::ClientRequest, Done>> held_back_;  // by PlantedBug::kWriteBehind
   std::map<std::string, wire::ClientRequest> first_puts_;        // for PlantedBug::kEvictedReturns
 };

@@ -81,8 +81,8 @@ TEST(TableCondition, FindsLongSubstrings) {
     std::string part(300, 'a');
     for (int i = 0; i < 4; ++i) text[random.Below(text.size())] = 'b';
     for (uint64_t i = random.Below(3); i > 0; --i) part[random.Below(part.size())] = 'b';
-    ASSERT_EQ(HoldsFor("contains(a, b)", "{a:'" + text + "',b:'" + part + "'}"),
-              text.contains(part));
+    const std::string item = std::string("{a:'").append(text).append("',b:'").append(part) + "'}";
+    ASSERT_EQ(HoldsFor("contains(a, b)", item), text.contains(part));
   }
 }
 

@@ -4,6 +4,8 @@
 
 #include <fmt/core.h>
 
+#include "tests/simulator/tables/sim_tables.h"
+
 namespace eddy::sim {
 
 cluster::SettingsOrder SettingsJudge::Draw(const cluster::Settings& known, WallTime at,
@@ -33,7 +35,8 @@ std::string SettingsJudge::Learnt(const cluster::Settings& settings) {
     return fmt::format("there are two settings of version {}", version);
   if (!fresh) return {};
   const cluster::SettingsOrder& last = settings.made().back().order;
-  if (!given_.contains(last.id)) return fmt::format("no client has set {}", last.id);
+  if (!given_.contains(last.id) && !last.id.starts_with(kTableOrderPrefix))
+    return fmt::format("no client has set {}", last.id);
   const auto before = versions_.find(version - 1);
   if (before == versions_.end()) return {};
   // The layout that data moves by was the next one when that was decided.

@@ -34,6 +34,7 @@ TEST_P(PlantedBugs, AreFound) {
   RunOptions without_bug;
   without_bug.plan.seed = mutant.seeds;
   without_bug.plan.regions = IsOfRegions(GetParam());
+  without_bug.plan.tables = IsOfTables(GetParam());
   EXPECT_EQ(RunWorld(without_bug).violation, "") << "seed " << mutant.seeds << " fails anyway";
   RecordProperty("seeds_needed", std::to_string(mutant.seeds));
 }

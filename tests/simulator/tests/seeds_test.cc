@@ -105,6 +105,27 @@ TEST(ChosenSeeds, KeepEveryPromiseAcrossRegions) {
   }
 }
 
+TEST(TableSeeds, KeepEveryPromise) {
+  std::map<std::string, uint64_t> counters;
+  for (uint64_t run = 1; run <= 44; ++run) {
+    RunOptions options;
+    // Machines with several cores begin beyond the pinned seeds.
+    options.plan.seed = run % 4 == 0 ? kPinnedSeedsMax + run : run;
+    options.plan.tables = true;
+    options.plan.regions = run > 40;
+    const Report report = RunWorld(options);
+    ASSERT_EQ(report.violation, "") << "eddy-sim --tables --seed " << options.plan.seed
+                                    << (options.plan.regions ? " --regions" : "") << " --trace";
+    for (const auto& [name, value] : report.counters) counters[name] += value;
+  }
+  for (const char* name : {"table_writes_done", "table_writes_repeated", "table_writes_unknown",
+                           "table_conditions_failed", "table_transactions_done",
+                           "table_global_writes_done", "table_reads", "table_index_reads",
+                           "table_log_pages", "table_index_changes", "tables_deleted"}) {
+    EXPECT_GT(counters[name], 20u) << name;
+  }
+}
+
 TEST(SeedsBySize, KeepEveryPromiseInClustersOfAnySize) {
   for (const uint32_t nodes : {1, 2, 3, 4, 5, 6, 7, 8, 9, 15, 50}) {
     for (uint64_t seed = 1'000; seed < 1'005; ++seed) {

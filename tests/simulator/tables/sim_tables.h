@@ -1,0 +1,78 @@
+// The tables of one simulated process. It runs eddyd's own server::TableService, and replaces what
+// server/process_tables.h and the HTTP port do around it.
+#pragma once
+
+#include <functional>
+#include <list>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/random.h"
+#include "node/cluster/cluster.h"
+#include "node/node.h"
+#include "server/front.h"
+#include "server/tables/table_service.h"
+#include "tests/simulator/planted_bug.h"
+
+namespace eddy::sim {
+
+// With which the ids of its changes of the settings begin.
+inline constexpr std::string_view kTableOrderPrefix = "tables ";
+
+// Tells the buckets of the tables that these settings have.
+void SetTablesOf(const cluster::Settings& settings, PlantedBug bug, node::BucketTable* buckets);
+
+class SimTables final : private server::TableHost {
+ public:
+  // All of it outlives the tables.
+  struct Setting {
+    server::Front* front = nullptr;
+    cluster::Cluster* cluster = nullptr;
+    const node::Node* node = nullptr;
+    Duration deadline{};
+    unsigned background_percent = 100;
+    PlantedBug bug = PlantedBug::kNone;
+  };
+  // A client's request. `ended` is called when it has run, or when the process ends before that.
+  struct Call {
+    std::function<server::Task<bool>(server::TableService*)> run;
+    std::function<void()> ended;
+  };
+
+  SimTables(const Setting& setting, Random random);
+  ~SimTables() override { service_.context().Close(); }
+
+  void Begin(Call call);
+  // Ends the calls that have run, and those that wait for a change of the settings that is decided.
+  void Serve();
+  void AbandonCalls();
+  bool idle() const { return running_.empty(); }
+
+  server::TableService& service() { return service_; }
+
+ private:
+  struct Running {
+    Call call;
+    server::Task<bool> task;
+  };
+
+  // server::TableHost.
+  server::Front& front() override { return *setting_.front; }
+  const node::BucketTable& buckets() override { return setting_.node->buckets(); }
+  void ChangeSettings(std::vector<cluster::SettingsChange> changes, std::string by,
+                      Changed done) override;
+  std::vector<Member> MembersWithoutSettings(uint64_t version) override;
+  bool Tends(std::string_view bucket, ring::PartitionId partition) override;
+  unsigned BackgroundPercent() override { return setting_.background_percent; }
+  bool HasWritesOfOtherRegions(Duration ago) override;
+
+  const Setting setting_;
+  Random random_;
+  server::TableService service_;
+  std::map<std::string, Changed> orders_;  // by id
+  std::list<Running> running_;
+};
+
+}  // namespace eddy::sim

@@ -1,0 +1,294 @@
+#include "tests/simulator/tables/table_clients.h"
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "base/ordered_bucket.h"
+#include "storage/key.h"
+#include "storage/record_codec.h"
+
+namespace eddy::sim {
+
+namespace {
+
+constexpr Duration kTableRetryPause = std::chrono::milliseconds(200);
+constexpr Duration kConclusionMax = std::chrono::seconds(100);
+
+server::Catalogue::Edit CreationOf(const insight::Table& definition) {
+  return [definition](std::optional<insight::Table>* table) {
+    if (!*table) *table = definition;
+    return Status();
+  };
+}
+
+// Adds the index if it is missing. Otherwise drops or rebuilds it.
+server::Catalogue::Edit ChangeOfIndex(size_t number, bool drops) {
+  return [=](std::optional<insight::Table>* table) -> Status {
+    if (!*table) return Fail(Code::kConflict, "the node does not know the table yet");
+    std::vector<insight::TableIndex>& indexes = (*table)->indexes;
+    if (indexes.size() <= number) {
+      indexes.push_back(DefinitionOfIndex(number));
+    } else if (drops) {
+      indexes.pop_back();
+    } else if (indexes[number].building_id == 0 && indexes[number].retired_id == 0) {
+      indexes[number].building_id = server::Catalogue::kNewId;
+    }
+    return {};
+  };
+}
+
+server::Task<Result<server::TableRef>> TableAsKnown(server::TableRef table) { co_return table; }
+
+// Writes an item that names its table, and finds an item that names another one.
+server::Task<Result<std::string>> ForeignItemIn(server::TableService* service,
+                                                server::TableRef table, size_t item) {
+  const auto made = static_cast<uint64_t>(table->created_at.time_since_epoch().count());
+  ItemOperation put{.kind = ItemOperation::Kind::kPut, .number = made};
+  put.index_keys[0] = 1;
+  const auto written = service->writer().Write({table, WriteOf(item, put)}, {});
+  co_await written;
+  const auto scanned = service->reader().Scan({.table = table}, {});
+  const Result<server::ItemPage> page = co_await scanned;
+  if (!page) co_return std::unexpected(page.error());
+  for (const std::string& each : page->items) {
+    if (StateOf(tables::Value(each)).writer != made) co_return each;
+  }
+  co_return std::string();
+}
+
+}  // namespace
+
+TableClients::TableClients(Setting setting, Random random)
+    : setting_(std::move(setting)),
+      plan_(*setting_.plan->tables),
+      random_(random),
+      calls_(setting_.world, setting_.nodes, random_.Fork()) {
+  run_.emplace(Run());
+}
+
+void TableClients::Quiesce() {
+  is_quiet_ = true;
+  calls_.BePatient();
+}
+
+bool TableClients::idle() const { return run_->done(); }
+
+bool TableClients::Finish() {
+  if (!conclusion_) conclusion_.emplace(Conclude());
+  return conclusion_->done();
+}
+
+void TableClients::Note(size_t item, ItemOperation operation) {
+  World& world = *setting_.world;
+  world.trace.Mix(operation.found.value_or(ItemState()).writer);
+  if (world.trace.told()) {
+    world.trace.Tell(world.now, "item {}, since {:.6f}: {}", item,
+                     std::chrono::duration<double>(operation.began.time_since_epoch()).count(),
+                     Describe(operation));
+  }
+  if (operation.found) items_[item].last_seen = operation.found->writer;
+  if (operation.Changes()) items_[item].last_seen = operation.AppliedTo({}).writer;
+  items_[item].history.push_back(std::move(operation));
+}
+
+server::Task<bool> TableClients::Run() {
+  const Task<bool> created = CreateTables();
+  co_await created;
+  const Duration pause = plan_.pause_max;
+  std::vector<Task<bool>> clients;
+  for (int i = 0; i < 3; ++i) clients.push_back(Repeat(&TableClients::WriteItem, pause));
+  for (int i = 0; i < 2; ++i) {
+    clients.push_back(Repeat(&TableClients::List, pause));
+    if (plan_.transactions) clients.push_back(Repeat(&TableClients::Transact, 2 * pause));
+    if (plan_.global_parent) clients.push_back(Repeat(&TableClients::WriteGlobalItem, pause));
+  }
+  clients.push_back(Repeat(&TableClients::GetItem, pause));
+  if (plan_.transactions) clients.push_back(Repeat(&TableClients::GetAccounts, 4 * pause));
+  if (plan_.log) clients.push_back(Repeat(&TableClients::Append, 8 * pause));
+  if (plan_.definitions_change) {
+    clients.push_back(Repeat(&TableClients::ChangeIndex, std::chrono::seconds(3)));
+    clients.push_back(Repeat(&TableClients::UseScratchTable, std::chrono::seconds(4)));
+  }
+  for (const Task<bool>& client : clients) co_await client;
+  co_return true;
+}
+
+server::Task<bool> TableClients::Repeat(Task<bool> (TableClients::*step)(), Duration pause_max) {
+  while (!is_quiet_) {
+    const Task<bool> task = (this->*step)();
+    co_await task;
+    const uint64_t most = random_.Chance(1, 4) ? 1'000 : static_cast<uint64_t>(pause_max.count());
+    const auto pause = calls_.Sleep(Duration(random_.Between(1, most)));
+    co_await pause;
+  }
+  co_return true;
+}
+
+// --- Definitions
+
+server::Future<Status> TableClients::Change(std::string_view table, server::Catalogue::Edit edit) {
+  return calls_.Call<void>([table, edit = std::move(edit)](server::TableService* service) {
+    return service->catalogue().Change(std::string(table), edit, "a client");
+  });
+}
+
+server::Task<bool> TableClients::CreateTables() {
+  std::vector<std::pair<std::string_view, std::string>> wanted;
+  wanted.emplace_back(kItemsTable, plan_.parent);
+  if (plan_.log) wanted.emplace_back(kLogTable, plan_.parent);
+  if (plan_.global_parent) wanted.emplace_back(kGlobalTable, *plan_.global_parent);
+  for (size_t made = 0; made < wanted.size();) {
+    const auto pause = calls_.Sleep(kTableRetryPause);
+    co_await pause;
+    const std::string_view name = wanted[made].first;
+    const auto sent = Change(name, CreationOf(DefinitionOfTable(name, wanted[made].second)));
+    const Status created = co_await sent;
+    if (created) ++made;
+  }
+  co_return true;
+}
+
+server::Task<bool> TableClients::ChangeIndex() {
+  const std::string_view table =
+      plan_.global_parent && random_.Chance(1, 3) ? kGlobalTable : kItemsTable;
+  const size_t index = random_.Chance(1, 4) ? 0 : 1;
+  const auto sent = Change(table, ChangeOfIndex(index, index > 0 && random_.Chance(1, 2)));
+  const Status changed = co_await sent;
+  if (changed) ++counters_["table_index_changes"];
+  co_return true;
+}
+
+server::Task<bool> TableClients::UseScratchTable() {
+  insight::Table definition = DefinitionOfTable(kScratchTable, plan_.parent);
+  definition.created_at = WallTime(std::chrono::milliseconds(++numbers_));
+  const auto created = Change(kScratchTable, CreationOf(definition));
+  co_await created;
+  // The second write may race with the deletion.
+  std::vector<server::Future<Result<std::string>>> uses;
+  for (int i = 0; i < 2; ++i) {
+    if (!uses.empty()) {
+      const auto pause = calls_.Sleep(kTableRetryPause);
+      co_await pause;
+    }
+    uses.push_back(calls_.Call<std::string>(
+        kScratchTable, [item = DrawItem()](server::TableService* service, const auto& table) {
+          return ForeignItemIn(service, table, item);
+        }));
+  }
+  const auto deleted = Change(kScratchTable, [](std::optional<insight::Table>* table) {
+    table->reset();
+    return Status();
+  });
+  for (const auto& use : uses) {
+    const Result<std::string> foreign = co_await use;
+    if (foreign && !foreign->empty()) Fail("dropped: a new table has an item of a deleted one");
+  }
+  const Status gone = co_await deleted;
+  if (gone) ++counters_["tables_deleted"];
+  co_return true;
+}
+
+// --- The end
+
+std::string TableClients::DroppedRow() const {
+  for (const auto& node : *setting_.nodes) {
+    if (!node->ready()) continue;
+    for (const auto& [key, record] : node->RowsOfTables()) {
+      const uint64_t id = OrderedBucket::Parse(storage::BucketIn(key))->id;
+      if (!node->buckets().dropped_tables().Contains(id)) continue;
+      return fmt::format("dropped: {} has a row of the deleted table or index {}", node->name(),
+                         id);
+    }
+  }
+  return {};
+}
+
+void TableClients::CheckDroppedRows() const {
+  if (const std::string row = DroppedRow(); !row.empty()) Fail(row + " again");
+}
+
+size_t TableClients::LiveEntries(std::string_view bucket) const {
+  std::set<std::string> written;
+  std::set<std::string> removed;
+  for (const auto& node : *setting_.nodes) {
+    if (!node->ready()) continue;
+    for (const auto& [key, record] : node->RowsOfTables()) {
+      if (storage::BucketIn(key) != bucket) continue;
+      (storage::SiblingsIn(record) > 0 ? written : removed).insert(key);
+    }
+  }
+  std::erase_if(written, [&](const std::string& key) { return removed.contains(key); });
+  return written.size();
+}
+
+server::Task<std::string> TableClients::Unfinished(std::string_view table) {
+  const auto asked = calls_.Call<server::TableRef>(
+      table, [](server::TableService*, const auto& known) { return TableAsKnown(known); });
+  const Result<server::TableRef> definition = co_await asked;
+  const auto scanned = ListAll({.table = table});
+  const Result<std::vector<ShownItem>> items = co_await scanned;
+  if (!definition || !items) co_return fmt::format("table {} cannot be read", table);
+  for (const ShownItem& each : *items) {
+    const ItemState state = StateOf(tables::Value(each.item));
+    if (table == kGlobalTable || state.life != ItemState::Life::kExpired) continue;
+    co_return fmt::format("expires: {} stays", Describe(state));
+  }
+  for (size_t number = 0; number < (*definition)->indexes.size(); ++number) {
+    const insight::TableIndex& index = (*definition)->indexes[number];
+    const std::string name = fmt::format("index {} of table {}", number, table);
+    if (index.building_id != 0 || index.retired_id != 0) co_return "no backfill ends for " + name;
+    const auto listed = ListAll({.table = table, .index = number});
+    const Result<std::vector<ShownItem>> shown = co_await listed;
+    if (!shown) co_return fmt::format("{} cannot be read: {}", name, shown.error().text);
+    std::multiset<std::string> expected;
+    for (const ShownItem& each : *items) {
+      if (StateOf(tables::Value(each.item)).index_keys[number] != 0) expected.insert(each.item);
+    }
+    std::multiset<std::string> found;
+    for (const ShownItem& each : *shown) found.insert(each.item);
+    if (found != expected) {
+      co_return fmt::format("complete: {} shows {} items, which are not the {} that have its key",
+                            name, found.size(), expected.size());
+    }
+    const size_t entries = LiveEntries((*definition)->BucketOfIndex(index.id));
+    if (table == kGlobalTable || entries == expected.size()) continue;
+    co_return fmt::format("tidy: {} has {} entries for {} items", name, entries, expected.size());
+  }
+  co_return DroppedRow();
+}
+
+server::Task<bool> TableClients::Conclude() {
+  const auto check_histories = [this] {
+    for (size_t item = 0; item < kTableItems; ++item) {
+      const std::string wrong = CheckItemHistory(items_[item].history);
+      if (!wrong.empty()) return Fail(fmt::format("{} (item {})", wrong, item));
+    }
+  };
+  const VirtualTime until = now() + kConclusionMax;
+  std::vector<std::string_view> unfinished(1, kItemsTable);
+  // Each time through other nodes, which may be in other regions.
+  if (plan_.global_parent) unfinished.insert(unfinished.begin(), 3, kGlobalTable);
+  std::string why;
+  for (Duration wait = kTableRetryPause; !unfinished.empty() && now() < until;) {
+    const Task<std::string> checked = Unfinished(unfinished.back());
+    why = co_await checked;
+    if (why.empty()) {
+      unfinished.pop_back();
+      continue;
+    }
+    setting_.world->trace.Tell(now(), "tables are not at rest: {}", why);
+    const auto pause = calls_.Sleep(wait = std::min(2 * wait, kConclusionMax / 20));
+    co_await pause;
+  }
+  const Task<bool> sum = GetAccounts();
+  co_await sum;
+  check_histories();
+  if (!why.empty()) Fail(why + ", although faults have stopped");
+  co_return true;
+}
+
+}  // namespace eddy::sim

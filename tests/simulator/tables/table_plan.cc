@@ -1,0 +1,66 @@
+#include "tests/simulator/tables/table_plan.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+
+#include <fmt/core.h>
+
+#include "base/random.h"
+#include "tests/simulator/checkers/register_judge.h"
+#include "tests/simulator/region_plan.h"
+
+namespace eddy::sim {
+
+void AddTables(const PlanOptions& options, Plan* plan) {
+  using std::chrono::milliseconds;
+  Random random(options.seed ^ 0x7461'626c'6573);
+  TablePlan& tables = plan->tables.emplace();
+  if (plan->regions || plan->registers) tables.parent = kRegisterBucket;
+  if (plan->regions) {
+    tables.global_parent = kEverywhereBucket;
+  } else if (random.Chance(1, 4)) {
+    tables.global_parent = plan->buckets.front().name;
+  }
+  // A short one makes pages end early, and cleaners race with writers. The backfill of a global
+  // table relies on the true one.
+  tables.deadline = plan->node.deadline_default;
+  if (!tables.global_parent && random.Chance(1, 3)) {
+    tables.deadline = milliseconds(random.Between(2, 100));
+  }
+  tables.pause_max = milliseconds(random.Between(100, 400));
+  tables.background_percent = random.Chance(1, 2) ? 100 : 20;
+  tables.transactions = random.Chance(2, 3);
+  tables.log = random.Chance(1, 2);
+  tables.definitions_change = random.Chance(2, 3);
+  // Over the long links between regions, tiny pages would take minutes.
+  constexpr std::array<uint32_t, 6> kRows = {2, 2, 3, 8, 16, 1'024};
+  plan->node.range_rows_max = kRows[random.Between(plan->regions ? 4 : 0, kRows.size() - 1)];
+
+  plan->workload.operations_per_second = options.operations_per_second.value_or(5);
+  if (plan->regions) return;
+  plan->partition_bits = plan->node.partition_bits = std::min(plan->partition_bits, 3U);
+  // An entry that only one replica has cannot be found otherwise.
+  if (plan->node.anti_entropy_period == Duration{}) {
+    plan->node.anti_entropy_period = std::chrono::seconds(random.Between(5, 20));
+  }
+  // A network that repeats messages could apply a write that was refused.
+  plan->network.ordered = true;
+  for (const Fault fault : {Fault::kStorm, Fault::kWipe, Fault::kRot}) {
+    plan->faults.every[static_cast<size_t>(fault)].reset();
+  }
+  plan->limp = Limp::kNone;
+  plan->edits = plan->claims = plan->sessions = plan->transactions = plan->backups = false;
+  plan->redis.reset();
+}
+
+std::string DescribeTables(const Plan& plan) {
+  const TablePlan& tables = *plan.tables;
+  return fmt::format("tables: lists of {} rows, a deadline of {} ms{}{}{}{}\n",
+                     plan.node.range_rows_max, tables.deadline.count() / 1'000,
+                     tables.transactions ? ", transactions" : "", tables.log ? ", a log" : "",
+                     tables.global_parent ? ", a global table" : "",
+                     tables.definitions_change ? ", definitions change" : "");
+}
+
+}  // namespace eddy::sim
