@@ -58,7 +58,12 @@ Result<tables::ItemReply> ItemReplyIn(const wire::ClientReply& reply) {
 
 tables::StoredItem StoredItemIn(const wire::ClientReply& reply) {
   if (reply.siblings.empty()) return {};
-  return tables::StoredItem(reply.siblings.front().value, reply.siblings.front().dot);
+  // A restore can join a second value. The same one wins as in Record::LastWriter.
+  const wire::ShownSibling* last = &reply.siblings.front();
+  for (const wire::ShownSibling& sibling : reply.siblings) {
+    if (sibling.timestamp >= last->timestamp) last = &sibling;
+  }
+  return tables::StoredItem(last->value, last->dot);
 }
 
 std::string SystemKeyOf(std::string_view name) {
