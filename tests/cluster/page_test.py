@@ -141,6 +141,36 @@ class PageTest(unittest.TestCase):
         picture(page, "stream", whole=True)
         self.assertEqual(page.complaints(), [])
 
+    def test_a_table_is_browsed_by_pages_and_by_its_index(self):
+        def call(operation, **request):
+            headers = {"X-Amz-Target": "DynamoDB_20120810." + operation, "Content-Type": "application/x-amz-json-1.0"}
+            sent = urllib.request.Request(address(self.n1), json.dumps({"TableName": "orders", **request}).encode(), headers)
+            urllib.request.build_opener(urllib.request.ProxyHandler({})).open(sent, timeout=60).close()
+
+        def click(text):
+            page.run("[...document.querySelectorAll('#tables button')].find((each) => each.textContent === '%s').click()" % text)
+            page.wait("document.querySelector('#table-items tbody')", "the items")
+            return cells(page, "#table-items")
+
+        markup, digits = "<img src=x onerror='document.title=1'>", "1234567890123456789012345678901234567.8"
+        call("CreateTable", BillingMode="PAY_PER_REQUEST", KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}],
+             AttributeDefinitions=[{"AttributeName": name, "AttributeType": "S"} for name in ("id", "state")],
+             GlobalSecondaryIndexes=[{"IndexName": "by-state", "KeySchema": [{"AttributeName": "state", "KeyType": "HASH"}],
+                                      "Projection": {"ProjectionType": "ALL"}}])
+        self.addCleanup(call, "DeleteTable")
+        for number in range(30):
+            call("PutItem", Item={"id": {"S": "order-%d" % number}, "state": {"S": "paid"}, "lines": {"L": [{"M": {"sku": {"S": "tea"}}}]}})
+        call("PutItem", Item={"id": {"S": "odd\u202e"}, "state": {"S": "open"}, markup: {"S": markup}, "total": {"N": digits}})
+        page = self.open()
+        page.wait("document.querySelector('#table-list').innerText.includes('by-state')", "the table")
+        self.assertEqual((len(click("orders")), len(click("Next page"))), (25, 6))
+        page.run("document.getElementById('tables').scrollIntoView({behavior: 'instant'})")
+        picture(page, "tables")
+        click("by-state")
+        page.run("document.querySelector('#table-items input').value = 'open'")
+        self.assertEqual(click("Query"), [["open", "odd\\u{202e}", markup, digits]])
+        self.assertEqual((page.run("document.querySelectorAll('#tables img').length"), page.complaints()), (0, []))
+
     def test_cpu_memory_and_disk_have_charts(self):
         page = self.open()
         for title, figure in (("CPU", "%"), ("Memory", "iB"), ("Disk free", "%")):

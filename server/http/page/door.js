@@ -13,10 +13,10 @@ class Refusal extends Error {
 const kLogin = 'eddy.login';
 let login = JSON.parse(sessionStorage.getItem(kLogin) ?? 'null');
 
-async function ask(path, body, wait = 5000) {
-  const headers = {'X-Eddy-Page': '1'};
+async function ask(path, body, wait = 5000, more = {}) {
+  const headers = {'X-Eddy-Page': '1', ...more};
   if (login) headers.Authorization = login.header;
-  if (body !== undefined) headers['Content-Type'] = 'application/json';
+  if (body !== undefined) headers['Content-Type'] ??= 'application/json';
   const how = {headers, cache: 'no-store', redirect: 'error', signal: AbortSignal.timeout(wait)};
   if (body !== undefined) Object.assign(how, {method: 'POST', body: JSON.stringify(body)});
   let reply;
@@ -34,6 +34,8 @@ async function ask(path, body, wait = 5000) {
     json = {error: {text: said.trim().slice(0, 300)}};
   }
   if (reply.ok || (json.siblings && reply.status !== 413)) return json;
+  // DynamoDB's API has errors of its own, and refuses with status 400.
+  if (json.__type) throw new Refusal(json.__type.endsWith('AccessDeniedException') ? 403 : reply.status, {text: json.message ?? json.Message});
   throw new Refusal(reply.status, json.error);
 }
 const call = (name, behind = '') => ask(`/admin/v1/${name}${behind}`);
@@ -112,7 +114,7 @@ async function logIn(event) {
     setLogin(login);
     form.reset();
     $('who').close();
-    for (const id of ['found', 'crowds']) $(id).replaceChildren();
+    for (const id of ['found', 'crowds', 'table-items']) $(id).replaceChildren();
     restart();
   } catch (error) {
     login = before;

@@ -74,6 +74,7 @@ every(() => 600, loadHistory);
 every(() => 10, loadHotKeys);
 every(() => 10, loadSlowLog);
 every(() => 600, countBucketsIfCheap);
+every(() => (isBackfilling() ? 2 : 30), loadTables);
 every(() => 30, async () => {
   await lookAtLayout();
   await lookAtSettings();
@@ -101,6 +102,10 @@ for (const head of document.querySelectorAll('th[data-by]')) head.addEventListen
 $('find').addEventListener('submit', find);
 $('crowds-find').addEventListener('click', findCrowds);
 $('count-buckets').addEventListener('click', toggleCount);
+$('table-filter').addEventListener('submit', (event) => {
+  event.preventDefault();
+  loadTables();
+});
 setUpCharts();
 setLogin(login);
 restart();

@@ -1,0 +1,104 @@
+// ---- Tables, read through DynamoDB's API. The section shows only while there are any.
+
+const kTablesShown = 20;
+const kItemsPerPage = 25;
+const kItemColumnsMax = 12;
+const kCellCharactersMax = 200;
+
+// `shown`: the descriptions of the first tables whose names contain the filter.
+const tables = {shown: []};
+
+const askTables = (operation, request) => retried(() =>
+  ask('/', request, 10000, {'X-Amz-Target': `DynamoDB_20120810.${operation}`, 'Content-Type': 'application/x-amz-json-1.0'}));
+const indexesOf = (described) => [...described.GlobalSecondaryIndexes ?? [], ...described.LocalSecondaryIndexes ?? []];
+const keyNamesOf = (keyed) => keyed.KeySchema.map((key) => key.AttributeName);
+const keyTypeOf = (described, name) => described.AttributeDefinitions.find((each) => each.AttributeName === name).AttributeType;
+// Keeps all scripts, and escapes only what is invisible or reorders its neighbours.
+const visible = (text) => text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, (each) => `\\u{${each.codePointAt(0).toString(16)}}`);
+const keysInWords = (described, keyed) => keyNamesOf(keyed).map((name) => `${visible(name)} (${keyTypeOf(described, name)})`).join(', ');
+const isBackfilling = () => tables.shown.some((described) => indexesOf(described).some((index) => index.EddyBackfill));
+
+async function loadTables() {
+  const names = [];
+  try {
+    for (let page = {}; names.length === 0 || page.LastEvaluatedTableName;) {
+      page = await askTables('ListTables', {ExclusiveStartTableName: page.LastEvaluatedTableName});
+      if (page.TableNames.length === 0) break;
+      names.push(...page.TableNames);
+    }
+  } catch (error) {
+    return instead($('table-list'), whyNot(error));
+  }
+  $('tables').hidden = $('tables-link').hidden = names.length === 0;
+  $('table-filter').hidden = names.length <= kTablesShown && !$('table-filter').name_part.value;
+  const matching = names.filter((name) => name.includes($('table-filter').name_part.value));
+  const described = new Map();
+  // A table that has just been deleted, or that this user may not describe, is left out.
+  await inParallel(matching.slice(0, kTablesShown), (name) =>
+    askTables('DescribeTable', {TableName: name}).then((answer) => described.set(name, answer.Table), () => {}));
+  tables.shown = matching.map((name) => described.get(name)).filter(Boolean);
+  render($('table-list'), [tables.shown, matching.length], () => [
+    table([['Table', 'name'], ['Keys', 'name'], ['Consistency'], ['Items', 'n'], ['Size', 'n'], ['Indexes']], tables.shown.map(tableRow)),
+    matching.length > tables.shown.length && h('p', {class: 'quiet'}, `${count(tables.shown.length)} of ${plural(matching.length, 'table')}.`)]);
+}
+
+function tableRow(described) {
+  const opener = (name, index) => h('button', {type: 'button', class: 'plain key', title: 'Show its items', onclick: () => browseTable(described, index)}, name);
+  const indexes = indexesOf(described).map((index) =>
+    h('li', {}, opener(index.IndexName, index), ' ', h('small', {}, keysInWords(described, index)), index.EddyBackfill && backfillOf(index.EddyBackfill)));
+  return [opener(described.TableName), keysInWords(described, described), described.EddyConsistency, count(described.ItemCount),
+    bytes(described.TableSizeBytes), indexes.length > 0 ? h('ul', {}, indexes) : '–'];
+}
+
+function backfillOf({Percent: percent, Items: items, WaitsFor: waitsFor = []}) {
+  if (waitsFor.length > 0) return h('p', {class: 'wrong'}, `The backfill waits for ${waitsFor.join(', ')}.`);
+  return h('p', {class: 'backfill'}, h('progress', {max: 100, value: percent, 'aria-label': 'Backfill'}),
+    h('small', {}, `backfill at ${percent} %, ${plural(items, 'item')}`));
+}
+
+// Numbers stay text, because they have up to 38 digits.
+function attributeText(attribute, nested = false) {
+  const [[type, value]] = Object.entries(attribute);
+  if (type === 'M') return `{${Object.entries(value).map(([name, each]) => `${JSON.stringify(name)}: ${attributeText(each, true)}`).join(', ')}}`;
+  if (type === 'L') return `[${value.map((each) => attributeText(each, true)).join(', ')}]`;
+  if (Array.isArray(value)) return `{${value.map((each) => attributeText({[type[0]]: each}, true)).join(', ')}}`;
+  if (type === 'S') return nested ? JSON.stringify(value) : value;
+  if (type === 'B') return `base64:${value}`;
+  return type === 'NULL' ? 'null' : String(value);
+}
+
+function itemsTable(items, keyNames) {
+  const names = [...new Set([...keyNames, ...items.flatMap(Object.keys).sort()])];
+  const own = names.slice(0, kItemColumnsMax);
+  const cell = (text) => h('span', {class: 'key'}, visible(text.slice(0, kCellCharactersMax)), text.length > kCellCharactersMax && '…');
+  const others = (item) => attributeText({M: Object.fromEntries(Object.entries(item).filter(([name]) => !own.includes(name)))});
+  const hasMore = names.length > own.length;
+  return table([...own.map((name) => [cell(name), 'name']), ...(hasMore ? [['Other attributes', 'name']] : [])], items.map((item) =>
+    [...own.map((name) => (Object.hasOwn(item, name) ? cell(attributeText(item[name])) : '')), ...(hasMore ? [cell(others(item))] : [])]));
+}
+
+// `partition`: only the items with this partition key. `after`: the last key of the previous page.
+async function browseTable(described, index, partition = '', after = undefined) {
+  const [partitionName] = keyNamesOf(index ?? described);
+  const request = {TableName: described.TableName, IndexName: index?.IndexName, Limit: kItemsPerPage, ExclusiveStartKey: after};
+  if (partition) {
+    Object.assign(request, {KeyConditionExpression: '#p = :p', ExpressionAttributeNames: {'#p': partitionName},
+      ExpressionAttributeValues: {':p': {[keyTypeOf(described, partitionName)]: partition}}});
+  }
+  const input = h('input', {name: 'partition', value: partition, spellcheck: 'false', autocapitalize: 'none', placeholder: 'empty shows all items'});
+  const result = h('div', {class: 'panel'}, h('p', {class: 'quiet'}, 'Reading'));
+  $('table-items').replaceChildren(h('h3', {}, `Items of ${described.TableName}${index ? `, by the index ${index.IndexName}` : ''}`),
+    h('form', {class: 'line', autocomplete: 'off', onsubmit: (event) => {
+      event.preventDefault();
+      browseTable(described, index, input.value);
+    }}, h('label', {class: 'grow'}, `Partition key ${visible(partitionName)} `, input), h('button', {}, 'Query')), result);
+  try {
+    const {Items: items, LastEvaluatedKey: last} = await askTables(partition ? 'Query' : 'Scan', request);
+    const turn = (text, from) => h('button', {type: 'button', class: 'plain', onclick: () => browseTable(described, index, partition, from)}, text);
+    result.replaceChildren(
+      items.length > 0 ? itemsTable(items, [...keyNamesOf(index ?? described), ...keyNamesOf(described)]) : h('p', {}, after ? 'No more items.' : 'No items.'),
+      h('p', {class: 'line'}, after && turn('First page'), last && turn('Next page', last)));
+  } catch (error) {
+    result.replaceChildren(whyNot(error));
+  }
+}
