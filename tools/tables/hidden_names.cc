@@ -1,0 +1,48 @@
+#include "tools/tables/hidden_names.h"
+
+#include <fmt/format.h>
+
+#include "base/ordered_bucket.h"
+#include "base/text.h"
+#include "model/tables/number.h"
+
+namespace eddy::tools {
+
+HiddenNames::HiddenNames(const TablesByName& defined) {
+  for (const auto& [name, table] : defined) {
+    buckets_[table.Bucket()] = {"table " + name, table.keys};
+    for (const insight::TableIndex& index : table.indexes) {
+      for (const uint64_t id : {index.id, index.building_id, index.retired_id}) {
+        if (id == 0) continue;
+        buckets_[table.BucketOfIndex(id)] = {fmt::format("index {} of {}", index.name, name),
+                                             index.keys};
+      }
+    }
+  }
+}
+
+std::string HiddenNames::Bucket(std::string_view bucket) const {
+  const auto hidden = OrderedBucket::Parse(bucket);
+  if (!hidden) return Quoted(bucket);
+  if (const auto found = buckets_.find(bucket); found != buckets_.end()) return found->second.name;
+  if (hidden->id == OrderedBucket::kSystemId) return "bookkeeping of tables";
+  return fmt::format("{} #{}", IsIndexBucket(bucket) ? "index" : "table", hidden->id);
+}
+
+std::optional<std::string> HiddenNames::Key(std::string_view bucket, std::string_view key) const {
+  const auto found = buckets_.find(bucket);
+  if (found == buckets_.end()) return std::nullopt;
+  if (IsIndexBucket(bucket))
+    key = tables::EntryKey::Decode(key).value_or(tables::EntryKey()).index_key;
+  const tables::KeySchema& keys = found->second.keys;
+  const std::string attributes = tables::AttributesOf(keys, key);
+  if (attributes.empty()) return std::nullopt;
+  const auto shown = [&](const tables::KeyAttribute& attribute) {
+    const std::string_view payload = tables::Value(attributes).Find(attribute.name).payload();
+    return attribute.type == tables::Type::kNumber ? tables::FormatNumber(payload)
+                                                   : Quoted(payload);
+  };
+  return shown(keys.partition) + (keys.sort ? ", " + shown(*keys.sort) : "");
+}
+
+}  // namespace eddy::tools

@@ -1,0 +1,161 @@
+#include "tools/tables/table_restore.h"
+
+#include <algorithm>
+#include <cctype>
+#include <optional>
+#include <utility>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "base/figures.h"
+#include "tools/json_input.h"
+
+namespace eddy::tools {
+
+namespace {
+
+// A table that a restore has created has this tag until the restore has added the indexes. A
+// repeated restore tells by it that nobody has dropped them on purpose.
+constexpr const char* kIndexesFollowTag = "eddy:restore";
+
+// Returns whether the mark was there.
+bool MarkIndexesFollow(insight::Table* table, bool follow) {
+  auto details = ParseNodeAnswer(table->details);
+  auto& tags = details["tags"];
+  if (!tags.is_object()) tags = nlohmann::ordered_json::object();
+  const bool was_marked = tags.erase(kIndexesFollowTag) > 0;
+  if (follow) tags[kIndexesFollowTag] = "indexes follow";
+  if (tags.empty()) details.erase("tags");
+  table->details = details.dump();
+  return was_marked;
+}
+
+std::unexpected<Error> TableWasReplaced(const std::string& name) {
+  return Fail(Code::kUnavailable,
+              fmt::format("table {} was deleted or replaced during the restore: run the restore "
+                          "again from its beginning",
+                          name));
+}
+
+}  // namespace
+
+std::string WrongWithTableName(const std::string& name) {
+  constexpr size_t kBytesMin = 3;
+  constexpr size_t kBytesMax = 255;
+  const auto is_allowed = [](unsigned char c) {
+    return std::isalnum(c) != 0 || c == '_' || c == '-' || c == '.';
+  };
+  const bool fits = name.size() >= kBytesMin && name.size() <= kBytesMax;
+  return fits && std::ranges::all_of(name, is_allowed)
+             ? ""
+             : "a table's name has 3 to 255 letters, digits, '_', '-' or '.'";
+}
+
+Result<TableRestore> TableRestore::Choose(const GlobalOptions& global, const SettingValues& backup,
+                                          const TableScope& scope) {
+  TableRestore restore(global);
+  restore.id_min_ = NextTableIdIn(backup);
+  std::vector<std::string> names;
+  for (auto& [name, table] : TablesIn(backup)) {
+    names.push_back(name);
+    if (!scope.table.empty() && name != scope.table) continue;
+    if (!scope.bucket.empty() && table.parent != scope.bucket) continue;
+    restore.tables_.emplace(scope.as.empty() ? name : scope.as, std::move(table));
+  }
+  if (scope.table.empty() || !restore.tables_.empty()) return restore;
+  return Fail(Code::kInvalidArgument,
+              fmt::format("nothing was restored: the backup has no table {}; it has {}",
+                          Quoted(scope.table), names.empty() ? "none" : Listed(names)));
+}
+
+void TableRestore::Plan(const SettingValues& cluster, const SettingsPlan& settings) {
+  const TablesByName present = TablesIn(cluster);
+  std::erase_if(tables_, [&](const auto& named) {
+    const auto& [name, saved] = named;
+    const auto there = present.find(name);
+    if (!saved.parent.empty() && settings.Withholds(saved.parent)) {
+      refused_.push_back({saved.name, "its bucket is restricted to other regions"});
+      return true;
+    }
+    if (there == present.end()) {
+      const std::string parent = "bucket/" + saved.parent;
+      if (saved.parent.empty() || cluster.contains(parent) || settings.before_keys.contains(parent))
+        return false;
+      refused_.push_back(
+          {saved.name,
+           fmt::format("this cluster lacks its bucket {}. Create that, and restore again",
+                       Quoted(saved.parent))});
+      return true;
+    }
+    if (there->second.keys != saved.keys) {
+      refused_.push_back({.table = saved.name,
+                          .why = fmt::format("this cluster's table {} has other keys", name),
+                          .needs_other_name = true});
+      return true;
+    }
+    has_live_indexes_ = has_live_indexes_ || !there->second.indexes.empty();
+    return false;
+  });
+}
+
+void TableRestore::RefuseAll(const std::string& why) {
+  for (const auto& [name, saved] : std::exchange(tables_, {}))
+    refused_.push_back({saved.name, why});
+}
+
+std::vector<std::string> TableRestore::Names() const {
+  std::vector<std::string> names;
+  names.reserve(tables_.size());
+  for (const auto& [name, saved] : tables_) names.push_back(name);
+  return names;
+}
+
+Status TableRestore::CreateMissing() {
+  const auto create = [&](const std::string& name, std::optional<insight::Table>* table,
+                          uint64_t* next_id) -> Status {
+    const insight::Table& saved = tables_.at(name);
+    insight::Table made = table->value_or(saved);
+    if (!*table) {
+      made.name = name;
+      made.newest_id = made.id = (*next_id)++;
+      made.indexes.clear();
+      MarkIndexesFollow(&made, !saved.indexes.empty());
+    }
+    if (made.keys != saved.keys) return TableWasReplaced(name);
+    buckets_[saved.Bucket()] = made.Bucket();
+    *table = std::move(made);
+    return {};
+  };
+  return ChangeTables(*global_, Names(), id_min_, create);
+}
+
+const std::string* TableRestore::BucketFor(std::string_view saved) const {
+  const auto found = buckets_.find(saved);
+  return found == buckets_.end() ? nullptr : &found->second;
+}
+
+Status TableRestore::RebuildIndexes() {
+  if (tables_.empty()) return {};
+  const auto renew = [&](const std::string& name, std::optional<insight::Table>* edited,
+                         uint64_t* next_id) -> Status {
+    const insight::Table& saved = tables_.at(name);
+    if (!*edited || (*edited)->Bucket() != buckets_.at(saved.Bucket())) {
+      return TableWasReplaced(name);
+    }
+    insight::Table& table = **edited;
+    const bool indexes_follow = MarkIndexesFollow(&table, false);
+    for (insight::TableIndex index : saved.indexes) {
+      index.id = index.retired_id = 0;
+      if (indexes_follow && table.FindIndex(index.name) == nullptr) {
+        table.indexes.push_back(std::move(index));
+      }
+    }
+    RenewIndexes(&table, next_id);
+    return {};
+  };
+  if (Status begun = ChangeTables(*global_, Names(), id_min_, renew); !begun) return begun;
+  return WaitForIndexes(*global_, Names());
+}
+
+}  // namespace eddy::tools

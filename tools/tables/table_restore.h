@@ -1,0 +1,73 @@
+// The tables of a restore. A table that the cluster lacks is created under a new id, so its items
+// go to another hidden bucket than they came from. Index entries are not restored: the nodes build
+// all indexes anew from the items. A new table gets its indexes only then, so that it never has an
+// incomplete one. One thread.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "tools/backup/restore_settings.h"
+#include "tools/ctl/command.h"
+#include "tools/tables/table_settings.h"
+
+namespace eddy::tools {
+
+// Empty if DynamoDB's API takes the name.
+std::string WrongWithTableName(const std::string& name);
+
+struct TableScope {
+  std::string table = {};   // not empty: only this one
+  std::string as = {};      // its name in the cluster, if that is another
+  std::string bucket = {};  // not empty: only the tables with this parent
+};
+
+class TableRestore {
+ public:
+  struct Refusal {
+    std::string table;  // as the backup names it
+    std::string why;
+    bool needs_other_name = false;
+  };
+
+  // Borrows `global`. kInvalidArgument if the backup lacks the table that is named.
+  [[nodiscard]] static Result<TableRestore> Choose(const GlobalOptions& global,
+                                                   const SettingValues& backup,
+                                                   const TableScope& scope);
+  // As the backup defines them, by their names in the cluster.
+  const TablesByName& tables() const { return tables_; }
+
+  // Moves those that cannot be restored from tables() to refused().
+  void Plan(const SettingValues& cluster, const SettingsPlan& settings);
+  void RefuseAll(const std::string& why);
+  const std::vector<Refusal>& refused() const { return refused_; }
+  // Whether a table that the cluster has already has indexes, which lack the restored items until
+  // RebuildIndexes has ended.
+  bool has_live_indexes() const { return has_live_indexes_; }
+
+  [[nodiscard]] Status CreateMissing();
+  // After CreateMissing: where the rows of one of the backup's hidden buckets go. Null: nowhere.
+  const std::string* BucketFor(std::string_view saved) const;
+  // Ends when the indexes are complete; otherwise as WaitForIndexes.
+  [[nodiscard]] Status RebuildIndexes();
+
+  std::vector<std::string> Names() const;
+
+ private:
+  explicit TableRestore(const GlobalOptions& global) : global_(&global) {}
+
+  const GlobalOptions* global_;
+  TablesByName tables_;
+  // Restored items carry stamps of the backup's index ids, so no new index may have one of those.
+  uint64_t id_min_ = 0;
+  std::vector<Refusal> refused_;
+  bool has_live_indexes_ = false;
+  std::map<std::string, std::string, std::less<>> buckets_;
+};
+
+}  // namespace eddy::tools
