@@ -809,6 +809,25 @@ paths:
           content:
             application/json: {schema: {$ref: "#/components/schemas/KeyPage"}}
         default: {$ref: "#/components/responses/Error"}
+  /kv/table:{table}/{key}:
+    get:
+      operationId: readTable
+      tags: [data]
+      summary: Reads an item of a table, or lists the items of a partition key.
+      parameters:
+        - {name: table, in: path, required: true, schema: {type: string}}
+        - {name: key, in: path, required: true, schema: {type: string}, description: "`PARTITION/SORT`, or `PARTITION` alone."}
+        - {name: from, in: query, schema: {type: string}, description: The least sort key of a listing.}
+        - {name: to, in: query, schema: {type: string}, description: The greatest sort key of a listing.}
+        - {name: reverse, in: query, schema: {type: boolean}}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1}}
+        - {name: after, in: query, schema: {type: string}, description: The sort key in the `LastEvaluatedKey` of the previous page.}
+      responses:
+        "200":
+          description: The reply of DynamoDB's `GetItem` or `Query`.
+          content:
+            application/json: {schema: {type: object}}
+        default: {$ref: "#/components/responses/Error"}
   /txn:
     post:
       operationId: runTransaction

@@ -12,11 +12,13 @@ import urllib.parse
 import jsonschema
 import yaml
 
+import dynamodb_support
 import harness
 
 DOCUMENT = yaml.load((pathlib.Path(os.environ["EDDY_ROOT"]) / "docs/reference/openapi.yaml").read_bytes(), yaml.CSafeLoader)
 OPENAPI_SCHEMA = pathlib.Path("/usr/share/openapi-specification/schemas/v3.0/schema.yaml")
 KEY, KEYS, CHANGES = "/kv/{bucket}/{key}", "/kv/{bucket}/", "/changes/{bucket}"
+TABLE = "/kv/table:{table}/{key}"
 ADMIN = "/admin/v1/"
 
 ARGUMENTS = {
@@ -59,6 +61,7 @@ class OpenApiTest(unittest.TestCase):
     def setUpClass(cls):
         cls.node = cls.enterClassContext(harness.Cluster(1, flags=["--enable-fault-injection"])).nodes[0]
         cls.node.ctl("bucket", "create", "bank", "consistency=linearizable").check_returncode()
+        dynamodb_support.create_table(dynamodb_support.client(cls.node), "events", "source", "at:N")
 
     @contextlib.contextmanager
     def send(self, method, target, body=None, headers=None):
@@ -110,16 +113,16 @@ class OpenApiTest(unittest.TestCase):
         routes = {re.sub("BUCKET|KEY", lambda name: f"{{{name[0].lower()}}}", route)
                   for route in re.findall(r"/[\w/]*", self.text("get", "/nothing"))}
         calls = {ADMIN + call["call"] for call in json.loads(self.text("get", ADMIN))["calls"]}
-        self.assertEqual(set(DOCUMENT["paths"]), routes - {ADMIN + "CALL"} | calls | {KEYS})
+        self.assertEqual(set(DOCUMENT["paths"]), routes - {ADMIN + "CALL"} | calls | {KEYS, TABLE})
         for path, item in DOCUMENT["paths"].items():
-            target, methods = path.format(bucket="b", key="k"), set(item) - {"parameters"}
+            target, methods = path.format(bucket="b", key="k", table="events"), set(item) - {"parameters"}
             with self.subTest(path), self.send("patch", target) as response:
                 allowed = set(response.headers["Allow"].lower().split(", ")) - {"head"}
                 if path.startswith(ADMIN) or path == KEYS:
                     self.assertLessEqual(methods, allowed)
                 else:
                     self.assertEqual(methods, allowed)
-                for method in methods if path in (KEY, KEYS, CHANGES) else ():
+                for method in methods if path in (KEY, KEYS, CHANGES, TABLE) else ():
                     known = json.loads(self.text(method, target + "?nothing=1"))["error"]["text"].rpartition("it takes ")[2]
                     described = {each["name"] for each in operation_of(method, path)["parameters"] if each["in"] == "query"}
                     self.assertEqual(described, set(known.split(", ")))
@@ -156,6 +159,10 @@ class OpenApiTest(unittest.TestCase):
             changes = [json.loads(line[5:]) for line in iter(response.readline, b"event: listed\n") if line.startswith(b'data: {"')]
         self.assertGreaterEqual(len(changes), 2)
         validate(changes, {"items": expanded(DOCUMENT["components"]["schemas"]["Change"], True)})
+
+    def test_tables(self):
+        self.assertEqual(self.call(200, "get", TABLE, table="events", reverse=True, limit=5)[1]["Items"], [])
+        self.call(404, "get", TABLE, table="events", key="k/1")
 
     def test_transactions(self):
         transaction = {"bucket": "bank", "checks": [{"key": "ann", "exists": False}], "reads": [{"key": "ann"}, {"key_base64": "/w=="}],
