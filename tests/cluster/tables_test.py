@@ -319,5 +319,23 @@ class KilledNodeTest(TablesCase):
         self.assertCountEqual(all_items(self.db.scan, TableName=name, IndexName="counted"), expected)
 
 
+class NoQuorumTest(TablesCase):
+    def test_a_request_without_a_quorum_never_gets_a_400(self):
+        name, key = self.table("id"), typed({"id": "a"})
+        item = {"TableName": name, "Key": key}
+        self.db.put_item(TableName=name, Item=key)
+        for node in self.cluster.nodes[1:]:
+            node.kill()
+        reads = {"GetItem": item, "Scan": {"TableName": name}, "BatchGetItem": {"RequestItems": {name: {"Keys": [key]}}},
+                 "TransactGetItems": {"TransactItems": [{"Get": item}]}}
+        writes = {"DeleteItem": item, "BatchWriteItem": {"RequestItems": {name: [{"DeleteRequest": {"Key": key}}]}},
+                  "TransactWriteItems": {"TransactItems": [{"Delete": item}]}}
+        with ThreadPoolExecutor(len(reads) + len(writes)) as pool:
+            replies = {operation: pool.submit(support.post, self.node.address, operation, body)
+                       for operation, body in (reads | writes).items()}
+        for operation, reply in replies.items():
+            self.assertIn(reply.result()[0], (503,) if operation in reads else (500, 503), (operation, reply.result()))
+
+
 if __name__ == "__main__":
     unittest.main(verbosity=2)

@@ -266,7 +266,8 @@ tables::Placeholders ReadPlaceholders(Json names, Json values, Validation* valid
   tables::Placeholders placeholders;
   size_t bytes = 0;
   const auto count = [&](size_t more) {
-    if ((bytes += more) <= kPlaceholdersBytesMax) return;
+    bytes += more;
+    if (bytes <= kPlaceholdersBytesMax) return;
     validation->Refuse(
         "The combined size of ExpressionAttributeNames and ExpressionAttributeValues has exceeded "
         "the maximum allowed size");

@@ -90,7 +90,8 @@ size_t BytesOf(const tables::Expression& expression) {
 }
 
 void CountProjection(const TableRead& read, size_t* bytes, Validation* validation) {
-  if (read.projection && (*bytes += BytesOf(*read.projection)) > kProjectionsBytesMax) {
+  if (read.projection) *bytes += BytesOf(*read.projection);
+  if (*bytes > kProjectionsBytesMax) {
     validation->Refuse("The projections of the request name more than {} bytes together",
                        kProjectionsBytesMax);
   }
