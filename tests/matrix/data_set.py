@@ -1,4 +1,4 @@
-"""The data set of the feature matrix: buckets, users, functions and keys. It is also the model of what the cluster must hold."""
+"""The data set of the feature matrix: buckets, users, functions, keys and tables. It is also the model of what the cluster must hold."""
 
 import copy
 import itertools
@@ -7,6 +7,7 @@ from collections import namedtuple
 
 import transactions
 from deployment import STANDALONE_DATABASE, RespError, wait_until
+from tables import Table
 from values import MODELS, YEAR_2100_MS, Plain, Step
 
 YEAR_MS = 365 * 86_400_000
@@ -55,6 +56,10 @@ LIBRARIES = {
 }
 
 KEYSPACE_EVENTS = "xE"
+
+# With their parent buckets. The second table is eventual, and so a global table once there are two regions.
+TABLES = {"orders": None, "visits": "fresh"}
+TABLE_ITEMS = 24
 
 
 def database_of(bucket):
@@ -129,6 +134,7 @@ class DataSet:
             del self.buckets["sessions"]["bytes_max"]
             del self.buckets["sessions"]["eviction"]
         self.values = []
+        self.tables = []  # none while a node has an earlier version
         self.absent = []  # (bucket, key) of other keys that were written once and must not exist
         self.transactions = 0
         self.verifications = 0
@@ -177,6 +183,8 @@ class DataSet:
         self.write_settings(deployment)
         values, self.values = self.values, []
         self.add(deployment, values)
+        if deployment.is_current():
+            self.add_tables(deployment)
         transactions.finish(deployment, self)
         self.close_buckets(deployment)
 
@@ -189,6 +197,13 @@ class DataSet:
         if problems:
             raise AssertionError("writing the data set failed:\n" + "\n".join(problems[:20]))
         self.values += values
+
+    def add_tables(self, deployment):
+        self.tables = [Table(name, parent) for name, parent in TABLES.items()]
+        for table in self.tables:
+            table.create(deployment)
+            with deployment.http() as client:
+                table.add(client, TABLE_ITEMS)
 
     def write_settings(self, deployment):
         """Buckets, which are all left open, functions and users. From then on the deployment logs in as the administrator."""

@@ -12,6 +12,7 @@ import unittest
 import transactions
 from data_set import BUCKETS, REGION_PROPERTIES, DataSet, creation_steps, mismatch, wait_for_settings
 from deployment import Deployment, Resp, harness, wait_until
+from tables import call
 from values import BINARY, CHUNKED, MODELS, YEAR_2100_MS, Plain
 from verifier import Damage, change_keys, verify, verify_reads
 
@@ -108,12 +109,17 @@ class VerifierTest(unittest.TestCase):
         for database, command, _ in self.DAMAGE:
             with deployment.resp(database=database) as client:
                 client.ask(*command)
+        with deployment.http() as client:
+            stray = data.copy().tables[0].new_item() | {"state": {"S": "paid"}, "rank": {"N": "1"}}
+            call(client, "PutItem", TableName="orders", Item=stray)
         wait_for_settings(deployment)
         with self.assertRaises(Damage) as raised:
             verify_reads(deployment, data)
         problems = "\n".join(raised.exception.problems)
         for mention in [mention for *_, mention in self.DAMAGE] + ["bucket properties", half.replaced, half.deleted, half.created]:
             self.assertIn(str(mention), problems)
+        for mention in ("table orders: Scan", "table orders: Query of paid in by-state"):
+            self.assertIn(mention, problems)
         for protocol in ("HGETALL", "HTTP", "eddyctl"):
             self.assertIn(f"redis:1/Hash:300:lasting: {protocol}", problems)
 

@@ -129,6 +129,10 @@ class Deployment:
 
     def has_standalone_port(self):
         """Version 0.1 has none, so no earlier release is given one."""
+        return self.is_current()
+
+    def is_current(self):
+        """Whether nodes start with this version."""
         return self.cluster.eddyd == harness.EDDYD
 
     def restart(self, node):

@@ -4,12 +4,14 @@ Each takes a deployment that holds the data set, verifies its result, and leaves
 operations can follow each other in any order.
 """
 
+import contextlib
 import os
 import shutil
 import tempfile
 
 from data_set import log_in, run_steps, wait_for_settings
 from deployment import ONE_REGION, Deployment, RespError, harness, quoted, wait_until
+from tables import TableError, call
 from values import Hash, List, Set, SortedSet, Step, Stream, String
 from verifier import require_none, verify, verify_reads
 
@@ -76,6 +78,8 @@ def undelete(deployment, data):
             if not data.buckets[value.bucket].get("closed") and not value.bucket.startswith("redis"):
                 status, body = client.request("DELETE", f"/kv/{quoted(value.bucket)}/{quoted(value.key)}")
                 assert status == 204, (value, status, body)
+        for table in data.tables[:1]:
+            call(client, "DeleteTable", TableName=table.name)
     with deployment.resp() as client:
         client.ask("FLUSHALL")
         assert client.ask("DBSIZE") == 0
@@ -90,6 +94,11 @@ def export_and_import(deployment, data):
     with Deployment() as target:
         data.write_settings(target)
         target.ctl("import", "-", stdin=exported)
+        for table in data.tables:
+            folder = tempfile.mkdtemp(prefix="export-", dir=deployment.folder)
+            deployment.ctl("table", "export", table.name, folder)
+            table.create(target)
+            target.ctl("table", "import", table.name, folder)
         data.close_buckets(target)
         verify(target, data.copy())
 
@@ -192,6 +201,11 @@ def refuse_additions(deployment, data):
     adding = [value for value in data.copy().values if isinstance(value, (String, Hash, Set, SortedSet, List, Stream))]
     steps = [(value, [Step(value.change()[0].command, RespError)]) for value in adding]
     require_none(run_steps(deployment, deployment.nodes[0], steps))
+    with deployment.http() as client:
+        for table in data.copy().tables:
+            with contextlib.suppress(TableError):
+                table.add(client, 1)
+                raise AssertionError(f"table {table.name} has taken an item although the disks are full")
 
 
 @operation
@@ -247,6 +261,7 @@ def upgrade_together(deployment, data):
         assert node.stop() == harness.STOPPED, node.log()
     deployment.start(*deployment.nodes)
     deployment.wait_healthy()
+    data.add_tables(deployment)
     verify(deployment, data)
 
 
@@ -259,4 +274,5 @@ def rolling_upgrade(deployment, data):
         deployment.ctl("hints", "wait")
         verify(deployment, data)
     deployment.eddyctl = harness.EDDYCTL
+    data.add_tables(deployment)
     verify(deployment, data)

@@ -5,6 +5,7 @@ import json
 
 from data_set import KEYSPACE_EVENTS, LIBRARIES, USERS, database_of, difference, run_steps
 from deployment import RespError, harness, quoted
+from tables import TableError
 from values import Plain, Step, as_map
 
 PROBLEMS_SHOWN = 25
@@ -28,8 +29,11 @@ def verify(deployment, data, degraded=False):
     first, second = rotated_nodes(deployment, data)[1:]
     values = [value for value in data.values if not (degraded and data.needs_every_replica(value.bucket))]
     require_none(change_keys(deployment, data, values, first))
+    with deployment.http(first) as client:
+        for table in data.tables:
+            table.change(client)
     deployment.wait_for_regions()
-    require_none(read_by_resp(deployment, data, second))
+    require_none(read_by_resp(deployment, data, second) + read_tables(deployment, data, second))
 
 
 def verify_reads(deployment, data):
@@ -39,7 +43,7 @@ def verify_reads(deployment, data):
     first, second, third = rotated_nodes(deployment, data)
     require_none(read_by_resp(deployment, data, first) + read_by_http(deployment, data, second) + read_by_native(deployment, data, third)
                  + list_keys(deployment, data, first, second, third) + check_buckets(deployment, data, third)
-                 + check_users(deployment, second) + check_functions(deployment, data, first))
+                 + check_users(deployment, second) + check_functions(deployment, data, first) + read_tables(deployment, data, third))
 
 
 def require_none(problems):
@@ -148,6 +152,18 @@ def read_by_native(deployment, data, node):
             problems += compare_siblings(value, protocol, json.loads(ended.stdout).get("siblings", []))
         else:
             problems.append(f"{value}: {protocol}: {ended.stderr}")
+    return problems
+
+
+def read_tables(deployment, data, node):
+    problems = []
+    with deployment.http(node) as client:
+        for table in data.tables:
+            try:
+                for what, found, expected in table.comparisons(client):
+                    problems += compare(f"table {table.name}: {what} through {node.name}", found, expected)
+            except TableError as error:
+                problems.append(f"table {table.name} through {node.name}: {error}")
     return problems
 
 
