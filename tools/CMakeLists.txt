@@ -17,7 +17,7 @@ eddy_library(eddy_tools
           backup/export/shown_values.cc backup/export/text_decoder.cc
           chaos/chaos_cluster.cc chaos/chaos_docker.cc chaos/chaos_judge.cc chaos/chaos_machines.cc chaos/chaos_plan.cc
           chaos/chaos_processes.cc chaos/chaos_report.cc chaos/chaos_run.cc chaos/chaos_workload.cc
-          chaos/chaos_queue_judge.cc chaos/chaos_queues.cc
+          chaos/chaos_queue_judge.cc chaos/chaos_queues.cc chaos/chaos_tables.cc tables/json_parts.cc tables/table_api.cc
           ctl/admin_json.cc ctl/diagnose/bundle.cc ctl/cluster_terms.cc ctl/command.cc ctl/command_again.cc ctl/command_tree.cc
           ctl/completion.cc ctl/each_member.cc ctl/exit_code.cc ctl/interrupt.cc
           ctl/cluster/member_calls.cc ctl/cluster/neighbour.cc ctl/output.cc ctl/progress.cc
@@ -43,6 +43,11 @@ target_link_libraries(eddy_tools PUBLIC eddy_version)
 target_link_libraries(eddy_tools PUBLIC eddy_access eddy_cluster)
 target_link_libraries(eddy_tools PUBLIC eddy_password CURL::libcurl OpenSSL::Crypto pugixml::pugixml)
 
+eddy_library(eddy_table_tools
+  SOURCES tables/access_key_commands.cc tables/export_files.cc tables/hidden_names.cc tables/table_commands.cc
+          tables/table_export.cc tables/table_import.cc tables/table_restore.cc tables/table_settings.cc
+  LINKS eddy_tools eddy_items ZLIB::ZLIB)
+
 eddy_program(eddyctl
   SOURCES ctl/backup/backup_commands.cc ctl/diagnose/bench_command.cc ctl/cluster/region_commands.cc ctl/data/bucket_commands.cc ctl/cluster/cert_commands.cc ctl/cluster/change_commands.cc ctl/confirm.cc ctl/cluster/replica_plan.cc ctl/diagnose/chaos_command.cc
           ctl/cluster/wait_command.cc
@@ -53,6 +58,6 @@ eddy_program(eddyctl
           ctl/data/keys_command.cc ctl/backup/restore_command.cc ctl/cluster/rotate_command.cc ctl/cluster/ring_command.cc ctl/cluster/settings_commands.cc ctl/shell_command.cc ctl/data/siblings_command.cc ctl/diagnose/slow_command.cc ctl/cluster/task_commands.cc ctl/data/transaction_command.cc
           ctl/data/bucket_usage.cc ctl/data/occupied_buckets.cc ctl/backup/restore_cluster.cc
           ctl/diagnose/top_command.cc ctl/diagnose/top_keys.cc ctl/diagnose/trace_command.cc ctl/cluster/transfers_command.cc ctl/cluster/user_commands.cc ctl/data/watch_command.cc
-  LINKS eddy_tools eddy_access eddy_password eddy_rocks_engine)
+  LINKS eddy_table_tools eddy_tools eddy_access eddy_password eddy_rocks_engine)
 
 add_subdirectory(bench)

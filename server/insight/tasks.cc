@@ -17,7 +17,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 const std::vector<std::string> kKinds = {"repair", "transfer", "handover", "trees",
-                                         "scrub",  "mend",     "hints"};
+                                         "scrub",  "mend",     "hints",    "backfill"};
 
 std::optional<uint64_t> NumberOf(const Json& task, const char* name) {
   const auto found = task.find(name);
@@ -66,12 +66,17 @@ Result<TaskName> ParseTaskName(std::string_view text, const std::vector<std::str
   return name;
 }
 
-std::string NameOf(const LongTask& task) { return task.node + "/" + task.kind; }
+std::string NameOf(const LongTask& task) {
+  return task.node.empty() ? task.kind : task.node + "/" + task.kind;
+}
 
 std::string SayProgress(const LongTask& task) {
   if (task.done && task.total) {
     return fmt::format("{} of {} {} ({} %)", FormatCount(*task.done), FormatCount(*task.total),
                        task.unit, *task.total == 0 ? 100 : *task.done * 100 / *task.total);
+  }
+  if (task.done && task.percent) {
+    return fmt::format("{} {} ({} %)", FormatCount(*task.done), task.unit, *task.percent);
   }
   if (task.left) return fmt::format("{} {} left", FormatCount(*task.left), task.unit);
   return "";
@@ -79,7 +84,11 @@ std::string SayProgress(const LongTask& task) {
 
 Json ToJson(const LongTask& task) {
   Json object = {{"task", NameOf(task)}, {"node", task.node}, {"kind", task.kind}};
-  if (task.kind == "hints") object.update({{"for", task.for_node}, {"waits", task.waits}});
+  if (!task.table.empty()) object.update({{"table", task.table}, {"index", task.index}});
+  if (task.kind == "hints" || task.kind == "backfill") {
+    object.update({{"for", task.for_node}, {"waits", task.waits}});
+  }
+  if (task.percent) object["percent"] = *task.percent;
   if (task.done) object["done"] = *task.done;
   if (task.total) object["total"] = *task.total;
   if (task.left) object["left"] = *task.left;

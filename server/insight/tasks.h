@@ -14,9 +14,9 @@
 namespace eddy::insight {
 
 struct LongTask {
-  std::string node;      // that does it
-  std::string kind;      // repair, transfer, handover, trees, scrub, mend, hints
-  std::string for_node;  // of hints
+  std::string node;      // that does it; empty for a backfill, which is the cluster's
+  std::string kind;      // repair, transfer, handover, trees, scrub, mend, hints, backfill
+  std::string for_node;  // of hints; the members that a backfill waits for
   bool waits = false;    // for a node that cannot be reached
   bool recurs = false;   // it comes again and again, as a matter of routine
   bool can_be_cancelled = false;
@@ -24,6 +24,10 @@ struct LongTask {
   std::optional<uint64_t> total;
   std::optional<uint64_t> left;
   std::string unit;  // of the three
+  // Of a backfill.
+  std::string table = {};
+  std::string index = {};
+  std::optional<uint64_t> percent = {};
 };
 
 // A node's answer to tasks.show. Throws what the JSON library throws where it is not one.

@@ -27,6 +27,7 @@ class ChaosTest(unittest.TestCase):
             self.assertGreater(report["writes_acknowledged"], 500)
             self.assertGreater(report["transactions"], 100, report["notes"])
             self.assertGreater(report["queue_commands"], 50)
+            self.assertGreater(report["table_requests"], 20, report["notes"])
             self.assertGreater(report["final_reads"], 5000)
             self.assertGreaterEqual(len({fault["kind"] for fault in report["faults"]}), KINDS_MIN, report["faults"])
             with open(os.path.join(folder, "report.html"), encoding="utf-8") as file:

@@ -18,7 +18,8 @@ COMMANDS = {
             "region accept-loss",
     "is staged until cluster commit asks, unless it has --yes": "cluster join, cluster leave, cluster replace, cluster set-weight, "
                                                                 "cluster set-zone",
-    "changes only the keys, users or files that it names": "put, del, txn, user drop, cert rotate, debug bundle",
+    "changes only the keys, users or files that it names": "put, del, txn, user drop, cert rotate, debug bundle, user key add, "
+                                                           "user key remove, table import, table export",
     "writes only its own test keys": "bench",
     "needs a node that was started for tests, or starts its own": "faults set, chaos, demo",
     "harmless": "get, keys, watch, status, health, ring, members, cluster plan, cluster clear, cluster wait, region list, transfers, "
@@ -26,7 +27,7 @@ COMMANDS = {
                 "cert node, cert client, config, debug, config describe, config effective, config check, log-level, repair, "
                 "repair status, compact, compact status, hints, hints wait, wait, tasks, tasks list, tasks wait, tasks cancel, explain, "
                 "siblings top, export, backup create, backup list, backup verify, backup keygen, inspect, faults show, shell, completion, "
-                "man, version, help",
+                "man, version, help, table list, table show, table get, table query, table reindex, user key list",
 }
 PROPERTIES = {
     "asks if stored keys are affected": "bytes_max, conflict, eviction, n, regions",

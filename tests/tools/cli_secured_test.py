@@ -45,7 +45,7 @@ class SecuredTest(unittest.TestCase):
                         "bucket set default bytes_max=2MB", "bucket list --usage", "bucket drop bank --yes", "settings diff", "history",
                         "user list", "config effective", "log-level", "repair --all --wait", "compact status", "hints", "tasks",
                         "siblings top", "cluster plan", "cluster wait", "backup create backups", "backup restore backups",
-                        "debug bundle"):
+                        "debug bundle", "table list", "table reindex --all", "user key add reader", "user key list"):
             self.done(command, self.admin)
         self.done("import - --into copy", self.admin, self.done("export", self.admin))
         self.assertEqual(self.done("get k --bucket copy", self.admin), b"v")

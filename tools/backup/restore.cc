@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/ordered_bucket.h"
 #include "base/words.h"
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/chunks/chunks.h"
@@ -153,6 +154,7 @@ void Restore::TakeOwnRecord(const WorkPointer& work, Record record) {
   work->bytes = Open(work.get(), record);
   work->record = std::move(record);
   if (work->record.IsTombstone()) return Write(work, &RestoreCounts::tombstones);
+  if (IsOrderedBucket(work->bucket)) return Write(work, &RestoreCounts::items);
   auto live = LivePartOf(*work);
   if (!live) return Skip(work, &RestoreCounts::expired);
   work->record = *std::move(live);

@@ -16,6 +16,8 @@
 // A large collection is one key: its own record decides, and its chunks follow that decision. It
 // counts when the last of them is stored.
 //
+// An item of a table cannot be read here, so it is joined unseen.
+//
 // Knows no socket, file or clock: requests go out through a function, and what failed is told to
 // another. One thread.
 #pragma once
@@ -60,6 +62,7 @@ struct RestoreCounts {
   uint64_t there = 0;       // ... the same as in the backup
   uint64_t newer = 0;       // ... something newer
   uint64_t deleted = 0;     // ... nothing, since they were deleted after the backup
+  uint64_t items = 0;       // of them, items of tables, of which none of that is known
   uint64_t expired = 0;     // left out
   uint64_t failed = 0;      // not stored for sure, or not all of it; again is no harm
   uint64_t refused = 0;     // of those, keys for which another attempt would fail as well

@@ -13,6 +13,7 @@
 #include "ring/region.h"
 #include "server/auth/acl/user.h"
 #include "server/insight/lost_buckets.h"
+#include "server/insight/table_definition.h"
 #include "tools/json_input.h"
 
 namespace eddy::tools {
@@ -46,6 +47,8 @@ bool NeedsLogin(const SettingValues& settings) {
 }
 
 bool SameSetting(const std::string& name, const std::string& a, const std::string& b) {
+  // Nodes do not show the secret, and an id is never given to another key.
+  if (name.starts_with(kAccessKeySettings)) return true;
   if (!name.starts_with(kUserSettings)) return ParseNodeAnswer(a) == ParseNodeAnswer(b);
   const auto one = UserOfSetting(a);
   const auto other = UserOfSetting(b);
@@ -57,6 +60,8 @@ std::string SettingInWords(std::string_view name) {
   if (name.starts_with(kLibrarySettings)) {
     return "function library " + Quoted(name.substr(kLibrarySettings.size()));
   }
+  if (name.starts_with(kAccessKeySettings))
+    return "access key " + Quoted(name.substr(name.find('/') + 1));
   return "setting " + Quoted(name);
 }
 
@@ -191,7 +196,7 @@ void PlanOthers(const SettingValues& backup, const RestoreTarget& target,
   const bool adds = !scope.keep && (target.is_new || scope.add);
   for (const auto& [name, value] : backup) {
     if (IsBucketSetting(name) || name == cluster::Settings::kReplicasBeforeName) continue;
-    if (name == insight::LostBuckets::kSetting) continue;
+    if (name == insight::LostBuckets::kSetting || IsTableSetting(name)) continue;
     const auto there = target.settings.find(name);
     if (there != target.settings.end()) {
       if (SameSetting(name, value, there->second)) continue;
@@ -200,7 +205,8 @@ void PlanOthers(const SettingValues& backup, const RestoreTarget& target,
       const bool last = name == kDefaultUserSetting && scope.needs_default;
       (last ? plan->after_keys : plan->before_keys).emplace(name, value);
       plan->added.push_back(SettingInWords(name));
-      if (!target.is_new && name.starts_with(kUserSettings) && NeedsLogin(target.settings)) {
+      const bool admits = name.starts_with(kUserSettings) || name.starts_with(kAccessKeySettings);
+      if (!target.is_new && admits && NeedsLogin(target.settings)) {
         plan->readmitted.push_back(SettingInWords(name));
       }
     } else {
@@ -214,6 +220,10 @@ void PlanOthers(const SettingValues& backup, const RestoreTarget& target,
 
 bool IsBucketSetting(std::string_view name) {
   return name == kDefaultsSetting || name.starts_with(kBucketSettings);
+}
+
+bool IsTableSetting(std::string_view name) {
+  return name == insight::kTableIdsSetting || name.starts_with(insight::kTableSettingPrefix);
 }
 
 bool SettingsPlan::Withholds(std::string_view bucket) const {
@@ -261,8 +271,8 @@ bool HasUsers(const SettingValues& settings) {
 SettingsPlan PlanSettings(const SettingValues& backup, const RestoreTarget& target,
                           const SettingsScope& scope) {
   SettingsPlan plan;
-  PlanBuckets(backup, target, scope, &plan);
-  if (scope.bucket.empty()) PlanOthers(backup, target, scope, &plan);
+  if (!scope.none) PlanBuckets(backup, target, scope, &plan);
+  if (!scope.none && scope.bucket.empty()) PlanOthers(backup, target, scope, &plan);
   plan.stays_open = NeedsLogin(backup) && !NeedsLogin(target.settings) &&
                     !NeedsLogin(plan.before_keys) && !NeedsLogin(plan.after_keys);
   return plan;

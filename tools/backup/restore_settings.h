@@ -3,6 +3,7 @@
 //
 //   a bucket property      is added if the bucket has no keys
 //   a default property     is added if the cluster is new
+//   a table                is not added here (tools/tables/table_restore.h)
 //   any other setting      is added if the cluster is new, or on request
 //
 // `regions`, `home` and `w_regions` are reduced to what the cluster's regions can meet. The keys of
@@ -27,6 +28,7 @@ using SettingValues = std::map<std::string, std::string>;
 
 inline constexpr const char* kDefaultsSetting = "bucket_defaults";
 inline constexpr const char* kDefaultUserSetting = "user/default";
+inline constexpr const char* kAccessKeySettings = "access_key/";
 
 struct StoredSettings {
   uint64_t version = 0;  // 0: none were ever decided, and each node used its configuration
@@ -41,6 +43,8 @@ void SetBucketProperties(const BucketSettings::Own& buckets, SettingValues* sett
 bool HasUsers(const SettingValues& settings);
 
 bool IsBucketSetting(std::string_view name);
+// A table's definition, or the counter of their ids.
+bool IsTableSetting(std::string_view name);
 
 struct RestoreTarget {
   SettingValues settings = {};
@@ -53,6 +57,7 @@ struct RestoreTarget {
 struct SettingsScope {
   std::string bucket = {};    // not empty: only the properties of this one
   bool keep = false;          // nothing is added
+  bool none = false;          // nothing is added, and nothing is compared
   bool add = false;           // users and functions are added to a cluster in use, too
   bool needs_default = true;  // the restore runs as the user `default`
 };

@@ -87,6 +87,18 @@ struct ChaosQueueCommand {
   std::string name = {};  // of the job or lock
 };
 
+// What the clients of tools/chaos/chaos_tables.h have found.
+struct ChaosTableChecks {
+  struct WrongQuery {
+    bool of_index = false;
+    std::string text;
+  };
+
+  uint64_t requests = 0;  // that were answered
+  std::vector<WrongQuery> wrong = {};
+  std::string unread = {};  // why the table could not be read at the end; empty: it was
+};
+
 struct ChaosHistory {
   std::vector<ChaosKey> keys;
   std::vector<ChaosOperation> operations;
@@ -98,6 +110,7 @@ struct ChaosHistory {
   std::vector<ChaosQueueCommand> queue_commands = {};
   // Why the lists could not be read at the end; empty: they were.
   std::string queues_unread = {};
+  ChaosTableChecks tables = {};
 };
 
 }  // namespace eddy::tools

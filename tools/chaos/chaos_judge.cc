@@ -544,6 +544,13 @@ ChaosVerdict JudgeChaos(const ChaosHistory& history, bool converged) {
   if (converged && !complete) {
     verdict.violations.push_back({"queues can be read", history.queues_unread, {}});
   }
+  for (const auto& [of_index, text] : history.tables.wrong) {
+    verdict.violations.push_back(
+        {of_index ? "indexes are exact" : "no item is lost or stale", text, {}});
+  }
+  if (converged && !history.tables.unread.empty()) {
+    verdict.violations.push_back({"tables can be read", history.tables.unread, {}});
+  }
   for (const ChaosViolation& violation : verdict.violations) ++verdict.broken[violation.promise];
   std::vector<Operations> by_key(history.keys.size());
   std::unordered_map<uint64_t, const ChaosOperation*> by_number;  // lookup only

@@ -19,6 +19,7 @@ inline constexpr const char* kChaosCluster = "chaos";
 inline constexpr uint16_t kChaosRedisPort = 7379;
 inline constexpr uint16_t kChaosNativePort = 7400;
 inline constexpr uint16_t kChaosPeerPort = 7401;
+inline constexpr uint16_t kChaosHttpPort = 7480;
 
 // Nodes are counted from 0, and named n1, n2 ...
 std::string ChaosNodeName(size_t node);

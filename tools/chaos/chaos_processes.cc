@@ -125,7 +125,7 @@ Status ChaosProcesses::StartOne(const ChaosStart& start) {
                                     "--resp-port",
                                     std::to_string(kChaosRedisPort),
                                     "--http-port",
-                                    "0",
+                                    std::to_string(kChaosHttpPort),
                                     "--log-format",
                                     "text",
                                     "--enable-fault-injection"};

@@ -117,6 +117,7 @@ Json ChaosReportJson(const ChaosReport& report) {
       {"final_reads", verdict.final_reads},
       {"transactions", verdict.transactions},
       {"queue_commands", verdict.queue_commands},
+      {"table_requests", outcome.history.tables.requests},
       {"lost", verdict.lost},
       {"disks_lost", outcome.history.disk_losses.size()},
       {"converged_in_seconds",

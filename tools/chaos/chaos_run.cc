@@ -12,6 +12,7 @@
 #include "tools/chaos/chaos_cluster.h"
 #include "tools/chaos/chaos_plan.h"
 #include "tools/chaos/chaos_queues.h"
+#include "tools/chaos/chaos_tables.h"
 #include "tools/chaos/chaos_transactions.h"
 #include "tools/chaos/chaos_workload.h"
 #include "tools/ctl/interrupt.h"
@@ -54,6 +55,8 @@ class Director {
     Status ordered = cluster_.MakeLinearizable(ChaosTransactions::kBucket);
     if (ordered) ordered = cluster_.MakeLinearizable(ChaosQueues::kLinearizableBucket);
     if (!ordered) outcome_.notes.push_back("no linearizable bucket: " + ordered.error().text);
+    const Status has_table = ChaosTables::CreateTable(cluster_.AddressesOfMembers());
+    if (!has_table) outcome_.notes.push_back("no table: " + has_table.error().text);
     began_ = ChaosClock::now();
     ChaosWorkloadOptions load{.nodes = cluster_.AddressesOfMembers(),
                               .cluster = ChaosCluster::kName,
@@ -66,6 +69,8 @@ class Director {
     workload.Start();
     std::optional<ChaosTransactions> transactions;
     std::optional<ChaosQueues> queues;
+    std::optional<ChaosTables> tables;
+    if (has_table) tables.emplace(load);
     if (ordered) transactions.emplace(load);
     if (ordered) queues.emplace(load);
     outcome_.history.keys = workload.keys();
@@ -79,6 +84,7 @@ class Director {
     }
     if (ordered) outcome_.history.transactions = transactions->Stop();
     if (ordered) outcome_.history.queue_commands = queues->Stop();
+    if (tables) tables->Stop();
     workload.Stop();
     outcome_.history.operations = workload.TakeOperations();
     outcome_.faults_ended = Elapsed();
@@ -95,6 +101,7 @@ class Director {
     load.nodes = cluster_.AddressesOfMembers();
     if (ordered) outcome_.history.transactions.push_back(ChaosTransactions::ReadAll(load));
     if (ordered) ReadQueues(load);
+    if (tables) outcome_.history.tables = tables->Finish(load.nodes);
     NoteCrashes();
     return std::move(outcome_);
   }

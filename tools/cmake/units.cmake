@@ -10,7 +10,7 @@ set(eddy_cold_code
   "^server/store/(backup_keeper|cache_limits|data_directory|inspector)\\.cc"
   "^server/changes/change_(hub|question)\\.cc"
   "^server/monitor/(event_log|log_sink|metrics|node_events|node_metrics)\\.cc"
-  "^tools/((backup|chaos|ctl|migrate|rdb)/|[^/]+$)")
+  "^tools/((backup|chaos|ctl|migrate|rdb|tables)/|[^/]+$)")
 list(JOIN eddy_cold_code "|" eddy_cold_code)
 
 # eddy_units(OUT TARGET SOURCE...): sets OUT to the files to compile in place of the sources.

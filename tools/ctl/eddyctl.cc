@@ -26,6 +26,7 @@
 #include "tools/ctl/command.h"
 #include "tools/ctl/command_again.h"
 #include "tools/migrate/url.h"
+#include "tools/tables/table_commands.h"
 #include "wire/hello.h"
 
 namespace eddy::tools {
@@ -315,6 +316,7 @@ void AddVerbs(CommandLine* line) {
   AddSlowCommand(program);
   AddTraceCommand(program);
   AddBucketCommands(program);
+  AddTableCommands(program);
   AddSettingsCommands(program);
   AddHistoryCommand(program);
   AddUserCommands(program);

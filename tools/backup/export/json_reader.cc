@@ -46,7 +46,8 @@ Result<JsonReader> JsonReader::Open(const std::string& path, size_t object_bytes
   auto lines =
       LineReader::Open(path, object_bytes_max, LineReader::Content::kText, std::move(begun));
   if (!lines) return std::unexpected(lines.error());
-  return JsonReader(std::move(*lines), object_bytes_max, first_line);
+  return JsonReader(std::move(*lines), object_bytes_max, first_line,
+                    R"({"bucket":"default","key":"greeting","value":"hello"})");
 }
 
 std::unexpected<Error> JsonReader::Wrong(uint64_t number, const std::string& what) const {
@@ -121,9 +122,8 @@ Result<JsonReader::State> JsonReader::FindLayout() {
       return State::kMore;
     }
     return Wrong(before.number,
-                 fmt::format("{} is not JSON: expected one object per line, such as "
-                             "{{\"bucket\":\"default\",\"key\":\"greeting\",\"value\":\"hello\"}}",
-                             Quoted(before.text.substr(0, kQuotedMax))));
+                 fmt::format("{} is not JSON: expected one object per line, such as {}",
+                             Quoted(before.text.substr(0, kQuotedMax)), example_));
   }
 }
 

@@ -29,6 +29,12 @@ class JsonReader {
   // Lines, or objects that begin, before `first_line` are left out.
   [[nodiscard]] static Result<JsonReader> Open(const std::string& path, size_t object_bytes_max,
                                                uint64_t first_line = 1, std::string begun = {});
+  // `example`: a good line, for the error about a file that is not JSON.
+  JsonReader(LineReader lines, size_t object_bytes_max, uint64_t first_line, const char* example)
+      : lines_(std::move(lines)),
+        object_bytes_max_(object_bytes_max),
+        first_line_(first_line),
+        example_(example) {}
 
   // Puts the text of the next object on one line, numbered as the line on which it begins; of JSON
   // Lines each line that is not blank, whatever it holds. The error is the file's and says what to
@@ -41,9 +47,6 @@ class JsonReader {
 
  private:
   enum class Layout : uint8_t { kUnknown, kLines, kSpread };
-
-  JsonReader(LineReader lines, size_t object_bytes_max, uint64_t first_line)
-      : lines_(std::move(lines)), object_bytes_max_(object_bytes_max), first_line_(first_line) {}
 
   // The next line that is not blank; NextSeen: also one that was looked at before.
   [[nodiscard]] Result<State> NextText(Line* line);
@@ -58,6 +61,7 @@ class JsonReader {
   LineReader lines_;
   const size_t object_bytes_max_;
   const uint64_t first_line_;
+  const char* const example_;
 
   Layout layout_ = Layout::kUnknown;
   std::deque<Line> seen_;  // lines that were read to find the layout

@@ -38,9 +38,15 @@ LineReader::LineReader(std::string name, int fd, size_t line_bytes_max, Content 
   }
 }
 
+LineReader::LineReader(std::string name, Source source, size_t line_bytes_max)
+    : LineReader(std::move(name), -1, line_bytes_max, Content::kText, {}) {
+  source_ = std::move(source);
+}
+
 LineReader::LineReader(LineReader&& other) noexcept
     : name_(std::move(other.name_)),
       fd_(std::exchange(other.fd_, -1)),
+      source_(std::move(other.source_)),
       line_bytes_max_(other.line_bytes_max_),
       bytes_total_(other.bytes_total_),
       decoder_(std::move(other.decoder_)),
@@ -81,15 +87,20 @@ Result<LineReader::State> LineReader::Next(Line* line) {
 Result<LineReader::State> LineReader::Read() {
   constexpr size_t kLineReadBytes = 256 * 1024;
   pollfd readable{.fd = fd_, .events = POLLIN, .revents = 0};
-  if (begun_.empty() && poll(&readable, 1, 0) == 0) return State::kWaiting;
+  if (!source_ && begun_.empty() && poll(&readable, 1, 0) == 0) return State::kWaiting;
   buffer_.erase(0, begin_);
   searched_ -= begin_;
   begin_ = 0;
   const size_t size = buffer_.size();
   buffer_.resize(size + kLineReadBytes);
-  const ssize_t count =
-      begun_.empty() ? read(fd_, buffer_.data() + size, kLineReadBytes)
-                     : static_cast<ssize_t>(begun_.copy(buffer_.data() + size, kLineReadBytes));
+  auto count = static_cast<ssize_t>(begun_.copy(buffer_.data() + size, kLineReadBytes));
+  if (source_) {
+    const auto given = source_(buffer_.data() + size, kLineReadBytes);
+    if (!given) return std::unexpected(given.error());
+    count = static_cast<ssize_t>(*given);
+  } else if (count == 0) {
+    count = read(fd_, buffer_.data() + size, kLineReadBytes);
+  }
   begun_.clear();
   buffer_.resize(size + static_cast<size_t>(std::max<ssize_t>(count, 0)));
   if (count < 0 && errno == EINTR) return State::kWaiting;

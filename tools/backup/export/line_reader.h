@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -25,6 +26,10 @@ class LineReader {
   [[nodiscard]] static Result<LineReader> Open(const std::string& path, size_t line_bytes_max,
                                                Content content = Content::kBytes,
                                                std::string begun = {});
+  // Fills a buffer as read(2) does, and may block.
+  using Source = std::function<Result<size_t>(char* into, size_t bytes)>;
+  // Of a text that is no plain file. It has no fd(), and never says kWaiting.
+  LineReader(std::string name, Source source, size_t line_bytes_max);
   LineReader(LineReader&& other) noexcept;
   LineReader& operator=(LineReader&&) = delete;
   ~LineReader();
@@ -48,6 +53,7 @@ class LineReader {
 
   std::string name_;
   int fd_;
+  Source source_;  // instead of fd_
   size_t line_bytes_max_;
   std::optional<uint64_t> bytes_total_;
   std::optional<TextDecoder> decoder_;  // of a text

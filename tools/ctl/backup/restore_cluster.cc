@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -14,6 +15,7 @@
 #include "tools/ctl/data/bucket_usage.h"
 #include "tools/ctl/data/occupied_buckets.h"
 #include "tools/json_input.h"
+#include "tools/tables/table_settings.h"
 #include "wire/admin.h"
 
 namespace eddy::tools {
@@ -29,8 +31,11 @@ Status ClusterRestore::Read() {
       target_.settings[name] = setting.at("value").dump();
       versions_[name] = setting.at("version").get<uint64_t>();
     }
-    const auto& made = shown->at("made");
-    resumes_ = !made.empty() && made.back().at("by").get<std::string>().contains(unfinished_);
+    for (const auto& made : shown->at("made")) {
+      // The restore and the nodes change tables on the way.
+      if (IsTableSetting(made.at("changes").at(0).at("name").get<std::string>())) continue;
+      resumes_ = made.at("by").get<std::string>().contains(unfinished_);
+    }
   } catch (const nlohmann::json::exception&) {
     return std::unexpected(kUnreadable);
   }
@@ -46,6 +51,8 @@ void ClusterRestore::SetMembers(const wire::NodeStatus& status) {
 }
 
 Result<bool> ClusterRestore::IsNew() const {
+  // Listings of keys leave out items.
+  if (!TablesIn(target_.settings).empty()) return false;
   // A cluster with users may have dropped the backup's on purpose, so deleted keys count there.
   if (HasUsers(target_.settings)) return WasNeverWritten(global_, "");
   const auto occupied = OccupiedBuckets(global_, {""});
@@ -71,6 +78,8 @@ Status ClusterRestore::Plan(const SettingValues& backup, const SettingsScope& sc
   auto occupied = OccupiedBuckets(global_, plan_.unused);
   if (!occupied) return std::unexpected(occupied.error());
   target_.occupied = *std::move(occupied);
+  for (const auto& [name, table] : TablesIn(target_.settings))
+    target_.occupied.insert(table.parent);
   // A bucket that an interrupted restore created has its keys, and only remains to be closed.
   SettingValues closes = resumes_ ? plan_.after_keys : SettingValues();
   plan_ = PlanSettings(backup, target_, in_use);
@@ -107,10 +116,12 @@ Status ClusterRestore::Apply(const SettingValues& values, const std::string& by)
   constexpr size_t kBatchBytesMax = wire::kAdminArgumentsBytesMax / 2;
   constexpr size_t kChangeOverheadBytes = 64;
   if (values.empty()) return {};
-  // Buckets follow the defaults, and `default` follows the users who can then still log in.
+  // Buckets follow the defaults; access keys and `default` follow the users, who can then log in.
   std::vector<std::pair<std::string, std::string>> ordered(values.begin(), values.end());
   std::ranges::stable_sort(ordered, {}, [](const auto& setting) {
-    return (setting.first == kDefaultUserSetting) - (setting.first == kDefaultsSetting);
+    const std::string& name = setting.first;
+    return std::tuple(name == kDefaultUserSetting, name.starts_with(kAccessKeySettings),
+                      name != kDefaultsSetting);
   });
   const std::vector<std::string> unused(plan_.unused.begin(), plan_.unused.end());
   uint64_t version = 0;

@@ -19,6 +19,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/figures.h"
+#include "base/ordered_bucket.h"
 #include "base/text.h"
 #include "ring/machine.h"
 #include "storage/identity.h"
@@ -41,6 +42,8 @@
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"
 #include "tools/ctl/session.h"
+#include "tools/tables/hidden_names.h"
+#include "tools/tables/table_restore.h"
 
 namespace eddy::tools {
 
@@ -56,6 +59,8 @@ struct RestoreRun {
   BackupLocation location;
   std::string id;
   std::string bucket;  // empty: all
+  std::string table;   // not empty: nothing else
+  std::string table_as;
   std::optional<std::string> continue_from;
   uint64_t rate = 0;  // records a second; 0: as fast as can be
   bool another_cluster = false;
@@ -115,7 +120,7 @@ class RestoreWork {
     if (Status planned = PlanCluster(); !planned) return output_.Fail(planned.error());
     if (const auto ended = PrepareCluster()) return *ended;
     Send();
-    if (complete_ && counts_.failed == 0 && !LacksMachines()) {
+    if (complete_ && counts_.failed == 0 && !LacksMachines() && run_.table.empty()) {
       const auto restored =
           BucketsRestored(run_.options.lost, LostBucketsIn(stored_.values), run_.bucket);
       if (Status reopened = ReopenBuckets(global_, restored); !reopened) {
@@ -124,6 +129,14 @@ class RestoreWork {
                                  reopened.error().text},
                             ExitCode::kPartial);
       }
+    }
+    if (complete_ && counts_.failed == counts_.refused) {
+      const Clock::time_point began = Clock::now();
+      indexes_left_ = tables_->RebuildIndexes();
+      elapsed_ += Clock::now() - began;
+    } else if (tables_->has_live_indexes()) {
+      indexes_left_ =
+          Fail(Code::kUnavailable, "the indexes lack restored items until the restore is complete");
     }
     // Until then the restore can be repeated by the same user.
     if (complete_ && counts_.failed == counts_.refused) {
@@ -298,7 +311,8 @@ class RestoreWork {
                         .keep = run_.keep_settings,
                         .add = run_.add_settings,
                         .needs_default = global_.user.empty() || global_.user == "default"};
-    if (Status read = cluster_restore_->Read(); !read) {
+    const Status read = cluster_restore_->Read();
+    if (!read) {
       const auto terms = AskTerms(global_);
       if (read.error().code != Code::kDenied || !terms) return read;
       output_.Aside("This user may not see the cluster's settings, so only keys are restored.");
@@ -308,9 +322,22 @@ class RestoreWork {
     run_.options.lost = LostBucketsIn(cluster_restore_->current());
     const SettingValues settings = SettingsOfBackup();
     run_.options.buckets_then = BucketSettings(BucketPropertiesIn(settings));
+    auto tables = TableRestore::Choose(
+        global_, settings, {.table = run_.table, .as = run_.table_as, .bucket = run_.bucket});
+    if (!tables) return std::unexpected(tables.error());
+    tables_.emplace(*std::move(tables));
+    if (!run_.table.empty()) {
+      // One table needs no other setting than its parent bucket's.
+      scope.bucket = tables_->tables().begin()->second.parent;
+      scope.none = scope.bucket.empty();
+    }
     // Settings are named in JSON, so a bucket with any other name has the defaults.
     scope.keep = scope.keep || !IsUtf8(scope.bucket);
-    return cluster_restore_->Plan(settings, scope, is_origin_);
+    if (Status planned = cluster_restore_->Plan(settings, scope, is_origin_); !planned)
+      return planned;
+    if (!read) tables_->RefuseAll("this user may not change the cluster's settings");
+    tables_->Plan(cluster_restore_->current(), cluster_restore_->plan());
+    return {};
   }
 
   static std::string BucketInWords(const std::string& bucket) {
@@ -361,6 +388,7 @@ class RestoreWork {
                                 Again().Without("--plan").With("--add-settings").Text()));
     }
     if (refuses) return RefuseWeakening(plan.weakened.front());
+    if (const auto ended = SayTables()) return ended;
     if (Interrupted()) {
       return output_.Fail({Code::kUnavailable, "interrupted: nothing was restored"},
                           ExitCode::kInterrupted);
@@ -380,10 +408,40 @@ class RestoreWork {
            "no keys were restored, because the settings were not: " + applied.error().text},
           ExitCodeOf(applied.error().code), {"To restore only the keys: " + KeysOnly()});
     }
+    if (Status created = tables_->CreateMissing(); !created) {
+      return output_.Fail({created.error().code,
+                           "no keys were restored, because the tables could not be created: " +
+                               created.error().text});
+    }
     const auto terms = AskTerms(global_);
     if (!terms) return output_.Fail(terms.error());
     run_.options.now = [clock = terms->clock] { return clock.Now(); };
     run_.options.buckets_now = terms->buckets;
+    return std::nullopt;
+  }
+
+  // Why nothing is restored; nullopt: go on.
+  std::optional<ExitCode> SayTables() const {
+    for (const TableRestore::Refusal& refusal : tables_->refused()) {
+      std::string text =
+          fmt::format("table {} is not restored, because {}", refusal.table, refusal.why);
+      if (refusal.needs_other_name) {
+        text +=
+            ". To restore it under another name: " + Again()
+                                                         .Without("--bucket")
+                                                         .With("--table", refusal.table)
+                                                         .With("--as", refusal.table + "-restored")
+                                                         .Text();
+      }
+      if (!run_.table.empty()) return output_.Fail({Code::kConflict, text});
+      output_.Aside("WARNING: " + text);
+    }
+    SayList("These tables are restored:", tables_->Names());
+    if (run_.options.over_deletes && !tables_->tables().empty()) {
+      output_.Aside(
+          "--over-deletes does not apply to tables. To get back deleted items, restore their table "
+          "under another name with --table and --as.");
+    }
     return std::nullopt;
   }
 
@@ -413,7 +471,8 @@ class RestoreWork {
     if (output_.json()) {
       output_.Json({{"path", path_},
                     {"settings_restored", plan.added},
-                    {"settings_differ", plan.differences}});
+                    {"settings_differ", plan.differences},
+                    {"tables", tables_->Names()}});
     } else {
       output_.Line(fmt::format("{} would be restored; nothing was changed", path_));
     }
@@ -504,6 +563,8 @@ class RestoreWork {
     Restore restore(
         run_.options,
         [this](wire::ClientRequest request, Restore::Done done) {
+          if (const std::string* const moved = tables_->BucketFor(request.bucket))
+            request.bucket = *moved;
           client_->Submit(std::move(request), std::move(done));
         },
         [&](const std::string& key, const Error& error) { ShowFailed(&progress, key, error); });
@@ -545,6 +606,11 @@ class RestoreWork {
       auto next = reader_->Next();
       if (!next) return next;
       const auto named = storage::DecodeKey(next->key);
+      if (named && IsOrderedBucket(named->bucket)) {
+        if (tables_ && tables_->BucketFor(named->bucket) != nullptr) return next;
+        continue;
+      }
+      if (!run_.table.empty()) continue;
       if (!run_.bucket.empty() && (!named || named->bucket != run_.bucket)) continue;
       if (!named || !cluster_restore_->plan().Withholds(named->bucket)) return next;
       if (!named->IsChunk() && !next->record.IsTombstone()) ++withheld_;
@@ -556,8 +622,13 @@ class RestoreWork {
     if (shown_++ >= kShownMax) return;
     progress->Hide();
     const auto named = storage::DecodeKey(key);
-    output_.Aside(fmt::format("{} in bucket {}: {}: {}", Quoted(named->key), Quoted(named->bucket),
-                              CodeName(error.code), error.text));
+    std::string subject = fmt::format("{} in bucket {}", Quoted(named->key), Quoted(named->bucket));
+    if (IsOrderedBucket(named->bucket)) {
+      const HiddenNames names(tables_->tables());
+      subject = fmt::format("{} in {}", names.Key(named->bucket, named->key).value_or("an item"),
+                            names.Bucket(named->bucket));
+    }
+    output_.Aside(fmt::format("{}: {}: {}", subject, CodeName(error.code), error.text));
   }
 
   ExitCode Report() {
@@ -565,7 +636,7 @@ class RestoreWork {
     if (Interrupted()) {
       code = ExitCode::kInterrupted;
     } else if (!complete_ || counts_.failed > 0 || !settings_left_ || LacksMachines() ||
-               withheld_ > 0) {
+               withheld_ > 0 || !indexes_left_ || !tables_->refused().empty()) {
       code = ExitCode::kPartial;
     } else if (reader_->flaw_count() > 0 || damaged_parts_ > 0) {
       code = ExitCode::kUnhealthy;
@@ -583,6 +654,8 @@ class RestoreWork {
                      {"restored", counts_.restored},
                      {"tombstones", counts_.tombstones},
                      {"back", counts_.back},
+                     {"items", counts_.items},
+                     {"tables", tables_->Names()},
                      {"there", counts_.there},
                      {"newer", counts_.newer},
                      {"deleted_since", counts_.deleted},
@@ -598,6 +671,7 @@ class RestoreWork {
                      {"exit_code", static_cast<int>(code)}};
       if (from) object["continue_from"] = *from;
       if (!settings_left_) object["settings_error"] = settings_left_.error().text;
+      if (!indexes_left_) object["indexes_error"] = indexes_left_.error().text;
       output_.Json(object);
       return code;
     }
@@ -624,6 +698,7 @@ class RestoreWork {
                       fmt::join(std::views::keys(cluster_restore_->plan().after_keys), ", "),
                       settings_left_.error().text));
     }
+    if (!indexes_left_) output_.Aside("Incomplete: " + indexes_left_.error().text);
     if (counts_.deleted > 0) {
       output_.Aside(fmt::format("To also restore keys deleted since the backup: {}",
                                 Again().With("--over-deletes").Text()));
@@ -649,6 +724,12 @@ class RestoreWork {
     const auto add = [&](uint64_t count, std::string_view what) {
       if (count > 0) text += fmt::format(", {} {}", FormatCount(count), what);
     };
+    if (counts_.back == 0 && !tables_->tables().empty()) text.clear();
+    if (!tables_->tables().empty()) {
+      text +=
+          fmt::format("{}{} item{} of tables restored or already present", text.empty() ? "" : ", ",
+                      FormatCount(counts_.items), counts_.items == 1 ? "" : "s");
+    }
     add(counts_.there, "already present");
     add(counts_.newer, "kept because they are newer");
     add(counts_.deleted, "deleted since the backup and not restored");
@@ -676,6 +757,8 @@ class RestoreWork {
   uint64_t withheld_ = 0;   // keys
   bool is_origin_ = false;  // the cluster is the one that was backed up
   std::optional<ClusterRestore> cluster_restore_;
+  std::optional<TableRestore> tables_;
+  Status indexes_left_;         // why the indexes of the tables are not rebuilt
   Status settings_left_;        // why those that follow the keys are not restored
   uint64_t damaged_parts_ = 0;  // logs and directories
   std::unique_ptr<client::Client> client_;
@@ -694,7 +777,8 @@ void AddRestoreCommand(Verb backup) {
   const Verb restore = backup.Add(
       "restore",
       "Merge a backup into a running cluster of any size. An empty cluster also gets the "
-      "bucket properties, users and functions; newer data and existing settings are "
+      "bucket properties, users and functions; missing tables are created; newer data and existing "
+      "settings are "
       "never overwritten. A key deleted since the backup stays deleted while its "
       "tombstone exists (reap_minutes), unless you pass --over-deletes");
   const auto run = std::make_shared<RestoreRun>(RestoreRun{.verb = restore});
@@ -704,7 +788,17 @@ void AddRestoreCommand(Verb backup) {
                      &run->location);
   AddWorkDirectoryOption(restore, &run->location);
   restore.Take("--backup", &run->id, "Backup to use [the newest]").Value("ID");
-  restore.Take("--bucket", &run->bucket, "Only the keys of this bucket").Value("NAME");
+  const Option bucket =
+      restore.Take("--bucket", &run->bucket, "Only the keys and tables of this bucket")
+          .Value("NAME");
+  const Option table = restore.Take("--table", &run->table, "Only this table")
+                           .Value("NAME")
+                           .Check(WrongWithTableName)
+                           .Excludes(bucket);
+  restore.Take("--as", &run->table_as, "Restore that table under this name")
+      .Value("NAME")
+      .Check(WrongWithTableName)
+      .Needs(table);
   restore.Flag("--over-deletes", &run->options.over_deletes,
                "Also restore keys that were deleted after the backup");
   restore.Flag("--plan", &run->plan, "List the settings that differ, and change nothing");

@@ -25,6 +25,7 @@
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/data/bucket_usage.h"
 #include "tools/ctl/session.h"
+#include "tools/tables/table_settings.h"
 
 namespace eddy::tools {
 
@@ -278,6 +279,7 @@ Result<Json> OrderAt(const GlobalOptions& global, const client::Address& node,
 ExitCode ChangeNow(const GlobalOptions& global, const ChangeOptions& options) {
   ImmediateChange change{.changes = ChangesOf(options),
                          .without_vote = !options.lost.empty(),
+                         .loses_writes = !options.lost.empty(),
                          .plan = options.plan,
                          .yes = options.yes,
                          .wait = options.wait};
@@ -412,7 +414,9 @@ ExitCode ChangeAtOnce(const GlobalOptions& global, const ImmediateChange& change
   const auto ordered = OrderAt(global, AddressOfSelf(*status),
                                change.without_vote ? "cluster.force" : "cluster.order", arguments);
   if (!ordered) return output.Fail(ordered.error());
-  return Ordered(global, *status, *ordered, change.wait);
+  const ExitCode code = Ordered(global, *status, *ordered, change.wait);
+  if (change.loses_writes) RebuildIndexesAfterLoss(global, change.wait && code == ExitCode::kOk);
+  return code;
 }
 
 void AddChangeCommands(Verb app) {

@@ -14,7 +14,8 @@ namespace eddy::tools {
 struct ImmediateChange {
   nlohmann::ordered_json changes;  // as the admin call cluster.order takes them
   bool without_vote = false;
-  bool plan = false;  // only show the effect
+  bool loses_writes = false;  // that a majority had acknowledged
+  bool plan = false;          // only show the effect
   bool yes = false;
   bool wait = false;
   std::string note = {};  // shown before the question

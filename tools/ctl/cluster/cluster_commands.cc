@@ -18,6 +18,7 @@
 #include "tools/ctl/command.h"
 #include "tools/ctl/data/bucket_rule_calls.h"
 #include "tools/ctl/session.h"
+#include "tools/tables/table_settings.h"
 
 namespace eddy::tools {
 
@@ -82,7 +83,7 @@ Paint PaintOf(insight::Verdict verdict) {
 }
 
 void ShowCluster(const Output& output, const ClusterView& view,
-                 const insight::ClusterVerdict& verdict) {
+                 const insight::ClusterVerdict& verdict, size_t table_count) {
   const insight::Health& health = verdict.health;
   const insight::Safety& safety = verdict.safety;
   output.Paragraph(PaintOf(health.verdict), health.headline);
@@ -99,6 +100,7 @@ void ShowCluster(const Output& output, const ClusterView& view,
   if (has_regions) {
     output.Paragraph("region lag    " + insight::SayLags(insight::DescribeRegions(view.members)));
   }
+  if (table_count > 0) output.Line(fmt::format("tables        {}", table_count));
   output.Line("");
   const std::set<std::string> releases = insight::ReleasesIn(view.members);
   const bool mixed = releases.size() > 1;
@@ -149,12 +151,17 @@ ExitCode ShowStatus(const GlobalOptions& global) {
   const insight::ClusterVerdict verdict = insight::JudgeCluster(
       view->layout, view->members, AskBucketRules(global, view->first, view->members));
   const insight::Health& health = verdict.health;
+  const size_t table_count = output.quiet() && !output.json()
+                                 ? 0
+                                 : AskTables(global, view->first).value_or(TablesByName()).size();
   if (output.json()) {
-    output.Json(insight::ToJson(*view, verdict));
+    Json shown = insight::ToJson(*view, verdict);
+    if (table_count > 0) shown["tables"] = table_count;
+    output.Json(shown);
   } else if (output.quiet()) {
     output.Line(health.headline);
   } else {
-    ShowCluster(output, *view, verdict);
+    ShowCluster(output, *view, verdict, table_count);
   }
   const bool healthy = std::ranges::all_of(view->members, &insight::NodeView::ready) &&
                        health.partitions_impaired == 0 && !HasCutLink(view->members);

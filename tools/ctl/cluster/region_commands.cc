@@ -123,6 +123,7 @@ ImmediateChange RegionChange(const RegionOptions& options, std::string_view kind
   if (kind == "rename") change["to"] = options.to;
   return {.changes = Json::array({std::move(change)}),
           .without_vote = options.without_vote,
+          .loses_writes = options.lost,
           .plan = options.plan,
           .yes = options.yes,
           .wait = options.wait};

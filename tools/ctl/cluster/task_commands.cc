@@ -17,6 +17,7 @@
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
 #include "tools/ctl/wait.h"
+#include "tools/tables/table_settings.h"
 
 namespace eddy::tools {
 
@@ -30,7 +31,8 @@ struct TasksSeen {
   std::vector<std::pair<std::string, std::string>> silent;  // who did not answer, and why
 };
 
-Result<TasksSeen> Look(const GlobalOptions& global, const std::vector<AskedMember>& members) {
+Result<TasksSeen> Look(const GlobalOptions& global, const wire::NodeStatus& status) {
+  const std::vector<AskedMember> members = MembersOf(status);
   const auto said = AskEach<std::vector<insight::LongTask>>(
       global, members, "tasks.show", Json::object(),
       [&](const Json& json, size_t i) { return insight::ReadTasks(members[i].name, json); });
@@ -43,6 +45,8 @@ Result<TasksSeen> Look(const GlobalOptions& global, const std::vector<AskedMembe
       seen.silent.emplace_back(members[i].name, said[i].error().text);
     }
   }
+  for (insight::LongTask& task : AskBackfills(global, status))
+    seen.tasks.push_back(std::move(task));
   return seen;
 }
 
@@ -68,6 +72,12 @@ std::string StateOf(const insight::LongTask& task) {
     return task.waits ? fmt::format("waiting for {}", task.for_node)
                       : fmt::format("being delivered to {}", task.for_node);
   }
+  if (task.kind == "backfill") {
+    return fmt::format(
+        "{} index {} of table {}",
+        task.waits ? fmt::format("waiting for {} to build", task.for_node) : "building", task.index,
+        task.table);
+  }
   if (task.recurs) return "running (periodic)";
   return task.can_be_cancelled ? "running; can be cancelled" : "running";
 }
@@ -76,7 +86,7 @@ ExitCode List(const GlobalOptions& global) {
   const Output& output = global.output;
   const auto status = AskStatus(global);
   if (!status) return output.Fail(status.error());
-  const auto looked = Look(global, MembersOf(*status));
+  const auto looked = Look(global, *status);
   if (!looked) return output.Fail(looked.error());
   const TasksSeen& seen = *looked;
   if (output.json()) {
@@ -139,7 +149,7 @@ ExitCode WaitForTasks(const GlobalOptions& global, const std::vector<std::string
   size_t most = 0;
   Left left;
   const auto waited = WaitFor(output, "tasks", [&]() -> Result<HowFar> {
-    const auto seen = Look(global, members);
+    const auto seen = Look(global, *status);
     if (!seen) return std::unexpected(seen.error());
     left = LeftOf(*seen, *names);
     most = std::max(most, left.size());

@@ -23,6 +23,7 @@
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/data/bucket_usage.h"
 #include "tools/ctl/session.h"
+#include "tools/tables/table_commands.h"
 
 namespace eddy::tools {
 
@@ -227,6 +228,7 @@ void AddUserCommands(Verb app) {
   const auto dropped = std::make_shared<UserOptions>();
   drop.Take("NAME", &dropped->name, "The user").Required();
   drop.Does([dropped](const GlobalOptions& global) { return DropUser(global, *dropped); });
+  AddAccessKeyCommands(user);
 }
 
 }  // namespace eddy::tools

@@ -40,6 +40,7 @@
 #include "tools/ctl/progress.h"
 #include "tools/ctl/session.h"
 #include "tools/json_input.h"
+#include "tools/tables/table_settings.h"
 
 namespace eddy::tools {
 
@@ -553,10 +554,28 @@ Json PropertiesAfterDrop(const GlobalOptions& global, const Json& settings,
   return kept;
 }
 
+Status CheckHasNoTables(const GlobalOptions& global, const std::string& bucket) {
+  const auto status = AskStatus(global);
+  const auto defined = status ? AskTables(global, *status) : std::unexpected(status.error());
+  if (!defined) return std::unexpected(defined.error());
+  std::vector<std::string> names;
+  for (const auto& [name, table] : *defined) {
+    if (table.parent == bucket) names.push_back(name);
+  }
+  if (names.empty()) return {};
+  return Fail(
+      Code::kConflict,
+      fmt::format(
+          "nothing was deleted: bucket {} has tables. Delete {} first, with DynamoDB's DeleteTable",
+          Quoted(bucket), Listed(names)));
+}
+
 ExitCode DropBucket(const GlobalOptions& global, const BucketOptions& options) {
   const Output& output = global.output;
   const auto settings = AskSettings(global);
   if (!settings) return output.Fail(settings.error());
+  if (Status none = CheckHasNoTables(global, options.bucket); !none)
+    return output.Fail(none.error());
   if (!options.yes) {
     const std::string loss = SayDrop(global, *settings, options.bucket);
     if (const auto ended = ConfirmLosses(output, false, {loss}, "keep the bucket")) return *ended;

@@ -15,6 +15,7 @@
 #include "tools/ctl/command.h"
 #include "tools/ctl/data/bucket_rule_calls.h"
 #include "tools/ctl/session.h"
+#include "tools/tables/table_settings.h"
 
 namespace eddy::tools {
 
@@ -87,6 +88,9 @@ ExitCode Doctor(const GlobalOptions& global) {
   for (const insight::NodeFacts& node : *nodes) views.push_back(node.view);
   std::vector<insight::Finding> findings;
   findings = insight::Diagnose(*nodes, FullVersion(), AskBucketRules(global, *status, views));
+  for (insight::Finding& finding : DiagnoseBackfills(AskBackfills(global, *status))) {
+    findings.push_back(std::move(finding));
+  }
   const auto count = [&](insight::Weight weight) {
     return std::ranges::count(findings, weight, &insight::Finding::weight);
   };

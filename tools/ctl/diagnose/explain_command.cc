@@ -24,6 +24,7 @@
 #include "tools/ctl/data/staleness_calls.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
+#include "tools/tables/table_commands.h"
 
 namespace eddy::tools {
 
@@ -37,6 +38,7 @@ using insight::OwnersOfKey;
 struct ExplainOptions {
   std::string bucket = "default";
   std::string key;
+  ItemOptions item;
 };
 
 std::string Time(const Json& ms) {
@@ -135,8 +137,10 @@ Result<std::vector<NodeOfKey>> AskNodes(const GlobalOptions& global, const wire:
   return nodes;
 }
 
-ExitCode Show(const GlobalOptions& global, const ExplainOptions& options) {
+ExitCode Show(const GlobalOptions& global, ExplainOptions options) {
   const Output& output = global.output;
+  const auto subject = ResolveKey(global, &options.item, &options.bucket, &options.key);
+  if (!subject) return output.Fail(subject.error());
   const auto status = AskStatus(global);
   if (!status) return output.Fail(status.error());
   const auto layout = client::LayoutOf(*status);
@@ -186,9 +190,8 @@ ExitCode Show(const GlobalOptions& global, const ExplainOptions& options) {
     return ExitCode::kOk;
   }
 
-  output.Paragraph(fmt::format("{} in bucket {}: token {:016x}, partition {} of {}, N = {}",
-                               Quoted(options.key), Quoted(options.bucket), token.value, partition,
-                               layout->partition_count(), asked.n));
+  output.Paragraph(fmt::format("{}: token {:016x}, partition {} of {}, N = {}", *subject,
+                               token.value, partition, layout->partition_count(), asked.n));
   for (const OwnersOfKey::ByLayout& by : ring->layouts) {
     const bool changing = ring->layouts.size() > 1;
     output.Line(fmt::format("replicas{}: {}",
@@ -255,7 +258,10 @@ void AddExplainCommand(Verb app) {
       app.Add("explain", "Show each replica's copy of a key, and whether they agree");
   const auto options = std::make_shared<ExplainOptions>();
   explain.Take("key", &options->key, "The key").Required().Value("KEY");
-  explain.Take("--bucket", &options->bucket, "The key's bucket [default]").Value("NAME");
+  AddItemOptions(
+      explain,
+      explain.Take("--bucket", &options->bucket, "The key's bucket [default]").Value("NAME"),
+      &options->item);
   explain.Does([options](const GlobalOptions& global) { return Show(global, *options); });
 }
 

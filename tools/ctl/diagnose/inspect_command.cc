@@ -25,6 +25,7 @@
 #include "tools/ctl/command.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"
+#include "tools/tables/hidden_names.h"
 
 namespace eddy::tools {
 
@@ -147,9 +148,11 @@ void ShowInspection(const Output& output, const DirectoryIdentity& identity, con
   }
   output.Line("");
   std::vector<std::vector<std::string>> rows = {{"bucket", "records", "tombstones", "bytes"}};
+  const HiddenNames hidden(
+      TablesIn(DecodeSettingsRow(identity.settings).value_or(StoredSettings()).values));
   for (const auto& [name, bucket] : found.buckets) {
-    rows.push_back({Quoted(name), FormatCount(bucket.records), FormatCount(bucket.tombstones),
-                    FormatBytes(bucket.bytes)});
+    rows.push_back({hidden.Bucket(name), FormatCount(bucket.records),
+                    FormatCount(bucket.tombstones), FormatBytes(bucket.bytes)});
   }
   if (rows.size() == 1) rows.push_back({"none", "0", "0", FormatBytes(0)});
   for (const std::string& line : FormatTable(rows)) output.Line(line);

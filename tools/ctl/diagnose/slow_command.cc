@@ -18,6 +18,7 @@
 #include "tools/ctl/command.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
+#include "tools/tables/hidden_names.h"
 
 namespace eddy::tools {
 
@@ -70,7 +71,8 @@ std::string WhereOf(const SlowOne& one) {
   return fmt::format("{}", fmt::join(said, ", "));
 }
 
-std::vector<std::string> RowOf(const SlowOne& one) {
+std::vector<std::string> RowOf(const SlowOne& one, const HiddenNames& names) {
+  const std::string bucket = Decoded(one.json, "bucket_base64");
   const std::string ending = one.json.at("ending").get<std::string>();
   const WallTime at(std::chrono::milliseconds(one.json.at("at_ms").get<int64_t>()));
   return {InMilliseconds(one.Figure("us")),
@@ -78,8 +80,8 @@ std::vector<std::string> RowOf(const SlowOne& one) {
           one.node,
           one.json.at("door").get<std::string>(),
           one.json.at("command").get<std::string>() + (ending == "ok" ? "" : ": " + ending),
-          Quoted(Decoded(one.json, "bucket_base64")),
-          one.Key(),
+          names.Bucket(bucket),
+          names.Key(bucket, Decoded(one.json, "key_base64")).value_or(one.Key()),
           FormatBytes(one.Figure("bytes")),
           WhereOf(one)};
 }
@@ -141,7 +143,8 @@ ExitCode ShowSlow(const GlobalOptions& global, const SlowOptions& options) {
     } else {
       std::vector<std::vector<std::string>> rows = {
           {"took", "at", "node", "protocol", "command", "bucket", "key", "size", "where"}};
-      for (const SlowOne& one : all) rows.push_back(RowOf(one));
+      const HiddenNames names(AskTables(global, *status).value_or(TablesByName()));
+      for (const SlowOne& one : all) rows.push_back(RowOf(one, names));
       for (const std::string& line : FormatTable(rows)) output.Paragraph(line);
     }
   } catch (const Json::exception&) {

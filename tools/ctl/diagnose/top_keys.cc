@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/figures.h"
+#include "base/ordered_bucket.h"
 #include "base/table.h"
 #include "base/words.h"
 #include "model/types/reply.h"
@@ -17,6 +18,7 @@
 #include "tools/backup/export/json_lines.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
+#include "tools/tables/hidden_names.h"
 
 namespace eddy::tools {
 
@@ -33,6 +35,7 @@ struct SizedKey {
 void AskSizes(client::Client* client, std::vector<SizedKey>* keys) {
   for (SizedKey& key : *keys) {
     if (key.load.key.size() < key.load.key_bytes) continue;  // its name is not known
+    if (IsOrderedBucket(key.load.bucket)) continue;
     wire::ClientRequest request{.bucket = key.load.bucket, .key = key.load.key};
     const std::string_view words = "MEMORY|USAGE";
     request.action = wire::GetAction{.words = PackWords({&words, 1})};
@@ -117,6 +120,7 @@ ExitCode ShowTopKeys(const GlobalOptions& global, const TopKeysOptions& options)
                  {"silent", std::move(silent)}});
     return ExitCode::kOk;
   }
+  const HiddenNames names(AskTables(global, *status).value_or(TablesByName()));
   output.ClearScreen();
   output.Line(
       fmt::format("{} requests a second over the last minute (sampled)", Rate(loads.requests)));
@@ -125,7 +129,8 @@ ExitCode ShowTopKeys(const GlobalOptions& global, const TopKeysOptions& options)
   for (const SizedKey& key : keys) {
     rows.push_back({fmt::format("{:.1f} %", 100 * loads.ShareOf(key.load)), Rate(key.load.reads),
                     Rate(key.load.writes), key.bytes ? FormatBytes(*key.bytes) : "-",
-                    Quoted(key.load.bucket), ShownKey(key.load)});
+                    names.Bucket(key.load.bucket),
+                    names.Key(key.load.bucket, key.load.key).value_or(ShownKey(key.load))});
   }
   for (const std::string& line : FormatTable(rows)) output.Line(line);
   for (const Json& each : silent) {

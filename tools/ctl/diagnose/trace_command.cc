@@ -23,6 +23,7 @@
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/session.h"
+#include "tools/tables/table_commands.h"
 
 namespace eddy::tools {
 
@@ -35,6 +36,8 @@ using std::chrono::milliseconds;
 struct TraceOptions {
   std::string bucket = "default";
   std::string key;
+  ItemOptions item;
+  std::string subject;  // the key in words
   std::optional<std::string> put;
   bool next = false;
   bool direct = false;
@@ -127,9 +130,8 @@ void Print(const Output& output, const TraceOptions& options, const Json& reques
   for (const Json& request : requests) {
     const std::string ending = request.at("ending").get<std::string>();
     output.Paragraph(fmt::format(
-        "{} of {} in bucket {}, via {}'s {} port: {}", request.at("command").get<std::string>(),
-        Quoted(options.key), Quoted(options.bucket), request.at("node").get<std::string>(),
-        request.at("door").get<std::string>(),
+        "{} of {}, via {}'s {} port: {}", request.at("command").get<std::string>(), options.subject,
+        request.at("node").get<std::string>(), request.at("door").get<std::string>(),
         request.at("us").is_null()
             ? "no answer yet"
             : fmt::format("{} after {:.2f} ms", ending, request.at("us").get<double>() / 1000)));
@@ -137,8 +139,11 @@ void Print(const Output& output, const TraceOptions& options, const Json& reques
   }
 }
 
-ExitCode Trace(const GlobalOptions& global, const TraceOptions& options) {
+ExitCode Trace(const GlobalOptions& global, TraceOptions options) {
   const Output& output = global.output;
+  const auto subject = ResolveKey(global, &options.item, &options.bucket, &options.key);
+  if (!subject) return output.Fail(subject.error());
+  options.subject = *subject;
   const auto status = AskStatus(global);
   if (!status) return output.Fail(status.error());
   CatchInterrupt();
@@ -153,6 +158,9 @@ ExitCode Trace(const GlobalOptions& global, const TraceOptions& options) {
   std::string id;
   if (options.next) {
     output.Note("Waiting for the next request for this key; Ctrl-C to stop.");
+  } else if (!options.item.table.empty()) {
+    const auto read = GetTableItem(global, options.item.table, options.item.key);
+    if (!read) output.Aside(read.error().text);
   } else {
     const auto sent = Send(global, options);
     if (!sent) return output.Fail(sent.error());
@@ -194,9 +202,11 @@ void AddTraceCommand(Verb app) {
       app.Add("trace", "Trace a request: show each step on every node and its duration");
   const auto options = std::make_shared<TraceOptions>();
   trace.Take("key", &options->key, "The key").Required().Value("KEY");
-  trace.Take("--bucket", &options->bucket, "The key's bucket [default]").Value("NAME");
+  const Option table = AddItemOptions(
+      trace, trace.Take("--bucket", &options->bucket, "The key's bucket [default]").Value("NAME"),
+      &options->item);
   Option put = trace.Take("--put", &options->put, "Trace a write of this value instead of a read");
-  put.Value("VALUE");
+  put.Value("VALUE").Excludes(table);
   trace.Flag("--next", &options->next, "Trace the next request for this key from any client")
       .Excludes(put);
   AddQuorumOption(trace, "-r", "Replicas that must answer a read [the bucket's r]",
