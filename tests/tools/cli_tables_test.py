@@ -9,20 +9,18 @@ import re
 import signal
 import subprocess
 import unittest
-import urllib.request
 
 from cli_case import EDDYCTL, FAILED, NOT_FOUND, OK, PARTIAL, REFUSED, UNAVAILABLE, USAGE, CliTest, Cluster, wait_until
 
-import s3_mock  # cli_case has put its folder on the path
+import dynamodb_support  # cli_case has put the folder of these two on the path
+import s3_mock
 
 DIGITS = "1234567890123456789012345678901234567.8"
 
 
 def call(node, operation, **request):
-    headers = {"X-Amz-Target": "DynamoDB_20120810." + operation, "Content-Type": "application/x-amz-json-1.0"}
-    sent = urllib.request.Request(f"http://{node.address}:7480/", json.dumps(request).encode(), headers)
-    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(sent, timeout=60) as response:
-        return json.load(response)
+    status, reply = dynamodb_support.post(node.address, operation, request)
+    assert status == 200, reply
 
 
 def order(number, state=None):
@@ -225,6 +223,9 @@ class RestoreTest(TableCase):
             self.assertNotIn(b"gone", self.ctl("table", "list", **there))
             self.assertEqual(self.ctl_json("table", "show", "eventual", **there)["EddyConsistency"], "eventual")
             self.assertEqual(self.ctl_json("user", "key", "list", **there)["keys"], [{"id": key["id"], "user": "default"}])
+            right, wrong = (dynamodb_support.client(cluster.nodes[0], key["id"], secret) for secret in (key["secret"], "wrong"))
+            self.assertIn("kept", right.list_tables()["TableNames"])
+            self.assertEqual(dynamodb_support.error_of(wrong.list_tables)["Error"]["Code"], "InvalidSignatureException")
 
     def test_newer_items_stay_and_a_copy_has_the_old_ones(self):
         table = self.create("live", map(order, range(4)))

@@ -108,7 +108,7 @@ Status CheckKeyWords(const std::vector<DescribedKey>& keys, const std::vector<st
 }
 
 std::string SayIndexState(const Json& index) {
-  const std::string state = LowerCase(index.value("IndexStatus", "active"));
+  std::string state = LowerCase(index.value("IndexStatus", "active"));
   if (!index.contains("EddyBackfill")) return state;
   const Json& backfill = index.at("EddyBackfill");
   const auto waits_for = backfill.value("WaitsFor", std::vector<std::string>());

@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/figures.h"
+#include "tools/ctl/data/lost_bucket_calls.h"
 #include "tools/json_input.h"
 
 namespace eddy::tools {
@@ -155,6 +156,15 @@ Status TableRestore::RebuildIndexes() {
     return {};
   };
   if (Status begun = ChangeTables(*global_, Names(), id_min_, renew); !begun) return begun;
+  const auto lost = AskLostBuckets(*global_);
+  if (!lost) return std::unexpected(lost.error());
+  for (const auto& [name, saved] : tables_) {
+    if (saved.indexes.empty() || !lost->Contains(saved.parent)) continue;
+    return Fail(Code::kUnavailable,
+                fmt::format("the indexes of table {} are rebuilt when its bucket, which was lost "
+                            "with a region, is reopened: 'eddyctl doctor' says how",
+                            name));
+  }
   return WaitForIndexes(*global_, Names());
 }
 
