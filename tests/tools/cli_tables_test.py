@@ -77,7 +77,12 @@ class ReadTest(TableCase):
         with self.node.resp() as redis:
             redis.ask("CONFIG", "SET", "slowlog-log-slower-than", 0)
         self.assertIn(b"GET of 'ann', '1' in table plain", self.ctl("trace", "ann", "--sort", "1", "--table", table))
-        self.assertRegex(self.ctl("slow", "--count", "100"), rb"GET +table plain +'ann', 1 ")
+
+        def is_in_slow_log():
+            self.ctl("table", "get", table, "ann", "1")
+            return re.search(rb"GET +table plain +'ann', 1 ", self.ctl("slow", "--count", "128"))
+
+        wait_until(is_in_slow_log, "the read to be in the slow log, from which background work may push it")
 
     def test_a_query_takes_a_range_a_direction_a_limit_and_an_index(self):
         table = self.create("ranges", map(order, range(12)))
