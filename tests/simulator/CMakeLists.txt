@@ -25,7 +25,7 @@ eddy_library(eddy_sim
           region_bugs.cc checkers/region_judge.cc region_plan.cc region_world.cc
           redis_clients.cc redis_protocol.cc redis_workload.cc sim_server.cc
           tables/item_history.cc tables/sim_tables.cc tables/table_bugs.cc tables/table_calls.cc tables/table_clients.cc
-          tables/table_items.cc tables/table_plan.cc tables/table_reads.cc tables/table_writes.cc
+          tables/table_faults.cc tables/table_items.cc tables/table_plan.cc tables/table_reads.cc tables/table_writes.cc
           workload.cc ${generated}
   LINKS eddy_resp eddy_tables eddy_changes eddy_cluster eddy_node eddy_storage eddy_wire eddy_ring eddy_lattice eddy_types eddy_base fmt::fmt)
 

@@ -85,9 +85,13 @@ Cluster::Cluster(const RunOptions& options)
     if (KeptAllDisks()) checker_.Fail(std::move(what));
   };
   if (plan_.tables) {
-    tables_ = std::make_unique<TableClients>(
-        TableClients::Setting{.world = &world_, .plan = &plan_, .nodes = &nodes_, .fail = fail},
-        random_.Fork());
+    tables_ =
+        std::make_unique<TableClients>(TableClients::Setting{.world = &world_,
+                                                             .plan = &plan_,
+                                                             .nodes = &nodes_,
+                                                             .fail = fail,
+                                                             .black_out = [this] { BlackOut(); }},
+                                       random_.Fork());
   }
   if (!plan_.redis) return;
   redis_ = std::make_unique<RedisWorkload>(
@@ -364,6 +368,14 @@ void Cluster::TakeDown(NodeIndex node, Fault how) {
       return target.Rebirth(true);
     default:
       CHECK(false);
+  }
+}
+
+void Cluster::BlackOut() {
+  for (NodeIndex node; node.value < plan_.nodes; ++node.value) {
+    if (!At(node).running()) continue;
+    TakeDown(node, Fault::kPowerLoss);
+    ScheduleStart(node, milliseconds(random_.Below(100)));
   }
 }
 

@@ -95,6 +95,8 @@ class Cluster final : public Machines, public Door, public FaultTarget {
 
   void Dispatch(const Event& event);
   void Start(NodeIndex node);
+  // All machines lose power, and start again.
+  void BlackOut();
   void ProcessGone(NodeIndex node, bool abrupt);
   // Machines whose node was sent away become other nodes.
   void BearAgain();

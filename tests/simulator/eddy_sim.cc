@@ -298,8 +298,7 @@ int RunMutants(const Options& options) {
   std::vector<PlantedBug> bugs;
   for (size_t bug = 1; bug < kPlantedBugNames.size(); ++bug) {
     if (!options.plant.empty() && kPlantedBugNames[bug] != options.plant) continue;
-    const bool of_scenario = std::ranges::count(kBugsOfScenarios, static_cast<PlantedBug>(bug)) > 0;
-    if (options.plant.empty() && of_scenario) continue;
+    if (options.plant.empty() && !IsFoundBySeed(static_cast<PlantedBug>(bug))) continue;
     bugs.push_back(static_cast<PlantedBug>(bug));
   }
   fmt::print("{:<20} {:>6}  caught by\n", "planted bug", "seeds");

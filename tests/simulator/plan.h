@@ -173,6 +173,9 @@ struct TablePlan {
   Duration deadline{};                       // as server::TableService is told
   Duration pause_max{};                      // between two requests of a client
   unsigned background_percent = 100;
+  bool requests_fail = false;  // tests/simulator/tables/table_faults.h
+  // All machines lose power when a client has seen a write that is not yet acknowledged.
+  bool blackouts = false;
   bool transactions = false;
   bool log = false;
   bool definitions_change = false;  // indexes and tables come and go

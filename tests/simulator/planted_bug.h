@@ -3,6 +3,7 @@
 // within a few seeds. Only the simulator knows them.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -331,5 +332,16 @@ inline constexpr std::array kBugsOfScenarios = {
     PlantedBug::kResignationUntold, PlantedBug::kAddSkipsPresent, PlantedBug::kReceiptsDropped,
     PlantedBug::kRevocationUntold,  PlantedBug::kResendUnnamed,   PlantedBug::kFallbackAtOnce,
     PlantedBug::kGroupUnrecorded,   PlantedBug::kRoundFloorLost,  PlantedBug::kLeaveAwaited};
+
+// No seed is known to expose these, and scenarios have no steps for tables. `./dev mutants --plant`
+// searches for one.
+inline constexpr std::array kBugsWithoutSeed = {
+    PlantedBug::kPageHidesTombstones, PlantedBug::kPageTrustsUnsettled,
+    PlantedBug::kPageUnsynced,        PlantedBug::kPageListsOnce,
+    PlantedBug::kBackfillUnfenced,    PlantedBug::kRefusalUnrecorded};
+
+constexpr bool IsFoundBySeed(PlantedBug bug) {
+  return std::ranges::count(kBugsOfScenarios, bug) + std::ranges::count(kBugsWithoutSeed, bug) == 0;
+}
 
 }  // namespace eddy::sim

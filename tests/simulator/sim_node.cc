@@ -157,6 +157,8 @@ void SimNode::MakeCluster(const storage::Identity& identity) {
 }
 
 void SimNode::MakeServer() {
+  const uint64_t process = life_ << 8 | setting_.index.value;
+  table_faults_.emplace(&table_requests_fail_, Random(setting_.plan->seed << 16 ^ process));
   server_ = std::make_unique<SimServer>(
       SimServer::Setting{.node = node_.get(),
                          .buckets = &buckets_,
@@ -166,6 +168,7 @@ void SimNode::MakeServer() {
                              [this](NodeId to, AdminMessage message) {
                                setting_.listener->SentAdmin(setting_.index, to, std::move(message));
                              },
+                         .table_faults = &*table_faults_,
                          .bug = setting_.bug},
       Random(life_));
   server_->Follow(cluster_->View());
@@ -208,6 +211,7 @@ void SimNode::Stop() {
   if (tables_) tables_->AbandonCalls();
   tables_.reset();
   server_.reset();
+  table_faults_.reset();
   node_.reset();
   cluster_.reset();
   views_.clear();

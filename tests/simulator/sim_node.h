@@ -33,6 +33,7 @@
 #include "tests/simulator/plan.h"
 #include "tests/simulator/planted_bug.h"
 #include "tests/simulator/region_bugs.h"
+#include "tests/simulator/tables/table_faults.h"
 #include "tests/simulator/world.h"
 
 namespace eddy::sim {
@@ -122,6 +123,7 @@ class SimNode {
   gossip::Address address() const { return {member_.doors.host, member_.doors.peer}; }
   uint64_t births() const { return births_; }
   void SlowDisk(bool slow) { disk_slow_ = slow; }
+  void FailTableRequests(bool fail) { table_requests_fail_ = fail; }  // as TableFaults does
   void FillDisk(bool full);
   // As eddyd does while its disk is full.
   void ReleaseExpired();
@@ -294,7 +296,7 @@ class SimNode {
   void PlantInReport(cluster::Report* report) const;
   bool PlantInVerb(storage::StoreVerb* verb);
   void PlantInTransaction(const std::string& key, std::string* packed);
-  void PlantInPage(const storage::StoreVerb& scan, storage::StoreResult* page) const;
+  void PlantInPage(const storage::StoreVerb& scan, storage::StoreResult* page);
   bool PlantInSend(NodeId to, wire::PeerMessage* message);
   // For node::LocalReader. Some guesses are wrong on purpose, which no client may notice.
   std::string Guess(std::string_view key, storage::Tier tier);
@@ -323,6 +325,7 @@ class SimNode {
   std::chrono::milliseconds skew_{};  // of its wall clock besides
   bool disk_slow_ = false;
   bool disk_full_ = false;
+  bool table_requests_fail_ = false;
   VirtualTime paused_until_;
   uint64_t life_ = 0;
   uint64_t reads_ = 0;
@@ -331,6 +334,7 @@ class SimNode {
   std::unique_ptr<cluster::Cluster> cluster_;
   std::unique_ptr<node::Node> node_;
   std::optional<storage::ChangeLog> changes_;
+  std::optional<TableFaults> table_faults_;
   std::unique_ptr<SimServer> server_;
   std::unique_ptr<SimTables> tables_;  // null: the plan has none
   // On their way, and what was sent last.

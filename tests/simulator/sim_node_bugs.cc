@@ -265,8 +265,9 @@ void SimNode::PlantInTransaction(const std::string& key, std::string* packed) {
   }
 }
 
-void SimNode::PlantInPage(const storage::StoreVerb& scan, storage::StoreResult* page) const {
-  server_->table_bugs().PlantInPage(scan, page);
+void SimNode::PlantInPage(const storage::StoreVerb& scan, storage::StoreResult* page) {
+  server_->table_bugs().PlantInPage(scan, page,
+                                    [this](const std::string& key) { return RecordOf(key); });
   if (setting_.bug == PlantedBug::kHintsStay && scan.hint_owner) {
     page->rows.clear();
     page->next.clear();

@@ -83,6 +83,10 @@ void SimNode::WatchedTurns::ReportSecondRound(const storage::StoreVerb& verb) {
 bool SimNode::WatchedTurns::Run(storage::StoreVerb* verb, storage::Fetch* fetch,
                                 std::vector<storage::StoreResult>* results) {
   if (!node_->PlantInVerb(verb)) return true;
+  if (auto refusal = node_->table_faults_->Refusal(*verb)) {
+    results->push_back(*std::move(refusal));
+    return true;
+  }
   // What the checker must know of a write is taken before the store takes the verb apart.
   std::optional<lattice::Sibling> sibling;
   bool coordinated = false;
@@ -138,7 +142,10 @@ void SimNode::BeginRead(storage::DiskRead read) {
     rows_max = std::min(rows_max, disk_.page_rows_max);
   }
   read.Run(&engine_);
-  if (read.scan) PlantInPage(*read.scan, &*read.page);
+  if (read.scan) {
+    PlantInPage(*read.scan, &*read.page);
+    if (auto refusal = table_faults_->Refusal(*read.scan)) read.page = std::move(refusal);
+  }
   const uint64_t number = ++reads_;
   reading_.emplace(number, std::move(read));
   world_->Schedule(
@@ -149,7 +156,11 @@ void SimNode::BeginRead(storage::DiskRead read) {
 void SimNode::ReadDone(uint64_t number) {
   auto read = reading_.extract(number);
   if (!read) return;
+  // The store marks the rows of a page that are not on its disk.
+  std::optional<storage::StoreResult> unmarked;
+  if (setting_.bug == PlantedBug::kPageUnsynced) unmarked = read.mapped().page;
   turns_->Arrived(std::move(read.mapped()), &results_);
+  if (unmarked) results_.back() = *std::move(unmarked);
   EndTurn();
 }
 

@@ -110,6 +110,9 @@ void SimServer::Tick() {
     node_.Submit(now(), NewTicket([](wire::ClientReply&&) {}), std::move(request));
   }
   table_bugs_.Tick();
+  while (auto due = setting_.table_faults->TakeDue(now().monotonic)) {
+    node_.Submit(now(), NewTicket(std::move(due->second)), std::move(due->first));
+  }
   if (!stopping_) Evict();
   const Now at = now();
   change_desk_.Look(at.monotonic);
@@ -144,6 +147,7 @@ uint64_t SimServer::NewTicket(Done done) {
 
 void SimServer::Submit(wire::ClientRequest&& request, Done done) {
   if (!PlantInRequest(&request, &done) || !table_bugs_.PlantInRequest(&request, &done)) return;
+  if (setting_.table_faults->Delays(now().monotonic, &request, &done)) return;
   node_.Submit(now(), NewTicket(std::move(done)), std::move(request));
 }
 

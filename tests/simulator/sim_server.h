@@ -23,6 +23,7 @@
 #include "tests/simulator/planted_bug.h"
 #include "tests/simulator/sim_socket.h"
 #include "tests/simulator/tables/table_bugs.h"
+#include "tests/simulator/tables/table_faults.h"
 
 namespace eddy::sim {
 
@@ -35,6 +36,7 @@ class SimServer final : public server::Front, server::ChangeHost {
     storage::ChangeLog* changes = nullptr;
     std::function<Now()> now;
     std::function<void(NodeId to, AdminMessage message)> send;
+    TableFaults* table_faults = nullptr;
     PlantedBug bug = PlantedBug::kNone;
   };
 

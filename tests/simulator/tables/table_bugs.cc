@@ -185,11 +185,13 @@ bool TableBugs::PlantInCommand(tables::ItemCommand* command, Done* done) {
   return true;
 }
 
-void TableBugs::PlantInPage(const storage::StoreVerb& scan, storage::StoreResult* page) const {
+void TableBugs::PlantInPage(
+    const storage::StoreVerb& scan, storage::StoreResult* page,
+    const std::function<std::string(const std::string& key)>& record_of) const {
   const auto& verb = std::get<storage::ScanVerb>(scan.action);
   if (!IsOfTables(bug_) || !verb.is_strict || IsIndexBucket(verb.bucket)) return;
   for (storage::ScannedRow& row : page->rows) {
-    const std::string stored = row.record.value_or("");
+    const std::string stored = record_of(row.key);
     Result<storage::Voted> voted = storage::DecodeVoted(stored);
     if (!storage::IsVoted(stored) || !voted) continue;
     if (bug_ == PlantedBug::kPageHidesTombstones && &row != &page->rows.back() &&
@@ -198,10 +200,9 @@ void TableBugs::PlantInPage(const storage::StoreVerb& scan, storage::StoreResult
     }
     if (bug_ == PlantedBug::kPageIgnoresLock) voted->holder = voted->held = {};
     if (bug_ == PlantedBug::kPageTrustsUnsettled) voted->promised = voted->accepted.round;
-    row.record = storage::EncodeVoted(*voted);
-    if (row.digest != Digest() || bug_ == PlantedBug::kPageUnsynced) {
-      row.digest = storage::RecordDigest(*row.record);
-    }
+    std::string shown = storage::EncodeVoted(*voted);
+    row.digest = storage::RecordDigest(shown);
+    if (!verb.digests_only) row.record = std::move(shown);
   }
   std::erase_if(page->rows, [](const storage::ScannedRow& row) { return row.key.empty(); });
 }

@@ -30,7 +30,8 @@ class TableBugs {
   bool PlantInRequest(wire::ClientRequest* request, Done* done);
   void Tick();
 
-  void PlantInPage(const storage::StoreVerb& scan, storage::StoreResult* page) const;
+  void PlantInPage(const storage::StoreVerb& scan, storage::StoreResult* page,
+                   const std::function<std::string(const std::string& key)>& record_of) const;
   void PlantInSend(const wire::PeerMessage& message);
   void PlantInMessage(wire::PeerMessage* message);
 

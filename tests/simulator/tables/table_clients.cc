@@ -67,12 +67,14 @@ TableClients::TableClients(Setting setting, Random random)
       plan_(*setting_.plan->tables),
       random_(random),
       calls_(setting_.world, setting_.nodes, random_.Fork()) {
+  for (const auto& node : *setting_.nodes) node->FailTableRequests(plan_.requests_fail);
   run_.emplace(Run());
 }
 
 void TableClients::Quiesce() {
   is_quiet_ = true;
   calls_.BePatient();
+  for (const auto& node : *setting_.nodes) node->FailTableRequests(false);
 }
 
 bool TableClients::idle() const { return run_->done(); }
@@ -89,6 +91,13 @@ void TableClients::Note(size_t item, ItemOperation operation) {
     world.trace.Tell(world.now, "item {}, since {:.6f}: {}", item,
                      std::chrono::duration<double>(operation.began.time_since_epoch()).count(),
                      Describe(operation));
+  }
+  const bool shows_open_write =
+      operation.kind == ItemOperation::Kind::kRead && running_.contains(operation.found->writer);
+  if (shows_open_write && plan_.blackouts && !is_quiet_ && now() >= next_blackout_at_) {
+    next_blackout_at_ = now() + std::chrono::seconds(3);
+    ++counters_["table_blackouts"];
+    setting_.black_out();
   }
   if (operation.found) items_[item].last_seen = operation.found->writer;
   if (operation.Changes()) items_[item].last_seen = operation.AppliedTo({}).writer;

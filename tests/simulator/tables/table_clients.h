@@ -41,6 +41,7 @@ class TableClients {
     const Plan* plan = nullptr;
     const std::vector<std::unique_ptr<SimNode>>* nodes = nullptr;
     std::function<void(std::string what)> fail;
+    std::function<void()> black_out = {};  // for TablePlan::blackouts
   };
 
   // They begin at once.
@@ -128,6 +129,9 @@ class TableClients {
   Task<bool> GetItem();
   Task<bool> GetAccounts();
   Task<bool> List();
+  Task<bool> QueryItem(size_t item);
+  // Queries the item while the write runs, and right after it.
+  Task<bool> Watch(size_t item, Task<bool> write);
   server::Future<Result<server::ItemPage>> PageOf(const Listing& listing, std::string start);
   // All pages, of all segments.
   Task<Result<std::vector<ShownItem>>> ListAll(Listing listing);
@@ -145,6 +149,7 @@ class TableClients {
   std::multiset<uint64_t> running_;
   uint64_t numbers_ = 0;  // of operations
   size_t appended_ = 0;   // items of the log that are acknowledged
+  VirtualTime next_blackout_at_;
   bool is_appending_ = false;
   bool is_quiet_ = false;
   std::map<std::string, uint64_t> counters_;

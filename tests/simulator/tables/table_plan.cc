@@ -37,6 +37,9 @@ void AddTables(const PlanOptions& options, Plan* plan) {
   constexpr std::array<uint32_t, 6> kRows = {2, 2, 3, 8, 16, 1'024};
   plan->node.range_rows_max = kRows[random.Between(plan->regions ? 4 : 0, kRows.size() - 1)];
 
+  const auto allows = [&](Fault fault) { return !options.without[static_cast<size_t>(fault)]; };
+  tables.requests_fail = random.Chance(1, 2) && allows(Fault::kSlowDisk);
+  tables.blackouts = random.Chance(1, 4) && allows(Fault::kPowerLoss) && !plan->regions;
   plan->workload.operations_per_second = options.operations_per_second.value_or(5);
   if (plan->regions) return;
   plan->partition_bits = plan->node.partition_bits = std::min(plan->partition_bits, 3U);
@@ -56,11 +59,12 @@ void AddTables(const PlanOptions& options, Plan* plan) {
 
 std::string DescribeTables(const Plan& plan) {
   const TablePlan& tables = *plan.tables;
-  return fmt::format("tables: lists of {} rows, a deadline of {} ms{}{}{}{}\n",
-                     plan.node.range_rows_max, tables.deadline.count() / 1'000,
-                     tables.transactions ? ", transactions" : "", tables.log ? ", a log" : "",
-                     tables.global_parent ? ", a global table" : "",
-                     tables.definitions_change ? ", definitions change" : "");
+  return fmt::format(
+      "tables: lists of {} rows, a deadline of {} ms{}{}{}{}{}{}\n", plan.node.range_rows_max,
+      tables.deadline.count() / 1'000, tables.transactions ? ", transactions" : "",
+      tables.log ? ", a log" : "", tables.global_parent ? ", a global table" : "",
+      tables.definitions_change ? ", definitions change" : "",
+      tables.requests_fail ? ", requests fail" : "", tables.blackouts ? ", blackouts" : "");
 }
 
 }  // namespace eddy::sim

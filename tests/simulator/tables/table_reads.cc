@@ -178,6 +178,31 @@ server::Task<bool> TableClients::List() {
   co_return shown.has_value();
 }
 
+server::Task<bool> TableClients::QueryItem(size_t item) {
+  const size_t position = item % kItemsPerPartitionKey;
+  const auto listed =
+      ListAll({.partition = item / kItemsPerPartitionKey, .first = position, .last = position});
+  const Result<std::vector<ShownItem>> shown = co_await listed;
+  co_return shown.has_value();
+}
+
+server::Task<bool> TableClients::Watch(size_t item, Task<bool> write) {
+  if (random_.Chance(2, 3)) co_return co_await write;
+  std::vector<Task<bool>> queries;
+  // A write takes about as long as a message and a sync, a few times over.
+  const Plan& plan = *setting_.plan;
+  const auto step = static_cast<uint64_t>((plan.network.delay.most + plan.disk.sync.most).count());
+  for (int left = 3; left > 0 && !write.done(); --left) {
+    const auto pause = calls_.Sleep(Duration(random_.Below(step)));
+    co_await pause;
+    if (!write.done()) queries.push_back(QueryItem(item));
+  }
+  const bool is_answered = co_await write;
+  queries.push_back(QueryItem(item));
+  for (const Task<bool>& query : queries) co_await query;
+  co_return is_answered;
+}
+
 server::Task<bool> TableClients::FollowLog() {
   while (is_appending_) {
     const size_t acknowledged = appended_;

@@ -66,7 +66,7 @@ bool TableClients::MayWrite(size_t item) {
 
 server::Task<bool> TableClients::WriteItem() {
   const size_t item = DrawItem();
-  return Write({{item, DrawWrite(item)}});
+  return Watch(item, Write({{item, DrawWrite(item)}}));
 }
 
 server::Task<bool> TableClients::Transact() {
@@ -78,7 +78,7 @@ server::Task<bool> TableClients::Transact() {
     parts.push_back({other, DrawWrite(other)});
     if (parts.back().operation.only_after)
       parts.back().operation.kind = ItemOperation::Kind::kCheck;
-    return Write(std::move(parts));
+    return Watch(other, Write(std::move(parts)));
   }
   if (random_.Chance(1, 2)) parts.clear();
   const uint64_t payer = random_.Below(kAccounts);

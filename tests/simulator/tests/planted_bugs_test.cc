@@ -19,7 +19,7 @@ std::vector<PlantedBug> BugsOfSeeds() {
   std::vector<PlantedBug> bugs;
   for (size_t number = 1; number < kPlantedBugNames.size(); ++number) {
     const auto bug = static_cast<PlantedBug>(number);
-    if (std::ranges::count(kBugsOfScenarios, bug) == 0) bugs.push_back(bug);
+    if (IsFoundBySeed(bug)) bugs.push_back(bug);
   }
   return bugs;
 }
