@@ -33,7 +33,8 @@ std::unexpected<Error> RefuseFigure(std::string_view name, uint8_t value, uint8_
                           value, of, most, name, of));
 }
 
-// Tables take only the placement of their parent. Pages ask no fallback node, and rely on majorities.
+// Tables take only the placement of their parent. Pages ask no fallback node, and rely on
+// majorities.
 BucketProperties PropertiesOfTables(const BucketProperties& parent) {
   return {.consistency = parent.consistency,
           .n = parent.n,

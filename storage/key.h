@@ -9,8 +9,8 @@
 // A large collection has records of its own beside the key's: chunks (model/types/chunks/chunks.h).
 // They follow the key's own record. Whoever lists keys leaves them out; to all else they are keys.
 //
-// The keys of tables (base/ordered_bucket.h) have FF FF FF FF in place of their length, so that they
-// sort by their bytes. They have no chunks.
+// The keys of tables (base/ordered_bucket.h) have FF FF FF FF in place of their length, so that
+// they sort by their bytes. They have no chunks.
 #pragma once
 
 #include <cstddef>

@@ -65,7 +65,7 @@ struct ItemReply {
   std::vector<Entry> needed = {};  // without stamps; if there are any, nothing else has happened
   uint64_t epoch = 0;              // 0: the item has none until it is fenced
   ItemResult result = {};
-  // Of a write, those of the command's entries that the item names now. Otherwise all that it names.
+  // Of a write, those of the command's entries that the item names now. Otherwise all it names.
   std::vector<Entry> named = {};
   std::vector<Entry> obsolete = {};  // that it has named until this write
 

@@ -1,6 +1,6 @@
-// A page of the keys of a bucket, as a RangePage lists them: what SCAN walks. Keys come in the order
-// of the ring, which is that of their hashes, and the cursor is a place on it: good at every node,
-// and whatever happens to the layouts meanwhile.
+// A page of the keys of a bucket, as a RangePage lists them: what SCAN walks. Keys come in the
+// order of the ring, which is that of their hashes, and the cursor is a place on it: good at every
+// node, and whatever happens to the layouts meanwhile.
 //
 // A page may list deleted and expired keys, so the caller reads each key to see whether it exists.
 // If all r replicas hold the same small record and this node is one of them, the page can name the

@@ -1,4 +1,4 @@
-// A page of a range of rows in one partition, as a read quorum of its replicas holds them. It serves
+// A page of a range of rows in one partition, as a read quorum holds them. It serves
 // the keys of a bucket (key_list.h), the chunks of a collection (chunk_page.h) and the items of a
 // table (item_list.h).
 //

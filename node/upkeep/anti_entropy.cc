@@ -310,6 +310,11 @@ void AntiEntropy::Ended(OpContext& context, const SyncExchange& exchange) {
     pause = PeriodOf(task);
     task.asked = task.asked && task.again;
   }
+  // A partition key of a table lies in one leaf, which always differs while clients write to it.
+  if (is_level && !IsNeeded(task) && !task.asked) {
+    constexpr Duration kPausePerRow = std::chrono::milliseconds(1);
+    pause = std::max(pause, kPausePerRow * static_cast<Duration::rep>(exchange.equal_table_rows()));
+  }
   const bool again = std::exchange(task.again, false);
   if (again) pause = {};
   if (!again && !IsNeeded(task) && (!enabled() || !task.begins)) {

@@ -99,7 +99,7 @@ class Reaper final : public Activity {
   static constexpr Duration kRoundMax = std::chrono::seconds(10);
   // A value is released this long after its expiry at the earliest, because clocks differ.
   static constexpr std::chrono::seconds kReleaseAfter{10};
-  // Instead of `after`, in a bucket with a size limit.
+  // Instead of `after`, in a bucket with a size limit and in an index.
   static constexpr std::chrono::seconds kCacheAge{10};
 
   enum class Step : uint8_t { kIdle, kLevelling, kAsking, kFencing };

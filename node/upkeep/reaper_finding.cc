@@ -3,6 +3,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/ordered_bucket.h"
 #include "base/words.h"
 #include "model/record/record.h"
 #include "model/types/chunks/chunked_key.h"
@@ -215,9 +216,11 @@ bool Reaper::Examine(OpContext& context, size_t rank, storage::ScannedRow* row,
   const BucketProperties& bucket = setting_.buckets.Find(key->bucket);
   const WallTime garbage_at = storage::LifetimeOf(*row->record, key->IsChunk()).garbage_at;
   const bool expires = garbage_at != Lifetime::kEnded;
-  const Garbage kind = storage::GarbageOf(expires, bucket.is_cache());
-  const Duration age = bucket.is_cache() ? std::min<Duration>(after_, kCacheAge) : after_;
-  const Duration delay = std::max<Duration>(bucket.reap_age - age, {});
+  const bool is_entry = IsIndexBucket(key->bucket);
+  const bool goes_soon = bucket.is_cache() || is_entry;
+  const Garbage kind = storage::GarbageOf(expires, goes_soon);
+  const Duration age = goes_soon ? std::min<Duration>(after_, kCacheAge) : after_;
+  const Duration delay = is_entry ? Duration{} : std::max<Duration>(bucket.reap_age - age, {});
   // A time of death that lies far ahead is from a clock that was wrong.
   const bool is_dated = row->died_at && *row->died_at <= now + std::chrono::minutes(1);
   const WallTime died_at = expires    ? garbage_at

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/ordered_bucket.h"
 #include "node/upkeep/syncing.h"
 #include "storage/key.h"
 
@@ -181,6 +182,8 @@ void SyncExchange::Compare(OpContext& context) {
     } else {
       if (our->digest != their->digest) {
         Add(our->key, SyncRow::Need::kBoth, their->digest, our->bytes + their->bytes);
+      } else if (IsOrderedBucket(storage::BucketIn(our->key))) {
+        ++equal_table_rows_;
       }
       ++our;
       ++their;

@@ -78,6 +78,8 @@ class SyncExchange final : public Errand {
   const std::optional<Outcome>& outcome() const { return outcome_; }
   const Setting& setting() const { return setting_; }
   MonotonicTime began_at() const { return began_at_; }
+  // Rows of tables that both sides have listed and that were equal.
+  size_t equal_table_rows() const { return equal_table_rows_; }
 
  private:
   // What is not answered by then is given up.
@@ -130,6 +132,7 @@ class SyncExchange final : public Errand {
   std::deque<SyncRow::Difference> rows_;
   size_t rows_under_way_ = 0;
   size_t pages_under_way_ = 0;
+  size_t equal_table_rows_ = 0;
   bool any_row_ = false;
   bool row_failed_ = false;
 };

@@ -45,7 +45,7 @@ class Catalogue {
   // kUnavailable or kUnknownOutcome without a majority. `by`: for the history of the settings.
   Task<Status> Change(std::string name, Edit edit, std::string by);
 
-  // After a request has failed with Reason::kTableChanged: waits a moment for this node or the other
+  // After a request failed with Reason::kTableChanged: waits a moment for this node or the other
   // one to catch up, and returns the table as it is then. kConflict: it has been deleted.
   Task<Result<TableRef>> Refresh(TableRef table);
   // kInvalidArgument unless one transaction can use both.

@@ -1,5 +1,5 @@
 // Periodic passes over the partitions whose first replica this node is. One deletes the items that
-// have expired. The other reads the indexes, which removes the entries that failed writes have left.
+// have expired. The other reads the indexes, which removes the entries of failed writes.
 // Each reads for at most 1 % of the time. Loop thread only.
 #pragma once
 

@@ -117,18 +117,20 @@ std::optional<WallTime> Census::Change(std::string_view key, Before before,
   // The visit for the earlier expiry finds the later one.
   const WallTime scheduled = old.lifetime.garbage_at;
   if (scheduled != Lifetime::kEnded && scheduled <= garbage_at) return std::nullopt;
-  Schedule(row, bucket, settings_.died_at);
+  Schedule(key, row, bucket, settings_.died_at);
   return garbage_at == Lifetime::kEnded ? settings_.died_at : std::nullopt;
 }
 
-void Census::Schedule(const BucketTally::Row& row, std::optional<size_t> bucket,
-                      std::optional<WallTime> died_at) {
+void Census::Schedule(std::string_view key, const BucketTally::Row& row,
+                      std::optional<size_t> bucket, std::optional<WallTime> died_at) {
   const WallTime garbage_at = row.lifetime.garbage_at;
   if (row.bytes == 0 || garbage_at == Lifetime::kNever) return;
   const bool expires = garbage_at != Lifetime::kEnded;
   const WallTime now = settings_.died_at.value_or(settings_.now);
+  const bool goes_soon =
+      (bucket && settings_.buckets[*bucket].is_cache) || IsIndexBucket(BucketIn(key));
   Schedule({.token = row.token,
-            .kind = GarbageOf(expires, bucket && settings_.buckets[*bucket].is_cache),
+            .kind = GarbageOf(expires, goes_soon),
             .since = expires ? garbage_at : std::min(died_at.value_or(now), now)});
 }
 
@@ -245,7 +247,7 @@ Result<std::string> Census::Run(const CensusFeed& feed, const std::vector<Staged
                        std::optional<WallTime> died_at) {
     const std::optional<size_t> bucket = BucketOf(key);
     Count(&recount_->counts, key, bucket, {}, row);
-    Schedule(row, bucket, died_at);
+    Schedule(key, row, bucket, died_at);
     if (row.is_chunk) NoteLateChunk(key);
   };
   for (const ScannedRow& row : feed.rows) {
@@ -281,7 +283,7 @@ Result<std::string> Census::Run(const GarbageTake& take, const std::vector<Stage
   }
   for (const auto& [key, record] : staged) {
     if (PartitionOf(TokenOfKey(key)) != partition) continue;
-    Schedule(CensusRowOf(key, record), BucketOf(key), std::nullopt);
+    Schedule(key, CensusRowOf(key, record), BucketOf(key), std::nullopt);
   }
   NormalizeSpans(&spans);
   // Reading a few rows in between is cheaper than seeking past them.

@@ -88,7 +88,7 @@ class Census {
              const BucketTally::Row& before, const BucketTally::Row& after);
   // Keeps the counts of all buckets that were counted before.
   void FollowBuckets(const std::vector<CensusSettings::Bucket>& buckets);
-  void Schedule(const BucketTally::Row& row, std::optional<size_t> bucket,
+  void Schedule(std::string_view key, const BucketTally::Row& row, std::optional<size_t> bucket,
                 std::optional<WallTime> died_at);
   void Schedule(const GarbageNote& note);
   std::string Survey();
