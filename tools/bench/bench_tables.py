@@ -53,8 +53,10 @@ Requests = Callable[[int], bytes]  # makes the request with this number
 class Dynalite(Servers):
     def __init__(self, options: Options, folder: str) -> None:
         super().__init__(options, folder)
-        self.spawn("dynalite", ["node", os.path.join(options.dynalite, "cli.js"), "--host", self.host(1), "--port", str(HTTP_PORT),
-                                "--createTableMs", "0"])
+        # Its command line would close the connections that are idle for five seconds, while Eddy has its turn.
+        serve = ("const [, folder, host, port] = process.argv; const server = require(folder)({createTableMs: 0}); "
+                 "server.keepAliveTimeout = server.headersTimeout = server.requestTimeout = 0; server.listen(Number(port), host)")
+        self.spawn("dynalite", ["node", "-e", serve, os.path.abspath(options.dynalite), self.host(1), str(HTTP_PORT)])
         try:
             self.wait_until(self.listens, "dynalite did not listen")
         except BaseException:
