@@ -1,0 +1,79 @@
+"""Tables in two regions: a global table takes writes on both sides of a cut, and a linearizable one is the same in both."""
+
+import random
+import unittest
+
+import dynamodb_support as support
+import regions_test
+from dynamodb_support import all_items, index, typed
+from harness import wait_until
+
+COLORS = ("red", "green", "blue")
+
+
+class TablesInRegionsTest(regions_test.RegionsCase):
+    def setUp(self):
+        self.start(("eu", "eu", "us", "us"), verdict="DEGRADED")
+        self.sides = [support.client(self.eu), support.client(self.us)]
+
+    def create(self, *properties):
+        self.set_bucket("create", "parent", *properties)
+        support.create_table(self.sides[0], "items", "id:N", index_keys=("color",), GlobalSecondaryIndexes=[index("by-color", "color")],
+                             Tags=[{"Key": "eddy:bucket", "Value": "parent"}])
+
+    def write_at_random(self, sides, choice, count):
+        for _ in range(count):
+            side, key = choice.choice(sides), {"id": choice.randrange(20)}
+            if choice.random() < 0.2:
+                side.delete_item(TableName="items", Key=typed(key))
+            else:
+                side.put_item(TableName="items", Item=typed(key | {"color": choice.choice(COLORS), "size": choice.randrange(3)}))
+
+    def shown(self, side, index_name=None):
+        items = all_items(side.scan, TableName="items", **({"IndexName": index_name} if index_name else {}))
+        return sorted(items, key=lambda item: item["id"])
+
+    def assert_all_agree(self, *index_names):
+        expected = self.shown(self.sides[0])
+        self.assertTrue(expected)
+        for side in self.sides:
+            for index_name in (None, *index_names):
+                self.assertEqual(self.shown(side, index_name), expected, index_name)
+
+    def add_index(self):
+        self.sides[1].update_table(TableName="items", AttributeDefinitions=support.definitions("size:N"),
+                                   GlobalSecondaryIndexUpdates=[{"Create": index("by-size", "size")}])
+        for side in self.sides:
+            support.wait_for_indexes(side, "items")
+
+    def test_a_global_table_and_its_indexes_converge_after_a_cut(self):
+        choice = random.Random(1)
+        self.create("regions=eu:2,us:2")
+        self.write_at_random(self.sides, choice, 30)
+        self.catch_up()
+        self.link("us")
+        self.write_at_random(self.sides, choice, 80)
+        self.assertNotEqual(*map(self.shown, self.sides))
+        for side in self.sides:
+            self.assertEqual(self.shown(side, "by-color"), self.shown(side))
+        self.link()
+        self.catch_up()
+        self.assert_all_agree("by-color")
+
+        # The backfill meets the siblings that the cut has left.
+        self.add_index()
+        self.write_at_random(self.sides, choice, 10)
+        self.catch_up()
+        self.assert_all_agree("by-color", "by-size")
+
+    def test_a_linearizable_table_shows_each_write_in_both_regions_at_once(self):
+        self.create("consistency=linearizable", "regions=eu:2,us:1")
+        wait_until(lambda: "items" in self.sides[1].list_tables()["TableNames"], "the table")
+        self.write_at_random(self.sides, random.Random(2), 15)
+        self.assert_all_agree("by-color")
+        self.add_index()
+        self.assert_all_agree("by-color", "by-size")
+
+
+if __name__ == "__main__":
+    unittest.main()
