@@ -97,11 +97,15 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
   if (const std::string_view region = buckets.LostWith(request.bucket);
       !region.empty() && !origin.forwarder() && !origin.Is<ToNobody>() &&
       !std::holds_alternative<wire::RestoreAction>(request.action)) {
+    const auto table = OrderedBucket::Parse(request.bucket);
     return refuse({Code::kInvalidArgument,
                    fmt::format("nothing done: bucket {} was lost with region {}, and refuses "
                                "requests until it is restored or an operator accepts the loss: "
                                "'eddyctl doctor' says how",
-                               request.bucket, region)});
+                               !table                  ? std::string_view(request.bucket)
+                               : table->parent.empty() ? "of this table"
+                                                       : table->parent,
+                               region)});
   }
   const bool is_table = IsOrderedBucket(request.bucket);
   if (is_table) {

@@ -14,6 +14,7 @@
 #include <fmt/core.h>
 
 #include "base/base64.h"
+#include "base/ordered_bucket.h"
 #include "model/types/elements.h"
 #include "node/bucket.h"
 #include "ring/partition.h"
@@ -104,11 +105,20 @@ class BucketCounter {
     }
     ++records_;
     bytes_ += place.size() + row.size();
-    if (!key || !node::BucketTable::IsOfClients(key->bucket)) return true;
+    if (!key) return true;
+    const auto table = OrderedBucket::Parse(key->bucket);
+    const bool is_item = table && table->kind == OrderedBucket::Kind::kItems &&
+                         table->id != OrderedBucket::kSystemId && !table->parent.empty();
+    if (!is_item && !node::BucketTable::IsOfClients(key->bucket)) return true;
     std::string encoded(row);
     if (!storage::UnsealRecord(place, &encoded)) return true;
     const auto record = storage::DecodeRecord(encoded);
-    if (record) Count(*key, *record, place.size() + encoded.size());
+    if (!record) return true;
+    if (is_item) {
+      CountItem(table->parent, *record);
+    } else {
+      Count(*key, *record, place.size() + encoded.size());
+    }
     return true;
   }
 
@@ -122,6 +132,9 @@ class BucketCounter {
                          {"keys_with_siblings", usage.keys_with_siblings}});
     }
     nlohmann::ordered_json page = {{"records", records_}, {"buckets", std::move(buckets)}};
+    for (const auto& [parent, usage] : items_) {
+      page["tables"].push_back({{"parent", parent}, {"items", usage.keys}, {"bytes", usage.bytes}});
+    }
     if (next_row_) {
       page["cursor"] = EncodeBase64(static_cast<char>(state_) + *next_row_, Base64::kStandard);
     }
@@ -163,6 +176,14 @@ class BucketCounter {
     if (values > 1) ++usage.keys_with_siblings;
   }
 
+  void CountItem(std::string_view parent, const lattice::Record& record) {
+    const lattice::Sibling* const item = record.LastWriter(now_);
+    if (item == nullptr) return;
+    Usage& usage = items_[std::string(parent)];
+    ++usage.keys;
+    usage.bytes += item->value.size();
+  }
+
   const WallTime now_;
   std::string key_;  // encoded; the key that state_ describes
   CountedKey state_;
@@ -170,6 +191,7 @@ class BucketCounter {
   size_t bytes_ = 0;
   std::optional<std::string> next_row_;
   std::map<std::string, Usage> usage_;
+  std::map<std::string, Usage> items_;  // of the tables that name a parent bucket, by that
 };
 
 Result<std::set<std::string, std::less<>>> ReadBucketNames(

@@ -4,6 +4,7 @@
 
 #include <fmt/core.h>
 
+#include "base/text.h"
 #include "server/config/cluster_buckets.h"
 #include "server/insight/table_definition.h"
 #include "storage/identity.h"
@@ -14,6 +15,14 @@ namespace {
 
 // `former`: the setting before the change; null: there was none.
 Status CheckChangedTable(const insight::Table& table, const cluster::Settings::Value* former) {
+  const auto is_plain = [](char c) {
+    return (ToLower(c) >= 'a' && ToLower(c) <= 'z') || (c >= '0' && c <= '9') || c == '_' ||
+           c == '-' || c == '.';
+  };
+  if (!std::ranges::all_of(table.name, is_plain)) {
+    return Fail(Code::kInvalidArgument,
+                "the name of a table has only letters, digits, '_', '-' and '.'");
+  }
   const auto was = insight::Table::Decode(table.name, former == nullptr ? "" : former->text);
   if (!was || was->id != table.id) return {};
   if (was->keys == table.keys && was->parent == table.parent && was->newest_id <= table.newest_id) {

@@ -275,6 +275,15 @@ class RestoreTest(TableCase):
         self.assert_holds("resumed", items)
 
 
+class RiskTest(TableCase):
+    def test_a_change_of_the_parent_bucket_counts_the_items_at_stake(self):
+        self.ctl("bucket", "create", "shop", "consistency=linearizable", "n=5")
+        self.create("stocked", map(order, range(10)), Tags=[{"Key": "eddy:bucket", "Value": "shop"}])
+        ended = self.run_ctl("bucket", "set", "shop", "n=3")
+        self.assertNotEqual(ended.returncode, OK, ended)
+        self.assertIn(b"Bucket 'shop' holds 10 keys", ended.stdout + ended.stderr)
+
+
 class BackfillTest(TableCase):
     def test_a_backfill_that_waits_for_a_member_is_shown_and_a_forced_layout_rebuilds_indexes(self):
         with Cluster(3) as cluster:

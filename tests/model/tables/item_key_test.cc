@@ -9,7 +9,7 @@
 namespace eddy::tables {
 namespace {
 
-const KeySchema kBinaryKeys{{"p", Type::kBinary}, KeyAttribute{"s", Type::kBinary}};
+KeySchema BinaryKeys() { return {{"p", Type::kBinary}, KeyAttribute{"s", Type::kBinary}}; }
 
 // Of the bytes that the encoding treats specially, so that prefixes and escapes meet often.
 std::string AwkwardBytes(Random* random) {
@@ -25,7 +25,7 @@ std::string ItemWithKeys(const std::string& partition, const std::string& sort) 
 }
 
 std::string KeyWith(const std::string& partition, const std::string& sort) {
-  return KeyOf(kBinaryKeys, Value(ItemWithKeys(partition, sort))).value();
+  return KeyOf(BinaryKeys(), Value(ItemWithKeys(partition, sort))).value();
 }
 
 TEST(ItemKey, SortsAsItsSortKeyAndGivesItsAttributesBack) {
@@ -35,7 +35,7 @@ TEST(ItemKey, SortsAsItsSortKeyAndGivesItsAttributesBack) {
     const std::string a = AwkwardBytes(&random);
     const std::string b = AwkwardBytes(&random);
     ASSERT_EQ(KeyWith(partition, a) < KeyWith(partition, b), a < b);
-    ASSERT_EQ(AttributesOf(kBinaryKeys, KeyWith(partition, a)), ItemWithKeys(partition, a));
+    ASSERT_EQ(AttributesOf(BinaryKeys(), KeyWith(partition, a)), ItemWithKeys(partition, a));
   }
 }
 
@@ -68,9 +68,9 @@ TEST(ItemKey, RangesHoldExactlyTheItemsAndEntriesThatMeetTheirCondition) {
 }
 
 TEST(ItemKey, IsMissingForAnAttributeThatCannotBeAKey) {
-  EXPECT_FALSE(KeyOf(kBinaryKeys, Value(ItemWithKeys("", "s"))));
+  EXPECT_FALSE(KeyOf(BinaryKeys(), Value(ItemWithKeys("", "s"))));
   EXPECT_FALSE(
-      KeyOf(kBinaryKeys, Value(ItemWithKeys("p", std::string(kSortKeyBytesMax + 1, 's')))));
+      KeyOf(BinaryKeys(), Value(ItemWithKeys("p", std::string(kSortKeyBytesMax + 1, 's')))));
   EXPECT_FALSE(KeyOf({{"p", Type::kString}}, Value(ItemWithKeys("p", "s"))));
   EXPECT_FALSE(KeyOf({{"other", Type::kBinary}}, Value(ItemWithKeys("p", "s"))));
 }

@@ -42,6 +42,12 @@ std::optional<UsageByBucket> CountAtMember(const GlobalOptions& global,
         sum.stored_bytes += bucket.value("stored_bytes", bytes + keys * kOverheadPerKeyBytes);
         sum.siblings += bucket.at("keys_with_siblings").get<uint64_t>();
       }
+      // Items have the replicas of their table's parent, so they share its losses.
+      for (const auto& tables : page->value("tables", nlohmann::ordered_json::array())) {
+        BucketUsage& sum = usage[tables.at("parent").get<std::string>()];
+        sum.keys += tables.at("items").get<uint64_t>();
+        sum.bytes += tables.at("bytes").get<uint64_t>();
+      }
       *records += page->at("records").get<uint64_t>();
       progress->Update(0, std::nullopt, *records);
       if (page->value("cursor", nlohmann::ordered_json()).is_null()) return usage;
