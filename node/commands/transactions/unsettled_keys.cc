@@ -29,6 +29,7 @@ void UnsettledKeys::AskForRound(OpContext& context, std::string_view key, uint64
 void UnsettledKeys::Tick(OpContext& context) {
   // A round that is refused finds a difference again, which would ask for the next one at once.
   constexpr Duration kPause = std::chrono::milliseconds(100);
+  constexpr uint8_t kDoublingsMax = 4;
   const MonotonicTime now = context.now.monotonic;
   for (const Unsettled& read : std::exchange(context.inbox.unsettled, {})) {
     if (read.holder.empty()) {
@@ -43,7 +44,14 @@ void UnsettledKeys::Tick(OpContext& context) {
   for (auto& [key, difference] : differing_) {
     if (!difference.due || now < difference.not_before) continue;
     difference.due = false;
-    difference.not_before = now + kPause;
+    // Between regions a round takes longer than the pause. If readers kept asking, the next round
+    // would always have begun, and they would never find the key settled.
+    const uint64_t before = std::exchange(difference.promised_when_asked, difference.promised);
+    if (before != 0 && before < difference.promised && node_.topology.spans_regions() &&
+        difference.rounds_in_vain < kDoublingsMax) {
+      ++difference.rounds_in_vain;
+    }
+    difference.not_before = now + kPause * (1 << difference.rounds_in_vain);
     AskForRound(context, key, difference.promised);
   }
 }

@@ -30,6 +30,8 @@ class UnsettledKeys {
     uint64_t promised = 0;
     bool due = false;
     MonotonicTime not_before;
+    uint64_t promised_when_asked = 0;
+    uint8_t rounds_in_vain = 0;  // that have taken place, and have not settled it for its readers
   };
 
   const Services node_;
