@@ -1,6 +1,7 @@
 #include "server/tables/item_reader.h"
 
 #include <algorithm>
+#include <chrono>
 #include <deque>
 #include <utility>
 
@@ -66,6 +67,23 @@ std::string_view WithoutStamp(const tables::EntryKey& entry) {
 }
 
 bool IsTableChanged(const Error& error) { return error.reason == Reason::kTableChanged; }
+
+bool IsRefusedAsBusy(const wire::ClientReply& reply) {
+  return reply.error && reply.error->code == Code::kBusy;
+}
+
+// What a page reads ahead can itself take the node's last operations. They end soon, so the read
+// that was refused waits for them instead of failing the page.
+Task<wire::ClientReply> ReadWhenThereIsRoom(TableContext* context, wire::ClientRequest request) {
+  const MonotonicTime until = context->now().monotonic + context->deadline() / 2;
+  for (;;) {
+    const auto pause = context->Pause(std::chrono::milliseconds(5));
+    co_await pause;
+    const auto sent = context->Submit(request);
+    wire::ClientReply reply = co_await sent;
+    if (!IsRefusedAsBusy(reply) || context->now().monotonic >= until) co_return reply;
+  }
+}
 
 }  // namespace
 
@@ -284,6 +302,10 @@ Task<Result<ItemPage>> ItemReader::Walk(PageRequest request, RowRange* range) {
 Task<Status> ItemReader::TakeRows(Filling* filling, RowRange* range,
                                   Future<wire::ClientReply> listing) {
   wire::ClientReply reply = co_await listing;
+  if (IsRefusedAsBusy(reply)) {
+    const auto later = ReadWhenThereIsRoom(&context_, range->ListRequest(filling->RowsWanted()));
+    reply = co_await later;
+  }
   if (reply.error) co_return std::unexpected(*reply.error);
   node::ItemList list = node::ItemList::Decode(reply.result);
   std::string end = range->end;  // of what the list covers, if it is the last
@@ -298,6 +320,10 @@ Task<Status> ItemReader::TakeRows(Filling* filling, RowRange* range,
     ends_range = list.is_last || range->descends;
     const auto again = context_.Submit(seen.ListRequest(filling->RowsWanted()));
     reply = co_await again;
+    if (IsRefusedAsBusy(reply)) {
+      const auto later = ReadWhenThereIsRoom(&context_, seen.ListRequest(filling->RowsWanted()));
+      reply = co_await later;
+    }
     if (reply.error) co_return std::unexpected(*reply.error);
     list = node::ItemList::Decode(reply.result);
   }
@@ -335,6 +361,10 @@ Task<Result<size_t>> ItemReader::ReadRows(Filling* filling,
       const Future<wire::ClientReply>& read = reads.front();
       reply = co_await read;
       reads.pop_front();
+      if (IsRefusedAsBusy(reply)) {
+        const auto later = ReadWhenThereIsRoom(&context_, GetRequest(bucket, key_to_read(row)));
+        reply = co_await later;
+      }
       if (reply.error) co_return std::unexpected(*reply.error);
     }
     if (is_index) {
