@@ -335,9 +335,19 @@ Result<bool> WasEditDone(const EditVerb& edit, const tables::ItemHeader& header,
   const Result<bool> done =
       edit.request ? WasDone(*edit.request, before, edit.terms.now, reply) : false;
   if (!done.has_value() || *done || header.invocation.IsNone()) return done;
-  // Where the list cannot tell, the write runs again, as it would on DynamoDB.
-  return WasDone({.id = header.invocation, .sent_at = {}, .is_command = true}, before,
-                 edit.terms.now, reply);
+  const WallTime now = edit.terms.now;
+  const Result<Outcomes> list =
+      before.outcomes.empty() ? Outcomes() : Outcomes::Decode(before.outcomes);
+  if (!list.has_value()) return std::unexpected(list.error());
+  const auto known = list->ReplyTo(header.invocation, false, now);
+  if (!known.has_value()) return std::unexpected(known.error());
+  if (known->has_value()) *reply = **known;
+  // It has waited at a stalled node, and its client has probably had the answer to a later attempt.
+  if (!known->has_value() && list->IsTooLateForInvocation(header.sent_at, now)) {
+    return Fail(Code::kUnknownOutcome, "the write was delayed, and may have been done meanwhile");
+  }
+  // A retry that the list does not know runs again, as it would on DynamoDB.
+  return known->has_value();
 }
 
 // The key's outcomes after an edit that was not done before.

@@ -55,6 +55,7 @@ std::string ItemHeader::Encode() const {
   AppendU64(&out, invocation.client);
   AppendU64(&out, invocation.sequence);
   AppendU8(&out, is_repeated ? 1 : 0);
+  AppendVarint(&out, static_cast<uint64_t>(sent_at.time_since_epoch().count()));
   return out;
 }
 
@@ -62,7 +63,10 @@ ItemHeader HeaderIn(std::string_view words) {
   ByteReader reader(words);
   if (!reader.Bytes().starts_with(kItemCommand)) return {};
   reader = ByteReader(reader.Bytes());
-  const ItemHeader header{reader.Varint(), {reader.U64(), reader.U64()}, reader.U8() != 0};
+  const ItemHeader header{reader.Varint(),
+                          {reader.U64(), reader.U64()},
+                          reader.U8() != 0,
+                          WallTime(std::chrono::milliseconds(reader.Varint()))};
   return reader.AtEnd() ? header : ItemHeader();
 }
 

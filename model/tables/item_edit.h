@@ -2,7 +2,7 @@
 // the types of values and expressions. Pure.
 //
 //   words  = name header body
-//   header = known_id(varint) invocation(two u64) is_repeated(1 byte)
+//   header = known_id(varint) invocation(two u64) is_repeated(1 byte) sent_at(varint)
 #pragma once
 
 #include <cstdint>
@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "base/ids.h"
+#include "base/time.h"
 #include "model/record/record.h"
 
 namespace eddy::tables {
@@ -24,6 +25,7 @@ struct ItemHeader {
   uint64_t known_id = UINT64_MAX;  // the newest id of the table's definition at the sender
   RequestId invocation = {};       // of an SDK, which takes effect once; none: there is none
   bool is_repeated = false;        // an earlier attempt of it may still arrive
+  WallTime sent_at = {};           // of this attempt, at the earliest
 
   std::string Encode() const;
 };

@@ -15,6 +15,7 @@
 #include "storage/lifetime.h"
 #include "storage/record_codec.h"
 #include "storage/voted/chunk_log.h"
+#include "storage/voted/outcomes.h"
 #include "storage/voted/voted.h"
 
 namespace eddy::node {
@@ -55,6 +56,14 @@ bool IsDead(std::string_view encoded, WallTime dead_since, Conflict conflict) {
     return AllExpire(types::WithNotesApplied(*record, one_wins), dead_since);
   }
   return types::Elements(*record, dead_since).type() == types::Type::kNone;
+}
+
+// An SDK's write would take effect again if its outcome went with the tombstone.
+bool HoldsInvocation(std::string_view encoded, WallTime now) {
+  const auto voted = storage::DecodeVoted(encoded);
+  if (!voted || voted->outcomes.empty()) return false;
+  const auto outcomes = storage::Outcomes::Decode(voted->outcomes);
+  return outcomes && outcomes->AwaitsInvocation(now);
 }
 
 WallTime WallTimeBefore(WallTime time, Duration by) {
@@ -270,6 +279,8 @@ bool Reaper::Examine(OpContext& context, size_t rank, storage::ScannedRow* row,
 
 bool Reaper::MayGo(OpContext& context, const std::string& key, const std::string& record,
                    const std::string& next, WallTime dead_since) {
+  if (IsOrderedBucket(storage::BucketIn(key)) && HoldsInvocation(record, context.now.wall))
+    return false;
   const bool dead =
       IsDead(record, dead_since, setting_.buckets.Find(storage::BucketIn(key)).conflict);
   const auto tend = [&](std::string own) {

@@ -59,8 +59,12 @@ Result<std::optional<TransactionResult>> ResultOfToken(std::string_view reply) {
 
 Task<Result<tables::ItemResult>> ItemWriter::Write(TableWrite write, Invocation invocation) {
   Part part{.table = std::move(write.table), .command = {.write = std::move(write.write)}};
-  part.command.header = {.invocation = invocation.id, .is_repeated = invocation.attempt > 1};
-  if (invocation.attempt > 1 && !catalogue_.IsLinearizable(*part.table)) {
+  const bool is_repeated = invocation.attempt > 1;
+  // Only a first attempt is dated back, so that a client that still waits succeeds with its next.
+  part.command.header = {.invocation = invocation.id,
+                         .is_repeated = is_repeated,
+                         .sent_at = is_repeated ? context_.now().wall : context_.EarliestArrival()};
+  if (is_repeated && !catalogue_.IsLinearizable(*part.table)) {
     ++context_.counters().unrecognized_retries;
   }
   return WritePart(std::move(part));

@@ -24,7 +24,22 @@ void TableContext::Detach(Task<Status> task) {
   if (!task.done()) detached_.push_back(std::move(task));
 }
 
+void TableContext::NoteStall(Now time) {
+  const Duration gap =
+      time.monotonic - std::exchange(awake_at_, time.monotonic).value_or(time.monotonic);
+  if (gap < deadline_) return;
+  stalled_since_ = time.wall - std::chrono::ceil<std::chrono::milliseconds>(gap);
+  resumed_at_ = time.monotonic;
+}
+
+WallTime TableContext::EarliestArrival() {
+  const Now time = now();
+  NoteStall(time);
+  return resumed_at_ && time.monotonic < *resumed_at_ + deadline_ ? stalled_since_ : time.wall;
+}
+
 void TableContext::Tick() {
+  NoteStall(now());
   const MonotonicTime time = now().monotonic;
   // Strictly before, or a pause that begins here could end here.
   while (!pauses_.empty() && pauses_.begin()->first < time) {

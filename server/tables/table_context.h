@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "base/random.h"
@@ -44,6 +45,10 @@ class TableContext {
   // Whether some pause ends within so long.
   bool HasPauseWithin(Duration time);
 
+  // Now, unless the process has just been stalled: then when that began, because a request that is
+  // read now may have waited in its socket since.
+  WallTime EarliestArrival();
+
   TableHost& host() { return host_; }
   Now now() { return host_.front().now(); }
   Duration deadline() const { return deadline_; }
@@ -52,6 +57,8 @@ class TableContext {
   const Counters& counters() const { return counters_; }
 
  private:
+  void NoteStall(Now time);
+
   TableHost& host_;
   const Duration deadline_;
   Random random_;
@@ -59,6 +66,10 @@ class TableContext {
   std::multimap<MonotonicTime, std::function<void()>> pauses_;
   std::vector<Task<Status>> detached_;
   bool is_closed_ = false;
+  std::optional<MonotonicTime> awake_at_;
+  // Of the last stall.
+  WallTime stalled_since_;
+  std::optional<MonotonicTime> resumed_at_;
 };
 
 }  // namespace eddy::server

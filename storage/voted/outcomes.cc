@@ -112,20 +112,38 @@ void Outcomes::Add(Outcome outcome, uint64_t done_below) {
   kept_.erase(oldest);
 }
 
+namespace {
+
+// An SDK repeats a request within a few seconds, unless that has timed out.
+constexpr std::chrono::seconds kInvocationIsRecent{10};
+constexpr size_t kOlderInvocationsMax = 16;
+
+}  // namespace
+
+bool Outcomes::IsTooLateForInvocation(WallTime sent_at, WallTime now) const {
+  if (sent_at >= now - kInvocationIsRecent) return false;
+  const auto count = std::ranges::count(kept_, Outcome::State::kInvocation, &Outcome::state);
+  return static_cast<size_t>(count) >= kOlderInvocationsMax || sent_at < now - kKeptFor;
+}
+
+bool Outcomes::AwaitsInvocation(WallTime now) const {
+  return std::ranges::any_of(kept_, [&](const Outcome& each) {
+    return each.state == Outcome::State::kInvocation && now <= each.at + kKeptFor;
+  });
+}
+
 void Outcomes::AddInvocation(RequestId id, WallTime now, std::string reply) {
-  // An SDK repeats a request within a few seconds, unless that has timed out.
-  constexpr std::chrono::seconds kRecent{10};
-  constexpr size_t kOlderMax = 16;
   constexpr size_t kOlderBytesMax = 2048;
   size_t newer = 1;
   size_t bytes = 0;
   for (size_t place = kept_.size(); place-- > 0;) {
     Outcome& each = kept_[place];
     if (each.state != Outcome::State::kInvocation) continue;
-    const bool is_recent = now <= each.at + kRecent;
+    const bool is_recent = now <= each.at + kInvocationIsRecent;
     bytes += each.reply.size();
     if (bytes > (is_recent ? kCommandReplyBytesMax : kOlderBytesMax)) each.reply.clear();
-    if (++newer > kOlderMax && !is_recent) kept_.erase(kept_.begin() + std::ptrdiff_t(place));
+    if (++newer > kOlderInvocationsMax && !is_recent)
+      kept_.erase(kept_.begin() + std::ptrdiff_t(place));
   }
   Add({.request = id, .at = now, .reply = std::move(reply), .state = Outcome::State::kInvocation},
       0);

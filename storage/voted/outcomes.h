@@ -78,6 +78,10 @@ class Outcomes {
   void Add(Outcome outcome, uint64_t done_below);
   // Every vote carries the list, so it keeps only the latest invocations, and few long replies.
   void AddInvocation(RequestId id, WallTime now, std::string reply);
+  // Whether an attempt comes so late that a later one may have been done and dropped meanwhile.
+  bool IsTooLateForInvocation(WallTime sent_at, WallTime now) const;
+  // Whether an attempt of some invocation in the list may still arrive.
+  bool AwaitsInvocation(WallTime now) const;
   // Keeps or drops the tentative outcomes.
   void Settle(bool committed);
 

@@ -8,7 +8,7 @@ eddy_python_test(kill_long_test SCRIPT kill_test.py COST 30 LONG)
 eddy_python_test(large_collections_long_test SCRIPT large_collections_test.py ARGS -k stream COST 20 LONG)
 eddy_python_test(membership_long_test SCRIPT membership_test.py COST 45 PROCESSORS 2 LONG)
 eddy_python_test(package_index_long_test SCRIPT package_index_test.py COST 25 PROCESSORS 2 LONG)
-eddy_python_test(tables_long_test SCRIPT tables_test.py ARGS -k KilledNode TIMEOUT 600 COST 40 LONG)
+eddy_python_test(tables_long_test SCRIPT tables_test.py ARGS -k KilledNode -k FrozenNode TIMEOUT 600 COST 55 LONG)
 eddy_python_test(tables_oracles_test SCRIPT tables_oracles_test.py TIMEOUT 600 COST 60 LONG)
 eddy_python_test(upgrade_long_test SCRIPT upgrade_test.py TIMEOUT 600 COST 75 LONG)
 

@@ -2,6 +2,7 @@
 
 import itertools
 import json
+import signal
 import threading
 import time
 import unittest
@@ -317,6 +318,38 @@ class KilledNodeTest(TablesCase):
         expected += [{"id": "twin%d" % w, "n": counts[w]} for w in (6, 7, 8)]
         self.assertCountEqual(all_items(self.db.scan, TableName=name), expected)
         self.assertCountEqual(all_items(self.db.scan, TableName=name, IndexName="counted"), expected)
+
+
+@unittest.skipUnless(harness.LONG, "an item drops outcomes only after ten seconds")
+class FrozenNodeTest(TablesCase):
+    def test_an_attempt_that_has_waited_at_a_frozen_node_does_not_count_again(self):
+        name, frozen = self.table("id"), self.cluster.nodes[2]
+
+        def add(node, id, invocation, attempt):
+            request = {"TableName": name, "Key": typed({"id": id}), "UpdateExpression": "ADD n :one",
+                       "ExpressionAttributeValues": typed({":one": 1})}
+            headers = {"amz-sdk-invocation-id": invocation, "amz-sdk-request": "attempt=%d" % attempt}
+            return support.post(node.address, "UpdateItem", request, headers)[0]
+
+        def add_as_an_sdk(id, first_attempt=1, invocation=None):
+            invocation = invocation or str(uuid.uuid4())
+            self.assertTrue(any(add(self.node, id, invocation, attempt) == 200 for attempt in range(first_attempt, 10)))
+
+        # The frozen node leads some of the items, so their first attempts wait between the nodes too.
+        ids, rounds = ["item%d" % number for number in range(12)], 1
+        with ThreadPoolExecutor(2 * len(ids)) as pool:
+            frozen.signal(signal.SIGSTOP)
+            try:
+                waiting = [pool.submit(add, frozen, id, id, 1) for id in ids]
+                list(pool.map(lambda id: add_as_an_sdk(id, 2, id), ids))
+                until = time.monotonic() + 12
+                while time.monotonic() < until:
+                    list(pool.map(add_as_an_sdk, ids))
+                    rounds += 1
+            finally:
+                frozen.signal(signal.SIGCONT)
+            self.assertEqual({each.result() for each in waiting} - {500, 503}, set())
+        self.assertCountEqual(all_items(self.db.scan, TableName=name), [{"id": id, "n": rounds} for id in ids])
 
 
 class NoQuorumTest(TablesCase):

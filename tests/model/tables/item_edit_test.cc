@@ -43,7 +43,7 @@ class ItemEditTest : public testing::Test {
   static ItemCommand Delete() {
     return Command(ItemCommand::Kind::kWrite, {.kind = ItemWrite::Kind::kDelete});
   }
-  static ItemCommand Increment(uint64_t invocation) {
+  ItemCommand Increment(uint64_t invocation) const {
     ItemCommand command =
         Command(ItemCommand::Kind::kWrite,
                 {.kind = ItemWrite::Kind::kUpdate,
@@ -51,6 +51,7 @@ class ItemEditTest : public testing::Test {
                  .update = notation::Parsed(ExpressionKind::kUpdate, "ADD n :one").value(),
                  .returns = ItemWrite::Returns::kUpdatedNew});
     command.header.invocation = {1, invocation};
+    command.header.sent_at = now_;
     return command;
   }
 
@@ -165,6 +166,20 @@ TEST_F(ItemEditTest, AnInvocationTakesEffectOnceAndGetsItsFirstReply) {
   Run(Delete());
   EXPECT_EQ(Run(Increment(100)).result.attributes, Encoded("{n:100}"));
   EXPECT_EQ(Shown(), "");
+}
+
+TEST_F(ItemEditTest, AnAttemptThatHasWaitedIsRefusedOnceItsOutcomeMayBeGone) {
+  const ItemCommand waiting = Increment(1);
+  const ItemCommand only_slow = Increment(2);
+  Run(waiting);
+  now_ += std::chrono::seconds(11);
+  EXPECT_TRUE(TryRun(only_slow)) << "a quiet item knows all its invocations";
+  for (uint64_t invocation = 3; invocation <= 20; ++invocation) Run(Increment(invocation));
+  const std::string before = Shown();
+  const Result<ItemReply> late = TryRun(waiting);
+  ASSERT_FALSE(late);
+  EXPECT_EQ(late.error().code, Code::kUnknownOutcome);
+  EXPECT_EQ(Shown(), before);
 }
 
 TEST_F(ItemEditTest, AnItemCarriesFewOldInvocations) {

@@ -126,6 +126,19 @@ TEST(TableSeeds, KeepEveryPromise) {
   }
 }
 
+TEST(TableSeeds, ThatHaveFoundFaultsPass) {
+  // A tombstone was removed with the outcome of a delayed attempt, and a page's own reads
+  // left it no room. Readers in another region asked for rounds faster than those could end.
+  for (const auto& [seed, regions] :
+       {std::pair(100'004U, false), {100'016U, false}, {100'325U, true}}) {
+    RunOptions options;
+    options.plan.seed = seed;
+    options.plan.tables = true;
+    options.plan.regions = regions;
+    EXPECT_EQ(RunWorld(options).violation, "") << "seed " << seed;
+  }
+}
+
 TEST(SeedsBySize, KeepEveryPromiseInClustersOfAnySize) {
   for (const uint32_t nodes : {1, 2, 3, 4, 5, 6, 7, 8, 9, 15, 50}) {
     for (uint64_t seed = 1'000; seed < 1'005; ++seed) {
