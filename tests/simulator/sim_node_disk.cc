@@ -13,6 +13,8 @@
 #include "storage/hint_key.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
+#include "storage/voted/outcomes.h"
+#include "storage/voted/voted.h"
 #include "tests/simulator/sim_node.h"
 
 namespace eddy::sim {
@@ -241,6 +243,11 @@ bool SimNode::ChunksAreSummarized() {
 }
 
 bool SimNode::HoldsTombstones() {
+  // Such a tombstone has to stay for ten minutes, which is longer than a run.
+  const auto awaits_invocation = [](std::string_view record) {
+    const auto outcomes = storage::Outcomes::Decode(storage::DecodeVoted(record)->outcomes);
+    return outcomes && outcomes->AwaitsInvocation(WallTime());
+  };
   bool any = false;
   ScanAll(
       storage::Space::kData, [&] { any = false; },
@@ -249,7 +256,7 @@ bool SimNode::HoldsTombstones() {
         std::string record(stored);
         // What has rotted may be one, until it is mended.
         any = !storage::UnsealRecord(key, &record).has_value() ||
-              storage::DecodeRecord(record)->IsTombstone();
+              (storage::DecodeRecord(record)->IsTombstone() && !awaits_invocation(record));
         return !any;
       });
   return any;
