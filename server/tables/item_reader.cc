@@ -41,7 +41,7 @@ std::string BucketOfPage(const PageRequest& request) {
 // What the rows begin with after which the page starts.
 std::string StartKeyOf(const PageRequest& request) {
   const tables::Value start(request.start);
-  const std::string key = tables::KeyOf(request.table->keys, start).value_or("");
+  std::string key = tables::KeyOf(request.table->keys, start).value_or("");
   if (request.index == nullptr) return key;
   return tables::KeyOf(request.index->keys, start).value_or("") + key;
 }

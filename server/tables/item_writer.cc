@@ -75,11 +75,12 @@ Task<Result<tables::ItemResult>> ItemWriter::Expire(TableRef table, std::string 
   const tables::Value expiry = tables::Value(item).Find(table->ttl_attribute);
   tables::ItemWrite write{
       .kind = tables::ItemWrite::Kind::kDelete,
-      .item = tables::AttributesOf(table->keys,
-                                   tables::KeyOf(table->keys, tables::Value(item)).value_or("")),
       .condition = Expression::Of(
           tables::Operator::kEqual,
           {Expression::OfAttribute(table->ttl_attribute), Expression::OfValue(expiry)})};
+  item = tables::AttributesOf(table->keys,
+                              tables::KeyOf(table->keys, tables::Value(item)).value_or(""));
+  write.item = std::move(item);
   return WritePart({.table = std::move(table), .command = {.write = std::move(write)}});
 }
 

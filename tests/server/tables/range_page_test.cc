@@ -21,8 +21,8 @@ namespace {
 using server::RowRange;
 using testing::ElementsAre;
 
-const std::string kOrders = OrderedBucket{.id = 1}.Name();
-const std::string kReadings = OrderedBucket{.id = 2}.Name();
+std::string OrdersBucket() { return OrderedBucket{.id = 1}.Name(); }
+std::string ReadingsBucket() { return OrderedBucket{.id = 2}.Name(); }
 
 BucketTable WithTables(std::map<uint64_t, uint64_t> newest_ids) {
   BucketTable buckets;
@@ -31,7 +31,7 @@ BucketTable WithTables(std::map<uint64_t, uint64_t> newest_ids) {
 }
 
 std::string RowKey(const std::string& sort, const std::string& partition = "p",
-                   const std::string& bucket = kOrders) {
+                   const std::string& bucket = OrdersBucket()) {
   const std::string key =
       tables::RangeOf(partition, {tables::SortCondition::Kind::kEqual, sort}).from;
   return storage::EncodeKey({ring::TokenOf(bucket, key).value, bucket, key});
@@ -70,7 +70,7 @@ class RangePageTest : public testing::Test {
   }
   void List(bool descends = false) {
     ticket_ = bench_.Submit(
-        RowRange::OfKeys(kOrders, tables::RangeOf("p", {}), descends).ListRequest(100));
+        RowRange::OfKeys(OrdersBucket(), tables::RangeOf("p", {}), descends).ListRequest(100));
   }
   // The replica that was asked, and the operation.
   std::pair<NodeId, uint64_t> Asked() {
@@ -164,14 +164,14 @@ TEST_F(RangePageTest, AnotherReplicaTakesThePlaceOfOneThatIsSlowOrDamaged) {
 
 TEST_F(RangePageTest, ListingASmallBucketReadsNothingWhereItHasNoRows) {
   Wait(std::chrono::seconds(3));
-  const std::string large = RowKey("a", "p", kReadings);
+  const std::string large = RowKey("a", "p", ReadingsBucket());
   const ring::PartitionId partition = bench_.layout().PartitionOf({storage::TokenOfKey(large)});
   Store(large, {"a"});
   bench_.engine().FailCall(storage::MemoryEngine::Call::kGet, 1, {Code::kIo, "it has read"});
-  for (const std::string& bucket : {kOrders, std::string("plain")}) {
+  for (const std::string& bucket : {OrdersBucket(), std::string("plain")}) {
     EXPECT_TRUE(Scan(bucket, partition).record.has_value());
   }
-  EXPECT_FALSE(Scan(kReadings, partition).record.has_value());
+  EXPECT_FALSE(Scan(ReadingsBucket(), partition).record.has_value());
 }
 
 TEST_F(RangePageTest, AScanFindsEveryRowOfItsTableBesideOthersCountedOrNot) {
@@ -181,18 +181,18 @@ TEST_F(RangePageTest, AScanFindsEveryRowOfItsTableBesideOthersCountedOrNot) {
     const std::string key = RowKey("a", partition);
     if (bench_.layout().PartitionOf({storage::TokenOfKey(key)}).value != 0) continue;
     expected.push_back(Store(key, {"wanted"}).key);
-    Store(RowKey("a", partition, kReadings), {"other"});
+    Store(RowKey("a", partition, ReadingsBucket()), {"other"});
     if (expected.size() == 5) Wait(std::chrono::seconds(3));
     std::ranges::sort(expected);
     std::vector<std::string> found;
-    for (const storage::ScannedRow& row : Scan(kOrders, {0}).rows) found.push_back(row.key);
+    for (const storage::ScannedRow& row : Scan(OrdersBucket(), {0}).rows) found.push_back(row.key);
     ASSERT_EQ(found, expected);
   }
 }
 
 TEST_F(RangePageTest, TheRowsOfADeletedTableGoAndAreNotTakenBack) {
   const std::string key = RowKey("a");
-  const std::string kept = RowKey("a", "p", kReadings);
+  const std::string kept = RowKey("a", "p", ReadingsBucket());
   Store(key, {"a"});
   Store(kept, {"a"});
   bench_.node().Follow(bench_.now(), WithTables({{2, 2}}));
@@ -207,11 +207,11 @@ TEST_F(RangePageTest, TheRowsOfADeletedTableGoAndAreNotTakenBack) {
 
 TEST(TableIds, ALeaderRefusesAWriteThatLacksAnIndexAndATableThatItDoesNotKnow) {
   const BucketTable buckets = WithTables({{1, 2}, {2, 2}});
-  EXPECT_TRUE(buckets.CheckTable(kOrders, 2));
-  EXPECT_EQ(buckets.CheckTable(kOrders, 1).error().code, Code::kInvalidArgument);
+  EXPECT_TRUE(buckets.CheckTable(OrdersBucket(), 2));
+  EXPECT_EQ(buckets.CheckTable(OrdersBucket(), 1).error().code, Code::kInvalidArgument);
   EXPECT_EQ(buckets.CheckTable(OrderedBucket{.id = 3}.Name()).error().code, Code::kUnavailable);
   EXPECT_FALSE(buckets.CheckTable(OrderedBucket{.id = 0, .parent = "unknown"}.Name()));
-  EXPECT_FALSE(BucketTable::IsForClients(kOrders));
+  EXPECT_FALSE(BucketTable::IsForClients(OrdersBucket()));
 }
 
 }  // namespace
