@@ -111,6 +111,13 @@ void RunRevision(const Call& call) {
     for (const lattice::Sibling& sibling : record.siblings()) {
       AppendU64(&history, static_cast<uint64_t>(ExpiryMs(sibling.expires_at)));
     }
+    // A SET that has met a concurrent one raises its timestamp, and then wins with the same dot.
+    const auto is_plain = [](const lattice::Sibling& each) { return each.field.empty(); };
+    if (std::ranges::count_if(record.siblings(), is_plain) > 1) {
+      for (const lattice::Sibling& sibling : record.siblings()) {
+        if (is_plain(sibling)) AppendU64(&history, sibling.timestamp.value);
+      }
+    }
   }
   call.reply.Bulk("r" + std::to_string(Hash64(history, call.key.fingerprint())));
 }
