@@ -1,5 +1,5 @@
-"""Makes the directories of two nodes with a table and an index, as an eddyd of that version leaves them. n1 was stopped in order, and n2 was
-killed. `tables.json` has requests of DynamoDB's API, and what they answer there.
+"""Makes the directories of two nodes with a table and an index, as an eddyd of that version leaves them. n1 was stopped in order, and n2
+was killed. `tables.json` has requests of DynamoDB's API, and what they answer there.
 
     EDDY_BIN=FOLDER-OF-ITS-PROGRAMS PYTHONPATH=tests/cluster python3 tests/storage/golden/make_tables.py DIRECTORY
 """
@@ -11,8 +11,8 @@ import sys
 import harness
 from make_cluster import SETTINGS, keep
 
-EVERY_TYPE = {"text": {"S": "größer"}, "fraction": {"N": "-0.000123"}, "bytes": {"B": "AP8="}, "yes": {"BOOL": True}, "none": {"NULL": True},
-              "texts": {"SS": ["a", "b"]}, "numbers": {"NS": ["1", "20"]}, "blobs": {"BS": ["AA=="]},
+EVERY_TYPE = {"text": {"S": "größer"}, "fraction": {"N": "-0.000123"}, "bytes": {"B": "AP8="}, "yes": {"BOOL": True},
+              "none": {"NULL": True}, "texts": {"SS": ["a", "b"]}, "numbers": {"NS": ["1", "20"]}, "blobs": {"BS": ["AA=="]},
               "list": {"L": [{"M": {"inner": {"N": "9" * 38}}}]}}
 
 
