@@ -7,8 +7,8 @@
 //
 //   write ──▶ "needs these entries, in epoch 7" ──▶ entries ──▶ write, prepared in 7 ──▶ done
 //
-// Whoever wants to remove an entry that its item does not name fences the item first. That begins a
-// new epoch, so the write that has prepared the entry can no longer be done. No epoch returns.
+// Before a node removes an entry that its item does not name, it fences the item. That begins a new
+// epoch, in which the write that prepared the entry is refused. An epoch is never used twice.
 #pragma once
 
 #include <cstdint>

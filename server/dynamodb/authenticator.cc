@@ -88,7 +88,7 @@ Checked<SignedHeaders> ReadSignedHeaders(const Request& request, std::string_vie
     }
     headers.emplace_back(name, CanonicalValue(request, name));
   }
-  // Without the target, whoever sees a GetItem could send it again as a DeleteItem.
+  // Without the target, an eavesdropper could replay a GetItem as a DeleteItem.
   for (const std::string_view name : {std::string_view("host"), kTargetHeader}) {
     if (std::ranges::count(headers, name, &SignedHeaders::value_type::first) > 0) continue;
     return Refusal(ErrorType::kIncompleteSignature,

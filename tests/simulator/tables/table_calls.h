@@ -33,7 +33,7 @@ class TableCalls {
   // kTableCall and kTableStep.
   void OnEvent(const Event& event) { steps_.extract(event.argument).mapped()(); }
   void LoseReplies(bool lose) { loses_replies_ = lose; }
-  // Until now, clients have given up on some calls early.
+  // After this call, clients wait for each reply instead of giving up on some calls early.
   void BePatient() { is_patient_ = true; }
 
   server::Future<bool> Sleep(Duration length);
