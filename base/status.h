@@ -43,6 +43,8 @@ enum class Reason : uint8_t {
   kNoPermission = 4,  // the user is known, and may not do that
   kOverLimit = 5,     // the bucket has reached its bytes_max, and may evict nothing
   kTableChanged = 6,  // two nodes know different definitions of the table
+  kSuperseded = 7,    // the replica has promised a later Paxos round
+  kDiskFull = 8,      // no other leader would find room either
 };
 
 struct Error {

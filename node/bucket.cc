@@ -6,6 +6,7 @@
 #include <fmt/core.h>
 
 #include "base/bytes.h"
+#include "base/database_properties.h"
 #include "base/limits.h"
 #include "ring/region.h"
 #include "ring/token.h"
@@ -139,7 +140,8 @@ Status BucketTable::Check(const BucketProperties& properties) {
     }
   }
   const bool names_home = !properties.home.empty() && properties.home != BucketProperties::kNoHome;
-  if (properties.one_order() && (names_home || properties.w_regions > 1)) {
+  // A database with a log can only have inherited its home, which then has no effect.
+  if (properties.one_order() && ((names_home && !properties.log) || properties.w_regions > 1)) {
     return Fail(Code::kInvalidArgument,
                 "a linearizable bucket has no home or w_regions, because a majority of all its "
                 "replicas decides: set regions alone, with the leader's region first");
@@ -245,7 +247,54 @@ Status BucketTable::Set(const std::string& bucket, const BucketProperties& prope
     return Fail(Code::kTooLarge, fmt::format("more than {} buckets with properties", kBucketsMax));
   }
   Complete(bucket, &named_.insert_or_assign(bucket, properties).first->second);
+  if (properties.log_databases) GiveDatabasesLogs(properties);
   return {};
+}
+
+void BucketTable::GiveDatabasesLogs(BucketProperties properties) {
+  properties.log_databases = false;
+  properties.log = true;
+  properties.consistency = Consistency::kLinearizable;
+  for (uint32_t database = 1; database <= kStandaloneDatabase; ++database) {
+    const auto [entry, is_new] = named_.emplace(RedisBucket(database), properties);
+    if (is_new) Complete(entry->first, &entry->second);
+  }
+}
+
+Status BucketTable::ResolveLog(std::string_view bucket,
+                               const std::set<std::string, std::less<>>& given,
+                               BucketProperties* properties) {
+  const auto refuse = [](const char* why) { return Fail(Code::kInvalidArgument, why); };
+  const auto is_given = [&](std::string_view name) { return given.contains(name); };
+  if (bucket != kRedisBucket && std::exchange(properties->log_databases, false) &&
+      is_given("log_databases")) {
+    return refuse("log_databases is a property of the bucket redis; a database has log");
+  }
+  // Such a default has also set the consistency.
+  if (!is_given("log") && std::ranges::any_of(kPropertiesWithoutLog, is_given) &&
+      std::exchange(properties->log, false) && !is_given("consistency")) {
+    properties->consistency = Consistency::kEventual;
+  }
+  if (properties->log_databases && properties->w_regions > 1) {
+    return refuse(
+        "the databases with a replicated log would inherit w_regions, which they cannot keep: set "
+        "it on each database that needs it");
+  }
+  if (!is_given("log")) return {};
+  if (!is_given("consistency")) {
+    properties->consistency = properties->log ? Consistency::kLinearizable : Consistency::kEventual;
+  }
+  if (!properties->log) return {};
+  if (!properties->one_order() ||
+      (is_given("home") && properties->home != BucketProperties::kNoHome)) {
+    return refuse("a database with log = true is linearizable: leave consistency and home out");
+  }
+  for (uint32_t database = 1; database <= kStandaloneDatabase; ++database) {
+    if (bucket == RedisBucket(database)) return {};
+  }
+  return refuse(
+      "only the colocated databases, redis:0 to redis:15, can have a log: give any other "
+      "bucket consistency = \"linearizable\"");
 }
 
 Status BucketTable::MayBeDefault(const BucketProperties& properties) {

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -38,6 +39,10 @@ enum class Consistency : uint8_t {
 struct BucketProperties {
   // Settled when the bucket is made: the two keep records in different ways.
   Consistency consistency = Consistency::kEventual;
+  // Of a linearizable Redis database: one replicated log orders all its keys (node/log/).
+  bool log = false;
+  // Of the bucket "redis": the colocated databases have a log unless they say otherwise.
+  bool log_databases = false;
   uint8_t n = 3;
   // In the layouts before the one that n counts from (BucketTable::replicas_since); n where not
   // given.
@@ -82,6 +87,8 @@ struct BucketProperties {
   // Whether it evicts keys.
   bool is_cache() const { return bytes_max > 0 && eviction != EvictionPolicy::kNoEviction; }
   bool one_order() const { return consistency == Consistency::kLinearizable; }
+  // Whether each key is a Paxos register (storage/voted/voted.h).
+  bool votes_on_keys() const { return one_order() && !log; }
   ReplicaCount replicas() const { return {n_before.value_or(n), n, spread}; }
   // The replicas that form a quorum in this region: all of them if the bucket is linearizable.
   uint8_t QuorumSizeIn(std::string_view region) const;
@@ -148,6 +155,11 @@ class BucketTable {
   [[nodiscard]] static Status MayBeDefault(const BucketProperties& properties);
   // kInvalidArgument if the properties contradict each other.
   [[nodiscard]] static Status Check(const BucketProperties& properties);
+  // Settles `log` and `consistency` after these properties were given to a bucket. A database
+  // loses the log that it has by default if one of them is meant for another kind of bucket.
+  [[nodiscard]] static Status ResolveLog(std::string_view bucket,
+                                         const std::set<std::string, std::less<>>& given,
+                                         BucketProperties* properties);
   void SetDefault(const BucketProperties& properties);
   // Whether some live layout has regions. Linearizable buckets then get hash trees of their own,
   // because only one region stores them by default.
@@ -190,6 +202,7 @@ class BucketTable {
  private:
   static Spread SpreadOf(const BucketProperties& properties);
   void SetSpread(BucketProperties* properties) const;
+  void GiveDatabasesLogs(BucketProperties properties);
   // Derives the rest from the properties of a bucket; the empty name stands for the defaults.
   void Complete(std::string_view name, BucketProperties* properties);
 

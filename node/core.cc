@@ -112,7 +112,9 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
     if (auto ok = buckets.CheckTable(request.bucket); !ok) return refuse(ok.error());
   }
   if (std::holds_alternative<wire::ListAction>(request.action)) {
-    return List(context, origin, std::move(request));
+    const bool awaits_log = origin.has_client() && buckets.Find(request.bucket).log;
+    return awaits_log ? logs_.List(context, origin, std::move(request))
+                      : List(context, origin, std::move(request));
   }
   const ring::Token token = ring::TokenOf(request.bucket, request.key);
   const BucketProperties& bucket = buckets.Find(request.bucket);
@@ -155,19 +157,21 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
                                              sloppy, to, std::move(routing));
     operations_.Settle(op, made, made.Begin(context));
   };
-  if (request.IsWrite()) {
+  if (request.IsWrite() || bucket.log) {
     const WriteRouter::Target target{
         .placement = placement,
         .token = token.value,
         .sloppy = sloppy,
         .linearizable = bucket.one_order() && !(is_table && IsIndexBucket(request.bucket)),
         .colocated = request.bucket.starts_with(ring::kTogetherPrefix),
+        .logged = bucket.log,
         .overwrites = Writes::Overwrites(bucket, request),
         .damaged = damaged,
         .no_room = no_room,
         .known = known};
     const auto to = router.Route(context, target, &origin, &request, deadline, &routing);
     if (!to) return;
+    if (*to != kSelf && !request.IsWrite()) return forward(*to);
     if (*to != kSelf) {
       origin.awaited_regions = 0;  // the coordinator waits
       operations_.recent().HandedOn(request.id, *to);
@@ -206,7 +210,8 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
       .deadline = deadline,
       .placement = placed->placement,
       .epoch = topology.epoch(),
-      .one_order = bucket.one_order(),
+      .one_order = bucket.votes_on_keys(),
+      .logged = bucket.log,
       .done_below = request.done_below,
   };
   if (request.sent_ago > Duration{}) {
@@ -220,6 +225,7 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
     coordination.seen = *std::move(seen);
   }
   if (auto* get = std::get_if<wire::GetAction>(&request.action)) {
+    if (bucket.log) return commands_.Begin(context, std::move(coordination), std::move(*get));
     auto& made = operations_.Make<GetOp>(std::move(coordination), std::move(*get));
     return operations_.Settle(op, made, made.Begin(context));
   }
@@ -250,7 +256,7 @@ void Node::Core::List(OpContext& context, const Origin& origin, wire::ClientRequ
                                                         .deadline = deadline,
                                                         .placement = placed->placement,
                                                         .epoch = topology.epoch(),
-                                                        .one_order = bucket.one_order()},
+                                                        .one_order = bucket.votes_on_keys()},
                                            std::move(range), bucket.replicas(), partition_bits);
   operations_.Settle(op, page, page.Begin(context));
 }
@@ -273,11 +279,12 @@ void Node::Core::CoordinateWrite(OpContext& context, const BucketProperties& buc
   const bool takes_turn = !commands_.executor().IsFree(coordination.key) &&
                           Writes::Overwrites(bucket, request) && !coordination.repeats_since;
   // An index entry is written once and removed once, so it needs no vote.
-  if ((!coordination.one_order || IsIndexBucket(coordination.bucket)) && !takes_turn) {
+  if ((!coordination.linearizable() || IsIndexBucket(coordination.bucket)) && !takes_turn) {
     return writes_.Begin(context, bucket, std::move(coordination), std::move(request));
   }
   auto command = writes_.AsCommand(coordination, request);
   if (!command) return AnswerError(context, coordination.origin, command.error(), 0, 0);
+  command->only_deletes = Writes::OnlyDeletes(request);
   if (takes_turn) {
     commands_.Begin(context, std::move(coordination), wire::EditAction{std::move(command->words)});
   } else {
@@ -389,6 +396,7 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ReadRequest&& 
                                        .same = false,
                                        .record = {}});
   } else {
+    if (request.promise) logs_.NotePromise(request.key);
     const uint64_t op = operations_.NextId();
     std::vector<NodeId> hint_owners =
         request.as_owner ? std::vector<NodeId>() : HintOwnersOf(context, *key);
@@ -463,6 +471,8 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::WriteRep
   if (Background::IsMine(reply.op)) return background.Receive(context, from, reply);
   if (operations_.Find<GetOp>(reply.op) != nullptr) {
     With<GetOp>(reply.op, [&](GetOp& op) { return op.OnWriteReply(context, from, reply); });
+  } else if (operations_.Find<AppendOp>(reply.op) != nullptr) {
+    With<AppendOp>(reply.op, [&](AppendOp& op) { return op.OnWriteReply(context, from, reply); });
   } else if (operations_.Find<ServedOutcome>(reply.op) != nullptr) {
     With<ServedOutcome>(reply.op,
                         [&](ServedOutcome& op) { return op.OnWriteReply(context, from, reply); });
@@ -641,6 +651,7 @@ void Node::Core::Tick(Now now) {
   journal.Tick(now.monotonic, stops_, !hints.empty(), &effects);
   commands_.unsettled().Tick(context);
   operations_.OnTick(context);
+  logs_.Tick(context);
   commands_.Tick(context);
   ReportProgress(context);
   background.Tick(context);

@@ -17,6 +17,7 @@
 #include "node/hang_detector.h"
 #include "node/hint_book.h"
 #include "node/lease_keeper.h"
+#include "node/log/database_logs.h"
 #include "node/node.h"
 #include "node/operation.h"
 #include "node/regions/outbox.h"
@@ -54,6 +55,7 @@ class Node::Core final : public Router {
   Result<Topology::Placed> PlaceNow(const wire::ClientRequest& request) const override {
     return regions_.PlaceNow(request);
   }
+  void List(OpContext& context, const Origin& origin, wire::ClientRequest&& request) override;
   void Receive(Now now, NodeId from, wire::PeerMessage&& message);
   void Complete(Now now, storage::StoreResult&& result);
   void StoreFailed(const Error& error);
@@ -115,6 +117,7 @@ class Node::Core final : public Router {
                      parked_};
   }
   Commands& commands() { return commands_; }
+  DatabaseLogs& logs() { return logs_; }
   const Regions& regions() const { return regions_; }
   // Must be called before the effects are taken.
   void EndTurn() {
@@ -128,8 +131,8 @@ class Node::Core final : public Router {
   }
   void Expect(uint64_t op) const { operations_.table().Fetch(op); }
   size_t operations() const {
-    return operations_.size() + commands_.size() + parked_.size() + regions_.requests() +
-           background.caches().waiting() + router.parked() +
+    return operations_.size() + commands_.size() + logs_.size() + parked_.size() +
+           regions_.requests() + background.caches().waiting() + router.parked() +
            (router.leadership().handing_over() ? 1 : 0);
   }
   std::array<TableSize, kTables> Tables() const;
@@ -186,7 +189,6 @@ class Node::Core final : public Router {
   }
 
   void Route(Now now, Origin origin, wire::ClientRequest&& request, Routing&& routing);
-  void List(OpContext& context, const Origin& origin, wire::ClientRequest&& request);
   void CoordinateWrite(OpContext& context, const BucketProperties& bucket,
                        Coordination&& coordination, wire::ClientRequest&& request);
   // A retry of a write that is known: true if it was dealt with.
@@ -241,8 +243,9 @@ class Node::Core final : public Router {
   ParkedRequests parked_;
   Operations operations_;
   Fences fences_;
-  const Services services_{*this,   options_, buckets,     topology, view_,
-                           no_room, lease,    operations_, fences_,  random_};
+  const Services services_{*this, options_,    buckets, topology, view_,  no_room,
+                           lease, operations_, fences_, logs_,    random_};
+  DatabaseLogs logs_{services_, &background};
   LeaseKeeper leases_;
   CrashRecovery recovery_;
   Resender resender_{services_};

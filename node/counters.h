@@ -72,9 +72,12 @@ enum class Count : uint8_t {
   kNotesTakenOver,
   kOutboxOverflows,
   kHomeChanges,
+  kLogElections,
+  kLogVotes,
+  kLogQuorumReads,
 };
 
-inline constexpr std::array<std::string_view, 61> kCountNames = {
+inline constexpr std::array<std::string_view, 64> kCountNames = {
     "gets",
     "puts",
     "deletes",
@@ -136,6 +139,9 @@ inline constexpr std::array<std::string_view, 61> kCountNames = {
     "notes_taken_over",
     "outbox_overflows",
     "home_changes",
+    "log_elections",
+    "log_votes",
+    "log_quorum_reads",
 };
 
 using NodeCounters = CounterArray<Count, kCountNames.size()>;

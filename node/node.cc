@@ -50,9 +50,14 @@ void Node::BeginGroups(Now now) {
   OpContext context = core_->Context(now);
   core_->commands().executor().BeginGroups(context);
   core_->Resume(context);
+  if (!core_->logs().has_due_votes()) return;
+  core_->logs().Vote(context);
+  core_->Resume(context);
 }
 
-bool Node::has_groups() const { return core_->commands().executor().has_groups(); }
+bool Node::has_groups() const {
+  return core_->commands().executor().has_groups() || core_->logs().has_due_votes();
+}
 
 void Node::Receive(Now now, NodeId from, wire::PeerMessage&& message) {
   core_->Receive(now, from, std::move(message));
@@ -128,6 +133,8 @@ void Node::SetLocalReader(LocalReader reader) {
   core_->commands().executor().programs().SetLocalReader(std::move(reader));
 }
 
+void Node::SetReplicaReader(ReplicaReader reader) { core_->logs().SetReader(std::move(reader)); }
+
 void Node::Tick(Now now) { core_->Tick(now); }
 
 Duration Node::TickPeriod() const {
@@ -164,7 +171,8 @@ lattice::History Node::history() const { return core_->lease.history(); }
 size_t Node::operations_in_flight() const { return core_->operations(); }
 
 bool Node::runs_commands() const {
-  return core_->commands().size() + core_->commands().executor().queued() > 0;
+  return core_->commands().size() + core_->commands().executor().queued() + core_->logs().size() >
+         0;
 }
 std::array<TableSize, Node::kTables> Node::Tables() const { return core_->Tables(); }
 size_t Node::background_in_flight() const { return core_->background.in_flight(); }
@@ -199,6 +207,11 @@ size_t Node::filled() const { return core_->background.anti_entropy().filled(); 
 size_t Node::damaged_partitions() const { return core_->background.mender().partitions(); }
 size_t Node::damaged_ranges() const { return core_->background.mender().ranges(); }
 bool Node::handed_over() const { return core_->background.handover().done(); }
+std::vector<std::string> Node::QueueDatabases() const {
+  const auto& databases = core_->commands().blocking().queue_databases();
+  return {databases.begin(), databases.end()};
+}
+
 std::vector<NodeId> Node::HintOwners() const {
   std::vector<NodeId> owners;
   for (const auto& [owner, notes] : core_->hints.notes()) owners.push_back(owner);

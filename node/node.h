@@ -223,6 +223,8 @@ class Node {
   void SetProgramRunner(ProgramRunner runner);
   // Optional: without it a program finds one undeclared key in each run.
   void SetLocalReader(LocalReader reader);
+  // Without one, the leader of a replicated log reads every key from a quorum.
+  void SetReplicaReader(ReplicaReader reader);
   // New transactions and scripts wait so long; zero: they wait no longer.
   void PauseTransactions(Now now, Duration length);
   PauseState pause_state(Now now) const;
@@ -303,6 +305,8 @@ class Node {
   bool handed_over() const;
   // For whom there may be hints here (node/hint_book.h), in the order of their ids.
   std::vector<NodeId> HintOwners() const;
+  // The colocated databases in which a client of this node has run a blocking command.
+  std::vector<std::string> QueueDatabases() const;
   NodeId id() const;
   ActorId actor() const;
   bool Reachable(NodeId peer) const;

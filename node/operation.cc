@@ -86,6 +86,7 @@ void AnswerAndCount(OpContext& context, const Origin& origin, wire::ClientReply&
 void HandBackRead(OpContext& context, const Coordination& coordination, wire::GetAction action,
                   size_t bytes) {
   const Origin& origin = coordination.origin;
+  context.router.Answered(origin, {.error = Error{Code::kBusy, {}}});
   OversizedRead& read = context.effects.oversized.emplace_back();
   const ToForwarder* const from = origin.forwarder();
   read.requester = from != nullptr ? Requester{context.peers.IdOf(from->peer), from->op}

@@ -38,6 +38,8 @@ inline constexpr uint32_t kFinishIds = 3U << 28;
 // Of node/regions/.
 inline constexpr uint32_t kOutboxIds = 4U << 28;
 inline constexpr uint32_t kTransferIds = 5U << 28;
+// Of node/log/database_logs.h.
+inline constexpr uint32_t kListingIds = 6U << 28;
 inline bool IsAmongIds(uint64_t id, uint32_t ids) {
   return (static_cast<uint32_t>(id) >> 28) == ids >> 28;
 }
@@ -57,6 +59,7 @@ struct OpenedKey {
   bool unread = false;    // a digest read could not tell: it is to be read by itself
   bool is_check = false;  // of a read that was under way (node/commands/edit_queue.h)
   Digest agreed = {};     // what all have said whom a digest read has asked; zero: they have not
+  uint64_t term = 0;      // of its database's log (node/log/database_log.h) when the read began
 
   // What the next edit has to be told of it.
   std::string TakeNews() {
@@ -183,6 +186,8 @@ struct Coordination {
   uint64_t epoch = 0;   // of the topology that placed it
   // The bucket is linearizable: nobody stands in for an owner, and nothing is merged.
   bool one_order = false;
+  // Instead of that: it is linearizable by a replicated log (node/log/), and has plain records.
+  bool logged = false;
   // Of a write that was sent before and may have been done: when that was first.
   std::optional<MonotonicTime> repeats_since = {};
   uint64_t done_below = 0;  // as in wire::ClientRequest
@@ -193,6 +198,7 @@ struct Coordination {
   // What its client has seen of the key, if it is in a session.
   std::optional<lattice::Seen> seen = {};
 
+  bool linearizable() const { return one_order || logged; }
   // For the reply to one who now has seen `more` as well; empty: its client is in no session.
   std::string SeenWith(const lattice::Seen& more) const;
 };

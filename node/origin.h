@@ -39,7 +39,8 @@ struct ToRun {
 };
 // The edits that wait for the key. They get the record, as an OpenedKey.
 struct ToEditQueue {
-  uint64_t run = 0;  // not 0: this run holds the key already, and reads one of its chunks
+  uint64_t run = 0;   // not 0: this run holds the key already, and reads one of its chunks
+  uint64_t term = 0;  // for OpenedKey
 };
 // A batch of a parcel from another region (node/regions/parcel_receiver.h).
 struct ToRelay {

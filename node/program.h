@@ -55,5 +55,7 @@ using ProgramRunner = std::function<ProgramOutput(const ProgramInput&)>;
 // touches a key which it has not declared goes on with this as a guess, and so finds all its keys
 // in one run. The run counts only if a quorum confirms every guess.
 using LocalReader = std::function<std::string(std::string_view key, storage::Tier tier)>;
+// The same, but never a guess (storage::Store::PeekExactly).
+using ReplicaReader = std::function<std::optional<std::string>(std::string_view key)>;
 
 }  // namespace eddy::node

@@ -15,10 +15,14 @@
 
 namespace eddy::node {
 
+class DatabaseLogs;
+
 class Router {
  public:
   // Serves a request of this node's own like one from a client, here or on another node.
   virtual void Coordinate(Now now, const Origin& origin, wire::ClientRequest&& request) = 0;
+  // Lists keys from the replicas' records as they are.
+  virtual void List(OpContext& context, const Origin& origin, wire::ClientRequest&& request) = 0;
   // The replica that runs the commands of a key. Nullopt: no replica is reachable.
   virtual std::optional<PeerIndex> LeaderOf(const Placement& placement) const = 0;
   // Where a request of this node's own clients goes at this moment.
@@ -38,6 +42,7 @@ struct Services {
   ActorLease& lease;
   Operations& operations;
   Fences& fences;
+  DatabaseLogs& logs;
   Random& random;
 
   // For types::EditTerms.

@@ -294,9 +294,10 @@ void Listeners::Follow(const cluster::Settings& settings) {
                                      BucketSettingsOf(context_.config));
   resp_clients_.eventual_databases.clear();
   for (uint32_t database = 0; database <= node::BucketTable::kStandaloneDatabase; ++database) {
-    if (!backend_.shard->buckets().Find(node::BucketTable::RedisBucket(database)).one_order()) {
-      resp_clients_.eventual_databases.insert(database);
-    }
+    const node::BucketProperties& bucket =
+        backend_.shard->buckets().Find(node::BucketTable::RedisBucket(database));
+    if (!bucket.one_order()) resp_clients_.eventual_databases.insert(database);
+    resp_clients_.logged_databases[database] = bucket.log;
   }
 }
 

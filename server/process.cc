@@ -54,7 +54,8 @@ cluster::Options ClusterOptionsOf(const Config& config, unsigned partition_bits)
       .found_after = *config.peer == 0 ? Duration{} : kFoundAloneAfter,
       .replaces = config.replaces,
       .auto_join = config.auto_join,
-      .partition_bits = partition_bits};
+      .partition_bits = partition_bits,
+      .first_settings = *FirstSettingsOf(config)};
   for (const Seed& seed : seeds) {
     if (seed.name != config.name) options.seeds.push_back(seed.name);
   }

@@ -554,7 +554,7 @@ Result<std::string> Apply(StoreVerb* verb, std::string_view stored, uint64_t rem
   // Somebody counts the votes.
   Result<std::string> joined = JoinVoted(join.record, stored);
   if (joined.has_value() && !HasVotedFor(*DecodeVoted(join.record), *DecodeVoted(*joined))) {
-    return Fail(Code::kBusy, "another node has taken over the key; try again");
+    return Fail(Code::kBusy, "another node has taken over the key; try again", Reason::kSuperseded);
   }
   return joined;
 }

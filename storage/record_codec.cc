@@ -340,7 +340,86 @@ std::optional<bool> IncludesSiblings(const RecordHead& later, const RecordHead& 
   return includes && before && (before->empty() || before == marks);
 }
 
+// The dots of `after` that `before` lacks.
+CausalContext DotsAdded(const CausalContext& before, const CausalContext& after) {
+  CausalContext added;
+  std::span<const Interval> known = before.intervals();
+  for (Interval rest : after.intervals()) {
+    for (; !known.empty() && known[0].actor == rest.actor && known[0].last <= rest.last;
+         known = known.subspan(1)) {
+      if (rest.after < known[0].after) added.Add({rest.actor, rest.after, known[0].after});
+      rest.after = known[0].last;
+    }
+    if (rest.after < rest.last) added.Add(rest);
+  }
+  return added;
+}
+
 }  // namespace
+
+RecordDifference DifferenceBetween(std::string_view before, std::string_view after) {
+  const Result<RecordHead> earlier = ReadRecordHead(before);
+  const Result<RecordHead> later = ReadRecordHead(after);
+  if (!earlier || !later || later->format == kPlainFormat ||
+      !earlier->EncodesAs(later->format, later->context)) {
+    return {};
+  }
+  CausalContext dots = DotsAdded(earlier->context, later->context);
+  std::vector<Sibling> added;
+  SiblingCursor cursor(*earlier);
+  SiblingView old;
+  const auto drop_next = [&] {
+    if (!cursor.Next(&old)) return false;
+    dots.Add({old.dot.actor, old.dot.counter - 1, old.dot.counter});
+    return true;
+  };
+  PatchWriter patch(before);
+  const char* fresh = after.data();  // the next piece of the patch begins here
+  std::string_view kept;             // by that piece so far, in `before`
+  const char* kept_at = fresh;       // the same bytes in `after`
+  const auto end_piece = [&] {
+    if (kept.empty()) return;
+    patch.Add({fresh, kept_at}, kept);
+    fresh = kept_at + std::exchange(kept, {}).size();
+  };
+  size_t equal = 0;      // bytes ahead of both records
+  bool is_sound = true;  // no sibling has changed under its dot
+  const auto marks = ReadSiblings(*later, [&](const SiblingView& sibling, std::string_view bytes) {
+    if (equal < bytes.size()) {
+      equal = 0;
+      end_piece();
+      if (!earlier->context.Covers(sibling.dot)) return sibling.CopyTo(&added.emplace_back());
+      while (is_sound && !cursor.rest().starts_with(bytes)) is_sound = drop_next();
+      if (!is_sound) return;
+      equal = EqualBytes({bytes.begin(), after.end()}, cursor.rest());
+      kept = cursor.rest().substr(0, 0);
+      kept_at = bytes.data();
+    }
+    is_sound = is_sound && cursor.Skip(bytes.size());
+    kept = {kept.data(), kept.size() + bytes.size()};
+    equal -= bytes.size();
+  });
+  end_piece();
+  while (drop_next()) continue;
+  // Scattered removals would make a context that cannot be decoded.
+  if (!is_sound || !marks || marks != cursor.End() ||
+      dots.intervals().size() > CausalContext::kIntervalsMax / 4) {
+    return {};
+  }
+  RecordDifference difference{EncodeRecord(*Record::FromParts(std::move(dots), std::move(added))),
+                              std::move(patch).Finish({fresh, after.data() + after.size()})};
+  if (difference.record.size() >= after.size()) difference.record.clear();
+  if (difference.patch.size() >= after.size()) difference.patch.clear();
+  return difference;
+}
+
+std::optional<std::string_view> OnlyValueIn(std::string_view encoded) {
+  const Result<RecordHead> head = ReadRecordHead(encoded);
+  if (!head || head->siblings != 1) return std::nullopt;
+  std::string_view value;
+  const auto take = [&](const SiblingView& sibling, std::string_view) { value = sibling.value; };
+  return ReadSiblings(*head, take) ? std::optional(value) : std::nullopt;
+}
 
 Result<Succession> CompareRecords(std::string_view later, std::string_view earlier) {
   Result<RecordHead> head = ReadRecordHead(later);

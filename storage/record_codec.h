@@ -56,6 +56,17 @@ struct Succession {
 // Refuses of `later` what DecodeRecord refuses. Requires that it is not empty, and neither a vote.
 [[nodiscard]] Result<Succession> CompareRecords(std::string_view later, std::string_view earlier);
 
+// Two short forms of `after`, for a replica that holds `before`. Each is empty if it would not be
+// shorter. Requires sound records that are no votes, and that `after` includes `before`.
+struct RecordDifference {
+  std::string record;  // encoded; joined with `before` it gives `after`
+  std::string patch;   // storage/record_patch.h
+};
+RecordDifference DifferenceBetween(std::string_view before, std::string_view after);
+
+// Borrowed. Nullopt unless it is a sound record with exactly one sibling.
+std::optional<std::string_view> OnlyValueIn(std::string_view encoded);
+
 // Whether it has fields or numbers.
 bool HasFields(std::string_view encoded);
 // The format that a directory has in which it lies (docs/reference/disk-formats.md).

@@ -14,6 +14,7 @@
 #include "storage/hint_key.h"
 #include "storage/key.h"
 #include "storage/lifetime.h"
+#include "storage/log/log_row.h"
 #include "storage/record_codec.h"
 #include "storage/scan.h"
 #include "storage/voted/chunk_log.h"
@@ -204,6 +205,15 @@ std::string Store::Peek(std::string_view key, Tier tier) {
   return loaded.has_value() && *loaded ? std::string((*loaded)->record) : std::string();
 }
 
+std::optional<std::string> Store::PeekExactly(std::string_view key) {
+  if (damage_.any() && damage_.Holds(TokenOfKey(key))) return std::nullopt;
+  Fetch lacking;
+  std::string row;
+  const auto loaded = Load({Space::kData, key}, &lacking, &row);
+  if (!loaded.has_value() || !*loaded) return std::nullopt;
+  return std::string((*loaded)->record);
+}
+
 std::optional<std::string_view> Store::AtHand(std::string_view key, std::string* row) {
   if ((damage_.any() && damage_.Holds(TokenOfKey(key))) || AwaitsSync(key) ||
       turn_records_[static_cast<size_t>(Space::kData)].contains(key)) {
@@ -308,6 +318,9 @@ Store::Step Store::PrepareWrite(const Call& call, Found* found) {
     minted = {terms.author.actor, terms.first_counter + terms.dots - 1};
   }
   if (minted) minted_ = std::max(minted_, minted->counter);
+  if (const auto* join = std::get_if<JoinVerb>(&verb.action)) {
+    minted_ = std::max(minted_, join->minted);
+  }
   Applied& applied = found->applied;
   Result<std::string> record =
       Apply(&verb, stored.record, found->remembered_since, {actor_, minted_}, &applied);
@@ -384,8 +397,7 @@ void Store::StageWrite(const Call& call, Found* found) {
   const bool is_change =
       place.space == Space::kData && !removes && !std::holds_alternative<PromiseVerb>(verb.action);
   if (changes_ != nullptr && is_change) changes_->Note(place.key);
-  if (is_change && std::holds_alternative<JoinVerb>(verb.action) && !ChunkIn(place.key).empty() &&
-      record != stored.record) {
+  if (is_change && IsForeignJoin(verb) && !ChunkIn(place.key).empty() && record != stored.record) {
     staged_.back().chunk_changed = place.key;
   }
   const size_t bytes_before =
@@ -513,6 +525,7 @@ void Store::StageRecord(const Place& place, std::string record, uint64_t remembe
   const std::string_view key = RecordKeyIn(place.space, place.key);
   if (format_ < kFormatOfEmptyKey && IsKeyEmpty(key)) NeedFormat(kFormatOfEmptyKey);
   if (format_ < kFormatOfTables && IsOrderedKey(key)) NeedFormat(kFormatOfTables);
+  if (IsVoted(record) && IsLogKey(key)) NeedFormat(kFormatOfLogs);
   // Its key, too, is one that older versions cannot read.
   const std::string_view chunk = place.space == Space::kData ? ChunkIn(place.key) : "";
   if (types::IsOfPending(chunk)) NeedFormat(kFormatOfPendingChunks);

@@ -109,8 +109,16 @@ bool Store::Execute(const Call& call, const CensusVerb* census) {
   return call.Answer({.id = call.verb->id, .record = std::string(), .reply = *std::move(reply)});
 }
 
+// An empty page would pass for an empty range.
+static StoreResult DroppedPage(uint64_t id) {
+  return {.id = id,
+          .record = Fail(Code::kInvalidArgument, "the table or index has been deleted",
+                         Reason::kTableChanged)};
+}
+
 std::optional<StoreResult> Store::PrepareScan(StoreVerb* verb) const {
   auto& scan = std::get<ScanVerb>(verb->action);
+  if (scan.is_strict && census_.IsDroppedBucket(scan.bucket)) return DroppedPage(verb->id);
   if (scan.bucket.empty()) return std::nullopt;
   const TokenSpan tokens = TokensOfScan(*verb);
   if (scan.is_strict && damage_.HoldsAny(tokens.first, tokens.last)) {
@@ -130,6 +138,7 @@ void Store::FinishScan(const StoreVerb& verb, StoreResult* page) const {
   if (damage_.HoldsAny(tokens.first, tokens.last)) {
     *page = {.id = verb.id, .record = std::unexpected(BeingRepaired())};
   }
+  if (census_.IsDroppedBucket(std::get<ScanVerb>(verb.action).bucket)) *page = DroppedPage(verb.id);
   if (unsynced_tokens_.empty()) return;
   for (ScannedRow& row : page->rows) {
     if (AwaitsSync(row.key)) row.digest = {};

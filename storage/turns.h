@@ -116,6 +116,7 @@ class Turns {
   }
 
   std::string Peek(std::string_view key, Tier tier) { return store_->Peek(key, tier); }
+  std::optional<std::string> PeekExactly(std::string_view key) { return store_->PeekExactly(key); }
 
   // No verb waits for anything.
   bool idle() const {

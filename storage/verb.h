@@ -150,6 +150,9 @@ struct JoinVerb {
     Timestamp timestamp;
   };
   Raise raise = {};
+  // Not 0: this node has made the record outside its store (node/log/), and has used its counters
+  // up to this one.
+  uint64_t minted = 0;
 };
 
 // Removes the record if it is still the one with this digest. Result: kDurable, with the record
@@ -325,6 +328,12 @@ struct StoreResult {
 // where there is little. Deletes, removals and the store's own rows do not. For a join that depends
 // on the stored record: see Store::RefuseNewValues.
 bool NeedsRoom(const StoreVerb& verb);
+
+// Whether it joins a record that another node has made.
+inline bool IsForeignJoin(const StoreVerb& verb) {
+  const auto* const join = std::get_if<JoinVerb>(&verb.action);
+  return join != nullptr && join->minted == 0;
+}
 
 // The rows that Execute reads for this verb.
 std::vector<RowName> RowsOf(const StoreVerb& verb);

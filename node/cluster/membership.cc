@@ -352,6 +352,18 @@ void Membership::Found(Context& context) {
     refusal_ = "cannot bootstrap the cluster: " + plan.error().text;
     return;
   }
+  // Nobody has to agree, and every member learns them together with the first layout.
+  if (!options_.first_settings.empty()) {
+    auto first = Settings().With({.id = "bootstrap",
+                                  .by = "[bootstrap] of " + self_.name,
+                                  .at = context.now.wall,
+                                  .changes = options_.first_settings});
+    if (!first) {
+      refusal_ = "cannot bootstrap the cluster: " + first.error().text;
+      return;
+    }
+    settings_.Learn(*std::move(first));
+  }
   history_.emplace(std::move(plan->layout));
   reached_ = history_->ProgressOf(self_.id);
   askers_.clear();

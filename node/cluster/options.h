@@ -7,6 +7,7 @@
 
 #include "base/time.h"
 #include "gossip/swim.h"
+#include "node/cluster/settings.h"
 #include "ring/partition.h"
 
 namespace eddy::cluster {
@@ -28,6 +29,8 @@ struct Options {
   // Of the cluster that it belongs to, or of one that is founded here.
   unsigned partition_bits = ring::kPartitionBitsDefault;
   uint32_t replicas = 3;  // that layouts are balanced for
+  // The first settings of a cluster that is founded here; empty: it has none.
+  std::vector<SettingsChange> first_settings;
   gossip::SwimOptions swim;
 };
 

@@ -5,21 +5,30 @@
 
 #include "base/words.h"
 #include "node/commands/request_kind.h"
+#include "node/log/database_logs.h"
+#include "node/requests/shown_record.h"
+#include "storage/key.h"
 
 namespace eddy::node {
 
 using ChunkWork = EditQueue::ChunkWork;
 
 void Commands::Begin(OpContext& context, Coordination&& coordination, wire::EditAction&& action) {
-  RequestKind kind = DecodeEdit(action.words, coordination.one_order);
-  if (coordination.repeats_since && (SpansKeys(kind) || !coordination.one_order)) {
+  RequestKind kind = DecodeEdit(action.words, coordination.linearizable());
+  if (coordination.logged && (std::holds_alternative<storage::HoldWords>(kind) ||
+                              std::holds_alternative<storage::SettleWords>(kind))) {
+    kind = UnknownCommand{};
+  }
+  if (coordination.repeats_since && (SpansKeys(kind) || !coordination.linearizable())) {
     return AnswerError(context, coordination.origin,
                        {Code::kUnknownOutcome,
                         "another node may have run the command; read the key before you repeat it"},
                        0, 0);
   }
   // The first try may have failed because this node's round is outdated.
-  if (coordination.origin.command.repeated) executor_.reader().Outbid(coordination.key, 1);
+  if (coordination.origin.command.repeated && coordination.one_order) {
+    executor_.reader().Outbid(coordination.key, 1);
+  }
   if (SpansKeys(kind) && !coordination.origin.waits_since) ++scripts_begun_;
   if (auto* const program = std::get_if<ProgramCommand>(&kind)) {
     return executor_.BeginProgram(context, std::move(coordination), std::string(program->program),
@@ -39,6 +48,10 @@ void Commands::Begin(OpContext& context, Coordination&& coordination, wire::Edit
   } else if (std::holds_alternative<storage::SettleWords>(kind)) {
     edit.alone = true;
     edit.intent = EditQueue::Intent::kSettle;
+  } else if (std::holds_alternative<NewRoundCommand>(kind) && edit.coordination.logged) {
+    edit.alone = true;
+    edit.grows = false;
+    edit.work = ChunkWork::kExpire;
   } else if (const auto* const round = std::get_if<NewRoundCommand>(&kind)) {
     executor_.reader().Outbid(edit.coordination.key, round->greater_than);
     action.words = PackWords({&types::kSeveral, 1});
@@ -57,12 +70,35 @@ void Commands::Begin(OpContext& context, Coordination&& coordination, wire::Edit
   executor_.Queue(context, std::move(edit));
 }
 
+void Commands::Begin(OpContext& context, Coordination&& coordination, wire::GetAction&& action) {
+  const auto words = UnpackWords(action.words);
+  if (words && words->front() == kAwaitApplyCommand) {
+    return node_.logs.Of(coordination.bucket)
+        .AwaitApply(context, {coordination.origin, {}, coordination.deadline});
+  }
+  if (!action.words.empty() &&
+      (!words || types::MannerOf(words->front()) != types::Manner::kLooks)) {
+    return AnswerError(context, coordination.origin, CommandDoesNotOnlyRead(), 0, 0);
+  }
+  executor_.Queue(
+      context, {.coordination = std::move(coordination), .words = {}, .look = std::move(action)});
+}
+
 void Commands::Begin(OpContext& context, Coordination&& coordination, Writes::Command&& command) {
   coordination.shows_context = true;
-  const ChunkWork restore = command.has_chunks ? ChunkWork::kRestore : ChunkWork::kJoin;
+  const bool logged = coordination.logged;
+  const ChunkWork restore = command.has_chunks && !logged ? ChunkWork::kRestore : ChunkWork::kJoin;
+  if (logged && command.restores) {
+    // A log changes chunks like any other records.
+    const std::string_view chunk = (*UnpackWords(command.words))[1];
+    if (!chunk.empty()) coordination.key = storage::KeyOfChunk(coordination.key, chunk);
+  }
+  const bool alone = logged && (command.restores || command.seen);
   executor_.Queue(context, {.coordination = std::move(coordination),
                             .words = std::move(command.words),
                             .seen = std::move(command.seen),
+                            .alone = alone,
+                            .grows = !command.only_deletes || !logged,
                             .work = command.restores ? restore : ChunkWork::kNone});
 }
 
@@ -72,10 +108,13 @@ void Commands::TakeInbox(OpContext& context) {
     if (opened.program == 0) executor_.Expect(opened);
   }
   while (HasWork(context)) {
+    for (const AppendResult& result : std::exchange(inbox.appended, {})) {
+      node_.logs.Take(context, result);
+    }
     for (EndedPart& part : std::exchange(inbox.parts, {})) {
       if (part.program == 0) {
         blocking_.Take(context, std::move(part.reply));
-      } else if (!transactions_.Take(context, &part)) {
+      } else if (!node_.logs.Take(context, &part) && !transactions_.Take(context, &part)) {
         executor_.Take(context, std::move(part));
       }
     }
@@ -94,7 +133,7 @@ void Commands::TakeInbox(OpContext& context) {
     if (inbox.opened.empty()) continue;
     OpenedKey opened = std::move(inbox.opened.back());
     inbox.opened.pop_back();
-    executor_.Take(context, std::move(opened));
+    if (!node_.logs.Take(context, opened)) executor_.Take(context, std::move(opened));
   }
 }
 
@@ -121,8 +160,8 @@ std::vector<uint64_t> Commands::Ids() const {
 
 PauseState Commands::PauseStateAt(MonotonicTime now) {
   return {.paused = pause_.Lasts(now),
-          .running =
-              transactions_.size() + executor_.CountScripts() + executor_.voted().flushes_running(),
+          .running = transactions_.size() + executor_.CountScripts() +
+                     executor_.voted().flushes_running() + node_.logs.CountUnappliedPrograms(),
           .activity = node_.lease.lease().boot + scripts_begun_ + transactions_.finishes_begun() +
                       executor_.voted().flushes_begun()};
 }

@@ -37,6 +37,8 @@ class Commands {
 
   // This node leads the key.
   void Begin(OpContext& context, Coordination&& coordination, wire::EditAction&& action);
+  // A read of a database with a replicated log.
+  void Begin(OpContext& context, Coordination&& coordination, wire::GetAction&& action);
   // A put, delete or restore in a linearizable bucket.
   void Begin(OpContext& context, Coordination&& coordination, Writes::Command&& command);
 

@@ -35,7 +35,8 @@ bool EditQueue::HasEarlierTry(const Edit& edit) const {
 EditQueue::Wanted EditQueue::Add(Edit&& edit) {
   Waiting& waiting = waiting_[edit.coordination.key];
   ++size_;
-  waiting.plain &= edit.program == 0 && !edit.look && !edit.alone && !edit.coordination.one_order;
+  waiting.plain &=
+      edit.program == 0 && !edit.look && !edit.alone && !edit.coordination.linearizable();
   if (waiting.served.empty() && !waiting.held) {
     waiting.leaves_with = sends_;
     return {.read = &waiting.served.emplace_back(std::move(edit)).coordination};

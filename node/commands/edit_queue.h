@@ -33,6 +33,7 @@ class EditQueue {
     kJoin,         // the restore of a small key
     kRestore,      // that of a record of a large collection
     kFlush,
+    kExpire,  // with a replicated log: replaces the record by its tombstone if it has expired
   };
   struct Edit {
     Coordination coordination;
@@ -51,6 +52,7 @@ class EditQueue {
     ChunkWork work = ChunkWork::kNone;
     std::string transaction = {};  // that wants to hold the key
     uint64_t dots = 0;             // that it takes at most; 0: not counted yet
+    bool is_answered = false;      // and is about to be removed
 
     void Answer(OpContext& context, wire::ClientReply&& reply) const {
       AnswerAndCount(context, coordination.origin, std::move(reply));

@@ -5,7 +5,9 @@
 
 #include "model/types/reply.h"
 #include "node/commands/chunks/large_request.h"
+#include "node/log/database_logs.h"
 #include "node/requests/write_router.h"
+#include "storage/key.h"
 #include "storage/voted/chunk_log.h"
 #include "storage/voted/intent.h"
 
@@ -197,6 +199,7 @@ void Executor::Take(OpContext& context, OpenedKey&& opened) {
     // Commands on a large key see only the record that they are given, and this one is behind.
     opened.unread = opened.unread || chunks_.IsLarge(opened.record, edits);
   }
+  if (opened.term != 0 && !node_.logs.IsCurrent(opened.key, opened.term)) opened.unread = true;
   if (opened.unread) return reader_.ReadAlone(context, *queue_.Next(opened.key));
   EditQueue::Turn turn = queue_.Take(opened);
   if (turn.program == 0) return ServeEdits(context, std::move(opened), std::move(turn));
@@ -212,10 +215,17 @@ void Executor::Take(OpContext& context, ChunkPage&& page) {
   if (run != nullptr && chunks_.Take(context, *run, std::move(page))) Proceed(context, *run);
 }
 
+bool Executor::NeedRun(const OpenedKey& opened, std::span<const EditQueue::Edit> edits) const {
+  if (opened.error || edits.empty()) return false;
+  if (opened.round) return voted_.NeedsRun(opened, edits);
+  return edits.front().work == EditQueue::ChunkWork::kNone && chunks_.IsLarge(opened.record, edits);
+}
+
 void Executor::ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Turn&& turn) {
   if (turn.edits.empty()) return;
-  if (!opened.error && (opened.round ? voted_.NeedsRun(opened, turn.edits)
-                                     : chunks_.IsLarge(opened.record, turn.edits))) {
+  const bool settles = turn.edits.front().intent == EditQueue::Intent::kSettle;
+  if (opened.term != 0) log_writer_.Screen(context, opened, &turn.edits);
+  if (NeedRun(opened, turn.edits)) {
     if (!runs_.full()) {
       queue_.Hold(opened.key);
       if (opened.round) queue_.PutBack(opened.key, VotedChunks::SplitOff(&turn.edits));
@@ -230,11 +240,15 @@ void Executor::ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Tur
     }
     opened.error = TooManyOperations();
   }
-  const bool settles = turn.edits.front().intent == EditQueue::Intent::kSettle;
   for (EditQueue::Edit& edit : turn.edits) {
     if (WaitsForHolder(context, opened, &edit)) continue;
     if (opened.error || node_.operations.full()) {
       edit.Answer(context, {.error = NothingWritten(opened.error.value_or(TooManyOperations()))});
+    } else if (edit.coordination.logged) {
+      if (edit.work == EditQueue::ChunkWork::kJoin) {
+        chunks_.InvalidateIndex(storage::KeyWithoutChunk(opened.key));
+      }
+      log_writer_.Run(context, std::move(edit), &opened);
     } else {
       writer_.Run(context, std::move(edit), &opened);
     }
@@ -338,6 +352,7 @@ void Executor::RunPrograms(OpContext& context, Run& run) {
   if (blocking_.DismissLeaving(context, run)) run.outcome.is_guess = false;
   if (run.requests.empty()) return End(context, run, {});
   if (run.error()) return Refuse(context, run, NothingWritten(*run.error()));
+  if (run.coordination().logged && !ScreenLogged(context, run)) return;
   auto recorded = run.RecordedReply(context.now.wall);
   if (!recorded) return End(context, run, {.error = recorded.error()});
   if (*recorded) {
@@ -353,6 +368,22 @@ void Executor::RunPrograms(OpContext& context, Run& run) {
   if (!lacking) return Refuse(context, run, lacking.error());
   if (!lacking->empty()) return AddKeys(context, run, *lacking);
   if (!chunks_.Fetch(context, run)) Conclude(context, run);
+}
+
+bool Executor::ScreenLogged(OpContext& context, Run& run) {
+  if (!node_.logs.IsCurrent(run.coordination().key, run.term())) {
+    if (!run.BeginRound()) {
+      Refuse(context, run, NothingWritten(LeaderOfLogIsChanging()));
+      return false;
+    }
+    Release(context, run, false);
+    OpenKeys(context, run);
+    return false;
+  }
+  if (log_writer_.Screen(context, run)) run.outcome.is_guess = false;
+  if (!run.requests.empty()) return true;
+  End(context, run, {});
+  return false;
 }
 
 void Executor::AddKeys(OpContext& context, Run& run,
@@ -384,7 +415,10 @@ void Executor::AddKeys(OpContext& context, Run& run,
 
 void Executor::Conclude(OpContext& context, Run& run) {
   // A full disk accepts some programs and refuses others.
-  if (run.is_group() && (node_.no_room || LosesReceipts(run))) return Ungroup(context, run);
+  if (run.is_group() && (log_writer_.IsFull(context, run.coordination()) ||
+                         (!run.coordination().logged && LosesReceipts(run)))) {
+    return Ungroup(context, run);
+  }
   blocking_.PutToSleep(context, run);
   if (run.requests.empty()) {
     Release(context, run, true);
@@ -452,6 +486,16 @@ void Executor::Write(OpContext& context, Run& run) {
   const bool has_large =
       std::ranges::any_of(run.keys(), [](const Run::Key& key) { return key.large != nullptr; });
   chunks_.AppendChanges(run, &changes);
+  if (run.coordination().logged) {
+    // Even a run that has only read waits for a vote. The next one finds its changes in the log.
+    Store(context, run, std::move(changes));
+    blocking_.NoteTaken(run);
+    for (const Run::Key& key : run.keys()) {
+      if (!key.is_drained && !run.OnlyLooks()) room_.Change(key.key);
+    }
+    collections_.PutBack(context, run);
+    return Release(context, run, false);
+  }
   if (changes.empty()) {
     if (run.kind == Run::Kind::kProgram) Release(context, run, true);
     return End(context, run, {});
@@ -475,6 +519,7 @@ void Executor::Store(OpContext& context, Run& run, std::vector<RecordChange> cha
     write.origin.since = context.now.monotonic;
   }
   if (const size_t bytes = UnexpectedBytes(run, changes)) growth_.Began(run.id(), bytes);
+  if (write.logged) return log_writer_.Store(context, run, write, std::move(changes));
   node_.fences.Succeed(run.id(), node_.operations.NextId());
   writer_.Store(context, std::move(write), std::move(changes), run.outcome.grows,
                 run.RepliesToRecord());
@@ -488,17 +533,18 @@ void Executor::Take(OpContext& context, EndedPart&& part) {
   const std::optional<Error>& error = part.reply.error;
   // A write that is stored here and not acknowledged in time is as the index has it. To count a
   // large key again for that would cost the most when the nodes are slow already.
+  const bool is_logged = run->coordination().logged;
   const bool is_stored = !error || error->code == Code::kUnknownOutcome;
   if (run->stage == Run::Stage::kClearing) {
     run->outcome.partly_written |= is_stored;
     return error ? End(context, *run, part.reply) : Write(context, *run);
   }
   for (const Run::Key& key : run->keys()) {
-    if (error || !key.is_drained) room_.Change(key.key);
-    if (!is_stored) chunks_.InvalidateIndex(key.key);
+    if (error || (!key.is_drained && !is_logged)) room_.Change(key.key);
+    if (is_logged ? error.has_value() : !is_stored) chunks_.InvalidateIndex(key.key);
   }
   for (Run::Request& request : run->requests) {
-    if (!is_stored) request.output.published.clear();
+    if (is_logged ? error.has_value() : !is_stored) request.output.published.clear();
   }
   End(context, *run, part.reply);
 }

@@ -31,6 +31,7 @@
 #include "node/commands/program_evaluator.h"
 #include "node/commands/program_queues.h"
 #include "node/commands/run.h"
+#include "node/log/log_writer.h"
 #include "node/operation_table.h"
 #include "node/program.h"
 #include "node/requests/inbox.h"
@@ -111,6 +112,8 @@ class Executor {
   // Those that the run does not hold yet.
   void OpenKeys(OpContext& context, Run& run);
   void ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Turn&& turn);
+  // Whether the edits are for a large collection.
+  bool NeedRun(const OpenedKey& opened, std::span<const EditQueue::Edit> edits) const;
   // True: an earlier try of its request is queued, and the edit gets that one's answer.
   bool JoinsEarlierTry(OpContext& context, const EditQueue::Edit& edit) const;
   // Whether the edit has to wait for a transaction that holds its key, or was refused for that.
@@ -121,6 +124,9 @@ class Executor {
   // The run has all that it has asked for so far.
   void Proceed(OpContext& context, Run& run);
   void RunPrograms(OpContext& context, Run& run);
+  // Removes the requests that have run before. False: none is left, or the run reads its keys again
+  // because its database's log has a new term.
+  bool ScreenLogged(OpContext& context, Run& run);
   void RunCommands(OpContext& context, Run& run);
   void AddKeys(OpContext& context, Run& run, std::span<const ProgramEvaluator::GuessedKey> keys);
   // The outcome of the programs counts.
@@ -145,6 +151,7 @@ class Executor {
   OperationTable<Run> runs_;
   KeyReader reader_;
   KeyWriter writer_;
+  LogWriter log_writer_{node_, &writer_, &room_};
   ChunkReader chunks_;
   VotedChunks voted_{node_, &chunks_, &writer_};
   GrowthGate growth_{node_.options.script_growth_bytes_max};

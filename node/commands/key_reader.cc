@@ -4,17 +4,22 @@
 #include <ranges>
 #include <utility>
 
+#include "node/log/database_logs.h"
 #include "node/requests/inbox.h"
 
 namespace eddy::node {
 
 void KeyReader::Read(OpContext& context, const Coordination& read, uint64_t run) {
+  const std::optional<uint64_t> term = read.logged ? node_.logs.Read(context, read, run) : 0;
+  if (!term) return;
   // A lone read keeps finding out which replica is quick. But it may ask another one than the rest,
   // and then its edit takes a round of packets and log writes for itself.
   constexpr size_t kBusyTurnsPerLoneRead = 16;
   const bool is_lone =
       ++turn_reads_ <= node_.options.lone_reads && busy_turns_ % kBusyTurnsPerLoneRead == 0;
-  if (is_lone || AskDigests(context, read, {.program = run}) == 0) ReadAlone(context, read, run);
+  if (is_lone || AskDigests(context, read, {.program = run, .term = *term}) == 0) {
+    ReadFromQuorum(context, read, run, *term);
+  }
 }
 
 uint64_t KeyReader::Check(OpContext& context, const Coordination& read) {
@@ -56,6 +61,11 @@ void KeyReader::Send(const Peers& peers, Effects* effects) {
 }
 
 void KeyReader::ReadAlone(OpContext& context, Coordination read, uint64_t run) {
+  const std::optional<uint64_t> term = read.logged ? node_.logs.Read(context, read, run) : 0;
+  if (term) ReadFromQuorum(context, std::move(read), run, *term);
+}
+
+void KeyReader::ReadFromQuorum(OpContext& context, Coordination read, uint64_t run, uint64_t term) {
   Operations& operations = node_.operations;
   const auto fail = [&](Error error) {
     context.inbox.opened.push_back({.key = read.key, .error = std::move(error), .program = run});
@@ -66,7 +76,7 @@ void KeyReader::ReadAlone(OpContext& context, Coordination read, uint64_t run) {
     return fail(TooManyOperations());
   }
   const uint64_t id = read.op = operations.NextId();
-  read.origin = {.to = ToEditQueue{run}, .since = context.now.monotonic};
+  read.origin = {.to = ToEditQueue{run, term}, .since = context.now.monotonic};
   if (!read.one_order) {
     auto& made = operations.Make<GetOp>(std::move(read), wire::GetAction{.all_siblings = true});
     return operations.Settle(id, made, made.Begin(context));

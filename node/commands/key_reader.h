@@ -35,6 +35,8 @@ class KeyReader {
   void ReadSingly(bool singly) { reads_singly_ = singly; }
 
  private:
+  // As ReadAlone, past the log. `term`: for the result.
+  void ReadFromQuorum(OpContext& context, Coordination read, uint64_t run, uint64_t term);
   // Adds the key to a digest read that has not left yet, and returns its id; 0: none can take it.
   uint64_t AskDigests(OpContext& context, const Coordination& read, DigestRead::Purpose purpose);
 

@@ -14,10 +14,6 @@ namespace eddy::node {
 
 namespace {
 
-Error LeasingCounters() {
-  return {Code::kBusy, "nothing written: this node is leasing counters; try again"};
-}
-
 storage::EditVerb::Request RequestOfCommand(const wire::CommandId& command) {
   return {.id = command.id,
           .sent_at = {},
@@ -46,7 +42,7 @@ void KeyWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
   }
   const uint64_t dots = edit.dots > 0 ? edit.dots : storage::DotsForEdit(*UnpackWords(edit.words));
   auto verb = VerbOf(context, coordination, std::move(edit.words), dots, opened);
-  if (!verb) return edit.Answer(context, {.error = LeasingCounters()});
+  if (!verb) return edit.Answer(context, {.error = verb.error()});
   verb->seen = std::move(edit.seen);
   if (coordination.one_order) verb->request = RequestOf(context.now, coordination);
   const uint64_t id = coordination.op = operations.NextId();
@@ -72,7 +68,7 @@ void KeyWriter::Store(OpContext& context, Coordination coordination,
     // In a linearizable bucket the last dot numbers the change, so each needs one.
     const uint64_t dots = std::max<uint64_t>(change.edit.added.size(), 1);
     auto verb = VerbOf(context, coordination, PackChunkEdit(change.edit), dots, &change.base);
-    if (!verb) return AnswerError(context, coordination.origin, LeasingCounters(), 0, 0);
+    if (!verb) return AnswerError(context, coordination.origin, verb.error(), 0, 0);
     if (change.large != nullptr) change.large->Minted(storage::ChunkIn(change.key), verb->terms);
     if (coordination.one_order && !replies.empty()) {
       // In a linearizable bucket a run has one key and one request.
@@ -100,7 +96,7 @@ void KeyWriter::Vote(OpContext& context, Coordination coordination, std::string 
   }
   const uint64_t dots = storage::DotsForEdit(*UnpackWords(words));
   auto verb = VerbOf(context, coordination, std::move(words), dots, opened);
-  if (!verb) return AnswerError(context, coordination.origin, LeasingCounters(), 0, 0);
+  if (!verb) return AnswerError(context, coordination.origin, verb.error(), 0, 0);
   if (coordination.shows_context) {
     verb->seen = first.seen;
     verb->request = RequestOf(context.now, first.coordination);
@@ -110,14 +106,15 @@ void KeyWriter::Vote(OpContext& context, Coordination coordination, std::string 
                         PutOp::Edit{*std::move(verb), node_.no_room && !grows});
 }
 
-std::optional<storage::EditVerb> KeyWriter::VerbOf(OpContext& context,
-                                                   const Coordination& coordination,
-                                                   std::string words, uint64_t dots,
-                                                   OpenedKey* opened) {
+Result<storage::EditVerb> KeyWriter::VerbOf(OpContext& context, const Coordination& coordination,
+                                            std::string words, uint64_t dots, OpenedKey* opened) {
   ActorLease& lease = node_.lease;
   const auto first = lease.Mint(dots);
-  if (!first) return std::nullopt;
+  if (!first) return Fail(Code::kBusy, "nothing written: this node is leasing counters; try again");
   const BucketProperties& bucket = node_.buckets.Find(coordination.bucket);
+  if (bucket.log != coordination.logged) {
+    return Fail(Code::kBusy, "nothing written: the database's consistency has changed; try again");
+  }
   storage::EditVerb verb{.words = std::move(words),
                          .terms = {.author = {lease.actor(), lease.history()},
                                    .first_counter = *first,
@@ -128,9 +125,10 @@ std::optional<storage::EditVerb> KeyWriter::VerbOf(OpContext& context,
                                    .random = node_.random.Next(),
                                    .last_writer_wins = bucket.conflict == Conflict::kLastWriter,
                                    .writes_notes = node_.WritesNotes(bucket)},
-                         .patch_bytes_min = node_.options.patch_bytes_min,
-                         .round = opened->round,
-                         .remembered_since = opened->remembered_since};
+                         .patch_bytes_min = node_.options.patch_bytes_min};
+  if (opened == nullptr) return verb;
+  verb.round = opened->round;
+  verb.remembered_since = opened->remembered_since;
   if (std::string news = opened->TakeNews(); !news.empty()) verb.others.push_back(std::move(news));
   return verb;
 }

@@ -21,6 +21,7 @@ struct RecordChange {
   types::ChunkEdit edit;
   OpenedKey base;                      // the record as the run has read it
   types::ChunkedKey* large = nullptr;  // is told which dots the edit gets
+  bool is_cleared = false;             // `base` is the tombstone of what the run has read
 };
 
 // A command with an id that a batch serves, and its reply; nullopt: the batch is only a part of its
@@ -48,12 +49,13 @@ class KeyWriter {
   // How the store recognises a repeated request. Nullopt: the request has no id.
   std::optional<storage::EditVerb::Request> RequestOf(Now now,
                                                       const Coordination& coordination) const;
+  // The edit with its dots and times. kBusy while the next block of the lease is not durable, or if
+  // the bucket has got or lost its log since the request began. `opened`: null unless the store is
+  // to run it.
+  Result<storage::EditVerb> VerbOf(OpContext& context, const Coordination& coordination,
+                                   std::string words, uint64_t dots, OpenedKey* opened = nullptr);
 
  private:
-  // Nullopt: the next block of the lease is not durable yet.
-  std::optional<storage::EditVerb> VerbOf(OpContext& context, const Coordination& coordination,
-                                          std::string words, uint64_t dots, OpenedKey* opened);
-
   const Services node_;
 };
 

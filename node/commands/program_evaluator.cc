@@ -6,6 +6,7 @@
 #include <iterator>
 
 #include "base/limits.h"
+#include "node/log/database_logs.h"
 #include "ring/token.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
@@ -37,6 +38,13 @@ size_t BytesTouchedBy(const Run& run) {
 }
 
 }  // namespace
+
+void ProgramEvaluator::SetLocalReader(LocalReader reader) {
+  read_local_ = [this, stored = std::move(reader)](std::string_view key, storage::Tier tier) {
+    const std::string* const unapplied = node_.logs.Unapplied(key);
+    return unapplied != nullptr ? *unapplied : stored(key, tier);
+  };
+}
 
 std::string ProgramEvaluator::Guess(std::string_view bucket, std::string_view client_key,
                                     storage::Tier tier) const {

@@ -35,7 +35,7 @@ class ProgramEvaluator {
   void SetRunner(ProgramRunner runner) { runner_ = std::move(runner); }
   // Null: this node runs no programs.
   const ProgramRunner& runner() const { return runner_; }
-  void SetLocalReader(LocalReader reader) { read_local_ = std::move(reader); }
+  void SetLocalReader(LocalReader reader);
   // What this node's replica holds of a key, encoded (LocalReader). Empty: nothing, or unknown.
   std::string Guess(std::string_view bucket, std::string_view client_key, storage::Tier tier) const;
 

@@ -20,8 +20,8 @@ constexpr Duration kGroupDeadlineSpread = std::chrono::milliseconds(100);
 bool HaveSameTerms(const Coordination& a, const Coordination& b) {
   const auto terms = [](const Coordination& each) {
     const Quorum& quorum = each.quorum;
-    return std::tie(each.epoch, each.durability, quorum.n, quorum.r, quorum.w, quorum.pr, quorum.pw,
-                    quorum.sloppy);
+    return std::tie(each.epoch, each.logged, each.durability, quorum.n, quorum.r, quorum.w,
+                    quorum.pr, quorum.pw, quorum.sloppy);
   };
   return terms(a) == terms(b) && std::chrono::abs(a.deadline - b.deadline) <= kGroupDeadlineSpread;
 }

@@ -15,6 +15,12 @@
 
 namespace eddy::node {
 
+uint64_t Run::term() const {
+  const uint64_t first = keys_.front().opened.term;
+  const auto agrees = [&](const Key& key) { return key.opened.term == first; };
+  return std::ranges::all_of(keys_, agrees) ? first : 0;
+}
+
 bool Run::OnlyLooks() const {
   return std::ranges::all_of(requests,
                              [](const Request& request) { return request.edit.look.has_value(); });

@@ -57,17 +57,18 @@ struct ChunkReads {
   size_t awaited = 0;
   size_t ahead = 0;  // chunks that the next fetch reads besides the missing ones
   std::optional<Error> error = {};
-  std::optional<ChunkPage> page = {};  // whose records are being completed
-  std::string page_from = {};          // its first chunk
-  bool counts = false;                 // that page is counted, not looked at
-  bool clears = false;                 // they are read to be emptied
-  size_t cleared_bytes = 0;            // that the tombstones replace
+  std::optional<ChunkPage> page = {};       // whose records are being completed
+  std::string page_from = {};               // its first chunk
+  std::vector<std::string> unapplied = {};  // chunks that the database's log held when it began
+  bool counts = false;                      // that page is counted, not looked at
+  bool clears = false;                      // they are read to be emptied
+  size_t cleared_bytes = 0;                 // that the tombstones replace
   types::ChunkedKey::Reached reached = {};
 };
 
 class Run {
  public:
-  static constexpr size_t kKeysMax = 20'000;
+  static constexpr size_t kKeysMax = 50'000;
   static constexpr uint32_t kRoundsMax = 64;
 
   enum class Kind : uint8_t { kProgram, kCommands };
@@ -116,6 +117,8 @@ class Run {
   // Only before it writes, because each write keeps the deadline that it began with.
   void MoveDeadline(MonotonicTime deadline) { coordination_.deadline = deadline; }
   bool is_group() const { return kind == Kind::kProgram && requests.size() > 1; }
+  // The term of its database's log in which it has read all its keys; 0: there is no such term.
+  uint64_t term() const;
   // Whether all its requests are reads.
   bool OnlyLooks() const;
   // Of its requests that have run and may be resent. Borrows from them.

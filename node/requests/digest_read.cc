@@ -103,6 +103,7 @@ bool DigestRead::OnStore(OpContext& context, storage::StoreResult&& result) {
     opened.key = keys.Bytes();
     opened.program = purposes_[i].program;
     opened.is_check = purposes_[i].is_check;
+    opened.term = purposes_[i].term;
     opened.unread = result.hashes.empty() || digests_[i] == Digest() ||
                     (!opened.is_check && digests_[i] != result.hashes[i]);
     if (opened.unread) continue;

@@ -41,6 +41,7 @@ class DigestRead {
   struct Purpose {
     uint64_t program = 0;
     bool is_check = false;
+    uint64_t term = 0;
   };
   void Add(std::string_view key, Purpose purpose, MonotonicTime deadline);
   // Behind the writes of its turn, so that the others have those when they answer.

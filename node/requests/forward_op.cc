@@ -99,7 +99,7 @@ bool ForwardOp::Begin(OpContext& context) {
   if (!request_.IsWrite()) context.hedges.Earn();
   // A read stays with the node that it names, also where that is slow: another would count a large
   // collection anew, and then the first one again.
-  if (!request_.IsWrite() && (coordinator_ == kSelf || !context.peers.Reachable(coordinator_))) {
+  if (!IsRouted() && (coordinator_ == kSelf || !context.peers.Reachable(coordinator_))) {
     return TryNext(context);
   }
   Hand(context, coordinator_);
@@ -158,7 +158,7 @@ bool ForwardOp::OnForwardReply(OpContext& context, PeerIndex from, wire::Forward
     context.peers.Took(from, work(), now - tried->at, now);
   }
   if (over_) return Over();
-  if (not_done && request_.IsWrite()) {
+  if (not_done && IsRouted()) {
     context.router.Refused(context, {origin_, std::move(request_), deadline_, std::move(routing_)},
                            from, std::move(reply));
     return true;
@@ -195,7 +195,11 @@ bool ForwardOp::OnPeerDown(OpContext& context, PeerIndex peer) {
   tried->answered = true;
   if (over_) return Over();
   if (!last) return false;
-  if (!request_.IsWrite()) return TryNext(context);
+  if (!IsRouted()) return TryNext(context);
+  if (!request_.IsWrite()) {
+    context.router.Reroute(context, {origin_, std::move(request_), deadline_, {}});
+    return true;
+  }
   if (!origin_.command) return GiveUp(context, LeaderFailed());
   context.inbox.lost.push_back(
       {{origin_, std::move(request_), deadline_, std::move(routing_)}, peer, tried->at});

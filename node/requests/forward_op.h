@@ -70,6 +70,8 @@ class ForwardOp {
   Duration Patience(const OpContext& context) const;
   static Duration LeastPatience(const OpContext& context);
 
+  // The router has chosen its coordinator: it is a write, or a read that needs the leader.
+  bool IsRouted() const { return request_.IsWrite() || routing_.passed_over.has_value(); }
   bool TryNext(OpContext& context);
   void Hand(OpContext& context, PeerIndex to);
   bool OthersAreLeft(const OpContext& context) const;

@@ -56,9 +56,6 @@ class GetOp {
   bool OnPeerDown(OpContext& context, PeerIndex peer);
   bool OnTick(OpContext& context);
 
-  // To whom wants a text.
-  static Error HoldsAnotherType(types::Type type);
-
   uint64_t epoch() const { return coordination_.epoch; }
   uint64_t id() const { return coordination_.op; }
 
@@ -188,13 +185,6 @@ class GetOp {
   bool AskAgain(OpContext& context);
   // Whether that is not to be waited for.
   bool LooksAtOnce() const;
-  // Where the siblings are parts of one value: that, as a reader sees it.
-  void AnswerValues(OpContext& context, const lattice::Record& values, wire::ClientReply&& reply);
-  void AnswerParts(OpContext& context, wire::ClientReply&& reply);
-  // With what the reader has seen now. In a linearizable bucket that is marked by what the reply
-  // shows, so that it can be the condition of a write.
-  void AnswerSeen(OpContext& context, wire::ClientReply&& reply,
-                  const lattice::CausalContext& seen);
   void AnswerWith(OpContext& context, Error error);
   // Whether the first owner to answer knew what all do who have answered.
   void TellStaleness(OpContext& context) const;

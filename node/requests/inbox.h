@@ -3,6 +3,7 @@
 // returned (Commands::Advance).
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -48,7 +49,18 @@ struct Unsettled {
   std::string holder = {};  // or the transaction that holds the key
 };
 
+// The end of a vote of a replicated log (node/log/append_op.h).
+struct AppendResult {
+  uint64_t op = 0;
+  std::optional<Error> error = {};
+  bool may_be_stored = false;  // despite the error
+  uint8_t needed = 0;
+  uint8_t answered = 0;
+  PlaceMask acked = 0;  // with this node, which has applied it first
+};
+
 struct Inbox {
+  std::vector<AppendResult> appended;
   std::vector<OpenedKey> opened;
   std::vector<EndedPart> parts;
   std::vector<LargeRequest> large;
@@ -63,7 +75,8 @@ struct Inbox {
 
   bool HasResends() const { return !lost.empty() || !to_self.empty(); }
   bool HasResults() const {
-    return !opened.empty() || !parts.empty() || !large.empty() || !pages.empty();
+    return !opened.empty() || !parts.empty() || !large.empty() || !pages.empty() ||
+           !appended.empty();
   }
 };
 

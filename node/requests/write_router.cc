@@ -8,6 +8,7 @@
 
 #include "base/hash.h"
 #include "node/requests/forward_op.h"
+#include "ring/token.h"
 
 namespace eddy::node {
 
@@ -45,6 +46,13 @@ bool NeedsLeader(const WriteRouter::Target& target, const wire::ClientRequest& r
   if (target.colocated) return !std::holds_alternative<wire::RestoreAction>(request.action);
   // A delete has no rank, so it would not remove a value that the leader derives meanwhile.
   return target.overwrites && std::holds_alternative<wire::DeleteAction>(request.action);
+}
+
+// The same for all keys whose writes are ordered among each other.
+uint64_t OrderOf(const WriteRouter::Target& target, std::string_view key, uint64_t connection = 0) {
+  if (target.logged)
+    return Hash64({}, ring::SlotOf({target.token}) ^ (connection << ring::kSlotBits));
+  return Hash64(key, target.token ^ connection);
 }
 
 bool WasTakenHere(const WriteRouter::Target& target) {
@@ -102,7 +110,7 @@ std::optional<PeerIndex> WriteRouter::Route(OpContext& context, const Target& ta
     if (origin->position.serial == 0) {
       const bool is_ordered =
           request->connection != 0 && origin->has_client() && !origin->waits_since;
-      lanes_.Number(is_ordered ? Hash64(request->key, target.token ^ request->connection) : 0,
+      lanes_.Number(is_ordered ? OrderOf(target, request->key, request->connection) : 0,
                     &origin->position);
     }
     const bool hands_over = needs_leader && *to == kSelf && !leadership_.MayLead(target.placement);
@@ -222,7 +230,9 @@ void WriteRouter::Refused(OpContext& context, ParkedWrite&& write, PeerIndex by,
   // An overloaded leader remains the leader, or the key would have two. Without handovers a
   // stopping leader says the same to a blocking command.
   const bool may_be_stopping = !leadership_.Announces(by) && write.origin.waits_since;
-  if (routing.passed_over && !may_be_stopping && reply.reply.error->code == Code::kBusy) {
+  const Error& error = *reply.reply.error;
+  if (routing.passed_over && !may_be_stopping &&
+      (error.code == Code::kBusy || error.reason == Reason::kDiskFull)) {
     return Answer(context, write.origin, std::move(reply.reply));
   }
   routing.refused_by.push_back(by);
@@ -236,7 +246,7 @@ void WriteRouter::Identify(PeerIndex to, const Target& target, std::string_view 
   routing->leader_life = leadership_.LifeOf(to);
   if (origin->command) return;
   origin->command =
-      target.linearizable ? command_ids_.Open(Hash64(key, target.token)) : command_ids_.Next();
+      target.linearizable ? command_ids_.Open(OrderOf(target, key)) : command_ids_.Next();
 }
 
 void WriteRouter::Resend(OpContext& context, ParkedWrite&& write, bool may_be_done) {

@@ -36,9 +36,10 @@ class WriteRouter {
     bool sloppy = false;
     bool linearizable = false;
     bool colocated = false;
-    bool overwrites = false;             // as in Writes::Overwrites
-    bool damaged = false;                // this replica has lost records near the key
-    bool no_room = false;                // this node's disk is full
+    bool logged = false;      // its reads are routed here too, and all its keys have one order
+    bool overwrites = false;  // as in Writes::Overwrites
+    bool damaged = false;     // this replica has lost records near the key
+    bool no_room = false;     // this node's disk is full
     const RecentWrite* known = nullptr;  // an earlier try of the same request
   };
 
@@ -59,6 +60,8 @@ class WriteRouter {
                 Routing* routing);
   // The write's leader has failed. `may_be_done`: the first try may have taken effect.
   void Resend(OpContext& context, ParkedWrite&& write, bool may_be_done);
+  // The leader of a read has failed.
+  void Reroute(OpContext& context, ParkedWrite&& read) { Park(context, std::move(read), {}); }
   // Every answer has to be reported here.
   void Answered(const Origin& origin, const wire::ClientReply& reply);
   // Whether the forwarder should ask again for the leader, instead of passing this node over.

@@ -100,7 +100,7 @@ Result<Writes::Command> Writes::RestoreAsCommand(const wire::RestoreAction& acti
 
 bool Writes::Repeat(OpContext& context, Coordination* retry, RecentWrite* recent) {
   const Coordination& coordination = *retry;
-  if (recent->state == RecentWrite::State::kUnknown && coordination.one_order) {
+  if (recent->state == RecentWrite::State::kUnknown && coordination.linearizable()) {
     // The key itself says what has become of it.
     if (!retry->repeats_since && !coordination.origin.command) {
       retry->repeats_since = context.now.monotonic - wire::kDeadlineMax;
@@ -163,7 +163,7 @@ Result<lattice::CausalContext> Writes::DecodeSeen(const Coordination& coordinati
   static_assert(wire::kNoValueMark.actor == storage::kReadMarkActor &&
                 wire::kNoValueMark.last == static_cast<uint64_t>(storage::ReadMark::kNoValue));
   const auto decode =
-      coordination.one_order ? wire::DecodeMarkedContextToken : wire::DecodeContextToken;
+      coordination.linearizable() ? wire::DecodeMarkedContextToken : wire::DecodeContextToken;
   auto seen = decode(token, coordination.bucket, coordination.client_key);
   if (seen && seen->LastOf(node_.lease.actor()).last > node_.lease.last_minted()) {
     return Fail(Code::kInvalidArgument,

@@ -19,6 +19,7 @@ class Writes {
     std::optional<lattice::CausalContext> seen = {};  // the write fails if the key holds more
     bool restores = false;  // its words are kJoinCommand, the name of a chunk or none, and a record
     bool has_chunks = false;  // that record is a part of a large collection
+    bool only_deletes = false;
   };
 
   explicit Writes(const Services& services) : node_(services) {}

@@ -68,6 +68,7 @@ void AntiEntropy::Follow(MonotonicTime now, const Topology& topology, const Peer
   if (fills_ == 0) filling_since_.reset();
   fills_ = 0;
   fill_from_.reset();
+  copying_.clear();
   for (uint32_t partition = 0; partition < topology.layout().partition_count(); ++partition) {
     bool owned = false;
     for (const ReplicaCount n : counts) {
@@ -125,6 +126,19 @@ void AntiEntropy::Mend(MonotonicTime now, uint32_t partition) {
   for (size_t index = 0; index < tasks_.size(); ++index) {
     if (tasks_[index].partition == partition && !tasks_[index].far) Hasten(index, now);
   }
+}
+
+AntiEntropy::Copied AntiEntropy::Copy(MonotonicTime now, uint32_t partition, MonotonicTime since) {
+  const auto tasks = std::ranges::equal_range(tasks_, partition, {}, &Task::partition);
+  const auto lacks = [&](const Task& task) { return !task.far && task.levelled_at < since; };
+  if (std::ranges::none_of(tasks, lacks)) return Copied::kAll;
+  const auto [wanted, is_new] = copying_.emplace(partition, since);
+  if (!is_new && wanted->second >= since) return Copied::kNotYet;
+  wanted->second = since;
+  for (const Task& task : tasks) {
+    if (lacks(task)) Hasten(static_cast<size_t>(&task - tasks_.data()), now);
+  }
+  return Copied::kBegun;
 }
 
 void AntiEntropy::CatchUp(MonotonicTime now, ring::RegionId region) {

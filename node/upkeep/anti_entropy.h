@@ -79,6 +79,10 @@ class AntiEntropy {
   enum class Mended : uint8_t { kNotYet, kLevel, kNobodyElse };
   // Requires Mend before.
   Mended IsMended(uint32_t partition) const;
+  // Whether all has come that the partition's other replicas held at that time. If not, it is
+  // compared with them until then, or until the next Follow.
+  enum class Copied : uint8_t { kBegun, kNotYet, kAll };
+  Copied Copy(MonotonicTime now, uint32_t partition, MonotonicTime since);
   // That region may lack writes of this node, whose notes were dropped: every owner there is
   // compared with from now on, until it has all that was here.
   void CatchUp(MonotonicTime now, ring::RegionId region);
@@ -155,6 +159,9 @@ class AntiEntropy {
     } else if (const auto found = mending_.find(task.partition); found != mending_.end()) {
       from = found->second;
     }
+    if (const auto found = copying_.find(task.partition); found != copying_.end() && !task.far) {
+      from = std::max(from.value_or(found->second), found->second);
+    }
     return !from || (task.levelled_at && *task.levelled_at >= *from);
   }
   // What the peer has must come here, whether owners are compared otherwise or not.
@@ -169,6 +176,7 @@ class AntiEntropy {
   size_t fills_ = 0;
   std::optional<MonotonicTime> fill_from_;
   std::map<uint32_t, MonotonicTime> mending_;  // by partition: since when
+  std::map<uint32_t, MonotonicTime> copying_;  // likewise
   std::optional<MonotonicTime> filling_since_;
   std::array<std::optional<MonotonicTime>, ring::kRegionsMax> catching_up_;  // since when
   ring::RegionMask paused_ = 0;

@@ -146,6 +146,13 @@ void Background::PeerDown(OpContext& context, PeerIndex peer) {
   errands_.ForEach(context, [&](Errand& errand) { return errand.OnPeerDown(context, peer); });
 }
 
+bool Background::Copy(OpContext& context, uint64_t token, MonotonicTime since) {
+  const uint32_t partition = setting_.topology.layout().PartitionOf({token}).value;
+  const AntiEntropy::Copied copied = anti_entropy_.Copy(context.now.monotonic, partition, since);
+  if (copied == AntiEntropy::Copied::kBegun) trees_.Want(context.now.monotonic, partition);
+  return copied == AntiEntropy::Copied::kAll;
+}
+
 void Background::Tick(OpContext& context) {
   caches_.Tick(context);
   errands_.ForEach(context, [&](Errand& errand) { return errand.OnTick(context); });

@@ -296,7 +296,10 @@ Reaper::Reaper(const Setting& setting, const Scrubber& scrubber, Duration after)
 void Reaper::Empty(OpContext& context, Found found, std::string_view encoded) {
   if (clock_is_uncertain_) return;
   if (found.expired) context.counters.Add(Count::kKeysExpired);
-  if (storage::IsVoted(encoded)) return expired_.push_back(std::move(found.key));
+  // A log may hold a later expiry than the records have.
+  const bool is_logged = setting_.buckets.Find(storage::BucketIn(found.key)).log &&
+                         storage::ChunkIn(found.key).empty();
+  if (storage::IsVoted(encoded) || is_logged) return expired_.push_back(std::move(found.key));
   const std::string tombstone = TombstoneOf(encoded);
   for (const PeerIndex owner : found.owners) SendTombstone(context, owner, found.key, tombstone);
 }

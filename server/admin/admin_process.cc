@@ -36,6 +36,20 @@ Json DiskJson(const std::string& directory) {
 
 }  // namespace
 
+// The eventually consistent databases that seem to hold job queues, unless an operator has asked for
+// that consistency. A single node has no partitions, and regions need such databases.
+static Json EventualQueues(const ProcessSubject& process) {
+  Json databases = Json::array();
+  if (process.node.layout().members().size() < 2 || process.cluster.has_regions()) return databases;
+  for (const std::string& database : process.node.QueueDatabases()) {
+    const auto* const own =
+        process.cluster.settings().Find(std::string(kBucketPrefixName) + database);
+    const bool is_meant = own != nullptr && own->text.contains("\"eventual\"");
+    if (!process.buckets.Find(database).one_order() && !is_meant) databases.push_back(database);
+  }
+  return databases;
+}
+
 AdminAnswer ShowProcess(const ProcessSubject& process, const Json& /*none*/) {
   Json hints = Json::array();
   const ring::LayoutHistory* layouts = process.cluster.layouts();
@@ -66,6 +80,7 @@ AdminAnswer ShowProcess(const ProcessSubject& process, const Json& /*none*/) {
       {"store_refuses", health.refuses_writes ? Json(health.refuses_writes->text) : Json()},
       {"store_stalled", health.stalled},
       {"hints_for", std::move(hints)},
+      {"eventual_queues", EventualQueues(process)},
       {"founded_apart", std::move(apart)},
       {"log_level", process.levels == nullptr ? Json() : LogLevelName(process.levels->least())},
   };

@@ -104,6 +104,14 @@ Json WithExactSize(Json bucket) {
 
 // A node of version 0.2 would ignore all settings of buckets for a property that it does not know.
 Status CheckUpgraded(const ProcessSubject& process, const node::BucketTable& buckets) {
+  const auto has_log = [](const auto& named) { return named.second.log; };
+  if (process.cluster.View().common_format < storage::kFormatOfLogs &&
+      std::ranges::any_of(buckets.named(), has_log) &&
+      std::ranges::none_of(process.buckets.named(), has_log)) {
+    return Fail(Code::kUnavailable,
+                "nothing was changed: a database can get a replicated log only when all members "
+                "have reported version 0.3 or later; 'eddyctl status' shows their versions");
+  }
   const auto names_policy = [](const auto& named) { return named.second.eviction.has_value(); };
   if (process.cluster.View().common_format >= storage::kFormatOfNotes ||
       (!buckets.defaults().eviction && std::ranges::none_of(buckets.named(), names_policy))) {
@@ -184,10 +192,31 @@ Status CheckCommands(const std::map<std::string, access::User, std::less<>>& bef
   return {};
 }
 
+// A log works on the records of an eventually consistent database as they are. But a member that
+// is cut off would go on writing past it, and other regions would no longer get its writes.
+Status CheckConversion(const ProcessSubject& process, std::string_view database) {
+  const auto refuse = [&](Code code, std::string_view why) {
+    return Fail(code, fmt::format("nothing was changed: {} has keys, and {}", database, why));
+  };
+  if (process.cluster.has_regions()) {
+    return refuse(Code::kInvalidArgument,
+                  "in a cluster with regions only an empty database can get a replicated log: "
+                  "create another database with log=true, and copy the keys with 'eddyctl export' "
+                  "and 'eddyctl import'");
+  }
+  const std::string_view apart = process.node.WhyApart();
+  if (apart.empty()) return {};
+  return refuse(Code::kUnavailable,
+                fmt::format("can get a replicated log only while its replicas agree, but {}: run "
+                            "the command again when 'eddyctl status' shows a healthy cluster",
+                            apart));
+}
+
 // The consistency of a bucket says how keys are kept, and nothing rewrites them: it may only change
 // where there are none. The empty name in `unused` stands for all buckets.
-Status CheckConsistency(const node::BucketTable& before, const node::BucketTable& after,
+Status CheckConsistency(const ProcessSubject& process, const node::BucketTable& after,
                         const std::set<std::string>& unused) {
+  const node::BucketTable& before = process.buckets;
   const auto consistency_of = [](const node::BucketProperties& bucket) {
     return bucket.one_order() ? "linearizable" : "eventual";
   };
@@ -205,7 +234,21 @@ Status CheckConsistency(const node::BucketTable& before, const node::BucketTable
   for (const std::string_view name : names) {
     const node::BucketProperties& is = before.Find(name);
     const node::BucketProperties& wanted = after.Find(name);
-    if (is.one_order() == wanted.one_order() || unused.contains(std::string(name))) continue;
+    const bool stays = is.one_order() == wanted.one_order() && is.log == wanted.log;
+    if (stays || unused.contains(std::string(name))) continue;
+    if (wanted.log && !is.one_order()) {
+      if (Status ok = CheckConversion(process, name); !ok) return ok;
+      continue;
+    }
+    if (is.log || wanted.log) {
+      return Fail(
+          Code::kInvalidArgument,
+          fmt::format("database '{0}' is linearizable {1} a replicated log, and this "
+                      "change would {2} one, which is not possible while it has keys: "
+                      "create another database with the new properties, and copy the keys: "
+                      "'eddyctl export --bucket {0} | eddyctl import --into OTHER -'",
+                      name, is.log ? "with" : "without", is.log ? "leave it without" : "give it"));
+    }
     return Fail(Code::kInvalidArgument,
                 fmt::format("the consistency of bucket '{0}' cannot be changed from {1} to {2} "
                             "while it has keys (deleted ones count only while a member is down): "
@@ -358,7 +401,7 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
                 "an administrator: 'eddyctl user set admin on allkeys allchannels allcommands "
                 "--new-password'");
   }
-  if (Status ok = CheckConsistency(process.buckets, *buckets, unused); !ok) {
+  if (Status ok = CheckConsistency(process, *buckets, unused); !ok) {
     return std::unexpected(ok.error());
   }
   Json answer = {{"order", order.id}, {"version", next->version()}, {"replicas", Json::array()}};

@@ -31,6 +31,7 @@ Status Apply(std::string_view name, const cluster::Settings::Value& value,
   }
   const std::vector<Field> fields = BucketFields(properties);
   std::vector<std::string> known;
+  std::set<std::string, std::less<>> given_keys;
   for (const Field& field : fields) known.emplace_back(field.key);
   for (const auto& [key, given] : set.items()) {
     const auto field = std::ranges::find(fields, key, &Field::key);
@@ -45,7 +46,11 @@ Status Apply(std::string_view name, const cluster::Settings::Value& value,
       return Fail(Code::kInvalidArgument,
                   fmt::format("{} takes {}, and not {}", key, field->expects, given.dump()));
     }
+    given_keys.insert(key);
   }
+  const std::string_view bucket =
+      name == kBucketDefaultsName ? "" : name.substr(kBucketPrefixName.size());
+  if (Status ok = node::BucketTable::ResolveLog(bucket, given_keys, properties); !ok) return ok;
   return node::BucketTable::Check(*properties);
 }
 
@@ -149,6 +154,22 @@ Result<node::BucketTable> BucketsOf(const cluster::Settings& settings) {
   if (Status ok = ReadTables(settings, &table); !ok) return std::unexpected(ok.error());
   table.SetLost(LostBucketsOf(settings).regions);
   return table;
+}
+
+Result<std::vector<cluster::SettingsChange>> FirstSettingsOf(const Config& config) {
+  std::vector<cluster::SettingsChange> changes;
+  if (config.first_databases == node::Consistency::kEventual) return changes;
+  std::map<std::string, std::string> values = BucketSettingsOf(config);
+  std::string& redis =
+      values[fmt::format("{}{}", kBucketPrefixName, node::BucketTable::kRedisBucket)];
+  Json properties = redis.empty() ? Json::object() : Json::parse(redis);
+  properties.emplace("log_databases", true);
+  redis = properties.dump();
+  for (auto& [name, value] : values) changes.push_back({.name = name, .value = std::move(value)});
+  const auto settings = cluster::Settings().With({.changes = changes});
+  if (!settings) return std::unexpected(settings.error());
+  if (const auto buckets = BucketsOf(*settings); !buckets) return std::unexpected(buckets.error());
+  return changes;
 }
 
 node::BucketProperties PropertiesIn(const ring::Layout& layout, const node::BucketTable& table,

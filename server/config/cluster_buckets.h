@@ -56,6 +56,9 @@ cluster::SettingsChange ChangeOfLostBuckets(const cluster::Settings& settings,
 
 // The buckets that follow from the settings. kInvalidArgument: the text names what makes no sense.
 Result<node::BucketTable> BucketsOf(const cluster::Settings& settings);
+
+// For cluster::Options. kInvalidArgument if [bootstrap] contradicts the buckets' sections.
+Result<std::vector<cluster::SettingsChange>> FirstSettingsOf(const Config& config);
 // Those that a node goes by; where it can make nothing of the settings, `before`, with the reason
 // in `*wrong`.
 node::BucketTable BucketsInForce(const Config& config, const cluster::Settings& settings,

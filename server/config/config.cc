@@ -10,6 +10,7 @@
 
 #include "base/size_text.h"
 #include "ring/layout.h"
+#include "server/config/cluster_buckets.h"
 #include "server/config/config_fields.h"
 #include "server/config/cores.h"
 
@@ -179,6 +180,11 @@ std::vector<std::pair<std::string_view, node::EvictionPolicy>> EvictionChoices()
   return choices;
 }
 
+const std::vector<std::pair<std::string_view, node::Consistency>> kConsistencies = {
+    {"eventual", node::Consistency::kEventual},
+    {"linearizable", node::Consistency::kLinearizable},
+};
+
 const std::vector<std::pair<std::string_view, storage::Durability>> kDurabilities = {
     {"sync", storage::Durability::kSync},
     {"os", storage::Durability::kOs},
@@ -240,10 +246,9 @@ bool IsWildcardHost(std::string_view host) { return host == "0.0.0.0" || host ==
 
 std::vector<Field> BucketFields(node::BucketProperties* bucket) {
   return {
-      ChoiceField<node::Consistency>("consistency",
-                                     {{"eventual", node::Consistency::kEventual},
-                                      {"linearizable", node::Consistency::kLinearizable}},
-                                     &bucket->consistency),
+      ChoiceField("consistency", kConsistencies, &bucket->consistency),
+      SwitchField("log", &bucket->log),
+      SwitchField("log_databases", &bucket->log_databases),
       NumberField("n", 1, ring::kWalkMax, &bucket->n),
       NumberField("r", 1, ring::kWalkMax, &bucket->r),
       NumberField("w", 1, ring::kWalkMax, &bucket->w),
@@ -307,6 +312,7 @@ std::vector<Section> SectionsOf(Config* config) {
         ChoiceField<AnnounceTo>("to",
                                 {{"all", AnnounceTo::kAll}, {"external", AnnounceTo::kExternal}},
                                 &config->announce.to)}},
+      {"bootstrap", {ChoiceField("databases", kConsistencies, &config->first_databases)}},
       {"first_user",
        {TextField("name", &config->first_user),
         TextField("password_file", &config->first_password_file)}},
@@ -411,6 +417,9 @@ std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_
   ring::Member self{.id = NodeId{0, 1}, .name = config->name, .zone = config->zone};
   self.doors.host = config->host;
   self.region = ring::StoredRegionName(config->region);
+  if (const auto first = FirstSettingsOf(*config); !first) {
+    errors.push_back({"", fmt::format("databases in [bootstrap]: {}", first.error().text)});
+  }
   if (config->region == node::BucketProperties::kNoHome) {
     errors.push_back({"", "a region cannot be named 'none', which is a value of a bucket's home"});
   }

@@ -36,7 +36,9 @@ struct Config {
   std::vector<Seed> seeds;  // where other nodes may be found; empty: a cluster of one
   bool auto_join = true;    // whether nodes that ask are let in without an order
   unsigned partition_bits = ring::kPartitionBitsDefault;  // of a cluster that is founded here
-  bool partitions_given = false;                          // otherwise CompleteConfig chooses
+  // Of the colocated databases of a cluster that this node bootstraps.
+  node::Consistency first_databases = node::Consistency::kEventual;
+  bool partitions_given = false;  // otherwise CompleteConfig chooses
 
   // [node]
   std::string name;    // required with seeds; "n1" without

@@ -178,6 +178,13 @@ class FileReader {
     const size_t errors_before = errors_.size();
     ReadTable(name, BucketFields(properties), node);
     if (errors_.size() != errors_before) return false;
+    std::set<std::string, std::less<>> given;
+    for (const auto& [key, value] : *node.as_table()) given.emplace(key.str());
+    const std::string bucket = name == kBucketDefaults ? "" : name.substr(name.find('.') + 1);
+    if (Status ok = node::BucketTable::ResolveLog(bucket, given, properties); !ok) {
+      Report(node.source(), fmt::format("{}: {}", name, ok.error().text));
+      return false;
+    }
     if (auto ok = node::ResolveQuorum(*properties, {}, properties->n); !ok) {
       Report(node.source(), fmt::format("{}: {}", name, ok.error().text));
       return false;

@@ -82,6 +82,9 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
     {"announce", "to",
      "Whether all clients get the announced addresses, or only those from outside the node's "
      "subnets or from its gateway (external)."},
+    {"bootstrap", "databases",
+     "Consistency of the colocated Redis databases, if this node bootstraps a new cluster. "
+     "Linearizable gives each a replicated log. It never changes an existing cluster."},
     {"first_user", "name", "Name of the user that password_file creates."},
     {"first_user", "password_file",
      "File with a password. If the user default was never changed, the node creates a user with "
@@ -132,6 +135,12 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
     {kBucketSection, "consistency",
      "An eventual bucket stays writable in a network partition. A linearizable bucket commits each "
      "write with Paxos and needs a majority."},
+    {kBucketSection, "log",
+     "For the databases redis:0 to redis:15. The database is linearizable, and one replicated log "
+     "orders all its commands."},
+    {kBucketSection, "log_databases",
+     "For the bucket redis. The databases redis:0 to redis:15 have log = true, unless they set a "
+     "consistency, a quorum, a durability or a home of their own."},
     {kBucketSection, "n",
      "Replication factor: the number of replicas of each key. Must be the same on all nodes."},
     {kBucketSection, "r", "Replicas that must answer a read. Defaults to a majority of n."},

@@ -402,10 +402,30 @@ void ExamineStandalonePorts(Diagnosis* diagnosis) {
   }
 }
 
+void ExamineQueues(Diagnosis* diagnosis) {
+  std::set<std::string> databases;
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    if (!node.process || !node.process->contains("eventual_queues")) continue;
+    for (const auto& name : node.process->at("eventual_queues")) {
+      databases.insert(name.get<std::string>());
+    }
+  }
+  for (const std::string& database : databases) {
+    diagnosis->Warning(
+        fmt::format("clients wait for jobs in {}, which is eventually consistent: in a network "
+                    "partition both sides run the same jobs and issue the same job ids, so "
+                    "acknowledged jobs can be lost",
+                    database),
+        {"make it linearizable, with its data: '{}'; or set consistency=eventual to accept that",
+         Command("eddyctl bucket set {} log=true", database)});
+  }
+}
+
 // Standard buckets fail only together with nodes, which have their own findings.
 void ExamineBuckets(Diagnosis* diagnosis, const BucketRules& rules, std::string& good) {
   std::vector<NodeView> views;
   for (const NodeFacts& node : diagnosis->nodes()) views.push_back(node.view);
+  ExamineQueues(diagnosis);
   const std::vector<BucketVerdict> verdicts = JudgeBuckets(rules, views);
   good = TroublesOf(verdicts, true).empty() ? "all are readable and writable"
                                             : "not checked further until the nodes are back";

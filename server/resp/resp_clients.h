@@ -2,6 +2,7 @@
 // KILL) and how much was asked (INFO). Loop thread only; outlives the sessions.
 #pragma once
 
+#include <bitset>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -120,6 +121,7 @@ class RespClients {
   std::shared_ptr<RespProgramDoor>& program_door() { return program_door_; }
   // The databases that are known not to be linearizable: a program there stays in one hash slot.
   std::set<uint32_t> eventual_databases;
+  std::bitset<node::BucketTable::kStandaloneDatabase + 1> logged_databases;
   std::function<void(const std::string& text)> warn;  // in the node's log; may be null
   uint32_t common_format = 0;                         // as in cluster::View
   size_t clients_max = 0;                             // of one port, for INFO

@@ -231,9 +231,9 @@ void RespPipeline::Add(wire::ClientRequest&& request) {
   added.place = number;
   added.part = place.operations++;
   added.lane = static_cast<uint16_t>(Hash64(request.key) % kLanes);
-  added.access = !request.IsWrite()                                         ? Access::kRead
-                 : std::holds_alternative<wire::EditAction>(request.action) ? Access::kEdit
-                                                                            : Access::kWrite;
+  // The leader of a log runs every write as an edit.
+  const bool is_edit = keeps_order_ || std::holds_alternative<wire::EditAction>(request.action);
+  added.access = !request.IsWrite() ? Access::kRead : is_edit ? Access::kEdit : Access::kWrite;
   added.request = std::move(request);
   added.request.connection = client_ == nullptr ? 0 : client_->id;
   EnterLane(index);
@@ -288,6 +288,10 @@ bool RespPipeline::MayEnter(const Lane& lane, Access access) const {
 
 void RespPipeline::EnterLane(uint32_t index) {
   if (lanes_ == nullptr) lanes_ = std::make_unique<Lanes>();
+  if (keeps_order_ || ordered_.first != kNone) {
+    Append(&ordered_, index);
+    return EnterLanesInOrder();
+  }
   Lane& lane = (*lanes_)[operations_[index].lane];
   const Access access = operations_[index].access;
   if (lane.waiting.first != kNone || !MayEnter(lane, access)) return Append(&lane.waiting, index);
@@ -304,6 +308,18 @@ void RespPipeline::LeaveLane(uint16_t number) {
     ++lane.entered;
     lane.access = operations_[index].access;
     Start(index);
+  }
+  if (ordered_.first != kNone) EnterLanesInOrder();
+}
+
+void RespPipeline::EnterLanesInOrder() {
+  while (ordered_.first != kNone) {
+    const Operation& next = operations_[ordered_.first];
+    Lane& lane = (*lanes_)[next.lane];
+    if (lane.waiting.first != kNone || !MayEnter(lane, next.access)) return;
+    ++lane.entered;
+    lane.access = next.access;
+    Start(PopFirst(&ordered_));
   }
 }
 

@@ -4,7 +4,8 @@
 //   - on any one key, the commands of the connection act one after another, as they would in Redis:
 //     a pipeline of SET, APPEND, GET finds its own writes. Reads of a key may be under way
 //     together, and so may plain writes, and edits: the node keeps their order
-//     (node/requests/write_lanes.h). One kind waits for the other in the lane of its key.
+//     (node/requests/write_lanes.h). One kind waits for the other in the lane of its key;
+//   - in a database with a replicated log, no command overtakes another one, whatever their keys.
 // A command is one place in the reply order; it has one operation per key. Bounded by its limits.
 // Loop thread only.
 #pragma once
@@ -132,7 +133,11 @@ class RespPipeline {
   // Likewise, for the replies.
   void TellReplies(RespStatistics* statistics) { statistics_ = statistics; }
   // The replies given between these two calls are those of `command`; null: of an unknown one.
-  void BeginCommand(const RespCommand* command) { command_ = command; }
+  // `has_log`: the client's database has a replicated log.
+  void BeginCommand(const RespCommand* command, bool has_log = false) {
+    command_ = command;
+    keeps_order_ = has_log;
+  }
   void EndCommand();
   // Whether the replies of the commands that follow are dropped (CLIENT REPLY).
   bool silent() const { return silent_; }
@@ -212,6 +217,7 @@ class RespPipeline {
   bool MayEnter(const Lane& lane, Access access) const;
   void EnterLane(uint32_t index);
   void LeaveLane(uint16_t number);
+  void EnterLanesInOrder();
   bool MaySubmit(uint32_t index);
   void Start(uint32_t index);
   void Submit(uint32_t index);
@@ -273,6 +279,8 @@ class RespPipeline {
   size_t operations_open_ = 0;
   size_t operations_submitted_ = 0;
   size_t reads_submitted_ = 0;
+  bool keeps_order_ = false;
+  Queue ordered_;                 // wait for their lanes, or behind one that does
   Queue ready_;                   // have entered their lanes, and wait for MaySubmit
   std::unique_ptr<Lanes> lanes_;  // null until there is an operation
 };

@@ -138,7 +138,7 @@ class RespSession final : public Session {
     clients_->CountCommand();
     const RespCommand* const command = FindRespCommand(words);
     pipeline_.set_silent(std::exchange(client_.skips_reply, false) || client_.replies_off);
-    pipeline_.BeginCommand(command);
+    pipeline_.BeginCommand(command, clients_->logged_databases.test(client_.database));
     command == nullptr ? RunUnknown(words) : RunKnown(command, words);
     pipeline_.EndCommand();
   }

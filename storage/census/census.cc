@@ -69,9 +69,11 @@ bool Census::IsInCache(std::string_view key) const {
   return bucket && settings_.buckets[*bucket].is_cache;
 }
 
-bool Census::IsDropped(std::string_view key) const {
+bool Census::IsDropped(std::string_view key) const { return IsDroppedBucket(BucketIn(key)); }
+
+bool Census::IsDroppedBucket(std::string_view name) const {
   if (settings_.dropped.next_id == settings_.dropped.live.size() + 1) return false;
-  const auto bucket = OrderedBucket::Parse(BucketIn(key));
+  const auto bucket = OrderedBucket::Parse(name);
   return bucket && settings_.dropped.Contains(bucket->id);
 }
 

@@ -63,6 +63,7 @@ class Census {
 
   // Whether it is a row of a deleted table, likewise.
   bool IsDropped(std::string_view key) const;
+  bool IsDroppedBucket(std::string_view name) const;
   // Where the bucket has rows among these tokens of one partition, ascending; nullopt: anywhere.
   std::optional<std::vector<TokenSpan>> SpansOf(std::string_view bucket, TokenSpan within) const;
 

@@ -1,10 +1,12 @@
-"""Sidekiq, Celery and BullMQ run every job once, with no error, while their database's leader is killed. For the long tier.
+"""Sidekiq, Celery and BullMQ run every job once, with no error, while their database's leader is killed. With a replicated log, the
+leader is also frozen and cut off. For the long tier.
 
 Needs Debian's python3-celery and ruby-sidekiq, and npm's bullmq in NODE_PATH. A test whose program is missing skips."""
 
 import os
 import re
 import shutil
+import signal
 import sys
 import unittest
 
@@ -12,6 +14,7 @@ import harness
 import redis
 from harness import STANDALONE, wait_until
 from leader_failure_test import FLAGS, leader_of
+from replicated_log_test import BOOTSTRAP, cut_off
 from sentinel_clients_test import succeeds
 
 SECONDS = 180
@@ -89,9 +92,14 @@ client.on("reconnecting", () => console.error("error: the connection was closed"
 
 
 class JobQueuesTest(unittest.TestCase):
+    environment = {}
+
+    def faults(self, cluster, leader):
+        return (leader.kill, leader.restart) * 2
+
     def assert_every_job_runs_once(self, name, source, commands):
         """`commands`: from the program's path, those of the worker and of the producer."""
-        cluster = self.enterContext(harness.Cluster(flags=FLAGS))
+        cluster = self.enterContext(harness.Cluster(flags=(*FLAGS, "--enable-fault-injection"), environment=self.environment))
         program = os.path.join(cluster.folder, name)
         with open(program, "w", encoding="utf-8") as file:
             file.write(source)
@@ -110,7 +118,7 @@ class JobQueuesTest(unittest.TestCase):
             wait_until(has_run, f"{runs} jobs to run", SECONDS)
 
         wait_for_runs(JOBS_PER_STAGE)
-        for step in (leader.kill, leader.restart) * 2:
+        for step in self.faults(cluster, leader):
             step()
             wait_for_runs(client.hlen("runs") + JOBS_PER_STAGE)
         client.set("enough", 1)
@@ -136,6 +144,15 @@ class JobQueuesTest(unittest.TestCase):
         if not succeeds("node", "-e", "require('bullmq')"):
             self.skipTest("bullmq is not in NODE_PATH")
         self.assert_every_job_runs_once("jobs.js", BULLMQ, lambda path: [["node", path, role] for role in ("work", "produce")])
+
+
+class JobQueuesWithLogTest(JobQueuesTest):
+    environment = BOOTSTRAP
+
+    def faults(self, cluster, leader):
+        return (leader.kill, leader.restart,
+                lambda: leader.process.send_signal(signal.SIGSTOP), lambda: leader.process.send_signal(signal.SIGCONT),
+                lambda: cut_off(cluster, leader), lambda: cut_off(cluster, None))
 
 
 if __name__ == "__main__":

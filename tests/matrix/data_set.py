@@ -21,6 +21,7 @@ BUCKETS = {
     "redis:1": {},
     "redis:2": {"conflict": "siblings"},
     "redis:3": {"ttl_ms": YEAR_MS},
+    "redis:4": {"log": True},
     "redis:5": {"consistency": "linearizable"},
     "default": {},
     "profiles": {"conflict": "lww", "durability": "sync"},
@@ -148,7 +149,7 @@ class DataSet:
         return copy.deepcopy(self)
 
     def is_linearizable(self, bucket):
-        return self.buckets[bucket].get("consistency") == "linearizable"
+        return self.buckets[bucket].get("consistency") == "linearizable" or "log" in self.buckets[bucket]
 
     def keeps_siblings(self, bucket):
         default = "siblings" if database_of(bucket) is None else "lww"
@@ -180,6 +181,9 @@ class DataSet:
 
     def write(self, deployment):
         """Everything but unfinished transactions, which the first read would finish: see transactions.interrupt()."""
+        if not deployment.is_current():
+            del self.buckets["redis:4"]
+            self.values = [value for value in self.values if value.bucket != "redis:4"]
         self.write_settings(deployment)
         values, self.values = self.values, []
         self.add(deployment, values)

@@ -36,6 +36,8 @@ class CoverageTest(unittest.TestCase):
     def test_some_bucket_sets_each_property(self):
         described = subprocess.run([harness.EDDYCTL, "config", "describe", "bucket", "--json"], capture_output=True, check=True)
         for setting in json.loads(described.stdout)["settings"]:
+            if setting["key"] == "log_databases":  # only the default of log
+                continue
             with self.subTest(setting["key"]):
                 used = {properties[setting["key"]] for properties in (*BUCKETS.values(), *REGION_PROPERTIES.values())
                         if setting["key"] in properties}

@@ -14,6 +14,7 @@
 #include "ring/layout.h"
 #include "ring/token.h"
 #include "storage/key.h"
+#include "storage/transaction_buckets.h"
 #include "tests/simulator/cluster_world.h"
 #include "tests/simulator/region_world.h"
 #include "tests/simulator/replica_changes.h"
@@ -44,7 +45,7 @@ std::vector<SimKey> MakeKeys(const Plan& plan, const ring::Layout& layout) {
 // Of buckets that the checker does not know.
 bool IsOfAnotherBucket(std::string_view key) {
   const std::string_view bucket = storage::DecodeKey(key)->bucket;
-  return bucket == node::BucketTable::kTransactionsBucket || bucket == kSessionBucket ||
+  return storage::HoldsTransactions(bucket) || bucket == kSessionBucket ||
          IsOrderedBucket(bucket) || bucket.starts_with(node::BucketTable::kRedisBucket);
 }
 
@@ -183,6 +184,9 @@ void Cluster::Answered(NodeIndex at, uint64_t ticket, wire::ClientReply reply) {
     return;
   }
   if (RegisterJudge::IsMine(ticket)) {
+    if (world_.trace.told()) {
+      world_.trace.Tell(world_.now, "n{} answers #{}: {}", at.value, ticket, Describe(reply));
+    }
     std::string wrong = registers_.Answered(ticket, reply, world_.now);
     if (!wrong.empty()) checker_.Fail(std::move(wrong));
     return;

@@ -143,6 +143,10 @@ void Cluster::AskRegisters() {
   for (uint64_t left = random_.Below(8); left > 0; --left) {
     RegisterJudge::Ask ask = registers_.Draw(world_.now);
     const NodeIndex node{static_cast<uint8_t>(random_.Below(plan_.nodes))};
+    if (world_.trace.told()) {
+      world_.trace.Tell(world_.now, "#{} asks n{} about {}, as change {}", ask.ticket, node.value,
+                        ask.request.key, ask.request.id.sequence);
+    }
     if (!Submit(node, ask.ticket, std::move(ask.request))) registers_.Refused(ask.ticket);
   }
   for (uint64_t left = plan_.claims ? random_.Below(8) : 0; left > 0; --left) {

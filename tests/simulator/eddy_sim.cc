@@ -45,6 +45,7 @@ struct Options {
   std::vector<std::string> without;
   std::string focus;
   bool linearizable = false;
+  bool log = false;
   bool regions = false;
   bool tables = false;
   std::vector<std::string> scenarios;
@@ -90,6 +91,7 @@ RunOptions RunOptionsOf(const Options& options, uint64_t seed) {
   run.bug = PlantedOf(options);
   run.plan.regions = options.regions || IsOfRegions(run.bug);
   run.plan.tables = options.tables || IsOfTables(run.bug);
+  run.plan.log = options.log || IsOfLogs(run.bug);
   run.listener = ListenerOf(options);
   return run;
 }
@@ -167,6 +169,7 @@ std::string Reproduction(const RunOptions& run) {
   if (!without.empty()) command += " --without " + without;
   if (!run.plan.focus.empty()) command += " --focus " + run.plan.focus;
   if (run.plan.linearizable) command += " --linearizable";
+  if (run.plan.log) command += " --log";
   if (run.plan.regions) command += " --regions";
   if (run.plan.tables) command += " --tables";
   if (run.bug != PlantedBug::kNone) {
@@ -384,6 +387,8 @@ void AddRedisOptions(CLI::App* app, Options* options) {
   app->add_flag("--regions", options->regions,
                 "Simulate two or three regions, whose links are slow and get cut");
   app->add_flag("--tables", options->tables, "Give every seed clients of tables and indexes");
+  app->add_flag("--log", options->log,
+                "Give every seed Redis clients of a database with a replicated log");
   app->add_flag("--linearizable", options->linearizable,
                 "Give every seed with an ordered network Redis clients of a linearizable database");
 }

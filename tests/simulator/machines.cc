@@ -55,8 +55,9 @@ node::BucketTable MakeBuckets(const Plan& plan) {
                       {.consistency = node::Consistency::kLinearizable}));
   }
   if (plan.redis && plan.redis->linearizable()) {
-    CHECK(buckets.Set(node::BucketTable::RedisBucket(plan.redis->database),
-                      {.consistency = node::Consistency::kLinearizable}));
+    CHECK(
+        buckets.Set(node::BucketTable::RedisBucket(plan.redis->database),
+                    {.consistency = node::Consistency::kLinearizable, .log = plan.redis->has_log}));
   }
   if (plan.redis && plan.redis->cache) {
     const std::string cache = node::BucketTable::RedisBucket(*plan.redis->cache);
@@ -64,6 +65,10 @@ node::BucketTable MakeBuckets(const Plan& plan) {
     // Or it would inherit the limit of database 0.
     CHECK(buckets.Set(other, node::BucketProperties(buckets.Find(other))).has_value());
     node::BucketProperties limited = buckets.Find(cache);
+    if (plan.redis->has_log && *plan.redis->cache != 0) {
+      limited.consistency = node::Consistency::kLinearizable;
+      limited.log = true;
+    }
     limited.bytes_max = RedisPlan::kCacheBytes;
     limited.eviction = plan.redis->eviction;
     CHECK(buckets.Set(cache, limited).has_value());

@@ -318,20 +318,28 @@ void Focus(std::string_view focus, Random* random, const PlanOptions& options, P
   *plan = std::move(focused);
 }
 
+PlanOptions WithAnyFocus(PlanOptions options) {
+  options.focus = kFocusAny;
+  return options;
+}
+
 // Redis clients send no request ids, so they need a network that repeats no message. Their last
 // reads take whole collections, and need anti-entropy to have made the replicas equal.
 void DrawRedis(Random random, const PlanOptions& options, Plan* plan) {
+  const bool linearizable = options.linearizable || options.log;
   const std::string_view drawn = kFocuses[random.Below(kFocuses.size())];
   if (random.Chance(1, 4) || !options.focus.empty()) {
     Focus(options.focus.empty() || options.focus == kFocusAny ? drawn : options.focus, &random,
           options, plan);
-  } else if (!plan->network.ordered || !(random.Chance(1, 5) || options.linearizable)) {
+  } else if (!plan->network.ordered || !(random.Chance(1, 5) || linearizable)) {
+    if (options.log) return DrawRedis(random, WithAnyFocus(options), plan);
     return;
   }
   plan->redis = {.database = static_cast<uint32_t>(random.Below(3)),
                  .burst_every = milliseconds(plan->focus.empty() ? 160 : 80),
                  .burst_max = plan->focus == kFocusOverload ? 8u : 3u};
-  if (options.linearizable) plan->redis->database = RedisPlan::kLinearizableDatabase;
+  if (linearizable) plan->redis->database = RedisPlan::kLinearizableDatabase;
+  plan->redis->has_log = options.log;
   plan->node.chunks.reach_bytes = node::NodeOptions().chunks.reach_bytes;
   if (plan->node.anti_entropy_period == Duration{} || !plan->focus.empty()) {
     plan->node.anti_entropy_period = seconds(random.Between(2, 6));
@@ -495,7 +503,9 @@ std::string DescribePlan(const Plan& plan) {
   if (plan.backups) text += "backups are taken\n";
   if (plan.redis) {
     text += fmt::format("Redis clients use database {}{}\n", plan.redis->database,
-                        plan.redis->linearizable() ? ", which is linearizable" : "");
+                        plan.redis->has_log          ? ", which has a replicated log"
+                        : plan.redis->linearizable() ? ", which is linearizable"
+                                                     : "");
     if (plan.redis->cache)
       text += fmt::format("database {} has a size limit and {}\n", *plan.redis->cache,
                           NameOf(plan.redis->eviction));

@@ -132,6 +132,8 @@ struct RedisPlan {
   std::optional<uint32_t> cache = {};  // another database, which has a size limit
   node::EvictionPolicy eviction = node::EvictionPolicy::kAllKeysLru;
 
+  bool has_log = false;  // the linearizable database, and a colocated cache
+
   bool linearizable() const { return database == kLinearizableDatabase; }
 };
 
@@ -269,6 +271,7 @@ struct PlanOptions {
   std::array<bool, kFaults> without{};  // kinds of faults that are left out
   std::string focus = {};               // empty: as the seed says
   bool linearizable = false;  // Redis clients use such a database, where the network allows any
+  bool log = false;           // likewise, and it has a replicated log
   bool regions = false;       // a world of tests/simulator/region_world.h
   bool tables = false;
 };

@@ -165,6 +165,15 @@ enum class PlantedBug : uint8_t {
   kTransactionTorn,         // a transaction leaves out its second write
   kTableIdReused,           // a new table gets the id of a deleted one
   kDroppedRowsKept,         // the rows of a deleted table stay
+  // Of replicated logs (tests/simulator/log_bugs.h).
+  kLogAppliedUndecided,  // a replica applies an entry as soon as it votes for it
+  kLogAppliedAtLeader,   // the other replicas acknowledge an entry's records without storing them
+  kLogUnsynced,          // the other replicas vote before their sync
+  kLogGapIgnored,        // a new leader takes its own records for complete
+  kLogPromiseIgnored,    // a replica votes although it has promised a later round
+  kLogReadUnconfirmed,   // reads wait for no other replica
+  kLogEntryUnrecovered,  // a new leader drops the entry that it finds
+  kLogOutcomesLost,      // a new leader forgets which commands have taken effect
   kCount
 };
 
@@ -318,12 +327,23 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "token-forgotten",
                         "transaction-torn",
                         "table-id-reused",
-                        "dropped-rows-kept"};
+                        "dropped-rows-kept",
+                        "log-applied-undecided",
+                        "log-applied-at-leader",
+                        "log-unsynced",
+                        "log-gap-ignored",
+                        "log-promise-ignored",
+                        "log-read-unconfirmed",
+                        "log-entry-unrecovered",
+                        "log-outcomes-lost"};
 
-constexpr bool IsOfTables(PlantedBug bug) { return bug > PlantedBug::kDrainUnsent; }
+constexpr bool IsOfLogs(PlantedBug bug) { return bug > PlantedBug::kDroppedRowsKept; }
+constexpr bool IsOfTables(PlantedBug bug) {
+  return bug > PlantedBug::kDrainUnsent && !IsOfLogs(bug);
+}
 constexpr bool IsOfRegions(PlantedBug bug) {
   return bug == PlantedBug::kInheritEventual ||
-         (bug >= PlantedBug::kCoordinatorNotesAlone && !IsOfTables(bug));
+         (bug >= PlantedBug::kCoordinatorNotesAlone && bug <= PlantedBug::kDrainUnsent);
 }
 
 // Too few seeds expose these, so a scenario names each after "fails with".

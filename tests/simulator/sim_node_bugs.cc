@@ -15,6 +15,7 @@
 #include "storage/record_patch.h"
 #include "storage/voted/intent.h"
 #include "storage/voted/voted.h"
+#include "tests/simulator/log_bugs.h"
 #include "tests/simulator/sim_node.h"
 #include "tests/simulator/sim_server.h"
 
@@ -286,6 +287,9 @@ void SimNode::PlantInPage(const storage::StoreVerb& scan, storage::StoreResult* 
 }
 
 bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
+  if (auto reply = PlantInLogSend(setting_.bug, message)) {
+    node_->Receive(ProcessNow(), to, *std::move(reply));
+  }
   if (setting_.bug == PlantedBug::kHintUnacked) {
     if (const auto* write = std::get_if<wire::WriteRequest>(message)) {
       // Whatever it is: a hint of the same key for that node is taken to be delivered.
@@ -406,6 +410,7 @@ void SimNode::PlantInDigests(wire::DigestReply* reply) {
 void SimNode::PlantInMessage(NodeId from, wire::PeerMessage* message) {
   if (auto* const told = std::get_if<wire::DigestReply>(message)) PlantInDigests(told);
   server_->table_bugs().PlantInMessage(message);
+  PlantInLogMessage(setting_.bug, message);
   if (auto reply = region_bugs_.PlantInMessage(world_->now, from, message)) {
     setting_.listener->Sent(setting_.index, from, *std::move(reply));
   }

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "node/operation.h"
 #include "storage/record_codec.h"
+#include "tests/simulator/log_bugs.h"
 #include "tests/simulator/sim_node.h"
 
 namespace eddy::sim {
@@ -110,6 +111,7 @@ bool SimNode::WatchedTurns::Run(storage::StoreVerb* verb, storage::Fetch* fetch,
   if (results->size() == results_before) return true;
   storage::StoreResult& result = results->back();
   const Setting& setting = node_->setting_;
+  PlantInLogResult(setting.bug, key, &result);
   if (setting.bug == PlantedBug::kErrorIsAbsent && reads && !result.record) {
     result.record = std::string();
   }

@@ -74,9 +74,9 @@ SimServer::SimServer(Setting setting, Random random)
         node_.Submit(now(), NewTicket(std::move(done)), std::move(request));
       }) {
   for (uint32_t database = 0; database < node::BucketTable::kRedisDatabases; ++database) {
-    if (!Buckets().Find(node::BucketTable::RedisBucket(database)).one_order()) {
-      clients_.eventual_databases.insert(database);
-    }
+    const node::BucketProperties& bucket = Buckets().Find(node::BucketTable::RedisBucket(database));
+    if (!bucket.one_order()) clients_.eventual_databases.insert(database);
+    clients_.logged_databases[database] = bucket.log;
   }
 }
 

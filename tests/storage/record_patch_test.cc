@@ -116,6 +116,32 @@ TEST(RecordPatch, MakesWhatAnEditOfTheWholeRecordMakes) {
   EXPECT_GT(patches, 20'000U);
 }
 
+TEST(RecordDifference, BothFormsMakeTheLaterRecordOfTheEarlierOne) {
+  size_t records = 0;
+  size_t patches = 0;
+  for (uint64_t seed = 0; seed < 400; ++seed) {
+    Random random(seed);
+    std::string stored;
+    for (uint64_t step = 1; step < 200 && !HasFailure();) {
+      const std::string before = stored;
+      for (uint64_t left = random.Between(1, 4); left > 0; --left) {
+        EditBothWays(DrawCommand(&random, seed % 4), 1 + step / 70, step, &stored);
+        ++step;
+      }
+      const RecordDifference difference = DifferenceBetween(before, stored);
+      records += difference.record.empty() ? 0U : 1U;
+      patches += difference.patch.empty() ? 0U : 1U;
+      for (const std::string& form : {difference.record, difference.patch}) {
+        EXPECT_TRUE(form.empty() || JoinedWith(form, before) == stored) << "seed " << seed;
+      }
+      // Joined late, it changes nothing.
+      EXPECT_EQ(JoinedWith(difference.record, stored), stored) << "seed " << seed;
+    }
+  }
+  EXPECT_GT(records, 10'000U);
+  EXPECT_GT(patches, 10'000U);
+}
+
 class PatchOfAHash : public testing::Test {
  protected:
   void SetUp() override {

@@ -10,6 +10,7 @@
 #include "ring/token.h"
 #include "storage/hint_key.h"
 #include "storage/key.h"
+#include "storage/log/log_row.h"
 #include "storage/record_codec.h"
 #include "storage/scan.h"
 #include "storage/transaction_buckets.h"
@@ -47,7 +48,25 @@ void BackupReader::Seek(const std::string& from) {
     source.next = from;
     Fill(&source);
   }
+  TakeDatabaseLogs(from);
   next_ = Read();
+}
+
+// A leader may have died between acknowledging its last entry and applying it.
+void BackupReader::TakeDatabaseLogs(const std::string& from) {
+  constexpr int kDatabases = 16;
+  for (int number = 0; number < kDatabases; ++number) {
+    const std::string database = fmt::format("{}{}", ring::kTogetherPrefix, number);
+    const auto [bucket, key] = storage::NameOfLog(database);
+    const std::string encoded = ReadOwnRecord(bucket, key, "the log of " + database);
+    const auto row = storage::DecodeLogRow(encoded);
+    const auto changes = row ? storage::JoinChanges(*row) : std::unexpected(row.error());
+    if (changes) {
+      logged_.insert(changes->lower_bound(from), changes->end());
+    } else {
+      Flaw("the log of " + database, changes.error().text);
+    }
+  }
 }
 
 Status BackupReader::FindHintOwners(size_t directory) {
@@ -171,13 +190,9 @@ void BackupReader::JoinRow(size_t directory, std::string row, std::string* joine
   }
 }
 
-bool BackupReader::IsCommitted(std::string_view transaction) {
-  if (const auto known = verdicts_.find(transaction); known != verdicts_.end()) {
-    return known->second;
-  }
-  const std::string bucket = storage::BucketOfTransaction(transaction);
-  const std::string key =
-      storage::EncodeKey({ring::TokenOf(bucket, transaction).value, bucket, transaction});
+std::string BackupReader::ReadOwnRecord(std::string_view bucket, std::string_view name,
+                                        const std::string& what) {
+  const std::string key = storage::EncodeKey({ring::TokenOf(bucket, name).value, bucket, name});
   std::string joined;
   for (size_t i = 0; i < directories_.size(); ++i) {
     std::string row;
@@ -187,10 +202,18 @@ bool BackupReader::IsCommitted(std::string_view transaction) {
     if (found && storage::UnsealRecord(key, &row)) {
       JoinRow(i, std::move(row), &joined);
     } else {
-      Flaw(directories_[i].name, "the record of a transaction cannot be read");
+      Flaw(directories_[i].name, what + " cannot be read");
     }
   }
-  const bool committed = storage::SaysCommitted(joined);
+  return joined;
+}
+
+bool BackupReader::IsCommitted(std::string_view transaction) {
+  if (const auto known = verdicts_.find(transaction); known != verdicts_.end()) {
+    return known->second;
+  }
+  const bool committed = storage::SaysCommitted(ReadOwnRecord(
+      storage::BucketOfTransaction(transaction), transaction, "the record of a transaction"));
   if (verdicts_.size() == kVerdictsMax) verdicts_.clear();
   verdicts_.emplace(transaction, committed);
   return committed;

@@ -80,6 +80,10 @@ class BackupReader {
   Status TakeLog(const std::string& key, lattice::Record* record);
   // Joins one directory's row into `*joined`; both are encoded.
   void JoinRow(size_t directory, std::string row, std::string* joined);
+  void TakeDatabaseLogs(const std::string& from);
+  // A record of Eddy's own, joined over all directories. `what` names it in a flaw.
+  std::string ReadOwnRecord(std::string_view bucket, std::string_view name,
+                            const std::string& what);
   bool IsCommitted(std::string_view transaction);
   void Flaw(std::string where, std::string what);
 

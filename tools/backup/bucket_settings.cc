@@ -9,6 +9,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include "base/database_properties.h"
 #include "base/hash.h"
 #include "base/ids.h"
 #include "tools/backup/backup_manifest.h"
@@ -28,6 +29,8 @@ constexpr std::string_view kRedisBucket = "redis";
 // leave them out.
 BucketSettings::Values BuiltInProperties() {
   return {{"consistency", R"("eventual")"},
+          {"log", "false"},
+          {"log_databases", "false"},
           {"n", "3"},
           {"pr", "0"},
           {"pw", "0"},
@@ -117,7 +120,16 @@ BucketSettings::BucketSettings(const Own& own) : defaults_(BuiltInProperties()) 
   // In the order of names, each bucket follows the one that it inherits from.
   for (const auto& [bucket, properties] : own) {
     Values values = Overlaid(Of(bucket), properties);
+    const auto is_given = [&](std::string_view name) {
+      return properties.contains(std::string(name));
+    };
+    if (bucket != kRedisBucket) values["log_databases"] = "false";
+    if (!is_given("log") && std::ranges::any_of(kPropertiesWithoutLog, is_given)) {
+      values["log"] = "false";
+    }
     (bucket.empty() ? defaults_ : named_[bucket]) = std::move(values);
+    if (bucket != kRedisBucket || Find(Of(bucket), "log_databases") != "true") continue;
+    logged_ = Overlaid(Of(bucket), {{"log", "true"}, {"log_databases", "false"}});
   }
 }
 
@@ -193,12 +205,19 @@ bool BucketSettings::Closed(std::string_view bucket) const {
 }
 
 bool BucketSettings::Linearizable(std::string_view bucket) const {
-  return Find(Of(bucket), "consistency") == R"("linearizable")";
+  return Find(Of(bucket), "consistency") == R"("linearizable")" && !HasLog(bucket);
+}
+
+bool BucketSettings::HasLog(std::string_view bucket) const {
+  return Find(Of(bucket), "log") == "true";
 }
 
 const BucketSettings::Values& BucketSettings::Of(std::string_view bucket) const {
   auto found = named_.find(bucket);
-  if (found == named_.end() && IsRedisDatabase(bucket)) found = named_.find(kRedisBucket);
+  if (found == named_.end() && IsRedisDatabase(bucket)) {
+    if (!logged_.empty()) return logged_;
+    found = named_.find(kRedisBucket);
+  }
   return found == named_.end() ? defaults_ : found->second;
 }
 

@@ -43,7 +43,9 @@ class BucketSettings {
   // Where nothing is known: as buckets are that nobody has told anything.
   bool LastWriterWins(std::string_view bucket) const;
   bool Closed(std::string_view bucket) const;
+  // By a vote on each key. A database with a log has the records of an eventual bucket.
   bool Linearizable(std::string_view bucket) const;
+  bool HasLog(std::string_view bucket) const;
   // How long a value lives that says nothing of it; zero: for ever.
   std::chrono::milliseconds TtlOf(std::string_view bucket) const;
   bool ValuesExpire(std::string_view bucket) const { return TtlOf(bucket).count() > 0; }
@@ -79,6 +81,7 @@ class BucketSettings {
 
  private:
   Values defaults_;
+  Values logged_;  // of the databases without properties, if they have logs
   std::map<std::string, Values, std::less<>> named_;
 };
 

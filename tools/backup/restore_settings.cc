@@ -185,7 +185,10 @@ void PlanBuckets(const SettingValues& backup, const RestoreTarget& target,
     if (escaped) plan->unrestricted.push_back(bucket);
     // A bucket that only the cluster names is taken as its operator made it.
     const bool is_meant = bucket == scope.bucket || named.contains(bucket);
-    if (is_meant && wanted.Linearizable(bucket) && !after.Linearizable(bucket)) {
+    const auto is_ordered = [&](const BucketSettings& settings) {
+      return settings.Linearizable(bucket) || settings.HasLog(bucket);
+    };
+    if (is_meant && is_ordered(wanted) && !is_ordered(after)) {
       plan->weakened.push_back(bucket);
     }
   }

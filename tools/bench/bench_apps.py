@@ -4,9 +4,11 @@ in Celery. The stores take turns, and the table shows the medians of the rounds.
 
   redis          one server with appendfsync always
   redis-wait     the same with two replicas; the producer sends WAIT 1 after each job, and the worker does not wait
-  eddy           clients connect to the node that Sentinel names, which leads the database
+  eddy           clients connect to the node that Sentinel names, which leads the eventually consistent database
   eddy-other     clients connect to another node, as they may behind a load balancer
-  linearizable   like eddy, in a linearizable database
+  log            like eddy, in a database with a replicated log, as a new cluster has them
+  log-other      like eddy-other, in such a database
+  linearizable   like eddy, in a database that votes on each key
 
 CPU time is that of all server processes. Clients and servers share this machine, so on few cores their CPU time limits the rate."""
 
@@ -27,8 +29,9 @@ from local_cluster import READY_SECONDS, Process, cpu_seconds
 
 WORKLOADS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "apps")
 PYTHON = "/usr/bin/python3"  # another one in the PATH does not see Debian's packages
-STORES = ("redis", "redis-wait", "eddy", "eddy-other", "linearizable")
+STORES = ("redis", "redis-wait", "eddy", "eddy-other", "log", "log-other", "linearizable")
 LINEARIZABLE = "consistency=linearizable"
+PROPERTIES = {"eddy": "", "log": "log=true", "linearizable": LINEARIZABLE}
 
 # A workload takes the arguments `work|produce HOST PORT STEP REPLICAS`. For each line on its stdin the producer enqueues STEP jobs, and
 # waits for REPLICAS replicas after each. The worker prints a line whenever it has finished STEP jobs.
@@ -103,8 +106,8 @@ def start_stores(options: argparse.Namespace, running: contextlib.ExitStack) -> 
         if name.startswith("redis"):
             stores[name] = start_redis(options, running, 2 if name == "redis-wait" else 0)
         else:
-            leader, other = start_eddy(options, running, LINEARIZABLE if name == "linearizable" else "")
-            stores[name] = other if name == "eddy-other" else leader
+            leader, other = start_eddy(options, running, PROPERTIES[name.removesuffix("-other")])
+            stores[name] = other if name.endswith("-other") else leader
     for folder in options.build:
         other_build = argparse.Namespace(**{**vars(options), "bin": folder})
         check_programs(other_build, "eddyd", "eddyctl")

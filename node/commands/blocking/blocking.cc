@@ -31,6 +31,7 @@ void Blocking::Block(OpContext& context, uint64_t ticket, wire::ClientRequest&& 
                      Duration wait_max) {
   const Now now = context.now;
   request.id = {node_.lease.lease().boot, ticket};
+  if (request.bucket.starts_with(ring::kTogetherPrefix)) queue_databases_.insert(request.bucket);
   if (room_.closed() || clients_.size() >= node_.options.operations_max) {
     context.counters.Add(Count::kRefusedBusy);
     context.effects.answers.push_back(

@@ -11,6 +11,8 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -52,6 +54,9 @@ class Blocking {
   void BeginStop() { room_.Close(); }
   void Tick(OpContext& context);
 
+  // The colocated databases in which a client of this node has run a blocking command.
+  const std::set<std::string>& queue_databases() const { return queue_databases_; }
+
  private:
   void AskFor(OpContext& context, uint64_t ticket);
   void AnswerClient(OpContext& context, uint64_t ticket, wire::ClientReply&& reply);
@@ -77,6 +82,7 @@ class Blocking {
   bool leaders_changed_ = false;                           // since the last review
   MonotonicTime review_at_;
   uint32_t reviews_ = 0;
+  std::set<std::string> queue_databases_;
 };
 
 }  // namespace eddy::node

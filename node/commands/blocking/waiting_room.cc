@@ -124,7 +124,7 @@ void WaitingRoom::ChangeAll(const std::vector<std::string>& keys) {
 
 void WaitingRoom::Note(const std::vector<storage::StoreVerb>& verbs) {
   for (const storage::StoreVerb& verb : verbs) {
-    if (std::holds_alternative<storage::JoinVerb>(verb.action) && !verb.hint_owner) {
+    if (storage::IsForeignJoin(verb) && !verb.hint_owner) {
       Change(verb.key);
     }
   }

@@ -11,6 +11,7 @@
 #include "base/words.h"
 #include "model/types/command.h"
 #include "node/commands/chunks/large_command.h"
+#include "node/log/database_logs.h"
 #include "node/requests/inbox.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
@@ -64,7 +65,7 @@ bool ChunkReader::Outgrows(std::string_view record, std::span<const EditQueue::E
   const types::ChunkLimits& limits = node_.options.chunks;
   size_t bytes = record.size();
   for (const EditQueue::Edit& edit : edits) {
-    if (edit.look || edit.tends) return true;
+    if ((edit.look && !edit.coordination.logged) || edit.tends) return true;
     bytes += edit.words.size();
   }
   if (limits.elements == 0 || bytes < kElementBytesMin * limits.elements) return false;
@@ -72,6 +73,7 @@ bool ChunkReader::Outgrows(std::string_view record, std::span<const EditQueue::E
   size_t elements = has_elements ? storage::SiblingsIn(record) : 0;
   bool grows = false;
   for (const EditQueue::Edit& edit : edits) {
+    if (edit.look) continue;
     const auto words = UnpackWords(edit.words);
     grows |= types::ChunkedKey::Grows(words->front());
     elements += types::DotsFor(*words);
@@ -126,6 +128,9 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
   types::ChunkLimits limits = node_.options.chunks;
   limits.linearizable = linearizable;
   if (linearizable) AdaptToVotes(run, *key, &terms);
+  if (run.coordination().logged && run.coordination().new_round) {
+    terms.new_round = node_.logs.Of(run.coordination().bucket).NextLockNumber(context);
+  }
   large.chunked.emplace(*std::move(root), large.book, limits, terms);
   large.guessed.clear();
   large.guesses = true;
@@ -237,6 +242,7 @@ void ChunkReader::BeginScan(OpContext& context, Run& run, const std::string& key
     return;
   }
   Coordination scan = ChunkReadOf(context, run, run.KeyOf(key));
+  if (scan.logged) run.reads.unapplied = node_.logs.Of(scan.bucket).UnappliedChunksOf(key);
   const uint64_t id = scan.op = operations.NextId();
   const ReplicaCount n = node_.buckets.Find(scan.bucket).replicas();
   const bool summaries = run.reads.counts && !run.KeyOf(key).large->chunked->lacking().records;
@@ -300,6 +306,11 @@ bool ChunkReader::Take(OpContext& context, Run& run, ChunkPage&& page) {
        entry != logged.end() && (page.next.empty() || entry->first < page.next); ++entry) {
     page.records[entry->first].reset();
   }
+  for (const std::string& chunk : run.reads.unapplied) {
+    if (chunk >= run.reads.page_from && (page.next.empty() || chunk < page.next)) {
+      page.records[chunk].reset();
+    }
+  }
   std::vector<std::string> differing;
   for (const auto& [chunk, record] : page.records) {
     if (!record) differing.push_back(storage::KeyOfChunk(run.KeyOf(page.key).key, chunk));
@@ -346,7 +357,8 @@ void ChunkReader::AppendTombstones(Run& run, std::vector<RecordChange>* changes)
     for (auto& [chunk, tombstone] : std::exchange(key.large->tombstones, {})) {
       changes->push_back({.key = storage::KeyOfChunk(key.key, chunk),
                           .edit = {},
-                          .base = {.key = {}, .record = std::move(tombstone)}});
+                          .base = {.key = {}, .record = std::move(tombstone)},
+                          .is_cleared = true});
     }
   }
 }
@@ -365,7 +377,8 @@ void ChunkReader::AppendChanges(Run& run, std::vector<RecordChange>* changes) {
       changes->push_back({.key = chunk.empty() ? key.key : storage::KeyOfChunk(key.key, chunk),
                           .edit = std::move(edit),
                           .base = {.key = {}, .record = std::move(base)},
-                          .large = &*large.chunked});
+                          .large = &*large.chunked,
+                          .is_cleared = !tombstone.empty()});
     }
   }
   AppendTombstones(run, changes);

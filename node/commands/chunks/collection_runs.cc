@@ -49,7 +49,7 @@ Run& CollectionRuns::Begin(std::vector<EditQueue::Edit>&& edits) {
 
 Run* CollectionRuns::BeginLook(OpContext& context, const LargeRequest& request) {
   if (!request.words.empty() || request.record.empty() || request.look.words.empty() ||
-      request.coordination.one_order || runs_.full()) {
+      request.coordination.linearizable() || runs_.full()) {
     return nullptr;
   }
   const auto words = UnpackWords(request.look.words);

@@ -14,7 +14,7 @@
 #include "model/types/command.h"
 #include "model/types/number.h"
 #include "model/types/reply.h"
-#include "node/requests/get_op.h"
+#include "node/requests/shown_record.h"
 #include "storage/record_codec.h"
 #include "storage/voted/intent.h"
 #include "storage/voted/voted.h"
@@ -41,7 +41,7 @@ std::optional<wire::ClientReply> ShowLargeKey(WallTime now, const Run::Key& key,
       reply.error = whole->error();
     }
   } else if (look.values && shown->type != types::Type::kNone) {
-    reply.error = GetOp::HoldsAnotherType(shown->type);
+    reply.error = HoldsAnotherType(shown->type);
   }
   const auto own = storage::DecodeRecord(key.opened.record);
   const types::Elements text(*own, now);
@@ -49,9 +49,10 @@ std::optional<wire::ClientReply> ShowLargeKey(WallTime now, const Run::Key& key,
   if (is_string) reply.error.reset();
   const auto mark =
       shown->type == types::Type::kNone ? storage::ReadMark::kAbsent : storage::ReadMark::kValue;
-  reply.context = wire::EncodeContextToken(
-      edit.coordination.one_order ? storage::WithReadMark(own->context(), mark) : own->context(),
-      edit.coordination.bucket, edit.coordination.client_key);
+  reply.context = wire::EncodeContextToken(edit.coordination.linearizable()
+                                               ? storage::WithReadMark(own->context(), mark)
+                                               : own->context(),
+                                           edit.coordination.bucket, edit.coordination.client_key);
   if (shown->type == types::Type::kNone || own->siblings().empty()) return reply;
   wire::ShownSibling& sibling = reply.siblings.emplace_back(
       wire::ShownSibling{own->siblings().back().dot, shown->written_at, shown->expires_at});

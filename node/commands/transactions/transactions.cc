@@ -150,6 +150,14 @@ Status Transactions::AddKey(TransactionOp& transaction, std::string_view name) c
   if (Status ok = transaction.AddKey(name); !ok) return ok;
   const std::string& bucket = transaction.keys().back().bucket;
   const BucketProperties& properties = node_.buckets.Find(bucket);
+  if (properties.log) {
+    return Fail(
+        Code::kInvalidArgument,
+        fmt::format("nothing done: {0} has a replicated log, which takes no part in "
+                    "transactions across buckets: use MULTI or a script there, or a "
+                    "database made by 'eddyctl bucket create NAME consistency=linearizable'",
+                    bucket));
+  }
   if (properties.one_order()) {
     const std::string& first = transaction.coordination().bucket;
     if (properties.regions == node_.buckets.Find(first).regions) return {};

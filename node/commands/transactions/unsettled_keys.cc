@@ -7,6 +7,7 @@
 #include "base/words.h"
 #include "node/commands/request_kind.h"
 #include "storage/key.h"
+#include "storage/log/log_row.h"
 
 namespace eddy::node {
 
@@ -18,7 +19,7 @@ void UnsettledKeys::Note(const std::string& key, uint64_t promised) {
 
 void UnsettledKeys::AskForRound(OpContext& context, std::string_view key, uint64_t promised) {
   const auto named = storage::DecodeKey(key);
-  if (!named || !node_.buckets.Find(named->bucket).one_order()) return;
+  if (!named || !node_.buckets.Find(named->bucket).one_order() || storage::IsLogKey(key)) return;
   if (2 * node_.operations.size() > node_.options.operations_max) return;
   const std::string greater_than = std::to_string(promised);
   const std::vector<std::string_view> words = {kNewRoundCommand, greater_than};

@@ -35,6 +35,7 @@ TEST_P(PlantedBugs, AreFound) {
   without_bug.plan.seed = mutant.seeds;
   without_bug.plan.regions = IsOfRegions(GetParam());
   without_bug.plan.tables = IsOfTables(GetParam());
+  without_bug.plan.log = IsOfLogs(GetParam());
   EXPECT_EQ(RunWorld(without_bug).violation, "") << "seed " << mutant.seeds << " fails anyway";
   RecordProperty("seeds_needed", std::to_string(mutant.seeds));
 }

@@ -105,6 +105,22 @@ TEST(ChosenSeeds, KeepEveryPromiseAcrossRegions) {
   }
 }
 
+TEST(LogSeeds, KeepEveryPromise) {
+  std::map<std::string, uint64_t> counters;
+  for (uint64_t run = 1; run <= 80; ++run) {
+    RunOptions options;
+    options.plan.seed = run % 2 == 0 ? kFirstSeedWithCache + run / 2 : run;
+    options.plan.log = true;
+    const Report report = RunWorld(options);
+    ASSERT_EQ(report.violation, "") << "eddy-sim --log --seed " << options.plan.seed << " --trace";
+    for (const auto& [name, value] : report.counters) counters[name] += value;
+  }
+  EXPECT_GT(counters["log_elections"], 200u);
+  // Leaders come to do without quorum reads.
+  EXPECT_LT(counters["log_quorum_reads"], counters["log_votes"]);
+  EXPECT_GT(counters["log_quorum_reads"], 0u);
+}
+
 TEST(TableSeeds, KeepEveryPromise) {
   std::map<std::string, uint64_t> counters;
   for (uint64_t run = 1; run <= 44; ++run) {
@@ -129,8 +145,9 @@ TEST(TableSeeds, KeepEveryPromise) {
 TEST(TableSeeds, ThatHaveFoundFaultsPass) {
   // A tombstone was removed with the outcome of a delayed attempt, and a page's own reads
   // left it no room. Readers in another region asked for rounds faster than those could end.
+  // A query ended with a partial page when its index was deleted.
   for (const auto& [seed, regions] :
-       {std::pair(100'004U, false), {100'016U, false}, {100'325U, true}}) {
+       {std::pair(100'004U, false), {100'016U, false}, {100'325U, true}, {504'434U, false}}) {
     RunOptions options;
     options.plan.seed = seed;
     options.plan.tables = true;

@@ -16,6 +16,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/base64.h"
+#include "base/database_properties.h"
 #include "base/figures.h"
 #include "base/nearest.h"
 #include "base/size_text.h"
@@ -445,6 +446,18 @@ Result<std::vector<std::string>> VacantBuckets(const GlobalOptions& global, cons
   return std::vector(buckets.begin(), buckets.end());
 }
 
+// Whether these properties, as typed, may change how the bucket keeps its keys.
+bool MayChangeConsistency(const Json& settings, const BucketOptions& options) {
+  const bool has_default_log =
+      !BucketSettings::ParentOf(options.bucket).empty() &&
+      FindSetting(settings, SettingOf("redis")).value.contains("log_databases");
+  return std::ranges::any_of(options.properties, [&](std::string_view property) {
+    const std::string_view name = property.substr(0, property.find('='));
+    return name == "consistency" || name.starts_with("log") ||
+           (has_default_log && std::ranges::count(kPropertiesWithoutLog, name) > 0);
+  });
+}
+
 // The bucket and its properties, for a proposed command.
 std::string ArgumentsOf(const BucketOptions& options) {
   std::string words = options.plan ? "--plan " : "";
@@ -469,7 +482,7 @@ ExitCode CreateBucket(const GlobalOptions& global, const BucketOptions& options)
   const auto properties = WithProperties(Json::object(), options.properties);
   if (!properties) return output.Fail(properties.error());
   std::vector<std::string> unused;
-  if (properties->contains("consistency")) {
+  if (MayChangeConsistency(*settings, options)) {
     auto vacant = VacantBuckets(global, *settings, options.bucket);
     if (!vacant) return output.Fail(vacant.error());
     unused = *std::move(vacant);
@@ -505,9 +518,7 @@ ExitCode SetBucket(const GlobalOptions& global, const BucketOptions& options) {
   const auto properties = WithProperties(seen.value, options.properties);
   if (!properties) return output.Fail(properties.error());
   std::vector<std::string> unused;
-  if (std::ranges::any_of(options.properties, [](std::string_view property) {
-        return property.starts_with("consistency");
-      })) {
+  if (MayChangeConsistency(*settings, options)) {
     auto vacant = VacantBuckets(global, *settings, options.bucket);
     if (!vacant) return output.Fail(vacant.error());
     unused = *std::move(vacant);

@@ -1,0 +1,234 @@
+#include "node/log/append_op.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "node/requests/batch_write.h"
+#include "node/requests/inbox.h"
+#include "storage/log/log_row.h"
+
+namespace eddy::node {
+
+AppendOp::AppendOp(Terms terms, std::vector<Row> rows)
+    : terms_(std::move(terms)), rows_(std::move(rows)), awaited_(placement().replicas.size()) {
+  std::ranges::sort(rows_, {}, &Row::key);
+  for (const std::vector<Row>* each : {&rows_, &terms_.backlog}) {
+    for (const Row& row : *each) bytes_ += row.key.size() + row.record.size();
+  }
+}
+
+PlaceMask AppendOp::Reachable(const OpContext& context) const {
+  PlaceMask places = 0;
+  for (size_t place = 0; place < placement().replicas.size(); ++place) {
+    if (context.peers.Reachable(placement().replicas[place])) places |= PlaceBit(place);
+  }
+  return places;
+}
+
+bool AppendOp::Begin(OpContext& context) {
+  sent_at_ = context.now.monotonic;
+  const PlaceMask reachable = Reachable(context);
+  if (!placement().IsWriteQuorum(reachable)) {
+    Report(context,
+           Error{Code::kUnavailable,
+                 fmt::format("the database is linearizable, so {} replicas are needed, and {} can "
+                             "be reached{}; start the others",
+                             placement().write_sets[0].w, placement().Fewest(reachable),
+                             placement().MachinesNote())});
+    return true;
+  }
+  asked_ = Self();
+  StoreHere(context);
+  return false;
+}
+
+void AppendOp::StoreHere(OpContext& context) {
+  awaited_[placement().PlaceOf(kSelf)] = rows_.size();
+  for (const Row& row : rows_) {
+    context.effects.verbs.push_back(
+        {.id = terms_.op,
+         .key = row.key,
+         .durability = terms_.durability,
+         .action = storage::JoinVerb{.record = row.record,
+                                     .shows_record = storage::IsLogKey(row.key),
+                                     .minted = terms_.minted},
+         .continues_batch = &row != &rows_.back(),
+         .uses_reserve = true});
+  }
+}
+
+void AppendOp::Ask(OpContext& context, PlaceMask places) {
+  // With several messages, a refusal would not say which records to send again.
+  const bool has_patches =
+      bytes_ <= BatchWrite::kMessageBytesMax &&
+      std::ranges::any_of(rows_, [](const Row& row) { return !row.patch.empty(); });
+  const PlaceMask current = places & ~terms_.behind;
+  // A deferred replica lacks the records that the patches are for.
+  const bool with_patches = has_patches && (current & terms_.deferred) == 0;
+  if (with_patches) {
+    patched_ |= current;
+    context.counters.Add(Count::kPatchesSent, static_cast<uint64_t>(CountPlaces(current)));
+  }
+  Send(context, current, with_patches);
+  Send(context, places & terms_.behind, false);
+}
+
+void AppendOp::Send(OpContext& context, PlaceMask places, bool with_patches) {
+  if (places == 0) return;
+  std::vector<const Row*> rows;
+  for (const Row& row : rows_) rows.push_back(&row);
+  if ((places & terms_.behind) != 0) {
+    for (const Row& row : terms_.backlog) rows.push_back(&row);
+    std::ranges::sort(rows, {}, &Row::key);
+  }
+  InlineVector<PeerIndex, Placement::kPlacesMax> peers;
+  for (size_t place = 0; place < placement().replicas.size(); ++place) {
+    if ((places & PlaceBit(place)) != 0) peers.push_back(placement().replicas[place]);
+  }
+  std::vector<wire::WriteRequest> messages;
+  size_t bytes = 0;
+  for (const Row* const each : rows) {
+    const Row& row = *each;
+    const std::string& record = with_patches && !row.patch.empty() ? row.patch : row.record;
+    bytes += row.key.size() + record.size();
+    if (!messages.empty() && bytes <= BatchWrite::kMessageBytesMax) {
+      messages.back().more.push_back({row.key, record});
+      continue;
+    }
+    messages.push_back({.op = terms_.op,
+                        .key = row.key,
+                        .record = record,
+                        .durability = static_cast<uint8_t>(terms_.durability),
+                        .budget = context.Left(terms_.deadline),
+                        .uses_reserve = true});
+    bytes = row.key.size() + record.size();
+  }
+  for (const PeerIndex peer : peers) awaited_[placement().PlaceOf(peer)] = messages.size();
+  for (wire::WriteRequest& message : messages) context.SendAll(peers, std::move(message));
+  asked_ |= places;
+}
+
+bool AppendOp::OnStore(OpContext& context, storage::StoreResult&& result) {
+  context.peers.Answered(kSelf);
+  if ((asked_ & Self()) == 0) return false;
+  if (!result.record) return Refused(context, Self(), result.record.error());
+  if (result.stage == storage::Stage::kDurable) {
+    if (--awaited_[placement().PlaceOf(kSelf)] > 0) return false;
+    context.heard = {kSelf, sent_at_};
+    asked_ &= ~Self();
+    acked_ |= Self();
+    return Progress(context);
+  }
+  // Only now, so that the leader's own replica has whatever any other one gets.
+  is_sent_ = true;
+  const PlaceMask reachable = Reachable(context);
+  const PlaceMask wanted = reachable & ~terms_.left_out;
+  const PlaceMask others = (placement().IsWriteQuorum(wanted) ? wanted : reachable) & ~Self();
+  unasked_ = others & terms_.deferred;
+  Duration usual = context.options.hedge_min;
+  for (const PeerIndex peer : placement().replicas) {
+    if ((PlaceBit(placement().PlaceOf(peer)) & others & ~unasked_) == 0) continue;
+    usual = std::max(usual, context.peers.TimeOf(peer, Work::kWrite).usual());
+  }
+  late_at_ = context.now.monotonic + 3 * usual;
+  Ask(context, others & ~unasked_);
+  return Progress(context);
+}
+
+bool AppendOp::OnWriteReply(OpContext& context, PeerIndex from, const wire::WriteReply& reply) {
+  const size_t place = placement().PlaceOf(from);
+  const PlaceMask bit = PlaceBit(place);
+  if ((asked_ & ~busy_ & bit) == 0) return false;
+  context.peers.Answered(from);
+  if (reply.error) return Refused(context, bit, *reply.error);
+  if (--awaited_[place] > 0) return false;
+  context.heard = {from, sent_at_};
+  context.peers.Took(from, Work::kWrite, context.now.monotonic - sent_at_, context.now.monotonic);
+  asked_ &= ~bit;
+  acked_ |= bit;
+  return Progress(context);
+}
+
+bool AppendOp::Refused(OpContext& context, PlaceMask place, const Error& error) {
+  const bool is_busy = error.code == Code::kBusy && error.reason != Reason::kSuperseded;
+  if (is_busy && (patched_ & place) != 0) {
+    patched_ &= ~place;
+    context.counters.Add(Count::kPatchesRefused);
+    Send(context, place, false);
+    return false;
+  }
+  const bool can_repeat = place == Self() ? !is_sent_ : bytes_ <= BatchWrite::kMessageBytesMax;
+  if (is_busy && can_repeat && !has_reported_) {
+    // The pause grows with the time that has passed.
+    if (busy_ == 0) ask_again_at_ = context.now.monotonic + (context.now.monotonic - sent_at_) / 2;
+    busy_ |= place;
+    return false;
+  }
+  asked_ &= ~place;
+  refusal_ = error;
+  return Progress(context);
+}
+
+bool AppendOp::OnPeerDown(OpContext& context, PeerIndex peer) {
+  const PlaceMask place = PlaceBit(placement().PlaceOf(peer));
+  if ((asked_ & place) == 0) return false;
+  asked_ &= ~place;
+  busy_ &= ~place;
+  return Progress(context);
+}
+
+bool AppendOp::OnTick(OpContext& context) {
+  if (context.now.monotonic >= terms_.deadline) {
+    for (size_t place = 0; place < placement().replicas.size(); ++place) {
+      if ((asked_ & PlaceBit(place)) != 0)
+        context.peers.LeftUnanswered(placement().replicas[place]);
+    }
+    // The store may still take the row, and the next leader would then find it.
+    is_sent_ |= (asked_ & ~busy_) != 0;
+    Report(context, Error{Code::kUnavailable, "too few replicas have answered in time"});
+    return true;
+  }
+  if (unasked_ != 0 && (context.now.monotonic >= late_at_ || busy_ != 0)) {
+    Ask(context, std::exchange(unasked_, 0) & Reachable(context));
+    if (Progress(context)) return true;
+  }
+  if (busy_ == 0 || context.now.monotonic < ask_again_at_) return false;
+  const PlaceMask again = std::exchange(busy_, 0);
+  if (again == Self()) {
+    StoreHere(context);
+  } else {
+    Send(context, again & terms_.behind, false);
+    Send(context, again & ~terms_.behind, false);
+  }
+  return false;
+}
+
+bool AppendOp::Progress(OpContext& context) {
+  if (unasked_ != 0 && !placement().IsWriteQuorum(acked_ | asked_)) {
+    Ask(context, std::exchange(unasked_, 0) & Reachable(context));
+  }
+  if (placement().IsWriteQuorum(acked_)) {
+    unasked_ = 0;
+    Report(context, std::nullopt);
+  } else if (!placement().IsWriteQuorum(acked_ | asked_)) {
+    Error error = refusal_.value_or(Error{Code::kUnavailable, "too few replicas can be reached"});
+    error.code = error.reason == Reason::kSuperseded ? Code::kBusy : Code::kUnavailable;
+    Report(context, std::move(error));
+    return true;
+  }
+  return has_reported_ && asked_ == 0;
+}
+
+void AppendOp::Report(OpContext& context, std::optional<Error> error) {
+  if (std::exchange(has_reported_, true)) return;
+  context.inbox.appended.push_back({.op = terms_.op,
+                                    .error = std::move(error),
+                                    .may_be_stored = is_sent_,
+                                    .needed = placement().write_sets[0].w,
+                                    .answered = placement().Fewest(acked_),
+                                    .acked = acked_ | Self()});
+}
+
+}  // namespace eddy::node

@@ -1,0 +1,375 @@
+#include "node/log/database_log.h"
+
+#include <algorithm>
+#include <chrono>
+#include <ranges>
+#include <utility>
+
+#include "node/requests/write_router.h"
+#include "ring/token.h"
+#include "storage/key.h"
+#include "storage/voted/voted.h"
+
+namespace eddy::node {
+
+namespace {
+
+// An entry takes no further command beyond so many bytes, and no vote carries two such entries.
+constexpr size_t kEntryBytesMax = size_t{4} << 20;
+// A vote for reads alone needs no sync, unless it also applies an entry of more than this.
+constexpr size_t kRepeatedBytesMax = size_t{64} << 10;
+// A client's next command mostly comes sooner, and its vote applies the last entry anyway.
+constexpr Duration kAppliesAfter = std::chrono::milliseconds(5);
+// Then a last vote empties the row, which tells the replicas that nothing is left to apply.
+constexpr Duration kEmptiesAfter = std::chrono::milliseconds(100);
+// A vote gets one more default deadline for each so many records, or bytes.
+constexpr size_t kVotedRecordsPerDeadline = 1024;
+
+Duration TimeForVote(const NodeOptions& options, const LogEntry& applied, const LogEntry& next) {
+  return options.deadline_default *
+         (1 + (applied.changes.size() + next.changes.size()) / kVotedRecordsPerDeadline +
+          (applied.bytes + next.bytes) / kEntryBytesMax);
+}
+
+PlaceMask FullReplicas(const OpContext& context, const Placement& placement) {
+  PlaceMask full = 0;
+  for (size_t place = 0; place < placement.replicas.size(); ++place) {
+    const PeerIndex peer = placement.replicas[place];
+    if (peer != kSelf && context.router.leadership().FitnessOf(peer) == wire::Fitness::kFull) {
+      full |= PlaceBit(place);
+    }
+  }
+  return full;
+}
+
+}  // namespace
+
+std::string LogKeyOf(std::string_view database) {
+  const auto [bucket, key] = storage::NameOfLog(database);
+  return storage::EncodeKey({ring::TokenOf(bucket, key).value, bucket, key});
+}
+
+bool LacksRoom(const OpContext& context, const Placement& placement) {
+  const PlaceMask full = FullReplicas(context, placement);
+  if (full == 0) return false;
+  PlaceMask able = 0;
+  for (size_t place = 0; place < placement.replicas.size(); ++place) {
+    if (context.peers.Reachable(placement.replicas[place])) able |= PlaceBit(place);
+  }
+  return !placement.IsWriteQuorum(able & ~full);
+}
+
+DatabaseLog::DatabaseLog(const Services& services, std::string database)
+    : node_(services), database_(std::move(database)), key_(LogKeyOf(database_)) {}
+
+// --- Reading
+
+bool DatabaseLog::MayRead(OpContext& context, const Coordination& read, uint64_t run) {
+  if (MayRead()) return true;
+  reads_.push_back({read.key, run, read.deadline});
+  if (state_ == State::kClosed) Elect(context);
+  return false;
+}
+
+const std::string* DatabaseLog::Unapplied(std::string_view key) const {
+  const auto find = [&](const LogEntry& entry) -> const std::string* {
+    const auto change = entry.changes.find(key);
+    return change == entry.changes.end() ? nullptr : &change->second.record;
+  };
+  for (const LogEntry& entry : std::views::reverse(open_)) {
+    if (const std::string* const record = find(entry)) return record;
+  }
+  const std::string* const record = voting_ ? find(voting_->entry) : nullptr;
+  return record != nullptr ? record : find(decided_);
+}
+
+std::vector<std::string> DatabaseLog::UnappliedChunksOf(const std::string& key) const {
+  std::vector<std::string> chunks;
+  const auto add = [&](const LogEntry& entry) {
+    for (auto change = entry.changes.upper_bound(key);
+         change != entry.changes.end() && storage::IsChunkOf(change->first, key); ++change) {
+      chunks.emplace_back(storage::ChunkIn(change->first));
+    }
+  };
+  std::ranges::for_each(open_, add);
+  if (voting_) add(voting_->entry);
+  add(decided_);
+  return chunks;
+}
+
+bool DatabaseLog::has_all_records() const {
+  // A store that has failed begins a new history, and may have lost a batch.
+  return state_ == State::kOpen && !copies_since_ && author_.actor == node_.lease.actor() &&
+         author_.history.begin == node_.lease.history().begin;
+}
+
+std::optional<MonotonicTime> DatabaseLog::copies_since() const {
+  return state_ == State::kOpen ? copies_since_ : std::nullopt;
+}
+
+// --- Writing
+
+LogEntry& DatabaseLog::OpenEntry() {
+  if (open_.empty() || open_.back().bytes > kEntryBytesMax) {
+    open_.push_back({.number = ++entries_begun_});
+  }
+  return open_.back();
+}
+
+uint64_t DatabaseLog::NextLockNumber(OpContext& context) {
+  // A time like the rounds of other buckets, so that tokens also grow across a restore.
+  const uint64_t now = context.clock.Tick(context.now.wall).value;
+  constexpr uint64_t kStep = lattice::Round::kStep;
+  return lock_number_ = (std::max(lock_number_, now) / kStep + 1) * kStep;
+}
+
+size_t DatabaseLog::replies_waiting() const {
+  size_t replies = voting_ ? voting_->entry.replies.size() : 0;
+  for (const LogEntry& entry : open_) replies += entry.replies.size();
+  return replies + barriers_.replies.size();
+}
+
+void DatabaseLog::AwaitApply(OpContext& context, LogReply reply) {
+  LogEntry& entry = MayRead() ? OpenEntry() : barriers_;
+  entry.awaits_apply = true;
+  entry.replies.push_back(std::move(reply));
+  if (state_ == State::kClosed) Elect(context);
+}
+
+// --- Elections
+
+Result<Topology::Placed> DatabaseLog::Place() const {
+  if (!node_.buckets.Find(database_).log) {
+    return Fail(Code::kBusy, "the database's consistency has changed; try again");
+  }
+  auto placed = node_.router.PlaceNow({.bucket = database_});
+  if (!placed || placed->placement.IsReplica(kSelf)) return placed;
+  return Fail(Code::kUnavailable, "this node is no longer a replica of the database");
+}
+
+void DatabaseLog::Elect(OpContext& context) {
+  Operations& operations = node_.operations;
+  // The next tick tries again.
+  if (context.now.monotonic < elects_at_ || operations.full()) return;
+  const auto placed = Place();
+  if (!placed) return EndWaiting(context, placed.error());
+  const auto counter = node_.lease.Mint();
+  if (!counter) return;
+  context.counters.Add(Count::kLogElections);
+  state_ = State::kElecting;
+  op_ = operations.NextId();
+  confirmed_ = Doubts();
+  auto& made = operations.Make<ElectOp>(
+      Coordination{.op = op_,
+                   .key = key_,
+                   .quorum = placed->quorum,
+                   .deadline = context.now.monotonic + node_.options.deadline_default,
+                   .placement = placed->placement,
+                   .epoch = node_.topology.epoch(),
+                   .one_order = true},
+      lattice::Dot{node_.lease.actor(), *counter}, node_.lease.rounds(), /*greater_than=*/1,
+      node_.lease.round_floor());
+  operations.Settle(op_, made, made.Begin(context));
+}
+
+bool DatabaseLog::Take(OpContext& context, const OpenedKey& elected) {
+  if (state_ != State::kElecting || elected.op != op_) return false;
+  op_ = 0;
+  const Status recovered =
+      elected.error ? std::unexpected(*elected.error) : Recover(context, elected);
+  if (!recovered) {
+    state_ = State::kClosed;
+    EndWaiting(context, recovered.error());
+  }
+  return true;
+}
+
+// The last row may not have been decided, so it is voted on again before it is applied.
+Status DatabaseLog::Recover(OpContext& context, const OpenedKey& elected) {
+  const auto row = storage::DecodeLogRow(elected.record);
+  if (!row) return std::unexpected(row.error());
+  auto changes = storage::JoinChanges(*row);
+  if (!changes) return std::unexpected(changes.error());
+  auto outcomes = storage::LogOutcomes::Decode(row->outcomes);
+  if (!outcomes) return std::unexpected(outcomes.error());
+  ballot_ = {.round = *elected.round};
+  row_.clear();
+  lock_number_ = row->lock_number;
+  outcomes_ = *std::move(outcomes);
+  state_ = State::kRecovering;
+  if (changes->empty()) {
+    Open(context);
+    return {};
+  }
+  LogEntry& entry = open_.emplace_back(LogEntry{.number = ++entries_begun_, .has_programs = true});
+  for (auto& [key, record] : *changes) entry.Add(key, {}, std::move(record));
+  return {};
+}
+
+void DatabaseLog::Open(OpContext& context) {
+  state_ = State::kOpen;
+  ++term_;
+  // A row with nothing but a promise is removed like a tombstone, and the promise with it.
+  wants_vote_ = row_.empty();
+  copies_since_ = context.now.monotonic;
+  author_ = {node_.lease.actor(), node_.lease.history()};
+  if (MayRead()) EndWaiting(context, std::nullopt);
+}
+
+void DatabaseLog::Close(OpContext& context, const AppendResult& why) {
+  state_ = State::kClosed;
+  if (voting_) std::exchange(voting_, {})->entry.Answer(context, why);
+  for (LogEntry& entry : std::exchange(open_, {})) entry.Answer(context, {.error = why.error});
+  decided_ = {};
+  backlog_ = {};
+  wants_vote_ = row_has_changes_ = false;
+  // Two leaders that both try again at once would keep deposing each other.
+  constexpr uint32_t kDoublingsMax = 6;
+  const uint64_t pause_max = (uint64_t{1'000} << std::min(failures_++, kDoublingsMax)) - 999;
+  elects_at_ = context.now.monotonic + Duration(node_.random.Below(pause_max));
+  if (has_waiters()) Elect(context);
+}
+
+void DatabaseLog::EndWaiting(OpContext& context, const std::optional<Error>& error) {
+  // The inbox is taken from its end.
+  for (WaitingRead& read : std::views::reverse(reads_)) {
+    context.inbox.opened.push_back(
+        {.key = std::move(read.key), .error = error, .program = read.run, .unread = !error});
+  }
+  reads_.clear();
+  if (error) return barriers_.Answer(context, {.error = error});
+  for (LogReply& reply : std::exchange(barriers_.replies, {}))
+    AwaitApply(context, std::move(reply));
+}
+
+// --- Votes
+
+bool DatabaseLog::has_due_vote() const {
+  if (op_ != 0 || state_ < State::kRecovering || node_.operations.full()) return false;
+  return !open_.empty() || wants_vote_ || state_ == State::kRecovering || has_waiters();
+}
+
+std::string DatabaseLog::NextRow(const LogEntry& entry) {
+  const uint64_t last_entry = open_.empty() ? entries_begun_ : open_.front().number - 1;
+  const std::string outcomes = outcomes_.Encode(last_entry);
+  storage::LogRow row{.ballot = ballot_, .lock_number = lock_number_, .outcomes = outcomes};
+  decided_.AppendTo(&row);
+  entry.AppendTo(&row);
+  row_has_changes_ = !row.changes.empty();
+  // A replica does not write the same row again.
+  if (entry.changes.empty() && storage::EncodeLogRow(row) == row_) return row_;
+  ++row.ballot.change;
+  ballot_ = row.ballot;
+  return row_ = storage::EncodeLogRow(row);
+}
+
+LogEntry DatabaseLog::TakeNextEntry() {
+  const bool fits = !open_.empty() && (decided_.changes.empty() ||
+                                       decided_.bytes + open_.front().bytes <= kEntryBytesMax);
+  if (!fits) return {};
+  LogEntry entry = std::move(open_.front());
+  open_.pop_front();
+  entry.Seal(node_.options.patch_bytes_min);
+  return entry;
+}
+
+void DatabaseLog::Vote(OpContext& context) {
+  if (!has_due_vote()) return;
+  const auto placed = Place();
+  if (!placed) return Close(context, {.error = placed.error()});
+  Voting& voting = voting_.emplace(Voting{.entry = TakeNextEntry(), .confirms = Doubts()});
+  const LogEntry& entry = voting.entry;
+  const bool writes = !entry.changes.empty() || entry.has_outcomes;
+  const bool finishes =
+      std::exchange(wants_vote_, false) || entry.awaits_apply || entry.replies.empty();
+  voting.applies =
+      !decided_.changes.empty() && (writes || finishes || decided_.bytes > kRepeatedBytesMax);
+  // Any other vote only shows that no later round has been promised.
+  const bool syncs = voting.applies || writes || row_.empty();
+  const bool grows = entry.grows || (voting.applies && decided_.grows);
+  AppendOp::Terms terms{
+      .op = op_ = node_.operations.NextId(),
+      .epoch = node_.topology.epoch(),
+      .placement = placed->placement,
+      .deadline = context.now.monotonic + TimeForVote(node_.options, decided_, entry),
+      .durability = syncs ? storage::Durability::kSync : storage::Durability::kOs,
+      .left_out = grows ? FullReplicas(context, placed->placement) : 0,
+      .minted = state_ == State::kOpen ? node_.lease.last_minted() : 0};
+  for (const LogReply& reply : entry.replies) {
+    terms.deadline = std::max(terms.deadline, reply.deadline);
+  }
+  std::vector<AppendOp::Row> rows;
+  for (auto& [key, change] : decided_.changes) {
+    if (voting.applies) rows.push_back({key, change.record, std::move(change.patch)});
+  }
+  backlog_.Plan(context.now.monotonic, !finishes, rows, &terms);
+  rows.push_back({key_, NextRow(entry)});
+  context.counters.Add(Count::kLogVotes);
+  auto& made = node_.operations.Make<AppendOp>(std::move(terms), std::move(rows));
+  node_.operations.Settle(op_, made, made.Begin(context));
+}
+
+bool DatabaseLog::Take(OpContext& context, const AppendResult& result) {
+  if (!voting_ || result.op != op_) return false;
+  op_ = 0;
+  if (result.error) {
+    Close(context, result);
+    return true;
+  }
+  Voting voted = *std::exchange(voting_, {});
+  confirmed_ = voted.confirms;
+  backlog_.Decided(result);
+  voted.entry.Answer(context, result);
+  if (voted.applies) decided_ = {};
+  if (voted.applies || !voted.entry.changes.empty()) voted_at_ = context.now.monotonic;
+  if (!voted.entry.changes.empty()) decided_ = std::move(voted.entry);
+  if (state_ == State::kOpen) failures_ = 0;
+  if (state_ == State::kRecovering && decided_.changes.empty()) Open(context);
+  if (MayRead() && has_waiters()) EndWaiting(context, std::nullopt);
+  return true;
+}
+
+void DatabaseLog::Tick(OpContext& context) {
+  const MonotonicTime now = context.now.monotonic;
+  std::erase_if(reads_, [&](const WaitingRead& read) {
+    if (now < read.deadline) return false;
+    context.inbox.opened.push_back(
+        {.key = read.key,
+         .error = Error{Code::kUnavailable, "too few replicas have answered in time"},
+         .program = read.run});
+    return true;
+  });
+  barriers_.AnswerLate(context);
+  if (state_ == State::kClosed && has_waiters()) Elect(context);
+  if (state_ != State::kOpen) return;
+  if (voting_) voting_->entry.AnswerLate(context);
+  for (LogEntry& entry : open_) entry.AnswerLate(context);
+  outcomes_.Expire(context.now.wall);
+  if (!copies_since_ && !has_all_records()) {
+    copies_since_ = now;
+    author_ = {node_.lease.actor(), node_.lease.history()};
+  }
+  if (voting_) return;
+  if (decided_.changes.empty()) {
+    wants_vote_ |= backlog_.has_records() && now >= voted_at_ + kAppliesAfter;
+    wants_vote_ |= row_has_changes_ && now >= voted_at_ + kEmptiesAfter;
+  } else {
+    wants_vote_ |= now >= voted_at_ + kAppliesAfter;
+  }
+  // Its records may be removed from this node.
+  if (std::exchange(epoch_, node_.topology.epoch()) != node_.topology.epoch()) {
+    if (const auto placed = Place(); !placed) Close(context, {.error = placed.error()});
+  }
+}
+
+bool DatabaseLog::is_idle() const {
+  return op_ == 0 && open_.empty() && decided_.changes.empty() && !backlog_.has_records() &&
+         !has_waiters();
+}
+
+bool DatabaseLog::has_unapplied_programs() const {
+  return decided_.has_programs || (voting_ && voting_->entry.has_programs) ||
+         std::ranges::any_of(open_, &LogEntry::has_programs);
+}
+
+}  // namespace eddy::node

@@ -1,0 +1,148 @@
+// The replicated log of one colocated database, as its leader keeps it
+// (docs/internals/decisions/replicated-log.md). Commands run at once, on what earlier ones have
+// left. Their changes and replies wait here, in entries, until a majority has voted for them:
+//
+//   open entries ──▶ being voted on ──▶ decided ──▶ applied to the records of a majority
+//                                       (replies leave)    (by the next vote)
+//
+//   closed ── a read ──▶ electing ──▶ recovering ──▶ open ── a vote fails ──▶ closed
+//
+// Invariants: one vote is in flight at a time. A replica's records hold only decided changes. The
+// row that is voted on holds every change that a majority has not applied. Part of the node, on its
+// thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "model/record/round.h"
+#include "node/log/log_entry.h"
+#include "node/log/replica_backlog.h"
+#include "node/requests/inbox.h"
+#include "node/services.h"
+#include "storage/log/log_outcomes.h"
+
+namespace eddy::node {
+
+// The encoded key of the database's row (storage/log/log_row.h).
+std::string LogKeyOf(std::string_view database);
+// Whether the reachable replicas whose disks are not full are too few for a vote.
+bool LacksRoom(const OpContext& context, const Placement& placement);
+
+inline Error LeaderOfLogIsChanging() {
+  return {Code::kBusy, "the database's leader is changing; try again"};
+}
+
+class DatabaseLog {
+ public:
+  DatabaseLog(const Services& services, std::string database);
+
+  const std::string& key() const { return key_; }  // of its row, encoded
+  // Differs after each election; 0: it is not open. What was read in one term is not valid in the
+  // next.
+  uint64_t term() const { return state_ == State::kOpen ? term_ : 0; }
+
+  // Whether keys may be read now. Otherwise the key comes back as `unread` in Inbox::opened when
+  // they may, or with an error. `run`: as in OpenedKey::program.
+  bool MayRead(OpContext& context, const Coordination& read, uint64_t run);
+  // The key's record if a majority may not have it yet, and else null. Valid until the next call
+  // that changes the log.
+  const std::string* Unapplied(std::string_view key) const;
+  // The names of such records among the chunks of this key.
+  std::vector<std::string> UnappliedChunksOf(const std::string& key) const;
+  // Whether this node's own replica has all other records, so that they need no quorum read.
+  bool has_all_records() const;
+  // Since when the node has to copy what the other replicas hold for that; nullopt: it need not.
+  std::optional<MonotonicTime> copies_since() const;
+  void NoteCopied() { copies_since_.reset(); }
+
+  // The entry that takes the next changes, which is valid until the next call that changes the log.
+  // All three require an open log.
+  LogEntry& OpenEntry();
+  storage::LogOutcomes& outcomes() { return outcomes_; }
+  // For types::EditTerms::new_round: greater than any earlier one of this database.
+  uint64_t NextLockNumber(OpContext& context);
+  size_t replies_waiting() const;
+
+  // The reply leaves when a majority has applied every change that was acknowledged before.
+  void AwaitApply(OpContext& context, LogReply reply);
+  // Another node may lead the database now, so a vote has to precede the next read.
+  void Doubt() { ++doubts_; }
+
+  // Whether Vote would begin one.
+  bool has_due_vote() const;
+  void Vote(OpContext& context);
+  // False from both: it is the result of another log's operation.
+  bool Take(OpContext& context, const OpenedKey& elected);
+  bool Take(OpContext& context, const AppendResult& result);
+  void Tick(OpContext& context);
+
+  bool is_idle() const;
+  // Whether a backup could find a script's changes in some replicas' records and not in others'.
+  bool has_unapplied_programs() const;
+
+ private:
+  enum class State : uint8_t { kClosed, kElecting, kRecovering, kOpen };
+  struct WaitingRead {
+    std::string key;
+    uint64_t run = 0;
+    MonotonicTime deadline;
+  };
+  // What the vote in flight does besides deciding its entry.
+  struct Voting {
+    LogEntry entry;
+    bool applies = false;
+    uint64_t confirms = 0;  // Doubts() when it began
+  };
+
+  uint64_t Doubts() const { return doubts_ + node_.lease.rounds().begin; }
+  bool MayRead() const { return state_ == State::kOpen && confirmed_ == Doubts(); }
+  bool has_waiters() const { return !reads_.empty() || !barriers_.replies.empty(); }
+  Result<Topology::Placed> Place() const;
+  void Elect(OpContext& context);
+  Status Recover(OpContext& context, const OpenedKey& elected);
+  void Open(OpContext& context);
+  LogEntry TakeNextEntry();
+  std::string NextRow(const LogEntry& entry);
+  // Fails the entries. Reads go on waiting, for the next election.
+  void Close(OpContext& context, const AppendResult& why);
+  void EndWaiting(OpContext& context, const std::optional<Error>& error);
+
+  const Services node_;
+  const std::string database_;
+  const std::string key_;
+
+  State state_ = State::kClosed;
+  uint64_t term_ = 0;
+  uint64_t epoch_ = 0;  // of the topology at the last tick
+  uint64_t op_ = 0;     // the election or the vote in flight; 0: none
+  uint32_t failures_ = 0;
+  MonotonicTime elects_at_;
+  uint64_t doubts_ = 0;
+  uint64_t confirmed_ = 0;
+  std::vector<WaitingRead> reads_;
+  LogEntry barriers_;  // replies of AwaitApply, until the log is open
+
+  // Of the term.
+  lattice::Ballot ballot_;
+  std::string row_;  // as last sent; empty: none was
+  bool row_has_changes_ = false;
+  uint64_t lock_number_ = 0;
+  storage::LogOutcomes outcomes_;
+  uint64_t entries_begun_ = 0;
+  std::deque<LogEntry> open_;
+  std::optional<Voting> voting_;
+  LogEntry decided_;  // not yet applied
+  ReplicaBacklog backlog_;
+  MonotonicTime voted_at_;
+  bool wants_vote_ = false;  // although no entry is open
+  std::optional<MonotonicTime> copies_since_;
+  lattice::Author author_;  // when the copying began
+};
+
+}  // namespace eddy::node

@@ -1,0 +1,157 @@
+#include "node/log/database_logs.h"
+
+#include <algorithm>
+#include <chrono>
+#include <ranges>
+
+#include "base/words.h"
+#include "node/upkeep/background.h"
+#include "storage/key.h"
+#include "storage/log/log_row.h"
+
+namespace eddy::node {
+
+namespace {
+
+// A leader that runs empties its row in a tenth of this time.
+constexpr Duration kRowsReviewedEvery = std::chrono::seconds(1);
+
+}  // namespace
+
+DatabaseLog& DatabaseLogs::Of(std::string_view database) {
+  const auto known = logs_.find(database);
+  if (known != logs_.end()) return known->second;
+  return logs_.try_emplace(std::string(database), node_, std::string(database)).first->second;
+}
+
+const std::string* DatabaseLogs::Unapplied(std::string_view key) const {
+  if (logs_.empty()) return nullptr;
+  const auto log = logs_.find(storage::BucketIn(key));
+  return log == logs_.end() ? nullptr : log->second.Unapplied(key);
+}
+
+bool DatabaseLogs::IsCurrent(std::string_view key, uint64_t term) {
+  return term != 0 && term == Of(storage::BucketIn(key)).term();
+}
+
+std::optional<uint64_t> DatabaseLogs::Read(OpContext& context, const Coordination& read,
+                                           uint64_t run) {
+  DatabaseLog& log = Of(read.bucket);
+  if (!log.MayRead(context, read, run)) return std::nullopt;
+  std::optional<std::string> record;
+  if (const std::string* const unapplied = log.Unapplied(read.key)) {
+    record = *unapplied;
+  } else if (log.has_all_records() && read_replica_) {
+    record = read_replica_(read.key);
+  }
+  if (!record) {
+    context.counters.Add(Count::kLogQuorumReads);
+    return log.term();
+  }
+  context.inbox.opened.push_back(
+      {.key = read.key, .record = *std::move(record), .program = run, .term = log.term()});
+  return std::nullopt;
+}
+
+void DatabaseLogs::AskToApply(OpContext& context, const Origin& origin, std::string_view database,
+                              Duration deadline) {
+  node_.router.Coordinate(
+      context.now, origin,
+      {.bucket = std::string(database),
+       .deadline = deadline,
+       .action = wire::GetAction{.words = PackWords({&kAwaitApplyCommand, 1})}});
+}
+
+void DatabaseLogs::List(OpContext& context, const Origin& origin, wire::ClientRequest&& request) {
+  const uint64_t id = ++listings_begun_ << 32 | kListingIds;
+  const Listing& listing = listings_[id] = {origin, std::move(request)};
+  AskToApply(context, {.to = ToRun{id}, .since = context.now.monotonic}, listing.request.bucket,
+             listing.request.deadline);
+}
+
+void DatabaseLogs::NotePromise(std::string_view key) {
+  for (DatabaseLog& log : std::views::values(logs_)) {
+    if (log.key() == key) log.Doubt();
+  }
+}
+
+bool DatabaseLogs::Take(OpContext& context, const OpenedKey& opened) {
+  if (logs_.empty() || !storage::IsLogKey(opened.key)) return false;
+  return std::ranges::any_of(std::views::values(logs_),
+                             [&](DatabaseLog& log) { return log.Take(context, opened); });
+}
+
+bool DatabaseLogs::Take(OpContext& context, EndedPart* part) {
+  if (!IsAmongIds(part->program, kListingIds)) return false;
+  Listing listing = std::move(listings_.extract(part->program).mapped());
+  if (part->reply.error) {
+    Answer(context, listing.origin, {.error = std::move(part->reply.error)});
+  } else {
+    node_.router.List(context, listing.origin, std::move(listing.request));
+  }
+  return true;
+}
+
+void DatabaseLogs::Take(OpContext& context, const AppendResult& result) {
+  for (DatabaseLog& log : std::views::values(logs_)) {
+    if (log.Take(context, result)) return;
+  }
+}
+
+bool DatabaseLogs::has_due_votes() const {
+  return std::ranges::any_of(std::views::values(logs_), &DatabaseLog::has_due_vote);
+}
+
+void DatabaseLogs::Vote(OpContext& context) {
+  for (DatabaseLog& log : std::views::values(logs_)) log.Vote(context);
+}
+
+void DatabaseLogs::Tick(OpContext& context) {
+  for (DatabaseLog& log : std::views::values(logs_)) {
+    log.Tick(context);
+    const std::optional<MonotonicTime> since = log.copies_since();
+    if (since && background_.Copy(context, storage::TokenOfKey(log.key()), *since))
+      log.NoteCopied();
+  }
+  if (context.now.monotonic < reviews_at_ || !node_.view.member || !read_replica_) return;
+  reviews_at_ = context.now.monotonic + kRowsReviewedEvery;
+  ReviewRows(context);
+}
+
+// Backups, change feeds and the removal of expired keys read the records. So an entry whose leader
+// has died must not wait for the database's next client.
+void DatabaseLogs::ReviewRows(OpContext& context) {
+  const std::map<std::string, lattice::Ballot> before = std::exchange(unfinished_, {});
+  for (const auto& [database, bucket] : node_.buckets.named()) {
+    if (!bucket.log) continue;
+    const auto placed = node_.router.PlaceNow({.bucket = database});
+    if (!placed || !placed->placement.IsReplica(kSelf)) continue;
+    std::string key = LogKeyOf(database);
+    const std::optional<std::string> encoded = read_replica_(key);
+    if (!encoded) {
+      // It is in memory for the next review.
+      context.effects.verbs.push_back(
+          {.id = kNobodyWaits, .key = std::move(key), .action = storage::ReadVerb{}});
+      continue;
+    }
+    const auto row = storage::DecodeLogRow(*encoded);
+    if (!row || row->changes.empty()) continue;
+    unfinished_.emplace(database, row->ballot);
+    if (const auto seen = before.find(database);
+        seen != before.end() && seen->second == row->ballot) {
+      AskToApply(context, {.to = ToNobody{}, .since = context.now.monotonic}, database, {});
+    }
+  }
+}
+
+size_t DatabaseLogs::size() const {
+  const auto idle = std::ranges::count_if(std::views::values(logs_), &DatabaseLog::is_idle);
+  return listings_.size() + logs_.size() - static_cast<size_t>(idle);
+}
+
+size_t DatabaseLogs::CountUnappliedPrograms() const {
+  return static_cast<size_t>(
+      std::ranges::count_if(std::views::values(logs_), &DatabaseLog::has_unapplied_programs));
+}
+
+}  // namespace eddy::node

@@ -1,0 +1,84 @@
+// The replicated logs of the databases that this node leads or has led (node/log/database_log.h),
+// and what it does for them in the background: it copies the other replicas' records after an
+// election, and has a leader elected for a log whose last entry nobody has applied. Part of the
+// node, on its thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "node/log/database_log.h"
+#include "node/program.h"
+#include "node/services.h"
+
+namespace eddy::node {
+
+class Background;
+
+// A read that the leader answers once a majority has applied all acknowledged changes.
+inline constexpr std::string_view kAwaitApplyCommand = "EDDY.APPLIED";
+
+class DatabaseLogs {
+ public:
+  // Borrows `background`.
+  DatabaseLogs(const Services& services, Background* background)
+      : node_(services), background_(*background) {}
+
+  void SetReader(ReplicaReader reader) { read_replica_ = std::move(reader); }
+
+  DatabaseLog& Of(std::string_view database);
+  // As in DatabaseLog, for an encoded key of any bucket.
+  const std::string* Unapplied(std::string_view key) const;
+  // Whether what was read of the encoded key in that term is still valid.
+  bool IsCurrent(std::string_view key, uint64_t term);
+  // Reads a key of such a database into Inbox::opened, now or after an election. Otherwise it has
+  // to be read from a quorum, and the result is the term of that read.
+  std::optional<uint64_t> Read(OpContext& context, const Coordination& read, uint64_t run);
+
+  // Lists the keys of such a database. Listings read the replicas' records, so they first wait
+  // until those have every acknowledged change.
+  void List(OpContext& context, const Origin& origin, wire::ClientRequest&& request);
+  // Another node asks this one for a promise on the encoded key.
+  void NotePromise(std::string_view key);
+
+  // False from both: it is for somebody else.
+  bool Take(OpContext& context, const OpenedKey& opened);
+  bool Take(OpContext& context, EndedPart* part);
+  void Take(OpContext& context, const AppendResult& result);
+
+  bool has_due_votes() const;
+  void Vote(OpContext& context);
+  void Tick(OpContext& context);
+
+  // The logs and listings that have work left.
+  size_t size() const;
+  size_t CountUnappliedPrograms() const;
+
+ private:
+  struct Listing {
+    Origin origin;
+    wire::ClientRequest request;
+  };
+
+  void AskToApply(OpContext& context, const Origin& origin, std::string_view database,
+                  Duration deadline);
+  void ReviewRows(OpContext& context);
+
+  const Services node_;
+  Background& background_;
+  ReplicaReader read_replica_;
+  std::map<std::string, DatabaseLog, std::less<>> logs_;  // by database
+  std::map<uint64_t, Listing> listings_;
+  uint64_t listings_begun_ = 0;
+  // By database, of the rows that held changes when they were last reviewed.
+  std::map<std::string, lattice::Ballot> unfinished_;
+  MonotonicTime reviews_at_;
+};
+
+}  // namespace eddy::node

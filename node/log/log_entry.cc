@@ -1,0 +1,70 @@
+#include "node/log/log_entry.h"
+
+#include <utility>
+
+#include "storage/record_codec.h"
+
+namespace eddy::node {
+
+namespace {
+
+void AnswerUndecided(OpContext& context, const LogReply& waiting, Error cause, bool may_be_stored) {
+  if (waiting.effect == LogReply::Effect::kInEarlierEntry ||
+      (waiting.effect == LogReply::Effect::kInThisEntry && may_be_stored)) {
+    cause = {
+        Code::kUnknownOutcome,
+        "the write may be stored: read it, or retry with the same request id (" + cause.text + ")"};
+  } else {
+    cause.text.insert(0, "nothing done: ");
+  }
+  AnswerError(context, waiting.origin, std::move(cause), 0, 0);
+}
+
+}  // namespace
+
+void LogEntry::Add(std::string key, std::string before, std::string after) {
+  const auto [change, is_new] = changes.try_emplace(std::move(key));
+  if (is_new) change->second.other = std::move(before);
+  bytes += after.size();
+  bytes -= std::exchange(change->second.record, std::move(after)).size();
+}
+
+void LogEntry::Seal(size_t patch_bytes_min) {
+  for (auto& [key, change] : changes) {
+    storage::RecordDifference difference;
+    if (change.record.size() >= patch_bytes_min) {
+      difference = storage::DifferenceBetween(change.other, change.record);
+    }
+    change.other = std::move(difference.record);
+    change.patch = std::move(difference.patch);
+  }
+}
+
+void LogEntry::AppendTo(storage::LogRow* row) const {
+  for (const auto& [key, change] : changes) {
+    row->changes.push_back({key, change.other.empty() ? change.record : change.other});
+  }
+}
+
+void LogEntry::Answer(OpContext& context, const AppendResult& result) {
+  for (LogReply& waiting : std::exchange(replies, {})) {
+    if (result.error) {
+      AnswerUndecided(context, waiting, *result.error, result.may_be_stored);
+      continue;
+    }
+    waiting.reply.needed = result.needed;
+    waiting.reply.answered = waiting.reply.primaries = result.answered;
+    AnswerAndCount(context, waiting.origin, std::move(waiting.reply));
+  }
+}
+
+void LogEntry::AnswerLate(OpContext& context) {
+  std::erase_if(replies, [&](const LogReply& waiting) {
+    if (context.now.monotonic < waiting.deadline) return false;
+    AnswerUndecided(context, waiting,
+                    {Code::kTimeout, "too few replicas have answered before the deadline"}, true);
+    return true;
+  });
+}
+
+}  // namespace eddy::node

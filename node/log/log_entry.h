@@ -1,0 +1,59 @@
+// One entry of a replicated log (node/log/database_log.h): the records that some commands have
+// changed, and the replies that may leave once a majority has stored those changes.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "node/operation.h"
+#include "node/requests/inbox.h"
+#include "storage/log/log_row.h"
+
+namespace eddy::node {
+
+struct LogReply {
+  // What the request has done, which decides its error if the entry fails.
+  enum class Effect : uint8_t { kNone, kInThisEntry, kInEarlierEntry };
+
+  Origin origin;
+  wire::ClientReply reply;
+  MonotonicTime deadline;
+  Effect effect = Effect::kNone;
+};
+
+struct LogEntry {
+  // All three are encoded.
+  struct Change {
+    std::string record;
+    // Until Seal, the record before this entry. Then the difference; empty: all of `record`.
+    std::string other = {};
+    std::string patch = {};
+  };
+
+  // Keeps the first `before` of a key.
+  void Add(std::string key, std::string before, std::string after);
+  // No more changes follow. Records with fewer bytes than this are logged whole.
+  void Seal(size_t patch_bytes_min);
+  // Requires Seal. The row borrows from this entry.
+  void AppendTo(storage::LogRow* row) const;
+
+  // Sends the replies, or errors in their place.
+  void Answer(OpContext& context, const AppendResult& result);
+  // Answers those whose deadline has passed. The entry itself may still be decided.
+  void AnswerLate(OpContext& context);
+
+  uint64_t number = 0;
+  std::map<std::string, Change, std::less<>> changes = {};  // by encoded key
+  size_t bytes = 0;                                         // of the records
+  std::vector<LogReply> replies = {};
+  bool has_outcomes = false;
+  bool has_programs = false;  // scripts or transactions have made some of the changes
+  bool grows = false;         // it needs room on the disk
+  bool awaits_apply = false;  // a reply says that all earlier entries are applied
+};
+
+}  // namespace eddy::node

@@ -1,0 +1,290 @@
+#include "node/log/log_writer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "base/limits.h"
+#include "base/words.h"
+#include "model/types/chunks/chunked_key.h"
+#include "node/log/database_logs.h"
+#include "node/requests/shown_record.h"
+#include "storage/apply.h"
+#include "storage/key.h"
+#include "storage/record_codec.h"
+#include "storage/voted/intent.h"
+#include "storage/voted/voted.h"
+#include "wire/context_token.h"
+
+namespace eddy::node {
+
+namespace {
+
+using Effect = LogReply::Effect;
+
+// The log's row holds the changes of a run whole, and nodes send it in one message.
+constexpr size_t kRunBytesMax = kRecordBytesMax;
+
+size_t BytesAddedBy(std::span<const RecordChange> changes) {
+  size_t bytes = 0;
+  for (const RecordChange& change : changes) {
+    bytes += change.key.size();
+    for (const auto& added : change.edit.added) bytes += added.field.size() + added.value.size();
+  }
+  return bytes;
+}
+
+// Its tombstone, if all that the record holds has expired.
+Result<std::string> WithoutExpired(const std::string& encoded, WallTime now) {
+  auto record = storage::DecodeRecord(encoded);
+  if (!record) return std::unexpected(record.error());
+  if (types::Elements(*record, now).type() != types::Type::kNone ||
+      types::ChunkedKey::ShowsChunks(*record, now)) {
+    return encoded;
+  }
+  record->Delete(lattice::CausalContext(record->context()));
+  return storage::EncodeRecord(*record);
+}
+
+Result<std::string> ApplyInMemory(storage::EditVerb edit, std::string_view record,
+                                  std::string* reply) {
+  storage::StoreVerb verb{.action = std::move(edit)};
+  storage::Applied applied;
+  auto result = storage::Apply(&verb, record, /*remembered_since=*/0, {}, &applied);
+  *reply = std::move(applied.reply);
+  return result;
+}
+
+}  // namespace
+
+std::optional<LogWriter::Request> LogWriter::RequestOf(const OpContext& context,
+                                                       const EditQueue::Edit& edit,
+                                                       bool is_program) const {
+  // A blocked client keeps its request id for all its tries.
+  if (edit.look || (is_program && !edit.coordination.origin.command)) return std::nullopt;
+  return writer_.RequestOf(context.now, edit.coordination);
+}
+
+bool LogWriter::AnswerIfDone(OpContext& context, const EditQueue::Edit& edit, bool is_program,
+                             std::span<const EditQueue::Edit* const> resent) {
+  const std::optional<Request> request = RequestOf(context, edit, is_program);
+  if (!request) return false;
+  const Coordination& coordination = edit.coordination;
+  // Of two tries that have waited together, the sender waits only for the last.
+  const auto last = std::ranges::find(resent, request->id, [](const EditQueue::Edit* other) {
+    return other->coordination.origin.command.id;
+  });
+  if (last != resent.end() && *last != &edit) {
+    edit.Answer(context, {.error = Error{Code::kUnknownOutcome, "a later try has replaced it"}});
+    return true;
+  }
+  DatabaseLog& log = node_.logs.Of(coordination.bucket);
+  auto done = log.outcomes().ReplyTo(*request, context.now.wall);
+  if (done && !*done) return false;
+  wire::ClientReply reply;
+  if (done) {
+    context.counters.Add(Count::kRepliesRecovered);
+    (coordination.shows_context ? reply.context : reply.result) = **std::move(done);
+  } else {
+    reply.error = done.error();
+  }
+  log.OpenEntry().replies.push_back(
+      {coordination.origin, std::move(reply), coordination.deadline, Effect::kInEarlierEntry});
+  return true;
+}
+
+bool LogWriter::AnswerIfChanged(OpContext& context, const EditQueue::Edit& edit,
+                                const OpenedKey& opened) {
+  if (!edit.seen) return false;
+  const Result<bool> as_read = storage::IsAsRead(*edit.seen, opened.record, context.now.wall);
+  if (as_read && *as_read) return false;
+  const Error changed{Code::kConflict,
+                      "nothing written: the key has changed since it was read: read it again, and "
+                      "write with the context of that reply"};
+  const Coordination& coordination = edit.coordination;
+  node_.logs.Of(coordination.bucket)
+      .OpenEntry()
+      .replies.push_back({coordination.origin,
+                          {.error = as_read ? changed : as_read.error()},
+                          coordination.deadline});
+  return true;
+}
+
+void LogWriter::Screen(OpContext& context, const OpenedKey& opened,
+                       std::vector<EditQueue::Edit>* edits) {
+  std::vector<const EditQueue::Edit*> resent;
+  for (const EditQueue::Edit& edit : *edits) {
+    if (edit.coordination.origin.command.repeated) resent.insert(resent.begin(), &edit);
+  }
+  // Erasing moves the edits that `resent` points to.
+  for (EditQueue::Edit& edit : *edits) {
+    edit.is_answered =
+        AnswerIfDone(context, edit, false, resent) || AnswerIfChanged(context, edit, opened);
+  }
+  std::erase_if(*edits, [](const EditQueue::Edit& edit) { return edit.is_answered; });
+}
+
+bool LogWriter::Screen(OpContext& context, node::Run& run) {
+  std::vector<const EditQueue::Edit*> resent;
+  for (const node::Run::Request& request : run.requests) {
+    if (request.edit.coordination.origin.command.repeated) {
+      resent.insert(resent.begin(), &request.edit);
+    }
+  }
+  for (node::Run::Request& request : run.requests) {
+    request.edit.is_answered = AnswerIfDone(context, request.edit, true, resent);
+    if (!request.edit.is_answered) continue;
+    if (request.may_wait()) room_.Leave(request.id(), false);
+    node_.operations.recent().Forget(request.id());
+  }
+  return std::erase_if(run.requests, [](const auto& each) { return each.edit.is_answered; }) > 0;
+}
+
+bool LogWriter::IsFull(const OpContext& context, const Coordination& coordination) const {
+  return node_.no_room || (coordination.logged && LacksRoom(context, coordination.placement));
+}
+
+std::optional<Error> LogWriter::WhyRefused(OpContext& context, const Coordination& coordination,
+                                           uint64_t term, bool grows) {
+  if (!node_.logs.IsCurrent(coordination.key, term)) return NothingWritten(LeaderOfLogIsChanging());
+  if (node_.logs.Of(coordination.bucket).replies_waiting() >= node_.options.operations_max) {
+    context.counters.Add(Count::kRefusedBusy);
+    return NothingWritten(TooManyOperations());
+  }
+  if (grows && IsFull(context, coordination) &&
+      !node_.buckets.Find(coordination.bucket).is_cache()) {
+    return Error{Code::kUnavailable,
+                 "nothing written: the disks of the database's replicas are full: delete keys, "
+                 "free some disk space, or add nodes",
+                 Reason::kDiskFull};
+  }
+  return std::nullopt;
+}
+
+void LogWriter::Look(OpContext& context, const EditQueue::Edit& edit, const OpenedKey& opened) {
+  const Coordination& coordination = edit.coordination;
+  const Origin& origin = coordination.origin;
+  if (origin.has_client() && origin.read_bytes_max > 0 &&
+      opened.record.size() > origin.read_bytes_max) {
+    return HandBackRead(context, coordination, *edit.look, opened.record.size());
+  }
+  const auto record = storage::DecodeRecord(opened.record);
+  if (!record) return edit.Answer(context, {.error = record.error()});
+  context.counters.Add(Count::kGets);
+  LogReply waiting{origin, {}, coordination.deadline};
+  ShowRecord(context, {coordination, *edit.look, opened.record, *record}, &waiting.reply);
+  node_.logs.Of(coordination.bucket).OpenEntry().replies.push_back(std::move(waiting));
+}
+
+void LogWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opened) {
+  const Coordination& coordination = edit.coordination;
+  if (auto refused = WhyRefused(context, coordination, opened->term, !edit.look && edit.grows)) {
+    return edit.Answer(context, {.error = std::move(refused)});
+  }
+  if (edit.look) return Look(context, edit, *opened);
+  DatabaseLog& log = node_.logs.Of(coordination.bucket);
+  context.counters.Add(Count::kEdits);
+  wire::ClientReply reply;
+  Result<std::string> record;
+  if (edit.work == EditQueue::ChunkWork::kExpire) {
+    record = WithoutExpired(opened->record, context.now.wall);
+  } else {
+    const uint64_t dots =
+        edit.dots > 0 ? edit.dots : storage::DotsForEdit(*UnpackWords(edit.words));
+    auto verb = writer_.VerbOf(context, coordination, std::move(edit.words), dots);
+    if (!verb) return edit.Answer(context, {.error = verb.error()});
+    if (coordination.new_round) verb->terms.new_round = log.NextLockNumber(context);
+    record = ApplyInMemory(*std::move(verb), opened->record, &reply.result);
+  }
+  if (!record) return edit.Answer(context, {.error = NothingWritten(record.error())});
+
+  if (coordination.shows_context) {
+    reply.result.clear();
+    reply.context = wire::EncodeContextToken(*storage::MarkedContextOf(*record, context.now.wall),
+                                             coordination.bucket, coordination.client_key);
+  }
+  if (coordination.seen) {
+    reply.seen = coordination.SeenWith(lattice::Seen::Of(*storage::DecodeOutline(*record)));
+  }
+  LogEntry& entry = log.OpenEntry();
+  const bool has_changed = *record != opened->record;
+  const std::optional<Request> request = RequestOf(context, edit, false);
+  // What was resent is recorded even if it changes nothing, or its first try could still do so.
+  if (request && (has_changed || request->repeated)) {
+    entry.has_outcomes = true;
+    log.outcomes().Add(*request, coordination.shows_context ? reply.context : reply.result,
+                       entry.number, context.now.wall);
+  }
+  entry.replies.push_back({coordination.origin, std::move(reply), coordination.deadline,
+                           has_changed ? Effect::kInThisEntry : Effect::kNone});
+  if (!has_changed) return;
+  entry.grows |= edit.grows;
+  std::string before = std::exchange(opened->record, *std::move(record));
+  entry.Add(opened->key, std::move(before), opened->record);
+  room_.Change(opened->key);
+}
+
+void LogWriter::Store(OpContext& context, const node::Run& run, const Coordination& write,
+                      std::vector<RecordChange> changes) {
+  const auto refuse = [&](Error error) {
+    AnswerError(context, write.origin, NothingWritten(std::move(error)), 0, 0);
+  };
+  if (auto refused =
+          WhyRefused(context, write, run.term(), run.outcome.grows && !changes.empty())) {
+    return refuse(*std::move(refused));
+  }
+  if (BytesAddedBy(changes) > kRunBytesMax) {
+    return refuse({Code::kTooLarge,
+                   fmt::format("a command, transaction or script adds at most {} MiB to this "
+                               "database; write less at a time",
+                               kRunBytesMax >> 20)});
+  }
+  DatabaseLog& log = node_.logs.Of(write.bucket);
+  // Nothing enters the log until all records are made, because any of them may be refused.
+  std::vector<std::string> records;
+  records.reserve(changes.size());
+  for (RecordChange& change : changes) {
+    const uint64_t dots = std::max<uint64_t>(change.edit.added.size(), 1);
+    auto verb = writer_.VerbOf(context, write, PackChunkEdit(change.edit), dots);
+    if (!verb) return refuse(verb.error());
+    if (change.large != nullptr) change.large->Minted(storage::ChunkIn(change.key), verb->terms);
+    // The run has not read every chunk that it writes, and may hold a tombstone in its place.
+    std::string& before = change.base.record;
+    const std::string* const unapplied = log.Unapplied(change.key);
+    if (change.is_cleared || (unapplied != nullptr && *unapplied != before)) {
+      verb->others.push_back(std::exchange(before, unapplied != nullptr ? *unapplied : ""));
+    }
+    std::string unused;
+    auto record = ApplyInMemory(*std::move(verb), before, &unused);
+    if (!record) return refuse(record.error());
+    records.push_back(*std::move(record));
+  }
+  context.counters.Add(Count::kEdits, changes.size());
+  LogEntry& entry = log.OpenEntry();
+  bool has_changed = false;
+  for (size_t i = 0; i < changes.size(); ++i) {
+    if (records[i] == changes[i].base.record) continue;
+    has_changed = true;
+    entry.Add(std::move(changes[i].key), std::move(changes[i].base.record), std::move(records[i]));
+  }
+  const bool is_program = run.kind == node::Run::Kind::kProgram;
+  entry.grows |= has_changed && run.outcome.grows;
+  entry.has_programs |= has_changed && is_program;
+  // A push and a pop leave no change, and neither may run again.
+  const bool has_effect = has_changed || run.outcome.grows;
+  for (const node::Run::Request& each : run.requests) {
+    const std::optional<Request> request = RequestOf(context, each.edit, is_program);
+    if (!request || !each.reply || each.reply->error || !(has_effect || request->repeated) ||
+        run.stage != node::Run::Stage::kWriting) {
+      continue;
+    }
+    entry.has_outcomes = true;
+    log.outcomes().Add(*request, each.edit.coordination.shows_context ? "" : each.reply->result,
+                       entry.number, context.now.wall);
+  }
+  entry.replies.push_back(
+      {write.origin, {}, write.deadline, has_effect ? Effect::kInThisEntry : Effect::kNone});
+}
+
+}  // namespace eddy::node

@@ -1,0 +1,61 @@
+// What node/commands/key_writer.h is for other buckets, for a database with a replicated log. It
+// applies edits to the records that the executor has read, and gives the results and the replies to
+// the log (node/log/database_log.h). It answers at once only what it refuses. Part of the node, on
+// its thread.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "node/commands/blocking/waiting_room.h"
+#include "node/commands/key_writer.h"
+#include "node/commands/run.h"
+#include "node/log/database_log.h"
+#include "node/services.h"
+
+namespace eddy::node {
+
+class LogWriter {
+ public:
+  // Borrows the writer and the room.
+  LogWriter(const Services& services, KeyWriter* writer, WaitingRoom* room)
+      : node_(services), writer_(*writer), room_(*room) {}
+
+  // Both remove and answer the requests that must not run: those that have taken effect before, and
+  // writes whose condition fails. They require keys that were read in the current term.
+  void Screen(OpContext& context, const OpenedKey& opened, std::vector<EditQueue::Edit>* edits);
+  // True: it has removed one.
+  bool Screen(OpContext& context, Run& run);
+
+  // A read or a command on one small key, which leaves its result in `opened`.
+  void Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opened);
+  // Logs the changes of a run, which may be none, and answers `write.origin`.
+  void Store(OpContext& context, const node::Run& run, const Coordination& write,
+             std::vector<RecordChange> changes);
+
+  // Whether commands that need room on the disk are refused.
+  bool IsFull(const OpContext& context, const Coordination& coordination) const;
+
+ private:
+  using Request = storage::EditVerb::Request;
+
+  // Nullopt: its outcome is not recorded.
+  std::optional<Request> RequestOf(const OpContext& context, const EditQueue::Edit& edit,
+                                   bool is_program) const;
+  // True from both: the edit is answered. `resent`: those about to run with it that are later tries,
+  // the latest first.
+  bool AnswerIfDone(OpContext& context, const EditQueue::Edit& edit, bool is_program,
+                    std::span<const EditQueue::Edit* const> resent);
+  bool AnswerIfChanged(OpContext& context, const EditQueue::Edit& edit, const OpenedKey& opened);
+  std::optional<Error> WhyRefused(OpContext& context, const Coordination& coordination,
+                                  uint64_t term, bool grows);
+  void Look(OpContext& context, const EditQueue::Edit& edit, const OpenedKey& opened);
+
+  const Services node_;
+  KeyWriter& writer_;
+  WaitingRoom& room_;
+};
+
+}  // namespace eddy::node

@@ -1,0 +1,40 @@
+#include "node/log/replica_backlog.h"
+
+#include <utility>
+
+namespace eddy::node {
+
+void ReplicaBacklog::Plan(MonotonicTime now, bool may_defer, const std::vector<AppendOp::Row>& rows,
+                          AppendOp::Terms* terms) {
+  if (std::exchange(epoch_, terms->epoch) != terms->epoch) first_ = 0;
+  size_t bytes = bytes_;
+  for (const AppendOp::Row& row : rows) bytes += row.key.size() + row.record.size();
+  has_deferred_ = may_defer && now < full_at_ && bytes <= kBytesMax &&
+                  terms->placement.IsWriteQuorum(first_) &&
+                  first_ != PlaceBit(terms->placement.replicas.size()) - 1;
+  if (has_deferred_) {
+    terms->deferred = ~first_;
+    bytes_ = bytes;
+    for (const AppendOp::Row& row : rows) records_[row.key] = row.record;
+    return;
+  }
+  full_at_ = now + kFullEvery;
+  bytes_ = 0;
+  if (records_.empty()) return;
+  terms->behind = ~first_;
+  for (const AppendOp::Row& row : rows) records_.erase(row.key);
+  for (auto& [key, record] : std::exchange(records_, {})) {
+    terms->backlog.push_back({key, std::move(record)});
+  }
+}
+
+void ReplicaBacklog::Decided(const AppendResult& result) {
+  if (!has_deferred_) {
+    first_ = result.acked;
+  } else if ((result.acked & ~first_) != 0) {
+    // One of the first was late, so the next vote chooses again.
+    full_at_ = {};
+  }
+}
+
+}  // namespace eddy::node

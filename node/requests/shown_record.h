@@ -1,0 +1,28 @@
+// What a read answers, given the record of a key without chunks.
+#pragma once
+
+#include <string_view>
+
+#include "model/record/record.h"
+#include "model/types/elements.h"
+#include "node/operation.h"
+
+namespace eddy::node {
+
+// Borrows everything.
+struct RecordRead {
+  const Coordination& coordination;
+  const wire::GetAction& action;  // its words, if any, are a command that only reads
+  std::string_view encoded;
+  const lattice::Record& record;
+};
+
+// Sets the values, the context and the result of the reply, or its error.
+void ShowRecord(OpContext& context, const RecordRead& read, wire::ClientReply* reply);
+
+// For a client that wants a string.
+Error HoldsAnotherType(types::Type type);
+// For a read whose words are another kind of command.
+Error CommandDoesNotOnlyRead();
+
+}  // namespace eddy::node

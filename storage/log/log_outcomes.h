@@ -1,0 +1,79 @@
+// The replies to recent requests that have changed a database with a replicated log. They are part
+// of the log's row (storage/log/log_row.h), so the next leader answers a resent request instead of
+// running it again. Unlike the outcomes of one key (storage/voted/outcomes.h), these must have room
+// for all requests in flight, and shrink when their senders fall silent. Pure.
+//
+//   outcomes = forgotten-client(varint) forgotten-node(varint) sender*
+//   sender   = client(be64) is-node(1 byte) heard-at(varint) below(varint) count(varint) outcome*
+//   outcome  = sequence-above-the-last(varint) reply(bytes)
+//
+// A request whose sequence is less than `below` never runs again: its sender has the reply, or the
+// reply was dropped. The first two times say when the last dropped senders were heard. Times are
+// milliseconds since 1970.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/status.h"
+#include "base/time.h"
+#include "storage/verb.h"
+
+namespace eddy::storage {
+
+class LogOutcomes {
+ public:
+  using Request = EditVerb::Request;
+
+  static constexpr size_t kMax = 16 * 1024;
+  static constexpr size_t kRepliesBytesMax = size_t{4} << 20;
+  // Every vote carries the outcomes, so only this many stay for a sender that has fallen silent.
+  static constexpr size_t kOfSilentSenderMax = 16;
+  static constexpr std::chrono::seconds kSilentAfter{10};
+  // Of nodes, and as many of clients.
+  static constexpr size_t kSendersMax = 128;
+
+  // Empty bytes hold no outcomes.
+  [[nodiscard]] static Result<LogOutcomes> Decode(std::string_view encoded);
+  // Leaves out the outcomes of later entries than this one.
+  std::string Encode(uint64_t last_entry) const;
+
+  // Nullopt: the request has not taken effect. kUnknownOutcome: it may have, or its reply was too
+  // long to be kept.
+  [[nodiscard]] Result<std::optional<std::string>> ReplyTo(const Request& request,
+                                                           WallTime now) const;
+  // The request takes effect with this entry of the log.
+  void Add(const Request& request, std::string_view reply, uint64_t entry, WallTime now);
+  // Drops what has become too old.
+  void Expire(WallTime now);
+
+ private:
+  struct Kept {
+    std::string reply;  // empty: it was too long
+    uint64_t entry = 0;
+  };
+  struct Sender {
+    bool is_node = false;  // its ids are wire::CommandIds
+    WallTime heard_at;
+    uint64_t below = 0;
+    std::map<uint64_t, Kept> kept = {};  // by sequence
+  };
+  using Senders = std::map<uint64_t, Sender>;  // by RequestId::client
+
+  void DropOldest(Sender* sender);
+  Senders::iterator Erase(Senders::iterator sender);
+  void MakeRoomForSender(bool is_node);
+
+  Senders senders_;
+  WallTime forgotten_client_;
+  WallTime forgotten_node_;
+  size_t count_ = 0;
+  size_t bytes_ = 0;
+};
+
+}  // namespace eddy::storage

@@ -1,0 +1,86 @@
+#include "storage/log/log_row.h"
+
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "base/bytes.h"
+#include "storage/key.h"
+#include "storage/record_codec.h"
+#include "storage/transaction_buckets.h"
+#include "storage/voted/voted.h"
+
+namespace eddy::storage {
+
+namespace {
+
+// The ballot orders the values of the row, so they can all have the same dot.
+constexpr lattice::Dot kLogValueDot{.actor = {.high = 0x6c6f670000000000, .low = 0}, .counter = 1};
+// With the byte that follows every key that is no chunk.
+constexpr std::string_view kLogKeyEnd("}log\0", 5);
+
+}  // namespace
+
+std::pair<std::string, std::string> NameOfLog(std::string_view database) {
+  return {std::string(kTransactionsBucket) + TransactionSuffixOf(database),
+          fmt::format("{{{}}}log", database)};
+}
+
+bool IsLogKey(std::string_view encoded) {
+  return encoded.ends_with(kLogKeyEnd) && HoldsTransactions(BucketIn(encoded));
+}
+
+std::string EncodeLogRow(const LogRow& row) {
+  size_t bytes = row.outcomes.size();
+  for (const auto& [key, record] : row.changes) bytes += key.size() + record.size() + 8;
+  std::vector<lattice::Sibling> one(1, {.dot = kLogValueDot});
+  std::string& value = one.front().value;
+  value.reserve(bytes + 16);
+  AppendVarint(&value, row.lock_number);
+  AppendBytes(&value, row.outcomes);
+  for (const auto& [key, record] : row.changes) {
+    AppendBytes(&value, key);
+    AppendBytes(&value, record);
+  }
+  lattice::CausalContext context;
+  context.Add({kLogValueDot.actor, 0, kLogValueDot.counter});
+  const std::string record =
+      EncodeRecord(*lattice::Record::FromParts(std::move(context), std::move(one)));
+  return EncodeVoted({.accepted = row.ballot, .promised = row.ballot.round, .record = record});
+}
+
+Result<LogRow> DecodeLogRow(std::string_view encoded) {
+  const Result<Voted> voted = DecodeVoted(encoded);
+  if (!voted) return std::unexpected(voted.error());
+  LogRow row{.ballot = voted->accepted};
+  if (voted->record.empty()) return row;
+  const std::optional<std::string_view> value = OnlyValueIn(voted->record);
+  ByteReader reader(value.value_or(""));
+  row.lock_number = reader.Varint();
+  row.outcomes = reader.Bytes();
+  bool has_keys = true;
+  while (reader.ok() && !reader.AtEnd()) {
+    const std::string_view key = reader.Bytes();
+    row.changes.push_back({key, reader.Bytes()});
+    has_keys = has_keys && DecodeKey(key).has_value();
+  }
+  if (!reader.ok() || !has_keys)
+    return Fail(Code::kCorruption, "malformed row of a replicated log");
+  return row;
+}
+
+Result<std::map<std::string, std::string, std::less<>>> JoinChanges(const LogRow& row) {
+  std::map<std::string, std::string, std::less<>> joined;
+  for (const auto& [key, record] : row.changes) {
+    std::string& earlier = joined[std::string(key)];
+    Result<lattice::Record> both = DecodeRecord(earlier);
+    const Result<lattice::Record> change = DecodeRecord(record);
+    if (!change) return std::unexpected(change.error());
+    if (!both) return std::unexpected(both.error());
+    both->Join(*change);
+    earlier = EncodeRecord(*both);
+  }
+  return joined;
+}
+
+}  // namespace eddy::storage

@@ -1,0 +1,208 @@
+"""The colocated databases of a cluster that was bootstrapped with linearizable ones, and the conversion of an older database."""
+
+import concurrent.futures
+import json
+import signal
+import threading
+import unittest
+
+import harness
+import redis
+from harness import OK, STANDALONE, wait_until
+from leader_failure_test import leader_of
+
+SECONDS = 90
+FLAGS = ("--standalone-port", str(STANDALONE), "--enable-fault-injection")
+BOOTSTRAP = {"EDDY_BOOTSTRAP_DATABASES": "linearizable"}
+ADD_JOB = "local id = redis.call('INCR', KEYS[1]) redis.call('SET', 'job:' .. id, ARGV[1]) return id"
+
+
+def connect(node, database=0):
+    return redis.Redis(node.address, STANDALONE, database, socket_timeout=SECONDS, decode_responses=True)
+
+
+def cut_off(cluster, node):
+    """Drops all messages between this node and the others. None: the network is whole again."""
+    for each in cluster.nodes:
+        silent = [other for other in cluster.nodes if node in (each, other) and other is not each]
+        ended = each.ctl("faults", "set", json.dumps([{"peer": other.name, "drop": True} for other in silent]))
+        assert ended.returncode == OK, ended
+
+
+def succeeds(call):
+    try:
+        return call()
+    except redis.RedisError:
+        return None
+
+
+def uses_log(node, database):
+    leader = leader_of(node.cluster, f"redis:{database}")
+    before = leader.counter("log_votes")
+    connect(node, database).incr("probe")
+    return leader.counter("log_votes") > before
+
+
+class NewClusterTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(harness.Cluster(flags=FLAGS, environment=BOOTSTRAP))
+
+    def done(self, *words):
+        ended = self.cluster.nodes[0].ctl(*words)
+        self.assertEqual(ended.returncode, OK, ended)
+        return ended.stdout.decode()
+
+    def refused(self, *words):
+        ended = self.cluster.nodes[0].ctl(*words)
+        self.assertNotEqual(ended.returncode, OK, ended)
+        return ended.stderr.decode()
+
+    def test_both_sides_of_a_partition_never_issue_the_same_job_id(self):
+        leader = leader_of(self.cluster, "redis:1")
+        other = next(node for node in self.cluster.nodes if node is not leader)
+        minority, majority = connect(leader, 1), connect(other, 1)
+        self.assertEqual(minority.eval(ADD_JOB, 1, "id", "before"), 1)
+        cut_off(self.cluster, leader)
+        try:
+            with self.assertRaises(redis.RedisError):
+                minority.eval(ADD_JOB, 1, "id", "minority")
+            job = wait_until(lambda: succeeds(lambda: majority.eval(ADD_JOB, 1, "id", "majority")), "another leader", SECONDS)
+            with self.assertRaises(redis.RedisError):
+                minority.get("id")
+        finally:
+            cut_off(self.cluster, None)
+        self.assertEqual(wait_until(lambda: succeeds(lambda: minority.get(f"job:{job}")), "the leader to return", SECONDS), "majority")
+        self.assertNotIn("minority", minority.mget(minority.keys("job:*")))
+
+    def assert_counts_once(self, database, steps):
+        leader = leader_of(self.cluster, f"redis:{database}")
+        counts, stopping = [], threading.Event()
+
+        def count(node):
+            client = connect(node, database)
+            while not stopping.is_set():
+                counts.extend(client.pipeline(False).incr("count").incr("count").execute())
+                counts.append(client.eval(ADD_JOB, 1, "count", "work"))
+                assert int(client.get("count")) >= counts[0]
+
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            clients = [pool.submit(count, node) for node in self.cluster.nodes * 2 if node is not leader]
+            try:
+                for step in (*steps(leader), stopping.set):
+                    enough = len(counts) + 200
+                    wait_until(lambda: len(counts) > enough or any(client.done() for client in clients), "the clients", SECONDS)
+                    step()
+            finally:
+                stopping.set()
+                leader.process.send_signal(signal.SIGCONT)
+        self.assertEqual([client.exception() for client in clients], [None] * len(clients))
+        self.assertEqual(sorted(counts), list(range(1, len(counts) + 1)))
+
+    def test_commands_run_once_and_without_an_error_when_the_leader_is_killed(self):
+        self.assert_counts_once(2, lambda leader: (leader.kill, leader.restart))
+
+    def test_commands_run_once_and_without_an_error_when_the_leader_stops(self):
+        self.assert_counts_once(3, lambda leader: (leader.stop, leader.restart))
+
+    def test_commands_run_once_and_without_an_error_when_the_leader_freezes(self):
+        self.assert_counts_once(4, lambda leader: [lambda each=each: leader.process.send_signal(each)
+                                                   for each in (signal.SIGSTOP, signal.SIGCONT)])
+
+    def test_listings_show_the_last_write(self):
+        clients = [connect(node, 5) for node in self.cluster.nodes]
+        for number in range(1, 31):
+            clients[number % 3].set(f"key:{number}", 1)
+            self.assertEqual(len(clients[(number + 1) % 3].keys()), number)
+            clients[number % 3].set("last", 1)
+            self.assertEqual(clients[(number + 2) % 3].dbsize(), number + 1)
+            clients[0].delete("last")
+        clients[0].set("last", 1)
+        clients[1].flushdb()
+        self.assertEqual(clients[2].exists("last", "key:1"), 0)
+
+    def test_a_pipeline_takes_effect_in_order_across_keys(self):
+        writer, reader = (connect(node, 6) for node in self.cluster.nodes[:2])
+        pipeline = writer.pipeline(False)
+        for number in range(300):
+            # The write of "first" waits for the read, and that of "second" must not overtake it.
+            pipeline.get("first").set("first", number).set("second", number)
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            written = pool.submit(pipeline.execute)
+            while not written.done():
+                first, second = (int(value or -1) for value in reader.pipeline().get("first").get("second").execute())
+                self.assertGreaterEqual(first, second)
+        self.assertEqual(written.result()[-3:], ["298", True, True])
+
+    def test_a_large_collection_is_whole_at_the_next_leader(self):
+        leader = leader_of(self.cluster, "redis:8")
+        client = connect(next(node for node in self.cluster.nodes if node is not leader), 8)
+        for first in range(0, 3000, 100):
+            client.zadd("scores", {f"member:{number}": number for number in range(first, first + 100)})
+        client.zrem("scores", "member:0")
+        leader.kill()
+        self.addCleanup(leader.restart)
+        self.assertEqual((client.zcard("scores"), client.zrange("scores", 0, 0)), (2999, ["member:1"]))
+
+    def test_fencing_tokens_grow_across_leaders(self):
+        leader = leader_of(self.cluster, "redis:9")
+        client = connect(next(node for node in self.cluster.nodes if node is not leader), 9)
+        tokens = []
+        for step in (lambda: None, leader.kill, leader.restart):
+            step()
+            for _ in range(3):
+                tokens.append(client.execute_command("EDDY.LOCK", "lock", 60000))
+                self.assertIsNone(client.execute_command("EDDY.LOCK", "lock", 60000))
+                client.delete("lock")
+        self.assertEqual(tokens, sorted(set(tokens)))
+
+    def test_a_conditional_write_fails_if_the_key_has_changed(self):
+        node = self.cluster.nodes[0]
+        connect(node, 10).set("key", "old")
+        context = json.loads(self.done("get", "key", "--bucket", "redis:10", "--json"))["context"]
+        self.done("put", "key", "first", "--bucket", "redis:10", "--context", context)
+        self.assertIn("has changed", self.refused("put", "key", "second", "--bucket", "redis:10", "--context", context))
+        self.assertEqual(connect(node, 10).get("key"), "first")
+
+    def test_commands_for_older_databases_keep_working(self):
+        node = self.cluster.nodes[0]
+        for database, properties, has_log in ((7, "bytes_max=1MiB", True), (11, "w=1", False), (12, "consistency=linearizable", False),
+                                              (13, "consistency=eventual", False)):
+            with self.subTest(properties):
+                self.done("bucket", "create", f"redis:{database}", properties, "--yes")
+                self.assertEqual(uses_log(node, database), has_log)
+        self.assertIn("replicated log", self.refused("bucket", "set", "redis:7", "w=1"))
+        self.assertIn("redis:0 to redis:15", self.refused("bucket", "create", "carts", "log=true"))
+        self.done("bucket", "drop", "redis:11", "--yes")
+        self.assertTrue(uses_log(node, 11))
+
+
+class OlderClusterTest(unittest.TestCase):
+    def test_bootstrap_changes_no_cluster_that_exists_and_one_command_converts_a_database(self):
+        cluster = self.enterContext(harness.Cluster(flags=FLAGS))
+        node = cluster.nodes[0]
+        client = connect(node)
+        client.rpush("queue", *range(500))
+        self.assertEqual(client.blpop("queue", 1), ("queue", "0"))
+        for each in cluster.nodes:
+            each.environment = {**each.environment, **BOOTSTRAP}
+            each.stop()
+            each.restart()
+        self.assertFalse(uses_log(node, 0))
+
+        client = connect(node)
+        self.assertEqual(client.blpop("queue", 1), ("queue", "1"))
+        findings = json.loads(node.ctl("doctor", "--json").stdout)["findings"]
+        commands = [command for finding in findings if "job" in finding["text"] for command in finding["commands"]]
+        self.assertEqual(commands, [f"eddyctl --node {node.address} bucket set redis:0 log=true"])
+        cluster.nodes[2].kill()
+        self.assertNotEqual(node.ctl(*commands[0].split()[3:]).returncode, OK)
+        cluster.nodes[2].restart()
+        wait_until(lambda: node.ctl(*commands[0].split()[3:]).returncode == OK, "the cluster to be healthy", SECONDS)
+        self.assertTrue(uses_log(node, 0))
+        self.assertEqual(client.lrange("queue", 0, -1), [str(number) for number in range(2, 500)])
+        self.assertNotIn("job", node.ctl("doctor").stdout.decode())
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)

@@ -1,0 +1,196 @@
+// A database with a replicated log, at its leader, message by message.
+#include "node/log/database_log.h"
+
+#include <chrono>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/words.h"
+#include "model/types/reply.h"
+#include "storage/log/log_row.h"
+#include "storage/voted/voted.h"
+#include "tests/node/bench.h"
+
+namespace eddy::node {
+namespace {
+
+class DatabaseLogTest : public ::testing::Test {
+ protected:
+  using Words = std::vector<std::string_view>;
+
+  // A database that this node leads.
+  static std::string LedDatabase() {
+    const ring::Layout layout = LayoutOf(3);
+    for (uint32_t number = 1;; ++number) {
+      const std::string name = BucketTable::RedisBucket(number);
+      const ring::PartitionId partition = layout.PartitionOf(ring::TokenOf(name, ""));
+      if (layout.members()[layout.OwnerOf(partition).value].id == Bench::Self()) return name;
+    }
+  }
+  static BucketTable WithLogs() {
+    BucketTable buckets;
+    EXPECT_TRUE(buckets.Set("redis", {.log_databases = true, .conflict = Conflict::kLastWriter}));
+    return buckets;
+  }
+
+  DatabaseLogTest() {
+    bench_.GrantLeases();
+    bench_.node().SetReplicaReader(
+        [this](std::string_view key) { return bench_.store().PeekExactly(key); });
+    bench_.Advance(std::chrono::milliseconds(5));
+  }
+
+  std::string KeyOf(std::string_view key) const {
+    return storage::EncodeKey({ring::TokenOf(database_, key).value, database_, key});
+  }
+  uint64_t Increment() {
+    return bench_.Submit(
+        {.bucket = database_, .key = "n", .action = wire::EditAction{PackWords(Words{"INCR"})}});
+  }
+  uint64_t Get() {
+    return bench_.Submit({.bucket = database_, .key = "n", .action = wire::GetAction{}});
+  }
+
+  // The other replicas promise the round, and have `row`. They hold no record.
+  void AnswerReads(const std::string& row = {}) {
+    for (int step = 0; step < 4; ++step) {
+      bench_.Sync();
+      for (const NodeId peer : {Bench::Peer(2), Bench::Peer(3)}) {
+        for (const auto& asked : bench_.Sent<wire::DigestRequest>(peer)) {
+          bench_.Receive(peer, wire::DigestReply{.op = asked.op, .digests = {}});
+        }
+        for (const auto& read : bench_.Sent<wire::ReadRequest>(peer)) {
+          storage::Voted voted = *storage::DecodeVoted(row);
+          if (read.promise) voted.promised = *read.promise;
+          bench_.Receive(
+              peer, wire::ReadReply{.op = read.op,
+                                    .same = !read.promise,
+                                    .record = read.promise ? storage::EncodeVoted(voted) : ""});
+        }
+      }
+    }
+  }
+  // Returns the vote that peer 2 has got, after both peers have answered it.
+  wire::WriteRequest AnswerVote(const std::optional<Error>& error = {}) {
+    bench_.Sync();
+    const auto votes = bench_.Sent<wire::WriteRequest>(Bench::Peer(2));
+    bench_.Sent<wire::WriteRequest>(Bench::Peer(3));
+    EXPECT_EQ(votes.size(), 1U);
+    if (votes.empty()) return {};
+    for (const NodeId peer : {Bench::Peer(2), Bench::Peer(3)}) {
+      bench_.Receive(peer, wire::WriteReply{.op = votes[0].op, .error = error});
+    }
+    return votes[0];
+  }
+  // The first command waits for an election, and for the vote that follows every election.
+  void Elect() {
+    AnswerReads();
+    AnswerVote();
+  }
+  static std::string RowIn(const wire::WriteRequest& vote) {
+    return storage::IsLogKey(vote.key) ? vote.record : vote.more.back().record;
+  }
+  int64_t NumberIn(uint64_t ticket) const {
+    const wire::ClientReply* const reply = bench_.Reply(ticket);
+    return reply == nullptr || reply->error ? -1 : types::ReplyReader(reply->result).Next()->number;
+  }
+
+  const std::string database_ = LedDatabase();
+  const Error superseded_{Code::kBusy, "taken over", Reason::kSuperseded};
+  Bench bench_{3, {}, WithLogs()};
+};
+
+TEST_F(DatabaseLogTest, AReplyWaitsForAMajorityAndTheRecordsForTheNextVote) {
+  const uint64_t ticket = Increment();
+  Elect();
+  EXPECT_EQ(bench_.Reply(ticket), nullptr);
+  EXPECT_TRUE(AnswerVote().more.empty());
+  EXPECT_EQ(NumberIn(ticket), 1);
+  EXPECT_TRUE(bench_.Stored(KeyOf("n")).empty());
+  EXPECT_TRUE(bench_.node().runs_commands());
+
+  bench_.Advance(std::chrono::milliseconds(5));
+  EXPECT_EQ(AnswerVote().more.size(), 1U);
+  EXPECT_FALSE(bench_.Stored(KeyOf("n")).empty());
+  EXPECT_FALSE(bench_.node().runs_commands());
+  bench_.Advance(std::chrono::milliseconds(200));
+  EXPECT_TRUE(storage::DecodeLogRow(RowIn(AnswerVote()))->changes.empty());
+}
+
+TEST_F(DatabaseLogTest, CommandsThatArriveDuringAVoteShareTheNextOne) {
+  Increment();
+  Elect();
+  const std::vector<uint64_t> tickets = {Increment(), Increment(), Increment()};
+  AnswerVote();
+  EXPECT_EQ(bench_.Reply(tickets[0]), nullptr);
+  AnswerVote();
+  EXPECT_EQ(NumberIn(tickets[0]), 2);
+  EXPECT_EQ(NumberIn(tickets[2]), 4);
+}
+
+TEST_F(DatabaseLogTest, AReadIsConfirmedWithoutASync) {
+  Increment();
+  Elect();
+  AnswerVote();
+  const uint64_t ticket = Get();
+  EXPECT_EQ(bench_.Reply(ticket), nullptr);
+  EXPECT_EQ(AnswerVote().durability, static_cast<uint8_t>(storage::Durability::kOs));
+  EXPECT_EQ(bench_.Reply(ticket)->siblings.at(0).value, "1");
+}
+
+TEST_F(DatabaseLogTest, ADeposedLeaderAnswersNoReadAndAppliesNoChange) {
+  const uint64_t sent = Increment();
+  Elect();
+  const uint64_t unsent = Increment();
+  const uint64_t read = Get();
+  AnswerVote(superseded_);
+  EXPECT_EQ(bench_.Reply(sent)->error->code, Code::kUnknownOutcome);
+  EXPECT_EQ(bench_.Reply(unsent)->error->code, Code::kBusy);
+  EXPECT_EQ(bench_.Reply(read)->error->code, Code::kBusy);
+  EXPECT_TRUE(bench_.Stored(KeyOf("n")).empty());
+}
+
+TEST_F(DatabaseLogTest, ANewLeaderDecidesTheLastEntryAgainBeforeItAppliesIt) {
+  lattice::Record record;
+  record.Put({}, {.dot = {{9, 9}, 1}, .value = "41"}, {});
+  const std::string key = KeyOf("n");
+  const std::string encoded = storage::EncodeRecord(record);
+  const uint64_t ticket = Increment();
+  AnswerReads(
+      storage::EncodeLogRow({.ballot = {{4096, {{9, 9}, 1}}, 1}, .changes = {{key, encoded}}}));
+  EXPECT_TRUE(AnswerVote().more.empty());
+  EXPECT_EQ(AnswerVote().more.size(), 1U);
+  AnswerReads();
+  AnswerVote();
+  EXPECT_EQ(NumberIn(ticket), 42);
+}
+
+TEST_F(DatabaseLogTest, AListingWaitsUntilTheRecordsHaveTheAcknowledgedWrites) {
+  Increment();
+  Elect();
+  AnswerVote();
+  bench_.Submit({.bucket = database_, .action = wire::ListAction{}});
+  EXPECT_FALSE(bench_.HasSent<wire::SegmentRequest>(Bench::Peer(2)));
+  EXPECT_EQ(AnswerVote().more.size(), 1U);
+  EXPECT_TRUE(bench_.HasSent<wire::SegmentRequest>(Bench::Peer(2)) ||
+              bench_.HasSent<wire::SegmentRequest>(Bench::Peer(3)));
+}
+
+TEST(LogOfDatabases, APropertyOfAnotherKindOfBucketTakesTheDefaultAway) {
+  const BucketProperties logged{.consistency = Consistency::kLinearizable, .log = true};
+  const auto resolved = [&](std::string_view bucket, std::string given) {
+    BucketProperties properties = logged;
+    if (!BucketTable::ResolveLog(bucket, {std::move(given)}, &properties)) return "refused";
+    return properties.log ? "log" : properties.one_order() ? "votes" : "eventual";
+  };
+  EXPECT_STREQ(resolved("redis:7", "bytes_max"), "log");
+  EXPECT_STREQ(resolved("redis:7", "w"), "eventual");
+  EXPECT_STREQ(resolved("redis:7", "consistency"), "votes");
+  EXPECT_STREQ(resolved("redis:7", "log"), "log");
+  EXPECT_STREQ(resolved("carts", "log"), "refused");
+  EXPECT_STREQ(resolved("redis", "log"), "refused");
+}
+
+}  // namespace
+}  // namespace eddy::node

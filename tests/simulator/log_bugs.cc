@@ -1,0 +1,102 @@
+#include "tests/simulator/log_bugs.h"
+
+#include <algorithm>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "node/bucket.h"
+#include "storage/key.h"
+#include "storage/log/log_row.h"
+#include "storage/voted/voted.h"
+#include "tests/simulator/plan.h"
+
+namespace eddy::sim {
+
+namespace {
+
+using VoteRecords = std::map<std::string, std::string>;
+
+VoteRecords RecordsOf(const wire::WriteRequest& request) {
+  VoteRecords records = {{request.key, request.record}};
+  for (const auto& [key, record] : request.more) records.emplace(key, record);
+  return records;
+}
+
+void SetRecords(const VoteRecords& records, wire::WriteRequest* request) {
+  std::tie(request->key, request->record) = *records.begin();
+  request->more.clear();
+  for (const auto& [key, record] : records) {
+    if (key != request->key) request->more.push_back({key, record});
+  }
+}
+
+// The key of the log's row if the request is a vote, and else empty.
+std::string LogKeyIn(const wire::WriteRequest& request) {
+  if (request.background) return {};
+  if (storage::IsLogKey(request.key)) return request.key;
+  const auto row = std::ranges::find_if(request.more, storage::IsLogKey, &wire::KeyedRecord::key);
+  return row == request.more.end() ? std::string() : row->key;
+}
+
+void PlantInVote(PlantedBug bug, const std::string& log_key, wire::WriteRequest* request) {
+  VoteRecords records = RecordsOf(*request);
+  const std::string encoded = records.at(log_key);
+  const storage::LogRow row = *storage::DecodeLogRow(encoded);
+  if (bug == PlantedBug::kLogAppliedUndecided) {
+    const auto changes = storage::JoinChanges(row);
+    records.insert(changes->begin(), changes->end());
+  } else if (bug == PlantedBug::kLogAppliedAtLeader) {
+    records = {{log_key, encoded}};
+  } else if (bug == PlantedBug::kLogUnsynced) {
+    request->durability = static_cast<uint8_t>(storage::Durability::kMemory);
+  }
+  SetRecords(records, request);
+}
+
+}  // namespace
+
+void PlantInLogMessage(PlantedBug bug, wire::PeerMessage* message) {
+  if (!IsOfLogs(bug)) return;
+  if (auto* const write = std::get_if<wire::WriteRequest>(message)) {
+    if (const std::string key = LogKeyIn(*write); !key.empty()) PlantInVote(bug, key, write);
+  } else if (auto* const read = std::get_if<wire::ReadRequest>(message)) {
+    const auto key = storage::DecodeKey(read->key);
+    if (bug == PlantedBug::kLogGapIgnored && !read->as_owner &&
+        key->bucket == node::BucketTable::RedisBucket(RedisPlan::kLinearizableDatabase)) {
+      read->key = storage::EncodeKey({key->token, key->bucket, "absent"});
+    }
+  }
+}
+
+std::optional<wire::WriteReply> PlantInLogSend(PlantedBug bug, wire::PeerMessage* message) {
+  if (auto* const reply = std::get_if<wire::WriteReply>(message)) {
+    const bool is_superseded = reply->error && reply->error->reason == Reason::kSuperseded;
+    if (bug == PlantedBug::kLogPromiseIgnored && is_superseded) reply->error.reset();
+  }
+  const auto* const write = std::get_if<wire::WriteRequest>(message);
+  const bool only_confirms = bug == PlantedBug::kLogReadUnconfirmed && write != nullptr &&
+                             !LogKeyIn(*write).empty() &&
+                             write->durability != static_cast<uint8_t>(storage::Durability::kSync);
+  return only_confirms ? std::optional(wire::WriteReply{.op = write->op}) : std::nullopt;
+}
+
+void PlantInLogResult(PlantedBug bug, std::string_view key, storage::StoreResult* result) {
+  const bool loses = bug == PlantedBug::kLogEntryUnrecovered || bug == PlantedBug::kLogOutcomesLost;
+  if (!loses || !storage::IsLogKey(key) || !result->record) return;
+  const std::string encoded = *result->record;
+  storage::Voted voted = *storage::DecodeVoted(encoded);
+  // Only a promise leaves a row so.
+  if (storage::IsSettled(voted) || voted.record.empty()) return;
+  storage::LogRow row = *storage::DecodeLogRow(encoded);
+  if (bug == PlantedBug::kLogEntryUnrecovered) {
+    row.changes.clear();
+  } else {
+    row.outcomes = {};
+  }
+  const std::string falsified = storage::EncodeLogRow(row);
+  voted.record = storage::DecodeVoted(falsified)->record;
+  result->record = storage::EncodeVoted(voted);
+}
+
+}  // namespace eddy::sim

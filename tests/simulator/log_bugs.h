@@ -1,0 +1,20 @@
+// The injected bugs of replicated logs (planted_bug.h). Each falsifies messages or storage results
+// of one node, so the code under test needs no switch.
+#pragma once
+
+#include <optional>
+
+#include "storage/verb.h"
+#include "tests/simulator/planted_bug.h"
+#include "wire/peer_message.h"
+
+namespace eddy::sim {
+
+// Of a message that the node receives.
+void PlantInLogMessage(PlantedBug bug, wire::PeerMessage* message);
+// Of one that it sends. Returns a reply that it pretends to have got for it.
+std::optional<wire::WriteReply> PlantInLogSend(PlantedBug bug, wire::PeerMessage* message);
+// Of the first result of a storage operation on this key.
+void PlantInLogResult(PlantedBug bug, std::string_view key, storage::StoreResult* result);
+
+}  // namespace eddy::sim
