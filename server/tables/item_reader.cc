@@ -68,6 +68,11 @@ std::string_view WithoutStamp(const tables::EntryKey& entry) {
 
 bool IsTableChanged(const Error& error) { return error.reason == Reason::kTableChanged; }
 
+bool IsMaintained(const Catalogue& catalogue, const PageRequest& request) {
+  const TableRef table = catalogue.Find(request.table->name);
+  return table != nullptr && std::ranges::count(table->Ids(), request.index->id) > 0;
+}
+
 bool IsRefusedAsBusy(const wire::ClientReply& reply) {
   return reply.error && reply.error->code == Code::kBusy;
 }
@@ -244,6 +249,10 @@ Task<Result<ItemPage>> ItemReader::Read(PageRequest request, Rows rows) {
     if (!request.start.empty()) range.SkipKey(StartKeyOf(request));
     const auto filled = Fill(request, std::move(range));
     Result<ItemPage> page = co_await filled;
+    // Writers stop naming the entries of an index once it is deleted or rebuilt.
+    if (page && request.index != nullptr && !IsMaintained(catalogue_, request)) {
+      page = Fail(Code::kUnavailable, "the index has changed; try again", Reason::kTableChanged);
+    }
     if (page) co_return page;
     const auto refreshed = Refresh(request.table, page.error(), until);
     const Result<TableRef> table = co_await refreshed;
