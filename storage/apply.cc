@@ -369,6 +369,22 @@ std::string OutcomesAfter(const EditVerb& edit, const tables::ItemHeader& header
   return noted.Encode();
 }
 
+// The key's outcomes after a retry has found its own. Another retry may still be on its way, so the
+// outcome has to stay when the sender confirms it.
+std::string OutcomesAfterRetry(const EditVerb& edit, const Voted& before) {
+  const auto& request = edit.request;
+  const bool is_resent = request && (request->is_command ? request->repeated : request->is_resent);
+  Result<Outcomes> list = is_resent ? Outcomes::Decode(before.outcomes) : Outcomes();
+  const Outcome* const done = is_resent && list ? list->Find(request->id) : nullptr;
+  if (done == nullptr || done->state > Outcome::State::kCommand) {
+    return std::string(before.outcomes);
+  }
+  Outcome resent = *done;
+  resent.state = Outcome::State::kResent;
+  list->Add(std::move(resent), /*done_below=*/0);
+  return list->Encode();
+}
+
 // An edit of a key whose changes have one order.
 Result<std::string> ApplyVotedEdit(EditVerb* edit, std::string_view stored,
                                    uint64_t remembered_since, Applied* applied) {
@@ -425,7 +441,7 @@ Result<std::string> ApplyVotedEdit(EditVerb* edit, std::string_view stored,
     }
   }
   const std::string noted =
-      was_done ? std::string(before.outcomes)
+      was_done ? OutcomesAfterRetry(*edit, before)
                : OutcomesAfter(*edit, header, before, change->record, applied->reply);
   lattice::Ballot accepted = before.accepted;
   if (noted != before.outcomes || change->record != before.record ||

@@ -80,6 +80,7 @@ void Outcomes::Add(Outcome outcome, uint64_t done_below) {
   const auto was_heard = [&](const Outcome& each) {
     return each.request.client == outcome.request.client && each.request.sequence < done_below;
   };
+  std::erase_if(kept_, [&](const Outcome& each) { return each.request == outcome.request; });
   size_t bytes = outcome.reply.size();
   for (Outcome& each : kept_) {
     if (!was_heard(each)) {

@@ -234,6 +234,11 @@ TEST_F(VotedStoreTest, AFirstTryIsNotDoneAfterTheClientHasTheAnswerToItsRetry) {
   EXPECT_EQ(add({.id = {1, 2}, .sent_at = now, .done_below = 2}), "2");
   EXPECT_EQ(add({.id = {1, 1}, .sent_at = now}), "unknown-outcome");
   EXPECT_EQ(add({.id = {1, 3}, .sent_at = now, .done_below = 3}), "3");
+
+  const EditVerb::Request retry{.id = {1, 3}, .sent_at = now, .repeated = true, .is_resent = true};
+  EXPECT_EQ(add(retry), "3");
+  EXPECT_EQ(add({.id = {1, 4}, .sent_at = now, .done_below = 4}), "4");
+  EXPECT_EQ(add(retry), "unknown-outcome") << "nor is a retry that another one has overtaken";
 }
 
 TEST_F(VotedStoreTest, WhatARequestHasAnsweredIsForgottenInTheEnd) {
