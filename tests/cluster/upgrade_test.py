@@ -9,6 +9,7 @@ import subprocess
 import unittest
 
 import harness
+import redis
 from harness import NOT_FOUND, OK, Cluster
 
 GOLDEN = os.path.join(os.environ["EDDY_ROOT"], "tests", "storage", "golden")
@@ -90,6 +91,22 @@ class UpgradeTest(unittest.TestCase):
                     for operation, request, reply in json.load(file):
                         for node in cluster.nodes:
                             self.assertEqual(node.dynamodb(operation, request), reply)
+
+    def test_a_replicated_log_shows_what_every_earlier_version_has_left(self):
+        known = sorted(glob.glob(os.path.join(GOLDEN, "*", "log.json")))
+        self.assertTrue(known)
+        for path in known:
+            with self.subTest(path), Cluster(2, start=False) as cluster:
+                for node in cluster.nodes:
+                    shutil.copytree(os.path.join(os.path.dirname(path), node.name), node.directory)
+                    inspected = subprocess.run([harness.EDDYCTL, "inspect", node.directory], capture_output=True, timeout=60)
+                    self.assertEqual(inspected.returncode, OK, inspected)
+                cluster.start()
+                with open(path, encoding="utf-8") as file:
+                    for command, reply in json.load(file):
+                        for node in cluster.nodes:
+                            with redis.Redis(node.address, harness.RESP, 1, decode_responses=True) as client:
+                                self.assertEqual(client.execute_command(*command), reply)
 
     def test_regions_send_the_outboxes_that_every_earlier_version_has_left(self):
         known = sorted(glob.glob(os.path.join(GOLDEN, "*", "regions.json")))
