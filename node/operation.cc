@@ -16,6 +16,7 @@ MonotonicTime OpContext::FallbackAt(MonotonicTime asked_at, MonotonicTime deadli
 }
 
 void Answer(OpContext& context, const Origin& origin, wire::ClientReply&& reply) {
+  if (reply.error && context.router.RoutesAgain(context, origin, reply)) return;
   if (origin.answers_retries && context.recent.has_retries()) {
     for (const Origin& retry : context.recent.TakeRetries(origin.request)) {
       AnswerAndCount(context, retry, wire::ClientReply(reply));

@@ -35,7 +35,7 @@ std::string LogKeyOf(std::string_view database);
 bool LacksRoom(const OpContext& context, const Placement& placement);
 
 inline Error LeaderOfLogIsChanging() {
-  return {Code::kBusy, "the database's leader is changing; try again"};
+  return {Code::kBusy, "the database's leader is changing; try again", Reason::kSuperseded};
 }
 
 class DatabaseLog {

@@ -13,7 +13,8 @@ void AnswerUndecided(OpContext& context, const LogReply& waiting, Error cause, b
       (waiting.effect == LogReply::Effect::kInThisEntry && may_be_stored)) {
     cause = {
         Code::kUnknownOutcome,
-        "the write may be stored: read it, or retry with the same request id (" + cause.text + ")"};
+        "the write may be stored: read it, or retry with the same request id (" + cause.text + ")",
+        cause.reason == Reason::kSuperseded ? cause.reason : Reason{}};
   } else {
     cause.text.insert(0, "nothing done: ");
   }

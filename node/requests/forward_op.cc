@@ -163,10 +163,11 @@ bool ForwardOp::OnForwardReply(OpContext& context, PeerIndex from, wire::Forward
                            from, std::move(reply));
     return true;
   }
-  // The leader may have been replaced during its vote. Only once, because the outcome of a command
-  // with a long reply stays unknown.
+  // The leader may have been replaced during its vote. Only once unless it says so, because the
+  // outcome of a command with a long reply stays unknown.
   if (error && error->code == Code::kUnknownOutcome && routing_.is_recorded &&
-      !origin_.command.repeated && context.now.monotonic < deadline_) {
+      (!origin_.command.repeated || error->reason == Reason::kSuperseded) &&
+      context.now.monotonic < deadline_) {
     context.router.Resend(context, {origin_, std::move(request_), deadline_, std::move(routing_)},
                           true);
     return true;

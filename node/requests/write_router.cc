@@ -222,7 +222,8 @@ void WriteRouter::Park(OpContext& context, ParkedWrite&& write, Duration rest) {
 void WriteRouter::Refused(OpContext& context, ParkedWrite&& write, PeerIndex by,
                           wire::ForwardReply&& reply) {
   Routing& routing = write.routing;
-  if (reply.redirected) {
+  // Two nodes can both lead for a moment, for example while a partition heals.
+  if (reply.redirected || reply.reply.error->reason == Reason::kSuperseded) {
     routing.redirected = true;
     const Duration rest = RestOf(context, write.origin);
     return Park(context, std::move(write), rest);
@@ -268,7 +269,23 @@ void WriteRouter::Resend(OpContext& context, ParkedWrite&& write, bool may_be_do
   Park(context, std::move(write), {});
 }
 
+bool WriteRouter::RoutesAgain(OpContext& context, const Origin& origin,
+                              const wire::ClientReply& reply) {
+  if (!reply.error || reply.error->reason != Reason::kSuperseded) return false;
+  auto kept = kept_.extract(origin.position.serial);
+  if (kept.empty()) return false;
+  ParkedWrite write{origin, std::move(kept.mapped().request), kept.mapped().deadline, {}};
+  leadership_.End(std::exchange(write.origin.ticket, 0));
+  if (reply.error->code == Code::kUnknownOutcome) {
+    Resend(context, std::move(write), true);
+  } else {
+    Park(context, std::move(write), RestOf(context, origin));
+  }
+  return true;
+}
+
 void WriteRouter::Answered(const Origin& origin, const wire::ClientReply& reply) {
+  if (!kept_.empty()) kept_.erase(origin.position.serial);
   if (origin.command && !origin.forwarder()) {
     if (origin.command.repeated && reply.error) command_ids_.KeepOutcome(origin.command);
     command_ids_.Close(origin.command);

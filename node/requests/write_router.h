@@ -62,6 +62,12 @@ class WriteRouter {
   void Resend(OpContext& context, ParkedWrite&& write, bool may_be_done);
   // The leader of a read has failed.
   void Reroute(OpContext& context, ParkedWrite&& read) { Park(context, std::move(read), {}); }
+  // This node runs a client's request as the leader of a log, and may be deposed meanwhile.
+  void Keep(const Origin& origin, const wire::ClientRequest& request, MonotonicTime deadline) {
+    kept_.insert_or_assign(origin.position.serial, Kept{request, deadline});
+  }
+  // True: the reply says that this has happened, and the request is routed again instead.
+  bool RoutesAgain(OpContext& context, const Origin& origin, const wire::ClientReply& reply);
   // Every answer has to be reported here.
   void Answered(const Origin& origin, const wire::ClientReply& reply);
   // Whether the forwarder should ask again for the leader, instead of passing this node over.
@@ -77,6 +83,11 @@ class WriteRouter {
   size_t parked() const { return lanes_.parked(); }
 
  private:
+  struct Kept {
+    wire::ClientRequest request;
+    MonotonicTime deadline;
+  };
+
   std::optional<PeerIndex> AcceptForwarded(OpContext& context, const Target& target,
                                            const Origin& origin, const Routing& routing,
                                            bool needs_leader);
@@ -95,6 +106,7 @@ class WriteRouter {
   // By forwarder, the greatest round of which a command was redirected. The rest of that round is
   // redirected too, so that no command overtakes the first one.
   std::map<PeerIndex, uint64_t> redirected_;
+  std::map<uint64_t, Kept> kept_;  // by LanePosition::serial
 };
 
 }  // namespace eddy::node

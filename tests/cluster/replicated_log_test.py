@@ -39,8 +39,11 @@ def succeeds(call):
 def uses_log(node, database):
     leader = leader_of(node.cluster, f"redis:{database}")
     before = leader.counter("log_votes")
-    connect(node, database).incr("probe")
-    return leader.counter("log_votes") > before
+    # Each of the other databases may still vote twice to finish its last entry.
+    client, commands = connect(node, database), 50
+    for _ in range(commands):
+        client.incr("probe")
+    return leader.counter("log_votes") >= before + commands
 
 
 class NewClusterTest(unittest.TestCase):
@@ -108,6 +111,9 @@ class NewClusterTest(unittest.TestCase):
     def test_commands_run_once_and_without_an_error_when_the_leader_freezes(self):
         self.assert_counts_once(4, lambda leader: [lambda each=each: leader.process.send_signal(each)
                                                    for each in (signal.SIGSTOP, signal.SIGCONT)])
+
+    def test_commands_run_once_and_without_an_error_while_a_partition_heals(self):
+        self.assert_counts_once(14, lambda leader: [lambda each=each: cut_off(self.cluster, each) for each in (leader, None) * 3])
 
     def test_listings_show_the_last_write(self):
         clients = [connect(node, 5) for node in self.cluster.nodes]

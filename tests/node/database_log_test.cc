@@ -145,10 +145,13 @@ TEST_F(DatabaseLogTest, ADeposedLeaderAnswersNoReadAndAppliesNoChange) {
   const uint64_t unsent = Increment();
   const uint64_t read = Get();
   AnswerVote(superseded_);
-  EXPECT_EQ(bench_.Reply(sent)->error->code, Code::kUnknownOutcome);
-  EXPECT_EQ(bench_.Reply(unsent)->error->code, Code::kBusy);
-  EXPECT_EQ(bench_.Reply(read)->error->code, Code::kBusy);
   EXPECT_TRUE(bench_.Stored(KeyOf("n")).empty());
+  for (const uint64_t ticket : {sent, unsent, read}) EXPECT_EQ(bench_.Reply(ticket), nullptr);
+  // They are routed again, until their deadlines.
+  bench_.Advance(std::chrono::seconds(10));
+  EXPECT_EQ(bench_.Reply(sent)->error->code, Code::kUnknownOutcome);
+  EXPECT_NE(bench_.Reply(unsent)->error->code, Code::kUnknownOutcome);
+  EXPECT_TRUE(bench_.Reply(read)->error);
 }
 
 TEST_F(DatabaseLogTest, ANewLeaderDecidesTheLastEntryAgainBeforeItAppliesIt) {
