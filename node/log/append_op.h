@@ -2,8 +2,8 @@
 // records of the previous entry. A replica stores them as one batch, or refuses them if it has
 // promised a later round.
 //
-//   Begin ── this node's store has applied it ──▶ the other replicas ──▶ a majority: Inbox::appended
-//                                                     └── refuses the patches ──▶ whole records
+//   Begin ── applied by this node's store ──▶ the other replicas ──▶ a majority: Inbox::appended
+//                                                 └── refuses the patches ──▶ whole records
 //
 // After its result it goes on until the deadline, for the replicas that have not answered.
 #pragma once

@@ -44,8 +44,8 @@ class LogWriter {
   // Nullopt: its outcome is not recorded.
   std::optional<Request> RequestOf(const OpContext& context, const EditQueue::Edit& edit,
                                    bool is_program) const;
-  // True from both: the edit is answered. `resent`: those about to run with it that are later tries,
-  // the latest first.
+  // True from both: the edit is answered. `resent`: those about to run with it that are later
+  // tries, the latest first.
   bool AnswerIfDone(OpContext& context, const EditQueue::Edit& edit, bool is_program,
                     std::span<const EditQueue::Edit* const> resent);
   bool AnswerIfChanged(OpContext& context, const EditQueue::Edit& edit, const OpenedKey& opened);

@@ -47,8 +47,8 @@ class Background {
   void BeginFill(OpContext& context) { anti_entropy_.BeginFill(context.now.monotonic); }
   bool Filled() const { return anti_entropy_.Filled(); }
 
-  // Whether this replica has all that the others held of the token's partition at that time. If not,
-  // it copies that: ask again at every tick.
+  // Whether this replica has all that the others held of the token's partition at that time. If
+  // not, it copies that: ask again at every tick.
   bool Copy(OpContext& context, uint64_t token, MonotonicTime since);
 
   // Whether an operation's id is one of these.

@@ -36,8 +36,8 @@ Json DiskJson(const std::string& directory) {
 
 }  // namespace
 
-// The eventually consistent databases that seem to hold job queues, unless an operator has asked for
-// that consistency. A single node has no partitions, and regions need such databases.
+// The eventually consistent databases that seem to hold job queues, unless an operator has asked
+// for that consistency. A single node has no partitions, and regions need such databases.
 static Json EventualQueues(const ProcessSubject& process) {
   Json databases = Json::array();
   if (process.node.layout().members().size() < 2 || process.cluster.has_regions()) return databases;
