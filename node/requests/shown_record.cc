@@ -31,6 +31,7 @@ void ShowContext(const RecordRead& read, const lattice::CausalContext& seen,
 void ShowValues(OpContext& context, const RecordRead& read, const lattice::Record& values,
                 wire::ClientReply* reply) {
   const wire::GetAction& action = read.action;
+  reply->siblings.reserve(values.siblings().size());
   const auto show = [&](const lattice::Sibling& sibling) {
     context.clock.Observe(sibling.timestamp, context.now.wall);
     wire::ShownSibling& shown = reply->siblings.emplace_back(

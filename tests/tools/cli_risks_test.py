@@ -32,6 +32,7 @@ COMMANDS = {
 PROPERTIES = {
     "asks if stored keys are affected": "bytes_max, conflict, eviction, n, regions",
     "is refused while the bucket has keys": "consistency",
+    "converts keys without changing them, and is otherwise refused while the bucket has keys": "log, log_databases",
     "applies only to later writes": "ttl_ms, durability, w, pw, w_regions, sloppy, siblings_max, closed",
     "harmless": "r, pr, staleness, home, reap_minutes",
 }
