@@ -34,13 +34,10 @@ void ShowValues(OpContext& context, const RecordRead& read, const lattice::Recor
   reply->siblings.reserve(values.siblings().size());
   const auto show = [&](const lattice::Sibling& sibling) {
     context.clock.Observe(sibling.timestamp, context.now.wall);
-    wire::ShownSibling& shown = reply->siblings.emplace_back(
-        wire::ShownSibling{sibling.dot, sibling.timestamp, sibling.expires_at});
-    if (action.values) {
-      shown.value = sibling.value;
-    } else {
-      shown.left_out_bytes = static_cast<uint32_t>(sibling.value.size());
-    }
+    wire::ShownSibling& shown =
+        reply->siblings.emplace_back(sibling.dot, sibling.timestamp, sibling.expires_at,
+                                     action.values ? std::string(sibling.value) : std::string());
+    if (!action.values) shown.left_out_bytes = static_cast<uint32_t>(sibling.value.size());
   };
   if (action.only) {
     // A reader that has seen one sibling replaces only that one.

@@ -285,6 +285,8 @@ bool WriteRouter::RoutesAgain(OpContext& context, const Origin& origin,
 }
 
 void WriteRouter::Answered(const Origin& origin, const wire::ClientReply& reply) {
+  // Most reads were never routed here.
+  if (origin.position.serial == 0 && origin.ticket == 0 && !origin.command) return;
   if (!kept_.empty()) kept_.erase(origin.position.serial);
   if (origin.command && !origin.forwarder()) {
     if (origin.command.repeated && reply.error) command_ids_.KeepOutcome(origin.command);
