@@ -72,8 +72,15 @@ std::vector<ParkedWrite> WriteLanes::TakeDue(MonotonicTime now) {
   for (const uint64_t lane : std::exchange(due_, {})) {
     const auto found = parked_.find(lane);
     if (now < found->second.not_before || lanes_.contains(lane)) continue;
+    // A resent write may have taken effect, unlike an earlier one that was only refused.
+    uint64_t last_resent = 0;
+    for (const auto& [serial, write] : found->second.writes) {
+      if (write.origin.command.repeated) last_resent = serial;
+    }
     for (auto& [serial, write] : found->second.writes) {
-      write.overtaken = serial < found->second.last_effective;
+      const bool was_refused = write.request.IsWrite() && !write.origin.command.repeated;
+      write.overtaken =
+          serial < found->second.last_effective || (was_refused && serial < last_resent);
       due.push_back(std::move(write));
     }
     parked_.erase(found);
