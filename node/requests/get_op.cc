@@ -69,7 +69,8 @@ bool GetOp::OnStore(OpContext& context, storage::StoreResult&& result) {
   }
   // The others may not have the edits that this node has just made, so they cannot replace it.
   if (NeedsOwn() && !result.record && result.record.error().code == Code::kBusy) {
-    AnswerWith(context, std::move(result.record.error()));
+    // The refusal may be of a repair that the answer did not have to wait for.
+    if (phase_ != Phase::kAnswered) AnswerWith(context, std::move(result.record.error()));
     return true;
   }
   if (result.oversized_bytes > 0 && phase_ == Phase::kReading) {

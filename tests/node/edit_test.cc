@@ -198,6 +198,28 @@ TEST_F(FirstOwner, ReadsOnceForAllCommandsOfATurnOnOneKey) {
   for (const int64_t ticket : {1, 2, 3}) EXPECT_EQ(NumberIn(ticket), ticket);
 }
 
+TEST_F(FirstOwnerWithLoneReads, ARefusedRepairAfterAReadDoesNotFailTheNextCommand) {
+  Start();
+  bench_.HoldStore();
+  Submit({"INCR"});
+  bench_.Advance(std::chrono::milliseconds(500));
+  bench_.ExecuteHeld();
+  // The first reply begins a repair of this replica, and the second one makes a quorum without it.
+  lattice::Record newer;
+  newer.Put({}, {.dot = {{9, 9}, 1}, .value = "41"}, {});
+  uint64_t read = 0;
+  for (const NodeId peer : {second_, third_}) {
+    read = bench_.Sent<wire::ReadRequest>(peer).at(0).op;
+    bench_.Receive(peer, wire::ReadReply{.op = read, .record = storage::EncodeRecord(newer)});
+  }
+  ASSERT_EQ(std::ranges::count(bench_.held(), read, &storage::StoreVerb::id), 1) << "the repair";
+
+  Submit({"INCR"});
+  bench_.node().Complete(bench_.now(), {.id = read, .record = Fail(Code::kBusy, "overloaded")});
+  bench_.Pump();
+  EXPECT_EQ(bench_.Reply(2), nullptr);
+}
+
 // A second command has come while the read of the first was under way. The parameter: the answer
 // to its check overtakes that to the read.
 class FirstOwnerWithCheck : public FirstOwner, public ::testing::WithParamInterface<bool> {
