@@ -95,7 +95,7 @@ std::vector<wire::ClientRequest> KeyWalk::RequestReads(size_t count) const {
 
 void KeyWalk::Take(std::vector<wire::ClientReply> replies) {
   if (asked_.empty()) return TakeReads(std::move(replies));
-  for (size_t i = 0; i < asked_.size(); ++i) {
+  for (size_t i = 0; i < replies.size(); ++i) {
     if (!replies[i].error) TakePage(replies[i], &sources_[asked_[i]]);
   }
   asked_.clear();

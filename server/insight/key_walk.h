@@ -86,8 +86,8 @@ class KeyWalk {
   // The next round of requests, to be sent concurrently. Empty if the walk is done or needs a
   // member's page. Requires that the last round was taken.
   std::vector<wire::ClientRequest> Next();
-  // The replies to the last round, in its order. A page that failed is requested again in the next
-  // round, and a key whose read failed is skipped; an owner that accepts neither stops the walk.
+  // The replies to the last round, or to its first requests: the others are sent again. So is a
+  // failed page. A key whose read failed is skipped; an owner that accepts neither stops the walk.
   void Take(std::vector<wire::ClientReply> replies);
 
   // Always nothing in a walk over partitions.

@@ -69,8 +69,8 @@ struct Walked {
 };
 using AnswerWalk = std::function<void(Way* way, Walked walked)>;
 
-// A busy node may take only some of the reads that are sent together. If it takes the first one,
-// the walk makes progress and sends the others again.
+// A busy node may take only some of the requests that are sent together. If it takes the first
+// one, the walk makes progress and sends the others again.
 void DropBusyTail(std::vector<wire::ClientReply>* replies) {
   const auto busy = std::ranges::find_if(*replies, [](const wire::ClientReply& reply) {
     return reply.error && reply.error->code == Code::kBusy;
@@ -104,11 +104,8 @@ RespSteps WalkKeys(Way way, Wanted wanted, AnswerWalk answer) {
          .round_keys_max = round_keys_max},
         KeyWalk::Partitions{.bits = way.front().layout().partition_bits(), .range = range});
     while (!walk.done()) {
-      std::vector<wire::ClientRequest> requests = walk.Next();
-      const bool reads =
-          !requests.empty() && !std::holds_alternative<wire::ListAction>(requests[0].action);
-      auto replies = co_await way.Ask(std::move(requests));
-      if (reads) DropBusyTail(&replies);
+      auto replies = co_await way.Ask(walk.Next());
+      DropBusyTail(&replies);
       if (way.Failed(replies)) co_return;
       walk.Take(std::move(replies));
       for (KeyWalk::Found& found : walk.TakeFound())
@@ -130,6 +127,7 @@ RespSteps Flush(Way way, uint32_t first, uint32_t last) {
         KeyWalk::Partitions{.bits = way.front().layout().partition_bits()});
     while (!walk.done()) {
       auto pages = co_await way.Ask(walk.Next());
+      DropBusyTail(&pages);
       if (has_deleted ? way.FailedMidway(pages) : way.Failed(pages)) co_return;
       walk.Take(std::move(pages));
       for (std::vector<KeyWalk::Found> found = walk.TakeFound(); !found.empty();) {

@@ -86,6 +86,13 @@ TEST(ChosenSeeds, KeepEveryPromiseWhenAFailedSyncRefusesTheSecondRoundOfAnOverwr
   EXPECT_EQ(RunSeed(207'374).violation, "");
 }
 
+TEST(ChosenSeeds, KeepEveryPromiseWhenANodeTakesFewerListingsThanAScanSends) {
+  RunOptions options;
+  options.plan.seed = 600'485;
+  options.plan.linearizable = true;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
 TEST(ChosenSeeds, KeepEveryPromiseAcrossRegions) {
   std::map<std::string, uint64_t> counters;
   std::vector<uint64_t> seeds(60);
