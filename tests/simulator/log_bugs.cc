@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "node/bucket.h"
+#include "node/operation.h"
 #include "storage/key.h"
 #include "storage/log/log_row.h"
 #include "storage/voted/voted.h"
@@ -42,11 +43,7 @@ std::string LogKeyIn(const wire::WriteRequest& request) {
 void PlantInVote(PlantedBug bug, const std::string& log_key, wire::WriteRequest* request) {
   VoteRecords records = RecordsOf(*request);
   const std::string encoded = records.at(log_key);
-  const storage::LogRow row = *storage::DecodeLogRow(encoded);
-  if (bug == PlantedBug::kLogAppliedUndecided) {
-    const auto changes = storage::JoinChanges(row);
-    records.insert(changes->begin(), changes->end());
-  } else if (bug == PlantedBug::kLogAppliedAtLeader) {
+  if (bug == PlantedBug::kLogAppliedAtLeader) {
     records = {{log_key, encoded}};
   } else if (bug == PlantedBug::kLogUnsynced) {
     request->durability = static_cast<uint8_t>(storage::Durability::kMemory);
@@ -79,6 +76,23 @@ std::optional<wire::WriteReply> PlantInLogSend(PlantedBug bug, wire::PeerMessage
                              !LogKeyIn(*write).empty() &&
                              write->durability != static_cast<uint8_t>(storage::Durability::kSync);
   return only_confirms ? std::optional(wire::WriteReply{.op = write->op}) : std::nullopt;
+}
+
+std::vector<storage::StoreVerb> PlantBeforeLogVerb(PlantedBug bug, const storage::StoreVerb& verb) {
+  std::vector<storage::StoreVerb> verbs;
+  const auto* const join = std::get_if<storage::JoinVerb>(&verb.action);
+  if (bug != PlantedBug::kLogAppliedUndecided || join == nullptr || !storage::IsLogKey(verb.key)) {
+    return verbs;
+  }
+  const auto row = storage::DecodeLogRow(join->record);
+  if (!row) return verbs;
+  auto changes = storage::JoinChanges(*row);
+  for (auto& [key, record] : *changes) {
+    verbs.push_back({.id = node::kNobodyWaits,
+                     .key = key,
+                     .action = storage::JoinVerb{.record = std::move(record)}});
+  }
+  return verbs;
 }
 
 void PlantInLogResult(PlantedBug bug, std::string_view key, storage::StoreResult* result) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <optional>
+#include <vector>
 
 #include "storage/verb.h"
 #include "tests/simulator/planted_bug.h"
@@ -14,6 +15,8 @@ namespace eddy::sim {
 void PlantInLogMessage(PlantedBug bug, wire::PeerMessage* message);
 // Of one that it sends. Returns a reply that it pretends to have got for it.
 std::optional<wire::WriteReply> PlantInLogSend(PlantedBug bug, wire::PeerMessage* message);
+// Storage operations that it runs before this one.
+std::vector<storage::StoreVerb> PlantBeforeLogVerb(PlantedBug bug, const storage::StoreVerb& verb);
 // Of the first result of a storage operation on this key.
 void PlantInLogResult(PlantedBug bug, std::string_view key, storage::StoreResult* result);
 

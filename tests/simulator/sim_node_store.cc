@@ -36,6 +36,9 @@ void SimNode::TellReaped(const storage::StoreVerb& verb) {
 void SimNode::TakeVerb(storage::StoreVerb verb) {
   verb.continues_batch &= setting_.bug != PlantedBug::kBatchSplit;
   turns_->ReportSecondRound(verb);
+  // Not into the middle of a batch.
+  const auto planted = PlantBeforeLogVerb(setting_.bug, verb);
+  verbs_.insert(verbs_.begin(), planted.begin(), planted.end());
   verbs_.push_back(std::move(verb));
   ScheduleTurn();
 }
