@@ -15,7 +15,7 @@ namespace eddy::node {
 
 // Where a write stands among those of its connection (node/requests/write_lanes.h).
 struct LanePosition {
-  uint64_t lane = 0;
+  uint64_t lane = 0;    // of a request that was forwarded to a log's leader, the sender's round
   uint64_t serial = 0;  // 0: it has none yet
   bool entered = false;
 };

@@ -10,6 +10,7 @@
 #include "model/types/chunks/chunked_key.h"
 #include "node/log/database_logs.h"
 #include "node/requests/shown_record.h"
+#include "node/requests/write_router.h"
 #include "storage/apply.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
@@ -45,6 +46,13 @@ Result<std::string> WithoutExpired(const std::string& encoded, WallTime now) {
   }
   record->Delete(lattice::CausalContext(record->context()));
   return storage::EncodeRecord(*record);
+}
+
+// The end of a term sends back the requests in its entries, but not those that wait for a key.
+bool AnswerIfOvertaking(OpContext& context, const EditQueue::Edit& edit) {
+  if (!context.router.WouldOvertake(edit.coordination.origin)) return false;
+  edit.Answer(context, {.error = NothingWritten(LeaderOfLogIsChanging())});
+  return true;
 }
 
 Result<std::string> ApplyInMemory(storage::EditVerb edit, std::string_view record,
@@ -119,8 +127,9 @@ void LogWriter::Screen(OpContext& context, const OpenedKey& opened,
   }
   // Erasing moves the edits that `resent` points to.
   for (EditQueue::Edit& edit : *edits) {
-    edit.is_answered =
-        AnswerIfDone(context, edit, false, resent) || AnswerIfChanged(context, edit, opened);
+    edit.is_answered = AnswerIfOvertaking(context, edit) ||
+                       AnswerIfDone(context, edit, false, resent) ||
+                       AnswerIfChanged(context, edit, opened);
   }
   std::erase_if(*edits, [](const EditQueue::Edit& edit) { return edit.is_answered; });
 }

@@ -23,8 +23,9 @@ class LogWriter {
   LogWriter(const Services& services, KeyWriter* writer, WaitingRoom* room)
       : node_(services), writer_(*writer), room_(*room) {}
 
-  // Both remove and answer the requests that must not run: those that have taken effect before, and
-  // writes whose condition fails. They require keys that were read in the current term.
+  // Both remove and answer the requests that must not run: those that have taken effect before or
+  // would overtake an earlier one, and writes whose condition fails. They require keys that were
+  // read in the current term.
   void Screen(OpContext& context, const OpenedKey& opened, std::vector<EditQueue::Edit>* edits);
   // True: it has removed one.
   bool Screen(OpContext& context, Run& run);

@@ -5,6 +5,15 @@
 
 namespace eddy::node {
 
+namespace {
+
+// Whether the write's last try may have taken effect.
+bool IsLastTryOpen(const ParkedWrite& write) {
+  return write.origin.command.repeated && !write.routing.redirected;
+}
+
+}  // namespace
+
 std::optional<uint64_t> WriteLanes::Enter(LanePosition* position, PeerIndex coordinator,
                                           bool overwrites) {
   if (position->lane == 0 || position->entered) return 0;
@@ -46,6 +55,12 @@ void WriteLanes::Park(ParkedWrite&& write, MonotonicTime not_before) {
   Leave(position, false);
 }
 
+bool WriteLanes::IsBehindParked(const LanePosition& position) const {
+  const auto found = parked_.find(position.lane);
+  return found != parked_.end() && !found->second.writes.empty() &&
+         found->second.writes.begin()->first < position.serial;
+}
+
 void WriteLanes::Wake() {
   for (auto& [lane, parked] : parked_) {
     parked.not_before = MonotonicTime::min();
@@ -72,15 +87,14 @@ std::vector<ParkedWrite> WriteLanes::TakeDue(MonotonicTime now) {
   for (const uint64_t lane : std::exchange(due_, {})) {
     const auto found = parked_.find(lane);
     if (now < found->second.not_before || lanes_.contains(lane)) continue;
-    // A resent write may have taken effect, unlike an earlier one that was only refused.
-    uint64_t last_resent = 0;
+    uint64_t last_open = 0;
     for (const auto& [serial, write] : found->second.writes) {
-      if (write.origin.command.repeated) last_resent = serial;
+      if (IsLastTryOpen(write)) last_open = serial;
     }
     for (auto& [serial, write] : found->second.writes) {
-      const bool was_refused = write.request.IsWrite() && !write.origin.command.repeated;
+      const bool was_refused = write.request.IsWrite() && !IsLastTryOpen(write);
       write.overtaken =
-          serial < found->second.last_effective || (was_refused && serial < last_resent);
+          serial < found->second.last_effective || (was_refused && serial < last_open);
       due.push_back(std::move(write));
     }
     parked_.erase(found);

@@ -63,6 +63,7 @@ class WriteLanes {
   // The parked writes of lanes that are empty and do not rest, each lane's in order.
   std::vector<ParkedWrite> TakeDue(MonotonicTime now);
 
+  bool IsBehindParked(const LanePosition& position) const;
   size_t parked() const { return parked_count_; }
 
  private:

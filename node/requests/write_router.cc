@@ -83,6 +83,12 @@ Error LeaderIsChanging() {
   return {Code::kBusy, "nothing done: the key's leader is changing; try again"};
 }
 
+// Whether a forwarder routes its request again after this error.
+bool SendsBack(const Error& error) {
+  return error.reason == Reason::kSuperseded || error.code == Code::kUnknownOutcome ||
+         (error.code == Code::kUnavailable && error.reason != Reason::kDiskFull);
+}
+
 }  // namespace
 
 Result<bool> ReadsHere(const OpContext& context, const Origin& origin, const Placement& placement,
@@ -101,6 +107,7 @@ std::optional<PeerIndex> WriteRouter::Route(OpContext& context, const Target& ta
   if (origin->forwarder()) {
     to = AcceptForwarded(context, target, *origin, *routing, needs_leader);
     if (!to) return std::nullopt;
+    if (target.logged) origin->position.lane = routing->round;
   } else {
     to = Choose(context, target, *request, needs_leader, routing);
     if (!to) {
@@ -279,14 +286,28 @@ bool WriteRouter::RoutesAgain(OpContext& context, const Origin& origin,
   if (reply.error->code == Code::kUnknownOutcome) {
     Resend(context, std::move(write), true);
   } else {
+    write.routing.redirected = true;
     Park(context, std::move(write), RestOf(context, origin));
   }
   return true;
 }
 
+bool WriteRouter::WouldOvertake(const Origin& origin) const {
+  if (origin.position.lane == 0) return false;
+  const ToForwarder* const from = origin.forwarder();
+  if (from == nullptr) return lanes_.IsBehindParked(origin.position);
+  const auto round = redirected_.find(from->peer);
+  return round != redirected_.end() && origin.position.lane <= round->second;
+}
+
 void WriteRouter::Answered(const Origin& origin, const wire::ClientReply& reply) {
   // Most reads were never routed here.
-  if (origin.position.serial == 0 && origin.ticket == 0 && !origin.command) return;
+  if (origin.position.serial == 0 && origin.ticket == 0 && !origin.command && !reply.error) return;
+  if (const ToForwarder* const from = origin.forwarder();
+      from != nullptr && origin.position.lane != 0 && reply.error && SendsBack(*reply.error)) {
+    uint64_t& round = redirected_[from->peer];
+    round = std::max(round, origin.position.lane);
+  }
   if (!kept_.empty()) kept_.erase(origin.position.serial);
   if (origin.command && !origin.forwarder()) {
     if (origin.command.repeated && reply.error) command_ids_.KeepOutcome(origin.command);

@@ -36,7 +36,7 @@ class WriteRouter {
     bool sloppy = false;
     bool linearizable = false;
     bool colocated = false;
-    bool logged = false;      // its reads are routed here too, and all its keys have one order
+    bool logged = false;      // its reads are routed here too, and all its keys share a lane
     bool overwrites = false;  // as in Writes::Overwrites
     bool damaged = false;     // this replica has lost records near the key
     bool no_room = false;     // this node's disk is full
@@ -68,6 +68,8 @@ class WriteRouter {
   }
   // True: the reply says that this has happened, and the request is routed again instead.
   bool RoutesAgain(OpContext& context, const Origin& origin, const wire::ClientReply& reply);
+  // Whether an earlier request of its connection is being routed again, so this one must not run.
+  bool WouldOvertake(const Origin& origin) const;
   // Every answer has to be reported here.
   void Answered(const Origin& origin, const wire::ClientReply& reply);
   // Whether the forwarder should ask again for the leader, instead of passing this node over.
@@ -103,8 +105,8 @@ class WriteRouter {
   Leadership leadership_;
   WriteLanes lanes_;
   CommandIds command_ids_;
-  // By forwarder, the greatest round of which a command was redirected. The rest of that round is
-  // redirected too, so that no command overtakes the first one.
+  // By forwarder, the greatest round of which a command was sent back to be routed again. The rest
+  // of that round is sent back too, so that no command overtakes the first one.
   std::map<PeerIndex, uint64_t> redirected_;
   std::map<uint64_t, Kept> kept_;  // by LanePosition::serial
 };

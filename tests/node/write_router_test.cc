@@ -9,6 +9,7 @@
 
 #include "base/words.h"
 #include "node/placement.h"
+#include "node/requests/write_lanes.h"
 #include "tests/node/bench.h"
 
 namespace eddy::node {
@@ -336,6 +337,26 @@ TEST_F(LinearizableLeader, AsksTheKeyForTheOutcomeOfAResentProgramThatItRemember
   bench_.Receive(replicas_[2], forward);
   EXPECT_TRUE(BeginsRound());
   EXPECT_EQ(reply().result, "popped");
+}
+
+TEST(WriteLanes, ARefusedWriteIsOvertakenByALaterOneWhoseOutcomeIsOpen) {
+  enum class Try : uint8_t { kRefused, kOpen, kResentAndRefused };
+  const auto is_first_overtaken = [](Try first, Try second) {
+    WriteLanes lanes;
+    for (const Try last : {first, second}) {
+      ParkedWrite write{.request = {.action = wire::EditAction{}}};
+      write.origin.command.repeated = last != Try::kRefused;
+      write.routing.redirected = last != Try::kOpen;
+      lanes.Number(1, &write.origin.position);
+      lanes.Park(std::move(write), {});
+    }
+    return lanes.TakeDue({}).at(0).overtaken;
+  };
+  EXPECT_TRUE(is_first_overtaken(Try::kRefused, Try::kOpen));
+  EXPECT_TRUE(is_first_overtaken(Try::kResentAndRefused, Try::kOpen));
+  EXPECT_FALSE(is_first_overtaken(Try::kOpen, Try::kOpen));
+  EXPECT_FALSE(is_first_overtaken(Try::kOpen, Try::kRefused));
+  EXPECT_FALSE(is_first_overtaken(Try::kRefused, Try::kRefused));
 }
 
 }  // namespace
