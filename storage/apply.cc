@@ -313,6 +313,19 @@ std::string NoteOutcome(const EditVerb::Request& request, const Voted& before,
       request.done_below);
 }
 
+std::string NoteRetry(const std::optional<EditVerb::Request>& request, const Voted& before) {
+  const bool is_resent = request && (request->is_command ? request->repeated : request->is_resent);
+  Result<Outcomes> list = is_resent ? Outcomes::Decode(before.outcomes) : Outcomes();
+  const Outcome* const done = is_resent && list ? list->Find(request->id) : nullptr;
+  if (done == nullptr || done->state > Outcome::State::kCommand) {
+    return std::string(before.outcomes);
+  }
+  Outcome resent = *done;
+  resent.state = Outcome::State::kResent;
+  list->Add(std::move(resent), /*done_below=*/0);
+  return list->Encode();
+}
+
 namespace {
 
 // Whether the edit has to be refused, because it was not worked out on this record. The store may
@@ -367,22 +380,6 @@ std::string OutcomesAfter(const EditVerb& edit, const tables::ItemHeader& header
   Outcomes noted = outcomes.empty() ? none : Outcomes::Decode(outcomes).value_or(none);
   noted.AddInvocation(header.invocation, now, reply);
   return noted.Encode();
-}
-
-// The key's outcomes after a retry has found its own. Another retry may still be on its way, so the
-// outcome has to stay when the sender confirms it.
-std::string OutcomesAfterRetry(const EditVerb& edit, const Voted& before) {
-  const auto& request = edit.request;
-  const bool is_resent = request && (request->is_command ? request->repeated : request->is_resent);
-  Result<Outcomes> list = is_resent ? Outcomes::Decode(before.outcomes) : Outcomes();
-  const Outcome* const done = is_resent && list ? list->Find(request->id) : nullptr;
-  if (done == nullptr || done->state > Outcome::State::kCommand) {
-    return std::string(before.outcomes);
-  }
-  Outcome resent = *done;
-  resent.state = Outcome::State::kResent;
-  list->Add(std::move(resent), /*done_below=*/0);
-  return list->Encode();
 }
 
 // An edit of a key whose changes have one order.
@@ -441,7 +438,7 @@ Result<std::string> ApplyVotedEdit(EditVerb* edit, std::string_view stored,
     }
   }
   const std::string noted =
-      was_done ? OutcomesAfterRetry(*edit, before)
+      was_done ? NoteRetry(edit->request, before)
                : OutcomesAfter(*edit, header, before, change->record, applied->reply);
   lattice::Ballot accepted = before.accepted;
   if (noted != before.outcomes || change->record != before.record ||

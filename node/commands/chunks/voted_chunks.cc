@@ -284,11 +284,13 @@ std::string VotedChunks::OutcomesAfter(OpContext& context, const Run& run) const
     if (!request.reply || request.reply->error || edit.look || UsesContext(edit)) continue;
     // A resent command is recorded even if it changes nothing, or its first try could still do so.
     const wire::CommandId& command = edit.coordination.origin.command;
-    if (!command.repeated && (!has_changed || (run.kind == Run::Kind::kProgram && !command)))
-      continue;
+    const bool is_recorded =
+        command.repeated || (has_changed && (run.kind != Run::Kind::kProgram || command));
     const auto done = writer_.RequestOf(context.now, edit.coordination);
-    if (!done || request.was_done) continue;
-    outcomes = storage::NoteOutcome(*done, voted, {}, request.reply->result, context.now.wall);
+    if (!done || !(is_recorded || request.was_done)) continue;
+    outcomes = request.was_done ? storage::NoteRetry(done, voted)
+                                : storage::NoteOutcome(*done, voted, {}, request.reply->result,
+                                                       context.now.wall);
     voted.outcomes = outcomes;
   }
   return outcomes;
