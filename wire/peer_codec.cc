@@ -253,7 +253,8 @@ Offset<flat::JoinRequest> ToBody(FlatBufferBuilder* builder, const JoinRequest& 
   if (!request.member.region.empty()) AppendBytes(&member, request.member.region);
   const auto flat_member = ToBytesAlways(builder, member);
   const auto replaces = ToText(builder, request.replaces);
-  return flat::CreateJoinRequest(*builder, flat_member, replaces, request.waits);
+  return flat::CreateJoinRequest(*builder, flat_member, replaces, request.waits,
+                                 request.disk_format);
 }
 Offset<flat::JoinReply> ToBody(FlatBufferBuilder* builder, const JoinReply& reply) {
   const auto error = ToError(builder, reply.error);
@@ -505,7 +506,7 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::OutcomeReply& flat) {
                       .result = std::string(FromBytes(flat.result()))};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::FailureNotice& flat) {
-  if (flat.kind() > static_cast<uint8_t>(FailureNotice::Kind::kReplaced)) {
+  if (flat.kind() > static_cast<uint8_t>(FailureNotice::Kind::kBusy)) {
     return Fail(Code::kUnsupported, "a failure notice of a newer version");
   }
   return FailureNotice{.op = op,
@@ -587,8 +588,11 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::SegmentReply& flat) {
 }
 
 Result<PeerMessage> FromBody(uint64_t op, const flat::JoinRequest& flat) {
-  JoinRequest request{
-      .op = op, .member = {}, .replaces = FromText(flat.replaces()), .waits = flat.waits()};
+  JoinRequest request{.op = op,
+                      .member = {},
+                      .replaces = FromText(flat.replaces()),
+                      .waits = flat.waits(),
+                      .disk_format = flat.disk_format()};
   ByteReader reader(FromBytes(flat.member()));
   const bool is_in_range = ring::ReadMember(&reader, &request.member);
   if (!reader.AtEnd()) request.member.region = reader.Bytes();

@@ -258,8 +258,9 @@ struct SegmentReply {
 struct JoinRequest {
   uint64_t op = 0;
   ring::Member member;
-  std::string replaces;  // a member's name, which is lost for ever; empty: none
-  bool waits = false;    // not to be let in before somebody orders it
+  std::string replaces;      // a member's name, which is lost for ever; empty: none
+  bool waits = false;        // not to be let in before somebody orders it
+  uint32_t disk_format = 0;  // as in LayoutNews
 
   friend bool operator==(const JoinRequest&, const JoinRequest&) = default;
 };
@@ -523,6 +524,7 @@ struct FailureNotice {
     kHung = 3,      // it has not answered for long; if it is the receiver, it had not
     kLost = 4,      // the connection to it has ended
     kReplaced = 5,  // another node has said kLost, so the sender may lead its keys
+    kBusy = 6,      // it is the sender, and is about to run a long script; since disk format 14
   };
 
   uint64_t op = 0;

@@ -17,6 +17,12 @@ Cluster::Cluster(Options options, ring::Member self, const storage::Identity& id
 
 // --- What comes in
 
+// It could not read the records that the members write, and would ignore their replicated logs.
+static Error JoinerIsTooOld() {
+  return {Code::kUnsupported,
+          "it runs an older version than every member: install the cluster's version on it"};
+}
+
 bool Cluster::IsStranger(NodeId peer) const {
   return !membership_.IsMember() || membership_.history()->newest().Find(peer) == nullptr;
 }
@@ -37,6 +43,11 @@ void Cluster::Receive(Now now, NodeId from, wire::PeerMessage message) {
           if (IsStranger(from)) return counters_.Add(Count::kRefusedStranger);
           membership_.Receive(context, from, body);
         } else if constexpr (kIsOfCluster<Body>) {
+          if constexpr (std::is_same_v<Body, wire::JoinRequest>) {
+            if (body.disk_format < format_.value() && membership_.IsMember() && IsStranger(from)) {
+              return context.Send(from, wire::JoinReply{.op = body.op, .error = JoinerIsTooOld()});
+            }
+          }
           membership_.Receive(context, from, body);
           if constexpr (std::is_same_v<Body, wire::LayoutNews>) {
             format_.Note(from, body.disk_format);

@@ -372,8 +372,10 @@ void Membership::Found(Context& context) {
 }
 
 void Membership::AskToJoin(Context& context) {
-  wire::JoinRequest request{
-      .member = self_, .replaces = options_.replaces, .waits = !options_.auto_join};
+  wire::JoinRequest request{.member = self_,
+                            .replaces = options_.replaces,
+                            .waits = !options_.auto_join,
+                            .disk_format = storage::kFormatVersion};
   // All of them, until one has told of a cluster; then those who have, for others would count this
   // node among those that know of none. One after the other, or they would all set about it.
   if (tellers_.empty()) return context.SendToAll(std::move(request));

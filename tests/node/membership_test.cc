@@ -77,6 +77,22 @@ TEST_F(MemberTest, WhoIsNoMemberMayAskToJoinAndNothingElse) {
   EXPECT_EQ(bench_.cluster().orders().size(), 1u);
 }
 
+TEST_F(MemberTest, RefusesANodeThatIsOlderThanEveryMember) {
+  for (const NodeId member : {Bench::Peer(2), Bench::Peer(3)}) {
+    bench_.Receive(member, wire::LayoutNews{.history = NewsOf(layouts()),
+                                            .disk_format = storage::kFormatVersion});
+  }
+  const NodeId stranger = Bench::Peer(4);
+  bench_.PeerUp(stranger);
+  wire::JoinRequest request{.member = NumberedMember(4), .replaces = {}};
+  bench_.Receive(stranger, request);
+  EXPECT_TRUE(bench_.cluster().orders().empty());
+  EXPECT_THAT(bench_.Sent<wire::JoinReply>(stranger).at(0).error->text, HasSubstr("older version"));
+  request.disk_format = storage::kFormatVersion;
+  bench_.Receive(stranger, request);
+  EXPECT_EQ(bench_.cluster().orders().size(), 1u);
+}
+
 TEST_F(MemberTest, RefusesToLetInWhoCannotBe) {
   const NodeId stranger = Bench::Peer(4);
   bench_.PeerUp(stranger);

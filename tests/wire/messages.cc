@@ -290,6 +290,7 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
       request.member.doors = MakeDoors(random);
       // A member does not record these.
       request.member.doors.standalone = request.member.doors.shard = 0;
+      request.disk_format = request.member.weight;
       return request;
     }
     case 13:
@@ -374,7 +375,7 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
       return OutcomeReply{op, static_cast<OutcomeReply::Finding>(random->Below(5)),
                           MakeDuration(random), MakeBytes(random, 0, 300)};
     case 34:
-      return FailureNotice{op, static_cast<FailureNotice::Kind>(random->Below(6)),
+      return FailureNotice{op, static_cast<FailureNotice::Kind>(random->Below(7)),
                            random->NextId<NodeId>()};
     case 35:
       return Parcel{op, MakeBytes(random, 0, 3000)};
