@@ -39,10 +39,16 @@ void HangDetector::Await(OpContext& context, PeerIndex peer) {
   if (!was_heard && context.peers.Reachable(peer)) WatchOf(context, peer).is_own = true;
 }
 
+void HangDetector::AnnounceBusy(OpContext& context, std::span<const PeerIndex> members) {
+  busy_until_[kSelf] = context.now.monotonic + kBusyFor;
+  TellOfFailure(context, members, FailureKind::kBusy, kSelf);
+}
+
 void HangDetector::Receive(OpContext& context, PeerIndex from, const wire::FailureNotice& notice) {
   if (notice.kind == FailureKind::kPing) {
     return context.Send(from, wire::FailureNotice{.kind = FailureKind::kPong, .node = notice.node});
   }
+  if (notice.kind == FailureKind::kBusy) busy_until_[from] = context.now.monotonic + kBusyFor;
   if (notice.kind != FailureKind::kSilent && notice.kind != FailureKind::kHung) return;
   const auto peer = context.peers.Find(notice.node);
   if (!peer || *peer == kSelf || !context.peers.Reachable(*peer)) return;
@@ -61,8 +67,10 @@ std::vector<PeerIndex> HangDetector::Tick(OpContext& context, std::span<const Pe
       if (context.peers.IsHung(member)) PingPeer(context, member);
     }
   }
+  std::erase_if(busy_until_, [&](const auto& each) { return now >= each.second; });
   std::vector<PeerIndex> hung;
   for (auto& [peer, watch] : watched_) {
+    if (busy_until_.contains(peer)) continue;
     watch.silent_for += passed;
     const bool votes = watch.silent_for >= kHungAfter;
     if (watch.silent_for >= watch.tell_after) {

@@ -27,6 +27,8 @@ void TellOfFailure(OpContext& context, std::span<const PeerIndex> members,
 class HangDetector {
  public:
   static constexpr Duration kHungAfter = std::chrono::milliseconds(1100);
+  // The silence of a peer does not count for so long after it has said that it is busy.
+  static constexpr Duration kBusyFor = std::chrono::seconds(10);
 
   // Any sign of life.
   void Heard(MonotonicTime now, PeerIndex peer) {
@@ -36,6 +38,9 @@ class HangDetector {
   }
   // A command waits for the peer's reply.
   void Await(OpContext& context, PeerIndex peer);
+  // This node is about to run a long script. `members`: all but this node.
+  void AnnounceBusy(OpContext& context, std::span<const PeerIndex> members);
+  bool is_any_busy() const { return !busy_until_.empty(); }
   void Receive(OpContext& context, PeerIndex from, const wire::FailureNotice& notice);
   // Returns the peers that count as hung from now on. `members`: all but this node.
   std::vector<PeerIndex> Tick(OpContext& context, std::span<const PeerIndex> members);
@@ -52,6 +57,7 @@ class HangDetector {
 
   std::vector<MonotonicTime> heard_at_;  // by peer index
   std::map<PeerIndex, Watch> watched_;
+  std::map<PeerIndex, MonotonicTime> busy_until_;
   MonotonicTime ticked_at_;
   MonotonicTime ping_hung_at_;
 };

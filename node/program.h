@@ -4,6 +4,8 @@
 // business, who is given to the node as a pure function.
 #pragma once
 
+#include <chrono>
+#include <cstddef>
 #include <functional>
 #include <optional>
 #include <string>
@@ -23,6 +25,10 @@ inline constexpr std::string_view kProgramCommand = "EDDY.RUN";
 // is over its size limit: a program that would add data must then change nothing.
 inline constexpr std::string_view kNoGrowthMark = "EDDY.NOGROWTH";
 
+// The limits of a program that uses very many keys (node/commands/long_scripts.h).
+inline constexpr std::chrono::milliseconds kLongProgramTimeMax{5'000};
+inline constexpr size_t kLongProgramKeysMax = 250'000;
+
 struct ProgramInput {
   std::string_view program;
   types::Overlay* keys;
@@ -30,6 +36,7 @@ struct ProgramInput {
   bool may_wait = false;
   // It was told before that it waits, and is run anew since a key has changed.
   bool has_waited = false;
+  bool is_long = false;
 };
 
 struct ProgramOutput {
@@ -56,6 +63,7 @@ using ProgramRunner = std::function<ProgramOutput(const ProgramInput&)>;
 // in one run. The run counts only if a quorum confirms every guess.
 using LocalReader = std::function<std::string(std::string_view key, storage::Tier tier)>;
 // The same, but never a guess (storage::Store::PeekExactly).
-using ReplicaReader = std::function<std::optional<std::string>(std::string_view key)>;
+using ReplicaReader =
+    std::function<std::optional<std::string>(std::string_view key, storage::Tier tier)>;
 
 }  // namespace eddy::node

@@ -107,7 +107,8 @@ Shard::Shard(const Setting& setting, const ring::Member& self, cluster::View vie
       keys_(random.Fork()) {
   node_.SetLocalReader(
       [this](std::string_view key, storage::Tier tier) { return store_.Peek(key, tier); });
-  node_.SetReplicaReader([this](std::string_view key) { return store_.PeekExactly(key); });
+  node_.SetReplicaReader(
+      [this](std::string_view key, storage::Tier tier) { return store_.PeekExactly(key, tier); });
 }
 
 // --- A turn

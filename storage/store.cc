@@ -205,11 +205,11 @@ std::string Store::Peek(std::string_view key, Tier tier) {
   return loaded.has_value() && *loaded ? std::string((*loaded)->record) : std::string();
 }
 
-std::optional<std::string> Store::PeekExactly(std::string_view key) {
+std::optional<std::string> Store::PeekExactly(std::string_view key, Tier tier) {
   if (damage_.any() && damage_.Holds(TokenOfKey(key))) return std::nullopt;
   Fetch lacking;
   std::string row;
-  const auto loaded = Load({Space::kData, key}, &lacking, &row);
+  const auto loaded = Load({Space::kData, key}, tier == Tier::kDisk ? nullptr : &lacking, &row);
   if (!loaded.has_value() || !*loaded) return std::nullopt;
   return std::string((*loaded)->record);
 }

@@ -90,8 +90,8 @@ class Store {
   // verb that waits. Empty: there is none, it cannot be read, or it is not in memory and `tier` is
   // Tier::kCache.
   std::string Peek(std::string_view key, Tier tier);
-  // Likewise from memory, but empty only if there is none. Nullopt: that cannot be told at once.
-  std::optional<std::string> PeekExactly(std::string_view key);
+  // Likewise, but empty only if there is none. Nullopt: that cannot be told.
+  std::optional<std::string> PeekExactly(std::string_view key, Tier tier);
 
   // Whether a write of this record waits for a sync; or of one that has the same hash.
   bool AwaitsSync(std::string_view key) const { return unsynced_tokens_.contains(HashOfKey(key)); }

@@ -116,7 +116,9 @@ class Turns {
   }
 
   std::string Peek(std::string_view key, Tier tier) { return store_->Peek(key, tier); }
-  std::optional<std::string> PeekExactly(std::string_view key) { return store_->PeekExactly(key); }
+  std::optional<std::string> PeekExactly(std::string_view key, Tier tier) {
+    return store_->PeekExactly(key, tier);
+  }
 
   // No verb waits for anything.
   bool idle() const {

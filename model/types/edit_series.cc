@@ -10,14 +10,14 @@ namespace eddy::types {
 std::string EditSeries::Run(std::span<const std::string_view> words, uint64_t random) {
   const bool shares = (FindCommand(words.front())->flags & Command::kSharesView) != 0;
   if (changed_ && !shares) Finish();
-  if (!view_) view_.emplace(*record_, terms_);
+  if (!view_) view_ = std::make_unique<Elements>(*record_, terms_);
   if (MannerOf(words) == Manner::kLooks) {
     terms_.has_read = true;
-    return RunOn(words, &*view_, random);
+    return RunOn(words, view_.get(), random);
   }
   terms_.dots += DotsFor(words);
   terms_.random = random;
-  std::string reply = RunOn(words, &*view_, random);
+  std::string reply = RunOn(words, view_.get(), random);
   changed_ = terms_.has_read = true;
   // A key that has ended begins anew.
   if (!shares || view_->size() == 0) Finish();

@@ -4,7 +4,7 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -34,7 +34,7 @@ class EditSeries {
  private:
   lattice::Record* const record_;
   EditTerms terms_;
-  std::optional<Elements> view_;  // with changes that are not in the record yet
+  std::unique_ptr<Elements> view_;  // with changes that are not in the record yet
   bool changed_ = false;
   std::vector<lattice::ExpiryChange> expiry_changes_;
 };

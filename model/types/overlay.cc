@@ -14,6 +14,8 @@ namespace eddy::types {
 namespace {
 
 constexpr std::array<std::string_view, 1> kTypeOfKey = {"TYPE"};
+// The view of a key takes two kilobytes, and a program with so many keys uses most of them once.
+constexpr size_t kKeptViewsMax = 1024;
 
 }  // namespace
 
@@ -39,7 +41,8 @@ std::string Overlay::Run(std::string_view key, std::string_view packed_words) {
     return reply ? *std::move(reply) : Look(kTypeOfKey, lattice::Record(), terms_.now, 0);
   }
   auto record = records_.find(key);
-  if (record == records_.end()) {
+  const bool is_new = record == records_.end();
+  if (is_new) {
     lacking_.emplace_back(key);
     record = records_.emplace(key, guess_ ? guess_(key) : lattice::Record()).first;
   }
@@ -50,6 +53,7 @@ std::string Overlay::Run(std::string_view key, std::string_view packed_words) {
   const uint64_t random = random_.Next();
   EditSeries& series = series_.try_emplace(record->first, &record->second, terms_).first->second;
   std::string reply = series.Run(*words, random);
+  if (is_new && lacking_.size() > kKeptViewsMax) series.Finish();
   if (review_) reply = review_(key, packed_words, std::move(reply));
   if (manner == Manner::kLooks) return reply;
   const auto answer = ReplyReader(reply).Next();

@@ -175,6 +175,7 @@ void Executor::BeginGroups(OpContext& context) {
 // The run enters the queues of all its keys at once, so runs meet in the same order everywhere and
 // cannot deadlock.
 void Executor::OpenKeys(OpContext& context, Run& run) {
+  if (run.coordination().logged) HoldFreeKeys(run);
   if (queue_.size() + run.keys_awaited() > node_.options.operations_max) {
     context.counters.Add(Count::kRefusedBusy);
     return Refuse(context, run, TooManyQueued());
@@ -184,6 +185,19 @@ void Executor::OpenKeys(OpContext& context, Run& run) {
     const Coordination* const read =
         queue_.Add({.coordination = run.For(key), .words = {}, .program = run.id()}).read;
     if (read != nullptr) reader_.Read(context, *read);
+  }
+}
+
+void Executor::HoldFreeKeys(Run& run) {
+  const auto tier = run.is_long ? storage::Tier::kDisk : storage::Tier::kCache;
+  for (const Run::Key& key : run.keys()) {
+    // The last key goes through the inbox, which lets the run proceed.
+    if (run.keys_awaited() == 1) return;
+    if (key.held || !queue_.IsFree(key.key)) continue;
+    if (std::optional<OpenedKey> opened = node_.logs.ReadHere(key.key, tier)) {
+      queue_.Hold(key.key);
+      run.Opened(*std::move(opened));
+    }
   }
 }
 
@@ -364,8 +378,14 @@ void Executor::RunPrograms(OpContext& context, Run& run) {
     return Conclude(context, run);
   }
   if (run.IsGuessRight()) return Conclude(context, run);
-  const auto lacking = programs_.Evaluate(context, run, &ungrouped_);
+  auto lacking = programs_.Evaluate(context, run, &ungrouped_);
   if (!lacking) return Refuse(context, run, lacking.error());
+  if (run.is_long && run.outcome.taken_back) {
+    // Its reply is an error, which is not worth reading all those keys for.
+    run.requests.front().reply = {.result = std::move(run.requests.front().output.reply)};
+    return End(context, run, {});
+  }
+  if (long_scripts_.Pause(context, run, &*lacking)) return;
   if (!lacking->empty()) return AddKeys(context, run, *lacking);
   if (!chunks_.Fetch(context, run)) Conclude(context, run);
 }
@@ -399,6 +419,7 @@ void Executor::AddKeys(OpContext& context, Run& run,
     return Erase(run);
   }
   bool are_free = true;
+  run.ReserveKeys(keys.size());
   for (const auto& [key, digest] : keys) {
     if (Status ok = run.AddKey(key); !ok) return fail(ok.error());
     run.keys().back().guessed = digest;
@@ -479,6 +500,7 @@ void Executor::Write(OpContext& context, Run& run) {
 
   run.stage = Run::Stage::kWriting;
   BlockingRuns::MarkDrained(run);
+  changes.reserve(run.outcome.changes.size());
   for (auto& [name, edit] : run.outcome.changes) {
     Run::Key& key = run.KeyNamed(name);
     changes.push_back({key.key, std::move(edit), std::move(key.opened)});
@@ -605,6 +627,10 @@ void Executor::Erase(const Run& run) {
 }
 
 void Executor::Tick(OpContext& context) {
+  for (const LongScripts::Paused& paused : long_scripts_.TakeDue(context.now.monotonic)) {
+    Run& run = *runs_.Find(paused.run);
+    paused.keys.empty() ? RunPrograms(context, run) : AddKeys(context, run, paused.keys);
+  }
   for (const uint64_t run : program_queues_.TakeLate(context.now.monotonic)) {
     End(context, *runs_.Find(run), {.error = WaitedInLineTooLong()});
   }

@@ -28,6 +28,7 @@
 #include "node/commands/growth_gate.h"
 #include "node/commands/key_reader.h"
 #include "node/commands/key_writer.h"
+#include "node/commands/long_scripts.h"
 #include "node/commands/program_evaluator.h"
 #include "node/commands/program_queues.h"
 #include "node/commands/run.h"
@@ -111,6 +112,8 @@ class Executor {
   Result<Run> RunFor(const Run::Request& program) const;
   // Those that the run does not hold yet.
   void OpenKeys(OpContext& context, Run& run);
+  // A short cut past the queues, for keys of a replicated log that nobody else wants.
+  void HoldFreeKeys(Run& run);
   void ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Turn&& turn);
   // Whether the edits are for a large collection.
   bool NeedRun(const OpenedKey& opened, std::span<const EditQueue::Edit> edits) const;
@@ -158,6 +161,7 @@ class Executor {
   CollectionRuns collections_;
   ProgramQueues program_queues_;
   ProgramEvaluator programs_;
+  LongScripts long_scripts_{node_};
   BlockingRuns blocking_;
   std::vector<Run::Request> ungrouped_;  // until BeginUngrouped
   std::vector<Spread> spread_;

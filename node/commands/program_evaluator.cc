@@ -112,10 +112,11 @@ Result<types::Overlay::Records> ProgramEvaluator::OpenRecords(OpContext& context
 
 void ProgramEvaluator::AllowGuesses(Run& run, types::Overlay* overlay, Guesses* guesses) const {
   // Waiting for the disk stalls the node, so it is only for programs that keep finding keys.
-  const auto tier = run.rounds() < kRoundsFromMemory ? storage::Tier::kCache : storage::Tier::kDisk;
+  const bool may_wait = run.is_long || run.rounds() >= kRoundsFromMemory;
+  const auto tier = may_wait ? storage::Tier::kDisk : storage::Tier::kCache;
   overlay->GuessWith([this, &run, tier, guesses](std::string_view key) {
     const bool has_room =
-        guesses->keys.size() < Run::kKeysMax && guesses->bytes < node_.options.chunks.reach_bytes;
+        guesses->keys.size() < run.keys_max() && guesses->bytes < node_.options.chunks.reach_bytes;
     const std::string record = has_room ? Guess(run.coordination().bucket, key, tier) : "";
     guesses->bytes += record.size();
     guesses->keys.push_back({std::string(key), storage::RecordDigest(record)});
@@ -142,7 +143,8 @@ void ProgramEvaluator::RunRequests(WallTime now, Run& run, types::Overlay* overl
                                .keys = overlay,
                                .now = now,
                                .may_wait = waiter != nullptr,
-                               .has_waited = waiter != nullptr && waiter->has_slept});
+                               .has_waited = waiter != nullptr && waiter->has_slept,
+                               .is_long = run.is_long});
     if (overlay->taken_back()) return;
     took += request->output.took;
     reply_bytes += request->output.reply.size();

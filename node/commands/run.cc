@@ -55,9 +55,9 @@ Status Run::AddKey(std::string_view client_key) {
   if (Status ok = CheckKey(coordination_.bucket, client_key); !ok) return ok;
   std::string key = Encode(client_key);
   if (places_.contains(key)) return {};
-  if (keys_.size() >= kKeysMax) {
+  if (keys_.size() >= keys_max()) {
     return Fail(Code::kTooLarge,
-                fmt::format("a transaction or script has {} keys at most", kKeysMax));
+                fmt::format("a transaction or script has {} keys at most", keys_max()));
   }
   if (ring::SlotOf(ring::Token{storage::TokenOfKey(key)}) !=
       ring::SlotOf(ring::Token{storage::TokenOfKey(coordination_.key)})) {

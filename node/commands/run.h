@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -20,6 +21,7 @@
 #include "node/operation.h"
 #include "node/program.h"
 #include "node/requests/chunk_page.h"
+#include "storage/key.h"
 #include "storage/voted/chunk_log.h"
 
 namespace eddy::node {
@@ -68,7 +70,6 @@ struct ChunkReads {
 
 class Run {
  public:
-  static constexpr size_t kKeysMax = 50'000;
   static constexpr uint32_t kRoundsMax = 64;
 
   enum class Kind : uint8_t { kProgram, kCommands };
@@ -117,6 +118,7 @@ class Run {
   // Only before it writes, because each write keeps the deadline that it began with.
   void MoveDeadline(MonotonicTime deadline) { coordination_.deadline = deadline; }
   bool is_group() const { return kind == Kind::kProgram && requests.size() > 1; }
+  size_t keys_max() const { return is_long ? kLongProgramKeysMax : kKeysMax; }
   // The term of its database's log in which it has read all its keys; 0: there is no such term.
   uint64_t term() const;
   // Whether all its requests are reads.
@@ -128,6 +130,7 @@ class Run {
 
   // kInvalidArgument for a key of another hash slot, kTooLarge for too many. Ignores a known key.
   Status AddKey(std::string_view client_key);
+  void ReserveKeys(size_t more) { keys_.reserve(keys_.size() + more); }
   // Takes over the requests and keys of a run with the same first key, and its deadline if that is
   // earlier. Requires that neither has opened a key.
   void TakeRequestsOf(Run* other);
@@ -154,16 +157,24 @@ class Run {
 
   Kind kind;
   Stage stage = Stage::kReading;
+  bool is_long = false;  // node/commands/long_scripts.h
   std::vector<Request> requests;
   ChunkReads reads;
   Outcome outcome;
 
  private:
+  static constexpr size_t kKeysMax = 50'000;
+
+  struct KeyHash {
+    size_t operator()(const std::string& key) const { return storage::HashOfKey(key); }
+  };
+
   std::string Encode(std::string_view client_key) const;
 
   Coordination coordination_;
   std::vector<Key> keys_;
-  std::map<std::string, size_t, std::less<>> places_;  // in keys_, by encoded key
+  // In keys_, by encoded key.
+  std::unordered_map<std::string, size_t, KeyHash> places_;  // lookup only
   size_t held_ = 0;
   std::optional<Error> error_;
   uint32_t rounds_ = 0;

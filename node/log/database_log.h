@@ -47,7 +47,9 @@ class DatabaseLog {
   // next.
   uint64_t term() const { return state_ == State::kOpen ? term_ : 0; }
 
-  // Whether keys may be read now. Otherwise the key comes back as `unread` in Inbox::opened when
+  // Whether keys may be read now.
+  bool MayRead() const { return state_ == State::kOpen && confirmed_ == Doubts(); }
+  // Likewise. Otherwise the key comes back as `unread` in Inbox::opened when
   // they may, or with an error. `run`: as in OpenedKey::program.
   bool MayRead(OpContext& context, const Coordination& read, uint64_t run);
   // The key's record if a majority may not have it yet, and else null. Valid until the next call
@@ -101,7 +103,6 @@ class DatabaseLog {
   };
 
   uint64_t Doubts() const { return doubts_ + node_.lease.rounds().begin; }
-  bool MayRead() const { return state_ == State::kOpen && confirmed_ == Doubts(); }
   bool has_waiters() const { return !reads_.empty() || !barriers_.replies.empty(); }
   Result<Topology::Placed> Place() const;
   void Elect(OpContext& context);

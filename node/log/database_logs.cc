@@ -38,19 +38,27 @@ std::optional<uint64_t> DatabaseLogs::Read(OpContext& context, const Coordinatio
                                            uint64_t run) {
   DatabaseLog& log = Of(read.bucket);
   if (!log.MayRead(context, read, run)) return std::nullopt;
-  std::optional<std::string> record;
-  if (const std::string* const unapplied = log.Unapplied(read.key)) {
-    record = *unapplied;
-  } else if (log.has_all_records() && read_replica_) {
-    record = read_replica_(read.key);
-  }
-  if (!record) {
+  std::optional<OpenedKey> opened = ReadHere(read.key, storage::Tier::kCache);
+  if (!opened) {
     context.counters.Add(Count::kLogQuorumReads);
     return log.term();
   }
-  context.inbox.opened.push_back(
-      {.key = read.key, .record = *std::move(record), .program = run, .term = log.term()});
+  opened->program = run;
+  context.inbox.opened.push_back(*std::move(opened));
   return std::nullopt;
+}
+
+std::optional<OpenedKey> DatabaseLogs::ReadHere(const std::string& key, storage::Tier tier) {
+  const DatabaseLog& log = Of(storage::BucketIn(key));
+  if (!log.MayRead()) return std::nullopt;
+  std::optional<std::string> record;
+  if (const std::string* const unapplied = log.Unapplied(key)) {
+    record = *unapplied;
+  } else if (log.has_all_records() && read_replica_) {
+    record = read_replica_(key, tier);
+  }
+  if (!record) return std::nullopt;
+  return OpenedKey{.key = key, .record = *std::move(record), .term = log.term()};
 }
 
 void DatabaseLogs::AskToApply(OpContext& context, const Origin& origin, std::string_view database,
@@ -127,7 +135,7 @@ void DatabaseLogs::ReviewRows(OpContext& context) {
     const auto placed = node_.router.PlaceNow({.bucket = database});
     if (!placed || !placed->placement.IsReplica(kSelf)) continue;
     std::string key = LogKeyOf(database);
-    const std::optional<std::string> encoded = read_replica_(key);
+    const std::optional<std::string> encoded = read_replica_(key, storage::Tier::kCache);
     if (!encoded) {
       // It is in memory for the next review.
       context.effects.verbs.push_back(

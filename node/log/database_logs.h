@@ -40,6 +40,8 @@ class DatabaseLogs {
   // Reads a key of such a database into Inbox::opened, now or after an election. Otherwise it has
   // to be read from a quorum, and the result is the term of that read.
   std::optional<uint64_t> Read(OpContext& context, const Coordination& read, uint64_t run);
+  // Reads an encoded key without asking another node. Nullopt: that is not possible.
+  std::optional<OpenedKey> ReadHere(const std::string& key, storage::Tier tier);
 
   // Lists the keys of such a database. Listings read the replicas' records, so they first wait
   // until those have every acknowledged change.

@@ -80,7 +80,7 @@ void Resender::Receive(OpContext& context, PeerIndex from, wire::OutcomeReply&& 
 void Resender::Receive(OpContext& context, const wire::FailureNotice& notice) {
   using Kind = wire::FailureNotice::Kind;
   const auto peer = context.peers.Find(notice.node);
-  if (!peer || notice.kind < Kind::kHung) return;
+  if (!peer || notice.kind < Kind::kHung || notice.kind == Kind::kBusy) return;
   const bool is_news = context.peers.NoteReplaced(*peer, context.now.monotonic);
   // The sender may make this node the leader, whose reads must not overtake the news.
   if (is_news && notice.kind != Kind::kReplaced && *peer != kSelf &&

@@ -63,10 +63,10 @@ std::string WithoutErr(const std::string& text) {
   return text.substr(text.starts_with("ERR ") ? 4 : 0);
 }
 
-std::string WhyStopped(LuaLimit limit) {
+std::string WhyStopped(LuaLimit limit, std::chrono::milliseconds time_max) {
   switch (limit) {
     case LuaLimit::kTime:
-      return fmt::format("took longer than {} ms", LuaInterpreter::kTimeMax.count());
+      return fmt::format("took longer than {} ms", time_max.count());
     case LuaLimit::kMemory:
       return fmt::format("wanted more than {} MiB", LuaInterpreter::kMemoryBytesMax >> 20);
     case LuaLimit::kKeyCollisions:
@@ -123,7 +123,7 @@ class LuaInterpreter::Lease {
 
   // Does `work` under the limits, in one protected call. Returns its status or what Lua raised.
   template <class Work>
-  Status Limited(Duration time_spent, Work work) {
+  Status Limited(std::chrono::milliseconds time_max, Duration time_spent, Work work) {
     LuaLimits& limits = state_->context;
     Status done;
     const auto checked_work = [&] {
@@ -133,11 +133,11 @@ class LuaInterpreter::Lease {
     std::function<void()> call = std::cref(checked_work);
     lua_pushvalue(lua(), kWorkerAt);
     lua_pushlightuserdata(lua(), &call);
-    limits.Begin(lua(), kTimeMax - time_spent);
+    limits.Begin(lua(), time_max - time_spent);
     const int failed = lua_pcall(lua(), 1, 0, kHandlerAt);
     limits.End();
     if (limits.passed() || failed == LUA_ERRMEM) {
-      return Stop(WhyStopped(limits.passed().value_or(LuaLimit::kMemory)));
+      return Stop(WhyStopped(limits.passed().value_or(LuaLimit::kMemory), time_max));
     }
     if (failed != 0) return Fail(Code::kInvalidArgument, RaisedText(lua()));
     return done;
@@ -209,7 +209,8 @@ LuaResult LuaInterpreter::Run(const LuaScript& script, RespVersion version, LuaH
   Lease lease(this);
   std::string reply;
   RespWriter writer(&reply, version);
-  Status ran = lease.Limited(script.time_spent, [&] { return lease.Run(script, host, &writer); });
+  Status ran = lease.Limited(script.time_max, script.time_spent,
+                             [&] { return lease.Run(script, host, &writer); });
   if (const int line = lease.run().failed_at_line; !ran && !lease.stopped() && line > 0) {
     ran.error().text +=
         script.function.empty()
@@ -227,7 +228,7 @@ size_t LuaInterpreter::bytes() const { return state_ == nullptr ? 0 : state_->co
 
 Status LuaInterpreter::Compile(std::string_view source) {
   Lease lease(this);
-  const Status loaded = lease.Limited({}, [&] { return lease.Load(source); });
+  const Status loaded = lease.Limited(kTimeMax, {}, [&] { return lease.Load(source); });
   if (!loaded) return Fail(loaded.error().code, WithoutErr(loaded.error().text));
   return {};
 }
@@ -235,7 +236,7 @@ Status LuaInterpreter::Compile(std::string_view source) {
 Result<std::vector<LuaFunction>> LuaInterpreter::FunctionsOf(std::string_view library,
                                                              Duration time_spent) {
   Lease lease(this);
-  const Status ran = lease.Limited(time_spent, [&] {
+  const Status ran = lease.Limited(kTimeMax, time_spent, [&] {
     Status loaded = lease.Load(library);
     if (loaded) lua_call(lease.lua(), 0, 0);
     return loaded;

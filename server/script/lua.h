@@ -4,6 +4,7 @@
 // see (server/script/lua_sandbox.h). Replies are RESP. One thread.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -20,6 +21,8 @@
 
 namespace eddy::server {
 
+inline constexpr std::chrono::milliseconds kLuaTimeMax{500};
+
 struct LuaScript {
   std::string_view source;
   // Not empty: the source is a library, and this is called of the functions that it registers.
@@ -28,6 +31,7 @@ struct LuaScript {
   std::span<const std::string_view> arguments = {};
   uint64_t random = 0;       // seeds math.random
   Duration time_spent = {};  // by earlier scripts that share its time limit
+  std::chrono::milliseconds time_max = kLuaTimeMax;
 };
 
 struct LuaResult {
@@ -56,7 +60,7 @@ class LuaHost {
 class LuaInterpreter {
  public:
   // Of one run, with its compilation and its reply. The node does nothing else meanwhile.
-  static constexpr std::chrono::milliseconds kTimeMax{500};
+  static constexpr std::chrono::milliseconds kTimeMax = kLuaTimeMax;
   static constexpr size_t kMemoryBytesMax = size_t{64} << 20;  // of live data
 
   using Clock = std::function<MonotonicTime()>;

@@ -56,7 +56,9 @@ class StoreRunner {
     turns_.RefuseForRoom(std::move(error), spares_caches);
   }
   std::string Peek(std::string_view key, storage::Tier tier) { return turns_.Peek(key, tier); }
-  std::optional<std::string> PeekExactly(std::string_view key) { return turns_.PeekExactly(key); }
+  std::optional<std::string> PeekExactly(std::string_view key, storage::Tier tier) {
+    return turns_.PeekExactly(key, tier);
+  }
   // What readers and syncs have brought: executes verbs that waited, appends results. Commit ends
   // this turn as any other: the next sync waits for it. Of large rows it takes a few, and is called
   // again for the others.

@@ -15,6 +15,8 @@ SECONDS = 90
 FLAGS = ("--standalone-port", str(STANDALONE), "--enable-fault-injection")
 BOOTSTRAP = {"EDDY_BOOTSTRAP_DATABASES": "linearizable"}
 ADD_JOB = "local id = redis.call('INCR', KEYS[1]) redis.call('SET', 'job:' .. id, ARGV[1]) return id"
+EMPTY_QUEUE = ("for _, id in ipairs(redis.call('LRANGE', KEYS[1], 0, -1)) do redis.call('DEL', 'job:' .. id, 'log:' .. id) end "
+               "return redis.call('DEL', KEYS[1])")
 
 
 def connect(node, database=0):
@@ -149,6 +151,19 @@ class NewClusterTest(unittest.TestCase):
         leader.kill()
         self.addCleanup(leader.restart)
         self.assertEqual((client.zcard("scores"), client.zrange("scores", 0, 0)), (2999, ["member:1"]))
+
+    def test_a_script_empties_a_long_queue_beside_clients_of_other_nodes(self):
+        leader = leader_of(self.cluster, "redis:15")
+        client, other = (connect(node, 15) for node in self.cluster.nodes if node is not leader)
+        for first in range(0, 26_000, 1000):
+            client.mset({f"job:{number}": "work" for number in range(first, first + 1000)})
+            client.rpush("queue", *range(first, first + 1000))
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            emptied = pool.submit(client.eval, EMPTY_QUEUE, 1, "queue")
+            while not emptied.done():
+                other.exists("job:0")
+        self.assertEqual(emptied.result(), 1)
+        self.assertEqual(client.exists("queue", "job:0", "job:25999"), 0)
 
     def test_fencing_tokens_grow_across_leaders(self):
         leader = leader_of(self.cluster, "redis:9")

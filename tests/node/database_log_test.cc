@@ -36,18 +36,22 @@ class DatabaseLogTest : public ::testing::Test {
 
   DatabaseLogTest() {
     bench_.GrantLeases();
-    bench_.node().SetReplicaReader(
-        [this](std::string_view key) { return bench_.store().PeekExactly(key); });
+    bench_.node().SetReplicaReader([this](std::string_view key, storage::Tier tier) {
+      return bench_.store().PeekExactly(key, tier);
+    });
     bench_.Advance(std::chrono::milliseconds(5));
   }
 
   std::string KeyOf(std::string_view key) const {
     return storage::EncodeKey({ring::TokenOf(database_, key).value, database_, key});
   }
-  uint64_t Increment() {
-    return bench_.Submit(
-        {.bucket = database_, .key = "n", .action = wire::EditAction{PackWords(Words{"INCR"})}});
+  wire::ClientRequest IncrementRequest() const {
+    return {.bucket = database_,
+            .key = "n",
+            .deadline = std::chrono::seconds(2),
+            .action = wire::EditAction{PackWords(Words{"INCR"})}};
   }
+  uint64_t Increment() { return bench_.Submit(IncrementRequest()); }
   uint64_t Get() {
     return bench_.Submit({.bucket = database_, .key = "n", .action = wire::GetAction{}});
   }
@@ -154,6 +158,31 @@ TEST_F(DatabaseLogTest, ADeposedLeaderAnswersNoReadAndAppliesNoChange) {
   EXPECT_TRUE(bench_.Reply(read)->error);
 }
 
+TEST_F(DatabaseLogTest, TheNextTermRunsNoCommandOfAPipelineWhoseEarlierOneWasSentBack) {
+  const auto forward = [&](uint64_t op, uint64_t round) {
+    bench_.Receive(Bench::Peer(2),
+                   wire::ForwardRequest{
+                       .op = op, .request = IncrementRequest(), .passed_over = 0, .round = round});
+  };
+  forward(1, /*round=*/5);
+  Elect();
+  AnswerVote(superseded_);
+  forward(2, /*round=*/5);
+  forward(3, /*round=*/6);
+  for (int step = 0; step < 8; ++step) {
+    AnswerReads();
+    for (const auto& vote : bench_.Sent<wire::WriteRequest>(Bench::Peer(2))) {
+      bench_.Receive(Bench::Peer(2), wire::WriteReply{.op = vote.op});
+    }
+  }
+  const auto replies = bench_.Sent<wire::ForwardReply>(Bench::Peer(2));
+  ASSERT_EQ(replies.size(), 3U);
+  EXPECT_EQ(replies[0].reply.error.value().code, Code::kUnknownOutcome);
+  EXPECT_EQ(replies[1].reply.error.value().code, Code::kBusy);
+  EXPECT_EQ(replies[2].op, 3U);
+  EXPECT_FALSE(replies[2].reply.error);
+}
+
 TEST_F(DatabaseLogTest, ANewLeaderDecidesTheLastEntryAgainBeforeItAppliesIt) {
   lattice::Record record;
   record.Put({}, {.dot = {{9, 9}, 1}, .value = "41"}, {});
@@ -178,6 +207,30 @@ TEST_F(DatabaseLogTest, AListingWaitsUntilTheRecordsHaveTheAcknowledgedWrites) {
   EXPECT_EQ(AnswerVote().more.size(), 1U);
   EXPECT_TRUE(bench_.HasSent<wire::SegmentRequest>(Bench::Peer(2)) ||
               bench_.HasSent<wire::SegmentRequest>(Bench::Peer(3)));
+}
+
+TEST_F(DatabaseLogTest, AScriptWithManyKeysGetsMoreTimeAfterTheOthersAreTold) {
+  std::vector<bool> runs;
+  bench_.node().SetProgramRunner([&](const ProgramInput& input) {
+    runs.push_back(input.is_long);
+    for (int key = 0; key < 1000; ++key) {
+      input.keys->Run(std::to_string(key), PackWords(Words{"DEL"}));
+    }
+    input.keys->TakeBack();
+    return ProgramOutput{.reply = "-ERR stopped\r\n"};
+  });
+  const uint64_t script =
+      bench_.Submit({.bucket = database_,
+                     .key = "n",
+                     .action = wire::EditAction{PackWords(Words{kProgramCommand, "script", "n"})}});
+  AnswerReads();
+  EXPECT_EQ(runs, std::vector{false});
+  EXPECT_EQ(bench_.Sent<wire::FailureNotice>(Bench::Peer(2)).at(0).kind,
+            wire::FailureNotice::Kind::kBusy);
+  for (int tick = 0; tick < 10; ++tick) bench_.Advance(std::chrono::milliseconds(5));
+  EXPECT_EQ(runs, (std::vector{false, true}));
+  ASSERT_NE(bench_.Reply(script), nullptr);
+  EXPECT_EQ(bench_.Reply(script)->result, "-ERR stopped\r\n");
 }
 
 TEST(LogOfDatabases, APropertyOfAnotherKindOfBucketTakesTheDefaultAway) {

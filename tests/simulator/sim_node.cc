@@ -124,7 +124,8 @@ bool SimNode::Start() {
   node_->NoRoom(disk_full_);
   node_->SetLocalReader(
       [this](std::string_view key, storage::Tier tier) { return Guess(key, tier); });
-  node_->SetReplicaReader([this](std::string_view key) { return turns_->PeekExactly(key); });
+  node_->SetReplicaReader(
+      [this](std::string_view key, storage::Tier tier) { return turns_->PeekExactly(key, tier); });
   MakeServer();
   // The checkers must also hear of the layouts that it starts with.
   layout_changes_ = cluster_->layouts() != nullptr ? UINT64_MAX : 0;

@@ -177,6 +177,7 @@ class ProgramRun final : LuaHost {
                                   : RunCommand(*command, words, program_.version);
   }
 
+  void AllowLongScripts() { is_long_ = true; }
   bool was_refused() const { return door_.was_refused(); }
   std::vector<wire::Publication> TakePublished() { return door_.TakePublished(); }
 
@@ -267,6 +268,7 @@ class ProgramRun final : LuaHost {
     script.random = keys_.seed() + ++scripts_ * 0x9e3779b97f4a7c15;
     // The scripts of a transaction share one time limit, because nothing else runs between them.
     script.time_spent = scripts_took_;
+    if (is_long_) script.time_max = node::kLongProgramTimeMax;
     LuaInterpreter& lua = host_.clients->lua();
     const MonotonicTime began = program_.is_transaction ? lua.now() : MonotonicTime();
     LuaResult result = lua.Run(script, program_.version, this);
@@ -290,6 +292,10 @@ class ProgramRun final : LuaHost {
     if (!RespIsForPrograms(*command) || RespIsOnlyForTransactions(*command) ||
         RespIsScript(*command)) {
       return "ERR This Redis command is not allowed from script";
+    }
+    // The node refuses the script anyway, so its keys need not fill the memory.
+    if (keys_.lacking().size() > node::kLongProgramKeysMax) {
+      return fmt::format("ERR a script has {} keys at most", node::kLongProgramKeysMax);
     }
     if (reads_only_ && (command->flags & RespCommand::kWrite) != 0) {
       return "ERR Write commands are not allowed from read-only scripts.";
@@ -321,6 +327,7 @@ class ProgramRun final : LuaHost {
   Duration scripts_took_{};
   uint64_t scripts_ = 0;     // that have begun
   bool reads_only_ = false;  // the last of them
+  bool is_long_ = false;
 };
 
 // The node does nothing else while it runs scripts that have come together.
@@ -365,6 +372,7 @@ node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::Prog
     return node::ProgramOutput{.reply = std::string(reply)};
   };
   const bool is_batch = !program->is_transaction && program->commands.size() > 1;
+  if (input.is_long && !is_batch) run.AllowLongScripts();
   // The node's own clock stands still during a turn.
   const LuaInterpreter& lua = host.clients->lua();
   const MonotonicTime began = lua.now();
