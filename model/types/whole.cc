@@ -35,25 +35,27 @@ size_t WordsOfElement(Type type) {
 }
 
 // type expires-ms element*
-void RunDump(const Call& call) {
-  const auto all = call.key.All();
-  const bool pairs = call.key.type() == Type::kHash || call.key.type() == Type::kSortedSet ||
-                     call.key.type() == Type::kStream;
-  call.reply.Array(2 + all.size() * WordsOfElement(call.key.type()));
-  call.reply.Status(NameOf(call.key.type()));
-  call.reply.Integer(ExpiryMs(call.key.expires_at()));
+void WriteDump(Elements& key, ReplyWriter* reply) {
+  const auto all = key.All();
+  const bool pairs =
+      key.type() == Type::kHash || key.type() == Type::kSortedSet || key.type() == Type::kStream;
+  reply->Array(2 + all.size() * WordsOfElement(key.type()));
+  reply->Status(NameOf(key.type()));
+  reply->Integer(ExpiryMs(key.expires_at()));
   for (const Elements::Element* element : all) {
-    if (pairs || call.key.type() == Type::kSet) call.reply.Bulk(element->name);
-    if (call.key.type() == Type::kSortedSet) {
-      call.reply.Bulk(FormatScore(element->score));
-    } else if (call.key.type() != Type::kSet) {
-      call.reply.Bulk(element->value);
+    if (pairs || key.type() == Type::kSet) reply->Bulk(element->name);
+    if (key.type() == Type::kSortedSet) {
+      reply->Bulk(FormatScore(element->score));
+    } else if (key.type() != Type::kSet) {
+      reply->Bulk(element->value);
     }
-    if (call.key.type() == Type::kHash) {
-      call.reply.Bulk(std::to_string(ExpiryMs(element->expires_at)));
+    if (key.type() == Type::kHash) {
+      reply->Bulk(std::to_string(ExpiryMs(element->expires_at)));
     }
   }
 }
+
+void RunDump(const Call& call) { WriteDump(call.key, &call.reply); }
 
 // Where words make no sense, as no dump has them, the key is gone in the end.
 void RunLoad(const Call& call) {
@@ -93,8 +95,23 @@ void RunLoad(const Call& call) {
   if (call.key.size() > 0) call.key.Expire(expires_at);
 }
 
+bool IsLargeCollection(const Elements& key) {
+  return ChunkLevels(key.record().context()) > 0 && key.type() != Type::kNone &&
+         key.type() != Type::kString;
+}
+
 void RunState(const Call& call) { call.reply.Bulk(std::to_string(call.key.state())); }
 void RunFingerprint(const Call& call) { call.reply.Bulk(std::to_string(call.key.fingerprint())); }
+
+// Of what the key shows, so a program knows it before its changes have their dots. Null for a large
+// collection, which would have to be read whole.
+void RunDigestOfDump(const Call& call) {
+  if (IsLargeCollection(call.key)) return call.reply.Null();
+  std::string dump;
+  ReplyWriter writer(&dump);
+  WriteDump(call.key, &writer);
+  call.reply.Bulk(std::to_string(Hash64(dump)));
+}
 
 // Unlike the fingerprint, it also changes with the expiry of a hash field, and with a write that
 // was undone. The prefix keeps it from being taken for a fingerprint.
@@ -104,9 +121,7 @@ void RunRevision(const Call& call) {
   std::string history;
   // The index of a large collection counts its changes. The context of a set or sorted set also
   // grows when a member is added again, which is no change.
-  const bool is_large =
-      ChunkLevels(record.context()) > 0 && type != Type::kNone && type != Type::kString;
-  if (!is_large && type != Type::kSet && type != Type::kSortedSet) {
+  if (!IsLargeCollection(call.key) && type != Type::kSet && type != Type::kSortedSet) {
     record.context().AppendTo(&history);
     for (const lattice::Sibling& sibling : record.siblings()) {
       AppendU64(&history, static_cast<uint64_t>(ExpiryMs(sibling.expires_at)));
@@ -128,6 +143,7 @@ std::span<const Command> WholeCommands() {
   using enum Command::Flag;
   using enum Event::When;
   static constexpr auto kCommands = std::to_array<Command>({
+      Step("EDDY.DIGEST", 1, kReadOnly, Scope::kSize, kNoGrowth, kNoEvent, RunDigestOfDump),
       Step("EDDY.DUMP", 1, kReadOnly, Scope::kWhole, kNoGrowth, kNoEvent, RunDump),
       Step("EDDY.FINGERPRINT", 1, kReadOnly, Scope::kSize, kNoGrowth, kNoEvent, RunFingerprint),
       Step("EDDY.LOAD", 3, kStore, Scope::kSize, kAddsElements, Event('g', "restore", kAlways),

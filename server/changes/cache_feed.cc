@@ -6,18 +6,18 @@ void CacheFeed::Tick(Now now) {
   if (tracking_.empty()) return Leave();
   if (followers_.empty()) return Follow();
   bool begun = true;
-  for (const uint64_t follower : followers_) {
-    ChangeTail& tail = hub_.TailOf(follower);
+  for (uint32_t database = 0; database < followers_.size(); ++database) {
+    ChangeTail& tail = hub_.TailOf(followers_[database]);
     if (tail.refused()) tracking_.DisconnectAll();
     // Where changes may have escaped, to forget all is less than to list all.
     if (tail.refused() || tail.lists()) return Leave();
     begun = begun && tail.begun();
     const auto page = tail.Next(now.monotonic);
     if (!page) continue;
-    for (const std::string& key : page->keys) tracking_.Changed(key);
+    for (const std::string& key : page->keys) tracking_.Changed(key, database);
   }
   if (begun) tracking_.Fed();
-  tracking_.Expire(now.wall);
+  tracking_.Expire(now);
 }
 
 void CacheFeed::Follow() {

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "server/resp/programs/resp_blocking.h"
+#include "server/resp/programs/resp_program.h"
 #include "server/resp/programs/resp_transaction.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_call.h"
@@ -194,7 +195,7 @@ class RespSession final : public Session {
     }
     if (!RespQueue(call)) {
       const uint64_t places = pipeline_.places();
-      command->handler(call);
+      if (clients_->tracking().empty() || !RespRunOwnWrite(call)) command->handler(call);
       pipeline_.TakeTime(*command, words, places);
     }
     if (!clients_->tracking().empty()) clients_->tracking().Note(call);

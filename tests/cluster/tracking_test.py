@@ -78,6 +78,41 @@ class TrackingTest(unittest.TestCase):
             client.ask("SET", "own", number)
             self.assertEqual(client.get(b"own"), b"%d" % number)
 
+    def told_until_marker(self, client: Caching) -> set[bytes]:
+        """The keys of which the client is told before it hears of later writes by another client."""
+        for _ in range(5):
+            client.get(b"marker")
+            self.other.ask("INCR", "marker")
+            client.wait_until(lambda: b"marker" not in client.kept)
+        told, client.told = set(client.told), []
+        return told - {b"marker"}
+
+    def test_noloop_hides_only_the_clients_own_writes(self):
+        for mode in ((), ("BCAST",)):
+            with self.subTest(mode):
+                client, key = self.caching("NOLOOP", *mode), b"own%d" % len(mode)
+                for write in (("SET", key, 1), ("INCR", key), ("EVAL", "return redis.call('PEXPIRE', KEYS[1], 600000)", 1, key)):
+                    client.ask("GET", key)
+                    self.assertIn(client.ask(*write), (b"OK", 1, 2))
+                    client.ask("GET", key)
+                self.assertEqual(self.told_until_marker(client), set())
+                self.other.ask("SET", key, "theirs")
+                self.assertEqual(client.ask("SETNX", key, "mine"), 0)
+                client.wait_until(lambda: key in client.told)
+
+    def test_noloop_reports_the_expiry_that_the_client_has_set(self):
+        client = self.caching("NOLOOP")
+        client.ask("SET", "lease", "mine")
+        client.get(b"lease")
+        client.ask("PEXPIRE", "lease", 300)
+        client.wait_until(lambda: b"lease" in client.told)
+
+    def test_noloop_reports_a_change_just_before_the_clients_own(self):
+        client = self.caching("NOLOOP", "BCAST", "PREFIX", "fields")
+        self.other.ask("HSET", "fields", "theirs", 1)
+        client.ask("HSET", "fields", "mine", 1)
+        client.wait_until(lambda: b"fields" in client.told)
+
     def test_the_word_does_not_overtake_the_value(self):
         client = self.caching()
         client.socket.sendall(b"GET race\r\nSET race new\r\n")

@@ -6,13 +6,17 @@
 
 #include <fmt/format.h>
 
+#include "base/base64.h"
+#include "base/limits.h"
 #include "base/words.h"
 #include "model/types/reply.h"
 #include "node/bucket.h"
 #include "ring/token.h"
+#include "server/resp/programs/resp_eval.h"
 #include "server/resp/programs/resp_steps.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_error.h"
+#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -23,6 +27,62 @@ constexpr size_t kListsMax = 8;
 // Among the commands, and none of them: an older node refuses them.
 constexpr std::string_view kPeekCommand = "EDDY.PEEK";
 constexpr std::string_view kListedCommand = "EDDY.LISTED";
+constexpr std::string_view kDigestedCommand = "EDDY.DIGESTED";
+
+// A script cannot forge it (RespQuoteScriptReply).
+constexpr std::string_view kDigestsLine = "-EDDYDIGESTS ";
+constexpr size_t kDigestedKeysMax = 256;
+
+// Null: the client hears of its own writes.
+const RespTrackingMode* NoLoopModeOf(const RespCall& call) {
+  const RespTrackingMode* const mode = call.clients.tracking().ModeOf(call.client);
+  const bool is_known = call.clients.common_format >= storage::kFormatOfLogs;
+  return mode != nullptr && mode->no_loop && is_known ? mode : nullptr;
+}
+
+RespDigested DigestedFor(const RespCall& call, const RespProgram& program,
+                         const std::vector<std::string>& keys) {
+  static constexpr auto kOverwrites = std::to_array<std::string_view>(
+      {"DEL", "GETDEL", "GETSET", "MSET", "PSETEX", "SET", "SETEX", "SETNX", "UNLINK"});
+  const RespTrackingMode* const mode = NoLoopModeOf(call);
+  if (mode == nullptr || keys.size() > kDigestedKeysMax) return {};
+  bool writes = false;
+  bool derives = false;
+  for (const std::string& packed : program.commands) {
+    const RespCommand& command = *FindRespCommand(*UnpackWords(packed));
+    const bool may_write = RespIsScript(command) ? !command.name.ends_with("_RO")
+                                                 : (command.flags & RespCommand::kWrite) != 0;
+    writes |= may_write;
+    derives |= may_write && std::ranges::count(kOverwrites, command.name) == 0;
+  }
+  if (!writes) return {};
+  // In the other modes Redis stops tracking a key that the client has changed, so a client cannot
+  // rely on what it has cached of that key before.
+  return {.keys = keys,
+          .client = call.client.id,
+          .needs_history = derives && mode->keys == RespTrackingMode::Keys::kBroadcast};
+}
+
+// Removes the digests from the reply.
+void EndOwnWrites(const RespProgramHost& host, const RespProgram& program, std::string* reply) {
+  std::string packed;
+  if (reply->starts_with(kDigestsLine)) {
+    const size_t end = reply->find("\r\n");
+    const auto line = std::string_view(*reply).substr(0, end).substr(kDigestsLine.size());
+    packed = DecodeBase64(line, Base64::kStandard).value_or("");
+    reply->erase(0, end + 2);
+  }
+  std::vector<std::string_view> digests =
+      UnpackWords(packed).value_or(std::vector<std::string_view>());
+  const std::vector<std::string>& keys = program.digested.keys;
+  if (digests.size() != 2 * keys.size()) digests.assign(2 * keys.size(), {});
+  for (size_t i = 0; i < keys.size(); ++i) {
+    host.clients->tracking().own_writes().End(
+        {program.digested.client, program.database, keys[i]},
+        {std::string(digests[i]), std::string(digests[keys.size() + i])},
+        program.digested.needs_history, host.front->now().monotonic);
+  }
+}
 
 // Answers with what the program has answered, unless that lacks a list of keys.
 void FinishProgram(RespSteps::Way way, const RespProgramHost& host, const RespProgram& program,
@@ -67,8 +127,12 @@ RespSteps RespBringProgram(RespSteps::Way way, RespProgramHost host, RespProgram
     }
     keys = nothing.lacking();
   }
+  for (const std::string& key : program.digested.keys) {
+    host.clients->tracking().own_writes().Begin({program.digested.client, program.database, key});
+  }
   // Whether they must lie together the node knows.
-  const auto replies = co_await way.Ask(RespRequestOf(program, keys));
+  auto replies = co_await way.Ask(RespRequestOf(program, keys));
+  if (!program.digested.keys.empty()) EndOwnWrites(host, program, &replies[0].result);
   if (replies[0].error) {
     if (replies[0].error->reason == Reason::kCrossSlot) {
       way.Error(kRespCrossSlot);
@@ -91,6 +155,11 @@ std::string RespProgram::Pack() const {
   for (const RespListed& each : listed) {
     std::vector<std::string_view> list = {kListedCommand, each.pattern};
     list.insert(list.end(), each.keys.begin(), each.keys.end());
+    lists.push_back(PackWords(list));
+  }
+  if (!digested.keys.empty()) {
+    std::vector<std::string_view> list = {kDigestedCommand};
+    list.insert(list.end(), digested.keys.begin(), digested.keys.end());
     lists.push_back(PackWords(list));
   }
   if (peeks) lists.push_back(PackWords(std::array{kPeekCommand}));
@@ -129,6 +198,10 @@ std::optional<RespProgram> RespProgram::Unpack(std::string_view packed) {
           {std::string((*command)[1]), {command->begin() + 2, command->end()}});
       continue;
     }
+    if (command && command->front() == kDigestedCommand) {
+      program.digested.keys.assign(command->begin() + 1, command->end());
+      continue;
+    }
     if (command && command->size() == 1 && command->front() == kPeekCommand) {
       program.peeks = true;
       continue;
@@ -145,6 +218,11 @@ std::optional<RespProgram> RespProgram::Unpack(std::string_view packed) {
     program.commands.emplace_back((*words)[at]);
   }
   return program;
+}
+
+std::string RespDigestsLine(std::span<const std::string> digests) {
+  const std::vector<std::string_view> words(digests.begin(), digests.end());
+  return fmt::format("{}{}\r\n", kDigestsLine, EncodeBase64(PackWords(words), Base64::kStandard));
 }
 
 bool RespIsScript(const RespCommand& command) {
@@ -201,9 +279,32 @@ wire::ClientRequest RespRequestOf(const RespProgram& program,
 
 void RespRunProgram(const RespCall& call, RespProgram program, std::vector<std::string> keys) {
   program = RespProgramOf(call, std::move(program));
+  program.digested = DigestedFor(call, program, keys);
   const RespProgramHost host{
       .front = &call.front, .clients = &call.clients, .authority = call.options.authority};
   RunSteps(call, RespBringProgram, host, std::move(program), std::move(keys));
+}
+
+bool RespRunOwnWrite(const RespCall& call) {
+  // These can use keys that a program cannot reach.
+  static constexpr auto kApart = std::to_array<std::string_view>({"COPY", "MOVE", "SORT"});
+  const RespCommand& command = call.command;
+  const bool is_script = RespIsScript(command);
+  const bool is_write = (command.flags & RespCommand::kWrite) != 0 &&
+                        (command.flags & RespCommand::kBlocks) == 0 && RespIsForPrograms(command) &&
+                        std::ranges::count(kApart, command.name) == 0;
+  if (!(is_script || is_write) || NoLoopModeOf(call) == nullptr) return false;
+  auto packed = is_script ? RespPackScript(call) : PackWords(call.arguments);
+  if (!packed || packed->size() > kValueBytesMax) return false;
+  std::vector<std::string> keys;
+  for (const RespKey& key : RespKeysOf(command, call.arguments)) keys.emplace_back(key.key);
+  if (is_script) std::erase(keys, "");
+  if (keys.empty() || keys.size() > kDigestedKeysMax ||
+      !RespLieTogether(call.client.database, keys)) {
+    return false;
+  }
+  RespRunProgram(call, {.commands = {*std::move(packed)}}, std::move(keys));
+  return true;
 }
 
 }  // namespace eddy::server

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,6 +30,14 @@ struct RespListed {
   std::vector<std::string> keys;
 };
 
+// For a client that tracks with NOLOOP (server/resp/pubsub/own_writes.h).
+struct RespDigested {
+  std::vector<std::string> keys = {};  // the reply begins with their digests
+  // These two stay on the client's node.
+  uint64_t client = 0;
+  bool needs_history = false;
+};
+
 struct RespProgram {
   RespVersion version = RespVersion::k2;
   uint32_t database = 0;
@@ -39,6 +48,7 @@ struct RespProgram {
   std::vector<RespWatched> watched = {};
   std::vector<std::string> commands = {};  // packed
   std::vector<RespListed> listed = {};
+  RespDigested digested = {};
   bool peeks = false;    // answers as it would, and changes nothing
   bool may_grow = true;  // false by node::kNoGrowthMark, which only the node adds
 
@@ -62,6 +72,9 @@ inline constexpr std::string_view kRespOneByOne = "-EDDYALONE\r\n";
 // Of its reply: the keys of this pattern are to be listed, and it is to run again with them.
 std::optional<std::string> RespPatternLackingIn(std::string_view reply);
 
+// The start of a reply: for each digested key, what kDigestCommand answered before and after.
+std::string RespDigestsLine(std::span<const std::string> digests);
+
 // Of the client of this call.
 RespProgram RespProgramOf(const RespCall& call, RespProgram program);
 bool RespLieTogether(uint32_t database, const std::vector<std::string>& keys);
@@ -82,6 +95,9 @@ void RespRunProgram(const RespCall& call, RespProgram program, std::vector<std::
 // The steps of that, for a program of RespProgramOf.
 RespSteps RespBringProgram(RespSteps::Way way, RespProgramHost host, RespProgram program,
                            std::vector<std::string> keys);
+// Runs a write of a client that tracks with NOLOOP as a program, which tells what it has written.
+// False: the call is not such a write, or has to be left to its handler.
+bool RespRunOwnWrite(const RespCall& call);
 // A script, which shares its time with those around it in a pipeline (resp_script_batch.cc).
 void RespRunScript(const RespCall& call, std::string packed, std::vector<std::string> keys);
 

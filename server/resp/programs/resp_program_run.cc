@@ -344,6 +344,16 @@ std::string ReplyLacking(std::string_view pattern) {
   return std::string(kLacksListed) + EncodeBase64(pattern, Base64::kStandard) + "\r\n";
 }
 
+// An empty one stands for a key that has no digest.
+void AppendDigests(const RespProgram& program, types::Overlay* keys,
+                   std::vector<std::string>* digests) {
+  for (const std::string& key : program.digested.keys) {
+    std::string reply = keys->Run(key, PackWords({&kDigestCommand, 1}));
+    const bool is_known = types::ReplyReader(reply).Next()->kind == types::ReplyKind::kBulk;
+    digests->push_back(is_known ? std::move(reply) : std::string());
+  }
+}
+
 }  // namespace
 
 std::optional<std::string> RespPatternLackingIn(std::string_view reply) {
@@ -376,6 +386,8 @@ node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::Prog
   // The node's own clock stands still during a turn.
   const LuaInterpreter& lua = host.clients->lua();
   const MonotonicTime began = lua.now();
+  std::vector<std::string> digests;
+  AppendDigests(*program, input.keys, &digests);
   for (const std::string& command : program->commands) {
     const std::string reply = run.Run(*UnpackWords(command));
     output.reply += reply;
@@ -389,6 +401,8 @@ node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::Prog
     if (input.keys->taken_back()) return undone(reply);
   }
   RespQuoteScriptReply(&output.reply);
+  AppendDigests(*program, input.keys, &digests);
+  if (!digests.empty()) output.reply.insert(0, RespDigestsLine(digests));
   output.took = lua.now() - began;
   output.published = run.TakePublished();
   if (input.may_wait &&

@@ -1,6 +1,7 @@
 #include "server/resp/pubsub/resp_tracking.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "server/resp/commands/resp_settings.h"
 #include "server/resp/programs/resp_steps.h"
@@ -38,11 +39,19 @@ bool MayKeep(const RespTrackingMode& mode, std::string_view key) {
 
 }  // namespace
 
+RespTracking::RespTracking(const std::map<uint64_t, RespClient*>* clients,
+                           const RespChannels* channels)
+    : clients_(*clients),
+      channels_(*channels),
+      own_writes_(std::bind_front(&RespTracking::ReadDigest, this),
+                  std::bind_front(&RespTracking::TellOfOthersWrite, this)) {}
+
 void RespTracking::Begin(const RespCall& call, RespTrackingMode mode) {
   if (mode.keys == RespTrackingMode::Keys::kBroadcast) broadcast_.insert(call.client.id);
   Tracker& tracker = trackers_[call.client.id];
   tracker.mode = std::move(mode);
   tracker.authority = call.options.authority;
+  tracker.front = &call.front;
   call.pipeline.RunAlone([this, &tracker](RespPipeline::Finish finish) {
     if (fed_) return finish(RespWriteOk);
     tracker.begun = [finish = std::move(finish)]() mutable { finish(RespWriteOk); };
@@ -83,25 +92,25 @@ void RespTracking::Note(const RespCall& call) {
   for (const Touch& touch : touched) {
     if (!touch.reads || !MayKeep(tracker.mode, touch.key)) continue;
     tracker.read_places = call.pipeline.places();
-    Remember(call, touch.key);
+    Remember(call.client.id, call.client.database, touch.key);
   }
   tracker.mode.opted = false;
 }
 
-void RespTracking::Remember(const RespCall& call, const std::string& key) {
+void RespTracking::Remember(uint64_t id, uint32_t database, const std::string& key) {
   while (bytes_ > kBytesMax) {
     const auto next = kept_.upper_bound(key);
     const std::string other = (next == kept_.end() ? kept_.begin() : next)->first;
-    for (const uint64_t id : Forget(other)) Tell(id, other);
+    for (const uint64_t reader : Forget(other)) Tell(reader, other);
   }
   const auto [at, is_new] = kept_.try_emplace(key);
   if (is_new) bytes_ += kKeptKeyBytes + key.size();
   Kept& kept = at->second;
-  if (kept.readers.insert(call.client.id).second) bytes_ += kReaderBytes;
-  const uint32_t database = 1U << call.client.database;
-  if ((kept.databases & database) != 0) return;
-  kept.databases |= database;
-  LookForExpiry(&call.front, call.client.database, key);
+  if (kept.readers.insert(id).second) bytes_ += kReaderBytes;
+  const uint32_t bit = 1U << database;
+  if ((kept.databases & bit) != 0) return;
+  kept.databases |= bit;
+  LookForExpiry(trackers_.at(id).front, database, key);
 }
 
 // No store changes when a key expires, so nobody would tell.
@@ -128,8 +137,9 @@ void RespTracking::Expires(const std::string& key, WallTime at) {
   expiries_.emplace(at, found->first);
 }
 
-void RespTracking::Expire(WallTime now) {
-  while (!expiries_.empty() && expiries_.begin()->first <= now) {
+void RespTracking::Expire(Now now) {
+  own_writes_.Expire(now.monotonic);
+  while (!expiries_.empty() && expiries_.begin()->first <= now.wall) {
     const std::string key(expiries_.begin()->second);
     for (const uint64_t id : Forget(key)) Tell(id, key);
   }
@@ -152,7 +162,9 @@ void RespTracking::ForgetAll() {
   }
 }
 
-void RespTracking::Changed(const std::string& key) {
+void RespTracking::Changed(const std::string& key, std::optional<uint32_t> database) {
+  const auto kept = kept_.find(key);
+  const uint32_t read_in = kept == kept_.end() ? 0 : kept->second.databases;
   std::set<uint64_t> told = Forget(key);
   for (const uint64_t id : broadcast_) {
     const Tracker& tracker = trackers_.at(id);
@@ -160,7 +172,31 @@ void RespTracking::Changed(const std::string& key) {
     const auto visible = RespVisible(tracker.authority, RespAskerOf(*clients_.at(id)));
     if (!visible || visible(key)) told.insert(id);
   }
-  for (const uint64_t id : told) Tell(id, key);
+  for (const uint64_t id : told) {
+    if (!database || !trackers_.contains(id) || !own_writes_.Hides({id, *database, key})) {
+      Tell(id, key);
+      continue;
+    }
+    // It keeps the key, whose expiry may have changed.
+    for (uint32_t each = 0; (read_in >> each) != 0; ++each) {
+      if (((read_in >> each) & 1) != 0) Remember(id, each, key);
+    }
+  }
+}
+
+void RespTracking::ReadDigest(const OwnWrites::Key& key,
+                              std::function<void(const std::string&)> done) {
+  const auto tracker = trackers_.find(key.client);
+  if (tracker == trackers_.end()) return done({});
+  tracker->second.front->Submit(
+      RespSteps::Way::Command(key.database, key.name, {kDigestCommand}),
+      [done = std::move(done)](const wire::ClientReply& reply) { done(reply.result); });
+}
+
+void RespTracking::TellOfOthersWrite(const OwnWrites::Key& key) {
+  const auto kept = kept_.find(key.name);
+  if (kept != kept_.end()) bytes_ -= kReaderBytes * kept->second.readers.erase(key.client);
+  Tell(key.client, key.name);
 }
 
 void RespTracking::Fed() {

@@ -18,6 +18,7 @@
 
 #include "base/time.h"
 #include "server/front.h"
+#include "server/resp/pubsub/own_writes.h"
 #include "server/resp/pubsub/resp_channels.h"
 
 namespace eddy::server {
@@ -43,8 +44,7 @@ class RespTracking {
   static constexpr std::string_view kChannel = "__redis__:invalidate";
 
   // Of the door; both outlive this.
-  RespTracking(const std::map<uint64_t, RespClient*>* clients, const RespChannels* channels)
-      : clients_(*clients), channels_(*channels) {}
+  RespTracking(const std::map<uint64_t, RespClient*>* clients, const RespChannels* channels);
 
   // Answers the call once no change can escape.
   void Begin(const RespCall& call, RespTrackingMode mode);
@@ -55,8 +55,11 @@ class RespTracking {
   // After each command of any client, queued or begun.
   void Note(const RespCall& call);
 
-  void Changed(const std::string& key);
-  void Expire(WallTime now);
+  OwnWrites& own_writes() { return own_writes_; }
+
+  // `database`: where the change feed has reported it.
+  void Changed(const std::string& key, std::optional<uint32_t> database = {});
+  void Expire(Now now);
   // From now on every change is heard of.
   void Fed();
   // Not so until the next Fed: clients forget all, now and then.
@@ -73,6 +76,7 @@ class RespTracking {
   struct Tracker {
     RespTrackingMode mode;
     const Authority* authority = nullptr;
+    Front* front = nullptr;
     std::vector<Touch> touched = {};  // by its command, or by its open transaction
     // Of its pipeline after its last read. That reply may show what has changed since, and would be
     // kept for ever if it came after the word of that.
@@ -85,12 +89,14 @@ class RespTracking {
     WallTime expires_at = WallTime::max();
   };
 
-  void Remember(const RespCall& call, const std::string& key);
+  void Remember(uint64_t id, uint32_t database, const std::string& key);
   void LookForExpiry(Front* front, uint32_t database, const std::string& key);
   void Expires(const std::string& key, WallTime at);
   // Returns who has read it.
   std::set<uint64_t> Forget(const std::string& key);
   void ForgetAll();
+  void ReadDigest(const OwnWrites::Key& key, std::function<void(const std::string&)> done);
+  void TellOfOthersWrite(const OwnWrites::Key& key);
   // nullopt: of all keys.
   void Tell(uint64_t id, std::optional<std::string_view> key);
 
@@ -100,6 +106,7 @@ class RespTracking {
   std::set<uint64_t> broadcast_;  // of them
   std::map<std::string, Kept> kept_;
   std::set<std::pair<WallTime, std::string_view>> expiries_;  // borrows the names from kept_
+  OwnWrites own_writes_;
   size_t bytes_ = 0;
   bool fed_ = false;
 };
