@@ -32,6 +32,12 @@ struct OrderedBucket {
   static std::optional<OrderedBucket> Parse(std::string_view name);
 };
 
+// The name of a table's parent in lists of buckets, where the empty name has another meaning.
+inline constexpr std::string_view kBuiltInParent = "~tables";
+inline std::string_view ListedParent(std::string_view parent) {
+  return parent.empty() ? kBuiltInParent : parent;
+}
+
 // Inline, because every request asks, and the first byte usually tells.
 inline bool IsOrderedBucket(std::string_view name) {
   return name.starts_with('\0') && OrderedBucket::Parse(name);

@@ -346,7 +346,7 @@ void BucketTable::SetBefore(uint64_t since, const std::map<std::string, uint8_t>
 
 std::string_view BucketTable::LostWith(std::string_view bucket) const {
   if (lost_.empty() || storage::HoldsTransactions(bucket)) return {};
-  if (const auto table = OrderedBucket::Parse(bucket)) bucket = table->parent;
+  if (const auto table = OrderedBucket::Parse(bucket)) bucket = ListedParent(table->parent);
   auto found = lost_.find(bucket);
   if (found == lost_.end()) found = lost_.find("");
   return found == lost_.end() ? std::string_view() : found->second;

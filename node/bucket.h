@@ -183,6 +183,9 @@ class BucketTable {
   // The ids of the tables and indexes that exist, each with its table's newest id, and the least id
   // that none has had (base/ordered_bucket.h).
   void SetTables(std::map<uint64_t, uint64_t> newest_ids, uint64_t next_id);
+  // Whether a table exists that names no bucket.
+  bool uses_built_in_parent() const { return uses_built_in_parent_; }
+  void UseBuiltInParent() { uses_built_in_parent_ = true; }
   const DroppedTables& dropped_tables() const { return dropped_tables_; }
   // Whether this node can serve a request for a table's bucket. A write says which ids its sender
   // knew. The reason of an error is kTableChanged, and its code is kUnavailable if this node is the
@@ -214,6 +217,7 @@ class BucketTable {
   BucketProperties transactions_{.consistency = Consistency::kLinearizable};
   std::map<std::string, BucketProperties, std::less<>> tables_of_;  // by parent
   std::map<uint64_t, uint64_t> newest_table_ids_;
+  bool uses_built_in_parent_ = false;
   DroppedTables dropped_tables_;
   uint64_t replicas_since_ = 0;
   std::map<std::string, std::string, std::less<>> lost_;

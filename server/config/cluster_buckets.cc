@@ -88,6 +88,7 @@ Status ReadTables(const cluster::Settings& settings, node::BucketTable* buckets)
     const auto table =
         insight::Table::Decode(name.substr(insight::kTableSettingPrefix.size()), value.text);
     if (!table) return std::unexpected(table.error());
+    if (table->parent.empty()) buckets->UseBuiltInParent();
     for (const uint64_t id : table->Ids()) {
       if (table->newest_id < next && newest_ids.emplace(id, table->newest_id).second) continue;
       return Fail(Code::kInvalidArgument,
@@ -186,6 +187,7 @@ std::set<std::string> DistinctBuckets(const node::BucketTable& table) {
   for (uint32_t database = 0; database <= node::BucketTable::kStandaloneDatabase; ++database) {
     names.insert(node::BucketTable::RedisBucket(database));
   }
+  if (table.uses_built_in_parent()) names.emplace(kBuiltInParent);
   return names;
 }
 
@@ -223,6 +225,9 @@ std::map<std::string, uint8_t> ReplicasChanged(const node::BucketTable& before,
 
 const node::BucketProperties& PropertiesNamed(const node::BucketTable& table,
                                               const std::string& name) {
+  if (name == kBuiltInParent && !table.named().contains(name)) {
+    return table.Find(OrderedBucket().Name());
+  }
   return name.empty() ? table.defaults() : table.Find(name);
 }
 

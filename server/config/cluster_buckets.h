@@ -47,7 +47,8 @@ std::string ReplicasBeforeSetting(const std::map<std::string, uint8_t>& changed,
 // The properties in this live layout, where n and regions may still be the former ones.
 node::BucketProperties PropertiesIn(const ring::Layout& layout, const node::BucketTable& table,
                                     node::BucketProperties bucket);
-// The empty name for the defaults, the buckets with properties, and all Redis databases.
+// The empty name for the defaults, the buckets with properties, all Redis databases, and
+// kBuiltInParent if a table uses it.
 std::set<std::string> DistinctBuckets(const node::BucketTable& table);
 
 insight::LostBuckets LostBucketsOf(const cluster::Settings& settings);

@@ -75,6 +75,22 @@ class LostRegionTest(regions_test.RegionsCase):
         self.assertEqual(self.accounts.ask("EDDY.GET", "patients", "ada")[1], [b"record"])
         self.assertNotIn(LOST, self.said("status"))
 
+    def test_a_table_that_names_no_bucket_refuses_requests_until_it_is_restored(self):
+        self.us.dynamodb("CreateTable", {"TableName": "orders", "BillingMode": "PAY_PER_REQUEST",
+                                         "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
+                                         "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}]})
+        item = {"id": {"S": "first"}}
+        self.us.dynamodb("PutItem", {"TableName": "orders", "Item": item})
+        self.ctl(self.us, "backup", "create", self.backups)
+        self.kill("eu")
+        self.ctl(self.us, "region", "remove", "eu", "--lost", "--without-vote", "--yes", "--wait")
+        with self.assertRaisesRegex(AssertionError, LOST):
+            self.us.dynamodb("GetItem", {"TableName": "orders", "Key": item})
+        self.assertIn("'~tables'", self.said("status"))
+        self.ctl(self.us, "bucket", "set", "patients", "regions=us:2", "--yes")
+        self.ctl(self.us, "backup", "restore", self.backups)
+        self.assertEqual(self.us.dynamodb("GetItem", {"TableName": "orders", "Key": item}), {"Item": item})
+
     def test_the_operator_accepts_the_loss_or_drops_the_bucket(self):
         self.kill("eu")
         self.ctl(self.us, "cluster", "force-layout", "--lost", "n1", "--yes", "--wait")
