@@ -7,6 +7,7 @@ eddy_test(simulator_test
 target_compile_definitions(simulator_test PRIVATE EDDY_SCENARIOS="${CMAKE_SOURCE_DIR}/tests/simulator/scenarios"
   EDDY_CATCHING_SEEDS="${CMAKE_SOURCE_DIR}/tests/simulator/catching_seeds.txt")
 eddy_allocator(simulator_test)
+eddy_python_test(log_model_test SCRIPT log_model_test.py)
 # Both builds must be of the same sources: `./dev test` sees to it.
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # The simulator runs seeds on every core. Machines with several cores begin at seed 1601.
