@@ -1,5 +1,6 @@
 """Sidekiq, Celery and BullMQ run every job once, with no error, while their database's leader is killed. With a replicated log, the
-leader is also frozen and cut off. For the long tier.
+leader is also frozen and cut off. They also run through a rolling upgrade from the programs in EDDY_OLD_BIN, and while their database
+gets a log. For the long tier.
 
 Needs Debian's python3-celery and ruby-sidekiq, and npm's bullmq in NODE_PATH. A test whose program is missing skips."""
 
@@ -12,13 +13,14 @@ import unittest
 
 import harness
 import redis
-from harness import STANDALONE, wait_until
+from harness import OK, STANDALONE, wait_until
 from leader_failure_test import FLAGS, leader_of
 from replicated_log_test import BOOTSTRAP, cut_off
 from sentinel_clients_test import succeeds
 
 SECONDS = 180
 JOBS_PER_STAGE = 50
+OLD_PROGRAMS = os.environ.get("EDDY_OLD_BIN")
 
 # Each program takes its node from the variable HOST. A producer enqueues numbered jobs, never more than 50 ahead of the workers, until the
 # key "enough" exists, and then stores their number in "jobs". A job counts its runs in the hash "runs".
@@ -93,18 +95,24 @@ client.on("reconnecting", () => console.error("error: the connection was closed"
 
 class JobQueuesTest(unittest.TestCase):
     environment = {}
+    programs = harness.BIN
 
     def faults(self, cluster, leader):
         return (leader.kill, leader.restart) * 2
 
+    def nodes_of_clients(self, cluster, leader):
+        return [node for node in cluster.nodes if node is not leader]
+
     def assert_every_job_runs_once(self, name, source, commands):
         """`commands`: from the program's path, those of the worker and of the producer."""
-        cluster = self.enterContext(harness.Cluster(flags=(*FLAGS, "--enable-fault-injection"), environment=self.environment))
+        cluster = self.enterContext(harness.Cluster(flags=(*FLAGS, "--enable-fault-injection"), environment=self.environment, start=False))
+        cluster.eddyd = os.path.join(self.programs, "eddyd")
+        cluster.start()
         program = os.path.join(cluster.folder, name)
         with open(program, "w", encoding="utf-8") as file:
             file.write(source)
         leader = leader_of(cluster, "redis:0")
-        others = [node for node in cluster.nodes if node is not leader]
+        others = self.nodes_of_clients(cluster, leader)
         logs = [os.path.join(cluster.folder, log) for log in ("worker.log", "producer.log")]
         processes = [cluster.launch(command, log, {"HOST": node.address}) for command, log, node in zip(commands(program), logs, others)]
         client = redis.Redis(others[0].address, STANDALONE, socket_timeout=SECONDS)
@@ -153,6 +161,31 @@ class JobQueuesWithLogTest(JobQueuesTest):
         return (leader.kill, leader.restart,
                 lambda: leader.process.send_signal(signal.SIGSTOP), lambda: leader.process.send_signal(signal.SIGCONT),
                 lambda: cut_off(cluster, leader), lambda: cut_off(cluster, None))
+
+
+class JobQueuesWhileConvertedTest(JobQueuesWithLogTest):
+    environment = {}
+
+    def faults(self, cluster, leader):
+        def convert():
+            ended = leader.ctl("bucket", "set", "redis:0", "log=true")
+            self.assertEqual(ended.returncode, OK, ended)
+        return convert, *super().faults(cluster, leader)
+
+
+@unittest.skipUnless(OLD_PROGRAMS, "EDDY_OLD_BIN does not name the programs of the previous release")
+class JobQueuesWhileUpgradedTest(JobQueuesTest):
+    """The clients stay connected to the node that is upgraded last."""
+
+    programs = OLD_PROGRAMS
+
+    def nodes_of_clients(self, cluster, leader):
+        return super().nodes_of_clients(cluster, leader)[:1] * 2
+
+    def faults(self, cluster, leader):
+        cluster.eddyd = harness.EDDYD
+        second = super().nodes_of_clients(cluster, leader)[1]
+        return leader.stop, leader.restart, second.stop, second.restart
 
 
 if __name__ == "__main__":
