@@ -41,12 +41,14 @@ def other_commands(nodes: Eddy) -> None:
 
 
 def job_queues(nodes: Eddy) -> None:
-    """In an eventual and in a linearizable colocated database."""
+    """In an eventual colocated database, a linearizable one, and one with a replicated log."""
+    nodes.create_bucket("redis:3", "log=true")
     nodes.create_bucket("redis:2", "consistency=linearizable")
     addresses = [(nodes.host(k), RESP_PORT) for k in (1, 2, 3)]
     try:
         run_queues(addresses, database=1, rounds=900)
         run_queues(addresses, database=2, rounds=150)
+        run_queues(addresses, database=3, rounds=1500)
     except OSError as error:
         fail(f"a job queue failed: {error}")
 
