@@ -11,15 +11,6 @@ namespace eddy::storage {
 
 namespace {
 
-void AppendLogTime(std::string* out, WallTime time) {
-  AppendVarint(out, static_cast<uint64_t>(time.time_since_epoch().count()));
-}
-
-WallTime ReadLogTime(ByteReader* reader) {
-  constexpr uint64_t kLatest = uint64_t{1} << 60;
-  return WallTime(WallTime::duration(static_cast<int64_t>(std::min(reader->Varint(), kLatest))));
-}
-
 std::unexpected<Error> OutcomeIsUnknown(std::string_view why) {
   return Fail(Code::kUnknownOutcome, std::string(why) + "; read the key before you repeat it");
 }
@@ -30,12 +21,12 @@ Result<LogOutcomes> LogOutcomes::Decode(std::string_view encoded) {
   LogOutcomes outcomes;
   if (encoded.empty()) return outcomes;
   ByteReader reader(encoded);
-  outcomes.forgotten_client_ = ReadLogTime(&reader);
-  outcomes.forgotten_node_ = ReadLogTime(&reader);
+  outcomes.forgotten_client_ = ReadOutcomeTime(&reader);
+  outcomes.forgotten_node_ = ReadOutcomeTime(&reader);
   while (reader.ok() && !reader.AtEnd()) {
     Sender& sender = outcomes.senders_[reader.BigEndian64()];
     sender.is_node = reader.U8() != 0;
-    sender.heard_at = ReadLogTime(&reader);
+    sender.heard_at = ReadOutcomeTime(&reader);
     uint64_t sequence = sender.below = reader.Varint();
     for (uint64_t left = reader.Varint(); left > 0 && reader.ok(); --left) {
       sequence += reader.Varint();
@@ -50,13 +41,13 @@ Result<LogOutcomes> LogOutcomes::Decode(std::string_view encoded) {
 
 std::string LogOutcomes::Encode(uint64_t last_entry) const {
   std::string encoded;
-  AppendLogTime(&encoded, forgotten_client_);
-  AppendLogTime(&encoded, forgotten_node_);
+  AppendOutcomeTime(&encoded, forgotten_client_);
+  AppendOutcomeTime(&encoded, forgotten_node_);
   const auto is_included = [&](const auto& each) { return each.second.entry <= last_entry; };
   for (const auto& [client, sender] : senders_) {
     AppendBigEndian64(&encoded, client);
     AppendU8(&encoded, sender.is_node ? 1 : 0);
-    AppendLogTime(&encoded, sender.heard_at);
+    AppendOutcomeTime(&encoded, sender.heard_at);
     AppendVarint(&encoded, sender.below);
     AppendVarint(&encoded, static_cast<uint64_t>(std::ranges::count_if(sender.kept, is_included)));
     uint64_t last = sender.below;

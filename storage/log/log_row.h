@@ -39,7 +39,7 @@ struct LogRow {
 
 // The bucket and key of the row. They give it the hash slot and the replicas of the database.
 std::pair<std::string, std::string> NameOfLog(std::string_view database);
-// Of other bytes than an encoded key, anything.
+// Requires an encoded key.
 bool IsLogKey(std::string_view encoded);
 
 // Requires a ballot with a round.

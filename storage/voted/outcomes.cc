@@ -13,22 +13,24 @@ namespace {
 constexpr auto kClocksApartMax = Outcomes::kKeptFor / 2;
 constexpr uint8_t kTentativeBit = 0x80;
 
-void AppendTime(std::string* out, WallTime time) {
+}  // namespace
+
+void AppendOutcomeTime(std::string* out, WallTime time) {
   AppendVarint(out, static_cast<uint64_t>(time.time_since_epoch().count()));
 }
-WallTime ReadTime(ByteReader* reader) {
-  return WallTime(WallTime::duration(static_cast<int64_t>(reader->Varint())));
-}
 
-}  // namespace
+WallTime ReadOutcomeTime(ByteReader* reader) {
+  constexpr uint64_t kLatest = uint64_t{1} << 60;
+  return WallTime(WallTime::duration(static_cast<int64_t>(std::min(reader->Varint(), kLatest))));
+}
 
 Result<Outcomes> Outcomes::Decode(std::string_view encoded) {
   ByteReader reader(encoded);
   Outcomes outcomes;
   const bool has_commands = HasCommands(encoded);
   if (has_commands) reader.U8();
-  outcomes.forgotten_ = ReadTime(&reader);
-  if (has_commands) outcomes.evicted_ = ReadTime(&reader);
+  outcomes.forgotten_ = ReadOutcomeTime(&reader);
+  if (has_commands) outcomes.evicted_ = ReadOutcomeTime(&reader);
   while (reader.ok() && !reader.AtEnd()) {
     Outcome& outcome = outcomes.kept_.emplace_back();
     const uint8_t state = has_commands ? reader.U8() : uint8_t{0};
@@ -36,7 +38,7 @@ Result<Outcomes> Outcomes::Decode(std::string_view encoded) {
     outcome.tentative = (state & kTentativeBit) != 0;
     outcome.request.client = reader.BigEndian64();
     outcome.request.sequence = reader.BigEndian64();
-    outcome.at = ReadTime(&reader);
+    outcome.at = ReadOutcomeTime(&reader);
     outcome.reply = reader.Bytes();
   }
   if (!reader.ok() || outcomes.kept_.size() > kMax) {
@@ -48,14 +50,14 @@ Result<Outcomes> Outcomes::Decode(std::string_view encoded) {
 std::string Outcomes::Encode() const {
   std::string encoded;
   if (evicted_) encoded.push_back(kSecondForm);
-  AppendTime(&encoded, forgotten_);
-  if (evicted_) AppendTime(&encoded, *evicted_);
+  AppendOutcomeTime(&encoded, forgotten_);
+  if (evicted_) AppendOutcomeTime(&encoded, *evicted_);
   for (const Outcome& outcome : kept_) {
     const int state = static_cast<int>(outcome.state) | (outcome.tentative ? kTentativeBit : 0);
     if (evicted_) encoded.push_back(static_cast<char>(state));
     AppendBigEndian64(&encoded, outcome.request.client);
     AppendBigEndian64(&encoded, outcome.request.sequence);
-    AppendTime(&encoded, outcome.at);
+    AppendOutcomeTime(&encoded, outcome.at);
     AppendBytes(&encoded, outcome.reply);
   }
   return encoded;

@@ -22,11 +22,15 @@
 #include <string_view>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/ids.h"
 #include "base/status.h"
 #include "base/time.h"
 
 namespace eddy::storage {
+
+void AppendOutcomeTime(std::string* out, WallTime time);
+WallTime ReadOutcomeTime(ByteReader* reader);
 
 struct Outcome {
   // Numbers are stored; never renumber.

@@ -77,8 +77,9 @@ class UpgradeTest(unittest.TestCase):
             with self.subTest(os.path.basename(os.path.dirname(path))):
                 self.check(os.path.dirname(path), records)
 
-    def test_tables_show_what_every_earlier_version_has_left(self):
-        known = sorted(glob.glob(os.path.join(GOLDEN, "*", "tables.json")))
+    def check_each_with(self, name, check):
+        """Starts two nodes from every golden folder that has this JSON file, and calls `check(node, *entry)` for its entries."""
+        known = sorted(glob.glob(os.path.join(GOLDEN, "*", name)))
         self.assertTrue(known)
         for path in known:
             with self.subTest(path), Cluster(2, start=False) as cluster:
@@ -88,25 +89,20 @@ class UpgradeTest(unittest.TestCase):
                     self.assertEqual(inspected.returncode, OK, inspected)
                 cluster.start()
                 with open(path, encoding="utf-8") as file:
-                    for operation, request, reply in json.load(file):
+                    for entry in json.load(file):
                         for node in cluster.nodes:
-                            self.assertEqual(node.dynamodb(operation, request), reply)
+                            check(node, *entry)
+
+    def test_tables_show_what_every_earlier_version_has_left(self):
+        def check(node, operation, request, reply):
+            self.assertEqual(node.dynamodb(operation, request), reply)
+        self.check_each_with("tables.json", check)
 
     def test_a_replicated_log_shows_what_every_earlier_version_has_left(self):
-        known = sorted(glob.glob(os.path.join(GOLDEN, "*", "log.json")))
-        self.assertTrue(known)
-        for path in known:
-            with self.subTest(path), Cluster(2, start=False) as cluster:
-                for node in cluster.nodes:
-                    shutil.copytree(os.path.join(os.path.dirname(path), node.name), node.directory)
-                    inspected = subprocess.run([harness.EDDYCTL, "inspect", node.directory], capture_output=True, timeout=60)
-                    self.assertEqual(inspected.returncode, OK, inspected)
-                cluster.start()
-                with open(path, encoding="utf-8") as file:
-                    for command, reply in json.load(file):
-                        for node in cluster.nodes:
-                            with redis.Redis(node.address, harness.RESP, 1, decode_responses=True) as client:
-                                self.assertEqual(client.execute_command(*command), reply)
+        def check(node, command, reply):
+            with redis.Redis(node.address, harness.RESP, 1, decode_responses=True) as client:
+                self.assertEqual(client.execute_command(*command), reply)
+        self.check_each_with("log.json", check)
 
     def test_regions_send_the_outboxes_that_every_earlier_version_has_left(self):
         known = sorted(glob.glob(os.path.join(GOLDEN, "*", "regions.json")))
