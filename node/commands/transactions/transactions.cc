@@ -153,8 +153,8 @@ Status Transactions::AddKey(TransactionOp& transaction, std::string_view name) c
   if (properties.log) {
     return Fail(
         Code::kInvalidArgument,
-        fmt::format("nothing done: {0} has a replicated log, which takes no part in "
-                    "transactions across buckets: use MULTI or a script there, or a "
+        fmt::format("nothing done: {0} has a replicated log, so its transactions are MULTI and "
+                    "scripts on a Redis port: use those, or a "
                     "database made by 'eddyctl bucket create NAME consistency=linearizable'",
                     bucket));
   }
