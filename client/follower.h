@@ -1,5 +1,5 @@
 // What changes in a bucket, one key after the other
-// (docs/concepts/consistency.md#following-changes). Any member says which keys have changed, and
+// (docs/develop/change-feeds.md). Any member says which keys have changed, and
 // goes on where another one has died; they are read as others are.
 //
 //   client::Follower follower({.nodes = nodes}, {.bucket = "shop"});

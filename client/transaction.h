@@ -1,4 +1,4 @@
-// A transaction on keys of linearizable buckets (docs/concepts/consistency.md#transactions): what
+// A transaction on keys of linearizable buckets (docs/develop/transactions.md): what
 // it reads and writes happens at one moment, or nothing of it. Nothing is held while it is
 // prepared: it is refused when something that it has read has changed since, and then begins anew.
 //

@@ -2,7 +2,7 @@
 // where the engine cannot read. Such a row is not absent. This replica has acknowledged something
 // there and lost it, and so must not answer for it, nor for what another replica's older record has
 // made of it since: a quorum would miss what it was promised
-// (docs/internals/decisions/data-corruption.md). So from the first bad row on, a range of tokens
+// (docs/internals/decisions/anti-entropy.md). So from the first bad row on, a range of tokens
 // around it is damaged, durably before anything takes the row's place, until the replica has been
 // brought level with every other owner (node/upkeep/mender.h).
 //

@@ -1,4 +1,4 @@
-// What a program's own replica holds (docs/internals/decisions/offline-replicas.md): of each key
+// What a program's own replica holds (docs/internals/decisions/change-feeds.md): of each key
 // what the cluster showed last, and at most one write of its own, with all that its writers had
 // seen.
 //

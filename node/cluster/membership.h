@@ -10,7 +10,7 @@
 //                        does what they say is chosen, or shows that they make no sense
 //
 // A seed that is silent may know a cluster to which this node belonged before it lost its disk, so
-// only people can say that it is not waited for (docs/internals/decisions/cluster-bootstrap.md).
+// only people can say that it is not waited for (docs/internals/decisions/membership.md).
 //
 // What this node says of itself to others is durable before it leaves: whoever owns this writes the
 // rows that NextRow asks for. A value machine; part of the cluster (node/cluster/cluster.h).

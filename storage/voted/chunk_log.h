@@ -6,7 +6,7 @@
 // An entry is a record that holds the added elements, and whose context also covers the removed
 // ones. Joining it twice, or late, changes nothing. Only a log that a majority has voted for is
 // written to the chunks, so they are ordinary records that never hold an undecided change
-// (docs/internals/decisions/linearizable-collections.md). Pure.
+// (docs/internals/decisions/linearizable-buckets.md). Pure.
 //
 //   log = (chunk-name(bytes) record(bytes))*         in the order of the names
 #pragma once

@@ -1,5 +1,5 @@
 // EDDY.LOCK key ms: takes a lock of which its holder can prove that he is the last one
-// (docs/develop/redis.md#locks). The key becomes a string that holds the lock's token and expires
+// (docs/develop/transactions.md#locks). The key becomes a string with the lock's token and expires
 // by itself, so the commands on strings give it back and extend it: DELIFEQ, SET .. IFEQ.
 //
 // A token is the number of a round (model/record/round.h) that begins with the change that takes

@@ -1,4 +1,4 @@
-// Blocking commands (docs/internals/decisions/blocking-commands.md). A client's node sends the
+// Blocking commands (docs/internals/decisions/command-executor.md). A client's node sends the
 // command to the leader of its keys. If it finds nothing, the leader keeps the client in its
 // waiting room, and tells that node to ask again when a key has changed.
 //

@@ -1,4 +1,4 @@
-// Large collections in linearizable buckets (docs/internals/decisions/linearizable-collections.md).
+// Large collections in linearizable buckets (docs/internals/decisions/linearizable-buckets.md).
 // Commands run on chunks as in any bucket, but what they change goes to the log in the key's own
 // record (storage/voted/chunk_log.h), so one vote decides a run. Part of the node, on its thread.
 //
