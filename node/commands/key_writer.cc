@@ -113,7 +113,8 @@ Result<storage::EditVerb> KeyWriter::VerbOf(OpContext& context, const Coordinati
   if (!first) return Fail(Code::kBusy, "nothing written: this node is leasing counters; try again");
   const BucketProperties& bucket = node_.buckets.Find(coordination.bucket);
   if (bucket.log != coordination.logged) {
-    return Fail(Code::kBusy, "nothing written: the database's consistency has changed; try again");
+    return Fail(Code::kBusy, "nothing written: the database's consistency has changed; try again",
+                Reason::kSuperseded);
   }
   storage::EditVerb verb{.words = std::move(words),
                          .terms = {.author = {lease.actor(), lease.history()},
