@@ -227,16 +227,29 @@ void DatabaseLog::Close(OpContext& context, const AppendResult& why) {
   constexpr uint32_t kDoublingsMax = 6;
   const uint64_t pause_max = (uint64_t{1'000} << std::min(failures_++, kDoublingsMax)) - 999;
   elects_at_ = context.now.monotonic + Duration(node_.random.Below(pause_max));
+  // Against the rightful leader and all its clients, the reads would not win before their deadline.
+  if (why.error && why.error->reason == Reason::kSuperseded && HasOtherLeader()) {
+    EndReads(context, LeaderOfLogIsChanging());
+  }
   if (has_waiters()) Elect(context);
 }
 
-void DatabaseLog::EndWaiting(OpContext& context, const std::optional<Error>& error) {
+bool DatabaseLog::HasOtherLeader() const {
+  const auto placed = Place();
+  return placed && node_.router.LeaderOf(placed->placement).value_or(kSelf) != kSelf;
+}
+
+void DatabaseLog::EndReads(OpContext& context, const std::optional<Error>& error) {
   // The inbox is taken from its end.
   for (WaitingRead& read : std::views::reverse(reads_)) {
     context.inbox.opened.push_back(
         {.key = std::move(read.key), .error = error, .program = read.run, .unread = !error});
   }
   reads_.clear();
+}
+
+void DatabaseLog::EndWaiting(OpContext& context, const std::optional<Error>& error) {
+  EndReads(context, error);
   if (error) return barriers_.Answer(context, {.error = error});
   for (LogReply& reply : std::exchange(barriers_.replies, {}))
     AwaitApply(context, std::move(reply));

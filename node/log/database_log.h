@@ -110,8 +110,10 @@ class DatabaseLog {
   void Open(OpContext& context);
   LogEntry TakeNextEntry();
   std::string NextRow(const LogEntry& entry);
-  // Fails the entries. Reads go on waiting, for the next election.
+  // Fails the entries. Reads wait for the next election, unless another node should lead.
   void Close(OpContext& context, const AppendResult& why);
+  bool HasOtherLeader() const;
+  void EndReads(OpContext& context, const std::optional<Error>& error);
   void EndWaiting(OpContext& context, const std::optional<Error>& error);
 
   const Services node_;

@@ -83,20 +83,25 @@ class NewClusterTest(unittest.TestCase):
     def assert_counts_once(self, database, steps):
         leader = leader_of(self.cluster, f"redis:{database}")
         counts, stopping = [], threading.Event()
+        rounds = [0] * 4
 
-        def count(node):
+        def count(number, node):
             client = connect(node, database)
             while not stopping.is_set():
                 counts.extend(client.pipeline(False).incr("count").incr("count").execute())
                 counts.append(client.eval(ADD_JOB, 1, "count", "work"))
                 assert int(client.get("count")) >= counts[0]
+                rounds[number] += 1
 
         with concurrent.futures.ThreadPoolExecutor(4) as pool:
-            clients = [pool.submit(count, node) for node in self.cluster.nodes * 2 if node is not leader]
+            others = [node for node in self.cluster.nodes * 2 if node is not leader]
+            clients = [pool.submit(count, number, node) for number, node in enumerate(others)]
             try:
                 for step in (*steps(leader), stopping.set):
-                    enough = len(counts) + 200
-                    wait_until(lambda: len(counts) > enough or any(client.done() for client in clients), "the clients", SECONDS)
+                    # Every client has to go on, because one deadline has room for one change of leader, not for two.
+                    goals = [done + 15 for done in rounds]
+                    wait_until(lambda: all(done > goal for done, goal in zip(rounds, goals)) or any(client.done() for client in clients),
+                               "the clients", SECONDS)
                     step()
             finally:
                 stopping.set()

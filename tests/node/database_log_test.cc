@@ -19,13 +19,12 @@ class DatabaseLogTest : public ::testing::Test {
  protected:
   using Words = std::vector<std::string_view>;
 
-  // A database that this node leads.
-  static std::string LedDatabase() {
+  static std::string DatabaseLedBy(NodeId leader) {
     const ring::Layout layout = LayoutOf(3);
     for (uint32_t number = 1;; ++number) {
       const std::string name = BucketTable::RedisBucket(number);
       const ring::PartitionId partition = layout.PartitionOf(ring::TokenOf(name, ""));
-      if (layout.members()[layout.OwnerOf(partition).value].id == Bench::Self()) return name;
+      if (layout.members()[layout.OwnerOf(partition).value].id == leader) return name;
     }
   }
   static BucketTable WithLogs() {
@@ -100,7 +99,7 @@ class DatabaseLogTest : public ::testing::Test {
     return reply == nullptr || reply->error ? -1 : types::ReplyReader(reply->result).Next()->number;
   }
 
-  const std::string database_ = LedDatabase();
+  const std::string database_ = DatabaseLedBy(Bench::Self());
   const Error superseded_{Code::kBusy, "taken over", Reason::kSuperseded};
   Bench bench_{3, {}, WithLogs()};
 };
@@ -196,6 +195,21 @@ TEST_F(DatabaseLogTest, ANewLeaderDecidesTheLastEntryAgainBeforeItAppliesIt) {
   AnswerReads();
   AnswerVote();
   EXPECT_EQ(NumberIn(ticket), 42);
+}
+
+TEST_F(DatabaseLogTest, ALeaderThatHasStoodInSendsItsWaitingCommandsBackWhenItIsDeposed) {
+  wire::ClientRequest request = IncrementRequest();
+  request.bucket = DatabaseLedBy(Bench::Peer(3));
+  const std::string key =
+      storage::EncodeKey({ring::TokenOf(request.bucket, "n").value, request.bucket, "n"});
+  const std::string record = storage::EncodeRecord(RecordOf(9, 1, "41"));
+  bench_.Receive(Bench::Peer(2), wire::ForwardRequest{.op = 1, .request = request});
+  AnswerReads(
+      storage::EncodeLogRow({.ballot = {{4096, {{9, 9}, 1}}, 1}, .changes = {{key, record}}}));
+  AnswerVote(superseded_);
+  const auto replies = bench_.Sent<wire::ForwardReply>(Bench::Peer(2));
+  ASSERT_EQ(replies.size(), 1U);
+  EXPECT_EQ(replies[0].reply.error.value().reason, Reason::kSuperseded);
 }
 
 TEST_F(DatabaseLogTest, AListingWaitsUntilTheRecordsHaveTheAcknowledgedWrites) {
