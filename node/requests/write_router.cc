@@ -107,7 +107,7 @@ std::optional<PeerIndex> WriteRouter::Route(OpContext& context, const Target& ta
   if (origin->forwarder()) {
     to = AcceptForwarded(context, target, *origin, *routing, needs_leader);
     if (!to) return std::nullopt;
-    if (target.logged) origin->position.lane = routing->round;
+    if (target.logged && routing->round != 0) lanes_.Number(routing->round, &origin->position);
   } else {
     to = Choose(context, target, *request, needs_leader, routing);
     if (!to) {
@@ -292,19 +292,27 @@ bool WriteRouter::RoutesAgain(OpContext& context, const Origin& origin,
   return true;
 }
 
+// Its forwarder has routed it again since, or has restarted and counts its rounds anew.
+bool WriteRouter::IsAbandoned(const Origin& forwarded) const {
+  const auto reset = serials_at_reset_.find(forwarded.forwarder()->peer);
+  return reset != serials_at_reset_.end() && forwarded.position.serial < reset->second;
+}
+
 bool WriteRouter::WouldOvertake(const Origin& origin) const {
   if (origin.position.lane == 0) return false;
   const ToForwarder* const from = origin.forwarder();
   if (from == nullptr) return lanes_.IsBehindParked(origin.position);
+  if (IsAbandoned(origin)) return true;
   const auto round = redirected_.find(from->peer);
   return round != redirected_.end() && origin.position.lane <= round->second;
 }
 
 void WriteRouter::Answered(const Origin& origin, const wire::ClientReply& reply) {
   // Most reads were never routed here.
-  if (origin.position.serial == 0 && origin.ticket == 0 && !origin.command && !reply.error) return;
+  if (origin.position.serial == 0 && origin.ticket == 0 && !origin.command) return;
   if (const ToForwarder* const from = origin.forwarder();
-      from != nullptr && origin.position.lane != 0 && reply.error && SendsBack(*reply.error)) {
+      from != nullptr && origin.position.lane != 0 && reply.error && SendsBack(*reply.error) &&
+      !IsAbandoned(origin)) {
     uint64_t& round = redirected_[from->peer];
     round = std::max(round, origin.position.lane);
   }
@@ -325,6 +333,9 @@ bool WriteRouter::Redirects(const Origin& origin, const wire::ClientReply& reply
 void WriteRouter::Reset(PeerIndex peer) {
   leadership_.Reset(peer);
   redirected_.erase(peer);
+  LanePosition now;
+  lanes_.Number(0, &now);
+  serials_at_reset_[peer] = now.serial;
 }
 
 void WriteRouter::Tick(OpContext& context, std::span<const PeerIndex> members) {

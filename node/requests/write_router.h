@@ -101,6 +101,7 @@ class WriteRouter {
                                   const wire::ClientRequest& request, bool needs_leader,
                                   Routing* routing) const;
   void Park(OpContext& context, ParkedWrite&& write, Duration rest);
+  bool IsAbandoned(const Origin& forwarded) const;
 
   Leadership leadership_;
   WriteLanes lanes_;
@@ -108,7 +109,8 @@ class WriteRouter {
   // By forwarder, the greatest round of which a command was sent back to be routed again. The rest
   // of that round is sent back too, so that no command overtakes the first one.
   std::map<PeerIndex, uint64_t> redirected_;
-  std::map<uint64_t, Kept> kept_;  // by LanePosition::serial
+  std::map<PeerIndex, uint64_t> serials_at_reset_;  // of the last change of its connection
+  std::map<uint64_t, Kept> kept_;                   // by LanePosition::serial
 };
 
 }  // namespace eddy::node

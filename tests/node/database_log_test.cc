@@ -182,6 +182,29 @@ TEST_F(DatabaseLogTest, TheNextTermRunsNoCommandOfAPipelineWhoseEarlierOneWasSen
   EXPECT_FALSE(replies[2].reply.error);
 }
 
+TEST_F(DatabaseLogTest, APipelineEndsWithTheConnectionOfItsForwarderAndLeavesNoRoundBehind) {
+  const auto forward = [&](uint64_t op, uint64_t round) {
+    bench_.Receive(Bench::Peer(2),
+                   wire::ForwardRequest{
+                       .op = op, .request = IncrementRequest(), .passed_over = 0, .round = round});
+  };
+  forward(1, /*round=*/500);
+  bench_.PeerDown(Bench::Peer(2));
+  bench_.PeerUp(Bench::Peer(2));
+  forward(2, /*round=*/1);
+  for (int step = 0; step < 8; ++step) {
+    AnswerReads();
+    for (const auto& vote : bench_.Sent<wire::WriteRequest>(Bench::Peer(3))) {
+      bench_.Receive(Bench::Peer(3), wire::WriteReply{.op = vote.op});
+    }
+  }
+  const auto replies = bench_.Sent<wire::ForwardReply>(Bench::Peer(2));
+  ASSERT_EQ(replies.size(), 2U);
+  EXPECT_TRUE(replies[0].reply.error);
+  ASSERT_FALSE(replies[1].reply.error);
+  EXPECT_EQ(types::ReplyReader(replies[1].reply.result).Next()->number, 1);
+}
+
 TEST_F(DatabaseLogTest, ANewLeaderDecidesTheLastEntryAgainBeforeItAppliesIt) {
   lattice::Record record;
   record.Put({}, {.dot = {{9, 9}, 1}, .value = "41"}, {});
