@@ -106,11 +106,13 @@ class Client(_Keys):
     """`nodes` are the HTTP addresses of some nodes, as HOST or HOST:PORT. The client uses one, and the next when that one fails.
 
     `timeout` limits a request with all its retries, in seconds. A node that is silent for `attempt_timeout` has failed.
+    The client stays in the region of the first node while that region answers, unless `regions` names the regions to prefer.
     Any number of threads can share a client. A forked child can keep using it, and opens its own connections."""
 
     def __init__(self, nodes: str | Sequence[str], *, user: str = "", password: str = "", tls: ssl.SSLContext | bool | None = None,
-                 timeout: float = 10.0, attempt_timeout: float = 2.0):
-        self._inner = _BlockingAsyncClient(nodes, user=user, password=password, tls=tls, timeout=timeout, attempt_timeout=attempt_timeout)
+                 timeout: float = 10.0, attempt_timeout: float = 2.0, regions: str | Sequence[str] | None = None):
+        self._inner = _BlockingAsyncClient(nodes, user=user, password=password, tls=tls, timeout=timeout, attempt_timeout=attempt_timeout,
+                                           regions=regions)
 
     def __enter__(self) -> Client:
         return self

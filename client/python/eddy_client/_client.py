@@ -46,8 +46,8 @@ class AsyncClient(AsyncKeys):
     _runtime: Runtime = AsyncioRuntime()
 
     def __init__(self, nodes: str | Sequence[str], *, user: str = "", password: str = "", tls: ssl.SSLContext | bool | None = None,
-                 timeout: float = 10.0, attempt_timeout: float = 2.0):
-        super().__init__(Cluster(self._runtime, nodes, user, password, tls, timeout, attempt_timeout))
+                 timeout: float = 10.0, attempt_timeout: float = 2.0, regions: str | Sequence[str] | None = None):
+        super().__init__(Cluster(self._runtime, nodes, user, password, tls, timeout, attempt_timeout, regions))
 
     async def __aenter__(self) -> AsyncClient:
         return self

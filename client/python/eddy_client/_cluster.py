@@ -8,15 +8,19 @@ import contextlib
 import dataclasses
 import itertools
 import json
+import math
 import random
 import ssl
+import threading
 import time
 import urllib.parse
 from typing import Iterator, Mapping, Sequence, Union
 
+from . import _region_report
 from ._connection import Connection, Limit, Response
 from ._errors import EddyError, UnknownOutcome, error_from_json
-from ._runtime import Runtime
+from ._region_choice import PATIENCE_SECONDS, RegionChoice
+from ._runtime import BlockingRuntime, Runtime, run_blocking
 
 Data = Union[str, bytes]
 
@@ -25,6 +29,7 @@ PORT = 7480
 # The http- codes are responses without JSON: from a node that has too many connections, or from a proxy.
 MAY_BE_STORED = {"unknown-outcome", "http-502", "http-504"}
 WORTH_RETRYING = {"unavailable", "busy", "timeout", "corruption", "io", "http-503", *MAY_BE_STORED}
+_NOT_AN_ANSWER = {"http-502", "http-503", "http-504"}
 # The slowest rate at which a node is expected to store a large value.
 _BYTES_PER_SECOND = 8 * 1024 * 1024
 # In attempt timeouts. No other node can take over a request that is sent once, so giving up early would only hide its outcome.
@@ -32,6 +37,9 @@ _ONCE_PATIENCE = 3
 _BACKOFF_MAX_SECONDS = 0.5
 _DOWN_MAX_SECONDS = 30.0
 _IDLE_CONNECTIONS_MAX = 64
+# Each of the two rounds of a new client's probes gets this share of the timeout, so that a hung node leaves time for the request.
+_DISCOVERY_SHARE = 0.25
+_DISCOVERY_POLL_SECONDS = 0.002
 
 
 def to_bytes(data: Data) -> bytes:
@@ -174,7 +182,7 @@ class Cluster:
     """Safe for any number of threads and tasks."""
 
     def __init__(self, runtime: Runtime, nodes: str | Sequence[str], user: str, password: str, tls: ssl.SSLContext | bool | None,
-                 timeout: float, attempt_timeout: float):
+                 timeout: float, attempt_timeout: float, regions: str | Sequence[str] | None):
         if isinstance(tls, bool):
             tls = ssl.create_default_context() if tls else None
         if tls is not None and not hasattr(tls, "wrap_socket"):
@@ -187,8 +195,11 @@ class Cluster:
         self._nodes = [Node(address.strip(), tls, runtime) for address in (nodes.split(",") if isinstance(nodes, str) else nodes)]
         if not self._nodes:
             raise ValueError("no node to talk to: give at least one")
+        self._tls = tls
+        self._named_regions = _region_names(regions)
         # Each client prefers another node, which spreads the load.
-        random.shuffle(self._nodes)
+        self._choice = RegionChoice(random.sample(range(len(self._nodes)), len(self._nodes)), self._named_regions)
+        self._discovery_ends: float | None = None  # None before the first request
         login = f"{user or ''}:{password or ''}"
         self._login = {"Authorization": "Basic " + base64.b64encode(login.encode()).decode()} if user or password else {}
 
@@ -201,16 +212,25 @@ class Cluster:
         unless the error is UnknownOutcome."""
         request = dataclasses.replace(request, headers={**self._login, **request.headers})
         limit = Limit(self.attempt_timeout, time.monotonic() + self.timeout)
+        await self._discover()
         maybe_stored = False
+        previous = 0  # the node of the last attempt
         failure = EddyError("unavailable", "no node could be tried in time")
-        for pause in self.pauses():
+        for pause in _backoff(limit.deadline):
             await self.pause(pause)
             untrusted = 0
-            for node in sorted(self._nodes, key=Node.is_down):
+            chosen = self._choose()
+            # Another region could not recognise the write.
+            if maybe_stored and not (chosen := [index for index in chosen if self._choice.share_region(previous, index)]):
+                break
+            for index in sorted(chosen, key=lambda index: self._nodes[index].is_down()):
                 if time.monotonic() >= limit.deadline:
                     break
+                if index not in self._choose() or (maybe_stored and not self._choice.share_region(previous, index)):
+                    continue
+                previous = index
                 try:
-                    response = await node.exchange(request, limit)
+                    response = await self._exchange(index, request, limit)
                 except _NoResponse as lost:
                     failure = EddyError(lost.code, str(lost))
                     maybe_stored |= request.writes and lost.sent
@@ -232,6 +252,91 @@ class Cluster:
     async def pause(self, seconds: float) -> None:
         if seconds:
             await self.runtime.sleep(seconds)
+
+    async def _exchange(self, index: int, request: Request, limit: Limit) -> Response:
+        began = time.monotonic()
+        try:
+            response = await self._nodes[index].exchange(request, limit)
+        except _NoResponse:
+            self._choice.note_silence(index, began, time.monotonic())
+            raise
+        if _is_answer(response):
+            self._choice.note_answer(index, time.monotonic())
+        else:
+            self._choice.note_silence(index, began, time.monotonic())
+        return response
+
+    async def _discover(self) -> None:
+        """Probes one node before the client's first request, and the others unless that one reports a single region."""
+        if self._choice.has_one_region:
+            return
+        if self._discovery_ends is None:
+            seconds = min(self.attempt_timeout, self.timeout * _DISCOVERY_SHARE)
+            self._discovery_ends = time.monotonic() + 2 * seconds
+            try:
+                await self._probe_all(seconds)
+            except BaseException:
+                self._discovery_ends = None
+                raise
+            self._discovery_ends = -math.inf
+        # Concurrent requests poll, because a lock would belong to one event loop, or stay locked in a forked child.
+        while time.monotonic() < (self._discovery_ends or -math.inf):
+            await self.runtime.sleep(_DISCOVERY_POLL_SECONDS)
+        if self._discovery_ends is None:
+            return await self._discover()
+        regions = self._choice.regions
+        if self._choice.current is None and regions and self._named_regions and regions.isdisjoint(self._named_regions):
+            raise EddyError("invalid-argument", f"`regions` names no region of this cluster, which has {', '.join(sorted(regions))}")
+
+    async def _probe_all(self, seconds: float) -> None:
+        waiting = self._choice.start(time.monotonic())
+
+        async def probe_next() -> None:
+            index = waiting.pop(0)
+            await self._probe(index, self._nodes[index], seconds)
+
+        await probe_next()
+        if not self._choice.has_one_region:
+            await self.runtime.run_workers(probe_next, len(waiting))
+
+    def _choose(self) -> list[int]:
+        """The nodes to try. Starts the probes that are due in threads, so that no request waits for a region that is down."""
+        now = time.monotonic()
+        chosen = self._choice.nodes(now)
+        for index in self._choice.take_probes(now):
+            # No thread can start while the interpreter exits.
+            with contextlib.suppress(RuntimeError):
+                threading.Thread(target=self._probe_blocking, args=(index,), name="eddy-probe", daemon=True).start()
+        return chosen
+
+    def _probe_blocking(self, index: int) -> None:
+        with contextlib.closing(Node(self._nodes[index].address, self._tls, BlockingRuntime())) as node:
+            run_blocking(self._probe(index, node, PATIENCE_SECONDS))
+
+    async def _probe(self, index: int, node: Node, seconds: float) -> None:
+        began = time.monotonic()
+        with contextlib.suppress(_NoResponse):
+            response = await node.exchange(Request("GET", _region_report.PATH), Limit(seconds, began + seconds))
+            if _is_answer(response):
+                report = _region_report.report_from_metrics(response.body.decode("utf-8", "replace"))
+                return self._choice.note_report(index, report, time.monotonic())
+        self._choice.note_failed_probe(index, began, time.monotonic())
+
+
+def _is_answer(response: Response) -> bool:
+    return response.status < 500 or error_of(response).code not in _NOT_AN_ANSWER
+
+
+def _region_names(regions: str | Sequence[str] | None) -> list[str]:
+    if regions is None:
+        return []
+    given = regions.split(",") if isinstance(regions, str) else regions
+    if not isinstance(given, (list, tuple)) or not all(isinstance(name, str) for name in given):
+        raise TypeError('regions must be a list of names in the order of preference, such as ["eu", "us"]')
+    names = [name.strip() for name in given]
+    if not names or not all(names) or len(set(names)) < len(names):
+        raise ValueError('regions must name at least one region, and each once, such as ["eu", "us"]')
+    return names
 
 
 def _backoff(deadline: float) -> Iterator[float]:
