@@ -12,6 +12,8 @@ export interface ClientOptions {
   timeoutMs?: number;
   /** A node that is silent for this long has failed, and the client tries another. The default is 2,000. */
   attemptTimeoutMs?: number;
+  /** The regions to prefer, in order, such as `["eu", "us"]` or `"eu,us"`. The default is the order of the listed nodes. */
+  regions?: string | readonly string[];
 }
 
 /** The state of a key. */

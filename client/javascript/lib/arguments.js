@@ -22,6 +22,15 @@ const LIMIT = ["a number", (value) => typeof value === "number" && !Number.isNaN
 const DATA = ["a string or a Uint8Array", (value) => typeof value === "string" || isUint8Array(value)];
 const orNull = ([expected, test]) => [expected, (value) => value === null || test(value)];
 
+// Accepts an array, or one string with commas.
+const regionNames = (regions) => (typeof regions === "string" ? regions.split(",") : regions).map((name) => name.trim());
+
+function areRegions(value) {
+  if (typeof value !== "string" && !(Array.isArray(value) && value.every((name) => typeof name === "string"))) return false;
+  const names = regionNames(value);
+  return names.length > 0 && names.every(Boolean) && new Set(names).size === names.length;
+}
+
 const KINDS = {
   attemptTimeoutMs: LIMIT,
   attempts: LIMIT,
@@ -36,6 +45,7 @@ const KINDS = {
   prefix: orNull(DATA),
   pw: orNull(COUNT),
   r: orNull(COUNT),
+  regions: orNull(['a list of distinct names in the order of preference, such as ["eu", "us"]', areRegions]),
   since: orNull(TEXT),
   sloppy: orNull(FLAG),
   timeoutMs: LIMIT,
@@ -61,4 +71,4 @@ function checkOptions(options, names) {
   return options;
 }
 
-module.exports = { bytesOf, checkOptions };
+module.exports = { bytesOf, checkOptions, regionNames };

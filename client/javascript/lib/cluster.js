@@ -1,18 +1,22 @@
 // Sends a request to one node after another until it has a final response, and tracks whether a write may have been stored.
+/* eslint-disable no-dupe-class-members */ // Debian 12's ESLint takes all private methods for one.
 "use strict";
 
 const http = require("node:http");
 const https = require("node:https");
 const { performance } = require("node:perf_hooks");
 const { setTimeout: sleep } = require("node:timers/promises");
-const { checkOptions } = require("./arguments.js");
+const { checkOptions, regionNames } = require("./arguments.js");
 const { EddyError, errorOf } = require("./errors.js");
+const { PATIENCE_MS, RegionChoice } = require("./region_choice.js");
+const { REPORT_PATH, reportFromMetrics } = require("./region_report.js");
 
 const PORT = 7480;
-const OPTIONS = ["user", "password", "tls", "timeoutMs", "attemptTimeoutMs"];
+const OPTIONS = ["user", "password", "tls", "timeoutMs", "attemptTimeoutMs", "regions"];
 // The http- codes are responses without JSON: from a node that has too many connections, or from a proxy.
 const MAY_BE_STORED = new Set(["unknown-outcome", "http-502", "http-504"]);
 const WORTH_RETRYING = new Set(["unavailable", "busy", "timeout", "corruption", "io", "http-503", ...MAY_BE_STORED]);
+const NOT_AN_ANSWER = new Set(["http-502", "http-503", "http-504"]);
 // The slowest rate at which a node is expected to receive and store a large value.
 const BYTES_PER_MS = 8 * 1024;
 // In attempt timeouts. No other node can take over a request that is sent once, so giving up early would only hide its outcome.
@@ -22,6 +26,10 @@ const DOWN_MAX_MS = 30_000;
 const TIMER_MAX_MS = 2 ** 31 - 1;
 // Enough for any context.
 const HEADER_BYTES_MAX = 256 * 1024;
+// Each of the two rounds of a new client's probes gets this share of the timeout, so that a hung node leaves time for the request.
+const DISCOVERY_SHARE = 0.25;
+
+const isAnswer = (response) => response.status < 500 || !NOT_AN_ANSWER.has(errorOf(response).code);
 
 class NoResponse extends EddyError {
   // `sent`: the node may have received the request. `untrusted`: its certificate was refused.
@@ -68,11 +76,12 @@ class Node {
     }
   }
 
-  #exchange({ method, path, headers, body, once, streams }, silenceMs, deadline) {
+  #exchange({ method, path, headers, body, once, streams, anonymous }, silenceMs, deadline) {
     return new Promise((resolve, reject) => {
       const secure = this.#options.agent instanceof https.Agent;
       const length = body === undefined ? {} : { "Content-Length": body.length };
-      const request = (secure ? https : http).request({ ...this.#options, method, path, headers: { ...headers, ...length } });
+      const auth = anonymous ? undefined : this.#options.auth;
+      const request = (secure ? https : http).request({ ...this.#options, auth, method, path, headers: { ...headers, ...length } });
       let timer;
       let sent = false;
       const allow = (ms) => {
@@ -115,17 +124,21 @@ class Cluster {
   #nodes;
   #agent;
   #timeoutMs;
+  #namedRegions;
+  #choice;
+  #discovery;
 
   constructor(nodes, options) {
-    const { user, password, tls, timeoutMs = 10_000, attemptTimeoutMs = 2_000 } = checkOptions(options, OPTIONS);
+    const { user, password, tls, regions, timeoutMs = 10_000, attemptTimeoutMs = 2_000 } = checkOptions(options, OPTIONS);
     this.#agent = new (tls ? https : http).Agent({ ...tls, keepAlive: true });
     const auth = user || password ? `${user ?? ""}:${password ?? ""}` : undefined;
-    // Each client prefers another node, which spreads the load.
-    this.#nodes = (Array.isArray(nodes) ? nodes : nodes.split(","))
-      .map((address) => ({ node: new Node(address.trim(), { agent: this.#agent, auth }), order: Math.random() }))
-      .sort((a, b) => a.order - b.order)
-      .map(({ node }) => node);
+    const addresses = Array.isArray(nodes) ? nodes : nodes.split(",");
+    this.#nodes = addresses.map((address) => new Node(address.trim(), { agent: this.#agent, auth }));
     if (this.#nodes.length === 0) throw new TypeError("no node to talk to: give at least one");
+    // Each client prefers another node, which spreads the load.
+    const ranks = this.#nodes.map(() => Math.random());
+    this.#namedRegions = regionNames(regions ?? []);
+    this.#choice = new RegionChoice([...ranks.keys()].sort((a, b) => ranks[a] - ranks[b]), this.#namedRegions);
     this.#timeoutMs = timeoutMs;
     this.attemptTimeoutMs = attemptTimeoutMs;
   }
@@ -147,15 +160,24 @@ class Cluster {
       }
     }
     const deadline = performance.now() + this.#timeoutMs;
+    const pause = this.pauses();
+    if (!this.#choice.hasOneRegion) await this.#discover();
     let maybeStored = false;
+    let previous; // the node of the last attempt
+    // Another region could not recognise the write.
+    const mayTake = (index) => !maybeStored || this.#choice.shareRegion(previous, index);
     let failure = new EddyError("unavailable", "no node could be tried in time");
     const finalError = () => (maybeStored ? new EddyError("unknown-outcome", `the write may be stored; ${failure.message}`) : failure);
-    for (const pause = this.pauses(); await pause(); ) {
+    while (await pause()) {
       let untrusted = 0;
-      for (const node of [...this.#nodes].sort((a, b) => a.isDown - b.isDown)) {
+      const chosen = this.#choose().filter(mayTake);
+      if (maybeStored && chosen.length === 0) break;
+      for (const index of chosen.sort((a, b) => this.#nodes[a].isDown - this.#nodes[b].isDown)) {
         if (performance.now() >= deadline) break;
+        if (!this.#choose().includes(index) || !mayTake(index)) continue;
+        previous = index;
         try {
-          const response = await node.exchange(request, this.attemptTimeoutMs, deadline);
+          const response = await this.#exchange(index, request, deadline);
           if (response.status < (maybeStored ? 400 : 500)) return response;
           failure = errorOf(response);
           maybeStored ||= request.writes && MAY_BE_STORED.has(failure.code);
@@ -184,6 +206,53 @@ class Cluster {
       await sleep(longestMs * (0.1 + 0.9 * Math.random()));
       return true;
     };
+  }
+
+  async #exchange(index, request, deadline) {
+    const began = performance.now();
+    try {
+      const response = await this.#nodes[index].exchange(request, this.attemptTimeoutMs, deadline);
+      if (isAnswer(response)) this.#choice.noteAnswer(index, performance.now());
+      else this.#choice.noteSilence(index, began, performance.now());
+      return response;
+    } catch (error) {
+      if (error instanceof NoResponse) this.#choice.noteSilence(index, began, performance.now());
+      throw error;
+    }
+  }
+
+  // Probes one node before the client's first request, and the others unless that one reports a single region.
+  async #discover() {
+    await (this.#discovery ??= this.#probeAll(Math.min(this.attemptTimeoutMs, this.#timeoutMs * DISCOVERY_SHARE)));
+    const { current, regions } = this.#choice;
+    const named = this.#namedRegions;
+    if (current === undefined && regions.length > 0 && named.length > 0 && !named.some((name) => regions.includes(name))) {
+      throw new EddyError("invalid-argument", `\`regions\` names no region of this cluster, which has ${[...regions].sort().join(", ")}`);
+    }
+  }
+
+  async #probeAll(ms) {
+    const [first, ...others] = this.#choice.start(performance.now());
+    await this.#probe(first, ms);
+    if (!this.#choice.hasOneRegion) await Promise.all(others.map((index) => this.#probe(index, ms)));
+  }
+
+  // The nodes to try. Starts the probes that are due without awaiting them, so that no request waits for a region that is down.
+  #choose() {
+    const now = performance.now();
+    const chosen = this.#choice.nodes(now);
+    // Such a probe may end after close(), so it keeps no connection.
+    for (const index of this.#choice.takeProbes(now)) this.#probe(index, PATIENCE_MS, { Connection: "close" });
+    return chosen;
+  }
+
+  // Never rejects.
+  async #probe(index, ms, headers) {
+    const began = performance.now();
+    const request = { method: "GET", path: REPORT_PATH, headers, anonymous: true };
+    const response = await this.#nodes[index].exchange(request, ms, began + ms).catch(() => undefined);
+    if (response && isAnswer(response)) this.#choice.noteReport(index, reportFromMetrics(response.body.toString()), performance.now());
+    else this.#choice.noteFailedProbe(index, began, performance.now());
   }
 }
 
