@@ -73,6 +73,13 @@ await test("what cannot be stored as it was meant is refused before any request"
   assert.deepEqual(await plan(), []);
 });
 
+await test("a cluster with one region is probed once", async () => {
+  const listed = new Client([proxy, proxy, proxy], PATIENT);
+  await listed.getMany("js", Array(4).fill("absent"));
+  await listed.get("js", "absent");
+  assert.deepEqual(await plan(), ["GET /metrics", ...Array(5).fill("GET /kv/js/absent")]);
+});
+
 await test("quorums reach the node", async () => {
   await proxied.update("js", "quorum", () => "1", { r: 3, pr: 0, w: 1, pw: 1, sloppy: false });
   assert.deepEqual(await plan(), ["GET /kv/js/quorum?r=3&pr=0&sloppy=false", "PUT /kv/js/quorum?w=1&pw=1&sloppy=false"]);

@@ -102,6 +102,12 @@ class PythonTest(unittest.TestCase):
         with Client(nodes, tls=True, **PATIENT) as client:
             self.assertIn("trust the cluster's CA", str(self.error_of(client.get, "py", "key")))
 
+    def test_a_cluster_with_one_region_is_probed_once(self):
+        with Client([proxy.address] * 3, **PATIENT) as client:
+            client.get_many("py", ["absent"] * 4)
+            client.get("py", "absent")
+        self.assertEqual(proxy.requests, ["GET /metrics"] + ["GET /kv/py/absent"] * 5)
+
     def test_quorums_reach_the_node(self):
         self.proxied.update("py", "quorum", lambda _: "1", r=3, pr=0, w=1, pw=1, sloppy=False)
         self.assertEqual(proxy.requests, ["GET /kv/py/quorum?r=3&pr=0&sloppy=false", "PUT /kv/py/quorum?w=1&pw=1&sloppy=false"])
