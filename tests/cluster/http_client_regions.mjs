@@ -1,6 +1,7 @@
 // JavaScript clients for http_clients_regions_test.py: node http_client_regions.mjs NODES
 // Each line of input is [client name, options for a new client, key] in JSON. It writes the key, and prints "ok" or the error's code.
 import { createInterface } from "node:readline";
+import { setImmediate } from "node:timers/promises";
 import { Client } from "../../client/javascript/index.js";
 
 const clients = new Map();
@@ -12,5 +13,8 @@ async function put(name, options, key) {
 }
 
 for await (const line of createInterface({ input: process.stdin })) {
+  // Lets Node.js discard the idle connections to a node that has just been killed. A write on one has an unknown outcome.
+  await setImmediate();
+  await setImmediate();
   console.log(await put(...JSON.parse(line)).catch((error) => error.code ?? error.message));
 }
