@@ -42,7 +42,9 @@ class Cluster {
   // A datagram from any address; likewise.
   void ReceivePacket(Now now, const gossip::Address& from, std::string_view packet);
   // Whether a store verb of this id is one of the cluster's; and its result.
-  static bool IsMine(uint64_t verb) { return verb >= kLayoutsVerb && verb <= kFormatVerb; }
+  static constexpr bool IsMine(uint64_t verb) {
+    return verb >= kLayoutsVerb && verb <= kFormatVerb;
+  }
   void Complete(Now now, const storage::StoreResult& result);
   // What the transport knows: whether messages to `peer` have a way now.
   void PeerUp(Now now, NodeId peer);
@@ -122,9 +124,8 @@ class Cluster {
   std::vector<wire::Counter> Counters() const;
 
  private:
-  // No node's operation has such an id (node/operation_table.h): the lower half is too great for
-  // those that somebody waits for, and too small for the others.
-  static constexpr uint64_t kLayoutsVerb = uint64_t{1} << 30;
+  // These are node::kClusterIds, which no verb of the node has (node/operation.h).
+  static constexpr uint64_t kLayoutsVerb = uint64_t{7} << 28;
   static constexpr uint64_t kVotesVerb = kLayoutsVerb + 1;
   static constexpr uint64_t kSettingsVerb = kLayoutsVerb + 2;
   static constexpr uint64_t kLogVerb = kLayoutsVerb + 3;
