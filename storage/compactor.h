@@ -25,6 +25,9 @@ class Compactor {
 
   // Begins a pass that covers everything written so far, after the pass under way if there is one.
   virtual void Start() = 0;
+  // The same, but it leaves nothing of a removed row in any file, not even its key. That rewrites
+  // all data.
+  virtual void StartPurge() { Start(); }
   virtual CompactionProgress Progress() const = 0;
 
   // The free space that is left is needed for deletes and for compaction. The caller must refuse

@@ -109,6 +109,8 @@ class Engine {
 
   // Cheap. Any thread.
   virtual EngineHealth Health() { return {}; }
+  // Flushes or compactions are so far behind that more writes would soon stall.
+  virtual bool NearsStall() { return false; }
 
   // From the next opening on there is only what can be read, and the rest is known to be damaged
   // (storage/damage.h). Durable on return.

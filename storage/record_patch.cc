@@ -5,10 +5,58 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/check.h"
 #include "base/limits.h"
 #include "storage/record_codec.h"
 
 namespace eddy::storage {
+
+namespace {
+
+constexpr size_t kPatchHeaderBytes = 1 + sizeof(Digest);
+
+// Reads what a patch makes, without its base.
+class PatchedRecord {
+ public:
+  // Either fresh bytes, or `kept` bytes of the base from `offset` on.
+  struct Part {
+    std::string_view fresh;
+    uint64_t offset = 0;
+    uint64_t kept = 0;
+  };
+
+  explicit PatchedRecord(std::string_view patch) : pieces_(patch.substr(kPatchHeaderBytes)) {}
+
+  // Calls `take(const Part&)` for the next so many bytes.
+  template <class Take>
+  void Read(uint64_t bytes, Take take) {
+    while (bytes > 0) {
+      if (!piece_.fresh.empty()) {
+        const std::string_view fresh = piece_.fresh.substr(0, bytes);
+        take(Part{.fresh = fresh});
+        piece_.fresh.remove_prefix(fresh.size());
+        bytes -= fresh.size();
+      } else if (piece_.kept > 0) {
+        const uint64_t kept = std::min(bytes, piece_.kept);
+        take(Part{.fresh = {}, .offset = piece_.offset, .kept = kept});
+        piece_.offset += kept;
+        piece_.kept -= kept;
+        bytes -= kept;
+      } else {
+        CHECK(pieces_.ok() && !pieces_.AtEnd());
+        piece_.fresh = pieces_.Bytes();
+        piece_.offset += pieces_.Varint();
+        piece_.kept = pieces_.Varint();
+      }
+    }
+  }
+
+ private:
+  ByteReader pieces_;
+  Part piece_;  // what is left of the current one
+};
+
+}  // namespace
 
 PatchWriter::PatchWriter(std::string_view base) : at_(base.data()) {
   constexpr size_t kBytesUsual = 127;
@@ -33,7 +81,7 @@ std::string PatchWriter::Finish(std::string_view fresh) && {
 
 size_t PatchedBytes(std::string_view patch) {
   ByteReader pieces(patch);
-  pieces.Raw(1 + sizeof(Digest));
+  pieces.Raw(kPatchHeaderBytes);
   size_t bytes = 0;
   while (pieces.ok() && !pieces.AtEnd()) {
     bytes += pieces.Bytes().size();
@@ -41,6 +89,34 @@ size_t PatchedBytes(std::string_view patch) {
     bytes += pieces.Varint();
   }
   return std::min(bytes, kRecordBytesMax);
+}
+
+Digest BaseOfPatch(std::string_view patch) {
+  ByteReader header(patch.substr(1));
+  return {.high = header.U64(), .low = header.U64()};
+}
+
+std::string ComposePatches(std::string_view first, std::string_view second) {
+  std::string composed(first.substr(0, kPatchHeaderBytes));
+  std::string fresh;
+  uint64_t base_offset = 0;
+  const auto end_piece = [&](uint64_t offset, uint64_t kept) {
+    AppendBytes(&composed, std::exchange(fresh, {}));
+    AppendVarint(&composed, offset - base_offset);
+    AppendVarint(&composed, kept);
+    base_offset = offset + kept;
+  };
+  PatchedRecord between(first);
+  for (ByteReader pieces(second.substr(kPatchHeaderBytes)); pieces.ok() && !pieces.AtEnd();) {
+    fresh += pieces.Bytes();
+    between.Read(pieces.Varint(), [](const PatchedRecord::Part& /*dropped*/) {});
+    between.Read(pieces.Varint(), [&](const PatchedRecord::Part& part) {
+      fresh += part.fresh;
+      if (part.kept > 0) end_piece(part.offset, part.kept);
+    });
+  }
+  end_piece(base_offset, 0);
+  return composed;
 }
 
 Result<std::string> ApplyPatch(std::string_view patch, std::string_view base) {

@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/hash.h"
 #include "base/status.h"
 
 namespace eddy::storage {
@@ -38,6 +39,11 @@ class PatchWriter {
 
 // Of the record that it makes, if it is sound.
 size_t PatchedBytes(std::string_view patch);
+
+// These two require patches that PatchWriter has made.
+Digest BaseOfPatch(std::string_view patch);
+// One patch with the effect of both. Requires that `first` makes the base of `second`.
+std::string ComposePatches(std::string_view first, std::string_view second);
 
 // kBusy: it is the patch of another record. kInvalidArgument: it is malformed.
 [[nodiscard]] Result<std::string> ApplyPatch(std::string_view patch, std::string_view base);

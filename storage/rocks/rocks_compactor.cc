@@ -8,6 +8,7 @@
 #include <fmt/core.h>
 
 #include "base/figures.h"
+#include "storage/rocks/rocks_purge.h"
 
 namespace eddy::storage {
 
@@ -61,6 +62,14 @@ void RocksCompactor::Start() {
   wake_.notify_all();
 }
 
+void RocksCompactor::StartPurge() {
+  {
+    const std::lock_guard lock(mutex_);
+    wanted_ = wants_purge_ = true;
+  }
+  wake_.notify_all();
+}
+
 CompactionProgress RocksCompactor::Progress() const {
   const std::lock_guard lock(mutex_);
   return wanted_ && !progress_.running ? CompactionProgress{.running = true} : progress_;
@@ -72,8 +81,9 @@ void RocksCompactor::Run() {
     std::unique_lock lock(mutex_);
     if (!std::exchange(wanted_, false)) continue;
     progress_ = {.running = true};
+    const bool purges = std::exchange(wants_purge_, false);
     lock.unlock();
-    const Status passed = Pass();
+    const Status passed = purges ? Purge() : Pass();
     snapshot_.reset();
     checked_.clear();
     WatchSpace();
@@ -168,6 +178,25 @@ Status RocksCompactor::Pass() {
               fmt::format("{} of free disk space is too little to rewrite {} of the files: delete "
                           "more keys, or free some disk space",
                           FormatBytes(SpaceOfDisk(db_->GetName()).available), too_large));
+}
+
+Status RocksCompactor::Purge() {
+  if (const rocksdb::Status refusal = recovery_.Refusal(/*stalled=*/false); !refusal.ok()) {
+    return ToStatus(refusal);
+  }
+  const auto report = [this](uint64_t done_bytes, uint64_t all_bytes) {
+    WatchSpace();
+    const uint64_t bytes = SumOf(rocksdb::DB::Properties::kLiveSstFilesSize);
+    const std::lock_guard lock(mutex_);
+    progress_.bytes_total = all_bytes;
+    progress_.bytes_checked = done_bytes;
+    progress_.bytes_freed = all_bytes - std::min(all_bytes, bytes);
+  };
+  const auto pause = [this] {
+    WatchSpace();
+    return Pause();
+  };
+  return PurgeRemovedRows(families_, {.stop = &stopping_, .report = report, .pause = pause});
 }
 
 Status RocksCompactor::RenewSnapshot() {

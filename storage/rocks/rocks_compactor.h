@@ -40,6 +40,7 @@ class RocksCompactor final : public Compactor {
   RocksCompactor& operator=(const RocksCompactor&) = delete;
 
   void Start() override;
+  void StartPurge() override;
   CompactionProgress Progress() const override;
   bool NeedsRemainingSpace() const override { return needs_remaining_space_; }
 
@@ -55,6 +56,7 @@ class RocksCompactor final : public Compactor {
   uint64_t SumOf(const std::string& property) const;
 
   [[nodiscard]] Status Pass();
+  [[nodiscard]] Status Purge();
   [[nodiscard]] Status RenewSnapshot();
   // Of records and hints, without those that this pass has dealt with.
   std::vector<rocksdb::LiveFileMetaData> UncheckedTables() const;
@@ -83,6 +85,7 @@ class RocksCompactor final : public Compactor {
   mutable std::mutex mutex_;
   std::condition_variable wake_;
   bool wanted_ = false;          // guarded by mutex_
+  bool wants_purge_ = false;     // likewise
   CompactionProgress progress_;  // likewise
 
   std::thread thread_;

@@ -328,6 +328,18 @@ EngineUsage RocksEngine::Usage() {
           .flushes = one(Properties::kNumRunningFlushes)};
 }
 
+bool RocksEngine::NearsStall() {
+  using Properties = rocksdb::DB::Properties;
+  // RocksDB slows writes down from 20 tables in level 0, or 3 full memtables.
+  constexpr uint64_t kFirstLevelTablesMax = 10;
+  constexpr uint64_t kFullMemtablesMax = 1;
+  std::string tables = "0";
+  uint64_t memtables = 0;
+  db_->GetProperty(HandleOf(Space::kData), Properties::kNumFilesAtLevelPrefix + "0", &tables);
+  db_->GetIntProperty(HandleOf(Space::kData), Properties::kNumImmutableMemTable, &memtables);
+  return std::stoull(tables) > kFirstLevelTablesMax || memtables > kFullMemtablesMax;
+}
+
 void RocksEngine::ShrinkCache(size_t bytes) {
   const auto tables = db_->GetOptions(HandleOf(Space::kData)).table_factory;
   rocksdb::Cache& cache = *tables->GetOptions<rocksdb::BlockBasedTableOptions>()->block_cache;

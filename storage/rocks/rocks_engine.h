@@ -68,6 +68,7 @@ class RocksEngine final : public Engine {
   uint64_t Revision() override { return db_->GetLatestSequenceNumber(); }
   EngineUsage Usage() override;
   EngineHealth Health() override;
+  bool NearsStall() override;
   Status AskForSalvage() override;
 
   // Makes `directory`, which must not exist and must be on the same file system, a copy of all that

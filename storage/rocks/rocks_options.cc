@@ -60,6 +60,8 @@ rocksdb::DBOptions MakeDatabaseOptions(size_t memory_limit_bytes, const FileSize
   options.atomic_flush = false;
   options.recycle_log_file_num = 0;
 
+  options.max_manifest_file_size = kManifestBytesMax;
+
   // A wrong byte is an error, never a guess.
   options.paranoid_checks = true;
 

@@ -17,6 +17,9 @@ namespace eddy::storage {
 
 using SpaceOptions = std::array<rocksdb::ColumnFamilyOptions, kSpaces>;  // by Space
 
+// Beyond this size RocksDB begins a new manifest.
+inline constexpr size_t kManifestBytesMax = size_t{16} << 20;
+
 struct RocksOptions {
   rocksdb::DBOptions database;
   SpaceOptions spaces;

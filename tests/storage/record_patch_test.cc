@@ -116,6 +116,30 @@ TEST(RecordPatch, MakesWhatAnEditOfTheWholeRecordMakes) {
   EXPECT_GT(patches, 20'000U);
 }
 
+TEST(RecordPatch, ComposedPatchesMakeWhatTheyMakeInTurn) {
+  size_t compositions = 0;
+  for (uint64_t seed = 0; seed < 100; ++seed) {
+    Random random(seed);
+    std::string stored;
+    std::string base;
+    std::string composed;
+    for (uint64_t step = 1; step < 200; ++step) {
+      const std::string before = stored;
+      const std::string patch = EditBothWays(DrawCommand(&random, seed % 4), 1, step, &stored);
+      if (patch.empty() || composed.empty() || random.Chance(1, 10)) {
+        base = before;
+        composed = patch;
+        continue;
+      }
+      ++compositions;
+      composed = ComposePatches(composed, patch);
+      ASSERT_EQ(BaseOfPatch(composed), RecordDigest(base)) << "seed " << seed << ", step " << step;
+      ASSERT_EQ(ApplyPatch(composed, base), stored) << "seed " << seed << ", step " << step;
+    }
+  }
+  EXPECT_GT(compositions, 2'000U);
+}
+
 TEST(RecordDifference, BothFormsMakeTheLaterRecordOfTheEarlierOne) {
   size_t records = 0;
   size_t patches = 0;

@@ -2,6 +2,9 @@
 
 #include <chrono>
 #include <cstdint>
+#include <filesystem>
+#include <fstream>
+#include <iterator>
 #include <map>
 #include <memory>
 #include <optional>
@@ -9,6 +12,7 @@
 #include <string_view>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include <fmt/core.h>
 #include <gtest/gtest.h>
@@ -102,6 +106,37 @@ TEST_F(RocksCompactorTest, FreesTheSpaceOfReplacedRecordsAndRemovedHints) {
   EXPECT_EQ(progress.files_rewritten, 2U);
   EXPECT_GT(progress.bytes_freed, 480 * kValueBytes);
   EXPECT_LT(engine_->Usage().files_bytes, 550 * kValueBytes);
+  ExpectRowsAsWritten();
+}
+
+TEST_F(RocksCompactorTest, APurgeLeavesNoKeyOfARemovedRowInAnyFile) {
+  // It is the last key of its tables, which the manifest records.
+  const std::string key = "zq8-confidential-7wk";
+  const auto files_with_key = [&] {
+    std::vector<std::string> names;
+    for (const auto& file : std::filesystem::recursive_directory_iterator(directory_.path())) {
+      std::ifstream in(file.path(), std::ios::binary);
+      if (!file.is_regular_file()) continue;
+      if (std::string(std::istreambuf_iterator<char>(in), {}).contains(key))
+        names.push_back(file.path());
+    }
+    return names;
+  };
+  Open();
+  for (const Space space : {Space::kData, Space::kHints, Space::kMeta}) {
+    ASSERT_TRUE(engine_->Write({{space, key, "value"}}, Logging::kLogged).has_value());
+  }
+  Fill();
+  for (const Space space : {Space::kData, Space::kHints, Space::kMeta}) {
+    ASSERT_TRUE(engine_->Write({{space, key, std::nullopt}}, Logging::kLogged).has_value());
+  }
+  Compact();
+  EXPECT_FALSE(files_with_key().empty());
+
+  engine_->compactor()->StartPurge();
+  AwaitPass();
+  EXPECT_EQ(files_with_key(), std::vector<std::string>());
+  Open();
   ExpectRowsAsWritten();
 }
 
