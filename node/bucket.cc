@@ -115,11 +115,15 @@ Result<Quorum> ResolveQuorumBefore(const BucketProperties& properties,
   return ResolveQuorum(before, asked, members);
 }
 
+bool BucketProperties::IsHome(std::string_view region) const {
+  return !home.empty() && (region == ring::StoredRegionName(home) || region == former_home);
+}
+
 uint8_t BucketProperties::QuorumSizeIn(std::string_view region) const {
   uint8_t all = 0;
   for (const RegionShare& share : regions) {
     const uint8_t count = share.n != 0 ? share.n : n;
-    if (!one_order() && share.region == region) return count;
+    if (!one_order() && share.Names(region)) return count;
     all = static_cast<uint8_t>(all + count);
   }
   return one_order() && all != 0 ? all : n;
@@ -342,6 +346,19 @@ void BucketTable::SetBefore(uint64_t since, const std::map<std::string, uint8_t>
     if (regions_before.contains(name)) bucket.regions_before = regions_before.at(name);
     Complete(name, &bucket);
   }
+}
+
+void BucketTable::SetRename(const RegionRename& rename) {
+  rename_ = rename;
+  const auto note = [&](std::string_view name, BucketProperties* bucket) {
+    for (RegionShare& share : bucket->regions) {
+      if (share.region == rename.to) share.former_name = rename.from;
+    }
+    if (bucket->IsHome(rename.to)) bucket->former_home = rename.from;
+    Complete(name, bucket);
+  };
+  note("", &default_);
+  for (auto& [name, bucket] : named_) note(name, &bucket);
 }
 
 std::string_view BucketTable::LostWith(std::string_view bucket) const {

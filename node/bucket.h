@@ -36,6 +36,18 @@ enum class Consistency : uint8_t {
   kLinearizable,  // the changes of a key have one order, and need a majority of its owners
 };
 
+// Which side of a cut runs the commands of a bucket with a home (node/regions/homes.h).
+enum class Failover : uint8_t {
+  kAny,   // each side, in the first of its regions
+  kVote,  // only the side that has a majority of the regions
+};
+
+// Buckets already have the new name, and layouts may still have the old one. As layouts store them.
+struct RegionRename {
+  std::string from;
+  std::string to;
+};
+
 struct BucketProperties {
   // Settled when the bucket is made: the two keep records in different ways.
   Consistency consistency = Consistency::kEventual;
@@ -73,6 +85,8 @@ struct BucketProperties {
   // The region that runs all its commands, as people name it; empty: the default of the bucket
   // (BucketTable::HasHome).
   std::string home = {};
+  std::optional<std::string> former_home = {};  // as RegionShare::former_name
+  Failover failover = Failover::kAny;
   // A write is acknowledged when so many regions have it.
   uint8_t w_regions = 1;
   uint64_t spread = 0;  // as in ReplicaCount; the table sets it
@@ -90,6 +104,8 @@ struct BucketProperties {
   // Whether each key is a Paxos register (storage/voted/voted.h).
   bool votes_on_keys() const { return one_order() && !log; }
   ReplicaCount replicas() const { return {n_before.value_or(n), n, spread}; }
+  // Whether `home` names this region of a layout.
+  bool IsHome(std::string_view region) const;
   // The replicas that form a quorum in this region: all of them if the bucket is linearizable.
   uint8_t QuorumSizeIn(std::string_view region) const;
 };
@@ -176,6 +192,9 @@ class BucketTable {
   void SetBefore(uint64_t since, const std::map<std::string, uint8_t>& before,
                  const std::map<std::string, RegionShares>& regions_before = {});
   uint64_t replicas_since() const { return replicas_since_; }
+  // Call it after the buckets are set.
+  void SetRename(const RegionRename& rename);
+  const std::optional<RegionRename>& rename() const { return rename_; }
   // By bucket, the region that it was lost with, as in server/insight/lost_buckets.h.
   void SetLost(std::map<std::string, std::string, std::less<>> lost) { lost_ = std::move(lost); }
   // Empty unless the bucket is lost. A lost bucket takes only restored records.
@@ -220,6 +239,7 @@ class BucketTable {
   bool uses_built_in_parent_ = false;
   DroppedTables dropped_tables_;
   uint64_t replicas_since_ = 0;
+  std::optional<RegionRename> rename_;
   std::map<std::string, std::string, std::less<>> lost_;
 };
 

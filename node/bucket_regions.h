@@ -8,11 +8,22 @@
 #include <string_view>
 #include <vector>
 
+#include "ring/layout.h"
+
 namespace eddy::node {
 
 struct RegionShare {
   std::string region;  // as layouts store it (ring/region.h)
   uint8_t n = 0;       // 0: the bucket's n
+  // While the region is being renamed, layouts may still have this name for it.
+  std::optional<std::string> former_name = {};
+
+  bool Names(std::string_view name) const { return name == region || name == former_name; }
+  // Null: the layout has no such region.
+  const ring::Layout::Region* FindIn(const ring::Layout& layout) const {
+    const ring::Layout::Region* const found = layout.FindRegion(region);
+    return found == nullptr && former_name ? layout.FindRegion(*former_name) : found;
+  }
 
   friend bool operator==(const RegionShare&, const RegionShare&) = default;
 };

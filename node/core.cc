@@ -19,9 +19,6 @@ namespace eddy::node {
 
 namespace {
 
-// A read without a timeout of its own waits so many deadlines for the next home.
-constexpr int kTakeoverDeadlines = 5;
-
 bool IsDurability(uint8_t value) {
   return value >= static_cast<uint8_t>(storage::Durability::kSync) &&
          value <= static_cast<uint8_t>(storage::Durability::kMemory);
@@ -125,14 +122,12 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
                              : options_.deadline_default;
   const Duration wait =
       request.deadline == Duration{} ? usual : std::min(request.deadline, options_.deadline_max);
-  const MonotonicTime deadline = now.monotonic + wait;
+  MonotonicTime deadline = now.monotonic + wait;
   origin.patient |= origin.Is<ToClient>() && request.deadline == Duration{};
-  if (has_regions && !origin.forwarder()) {
-    // Behind those that wait already, which are routed again in their order.
-    const Awaited home{Awaited::Kind::kHome, request.bucket};
-    if (regions_.AwaitsHome(context, request.bucket) || parked_.AnyWaitsFor(home)) {
-      return parked_.Park(context, home, {origin, std::move(request), deadline});
-    }
+  HomeState home = HomeState::kNone;
+  if (has_regions && origin.has_client()) [[unlikely]] {
+    home = regions_.HomeStateOf(context, request.bucket);
+    if (!regions_.Admit(context, home, origin, &request, &deadline, &routing)) return;
   }
   const auto placed = has_regions ? regions_.Place(&origin, bucket, request)
                                   : topology.Place(token, bucket, request.quorum);
@@ -171,7 +166,10 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
         .overwrites = Writes::Overwrites(bucket, request),
         .damaged = damaged,
         .no_room = no_room,
-        .known = known};
+        .known = known,
+        .has_home = home != HomeState::kNone,
+        .runs_here = home == HomeState::kNone || home == HomeState::kHere,
+        .awaits_home = home == HomeState::kLeaving};
     const auto to = router.Route(context, target, &origin, &request, deadline, &routing);
     if (!to) return;
     if (*to != kSelf && !request.IsWrite()) return forward(*to);
@@ -192,12 +190,7 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
   } else if (const auto here = ReadsHere(context, origin, placement, sloppy, damaged); !here) {
     return refuse(here.error());
   } else if (!*here) {
-    if (has_regions && origin.Is<ToClient>() &&
-        regions_.MayLoseHome(request.bucket, bucket, placement)) {
-      const bool has_default = request.deadline == Duration{};
-      routing.follows_home_until =
-          has_default ? origin.since + kTakeoverDeadlines * wait : deadline;
-    }
+    routing.may_lose_home = home != HomeState::kNone && regions_.MayLoseHome(bucket, placement);
     return forward(kSelf);
   }
   if ((known == nullptr || handed_on) && commands_.pause().Stops(now.monotonic, origin, request)) {
@@ -669,9 +662,13 @@ void Node::Core::Tick(Now now) {
   budget.Tick(now.monotonic);
   background.Run(context);
   BelieveSilentNeighbours(now.monotonic);
-  if (regions_.Tick(context)) commands_.blocking().NoteNewLeaders();
+  if (regions_.Tick(context)) {
+    commands_.blocking().NoteNewLeaders();
+    router.Wake();
+  }
   parked_.Tick(context, this, [&](const Awaited& awaited) {
-    if (awaited.kind == Awaited::Kind::kHome) return regions_.AwaitsHome(context, awaited.name);
+    if (awaited.kind == Awaited::Kind::kHome)
+      return IsChanging(regions_.HomeStateOf(context, awaited.name));
     return awaited.kind == Awaited::Kind::kEndOfPause && commands_.pause().Lasts(now.monotonic);
   });
   TickReaping(context);

@@ -118,6 +118,7 @@ class Node::Core final : public Router {
   }
   Commands& commands() { return commands_; }
   DatabaseLogs& logs() { return logs_; }
+  Regions& regions() { return regions_; }
   const Regions& regions() const { return regions_; }
   // Must be called before the effects are taken.
   void EndTurn() {
@@ -251,7 +252,7 @@ class Node::Core final : public Router {
   Resender resender_{services_};
   Writes writes_{services_};
   Commands commands_{services_};
-  Regions regions_{services_, &outbox, &background.anti_entropy()};
+  Regions regions_{services_, &outbox, &background};
   MonotonicTime ticked_at_;
   MonotonicTime stalled_from_ = MonotonicTime::max();  // unless there is a tick before
   bool started_ = false;

@@ -59,6 +59,8 @@ class Leadership {
   // ticket that has ended.
   uint64_t Begin(MonotonicTime deadline);
   void End(uint64_t ticket);
+  uint64_t next_ticket() const { return first_ticket_ + commands_.size(); }
+  bool HaveEndedBefore(uint64_t ticket) const { return first_ticket_ >= ticket; }
 
   // These take effect on the others with the next Advance.
   void Want(const Standing& standing) { wanted_ = standing; }
@@ -97,7 +99,6 @@ class Leadership {
   PeerState& MutableStateOf(PeerIndex peer);
   bool IsPresent(PeerIndex peer) const;
   bool AwaitsAcknowledgement(PeerIndex peer) const;
-  uint64_t next_ticket() const { return first_ticket_ + commands_.size(); }
   bool Passed(MonotonicTime now, Barrier* barrier) const;
   void Announce(MonotonicTime now);
   void BeginTerm(MonotonicTime now);

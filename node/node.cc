@@ -248,6 +248,28 @@ AnswerTimes Node::AnswerTimesOf(Now now, NodeId member) const {
 
 RegionsReport Node::ReportRegions(Now now) const { return core_->regions().Report(now.monotonic); }
 
+std::vector<RegionCopy> Node::CopiesOf(Now now, std::string_view bucket) const {
+  return core_->regions().CopiesOf(now.monotonic, bucket);
+}
+bool Node::LacksVote(std::string_view bucket) const { return core_->regions().LacksVote(bucket); }
+uint64_t Node::parcel_records() const {
+  return core_->counters.Get(Count::kParcelRecordsSent) +
+         core_->counters.Get(Count::kParcelRecordsReceived);
+}
+void Node::HoldParcels(bool holds) { core_->regions().HoldParcels(holds); }
+bool Node::Promote() { return core_->regions().Promote(); }
+bool Node::is_promoted() const { return core_->regions().is_promoted(); }
+bool Node::RunsHomeOf(Now now, std::string_view bucket) {
+  OpContext context = core_->Context(now);
+  return core_->regions().RunsHomeOf(context, bucket);
+}
+
+uint64_t Node::LeftoverMark() const { return core_->outbox.next_page(); }
+bool Node::HasLeftovers(uint64_t mark) const {
+  return !core_->topology.settled() || !handed_over() || !core_->hints.empty() ||
+         core_->outbox.first_page() < mark;
+}
+
 const BucketTable& Node::buckets() const { return core_->buckets; }
 
 Node::BucketMembers Node::MembersOf(std::string_view bucket) const {

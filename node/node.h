@@ -99,6 +99,8 @@ struct NodeOptions {
   Duration tree_age_max = std::chrono::days(7);
   // Of the notes that wait for one region. Beyond, they are dropped (node/regions/outbox.h).
   uint64_t outbox_bytes_max = uint64_t{1} << 30;
+  // Of the records that are on their way to one region (node/regions/parcel_sender.h).
+  size_t parcel_bytes_max = size_t{16} << 20;
 };
 
 // A partition that this node shares with other owners.
@@ -312,6 +314,23 @@ class Node {
   bool Reachable(NodeId peer) const;
   AnswerTimes AnswerTimesOf(Now now, NodeId member) const;
   RegionsReport ReportRegions(Now now) const;
+  // That it has sent to other regions, and received from them.
+  uint64_t parcel_records() const;
+  // As ParcelReceiver::Hold.
+  void HoldParcels(bool holds);
+  // None without regions, and for a linearizable bucket.
+  std::vector<RegionCopy> CopiesOf(Now now, std::string_view bucket) const;
+  // Whether this node refuses the bucket, because its side of a cut does not hold the vote.
+  bool LacksVote(std::string_view bucket) const;
+  // Lets it serve such buckets until its side has the vote again. False: it has the vote now.
+  bool Promote();
+  bool is_promoted() const;
+  // Whether it would coordinate a command of this bucket with a home at this moment.
+  bool RunsHomeOf(Now now, std::string_view bucket);
+  // Whether its store may still have rows about keys that it had given away by that mark: records,
+  // hints or notes of the outbox.
+  uint64_t LeftoverMark() const;
+  bool HasLeftovers(uint64_t mark) const;
   const BucketTable& buckets() const;
   // The members among which a read of the bucket finds its quorum, for this node's clients, and how
   // many of them hold each key.

@@ -169,7 +169,7 @@ void Topology::ForEachRegion(const Live& live, ReplicaCount n, Visit visit) cons
   std::span<const RegionShare> shares;
   if (spread != nullptr) shares = CountsBefore(live) ? spread->before : spread->now;
   for (const RegionShare& share : shares) {
-    const ring::Layout::Region* const region = live.layout.FindRegion(share.region);
+    const ring::Layout::Region* const region = share.FindIn(live.layout);
     if (region != nullptr && region->holds_data()) visit(*region, share.n != 0 ? share.n : count);
   }
   if (!shares.empty()) return;
@@ -195,11 +195,10 @@ ring::RegionMask Topology::RegionsOf(ReplicaCount n) const {
 
 Topology::RegionOrder Topology::OrderOf(const BucketProperties& bucket) const {
   RegionOrder order;
-  const std::string home = ring::StoredRegionName(bucket.home);
   ForEachRegion(live_[reading_], bucket.replicas(),
                 [&](const ring::Layout::Region& region, uint8_t /*replicas*/) {
                   order.push_back(region.id());
-                  if (bucket.home.empty() || region.name() != home) return;
+                  if (!bucket.IsHome(region.name())) return;
                   std::rotate(order.begin(), std::prev(order.end()), order.end());
                 });
   return order;
@@ -220,6 +219,14 @@ bool Topology::IsAvailable(ring::RegionId region) const {
     if (peers_->Reachable(read.peer_of[i])) ++reachable;
   }
   return 2 * reachable > holders;
+}
+
+bool Topology::ReachesMostOf(ring::RegionId region) const {
+  std::vector<PeerIndex> members = live_.back().peer_of;
+  std::erase_if(members, [&](PeerIndex peer) { return RegionOf(peer) != region; });
+  const size_t machines = CountMachines(members);
+  std::erase_if(members, [&](PeerIndex peer) { return !peers_->Reachable(peer); });
+  return 2 * CountMachines(members) > machines;
 }
 
 std::optional<ring::RegionId> Topology::NearestRegion(ReplicaCount n) const {

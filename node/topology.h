@@ -77,6 +77,8 @@ class Topology {
   }
   // Whether most of its members that hold data can be reached.
   bool IsAvailable(ring::RegionId region) const;
+  // Whether most of its machines in the newest layout can be reached, with or without data.
+  bool ReachesMostOf(ring::RegionId region) const;
 
   // Who holds a partition's keys where they have n replicas: the preference lists of all live
   // layouts together, each owner once. Where this region stores none of them, as AllOwners.

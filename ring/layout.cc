@@ -437,11 +437,17 @@ Layout Layout::Only(RegionId region) const {
 }
 
 bool Layout::IsMajority(const std::set<NodeId>& voters) const {
-  const auto agrees = [&](const Region& region) {
+  RegionMask agreeing = 0;
+  for (const Region& region : regions_) {
     std::vector<Member> own = parts_.members;
     std::erase_if(own, [&](const Member& member) { return member.region != region.name(); });
-    return IsMajorityOfMachines(own, voters);
-  };
+    if (IsMajorityOfMachines(own, voters)) agreeing |= RegionBit(region.id());
+  }
+  return IsMajorityOfRegions(agreeing);
+}
+
+bool Layout::IsMajorityOfRegions(RegionMask regions) const {
+  const auto agrees = [&](const Region& region) { return HasRegion(regions, region.id()); };
   const auto agreeing = static_cast<size_t>(std::ranges::count_if(regions_, agrees));
   return 2 * agreeing > regions_.size() ||
          (2 * agreeing == regions_.size() && agrees(regions_.front()));

@@ -151,6 +151,8 @@ class Layout {
   // Whether the voters are a majority of the machines (ring/machine.h) in more than half of the
   // regions, or in exactly half that include the one that was added first.
   bool IsMajority(const std::set<NodeId>& voters) const;
+  // The same for whole regions.
+  bool IsMajorityOfRegions(RegionMask regions) const;
 
   // The first one.
   MemberIndex OwnerOf(PartitionId partition) const { return Walk(partition).front(); }

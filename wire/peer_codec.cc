@@ -838,7 +838,7 @@ Result<PeerMessage> DecodePeerMessage(std::string_view payload) {
     case flat::PeerBody::ParcelReply:
       return FromRegionBody(op, *message.body_as_ParcelReply());
     case flat::PeerBody::LagRequest:
-      return LagRequest{.op = op};
+      return FromRegionBody(op, *message.body_as_LagRequest());
     case flat::PeerBody::LagReply:
       return FromRegionBody(op, *message.body_as_LagReply());
     case flat::PeerBody::ReapRequest:

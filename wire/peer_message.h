@@ -555,8 +555,31 @@ struct ParcelReply {
 // "How far have your writes come?" (node/regions/region_lag.h)
 struct LagRequest {
   uint64_t op = 0;
+  bool wants_vote = false;  // node/regions/vote_lease.h
 
   friend bool operator==(const LagRequest&, const LagRequest&) = default;
+};
+
+// What a node, or its whole region, does with the buckets that have a home
+// (node/regions/home_reports.h).
+struct HomeReport {
+  // Numbers travel; never renumber.
+  enum Role : uint8_t { kClaims = 1, kRuns = 2, kYields = 4 };
+  struct Bucket {
+    uint64_t name_hash = 0;
+    uint8_t roles = 0;
+    ring::RegionMask unsent = 0;
+
+    friend bool operator==(const Bucket&, const Bucket&) = default;
+  };
+
+  std::vector<Bucket> buckets = {};
+  std::optional<Duration> age = {};  // of its oldest part; nullopt: a part is missing
+  ring::RegionMask silent_regions = 0;
+  bool gives_vote = false;
+  bool is_promoted = false;
+
+  friend bool operator==(const HomeReport&, const HomeReport&) = default;
 };
 
 struct LagReply {
@@ -575,6 +598,7 @@ struct LagReply {
   std::vector<To> to = {};
   // The homes whose commands it, or its region, runs elsewhere (node/regions/homes.h).
   ring::RegionMask replaced_homes = 0;
+  std::optional<HomeReport> homes = {};  // version 0.2 sends none
 
   friend bool operator==(const LagReply&, const LagReply&) = default;
 };

@@ -1,8 +1,49 @@
 #include "wire/region_codec.h"
 
 #include <string>
+#include <vector>
 
 namespace eddy::wire {
+
+namespace {
+
+// A lag may be days, which FromMicroseconds would cut to the longest deadline.
+std::optional<Duration> FromAge(flatbuffers::Optional<uint64_t> microseconds) {
+  constexpr uint64_t kMicrosecondsMax = uint64_t{1} << 56;
+  if (!microseconds || *microseconds >= kMicrosecondsMax) return std::nullopt;
+  return Duration(*microseconds);
+}
+
+flatbuffers::Optional<uint64_t> ToAge(std::optional<Duration> age) {
+  if (!age) return flatbuffers::nullopt;
+  return ToMicroseconds(*age);
+}
+
+Offset<flat::HomeReport> ToHomeReport(FlatBufferBuilder* builder, const HomeReport& report) {
+  std::vector<flat::HomeBucket> buckets;
+  buckets.reserve(report.buckets.size());
+  for (const HomeReport::Bucket& each : report.buckets) {
+    buckets.emplace_back(each.name_hash, each.roles, each.unsent);
+  }
+  return flat::CreateHomeReportDirect(*builder, buckets.empty() ? nullptr : &buckets,
+                                      ToAge(report.age), report.silent_regions, report.gives_vote,
+                                      report.is_promoted);
+}
+
+HomeReport FromHomeReport(const flat::HomeReport& flat) {
+  HomeReport report{.age = FromAge(flat.age_us()),
+                    .silent_regions = flat.silent_regions(),
+                    .gives_vote = flat.gives_vote(),
+                    .is_promoted = flat.is_promoted()};
+  if (flat.buckets() == nullptr) return report;
+  for (const flat::HomeBucket* each : *flat.buckets()) {
+    report.buckets.push_back(
+        {.name_hash = each->name_hash(), .roles = each->roles(), .unsent = each->unsent()});
+  }
+  return report;
+}
+
+}  // namespace
 
 Offset<flat::Parcel> ToBody(FlatBufferBuilder* builder, const Parcel& parcel) {
   return flat::CreateParcel(*builder, ToBytesAlways(builder, parcel.compressed));
@@ -12,18 +53,17 @@ Offset<flat::ParcelReply> ToBody(FlatBufferBuilder* builder, const ParcelReply& 
   return flat::CreateParcelReply(*builder, ToBytes(builder, reply.outcomes));
 }
 
-Offset<flat::LagRequest> ToBody(FlatBufferBuilder* builder, const LagRequest& /*request*/) {
-  return flat::CreateLagRequest(*builder);
+Offset<flat::LagRequest> ToBody(FlatBufferBuilder* builder, const LagRequest& request) {
+  return flat::CreateLagRequest(*builder, request.wants_vote);
 }
 
 Offset<flat::LagReply> ToBody(FlatBufferBuilder* builder, const LagReply& reply) {
   const auto to = builder->CreateVector<Offset<flat::LagTo>>(reply.to.size(), [&](size_t i) {
     const LagReply::To& each = reply.to[i];
-    flatbuffers::Optional<uint64_t> lag = flatbuffers::nullopt;
-    if (each.lag) lag = ToMicroseconds(*each.lag);
-    return flat::CreateLagTo(*builder, each.region.value, each.arrived_below, lag);
+    return flat::CreateLagTo(*builder, each.region.value, each.arrived_below, ToAge(each.lag));
   });
-  return flat::CreateLagReply(*builder, reply.life, to, reply.replaced_homes);
+  const auto homes = reply.homes ? ToHomeReport(builder, *reply.homes) : 0;
+  return flat::CreateLagReply(*builder, reply.life, to, reply.replaced_homes, homes);
 }
 
 Result<PeerMessage> FromRegionBody(uint64_t op, const flat::Parcel& flat) {
@@ -34,17 +74,20 @@ Result<PeerMessage> FromRegionBody(uint64_t op, const flat::ParcelReply& flat) {
   return ParcelReply{.op = op, .outcomes = std::string(FromBytes(flat.outcomes()))};
 }
 
+Result<PeerMessage> FromRegionBody(uint64_t op, const flat::LagRequest& flat) {
+  return LagRequest{.op = op, .wants_vote = flat.wants_vote()};
+}
+
 Result<PeerMessage> FromRegionBody(uint64_t op, const flat::LagReply& flat) {
   LagReply reply{.op = op, .life = flat.life(), .replaced_homes = flat.replaced_homes()};
+  if (flat.homes() != nullptr) reply.homes = FromHomeReport(*flat.homes());
   if (flat.to() == nullptr) return reply;
   if (flat.to()->size() > ring::kRegionsMax) return Malformed("lag reply");
   for (const flat::LagTo* each : *flat.to()) {
     if (each->region() >= ring::kRegionsMax) return Malformed("lag reply");
-    LagReply::To& to = reply.to.emplace_back(
-        LagReply::To{.region = {each->region()}, .arrived_below = each->arrived_below()});
-    // A lag may be days, which FromMicroseconds would cut to the longest deadline.
-    constexpr uint64_t kLagMicrosecondsMax = uint64_t{1} << 56;
-    if (const auto lag = each->lag_us(); lag && *lag < kLagMicrosecondsMax) to.lag = Duration(*lag);
+    reply.to.push_back({.region = {each->region()},
+                        .arrived_below = each->arrived_below(),
+                        .lag = FromAge(each->lag_us())});
   }
   return reply;
 }

@@ -16,6 +16,7 @@ Offset<flat::LagReply> ToBody(FlatBufferBuilder* builder, const LagReply& reply)
 
 Result<PeerMessage> FromRegionBody(uint64_t op, const flat::Parcel& flat);
 Result<PeerMessage> FromRegionBody(uint64_t op, const flat::ParcelReply& flat);
+Result<PeerMessage> FromRegionBody(uint64_t op, const flat::LagRequest& flat);
 Result<PeerMessage> FromRegionBody(uint64_t op, const flat::LagReply& flat);
 
 }  // namespace eddy::wire

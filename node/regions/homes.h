@@ -1,61 +1,123 @@
-// Chooses the region that runs the commands of buckets with a home. Queues need one place, because
+// Decides which region runs the commands of a bucket with a home. Queues need one place, because
 // two regions that both pop would hand out the same job.
 //
-//   at home ── the home is unavailable ──▶ at the next region of the bucket's list
-//      ▲                                     │ the home is back, and nearly up to date
-//      └── the home has all that was written ┴─ requests are held
-//          there before they were held
+//   idle ── the bucket belongs here ──▶ claims ── no other region claims or runs it, ──▶ runs
+//     ▲                                           and their writes have arrived           │
+//     └── its commands have ended, and their writes have arrived ◀── stops ◀──────────────┘
 //
-// So a client that has written in the other region reads its writes at home. A node that starts
-// joins the other region if that still runs the commands. Each node decides for its own clients.
-// Part of the node, on its thread.
+// A node says that it claims a bucket before it looks at the others' reports, so of two regions
+// that claim at once, at least one sees the other. A node stops when a region that comes earlier in
+// the bucket's order is available and nearly up to date. That one rule covers a home that returns
+// and one that the operator moves.
+//
+// A region that does not answer is passed over: with failover = "any" once it is unreachable, and
+// with "vote" once its lease has ended (node/regions/vote_lease.h). On the node's thread.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
-#include <vector>
+#include <string>
+#include <string_view>
 
+#include "node/regions/home_reports.h"
 #include "node/regions/region_lag.h"
+#include "node/regions/vote_lease.h"
 #include "node/services.h"
 
 namespace eddy::node {
 
+// What this node may do with a request.
+enum class HomeState : uint8_t {
+  kNone,       // the bucket has no home
+  kHere,       // it may run the request
+  kArriving,   // it will run the bucket, but not yet
+  kLeaving,    // another region will, and still lacks writes from here
+  kElsewhere,  // another region runs it
+  kNoVote,     // it would run the bucket, but its side of a cut does not hold the vote
+};
+
+inline bool IsChanging(HomeState state) {
+  return state == HomeState::kArriving || state == HomeState::kLeaving;
+}
+
 class Homes {
  public:
-  using Order = Topology::RegionOrder;
-
   // `node` and `lag` outlive it.
   Homes(const Services& node, const RegionLag* lag) : node_(node), lag_(*lag) {}
 
-  // Whether requests for buckets with this order have to wait now. Call it before RegionFor.
-  bool Holds(OpContext& context, const Order& order);
-  ring::RegionId RegionFor(const Order& order) const;
+  // These two require a bucket with a home. Call StateOf first.
+  HomeState StateOf(OpContext& context, std::string_view bucket);
+  std::optional<ring::RegionId> RegionOf(std::string_view bucket) const;
+  // Whether the bucket needs a vote that this node's side does not hold.
+  bool LacksVote(std::string_view bucket) const;
 
-  // True: the region of some order has changed.
+  // Adds this node's part to the answer to a lag request.
+  void Answer(OpContext& context, PeerIndex from, const wire::LagRequest& request,
+              wire::LagReply* reply);
+  void Receive(OpContext& context, MonotonicTime asked_at, PeerIndex from,
+               const wire::LagReply& reply);
+  // Call it when the layouts, the buckets or a connection have changed.
+  void Review(OpContext& context);
+  // True: the state or the region of some bucket has changed.
   bool Tick(OpContext& context);
-  // The layouts have changed, so an id may have lost its region.
-  void Follow();
+
+  VoteLease& vote() { return vote_; }
+  const VoteLease& vote() const { return vote_; }
+  // Some bucket waits for the others' next reports.
+  bool awaits_reports() const { return awaits_reports_; }
   // The homes whose commands this node sends elsewhere.
   ring::RegionMask replaced() const;
 
  private:
-  struct Choice {
-    Order order;
-    std::optional<ring::RegionId> region = {};  // nullopt: not chosen yet
-    std::optional<MonotonicTime> held_since = {};
-    MonotonicTime return_at = {};  // not before
+  struct Home {
+    uint64_t name_hash = 0;
+    MonotonicTime used_at;
+    Topology::RegionOrder order = {};
+    bool needs_vote = false;
+    std::optional<ring::RegionId> region = {};  // where its commands go
+    HomeState state = HomeState::kArriving;
+
+    std::optional<MonotonicTime> claimed_at = {};
+    bool runs = false;
+    // When this node last stopped for the sake of a better region.
+    std::optional<MonotonicTime> yielded_at = {};
+    // Since then nobody runs it, and the best region lacks writes.
+    std::optional<MonotonicTime> stalled_since = {};
+  };
+  // A bucket that this node, or a neighbour that is gone, has stopped running.
+  struct Stop {
+    uint64_t ticket = 0;  // of the first command that began afterwards (node/leadership.h)
+    std::optional<MonotonicTime> commands_ended_at = {};
+    ring::RegionMask unsent = UINT8_MAX;
   };
 
-  // True: its region has changed.
-  bool Review(MonotonicTime now, Choice* choice) const;
-  std::optional<ring::RegionId> ChooseFirst(MonotonicTime now, const Choice& choice,
-                                            ring::RegionId best) const;
-  bool MayReturn(MonotonicTime now, ring::RegionId best, Choice* choice) const;
+  bool NeedsVote(const BucketProperties& bucket) const;
+  bool HasLease(MonotonicTime now, const Home& home) const;
+  HomeUse OwnUseOf(MonotonicTime now, const Home& home) const;
+  // Of the whole region, which may be this node's.
+  HomeUse UseIn(MonotonicTime now, ring::RegionId region, const Home& home) const;
+
+  void Review(OpContext& context, std::string_view name, Home* home);
+  bool ShouldYield(MonotonicTime now, ring::RegionId best, const Home& home) const;
+  void StopRunning(OpContext& context, Home* home);
+  void ReviewStops(OpContext& context);
+  ring::RegionId ChooseRegion(MonotonicTime now, ring::RegionId best, Home* home) const;
+  void Claim(MonotonicTime now, Home* home) const;
+  bool IsOutOfTheWay(MonotonicTime now, ring::RegionId other, const Home& home) const;
+  bool HasLostLease(MonotonicTime now, ring::RegionId other, MonotonicTime since) const;
 
   const Services& node_;
   const RegionLag& lag_;
-  std::vector<Choice> choices_;  // at most one for each bucket with properties
+  VoteLease vote_{&node_.topology};
+  HomeReports reports_{&node_.topology};
+  HomeSummary neighbours_;                          // as of the last review
+  std::map<std::string, Home, std::less<>> homes_;  // of the buckets that were used here
+  std::map<uint64_t, Stop> stops_;                  // by the hash of the name
+  MonotonicTime review_at_;
+  bool awaits_reports_ = false;
   bool has_changed_ = false;
 };
 

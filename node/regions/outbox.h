@@ -13,6 +13,7 @@
 #include <optional>
 
 #include "node/operation.h"
+#include "node/regions/recent_patches.h"
 #include "storage/outbox_rows.h"
 #include "wire/peer_message.h"
 
@@ -53,6 +54,8 @@ class Outbox {
   std::optional<MonotonicTime> TimeOf(const storage::OutboxPage& page) const;
   uint64_t BytesFrom(uint64_t page) const { return sizes_.BytesFrom(page); }
 
+  RecentPatches& patches() { return patches_; }
+
   // Where the region's cursor was at the last stop. Each is given out once.
   storage::OutboxCursor TakeCursor(ring::RegionId region);
   // Stores the cursors now and then, and removes the pages that all of them have passed.
@@ -80,6 +83,7 @@ class Outbox {
   storage::OutboxSizes sizes_;
   storage::OutboxCursors found_cursors_;
   bool lost_cursors_;
+  RecentPatches patches_;
 
   // The newest pages, without a gap. One leaves only when it is stored.
   std::deque<TailPage> tail_;

@@ -1,6 +1,7 @@
 #include "node/regions/parcel_receiver.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "node/requests/inbox.h"
@@ -12,6 +13,9 @@ namespace eddy::node {
 namespace {
 
 using ParcelOutcome = wire::ParcelReply::Outcome;
+
+// Well below the time after which a sender gives a parcel up.
+constexpr Duration kParcelHoldMax = std::chrono::seconds(2);
 
 bool ContinuesBatch(std::string_view last, std::string_view key) {
   return last < key && storage::BucketIn(last) == storage::BucketIn(key) &&
@@ -58,7 +62,15 @@ void ParcelReceiver::Relay(OpContext& context, uint64_t id, std::span<wire::Keye
   const Topology& topology = node_.topology;
   const storage::RecordKey key = *storage::DecodeKey(records.front().key);
   const BucketProperties& bucket = node_.buckets.Find(key.bucket);
-  const auto placed = topology.PlaceIn(topology.region(), {key.token}, bucket, {});
+  auto placed = topology.PlaceIn(topology.region(), {key.token}, bucket, {});
+  // A region with fewer members than the bucket's quorum would otherwise never get its records.
+  if (placed && std::max(placed->quorum.w, placed->quorum.pw) > placed->quorum.n) {
+    const Quorum asked = placed->quorum;
+    wire::QuorumOptions possible;
+    possible.w = std::min(asked.w, asked.n);
+    possible.pw = std::min(asked.pw, asked.n);
+    placed = topology.PlaceIn(topology.region(), {key.token}, bucket, possible);
+  }
   // The sender may go by another layout or other settings, and guesses again when it has ours.
   const bool is_ours = placed && !bucket.one_order() &&
                        (placed->placement.IsReplica(kSelf) ||
@@ -67,6 +79,7 @@ void ParcelReceiver::Relay(OpContext& context, uint64_t id, std::span<wire::Keye
   if (!is_ours || 2 * node_.operations.size() >= node_.options.operations_max) {
     return context.inbox.relayed.push_back({id, {.error = TooManyOperations()}});
   }
+  open_.at(static_cast<uint32_t>(id >> 32)).is_awaited |= bucket.w_regions > 1;
   node_.operations.BeginWrite(
       context,
       Coordination{.op = node_.operations.NextId(),
@@ -95,9 +108,20 @@ void ParcelReceiver::TakeInbox(OpContext& context) {
     if (--parcel.batches_left > 0) continue;
     const char stored = static_cast<char>(ParcelOutcome::kStored);
     if (parcel.outcomes.find_first_not_of(stored) == std::string::npos) parcel.outcomes.clear();
-    context.Send(parcel.from,
-                 wire::ParcelReply{.op = parcel.their_op, .outcomes = std::move(parcel.outcomes)});
+    wire::ParcelReply reply{.op = parcel.their_op, .outcomes = std::move(parcel.outcomes)};
+    if (holds_ && !parcel.is_awaited) {
+      held_.push_back({parcel.from, std::move(reply), context.now.monotonic + kParcelHoldMax});
+    } else {
+      context.Send(parcel.from, std::move(reply));
+    }
     open_.erase(found);
+  }
+}
+
+void ParcelReceiver::Tick(OpContext& context) {
+  for (; !held_.empty() && (!holds_ || context.now.monotonic >= held_.front().until);
+       held_.pop_front()) {
+    context.Send(held_.front().to, std::move(held_.front().reply));
   }
 }
 

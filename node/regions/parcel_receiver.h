@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <span>
 #include <string>
@@ -25,6 +26,10 @@ class ParcelReceiver {
   void Receive(OpContext& context, PeerIndex from, const wire::Parcel& parcel, bool accepts);
   // Takes the results in Inbox::relayed.
   void TakeInbox(OpContext& context);
+  // While the store can hardly keep up, replies are held back for a while. That slows the senders
+  // down before this region's own clients would have to wait.
+  void Hold(bool holds) { holds_ = holds; }
+  void Tick(OpContext& context);
 
  private:
   struct OpenParcel {
@@ -33,6 +38,12 @@ class ParcelReceiver {
     std::string outcomes;
     std::vector<size_t> batch_starts;  // and the end of the last one
     size_t batches_left = 0;
+    bool is_awaited = false;  // it has a record of a bucket with w_regions
+  };
+  struct HeldReply {
+    PeerIndex to;
+    wire::ParcelReply reply;
+    MonotonicTime until;
   };
 
   // The result goes to the inbox under `id`.
@@ -42,6 +53,8 @@ class ParcelReceiver {
   ParcelCodec& codec_;
   std::map<uint32_t, OpenParcel> open_;  // each has an operation, so there are no more than those
   uint32_t next_number_ = 0;
+  bool holds_ = false;
+  std::deque<HeldReply> held_;  // the senders' windows bound it
 };
 
 }  // namespace eddy::node

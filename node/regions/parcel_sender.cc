@@ -16,14 +16,19 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr unsigned kRegionIdShift = 24;
-constexpr size_t kTransfersMax = 32 * 1024;
-// Of those, the ones that are being read, and whose size is not known yet.
+// What a key on its way counts against the memory for parcels, and so at least.
+constexpr size_t kTransferBytes = 256;
+constexpr size_t kMissingMax = 128 * 1024;
+// Of the keys on their way, the ones that are being read, and whose size is not known yet.
 constexpr size_t kUnsentMax = 2048;
+// Clients wait in the same queue for the disk, so there are fewer while reads take longer.
+constexpr Duration kOwnReadTimeMax = milliseconds(2);
+constexpr size_t kUnsentMin = 32;
 static_assert(kUnsentMax <= ParcelCodec::kRecordsMax);
 // Keys wait so long for others, or until so many have come, to share a parcel.
-constexpr Duration kGatherTime = milliseconds(10);
+constexpr Duration kGatherTime = milliseconds(25);
 constexpr size_t kGatheredKeys = 256;
-constexpr size_t kParcelBytes = size_t{256} << 10;
+constexpr size_t kScannedPagesBytes = size_t{256} << 10;
 // The keys of one hash slot stay in one parcel up to this size, so that they are stored together.
 constexpr size_t kSlotParcelBytesMax = size_t{4} << 20;
 // A first read gives up at this size, so that the window bounds the memory of the reads.
@@ -31,12 +36,6 @@ constexpr uint32_t kSmallRecordBytesMax = 8 << 10;
 constexpr size_t kUnknownRecordBytes = size_t{32} << 10;
 // After so many failures a key goes by itself, in case another one of its slot is the cause.
 constexpr uint8_t kFailuresUntilAlone = 3;
-
-constexpr size_t kWindowBytesMin = size_t{32} << 10;
-constexpr size_t kWindowBytesFirst = size_t{256} << 10;
-constexpr size_t kWindowBytesMax = size_t{4} << 20;
-constexpr Duration kQueueingMax = milliseconds(80);
-constexpr Duration kQuickestPeriod = seconds(30);
 
 constexpr Duration kRetryPause = milliseconds(50);
 constexpr Duration kReplicaReadMax = seconds(2);
@@ -58,12 +57,41 @@ ParcelSender::ParcelSender(const Services& node, Outbox* outbox, ParcelCodec* co
       outbox_(*outbox),
       codec_(*codec),
       region_(region),
-      queue_(outbox, outbox->TakeCursor(region)),
-      transfers_(kTransfersMax, static_cast<uint32_t>(node.random.Next()), TransferIdsOf(region)),
-      window_bytes_(kWindowBytesFirst) {}
+      queue_(outbox, outbox->TakeCursor(region), node.options.parcel_bytes_max / kTransferBytes),
+      transfers_(node.options.parcel_bytes_max / kTransferBytes,
+                 static_cast<uint32_t>(node.random.Next()), TransferIdsOf(region)),
+      window_(node.options.parcel_bytes_max),
+      unsent_max_(kUnsentMax) {}
 
 ring::RegionId ParcelSender::RegionOfId(uint64_t id) {
   return {static_cast<uint8_t>(id >> kRegionIdShift & (ring::kRegionsMax - 1))};
+}
+
+// --- The keys that wait
+
+void ParcelSender::AddMissing(std::string key, uint64_t exchange) {
+  if (missing_.size() < kMissingMax) {
+    missing_.push_back({.key = std::move(key), .needs_record = true, .exchange = exchange});
+  } else {
+    ended_missing_.emplace_back(exchange, false);
+  }
+}
+
+RegionQueue::Item ParcelSender::Take() {
+  if (queue_.size() > 0) return queue_.Take();
+  RegionQueue::Item item = std::move(missing_.front());
+  missing_.pop_front();
+  return item;
+}
+
+void ParcelSender::Arrived(const RegionQueue::Item& item) {
+  if (item.exchange == 0) return queue_.Arrived(item);
+  ended_missing_.emplace_back(item.exchange, true);
+}
+
+void ParcelSender::Retry(RegionQueue::Item item) {
+  if (item.exchange == 0) return queue_.Retry(std::move(item));
+  missing_.push_back(std::move(item));
 }
 
 // --- Reading
@@ -78,7 +106,7 @@ void ParcelSender::ReadPages(OpContext& context) {
        .key = storage::OutboxPageKey(queue_.unread()),
        .action = storage::ScanVerb{.end = storage::OutboxPageKey(scan_end_),
                                    .rows_max = 1024,
-                                   .bytes_max = kParcelBytes,
+                                   .bytes_max = kScannedPagesBytes,
                                    .meta = true}});
 }
 
@@ -101,29 +129,30 @@ void ParcelSender::OnPages(OpContext& context, const storage::StoreResult& resul
 void ParcelSender::Advance(OpContext& context, bool is_urgent) {
   const MonotonicTime now = context.now.monotonic;
   if (now < paused_until_) return;
-  while (is_reachable_ && queue_.has_urgent() && HasRoom(window_bytes_ + window_bytes_ / 2)) {
+  while (is_reachable_ && queue_.has_urgent() &&
+         HasRoom(window_.bytes() + window_.bytes() / 2, kUnsentMax)) {
     Begin(context, queue_.TakeUrgent());
   }
   ReadPages(context);
-  const bool is_due = is_urgent || now >= begin_at_ || queue_.size() >= kGatheredKeys;
-  if (!is_reachable_ || !is_due || queue_.size() == 0) return;
+  const bool is_due = is_urgent || now >= begin_at_ || waiting() >= kGatheredKeys;
+  if (!is_reachable_ || !is_due || waiting() == 0) return;
   // A few keys at a time would make small parcels, which compress badly.
-  if (now < begin_at_ && (transfers_.size() > sent_ || 2 * bytes_in_flight_ > window_bytes_))
+  if (now < begin_at_ && (transfers_.size() > sent_ || 2 * bytes_in_flight_ > window_.bytes()))
     return;
   begin_at_ = now + kGatherTime;
-  while (queue_.size() > 0 && HasRoom(window_bytes_)) Begin(context, queue_.Take());
-  was_window_full_ = queue_.size() > 0 && 2 * bytes_in_flight_ >= window_bytes_;
+  while (waiting() > 0 && HasRoom(window_.bytes(), unsent_max_)) Begin(context, Take());
+  window_.NoteFull(waiting() > 0 && 2 * bytes_in_flight_ >= window_.bytes());
 }
 
-bool ParcelSender::HasRoom(size_t bytes_max) const {
-  return !transfers_.full() && transfers_.size() < sent_ + kUnsentMax &&
+bool ParcelSender::HasRoom(size_t bytes_max, size_t unsent_max) const {
+  return !transfers_.full() && transfers_.size() < sent_ + unsent_max &&
          bytes_in_flight_ < bytes_max;
 }
 
 void ParcelSender::Begin(OpContext& context, RegionQueue::Item item) {
   const BucketProperties& bucket = node_.buckets.Find(storage::BucketIn(item.key));
   if (!ring::HasRegion(node_.topology.RegionsOf(bucket.replicas()), region_)) {
-    return queue_.Arrived(item);
+    return Arrived(item);
   }
   storage::ReadVerb read{.bytes_max = item.bytes == 0 ? kSmallRecordBytesMax : 0};
   if (item.is_hint) {
@@ -133,7 +162,8 @@ void ParcelSender::Begin(OpContext& context, RegionQueue::Item item) {
   bytes_in_flight_ += charged;
   context.effects.verbs.push_back(
       {.id = transfers_.NextId(), .key = item.key, .action = std::move(read)});
-  transfers_.Insert({.item = std::move(item), .charged = charged});
+  transfers_.Insert(
+      {.item = std::move(item), .charged = charged, .began_at = context.now.monotonic});
 }
 
 void ParcelSender::Complete(OpContext& context, storage::StoreResult&& result) {
@@ -146,9 +176,11 @@ void ParcelSender::Complete(OpContext& context, storage::StoreResult&& result) {
 
 void ParcelSender::OnRead(OpContext& context, uint64_t id, Transfer* transfer,
                           storage::StoreResult&& result) {
+  const bool was_slow = context.now.monotonic > transfer->began_at + kOwnReadTimeMax;
+  unsent_max_ = std::clamp(was_slow ? unsent_max_ - 1 : unsent_max_ + 1, kUnsentMin, kUnsentMax);
   if (result.oversized_bytes > 0) {
     transfer->item.bytes = result.oversized_bytes;
-    return queue_.Retry(End(id));
+    return Retry(End(id));
   }
   if (!result.record && result.record.error().code == Code::kBusy) {
     return Fail(context.now.monotonic, id);
@@ -206,7 +238,7 @@ void ParcelSender::Address(OpContext& context, uint64_t id, Transfer* transfer) 
   const auto placed = node_.topology.PlaceIn(region_, {storage::TokenOfKey(key)},
                                              node_.buckets.Find(storage::BucketIn(key)), {});
   // An absent record was never stored, or all regions have removed its tombstone.
-  if (transfer->record.empty() || !placed) return queue_.Arrived(End(id));
+  if (transfer->record.empty() || !placed) return Arrived(End(id));
   const size_t bytes = key.size() + transfer->record.size();
   bytes_in_flight_ += bytes;
   bytes_in_flight_ -= std::exchange(transfer->charged, bytes);
@@ -241,7 +273,8 @@ void ParcelSender::EndTurn(OpContext& context) {
       if (at < ids.size()) {
         const Transfer& next = transfer_of(ids[at]);
         const bool same_slot = SlotOfKey(last.item.key) == SlotOfKey(next.item.key);
-        const bool fits = bytes + next.charged <= (same_slot ? kSlotParcelBytesMax : kParcelBytes);
+        const bool fits =
+            bytes + next.charged <= (same_slot ? kSlotParcelBytesMax : window_.parcel_bytes());
         const bool goes_alone =
             same_slot && std::max(last.item.failures, next.item.failures) >= kFailuresUntilAlone;
         if (fits && !goes_alone) continue;
@@ -256,11 +289,20 @@ void ParcelSender::EndTurn(OpContext& context) {
 void ParcelSender::Send(OpContext& context, PeerIndex to, std::span<const uint64_t> ids) {
   std::vector<wire::KeyedRecord> records;
   size_t bytes = 0;
+  bool has_patches = false;
   sent_ += ids.size();
   for (const uint64_t id : ids) {
     Transfer& transfer = *transfers_.Find(id);
     bytes += transfer.charged;
-    records.push_back({.key = transfer.item.key, .record = std::exchange(transfer.record, {})});
+    const RegionQueue::Item& item = transfer.item;
+    std::string record = std::exchange(transfer.record, {});
+    auto patch = outbox_.patches().Send(item.key, record, region_);
+    // A refusal would cost a waiting client one more round trip.
+    if (patch && !item.is_urgent && !item.needs_record) {
+      record = *std::move(patch);
+      has_patches = true;
+    }
+    records.push_back({.key = item.key, .record = std::move(record)});
   }
   wire::Parcel parcel{.op = ids.front(), .compressed = codec_.Pack(records)};
   context.counters.Add(Count::kParcelsSent);
@@ -272,6 +314,7 @@ void ParcelSender::Send(OpContext& context, PeerIndex to, std::span<const uint64
   parcels_[parcel.op] = {.to = to,
                          .transfers = {ids.begin(), ids.end()},
                          .bytes = bytes,
+                         .has_patches = has_patches,
                          .sent_at = now,
                          .give_up_at = now + patience};
   context.Send(to, std::move(parcel));
@@ -286,46 +329,22 @@ void ParcelSender::Receive(OpContext& context, PeerIndex from, const wire::Parce
   const SentParcel parcel = std::move(parcels_.extract(found).mapped());
   sent_ -= parcel.transfers.size();
   context.peers.Answered(from);
-  if (reply.outcomes.empty()) AdaptWindow(context.now.monotonic, parcel);
+  if (reply.outcomes.empty())
+    window_.Answered(context.now.monotonic, parcel.sent_at, parcel.bytes, bytes_in_flight_);
   for (size_t at = 0; at < parcel.transfers.size(); ++at) {
     Outcome outcome = reply.outcomes.empty() ? Outcome::kStored : Outcome::kTryAgain;
     if (at < reply.outcomes.size()) outcome = static_cast<Outcome>(reply.outcomes[at]);
     if (outcome == Outcome::kRefused) context.counters.Add(Count::kParcelRecordsRefused);
     if (outcome == Outcome::kStored || outcome == Outcome::kRefused) {
-      queue_.Arrived(End(parcel.transfers[at]));
+      Arrived(End(parcel.transfers[at]));
+    } else if (parcel.has_patches) {
+      RegionQueue::Item item = End(parcel.transfers[at]);
+      item.needs_record = true;
+      Retry(std::move(item));
     } else {
       Fail(context.now.monotonic, parcel.transfers[at]);
     }
   }
-}
-
-void ParcelSender::ForgetLink() {
-  quickest_ = {Duration::max(), Duration::max()};
-  window_bytes_ = std::min(window_bytes_, kWindowBytesFirst);
-  doubles_below_ = SIZE_MAX;
-}
-
-void ParcelSender::AdaptWindow(MonotonicTime now, const SentParcel& parcel) {
-  if (now >= period_ends_at_) {
-    period_ends_at_ = now + kQuickestPeriod;
-    quickest_ = {Duration::max(), quickest_[0]};
-  }
-  const Duration took = now - parcel.sent_at;
-  // So few bytes cause no queue, so a late reply means a longer route.
-  if (window_bytes_ == kWindowBytesMin && bytes_in_flight_ <= 2 * kWindowBytesMin &&
-      parcel.sent_at >= shrunk_at_) {
-    ForgetLink();
-  }
-  quickest_[0] = std::min(quickest_[0], took);
-  if (took <= std::min(quickest_[0], quickest_[1]) + kQueueingMax) {
-    if (was_window_full_) window_bytes_ += parcel.bytes / (window_bytes_ < doubles_below_ ? 1 : 8);
-  } else if (parcel.sent_at >= shrunk_at_) {
-    // Once for all parcels that were in flight together.
-    shrunk_at_ = now;
-    window_bytes_ -= window_bytes_ / 4;
-    doubles_below_ = window_bytes_;
-  }
-  window_bytes_ = std::clamp(window_bytes_, kWindowBytesMin, kWindowBytesMax);
 }
 
 // --- Failures
@@ -342,7 +361,8 @@ void ParcelSender::Fail(MonotonicTime now, uint64_t id) {
   RegionQueue::Item item = End(id);
   // It wraps around to a value that still sends the key alone, and to each receiver in turn.
   item.failures = item.failures == UINT8_MAX ? kFailuresUntilAlone : item.failures + 1;
-  queue_.Retry(std::move(item));
+  item.needs_record = true;
+  Retry(std::move(item));
   paused_until_ = now + kRetryPause;
 }
 
@@ -358,7 +378,12 @@ void ParcelSender::Tick(OpContext& context) {
   is_reachable_ = std::ranges::any_of(topology.others(), [&](PeerIndex peer) {
     return topology.RegionOf(peer) == region_ && context.peers.Reachable(peer);
   });
-  if (!is_reachable_) ForgetLink();
+  if (!is_reachable_) {
+    window_.Forget();
+    for (; !missing_.empty(); missing_.pop_front()) {
+      ended_missing_.emplace_back(missing_.front().exchange, false);
+    }
+  }
   std::erase_if(parcels_, [&](const auto& each) {
     const SentParcel& parcel = each.second;
     if (now < parcel.give_up_at && context.peers.Reachable(parcel.to)) return false;

@@ -6,19 +6,21 @@
 //
 // Every try reads the record anew, as an operation that fences wait for (node/upkeep/fences.h). The
 // records that one event-loop iteration has read for one receiver form a parcel. The bytes in
-// flight follow the link: they shrink when replies come later than they do on an empty link,
-// because votes and forwarded commands share the connection. Part of the node, on its thread.
+// flight follow the link (node/regions/link_window.h). Part of the node, on its thread.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "node/operation_table.h"
+#include "node/regions/link_window.h"
 #include "node/regions/parcel.h"
 #include "node/regions/region_queue.h"
 #include "node/services.h"
@@ -36,6 +38,13 @@ class ParcelSender {
   RegionQueue& queue() { return queue_; }
   const RegionQueue& queue() const { return queue_; }
 
+  // A comparison has found that the region lacks this record.
+  void AddMissing(std::string key, uint64_t exchange);
+  // For each such record that has ended: its comparison, and whether it has arrived.
+  std::vector<std::pair<uint64_t, bool>> TakeEndedMissing() {
+    return std::exchange(ended_missing_, {});
+  }
+
   // Begins what is due. Keys wait a moment for more, unless a client waits: `is_urgent`.
   void Advance(OpContext& context, bool is_urgent);
   // Sends the parcels.
@@ -50,13 +59,14 @@ class ParcelSender {
   std::vector<uint64_t> Carriers() const { return transfers_.Ids(); }
   bool Lives(uint64_t id) const { return transfers_.Find(id) != nullptr; }
   // It has something to do before the next idle tick.
-  bool is_busy() const { return is_reachable_ && (queue_.size() > 0 || queue_.has_urgent()); }
+  bool is_busy() const { return is_reachable_ && (waiting() > 0 || queue_.has_urgent()); }
 
  private:
   // A key on its way.
   struct Transfer {
     RegionQueue::Item item;
     size_t charged = 0;  // of the window
+    MonotonicTime began_at;
     std::string record = {};
     // Of the replicas in this region that were asked for the record.
     std::vector<PeerIndex> awaited = {};
@@ -67,14 +77,20 @@ class ParcelSender {
     PeerIndex to;
     std::vector<uint64_t> transfers;
     size_t bytes = 0;  // of the window
+    bool has_patches = false;
     MonotonicTime sent_at;
     MonotonicTime give_up_at;
   };
 
+  size_t waiting() const { return queue_.size() + missing_.size(); }
+  RegionQueue::Item Take();
+  void Arrived(const RegionQueue::Item& item);
+  void Retry(RegionQueue::Item item);
+
   void ReadPages(OpContext& context);
   void OnPages(OpContext& context, const storage::StoreResult& result);
   // Whether one more key may be read, if the bytes in flight are to stay below these.
-  bool HasRoom(size_t bytes_max) const;
+  bool HasRoom(size_t bytes_max, size_t unsent_max) const;
   void Begin(OpContext& context, RegionQueue::Item item);
   void OnRead(OpContext& context, uint64_t id, Transfer* transfer, storage::StoreResult&& result);
   void OnReplicaAnswered(OpContext& context, uint64_t id, Transfer* transfer);
@@ -83,15 +99,14 @@ class ParcelSender {
   void Send(OpContext& context, PeerIndex to, std::span<const uint64_t> ids);
   RegionQueue::Item End(uint64_t id);
   void Fail(MonotonicTime now, uint64_t id);
-  // The route to the region may have changed.
-  void ForgetLink();
-  void AdaptWindow(MonotonicTime now, const SentParcel& parcel);
 
   const Services& node_;
   Outbox& outbox_;
   ParcelCodec& codec_;
   const ring::RegionId region_;
   RegionQueue queue_;
+  std::deque<RegionQueue::Item> missing_;
+  std::vector<std::pair<uint64_t, bool>> ended_missing_;
 
   bool is_reachable_ = false;  // some member of the region, as of the last tick
   MonotonicTime begin_at_;     // the next keys
@@ -104,15 +119,10 @@ class ParcelSender {
   size_t sent_ = 0;                                   // transfers in those
   size_t asking_ = 0;                                 // transfers that await replicas
 
-  size_t window_bytes_;
-  size_t doubles_below_ = SIZE_MAX;  // up to there the window doubles with each round trip
+  LinkWindow window_;
   size_t bytes_in_flight_ = 0;
+  size_t unsent_max_;         // follows how long the reads take
   size_t usual_bytes_ = 256;  // of a key and its record
-  bool was_window_full_ = false;
-  MonotonicTime shrunk_at_;
-  // The quickest reply of this period and of the one before.
-  std::array<Duration, 2> quickest_{Duration::max(), Duration::max()};
-  MonotonicTime period_ends_at_;
 };
 
 }  // namespace eddy::node

@@ -10,6 +10,7 @@ namespace {
 
 constexpr Duration kNeighbourPeriod = std::chrono::milliseconds(100);
 constexpr Duration kRegionPeriod = std::chrono::milliseconds(250);
+constexpr Duration kAwaitedRegionPeriod = std::chrono::milliseconds(50);
 constexpr Duration kLagReplyMax = std::chrono::seconds(30);
 
 uint64_t MicrosecondsOf(MonotonicTime time) {
@@ -48,22 +49,23 @@ void RegionLag::Follow() {
   for (const auto& [name, bucket] : node_.buckets.named()) consider(bucket);
 }
 
-void RegionLag::Ask(OpContext& context, PeerIndex peer) const {
-  context.Send(peer, wire::LagRequest{.op = MicrosecondsOf(context.now.monotonic) + *salt_});
+void RegionLag::Ask(OpContext& context, PeerIndex peer, bool wants_vote) const {
+  context.Send(peer, wire::LagRequest{.op = MicrosecondsOf(context.now.monotonic) + *salt_,
+                                      .wants_vote = wants_vote});
 }
 
-void RegionLag::Tick(OpContext& context) {
+void RegionLag::Tick(OpContext& context, bool is_awaited, bool wants_votes) {
   const MonotonicTime now = context.now.monotonic;
   const Topology& topology = node_.topology;
-  if (now >= ask_neighbours_at_) {
-    ask_neighbours_at_ = now + NeighbourPeriod();
+  if (now >= asked_neighbours_at_ + NeighbourPeriod() / (is_awaited ? 2 : 1)) {
+    asked_neighbours_at_ = now;
     // Also those that gossip has given up, because their answer corrects that.
     for (const PeerIndex peer : topology.neighbours()) {
-      if (context.peers.Connected(peer)) Ask(context, peer);
+      if (context.peers.Connected(peer)) Ask(context, peer, false);
     }
   }
-  if (now < ask_regions_at_) return;
-  ask_regions_at_ = now + kRegionPeriod;
+  if (now < asked_regions_at_ + (is_awaited ? kAwaitedRegionPeriod : kRegionPeriod)) return;
+  asked_regions_at_ = now;
   ++far_turn_;
   std::array<std::vector<PeerIndex>, ring::kRegionsMax> members;
   for (const PeerIndex peer : topology.others()) {
@@ -71,13 +73,14 @@ void RegionLag::Tick(OpContext& context) {
   }
   members[topology.region().value].clear();
   for (const std::vector<PeerIndex>& each : members) {
-    if (!each.empty()) Ask(context, each[far_turn_ % each.size()]);
+    if (!each.empty()) Ask(context, each[far_turn_ % each.size()], wants_votes);
   }
 }
 
-bool RegionLag::Receive(MonotonicTime now, PeerIndex from, const wire::LagReply& reply) {
+std::optional<MonotonicTime> RegionLag::Receive(MonotonicTime now, PeerIndex from,
+                                                const wire::LagReply& reply) {
   const uint64_t waited = MicrosecondsOf(now) + salt_.value_or(0) - reply.op;
-  if (!salt_ || std::cmp_greater(waited, kLagReplyMax.count())) return false;
+  if (!salt_ || std::cmp_greater(waited, kLagReplyMax.count())) return std::nullopt;
   const MonotonicTime asked_at = now - Duration(waited);
   const ring::RegionId region = node_.topology.RegionOf(from);
   const bool is_neighbour = region == node_.topology.region();
@@ -90,7 +93,7 @@ bool RegionLag::Receive(MonotonicTime now, PeerIndex from, const wire::LagReply&
     std::optional<MonotonicTime>& until = answer.arrived_until[to.region.value];
     if (to.lag) until = std::max(until, std::optional(asked_at - *to.lag));
   }
-  return true;
+  return asked_at;
 }
 
 std::optional<MonotonicTime> RegionLag::ArrivedUntil(MonotonicTime now, ring::RegionId from,
@@ -128,14 +131,6 @@ ring::RegionMask RegionLag::ReplacedByNeighbours(MonotonicTime now) const {
     if (now < answer.at + SilenceMax()) homes |= answer.replaced_homes;
   }
   return homes;
-}
-
-std::optional<ring::RegionMask> RegionLag::ReplacedBy(MonotonicTime now,
-                                                      ring::RegionId region) const {
-  if (region == node_.topology.region()) return ReplacedByNeighbours(now);
-  const std::optional<Answer>& answer = regions_[region.value];
-  if (!answer || now >= answer->at + SilenceMax()) return std::nullopt;
-  return answer->replaced_homes;
 }
 
 bool RegionLag::HasJustAnswered(MonotonicTime now, PeerIndex peer) const {

@@ -28,20 +28,22 @@ class RegionLag {
 
   // The topology or the buckets have changed.
   void Follow();
-  // Asks the members that are due.
-  void Tick(OpContext& context);
-  // False: the reply is not to a recent question of this process.
-  bool Receive(MonotonicTime now, PeerIndex from, const wire::LagReply& reply);
+  // Asks the members that are due, and asks more often while a request waits for their answers.
+  void Tick(OpContext& context, bool is_awaited, bool wants_votes);
+  // Returns the time of the question; nullopt: it is no recent one of this process.
+  std::optional<MonotonicTime> Receive(MonotonicTime now, PeerIndex from,
+                                       const wire::LagReply& reply);
 
   // nullopt: unknown. For writes of this region that is so while w or more of its machines are
   // silent. For those of other regions the last bound stays, and so the lag grows.
   std::optional<MonotonicTime> ArrivedUntil(MonotonicTime now, ring::RegionId from,
                                             ring::RegionId to) const;
   std::optional<Duration> LagOf(MonotonicTime now, ring::RegionId from, ring::RegionId to) const;
-  // As in wire::LagReply: what the neighbours have said, and what that region has; nullopt: it has
-  // not answered lately.
+  std::optional<MonotonicTime> OwnArrivedUntil(MonotonicTime now, ring::RegionId to) const {
+    return own_(now, to);
+  }
+  // As in wire::LagReply.
   ring::RegionMask ReplacedByNeighbours(MonotonicTime now) const;
-  std::optional<ring::RegionMask> ReplacedBy(MonotonicTime now, ring::RegionId region) const;
   // Of a neighbour.
   bool HasJustAnswered(MonotonicTime now, PeerIndex peer) const;
 
@@ -53,7 +55,7 @@ class RegionLag {
     std::array<std::optional<MonotonicTime>, ring::kRegionsMax> arrived_until = {};
   };
 
-  void Ask(OpContext& context, PeerIndex peer) const;
+  void Ask(OpContext& context, PeerIndex peer, bool wants_vote) const;
   Duration NeighbourPeriod() const;
   Duration SilenceMax() const;
 
@@ -62,8 +64,8 @@ class RegionLag {
   // Added to the time of a question, so that an answer to an earlier process is recognised.
   std::optional<uint64_t> salt_;
   uint8_t write_quorum_ = 1;  // the least of this region's buckets that other regions store too
-  MonotonicTime ask_neighbours_at_;
-  MonotonicTime ask_regions_at_;
+  MonotonicTime asked_neighbours_at_ = MonotonicTime::min();
+  MonotonicTime asked_regions_at_ = MonotonicTime::min();
   size_t far_turn_ = 0;
   std::map<PeerIndex, Answer> neighbours_;
   std::array<std::optional<Answer>, ring::kRegionsMax> regions_;

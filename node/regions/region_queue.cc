@@ -13,7 +13,6 @@ namespace {
 
 constexpr size_t kHeldNoteBytesMax = size_t{4} << 20;
 constexpr size_t kUrgentNoteBytesMax = size_t{1} << 20;
-constexpr size_t kTakenKeysMax = 128 * 1024;
 // How long the notes of another coordinator wait while it confirms nothing: if it no longer reports
 // that life, and if it does, and so is probably just busy with a large record.
 constexpr Duration kSilentCoordinatorWait = std::chrono::seconds(1);
@@ -30,8 +29,10 @@ uint64_t FirstPageOf(const ByPage& open, uint64_t unread) {
 
 }  // namespace
 
-RegionQueue::RegionQueue(const Outbox* outbox, const storage::OutboxCursor& cursor)
+RegionQueue::RegionQueue(const Outbox* outbox, const storage::OutboxCursor& cursor,
+                         size_t taken_max)
     : outbox_(*outbox),
+      taken_max_(taken_max),
       unread_(cursor.page),
       urgent_unread_(outbox->end()),
       has_gap_(cursor.has_gap),
@@ -73,7 +74,7 @@ void RegionQueue::Open(const Item& item, std::optional<MonotonicTime> at) {
 }
 
 void RegionQueue::NoteTaken(const Item& item) {
-  if (!item.is_own || unread_ >= outbox_.end() || taken_.size() >= kTakenKeysMax) return;
+  if (!item.is_own || unread_ >= outbox_.end() || taken_.size() >= taken_max_) return;
   taken_[Hash64(item.key)] = {storage::TokenOfKey(item.key), item.page, outbox_.end()};
 }
 

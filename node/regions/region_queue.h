@@ -34,12 +34,15 @@ class RegionQueue {
     bool is_own = false;   // this node has coordinated the write
     bool is_hint = false;  // so the record may have left this node
     bool is_urgent = false;
+    bool needs_record = false;  // a patch may have been refused
     uint8_t failures = 0;
-    size_t bytes = 0;  // of the record, if that is known to be large
+    size_t bytes = 0;       // of the record, if that is known to be large
+    uint64_t exchange = 0;  // not 0: it has no note, and this comparison has found it
   };
 
   // `outbox` outlives it.
-  RegionQueue(const Outbox* outbox, const storage::OutboxCursor& cursor);
+  // `taken_max`: of so many keys of a backlog it remembers that their later notes need no sending.
+  RegionQueue(const Outbox* outbox, const storage::OutboxCursor& cursor, size_t taken_max);
 
   // Takes up the pages in memory, as far as there is room. True: the next one is on the disk, from
   // `unread` on.
@@ -111,6 +114,7 @@ class RegionQueue {
   void Close(const Item& item);
 
   const Outbox& outbox_;
+  const size_t taken_max_;
   uint64_t unread_;
   std::optional<MonotonicTime> read_until_;  // the time of the last page that was read
   std::map<uint64_t, OpenPage> open_;

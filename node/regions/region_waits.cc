@@ -18,13 +18,15 @@ constexpr Duration kOptionalRegionWait = std::chrono::milliseconds(500);
 void RegionWaits::TakeInbox(OpContext& context) {
   for (LocalAnswer& answer : std::exchange(context.inbox.await_regions, {})) {
     // A little less than the forwarder waits, which would not know why.
-    const Duration patience = answer.origin.regions_needed == 0
-                                  ? kOptionalRegionWait
-                                  : context.options.deadline_default * 7 / 8;
-    const uint64_t life = answer.origin.since > life_began_at_ ? life_ : 0;
+    Duration patience = context.options.deadline_default * 7 / 8;
+    if (answer.origin.regions_needed == 0) patience = kOptionalRegionWait;
+    // The other replicas first have to notice that the coordinator is gone.
+    if (answer.stored_in) patience = 2 * context.options.deadline_default;
+    const uint64_t life = !answer.stored_in && answer.origin.since > life_began_at_ ? life_ : 0;
     Wait wait{.answer = std::move(answer),
               .life = life,
               .page = outbox_.next_page(),
+              .stored_at = context.now.monotonic,
               .until = context.now.monotonic + patience};
     if (waits_.size() >= context.options.operations_max) wait.until = context.now.monotonic;
     if (!Settle(context, &wait)) waits_.push_back(std::move(wait));
@@ -37,15 +39,29 @@ void RegionWaits::Review(OpContext& context) {
   }
 }
 
+ring::RegionMask RegionWaits::RegionsWithWrite(MonotonicTime now, const Wait& wait) const {
+  if (wait.life == outbox_.life()) {
+    return arrived_at_(wait.page, wait.answer.origin.regions_needed > 0);
+  }
+  // The other replicas send it, and only the lag of the whole region says when it has arrived.
+  const ring::RegionId from = wait.answer.stored_in.value_or(topology_.region());
+  ring::RegionMask arrived = 0;
+  for (ring::RegionId to; to.value < ring::kRegionsMax; ++to.value) {
+    if (ring::HasRegion(wait.answer.origin.awaited_regions, to) &&
+        lag_.ArrivedUntil(now, from, to) > wait.stored_at) {
+      arrived |= ring::RegionBit(to);
+    }
+  }
+  return arrived;
+}
+
 bool RegionWaits::Settle(OpContext& context, Wait* wait) const {
   Origin& origin = wait->answer.origin;
-  // In a later life the other replicas send the write, and do not say when it has arrived.
-  const bool is_known = wait->life == outbox_.life();
   const auto arrived = static_cast<ring::RegionMask>(
-      is_known ? arrived_at_(wait->page, origin.regions_needed > 0) & origin.awaited_regions : 0);
+      RegionsWithWrite(context.now.monotonic, *wait) & origin.awaited_regions);
   const bool has_enough = std::popcount(arrived) >= origin.regions_needed;
   const bool is_done = origin.regions_needed == 0 ? arrived == origin.awaited_regions : has_enough;
-  if (!is_done && is_known && context.now.monotonic < wait->until) return false;
+  if (!is_done && context.now.monotonic < wait->until) return false;
   origin.awaited_regions = 0;
   if (has_enough) {
     Answer(context, origin, std::move(wait->answer.reply));

@@ -9,6 +9,7 @@
 #include <functional>
 
 #include "node/regions/outbox.h"
+#include "node/regions/region_lag.h"
 #include "node/requests/inbox.h"
 
 namespace eddy::node {
@@ -19,9 +20,10 @@ class RegionWaits {
   // `only_urgent`, those to buckets with `w_regions`.
   using ArrivedAt = std::function<ring::RegionMask(uint64_t page, bool only_urgent)>;
 
-  // `outbox` outlives it.
-  RegionWaits(const Outbox* outbox, ArrivedAt arrived_at)
-      : outbox_(*outbox), arrived_at_(std::move(arrived_at)) {}
+  // The pointers outlive it.
+  RegionWaits(const Topology* topology, const Outbox* outbox, const RegionLag* lag,
+              ArrivedAt arrived_at)
+      : topology_(*topology), outbox_(*outbox), lag_(*lag), arrived_at_(std::move(arrived_at)) {}
 
   // Must be called after each event, and so before TakeInbox.
   void FollowLife(MonotonicTime now) {
@@ -38,15 +40,19 @@ class RegionWaits {
  private:
   struct Wait {
     LocalAnswer answer;
-    uint64_t life = 0;  // of the outbox; 0: the write may have been noted in an earlier one
+    uint64_t life = 0;  // of the outbox; 0: the write may have been noted elsewhere or earlier
     uint64_t page = 0;
+    MonotonicTime stored_at;
     MonotonicTime until;
   };
 
+  ring::RegionMask RegionsWithWrite(MonotonicTime now, const Wait& wait) const;
   // True: it has been answered.
   bool Settle(OpContext& context, Wait* wait) const;
 
+  const Topology& topology_;
   const Outbox& outbox_;
+  const RegionLag& lag_;
   const ArrivedAt arrived_at_;
   uint64_t life_ = outbox_.life();
   MonotonicTime life_began_at_ = MonotonicTime::min();

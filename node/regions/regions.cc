@@ -7,6 +7,7 @@
 
 #include <fmt/core.h>
 
+#include "node/requests/parked_requests.h"
 #include "ring/token.h"
 
 namespace eddy::node {
@@ -17,21 +18,24 @@ namespace {
 constexpr Duration kOutboxIsBehind = std::chrono::seconds(5);
 constexpr Duration kCloseGapsPeriod = std::chrono::milliseconds(250);
 
+// A request without a timeout of its own waits so many deadlines for the next home.
+constexpr int kTakeoverDeadlines = 5;
+
 // Of keys with n replicas in every region that holds data.
 constexpr ReplicaCount kEverywhere;
 
 }  // namespace
 
-Regions::Regions(const Services& node, Outbox* outbox, AntiEntropy* anti_entropy)
+Regions::Regions(const Services& node, Outbox* outbox, Background* background)
     : node_(node),
       outbox_(*outbox),
-      anti_entropy_(*anti_entropy),
+      background_(*background),
       lag_(node,
            [this](MonotonicTime now, ring::RegionId region) {
              const ParcelSender* const sender = SenderTo(region);
              return sender != nullptr ? sender->queue().ArrivedUntil(now) : std::nullopt;
            }),
-      waits_(outbox, [this](uint64_t page, bool only_urgent) {
+      waits_(&node.topology, outbox, &lag_, [this](uint64_t page, bool only_urgent) {
         ring::RegionMask arrived = 0;
         ForEachSender([&](ring::RegionId region, const ParcelSender& sender) {
           const RegionQueue& queue = sender.queue();
@@ -50,17 +54,51 @@ void Regions::ForEachSender(Visit visit) const {
 
 // --- Requests
 
-bool Regions::AwaitsHome(OpContext& context, std::string_view bucket) {
-  const BucketProperties& properties = node_.buckets.Find(bucket);
-  if (!node_.topology.spans_regions() || !BucketTable::HasHome(bucket, properties)) return false;
-  const Homes::Order order = node_.topology.OrderOf(properties);
-  return order.size() >= 2 && homes_.Holds(context, order) && !stops_;
+HomeState Regions::HomeStateOf(OpContext& context, std::string_view bucket) {
+  const bool has_home =
+      node_.topology.spans_regions() && BucketTable::HasHome(bucket, node_.buckets.Find(bucket));
+  return has_home ? homes_.StateOf(context, bucket) : HomeState::kNone;
 }
 
-bool Regions::MayLoseHome(std::string_view name, const BucketProperties& bucket,
-                          const Placement& placement) const {
+bool Regions::Admit(OpContext& context, HomeState home, const Origin& origin,
+                    wire::ClientRequest* request, MonotonicTime* deadline, Routing* routing) const {
+  if (home == HomeState::kNone) return true;
+  if (home == HomeState::kNoVote) {
+    AnswerError(context, origin,
+                {Code::kUnavailable,
+                 fmt::format("{}, which the bucket needs (failover = vote): use the other side of "
+                             "the cut, or if that is down, run 'eddyctl region promote'",
+                             kNoVoteError)},
+                0, 0);
+    return false;
+  }
+  const ToForwarder* const from = origin.forwarder();
+  const Duration usual = node_.options.deadline_default;
+  const bool is_patient = from == nullptr && (origin.patient || origin.Is<ToBlockedClient>());
+  const MonotonicTime until = is_patient ? origin.since + kTakeoverDeadlines * usual : *deadline;
+  if (request->IsWrite()) {
+    *deadline = std::max(*deadline, std::min(context.now.monotonic + usual, until));
+    return true;
+  }
+  if (from != nullptr && home != HomeState::kHere && home != HomeState::kArriving) {
+    const Error moved{Code::kBusy, "nothing done: the bucket's home has moved; try again"};
+    context.Send(from->peer, wire::ForwardReply{.op = from->op,
+                                                .reply = {.id = origin.request, .error = moved},
+                                                .redirected = true});
+    return false;
+  }
+  if (IsChanging(home)) {
+    Awaited awaited{Awaited::Kind::kHome, request->bucket};
+    context.parked.Park(context, std::move(awaited), {origin, std::move(*request), until});
+    return false;
+  }
+  routing->follows_home_until = until;
+  return true;
+}
+
+bool Regions::MayLoseHome(const BucketProperties& bucket, const Placement& placement) const {
   const Topology& topology = node_.topology;
-  if (!BucketTable::HasHome(name, bucket) || placement.replicas.empty()) return false;
+  if (placement.replicas.empty()) return false;
   const ring::RegionId home = topology.RegionOf(placement.replicas[0]);
   return home != topology.region() &&
          std::ranges::any_of(topology.OrderOf(bucket), [&](ring::RegionId region) {
@@ -73,10 +111,11 @@ Result<Topology::Placed> Regions::PlaceNow(const wire::ClientRequest& request) c
   const BucketProperties& bucket = node_.buckets.Find(request.bucket);
   const ring::Token token = ring::TokenOf(request.bucket, request.key);
   if (topology.spans_regions() && BucketTable::HasHome(request.bucket, bucket)) {
-    const Homes::Order order = topology.OrderOf(bucket);
-    if (!order.empty()) {
-      return topology.PlaceIn(homes_.RegionFor(order), token, bucket, request.quorum);
+    if (const auto region = homes_.RegionOf(request.bucket)) {
+      return topology.PlaceIn(*region, token, bucket, request.quorum);
     }
+    const Topology::RegionOrder order = topology.OrderOf(bucket);
+    if (!order.empty()) return topology.PlaceIn(order[0], token, bucket, request.quorum);
   }
   return topology.Place(token, bucket, request.quorum);
 }
@@ -151,7 +190,7 @@ void Regions::Follow(OpContext& context) {
     });
   }
   lag_.Follow();
-  homes_.Follow();
+  homes_.Review(context);
 }
 
 void Regions::Resume(OpContext& context) {
@@ -159,6 +198,23 @@ void Regions::Resume(OpContext& context) {
   if (!context.inbox.relayed.empty()) receiver_.TakeInbox(context);
   waits_.FollowLife(context.now.monotonic);
   if (!context.inbox.await_regions.empty()) waits_.TakeInbox(context);
+  PassMissingRecords(context);
+}
+
+void Regions::PassMissingRecords(OpContext& context) {
+  bool has_ended = false;
+  ForEachSender([&](ring::RegionId /*region*/, ParcelSender& sender) {
+    for (const auto& [exchange, has_arrived] : sender.TakeEndedMissing()) {
+      background_.syncing().RowEnded(context, exchange, 0, has_arrived);
+      has_ended = true;
+    }
+  });
+  if (has_ended) background_.Run(context);
+  for (MissingAbroad& missing : std::exchange(context.inbox.missing_abroad, {})) {
+    if (ParcelSender* const sender = SenderTo(missing.region)) {
+      sender->AddMissing(std::move(missing.key), missing.exchange);
+    }
+  }
 }
 
 void Regions::EndTurn(OpContext& context) {
@@ -167,6 +223,7 @@ void Regions::EndTurn(OpContext& context) {
     sender.EndTurn(context);
     if (!paused_ && (!stops_ || is_awaited)) sender.Advance(context, is_awaited);
   });
+  far_sends_.EndTurn(context, paused_);
 }
 
 bool Regions::Tick(OpContext& context) {
@@ -182,11 +239,15 @@ bool Regions::Tick(OpContext& context) {
   });
   if (node_.view.member && !stops_) outbox_.Tick(context, cursors);
   if (!active_) return false;
-  anti_entropy_.PauseFar(behind);
+  receiver_.Tick(context);
+  background_.anti_entropy().PauseFar(behind);
   CloseGaps(context);
-  if (node_.topology.spans_regions() && node_.view.member) lag_.Tick(context);
+  const bool has_news = homes_.Tick(context);
+  if (node_.topology.spans_regions() && node_.view.member) {
+    lag_.Tick(context, homes_.awaits_reports(), homes_.vote().speaks_for_region());
+  }
   waits_.Review(context);
-  return homes_.Tick(context);
+  return has_news;
 }
 
 void Regions::CloseGaps(OpContext& context) {
@@ -195,8 +256,8 @@ void Regions::CloseGaps(OpContext& context) {
   close_gaps_at_ = now + kCloseGapsPeriod;
   ForEachSender([&](ring::RegionId region, ParcelSender& sender) {
     RegionQueue& queue = sender.queue();
-    if (queue.TakeNewGap()) anti_entropy_.CatchUp(now, region);
-    if (queue.has_gap() && anti_entropy_.TakeCaughtUp(region)) queue.CloseGap();
+    if (queue.TakeNewGap()) background_.anti_entropy().CatchUp(now, region);
+    if (queue.has_gap() && background_.anti_entropy().TakeCaughtUp(region)) queue.CloseGap();
   });
 }
 
@@ -228,7 +289,8 @@ void Regions::Receive(OpContext& context, PeerIndex from, const wire::LagRequest
   const MonotonicTime now = context.now.monotonic;
   const Topology& topology = node_.topology;
   const bool is_neighbour = topology.RegionOf(from) == topology.region();
-  wire::LagReply reply{.op = request.op, .replaced_homes = homes_.replaced()};
+  wire::LagReply reply{.op = request.op};
+  homes_.Answer(context, from, request, &reply);
   if (is_neighbour) {
     reply.life = outbox_.life();
   } else {
@@ -245,7 +307,10 @@ void Regions::Receive(OpContext& context, PeerIndex from, const wire::LagRequest
 }
 
 void Regions::Receive(OpContext& context, PeerIndex from, const wire::LagReply& reply) {
-  if (!lag_.Receive(context.now.monotonic, from, reply) || reply.life == 0) return;
+  const std::optional<MonotonicTime> asked_at = lag_.Receive(context.now.monotonic, from, reply);
+  if (!asked_at) return;
+  homes_.Receive(context, *asked_at, from, reply);
+  if (reply.life == 0) return;
   for (const wire::LagReply::To& to : reply.to) {
     if (ParcelSender* const sender = SenderTo(to.region)) {
       sender->queue().Confirm(context.now.monotonic, reply.life, to.arrived_below);
@@ -256,6 +321,7 @@ void Regions::Receive(OpContext& context, PeerIndex from, const wire::LagReply& 
 void Regions::PeerDown(OpContext& context, PeerIndex peer) {
   ForEachSender(
       [&](ring::RegionId /*region*/, ParcelSender& sender) { sender.PeerDown(context, peer); });
+  if (active_) homes_.Review(context);
 }
 
 // --- State
@@ -287,6 +353,39 @@ bool Regions::all_sent() const {
 bool Regions::has_gap() const {
   return std::ranges::any_of(senders_,
                              [](const auto& each) { return each && each->queue().has_gap(); });
+}
+
+bool Regions::LacksVote(std::string_view bucket) const {
+  return node_.topology.spans_regions() && homes_.LacksVote(bucket);
+}
+
+bool Regions::Promote() {
+  if (node_.topology.spans_regions()) homes_.vote().Promote();
+  return homes_.vote().is_promoted();
+}
+
+std::vector<RegionCopy> Regions::CopiesOf(MonotonicTime now, std::string_view bucket) const {
+  const Topology& topology = node_.topology;
+  std::vector<RegionCopy> copies;
+  if (!topology.spans_regions()) return copies;
+  const BucketProperties& properties = node_.buckets.Find(bucket);
+  const auto placed = PlaceNow({.bucket = std::string(bucket)});
+  if (!placed || properties.one_order()) return copies;
+  const ring::RegionId source = topology.RegionOf(placed->placement.replicas[0]);
+  // Regions without a copy read that of the first region.
+  auto without_copy = static_cast<ring::RegionMask>(
+      ~(topology.RegionsOf(properties.replicas()) | ring::RegionBit(topology.region())));
+  for (const ring::RegionId region : topology.OrderOf(properties)) {
+    const auto readers =
+        static_cast<ring::RegionMask>(ring::RegionBit(region) | std::exchange(without_copy, 0));
+    if (region == source) continue;
+    copies.push_back(
+        {.region = region,
+         .replicas = topology.LeastWriteQuorum(properties, ring::RegionBit(region)).value_or(0),
+         .readers = BucketTable::HasHome(bucket, properties) ? ring::RegionMask{0} : readers,
+         .arrived_until = lag_.ArrivedUntil(now, source, region)});
+  }
+  return copies;
 }
 
 RegionsReport Regions::Report(MonotonicTime now) const {

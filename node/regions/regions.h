@@ -15,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "node/regions/far_sends.h"
 #include "node/regions/homes.h"
 #include "node/regions/outbox.h"
 #include "node/regions/parcel_receiver.h"
@@ -23,22 +24,25 @@
 #include "node/regions/region_waits.h"
 #include "node/regions/regions_report.h"
 #include "node/services.h"
-#include "node/upkeep/anti_entropy.h"
+#include "node/upkeep/background.h"
 
 namespace eddy::node {
 
 class Regions {
  public:
   // All three outlive it.
-  Regions(const Services& node, Outbox* outbox, AntiEntropy* anti_entropy);
+  Regions(const Services& node, Outbox* outbox, Background* background);
 
   // --- Requests. These require Topology::spans_regions, except for PlaceNow.
 
-  // Whether the requests of this node's clients have to wait for the bucket's home. In any cluster.
-  bool AwaitsHome(OpContext& context, std::string_view bucket);
-  // Whether the placement is at the bucket's home, which another region could take over from.
-  bool MayLoseHome(std::string_view name, const BucketProperties& bucket,
-                   const Placement& placement) const;
+  // In any cluster.
+  HomeState HomeStateOf(OpContext& context, std::string_view bucket);
+  // Gives a request the time that a change of its home takes. False: it has been answered, or is a
+  // read that waits. Writes wait in the WriteRouter, which keeps their order.
+  bool Admit(OpContext& context, HomeState home, const Origin& origin, wire::ClientRequest* request,
+             MonotonicTime* deadline, Routing* routing) const;
+  // Whether the bucket's home is placed in another region, which a further one could replace.
+  bool MayLoseHome(const BucketProperties& bucket, const Placement& placement) const;
   // Also says in `origin` which regions the answer waits for, if this node coordinates it.
   Result<Topology::Placed> Place(Origin* origin, const BucketProperties& bucket,
                                  const wire::ClientRequest& request) const;
@@ -58,10 +62,11 @@ class Regions {
   void Resume(OpContext& context);
   Now last_event() const { return last_event_; }
   void EndTurn(OpContext& context);
-  // True: the commands of some bucket go to another region now.
+  // True: requests that wait for a home may be able to go on.
   bool Tick(OpContext& context);
   // Nothing is sent or accepted meanwhile.
   void Pause(bool paused) { paused_ = paused; }
+  void HoldParcels(bool holds) { receiver_.Hold(holds); }
   void BeginStop() { stops_ = true; }
 
   static bool IsMine(uint64_t id) {
@@ -89,6 +94,14 @@ class Regions {
     return active_ && lag_.HasJustAnswered(now, neighbour);
   }
   RegionsReport Report(MonotonicTime now) const;
+  // These five as in Node.
+  std::vector<RegionCopy> CopiesOf(MonotonicTime now, std::string_view bucket) const;
+  bool LacksVote(std::string_view bucket) const;
+  bool Promote();
+  bool is_promoted() const { return homes_.vote().is_promoted(); }
+  bool RunsHomeOf(OpContext& context, std::string_view bucket) {
+    return homes_.RegionOf(bucket) && HomeStateOf(context, bucket) == HomeState::kHere;
+  }
 
  private:
   // Null: the region is this one, or holds no data.
@@ -99,16 +112,19 @@ class Regions {
   void AwaitRegions(const BucketProperties& bucket, const Placement& placement,
                     Origin* origin) const;
   void CloseGaps(OpContext& context);
+  // Between the comparisons that find missing records, and the senders.
+  void PassMissingRecords(OpContext& context);
 
   const Services& node_;
   Outbox& outbox_;
-  AntiEntropy& anti_entropy_;
+  Background& background_;
   ParcelCodec codec_;
   std::array<std::unique_ptr<ParcelSender>, ring::kRegionsMax> senders_;
   ParcelReceiver receiver_{node_, &codec_};
   RegionLag lag_;
   Homes homes_{node_, &lag_};
   RegionWaits waits_;
+  FarSends far_sends_{&node_.topology};
 
   ring::RegionMask lost_ = 0;  // that hold data by a live layout, and are not in the newest
   bool active_ = false;

@@ -3,12 +3,25 @@
 
 #include <cstdint>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "base/time.h"
 #include "ring/region.h"
 
 namespace eddy::node {
+
+// How the refusal of a bucket with failover = "vote" begins, on the side that has no vote.
+inline constexpr std::string_view kNoVoteError = "nothing done: this region has no vote";
+
+// A region that gets a bucket's writes afterwards, from the one that runs this node's requests.
+struct RegionCopy {
+  ring::RegionId region;
+  uint8_t replicas = 0;          // that store a write before it counts as arrived
+  ring::RegionMask readers = 0;  // the regions whose clients read this copy
+  // It has all writes that were acknowledged before then; nullopt: unknown.
+  std::optional<MonotonicTime> arrived_until = {};
+};
 
 struct RegionsReport {
   // The region `to` has every write that `from` acknowledged longer than `lag` ago.

@@ -30,6 +30,9 @@ class BatchWrite {
   // Of the records, once they are made.
   size_t bytes() const { return bytes_; }
   const std::string& key(size_t row) const { return rows_[row].key; }
+  // Once they are made. The patch may be empty.
+  const std::string& record(size_t row) const { return rows_[row].record; }
+  const std::string& patch(size_t row) const { return rows_[row].patch; }
 
   // Appends one verb for each record, otherwise like `pattern`: the edits the first time, and joins
   // of their results after that.

@@ -172,9 +172,11 @@ bool ForwardOp::OnForwardReply(OpContext& context, PeerIndex from, wire::Forward
                           true);
     return true;
   }
+  if (reply.redirected && AwaitHome(context)) return true;
   // One that was asked after it may do better.
   if (not_done && tried != &tries_.back()) return false;
   if (not_done && OthersAreLeft(context)) return TryNext(context);
+  if (not_done && routing_.may_lose_home && AwaitHome(context)) return true;
   Answer(context, origin_, std::move(reply.reply));
   return Over();
 }
@@ -255,15 +257,18 @@ bool ForwardOp::OnTick(OpContext& context) {
                 Error{Code::kTimeout, "the deadline passed before a replica answered; try again"});
 }
 
-bool ForwardOp::GiveUp(OpContext& context, Error error) {
+bool ForwardOp::AwaitHome(OpContext& context) {
   constexpr Duration kPause = std::chrono::milliseconds(50);
   const MonotonicTime again_at = context.now.monotonic + kPause;
-  if (again_at + kPause < routing_.follows_home_until) {
-    Awaited home{Awaited::Kind::kHome, request_.bucket};
-    context.parked.Park(context, std::move(home),
-                        {origin_, std::move(request_), routing_.follows_home_until, again_at});
-    return true;
-  }
+  if (again_at + kPause >= routing_.follows_home_until) return false;
+  Awaited home{Awaited::Kind::kHome, request_.bucket};
+  context.parked.Park(context, std::move(home),
+                      {origin_, std::move(request_), routing_.follows_home_until, again_at});
+  return true;
+}
+
+bool ForwardOp::GiveUp(OpContext& context, Error error) {
+  if (routing_.may_lose_home && AwaitHome(context)) return true;
   AnswerError(context, origin_, std::move(error), 0, 0);
   return true;
 }

@@ -75,6 +75,8 @@ class ForwardOp {
   bool TryNext(OpContext& context);
   void Hand(OpContext& context, PeerIndex to);
   bool OthersAreLeft(const OpContext& context) const;
+  // False: it is too late for that, or the bucket has no home.
+  bool AwaitHome(OpContext& context);
   bool GiveUp(OpContext& context, Error error);
   // Its client has its answer. Who has not answered yet may do so, since how long it takes says
   // whom to ask the next time.

@@ -39,6 +39,15 @@ struct LostWrite {
 struct LocalAnswer {
   Origin origin;
   wire::ClientReply reply;
+  // Set: another node has coordinated it, in this region.
+  std::optional<ring::RegionId> stored_in = {};
+};
+
+// A record that another region lacks, found by a comparison (node/upkeep/sync_exchange.h).
+struct MissingAbroad {
+  ring::RegionId region;
+  std::string key;
+  uint64_t exchange = 0;
 };
 
 // A key of a linearizable bucket at which a read has met a change that may or may not come to be,
@@ -72,6 +81,7 @@ struct Inbox {
   // For node/regions/regions.h.
   std::vector<LocalAnswer> await_regions;
   std::vector<EndedPart> relayed;
+  std::vector<MissingAbroad> missing_abroad;
 
   bool HasResends() const { return !lost.empty() || !to_self.empty(); }
   bool HasResults() const {

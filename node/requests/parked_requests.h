@@ -47,7 +47,6 @@ class ParkedRequests {
   // Routes those whose wait no longer `lasts`, in the order of their arrival.
   void Tick(OpContext& context, Router* router, const std::function<bool(const Awaited&)>& lasts);
 
-  bool AnyWaitsFor(const Awaited& awaited) const { return queues_.contains(awaited); }
   size_t size() const { return size_; }
 
  private:

@@ -292,6 +292,7 @@ void PutOp::Replicate(OpContext& context, std::string_view patch) {
   replicated_ = true;
   sent_at_ = context.now.monotonic;
   notes_.CompleteReceipts(write(), kind_ == Kind::kCommand ? std::string_view(shown_context_) : "");
+  if (kind_ == Kind::kCommand) notes_.NotePatches(context, write(), patch, record_);
   InlineVector<PeerIndex, Placement::kPlacesMax> reachable;
   PlaceMask away = 0;
   for (size_t place = 0; place < placement().replicas.size(); ++place) {

@@ -38,6 +38,16 @@ void WriteNotes::CompleteReceipts(Write write, std::string_view reply) {
   if (write.batch != nullptr && !write.batch->IsOneMessage()) receipts_ = WithoutReplies(receipts_);
 }
 
+void WriteNotes::NotePatches(OpContext& context, Write write, std::string_view patch,
+                             std::string_view record) const {
+  if (!outbox_mark_) return;
+  RecentPatches& patches = context.outbox.patches();
+  if (write.batch == nullptr) return patches.Note(write.key(0), patch, record);
+  for (size_t row = 0; row < write.rows(); ++row) {
+    patches.Note(write.key(row), write.batch->patch(row), write.batch->record(row));
+  }
+}
+
 void WriteNotes::StoreFailed(OpContext& context) const {
   // The other replicas have a write that this one could not send to other regions.
   if (outbox_mark_) context.outbox.BeginLife();

@@ -37,6 +37,9 @@ class WriteNotes {
   void NoteInOutbox(OpContext& context, Write write, bool is_hint);
   // This node has applied the write. `reply`: what its command answers.
   void CompleteReceipts(Write write, std::string_view reply);
+  // Likewise. `patch` and `record` are those of a write with one record.
+  void NotePatches(OpContext& context, Write write, std::string_view patch,
+                   std::string_view record) const;
   // For a replica.
   void AttachTo(wire::WriteRequest* request) const {
     request->outbox = outbox_mark_;

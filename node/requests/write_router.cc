@@ -120,7 +120,9 @@ std::optional<PeerIndex> WriteRouter::Route(OpContext& context, const Target& ta
       lanes_.Number(is_ordered ? OrderOf(target, request->key, request->connection) : 0,
                     &origin->position);
     }
-    const bool hands_over = needs_leader && *to == kSelf && !leadership_.MayLead(target.placement);
+    const bool may_run = (!needs_leader || leadership_.MayLead(target.placement)) &&
+                         (target.runs_here || WasTakenHere(target));
+    const bool hands_over = target.awaits_home || (*to == kSelf && !may_run);
     const auto round =
         hands_over ? std::nullopt : lanes_.Enter(&origin->position, *to, target.overwrites);
     if (!round) {
@@ -131,7 +133,7 @@ std::optional<PeerIndex> WriteRouter::Route(OpContext& context, const Target& ta
     routing->round = *round;
   }
   // A handover does not wait for a vote in several regions, which is safe with two leaders.
-  if (needs_leader && *to == kSelf && !target.placement.votes_across_regions) {
+  if ((needs_leader || target.has_home) && *to == kSelf && !target.placement.votes_across_regions) {
     leadership_.End(origin->ticket);
     origin->ticket = leadership_.Begin(deadline);
   }
@@ -142,11 +144,14 @@ std::optional<PeerIndex> WriteRouter::AcceptForwarded(OpContext& context, const 
                                                       const Origin& origin, const Routing& routing,
                                                       bool needs_leader) {
   const auto [from, op] = *origin.forwarder();
-  if (needs_leader && routing.passed_over && leadership_.Announces(from) && !WasTakenHere(target)) {
+  const bool asks_leader = needs_leader && routing.passed_over && leadership_.Announces(from);
+  if ((asks_leader || target.has_home) && !WasTakenHere(target)) {
     uint64_t& redirected = redirected_[from];
-    const auto leader = leadership_.LeaderOf(target.placement, *routing.passed_over);
-    const bool leads = leader.value_or(kSelf) == kSelf && leadership_.MayLead(target.placement);
-    if (!leads || (routing.round != 0 && routing.round <= redirected)) {
+    const bool leads =
+        !asks_leader ||
+        (leadership_.LeaderOf(target.placement, *routing.passed_over).value_or(kSelf) == kSelf &&
+         leadership_.MayLead(target.placement));
+    if (!leads || !target.runs_here || (routing.round != 0 && routing.round <= redirected)) {
       redirected = std::max(redirected, routing.round);
       context.Send(from,
                    wire::ForwardReply{.op = op,
@@ -343,8 +348,8 @@ void WriteRouter::Tick(OpContext& context, std::span<const PeerIndex> members) {
   for (ParkedWrite& write : lanes_.Tick(context.now.monotonic)) {
     GiveUpRouting(context, write.origin, &write.routing,
                   {Code::kBusy,
-                   "nothing done: the deadline passed while the write waited for a new key leader "
-                   "or for earlier writes; try again"});
+                   "nothing done: the deadline passed while the write waited for a new key leader, "
+                   "a new home region or earlier writes; try again"});
   }
 }
 

@@ -41,6 +41,10 @@ class WriteRouter {
     bool damaged = false;     // this replica has lost records near the key
     bool no_room = false;     // this node's disk is full
     const RecentWrite* known = nullptr;  // an earlier try of the same request
+    // These three are about a bucket with a home (node/regions/homes.h).
+    bool has_home = false;
+    bool runs_here = true;     // this node may coordinate its writes
+    bool awaits_home = false;  // its clients' writes wait, whoever would coordinate them
   };
 
   WriteRouter(const Peers* peers, uint64_t life) : leadership_(peers, life), command_ids_(life) {}
@@ -75,6 +79,8 @@ class WriteRouter {
   // Whether the forwarder should ask again for the leader, instead of passing this node over.
   bool Redirects(const Origin& origin, const wire::ClientReply& reply) const;
 
+  // The parked writes try again at once.
+  void Wake() { lanes_.Wake(); }
   // The connection to the peer was made or lost.
   void Reset(PeerIndex peer);
   // Answers the parked writes whose deadline has passed, and sends the notices that are due.

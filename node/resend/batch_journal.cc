@@ -1,5 +1,6 @@
 #include "node/resend/batch_journal.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 #include <variant>
@@ -48,7 +49,7 @@ uint32_t BatchJournal::Open(Effects* effects) {
     current_ = unused_.back();
     unused_.pop_back();
     // The page itself counts as a write until it is complete.
-    pages_[*current_] = {.writes = 1, .on_disk = true};
+    pages_[*current_] = {.writes = 1, .on_disk = true, .serial = pages_opened_++};
     constexpr size_t kUsualBytes = 512;
     storage::PutMetaVerb row{.value = {}, .format = storage::kFormatOfResends};
     row.value.reserve(kUsualBytes);
@@ -72,7 +73,18 @@ void BatchJournal::Close(uint32_t page) {
   if (--pages_[page].writes == 0) unused_.push_back(page);
 }
 
+uint64_t BatchJournal::FirstOpenPage() const {
+  uint64_t first = pages_opened_;
+  for (uint32_t page = 0; page < pages_.size(); ++page) {
+    if (pages_[page].writes > stranded_pages_.count(page)) {
+      first = std::min(first, pages_[page].serial);
+    }
+  }
+  return first;
+}
+
 void BatchJournal::Strand(uint32_t page, const std::string& key) {
+  ++strandings_;
   stranded_.insert(key);
   if (stranded_pages_.insert(page).second) ++pages_[page].writes;
 }

@@ -45,6 +45,15 @@ class BatchJournal {
   // The stranded writes are rolled back, or may stay.
   void ReleaseStranded();
   uint64_t life() const { return life_; }
+  // Grows with each call of Strand.
+  uint64_t strandings() const { return strandings_; }
+
+  // No write is open or stranded.
+  bool is_empty() const { return unused_.size() == pages_.size(); }
+  // Pages are also counted in the order in which they were opened. All writes in those before the
+  // first open one have their outcome.
+  uint64_t pages_opened() const { return pages_opened_; }
+  uint64_t FirstOpenPage() const;
 
   // Call it before the verbs of a write with w = 1 are added to the effects.
   void NoteSingleCopy(std::string_view bucket, MonotonicTime now, Effects* effects);
@@ -60,6 +69,7 @@ class BatchJournal {
   struct Page {
     uint32_t writes = 0;  // that are open
     bool on_disk = false;
+    uint64_t serial = 0;
   };
 
   const uint64_t life_;
@@ -67,6 +77,8 @@ class BatchJournal {
   std::vector<uint32_t> unused_;
   std::set<std::string> stranded_;
   std::set<uint32_t> stranded_pages_;
+  uint64_t strandings_ = 0;
+  uint64_t pages_opened_ = 0;
   std::optional<uint32_t> current_;
   size_t verb_ = 0;  // of the current page, in the effects
   // By bucket, when its last such write began; nullopt: before this node started.

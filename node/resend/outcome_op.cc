@@ -31,6 +31,7 @@ void PostOutcomeMessage(OpContext& context, PeerIndex to, wire::PeerMessage&& me
 
 bool OutcomeOp::Begin(OpContext& context, const Placement& placement, const Quorum& quorum) {
   begun_at_ = context.now.monotonic;
+  other_regions_ = placement.other_regions;
   request_ = {.op = op_,
               .command = lost_.write.origin.command.id,
               .leader = context.peers.IdOf(lost_.leader),
@@ -95,8 +96,7 @@ bool OutcomeOp::Progress(OpContext& context) {
     return static_cast<size_t>(std::ranges::count(witnesses_, finding, &Witness::finding));
   };
   if (count(Finding::kStored) >= stored_min_) {
-    context.counters.Add(Count::kRepliesRecovered);
-    Answer(context, lost_.write.origin, std::move(reply_));
+    AnswerRecovered(context);
   } else if (!witnesses_.empty() && count(Finding::kRevoked) == witnesses_.size()) {
     context.router.Resend(context, std::move(lost_.write), false);
   } else if (std::ranges::any_of(witnesses_,
@@ -106,6 +106,15 @@ bool OutcomeOp::Progress(OpContext& context) {
     AnswerError(context, lost_.write.origin, LeaderFailed(), 0, 0);
   }
   return true;
+}
+
+void OutcomeOp::AnswerRecovered(OpContext& context) {
+  context.counters.Add(Count::kRepliesRecovered);
+  Origin& origin = lost_.write.origin;
+  if (origin.regions_needed == 0) return Answer(context, origin, std::move(reply_));
+  // A receipt does not show that other regions have the write.
+  origin.awaited_regions = other_regions_;
+  context.inbox.await_regions.push_back({origin, std::move(reply_), region_});
 }
 
 // --- On a replica

@@ -24,7 +24,9 @@ namespace eddy::node {
 // Runs on the client's node.
 class OutcomeOp {
  public:
-  OutcomeOp(uint64_t op, LostWrite&& lost) : op_(op), lost_(std::move(lost)) {}
+  // `region`: the leader's.
+  OutcomeOp(uint64_t op, LostWrite&& lost, ring::RegionId region)
+      : op_(op), lost_(std::move(lost)), region_(region) {}
 
   // True from any of these: the operation has ended.
   bool Begin(OpContext& context, const Placement& placement, const Quorum& quorum);
@@ -43,9 +45,12 @@ class OutcomeOp {
   void Ask(OpContext& context, Witness* witness) const;
   bool MayChange(const OpContext& context, const Witness& witness) const;
   bool Progress(OpContext& context);
+  void AnswerRecovered(OpContext& context);
 
   uint64_t op_;
   LostWrite lost_;
+  ring::RegionId region_;
+  ring::RegionMask other_regions_ = 0;
   MonotonicTime begun_at_;
   wire::OutcomeRequest request_;
   std::vector<Witness> witnesses_;

@@ -16,8 +16,6 @@ bool Resender::Covers(const Origin& origin, const wire::ClientRequest& request,
   if (has_own_id || !origin.has_client() || !request.seen.empty()) {
     return false;
   }
-  // A receipt does not show that other regions have the write.
-  if (bucket.w_regions > 1) return false;
   if (!std::holds_alternative<wire::EditAction>(request.action)) {
     // Only Redis clients need no context in the reply. Plain writes to spread buckets stay as cheap
     // as they are.
@@ -60,7 +58,7 @@ void Resender::Recover(OpContext& context, LostWrite&& lost) {
     return AnswerError(context, lost.write.origin, LeaderFailed(), 0, 0);
   }
   const uint64_t op = operations.NextId();
-  auto& made = operations.Make<OutcomeOp>(op, std::move(lost));
+  auto& made = operations.Make<OutcomeOp>(op, std::move(lost), topology.RegionOf(lost.leader));
   operations.Settle(op, made, made.Begin(context, placed->placement, placed->quorum));
 }
 

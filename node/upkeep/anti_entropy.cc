@@ -31,7 +31,12 @@ std::vector<AntiEntropy::Task> AntiEntropy::TasksOf(const Topology& topology, co
   for (const std::vector<PeerIndex>& list : topology.FarOwners({partition}, n)) {
     for (const PeerIndex peer : list) {
       const bool are_first = owners.front() == kSelf && list.front() == peer;
-      add(peer, are_first && topology.settled()).far = topology.RegionOf(peer);
+      Task& task = add(peer, are_first && topology.settled());
+      task.far = topology.RegionOf(peer);
+      // When a region catches up, the replicas here begin with different partitions.
+      task.turn = static_cast<uint32_t>((std::ranges::find(owners, kSelf) - owners.begin()) *
+                                            std::ssize(list) +
+                                        (std::ranges::find(list, peer) - list.begin()));
     }
   }
   const auto sources = topology.Sources({partition}, n);
@@ -170,6 +175,13 @@ bool AntiEntropy::AwaitsRelay(const OpContext& context, const Task& task) const 
          });
 }
 
+bool AntiEntropy::AwaitsCatchUp(const Task& task) const {
+  return CatchesUp(task) &&
+         std::ranges::any_of(TasksOf(task.partition, task.n), [&](const Task& other) {
+           return other.under_way && other.far == task.far;
+         });
+}
+
 AntiEntropy::Mended AntiEntropy::IsMended(uint32_t partition) const {
   // Of what is not this node's any more, nobody asks it.
   const bool owned = std::ranges::binary_search(partitions_, partition);
@@ -258,7 +270,10 @@ std::optional<size_t> AntiEntropy::Next(OpContext& context) {
   const MonotonicTime now = context.now.monotonic;
   // Not when it was found to be needed, which may be before the node knows the time.
   if (fills_ > 0 && !filling_since_) filling_since_ = now;
-  const size_t under_way_max = fills_ > 0 ? kFillingExchangesMax : kExchangesMax;
+  const size_t usual_max = fills_ > 0 ? kFillingExchangesMax : kExchangesMax;
+  const bool catches_up =
+      std::ranges::any_of(catching_up_, [](const auto& since) { return since.has_value(); });
+  const size_t under_way_max = catches_up ? kCatchUpExchangesMax : usual_max;
   while (under_way_ < under_way_max && !queue_.empty() && std::get<0>(*queue_.begin()) <= now) {
     const size_t index = std::get<2>(*queue_.begin());
     Task& task = tasks_[index];
@@ -270,7 +285,8 @@ std::optional<size_t> AntiEntropy::Next(OpContext& context) {
     } else if (!task.source && IsMended(task) &&
                context.hints.MayHold(context.peers.IdOf(task.peer))) {
       Postpone(index, now + (enabled() ? std::min(kPause, period_) : kPause));
-    } else if (IsBeingFilled(task) || AwaitsRelay(context, task)) {
+    } else if (IsBeingFilled(task) || AwaitsRelay(context, task) || AwaitsCatchUp(task) ||
+               (under_way_ >= usual_max && !CatchesUp(task))) {
       Postpone(index, now + kSoon);
     } else {
       queue_.erase(queue_.begin());

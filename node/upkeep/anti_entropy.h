@@ -86,6 +86,10 @@ class AntiEntropy {
   // That region may lack writes of this node, whose notes were dropped: every owner there is
   // compared with from now on, until it has all that was here.
   void CatchUp(MonotonicTime now, ring::RegionId region);
+  // Whether the task's next exchange only serves that.
+  bool CatchesUp(const Task& task) const {
+    return task.far && !task.source && !task.asked && !IsMended(task);
+  }
   // Requires CatchUp before. True only once.
   bool TakeCaughtUp(ring::RegionId region);
   // Comparing with these regions would only find what the outbox is about to send.
@@ -128,6 +132,8 @@ class AntiEntropy {
   static constexpr size_t kExchangesMax = 4;
   // The same while this node is being filled: each waits for syncs most of its time.
   static constexpr size_t kFillingExchangesMax = 16;
+  // The same for a region that catches up: each waits for round trips most of its time.
+  static constexpr size_t kCatchUpExchangesMax = 32;
   static constexpr Duration kSoon = std::chrono::milliseconds(250);
   static constexpr Duration kPause = std::chrono::seconds(1);
   static constexpr int kFarPeriods = 10;
@@ -141,6 +147,8 @@ class AntiEntropy {
   // The task's exchange begins now, or again when the one under way has ended.
   void Hasten(size_t index, MonotonicTime now);
   bool AwaitsRelay(const OpContext& context, const Task& task) const;
+  // Another exchange sends the partition's records to all its replicas in that region.
+  bool AwaitsCatchUp(const Task& task) const;
 
   // Where a task that is not under way waits.
   using Place = std::tuple<MonotonicTime, uint32_t, size_t>;  // due, turn, and which

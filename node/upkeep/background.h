@@ -108,6 +108,7 @@ class Background {
 
   AntiEntropy& anti_entropy() { return anti_entropy_; }
   const AntiEntropy& anti_entropy() const { return anti_entropy_; }
+  Syncing& syncing() { return syncing_; }
   const TreeBuild& trees() const { return trees_; }
   Handover& handover() { return handover_; }
   const Handover& handover() const { return handover_; }

@@ -60,6 +60,7 @@ void SyncExchange::TreeAnswered(OpContext& context, const wire::TreeReply& reply
   for (size_t i = 0; i < reply.hashes.size() && !reply.same; ++i) {
     if (reply.hashes[i] == below_[i]) continue;
     const bool nothing_here = below_[i] == Digest();
+    if (nothing_here && setting_.catches_up) continue;
     if (!inner_ && !nothing_here) {
       inner_left_.set(i);
       continue;
@@ -70,7 +71,24 @@ void SyncExchange::TreeAnswered(OpContext& context, const wire::TreeReply& reply
       leaves_empty_.set(leaf, nothing_here);
     }
   }
+  if (!inner_ && setting_.catches_up && inner_left_.count() > kInnerAskedMax) {
+    return ReadAllDifferingInner(context);
+  }
   NextInner(context);
+}
+
+void SyncExchange::ReadAllDifferingInner(OpContext& context) {
+  constexpr uint32_t kFan = HashTree::kFan;
+  uint32_t first = 0;
+  uint32_t last = kFan - 1;
+  while (!inner_left_.test(first)) ++first;
+  while (!inner_left_.test(last)) --last;
+  step_ = Step::kSegment;
+  segment_ = Segment::Of(setting_.partition, setting_.partition_bits, setting_.n, first * kFan,
+                         last * kFan + kFan - 1);
+  segment_open_ = true;
+  poor_pages_ = 0;
+  GoOn(context);
 }
 
 void SyncExchange::NextInner(OpContext& context) {
@@ -149,6 +167,7 @@ void SyncExchange::SegmentAnswered(OpContext& context, wire::SegmentReply reply)
 
 void SyncExchange::Add(const std::string& key, SyncRow::Need need, const Digest& theirs,
                        size_t bytes) {
+  if (need == SyncRow::Need::kPull && setting_.catches_up) return;
   rows_.push_back({.key = key, .need = need, .theirs = theirs, .bytes = key.size() + bytes});
   any_row_ = true;
 }
@@ -167,6 +186,7 @@ void SyncExchange::Compare(OpContext& context) {
     }
     return setting_.buckets->Find(storage::DecodeKey(row.key)->bucket).replicas() != setting_.n;
   });
+  const size_t rows_before = rows_.size();
   auto our = ours_->rows.begin();
   auto their = theirs_->rows.begin();
   for (;;) {
@@ -191,11 +211,19 @@ void SyncExchange::Compare(OpContext& context) {
   }
   ours_.reset();
   theirs_.reset();
+  if (poor_pages_) poor_pages_ = rows_.size() < rows_before + kPoorPageRows ? *poor_pages_ + 1 : 0;
   ReadUpTo(context, std::move(reach));
 }
 
 void SyncExchange::ReadUpTo(OpContext& context, std::string next) {
   if (next.empty()) return NextSegment(context);
+  if (poor_pages_ == kPoorPagesMax) {
+    poor_pages_.reset();
+    const uint32_t leaf = storage::LeafOf(storage::TokenOfKey(next), setting_.partition_bits);
+    for (size_t inner = 0; inner < leaf / HashTree::kFan; ++inner) inner_left_.reset(inner);
+    step_ = Step::kTree;
+    return NextInner(context);
+  }
   segment_.from = std::move(next);
   segment_open_ = true;
   GoOn(context);

@@ -10,6 +10,10 @@
 //   leaves of which nothing is here: page after page as a SyncPage ◀──┘
 //
 // Whatever changes meanwhile is at worst brought level twice.
+//
+// When another region catches up, records go only there, and in parcels
+// (node/regions/parcel_sender.h). A question costs a long round trip then, so if the trees differ
+// in many places, the exchange reads on through all leaves for as long as that finds enough.
 #pragma once
 
 #include <bitset>
@@ -48,6 +52,7 @@ class SyncExchange final : public Errand {
     PeerIndex peer;
     unsigned partition_bits = 0;
     const BucketTable* buckets = nullptr;
+    std::optional<ring::RegionId> catches_up = {};  // the peer's region, if that is the purpose
   };
 
   SyncExchange(Syncing& syncing, const Setting& setting) : syncing_(syncing), setting_(setting) {}
@@ -92,6 +97,12 @@ class SyncExchange final : public Errand {
   static constexpr uint32_t kGapMax = 2;
   static constexpr size_t kPageBytes = size_t{1} << 20;
 
+  // With more differing inner nodes than this, a catch-up reads on. It returns to the tree after so
+  // many pages in a row with fewer differences than that.
+  static constexpr size_t kInnerAskedMax = 2;
+  static constexpr size_t kPoorPagesMax = 8;
+  static constexpr size_t kPoorPageRows = 8;
+
   enum class Step : uint8_t { kTree, kSegment, kRows };
 
   void End(Outcome outcome) { outcome_ = outcome; }
@@ -101,6 +112,7 @@ class SyncExchange final : public Errand {
   void AskTree(OpContext& context, std::optional<uint8_t> inner);
   void NextInner(OpContext& context);
   void NextSegment(OpContext& context);
+  void ReadAllDifferingInner(OpContext& context);
   void AskSegment(OpContext& context);
   void Compare(OpContext& context);
   void Add(const std::string& key, SyncRow::Need need, const Digest& theirs, size_t bytes);
@@ -125,7 +137,8 @@ class SyncExchange final : public Errand {
 
   Segment segment_;  // being read
   bool segment_empty_ = false;
-  bool segment_open_ = false;  // its next page may be read
+  bool segment_open_ = false;         // its next page may be read
+  std::optional<size_t> poor_pages_;  // set: it spans all of `inner_left_`
   std::optional<storage::StoreResult> ours_;
   std::optional<wire::SegmentReply> theirs_;
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/requests/inbox.h"
+
 namespace eddy::node {
 
 SyncExchange* Syncing::Find(uint64_t exchange) const {
@@ -20,6 +22,10 @@ void Syncing::StartRows(OpContext& context) {
   Errands& errands = setting_.errands;
   for (SyncExchange* exchange : exchanges_) {
     const PeerIndex peer = exchange->setting().peer;
+    while (exchange->HasRow() && exchange->setting().catches_up) {
+      context.inbox.missing_abroad.push_back(
+          {*exchange->setting().catches_up, exchange->TakeRow().key, exchange->id()});
+    }
     while (exchange->HasRow() && !errands.full()) {
       if (!context.budget.Take(context.now.monotonic, exchange->NextRow().bytes)) return;
       errands.Begin<SyncRow>(*this, exchange->id(), peer, exchange->TakeRow()).Begin(context);
@@ -36,12 +42,14 @@ void Syncing::StartExchanges(OpContext& context) {
     if (!task) return;
     const AntiEntropy::Task& of = anti_entropy_.tasks()[*task];
     auto& exchange = setting_.errands.Begin<SyncExchange>(
-        *this, SyncExchange::Setting{.task = *task,
-                                     .partition = of.partition,
-                                     .n = of.n,
-                                     .peer = of.peer,
-                                     .partition_bits = setting_.topology.layout().partition_bits(),
-                                     .buckets = &setting_.buckets});
+        *this,
+        SyncExchange::Setting{.task = *task,
+                              .partition = of.partition,
+                              .n = of.n,
+                              .peer = of.peer,
+                              .partition_bits = setting_.topology.layout().partition_bits(),
+                              .buckets = &setting_.buckets,
+                              .catches_up = anti_entropy_.CatchesUp(of) ? of.far : std::nullopt});
     exchanges_.push_back(&exchange);
     exchange.Begin(context);
   }

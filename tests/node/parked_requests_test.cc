@@ -1,5 +1,6 @@
 // A node that has just started holds the requests of a bucket with a home region until the other
 // region has said whether it has taken over. Here it never does.
+#include "node/regions/home_reports.h"
 #include "tests/node/bench.h"
 
 namespace eddy::node {
@@ -37,7 +38,7 @@ TEST_F(RequestsHeldForAHome, AreRefusedByTheirDeadline) {
   const uint64_t put = Put("v", milliseconds(200));
   bench_.Advance(milliseconds(100));
   EXPECT_EQ(bench_.Reply(put), nullptr);
-  bench_.Advance(milliseconds(60));
+  bench_.Advance(milliseconds(100));
   ASSERT_NE(bench_.Reply(put), nullptr);
   EXPECT_EQ(bench_.Reply(put)->error->code, Code::kBusy);
   EXPECT_TRUE(bench_.Stored(RecordKeyOf("k")).empty());
@@ -45,7 +46,7 @@ TEST_F(RequestsHeldForAHome, AreRefusedByTheirDeadline) {
 
 TEST_F(RequestsHeldForAHome, RunWhenTheHomeIsKnown) {
   const uint64_t put = Put("v", {});
-  for (int tick = 0; tick < 16; ++tick) {
+  for (int tick = 0; tick <= HomeReports::kKeptFor / milliseconds(100); ++tick) {
     bench_.Advance(milliseconds(100));
     bench_.Sync();
   }

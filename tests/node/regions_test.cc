@@ -1,5 +1,8 @@
 // What replication between regions reads and writes. The protocol is tested by the simulator
 // (tests/simulator/region_world.h).
+#include <algorithm>
+#include <chrono>
+#include <deque>
 #include <string>
 #include <vector>
 
@@ -7,6 +10,7 @@
 
 #include "base/random.h"
 #include "node/bucket_regions.h"
+#include "node/regions/link_window.h"
 #include "node/regions/parcel.h"
 #include "storage/key.h"
 #include "storage/outbox_rows.h"
@@ -39,6 +43,54 @@ TEST(Parcel, HoldsItsRecordsAndSurvivesDamage) {
     EXPECT_EQ(codec.Unpack(packed.substr(0, size)), std::nullopt);
   records.back().key = "no key";
   EXPECT_EQ(codec.Unpack(codec.Pack(records)), std::nullopt);
+}
+
+// A sender with an endless backlog, on a link with that rate and a round trip of 450 ms.
+struct LinkUse {
+  double share_of_rate = 0;
+  Duration longest_queue{};
+};
+LinkUse UseLink(int64_t bytes_per_ms, Duration length) {
+  constexpr Duration kRoundTrip = std::chrono::milliseconds(450);
+  struct Sent {
+    MonotonicTime at;
+    MonotonicTime answered_at;
+    size_t bytes;
+  };
+  LinkWindow window(size_t{32} << 20);
+  window.NoteFull(true);
+  const MonotonicTime start(std::chrono::seconds(1));
+  MonotonicTime free_at = start;
+  std::deque<Sent> in_flight;
+  size_t bytes_in_flight = 0;
+  size_t answered = 0;
+  LinkUse use;
+  for (MonotonicTime now = start; now < start + length; in_flight.pop_front()) {
+    while (bytes_in_flight < window.bytes()) {
+      const size_t bytes = window.parcel_bytes();
+      free_at =
+          std::max(free_at, now) + Duration(static_cast<int64_t>(bytes) * 1000 / bytes_per_ms);
+      use.longest_queue = std::max(use.longest_queue, free_at - now);
+      in_flight.push_back({now, free_at + kRoundTrip, bytes});
+      bytes_in_flight += bytes;
+    }
+    const Sent& sent = in_flight.front();
+    now = sent.answered_at;
+    window.Answered(now, sent.at, sent.bytes, bytes_in_flight);
+    bytes_in_flight -= sent.bytes;
+    answered += sent.bytes;
+  }
+  use.share_of_rate =
+      static_cast<double>(answered * 1000) / static_cast<double>(bytes_per_ms * length.count());
+  return use;
+}
+
+TEST(LinkWindow, FillsALongLinkSoonAndKeepsItsQueueShorterThanTheLease) {
+  for (const int64_t bytes_per_ms : {1'250, 12'500, 50'000}) {
+    const LinkUse use = UseLink(bytes_per_ms, std::chrono::seconds(5));
+    EXPECT_GT(use.share_of_rate, 0.7) << bytes_per_ms;
+    EXPECT_LT(use.longest_queue, std::chrono::seconds(1)) << bytes_per_ms;
+  }
 }
 
 TEST(OutboxSizes, AreKnownToWithinAPercentOfTheWhole) {

@@ -382,7 +382,7 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
     case 36:
       return ParcelReply{op, MakeBytes(random, 0, 100)};
     case 37:
-      return LagRequest{op};
+      return LagRequest{op, random->Chance(1, 2)};
     case 38: {
       LagReply reply{.op = op,
                      .life = random->Next(),
@@ -391,6 +391,15 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
         reply.to.push_back(
             {{static_cast<uint8_t>(random->Below(ring::kRegionsMax))}, random->Next()});
         if (random->Chance(1, 2)) reply.to.back().lag = MakeDuration(random);
+      }
+      if (random->Chance(1, 3)) return reply;
+      const auto byte = [&] { return static_cast<uint8_t>(random->Below(256)); };
+      reply.homes = {.silent_regions = byte(),
+                     .gives_vote = random->Chance(1, 2),
+                     .is_promoted = random->Chance(1, 2)};
+      if (random->Chance(1, 2)) reply.homes->age = MakeDuration(random);
+      for (uint64_t i = random->Below(4); i > 0; --i) {
+        reply.homes->buckets.push_back({random->Next(), byte(), byte()});
       }
       return reply;
     }

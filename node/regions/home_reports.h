@@ -1,0 +1,75 @@
+// What the other nodes have said about the buckets with a home (node/regions/homes.h). The reports
+// travel with the lag (node/regions/region_lag.h): each neighbour speaks for itself, and one member
+// of each other region for that whole region. Part of the node, on its thread.
+#pragma once
+
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "node/topology.h"
+#include "wire/peer_message.h"
+
+namespace eddy::node {
+
+// What some nodes do with one bucket.
+struct HomeUse {
+  uint8_t roles = 0;            // of wire::HomeReport::Role
+  ring::RegionMask unsent = 0;  // the regions that may lack writes from when they ran it
+
+  bool Has(uint8_t role) const { return (roles & role) != 0; }
+  void Join(const HomeUse& other) {
+    roles |= other.roles;
+    unsent |= other.unsent;
+  }
+};
+
+// The reports of one or more nodes together.
+struct HomeSummary {
+  std::map<uint64_t, HomeUse> buckets = {};  // by the hash of the name
+  // Each node has reported at this time or later. The minimum: some node has not reported.
+  MonotonicTime as_of = MonotonicTime::min();
+  ring::RegionMask silent_regions = 0;  // as in VoteLease, at each of them
+  // Set if one of them runs version 0.2, which says only which homes it has replaced.
+  std::optional<ring::RegionMask> replaced_homes = {};
+
+  // `asked_at`: when the request was sent.
+  static HomeSummary Of(const wire::LagReply& reply, MonotonicTime asked_at);
+  // nullopt: it has to be told as version 0.2 does.
+  std::optional<wire::HomeReport> ToReport(MonotonicTime now) const;
+  HomeUse UseOf(uint64_t bucket) const;
+  void Join(const HomeSummary& other);
+};
+
+class HomeReports {
+ public:
+  static constexpr Duration kKeptFor = std::chrono::seconds(3);
+
+  // `topology` outlives it.
+  explicit HomeReports(const Topology* topology) : topology_(*topology) {}
+
+  void Receive(MonotonicTime asked_at, PeerIndex from, const wire::LagReply& reply);
+  // Forgets the neighbours that have become unreachable, and returns the buckets of which they may
+  // have had unsent writes. Other replicas send those.
+  std::vector<uint64_t> ForgetLostNeighbours(const Peers& peers);
+
+  // Of all that can be reached.
+  HomeSummary OfNeighbours(MonotonicTime now, const Peers& peers) const;
+  // Null: it has not answered lately.
+  const HomeSummary* OfRegion(MonotonicTime now, ring::RegionId region) const;
+
+ private:
+  struct FarReport {
+    HomeSummary summary;
+    MonotonicTime asked_at;
+  };
+
+  const Topology& topology_;
+  std::map<PeerIndex, HomeSummary> neighbours_;
+  std::array<std::optional<FarReport>, ring::kRegionsMax> regions_;
+};
+
+}  // namespace eddy::node

@@ -1,0 +1,58 @@
+// Whether this node's side of a cut holds the vote, for buckets with failover = "vote".
+//
+// Each answer to a lag request from another region is that region's vote, which counts for
+// kLeaseTime from the request. The node holds the lease while its own region and those that vote
+// for it are a majority of the regions (ring::Layout::IsMajority). So once a majority has given a
+// region no vote for kSilenceTime, the leases of that region have ended. No clocks are compared.
+// Part of the node, on its thread.
+#pragma once
+
+#include <array>
+#include <chrono>
+#include <optional>
+
+#include "node/topology.h"
+
+namespace eddy::node {
+
+class VoteLease {
+ public:
+  static constexpr Duration kLeaseTime = std::chrono::seconds(2);
+  static constexpr Duration kSilenceTime = std::chrono::seconds(3);
+
+  // `topology` outlives it.
+  explicit VoteLease(const Topology* topology) : topology_(*topology) {}
+
+  void Tick(MonotonicTime now);
+  // A node that reaches too few of its neighbours neither asks for votes nor gives them.
+  bool speaks_for_region() const { return speaks_for_region_; }
+
+  void GiveVote(MonotonicTime now, ring::RegionId to) { given_at_[to.value] = now; }
+  // The regions that have had no vote from this node for kSilenceTime.
+  ring::RegionMask SilentRegions(MonotonicTime now) const;
+
+  void TakeVote(MonotonicTime now, MonotonicTime asked_at, ring::RegionId from);
+  // Whether the lease has been held without a break since that time.
+  bool IsHeldSince(MonotonicTime now, MonotonicTime since) const;
+  // Whether the regions that the node reaches are a majority, so that waiting for the lease helps.
+  bool IsInReach() const;
+
+  // The operator lets this side serve without the vote, until it has the vote again.
+  void Promote() { is_promoted_ |= !held_since_ || !IsInReach(); }
+  bool is_promoted() const { return is_promoted_; }
+
+ private:
+  bool HasVotes(MonotonicTime now) const;
+  void Review(MonotonicTime now);
+
+  const Topology& topology_;
+  bool speaks_for_region_ = false;
+  // An earlier process may have given votes until this one started.
+  std::optional<MonotonicTime> started_at_;
+  std::array<std::optional<MonotonicTime>, ring::kRegionsMax> given_at_;
+  std::array<std::optional<MonotonicTime>, ring::kRegionsMax> asked_at_;  // of the last vote
+  std::optional<MonotonicTime> held_since_;
+  bool is_promoted_ = false;
+};
+
+}  // namespace eddy::node
