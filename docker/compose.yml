@@ -20,6 +20,7 @@ x-environment: &environment
   EDDY_CLUSTER: eddy
   # Counts only for a new cluster: the databases of the standalone port lose no job in a network partition.
   EDDY_BOOTSTRAP_DATABASES: linearizable
+  EDDY_BOOTSTRAP_FAILOVER: vote
   EDDY_STORAGE_MEMORY_LIMIT: 256MiB
   # Clients on the host are told the published ports, and clients in the Compose network the service names.
   EDDY_ANNOUNCE_HOST: ${ANNOUNCE:-127.0.0.1}

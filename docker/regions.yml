@@ -11,6 +11,8 @@
 x-environment: &environment
   EDDY_SEEDS: eu1@eu1:7401/z1,eu2@eu2:7401/z2,eu3@eu3:7401/z3,us1@us1:7401/z1,us2@us2:7401/z2,us3@us3:7401/z3
   EDDY_CLUSTER: eddy
+  # Counts only for a new cluster: in a cut, only eu serves the databases of the standalone port, until you promote us.
+  EDDY_BOOTSTRAP_FAILOVER: vote
   EDDY_STORAGE_MEMORY_LIMIT: 256MiB
   EDDY_ANNOUNCE_HOST: 127.0.0.1
   EDDY_ANNOUNCE_TO: external

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "node/regions/regions_report.h"
 #include "ring/layout.h"
 #include "server/insight/bucket_rules.h"
 #include "wire/admin.h"
@@ -67,6 +68,8 @@ class Front {
   virtual const ring::Layout& layout() = 0;
   // As node::Node::RunsInSeveralRegions.
   virtual bool RunsInSeveralRegions(std::string_view /*bucket*/) { return false; }
+  // As node::Node::CopiesOf.
+  virtual std::vector<node::RegionCopy> CopiesOf(std::string_view /*bucket*/) { return {}; }
   virtual Now now() = 0;
   // The time itself, for which `now` stands still during a turn of the loop: to tell how long
   // something took.

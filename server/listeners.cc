@@ -68,6 +68,9 @@ class Listeners::PortFront final : public Front {
   bool RunsInSeveralRegions(std::string_view bucket) override {
     return backend_.shard->node().RunsInSeveralRegions(bucket);
   }
+  std::vector<node::RegionCopy> CopiesOf(std::string_view bucket) override {
+    return backend_.shard->node().CopiesOf(now(), bucket);
+  }
   void ListKeys(wire::KeyListRequest request, Listed listed) override {
     backend_.admin->ListKeys(std::move(request), std::move(listed));
   }
@@ -83,7 +86,9 @@ class Listeners::PortFront final : public Front {
     // Loaded scripts travel like sharded messages, but every node needs them.
     const bool sharded = publication.sharded && publication.channel != RespScripts::kLoadChannel;
     const uint16_t slot = sharded ? ring::SlotOf(publication.channel) : uint16_t{0};
+    const ring::RegionMask later = listeners_.held_events_.Hold(now().monotonic, publication);
     backend_.peers->Publish(layout(), std::move(publication), [&](NodeId peer) {
+      if (later != 0 && listeners_.IsInRegions(peer, later)) return false;
       return !sharded || interest.Wants(peer, slot, now().monotonic);
     });
   }
@@ -134,6 +139,11 @@ Listeners::Listeners(const ProcessContext& context, Options options)
       native_(native_front_.get(), {.hello = options_.hello,
                                     .pipeline_max = context.config.pipeline_max,
                                     .authority = options_.authority}),
+      held_events_([this](std::string_view bucket) { return own_front_->CopiesOf(bucket); },
+                   [this](wire::Publication event, ring::RegionMask to) {
+                     backend_.peers->Publish(own_front_->layout(), std::move(event),
+                                             [&](NodeId peer) { return IsInRegions(peer, to); });
+                   }),
       key_watch_(own_front_.get(), &resp_clients_.events(),
                  [this](wire::Publication publication) { Broadcast(std::move(publication)); }) {
   resp_clients_.channels().is_master_of = [this](std::string_view key) { return IsMasterOf(key); };
@@ -229,9 +239,15 @@ bool Listeners::IsMasterOf(std::string_view key) {
   return range != own_slots_.end() && range->first <= slot;
 }
 
+bool Listeners::IsInRegions(NodeId peer, ring::RegionMask regions) const {
+  const ring::Layout& layout = own_front_->layout();
+  return ring::HasRegion(regions, layout.RegionOf(*layout.Find(peer)).id());
+}
+
 std::optional<QuorumView> Listeners::QuorumOf(std::string_view bucket, bool counts_suspects) const {
   if (!view_.member || !view_.layouts) return std::nullopt;
   const node::Node& node = backend_.shard->node();
+  if (node.LacksVote(bucket)) return std::nullopt;
   // In the node's own copy the members of other regions have no weight.
   const ring::Layout* const whole = view_.layouts->Find(node.layout().version());
   const ring::Layout& layout = whole != nullptr ? *whole : node.layout();
@@ -341,6 +357,7 @@ void Listeners::Broadcast(wire::Publication publication) {
 
 void Listeners::Tick(Now now) {
   key_watch_.Tick(now.wall);
+  held_events_.Tick(now.monotonic);
   cache_feed_->Tick(now);
   resp_clients_.Tick(own_front_.get());
 }

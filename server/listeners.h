@@ -32,6 +32,7 @@
 #include "server/net/tls_gates.h"
 #include "server/process_context.h"
 #include "server/quorum_view.h"
+#include "server/resp/pubsub/held_events.h"
 #include "server/resp/resp_clients.h"
 #include "server/shard.h"
 
@@ -119,7 +120,8 @@ class Listeners {
   Status OpenPort(ListenerOptions options, TcpListener::MakeSession make_session);
   std::unique_ptr<Session> MakeRedisSession(RespPort port, TcpConnection* connection);
   bool IsMasterOf(std::string_view key);
-  // nullopt: this node is not a member of a cluster.
+  bool IsInRegions(NodeId peer, ring::RegionMask regions) const;
+  // nullopt: this node is not a member of a cluster, or lacks the vote that the bucket needs.
   std::optional<QuorumView> QuorumOf(std::string_view bucket, bool counts_suspects) const;
   void LogEviction(const TcpConnection& connection, size_t bytes, std::string_view reason);
 
@@ -142,6 +144,7 @@ class Listeners {
   // The slots that this node is master of, cached because every keyspace event asks.
   std::vector<ring::SlotRange> own_slots_;
   MonotonicTime own_slots_until_;
+  HeldEvents held_events_;
   KeyWatch key_watch_;
   std::optional<CacheFeed> cache_feed_;  // from Serve on
   std::vector<std::unique_ptr<TcpListener>> ports_;

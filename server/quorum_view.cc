@@ -18,16 +18,17 @@ QuorumView::QuorumView(const ring::Layout& layout, NodeId self, std::vector<bool
   }
   const auto add = [&](const ring::Layout::Region* region, uint8_t replicas) {
     if (region == nullptr || !region->holds_data()) return;
-    shares_.insert(region == own_region_ ? shares_.begin() : shares_.end(),
-                   {.region = region, .replicas = replicas != 0 ? replicas : bucket.n});
+    shares_.push_back({.region = region, .replicas = replicas != 0 ? replicas : bucket.n});
   };
-  for (const node::RegionShare& share : bucket.regions) {
-    add(layout.FindRegion(share.region), share.n);
-  }
-  if (!bucket.regions.empty()) return;
+  for (const node::RegionShare& share : bucket.regions) add(share.FindIn(layout), share.n);
   for (const ring::Layout::Region& region : layout.regions()) {
-    if (!bucket.one_order() || &region == &layout.first_region()) add(&region, 0);
+    if (bucket.regions.empty() && (!bucket.one_order() || &region == &layout.first_region()))
+      add(&region, 0);
   }
+  // An arbiter has no region of its own to offer, so it names the home.
+  std::ranges::stable_sort(shares_, {}, [&](const Share& share) {
+    return std::pair(share.region != own_region_, !bucket.IsHome(share.region->name()));
+  });
 }
 
 QuorumView::Machines QuorumView::CountMachines(std::span<const ring::MemberIndex> members) const {

@@ -9,6 +9,7 @@
 #include <fmt/core.h>
 
 #include "node/cluster/cluster.h"
+#include "node/operation.h"
 #include "node/requests/write_size.h"
 #include "server/evictions.h"
 #include "server/monitor/process_figures.h"
@@ -16,7 +17,13 @@
 
 namespace eddy::server {
 
+static_assert(cluster::Cluster::IsMine(node::kClusterIds));
+
 namespace {
+
+size_t ParcelBytesMax(const Config& config) {
+  return std::min<size_t>(*config.memory_limit_bytes / 24, size_t{32} << 20);
+}
 
 // `buckets` outlives them.
 storage::TreeKeeper::Options TreesOf(const node::BucketTable& buckets, unsigned partition_bits) {
@@ -59,6 +66,7 @@ node::NodeOptions OptionsOf(const Config& config, const MemoryPlan& plan, unsign
   options.scrub_period = config.scrub_period;
   options.reap_after = config.reap_after;
   options.outbox_bytes_max = config.outbox_bytes_max;
+  options.parcel_bytes_max = ParcelBytesMax(config);
   options.garbage_entries_max = *config.memory_limit_bytes / 8192;
   options.key_uses_max = *config.memory_limit_bytes / 512;
   options.cache_lists_bytes_max = *config.memory_limit_bytes / 16;
@@ -202,9 +210,21 @@ void Shard::Tick(Now now) {
   LookAtBegun();
   tracer_.Tick(now.monotonic);
   keys_.Tick(now.monotonic);
+  WatchParcels(now.monotonic);
   Govern();
   RefuseWaitedTooLong(now.monotonic);
   if (now.monotonic - reads_chosen_at_ >= node::ReadChoice::kLookEvery) ChooseReads();
+}
+
+void Shard::WatchParcels(MonotonicTime now) {
+  constexpr Duration kPeriod = std::chrono::milliseconds(50);
+  constexpr uint64_t kRecordsOfBacklog = 100;  // in one period
+  if (now < watch_parcels_at_ || node_.parcel_records() == 0) return;
+  watch_parcels_at_ = now + kPeriod;
+  node_.HoldParcels(store_.NearsStall());
+  const uint64_t before = std::exchange(parcel_records_, node_.parcel_records());
+  if (parcel_records_ >= before + kRecordsOfBacklog)
+    governor_.NoteRecord(ParcelBytesMax(config_) / 2, clock());
 }
 
 void Shard::NoteSize(size_t record_bytes) {

@@ -197,6 +197,8 @@ class Shard {
   // Of a request that begins or ends.
   void NoteSize(size_t record_bytes);
   void Govern();
+  // Keeps the backlog of a region from taking the memory and the disk that clients need.
+  void WatchParcels(MonotonicTime now);
   void Evict();
   // For a request that is not admitted, timed or sampled.
   uint64_t NewBareTicket(Front::Done done);
@@ -248,6 +250,8 @@ class Shard {
   KeyTracer tracer_;
   node::ReadChoice reads_;
   MonotonicTime reads_chosen_at_;
+  MonotonicTime watch_parcels_at_;
+  uint64_t parcel_records_ = 0;  // by then
 
   // Scratch.
   node::Effects effects_;

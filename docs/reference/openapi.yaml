@@ -1311,6 +1311,8 @@ paths:
           application/json:
             schema:
               type: object
+              properties:
+                "purge": {}
       responses:
         "200":
           description: The result.
@@ -1506,6 +1508,24 @@ paths:
           description: The result.
           content:
             application/json: {schema: {$ref: "#/components/schemas/ProcessShowResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/region.promote:
+    post:
+      operationId: regionPromote
+      tags: [admin]
+      summary: "Lets this node serve buckets with failover = vote until it has the vote again."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {type: object}}
         default: {$ref: "#/components/responses/Error"}
 
   /admin/v1/repair.start:

@@ -84,6 +84,10 @@ AdminAnswer PauseForBackup(const AdminSubject& subject, const Json& arguments) {
               {"activity", std::to_string(state.activity)}};
 }
 
+AdminAnswer PromoteRegion(const AdminSubject& subject, const Json& /*none*/) {
+  return Json{{"promoted", subject.node.Promote()}};
+}
+
 AdminAnswer RepairStart(const AdminSubject& subject, const Json& arguments) {
   const auto partition =
       NumberWithin(arguments, "partition", 0, subject.node.layout().partition_count() - 1);

@@ -50,6 +50,9 @@ AdminAnswer RepairStatus(const AdminSubject& subject, const nlohmann::ordered_js
 AdminAnswer PauseForBackup(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 AdminAnswer RepairStart(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 
+// `promoted` is false if the node has the vote.
+AdminAnswer PromoteRegion(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
+
 // What this node does now that takes long: `tasks`, objects with kind (repair: comparisons that
 // somebody has begun; transfer: filling it with what the newest layout gives it; handover; mend:
 // bringing back what its disk has lost; hints: for one owner), how far it is, and whether it can be

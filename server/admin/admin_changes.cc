@@ -306,14 +306,19 @@ AdminAnswer PlanOf(const AdminSubject& subject, const std::vector<LayoutChange>&
   Json described = Json::array();
   for (const LayoutChange& change : changes) described.push_back(Describe(before, change));
   const node::BucketProperties usual{.n = kShownReplicas};
-  return Json{{"version", after.version()},
-              {"partitions", after.partition_count()},
-              {"changes", described},
-              {"members", rows},
-              {"moves", MovesOf(before, usual, after, usual)},
-              {"bytes_per_second", subject.node.background_bytes_per_second()},
-              {"warnings", warnings},
-              {"digest", fmt::format("{:016x}{:016x}", after.digest().high, after.digest().low)}};
+  Json answer = {
+      {"version", after.version()},
+      {"partitions", after.partition_count()},
+      {"changes", described},
+      {"members", rows},
+      {"moves", MovesOf(before, usual, after, usual)},
+      {"bytes_per_second", subject.node.background_bytes_per_second()},
+      {"warnings", warnings},
+      {"digest", fmt::format("{:016x}{:016x}", after.digest().high, after.digest().low)}};
+  if (const auto names = BucketsToRename(before, after, subject.node.buckets()); !names.empty()) {
+    answer["buckets_to_rename"] = names.size();
+  }
+  return answer;
 }
 
 // What buckets need of the regions, which the cluster does not know.
@@ -321,8 +326,13 @@ Status CheckRegionsAfter(const AdminSubject& subject, const std::vector<LayoutCh
   const auto plan = subject.cluster.PlanOf(changes);
   // Whatever else is wrong with them, the cluster says when they are ordered.
   if (!plan) return {};
-  return CheckRegionsOfLayout(subject.cluster.layouts()->newest(), plan->layout,
-                              subject.node.buckets());
+  const ring::Layout& before = subject.cluster.layouts()->newest();
+  if (!BucketsToRename(before, plan->layout, subject.node.buckets()).empty()) {
+    return Bad(
+        "nothing was changed: buckets name this region; 'eddyctl region rename' of version "
+        "0.3 or later renames it in them too");
+  }
+  return CheckRegionsOfLayout(before, plan->layout, subject.node.buckets());
 }
 
 // The port has put the authenticated user into `by` (server/auth/door_access.h).

@@ -9,7 +9,10 @@ namespace eddy::server {
 
 AdminAnswer StartCompaction(const ProcessSubject& process,
                             const nlohmann::ordered_json& arguments) {
-  if (process.reclaimer != nullptr) process.reclaimer->Request();
+  if (process.reclaimer != nullptr) {
+    arguments.value("purge", false) ? process.reclaimer->RequestPurge()
+                                    : process.reclaimer->Request();
+  }
   return ShowCompaction(process, arguments);
 }
 
@@ -23,6 +26,7 @@ AdminAnswer ShowCompaction(const ProcessSubject& process, const nlohmann::ordere
   return nlohmann::ordered_json{
       {"running", process.reclaimer->phase() != SpaceReclaimer::Phase::kIdle},
       {"requested", process.reclaimer->requested()},
+      {"handing_over", process.reclaimer->phase() == SpaceReclaimer::Phase::kHandingOver},
       {"bytes_total", progress.bytes_total},
       {"bytes_checked", progress.bytes_checked},
       {"bytes_freed", progress.bytes_freed},

@@ -12,12 +12,14 @@
 
 #include "base/size_text.h"
 #include "server/admin/region_checks.h"
+#include "server/admin/region_rename.h"
 #include "server/admin/replica_moves.h"
 #include "server/admin/table_checks.h"
 #include "server/auth/access_key_settings.h"
 #include "server/auth/authority.h"
 #include "server/auth/door_access.h"
 #include "server/config/cluster_buckets.h"
+#include "server/insight/regions.h"
 #include "server/insight/table_definition.h"
 #include "server/resp/programs/resp_libraries.h"
 #include "server/resp/pubsub/resp_events.h"
@@ -104,22 +106,35 @@ Json WithExactSize(Json bucket) {
 
 // A node of version 0.2 would ignore all settings of buckets for a property that it does not know.
 Status CheckUpgraded(const ProcessSubject& process, const node::BucketTable& buckets) {
-  const auto has_log = [](const auto& named) { return named.second.log; };
-  if (process.cluster.View().common_format < storage::kFormatOfLogs &&
-      std::ranges::any_of(buckets.named(), has_log) &&
-      std::ranges::none_of(process.buckets.named(), has_log)) {
+  const uint32_t format = process.cluster.View().common_format;
+  const auto refuse = [](std::string_view what) {
     return Fail(Code::kUnavailable,
-                "nothing was changed: a database can get a replicated log only when all members "
-                "have reported version 0.3 or later; 'eddyctl status' shows their versions");
+                fmt::format("nothing was changed: {} only when all members have reported version "
+                            "0.3 or later; 'eddyctl status' shows their versions",
+                            what));
+  };
+  const auto any_has = [](const node::BucketTable& table, auto has) {
+    return has(table.defaults()) ||
+           std::ranges::any_of(table.named(), [&](const auto& named) { return has(named.second); });
+  };
+  const auto has_log = [](const node::BucketProperties& bucket) { return bucket.log; };
+  if (format < storage::kFormatOfLogs && any_has(buckets, has_log) &&
+      !any_has(process.buckets, has_log)) {
+    return refuse("a database can get a replicated log");
   }
-  const auto names_policy = [](const auto& named) { return named.second.eviction.has_value(); };
-  if (process.cluster.View().common_format >= storage::kFormatOfNotes ||
-      (!buckets.defaults().eviction && std::ranges::none_of(buckets.named(), names_policy))) {
-    return {};
+  if (format >= storage::kFormatOfNotes) return {};
+  if (any_has(buckets, [](const auto& bucket) { return bucket.eviction.has_value(); })) {
+    return refuse("an eviction policy can be set");
   }
-  return Fail(Code::kUnavailable,
-              "nothing was changed: an eviction policy can be set only when all members have "
-              "reported version 0.3 or later; 'eddyctl status' shows their versions");
+  const auto needs_vote = [](const auto& bucket) {
+    return bucket.failover == node::Failover::kVote;
+  };
+  if (any_has(buckets, needs_vote) && !any_has(process.buckets, needs_vote)) {
+    return refuse("failover = vote can be set");
+  }
+  if (buckets.rename() && !process.buckets.rename())
+    return refuse("a region that buckets name can be renamed");
+  return {};
 }
 
 Result<SettingsChange> ReadChange(const Json& json) {
@@ -140,12 +155,13 @@ Result<SettingsChange> ReadChange(const Json& json) {
       change.name.starts_with(kUserPrefixName) && change.name.size() > kUserPrefixName.size();
   const bool of_events = change.name == kEventsName;
   const bool of_library = change.name.starts_with(kLibraryPrefixName);
-  const bool of_losses = change.name == insight::LostBuckets::kSetting;
+  const bool of_regions = change.name == insight::LostBuckets::kSetting ||
+                          change.name == insight::kRenamedRegionSetting;
   const bool of_tables = change.name == insight::kTableIdsSetting ||
                          change.name.starts_with(insight::kTableSettingPrefix);
   const bool of_keys = change.name.starts_with(kAccessKeyPrefixName);
   if (!of_tables && !of_keys && !of_buckets && !of_users && !of_events && !of_library &&
-      !of_losses) {
+      !of_regions) {
     return Fail(
         Code::kInvalidArgument,
         fmt::format("there is no setting '{}'; there are {}, {}NAME, {}NAME and {}", change.name,
@@ -317,6 +333,12 @@ Result<Json> PlanReplicas(const ProcessSubject& process,
     if (was.regions == is.regions) continue;
     buckets.back()["regions_before"] = node::FormatRegionShares(was.regions);
     buckets.back()["regions"] = node::FormatRegionShares(is.regions);
+    Json& left = buckets.back()["regions_left"] = Json::array();
+    for (const ring::Layout::Region& region : newest.regions()) {
+      if (ReplicasIn(newest, region, was) > 0 && ReplicasIn(newest, region, is) == 0) {
+        left.push_back(ring::ShownRegionName(region.name()));
+      }
+    }
   }
   return buckets;
 }
@@ -378,6 +400,14 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
   if (Status ok = ReviewAccessKeys(settings, process.cluster.View().common_format, &order); !ok) {
     return std::unexpected(ok.error());
   }
+  const bool renames = ChangesRenamedRegion(order);
+  if (renames) {
+    if (changes->size() > 1 || process.cluster.layouts() == nullptr) {
+      return Fail(Code::kInvalidArgument, "renamed_region must be changed alone, through a member");
+    }
+    const Status ok = CompleteRegionRename(*process.cluster.layouts(), settings, &order);
+    if (!ok) return std::unexpected(ok.error());
+  }
   const auto next = settings.With(order);
   if (!next) return std::unexpected(next.error());
   const auto buckets = BucketsOf(*next);
@@ -386,7 +416,8 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
   if (Status ok = CheckTables(process, *next, *buckets, &unused); !ok) {
     return std::unexpected(ok.error());
   }
-  if (const ring::LayoutHistory* const layouts = process.cluster.layouts()) {
+  if (const ring::LayoutHistory* const layouts = process.cluster.layouts();
+      layouts != nullptr && !renames) {
     const Status fits = CheckRegionsOfBuckets(layouts->newest(), process.buckets, *buckets);
     if (!fits) return std::unexpected(fits.error());
   }
@@ -406,7 +437,7 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
   }
   Json answer = {{"order", order.id}, {"version", next->version()}, {"replicas", Json::array()}};
   const auto changed = ReplicasChanged(process.buckets, *buckets, unused);
-  if (!changed.empty()) {
+  if (!changed.empty() && !renames) {
     if (Status ok = process.cluster.MayMoveData(); !ok) return std::unexpected(ok.error());
     auto plan = PlanReplicas(process, changed, *buckets);
     if (!plan) return std::unexpected(plan.error());

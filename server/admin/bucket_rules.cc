@@ -25,9 +25,8 @@ std::vector<insight::ReplicaGroup::Share> SharesOfBucket(const ring::Layout& lay
     if (replicas > 0) shares.push_back({.region = region.name(), .replicas = replicas});
   }
   std::ranges::stable_sort(shares, {}, [&](const insight::ReplicaGroup::Share& share) {
-    const bool is_home = ring::ShownRegionName(share.region) == bucket.home;
-    return std::pair(!is_home,
-                     std::ranges::find(bucket.regions, share.region, &node::RegionShare::region));
+    const auto names_it = [&](const node::RegionShare& each) { return each.Names(share.region); };
+    return std::pair(!bucket.IsHome(share.region), std::ranges::find_if(bucket.regions, names_it));
   });
   return shares;
 }
@@ -78,10 +77,12 @@ insight::BucketClass ClassOfBucket(const std::vector<ring::Layout>& layouts,
                              .closed = bucket.closed,
                              .w_regions = bucket.w_regions,
                              .lost_with = std::string(table.LostWith(name))};
+  rules.needs_vote = rules.has_home && bucket.failover == node::Failover::kVote &&
+                     layouts.back().regions().size() > 1;
   rules.is_standard = bucket.n == insight::kReplicasDefault && bucket.regions.empty() &&
                       !bucket.r && !bucket.w && bucket.pr == 0 && bucket.pw == 0 &&
                       bucket.w_regions == 1 && !rules.linearizable && !rules.closed &&
-                      rules.lost_with.empty();
+                      !rules.needs_vote && rules.lost_with.empty();
   for (const ring::Layout& layout : layouts) {
     rules.groups.push_back(GroupsOfBucket(layout, table, bucket));
   }

@@ -67,9 +67,13 @@ std::vector<std::string> RegionsNamedBy(const BucketProperties& bucket) {
 }
 
 Status CheckRegionsOfBucket(const ring::Layout& layout, const std::string& name,
-                            const BucketProperties& bucket) {
+                            const BucketProperties& bucket,
+                            const std::optional<node::RegionRename>& rename) {
   for (const std::string& named : RegionsNamedBy(bucket)) {
-    const ring::Layout::Region* const region = layout.FindRegion(named);
+    if (rename && named == rename->from) return RefuseDuringRename(*rename);
+    const ring::Layout::Region* region = layout.FindRegion(named);
+    if (region == nullptr && rename && named == rename->to)
+      region = layout.FindRegion(rename->from);
     if (region == nullptr) return RefuseUnknownRegion(layout, ShownRegionName(named));
     const size_t holders = HoldersIn(layout, *region);
     if (holders == 0) {
@@ -92,6 +96,10 @@ Status CheckRegionsOfBucket(const ring::Layout& layout, const std::string& name,
 
 Status CheckNewRegion(const ring::Layout& before, const ring::Layout& after,
                       const ring::Layout::Region& region, const node::BucketTable& buckets) {
+  if (const auto& rename = buckets.rename();
+      rename && (region.name() == rename->from || region.name() == rename->to)) {
+    return RefuseDuringRename(*rename);
+  }
   const size_t needed =
       std::min<size_t>(buckets.defaults().n, HoldersIn(before, before.first_region()));
   const size_t holders = HoldersIn(after, region);
@@ -105,18 +113,16 @@ Status CheckNewRegion(const ring::Layout& before, const ring::Layout& after,
 Status CheckFormerRegion(const ring::Layout& before, const ring::Layout& after,
                          const ring::Layout::Region& region, const node::BucketTable& buckets) {
   const ring::Layout::Region* const now = after.FindRegion(region.id());
-  const bool is_renamed = now != nullptr && now->name() != region.name();
+  if (const auto& rename = buckets.rename();
+      rename && now != nullptr && now->name() != region.name() && region.name() != rename->from) {
+    const auto is_involved = [&](const std::string& name) {
+      return name == rename->from || name == rename->to;
+    };
+    if (is_involved(region.name()) || is_involved(now->name())) return RefuseDuringRename(*rename);
+  }
   const bool is_emptied = region.holds_data() && (now == nullptr || !now->holds_data());
   const std::string shown = ShownRegionName(region.name());
   for (const auto& [name, bucket] : AllBucketsOf(buckets)) {
-    if (is_renamed && std::ranges::count(RegionsNamedBy(*bucket), region.name()) > 0) {
-      // With other regions, a bucket without these properties is copied there or served there.
-      return RefuseChange(fmt::format(
-          "{} names region {} in its regions or home{}", SayBucket(name), shown,
-          before.regions().size() > 1
-              ? ", and a region cannot be renamed while a bucket depends on its name: keep the name"
-              : ": remove that with 'eddyctl bucket set', and set it again after the rename"));
-    }
     if (!is_emptied || ReplicasIn(before, region, *bucket) == 0) continue;
     if (now != nullptr && CountRegionsOf(after, *bucket) == 0) {
       return RefuseChange(
@@ -215,6 +221,30 @@ RegionChanges RenameOfRegion(const ring::Layout& layout, const std::string& regi
                                           .member = {.region = renamed.region}}};
 }
 
+std::unexpected<Error> RefuseDuringRename(const node::RegionRename& rename) {
+  return RefuseChange(fmt::format(
+      "region {0} is being renamed to {1}. Finish that first: 'eddyctl region rename {0} {1}'",
+      ShownRegionName(rename.from), ShownRegionName(rename.to)));
+}
+
+std::vector<std::string> BucketsToRename(const ring::Layout& before, const ring::Layout& after,
+                                         const node::BucketTable& buckets) {
+  const auto is_renamed = [&](const std::string& named) {
+    const ring::Layout::Region* region = before.FindRegion(named);
+    if (const auto& rename = buckets.rename(); region == nullptr && rename && named == rename->to) {
+      region = before.FindRegion(rename->from);
+    }
+    const ring::Layout::Region* const now =
+        region != nullptr ? after.FindRegion(region->id()) : nullptr;
+    return now != nullptr && now->name() != region->name() && now->name() != named;
+  };
+  std::vector<std::string> names;
+  for (const auto& [name, bucket] : AllBucketsOf(buckets)) {
+    if (std::ranges::any_of(RegionsNamedBy(*bucket), is_renamed)) names.push_back(name);
+  }
+  return names;
+}
+
 Status CheckRegionsOfBuckets(const ring::Layout& layout, const node::BucketTable& before,
                              const node::BucketTable& after) {
   for (const auto& [name, bucket] : AllBucketsOf(after)) {
@@ -222,7 +252,7 @@ Status CheckRegionsOfBuckets(const ring::Layout& layout, const node::BucketTable
     const bool is_same = was.regions == bucket->regions && was.n == bucket->n &&
                          was.home == bucket->home && was.w_regions == bucket->w_regions;
     if (is_same) continue;
-    if (Status ok = CheckRegionsOfBucket(layout, name, *bucket); !ok) return ok;
+    if (Status ok = CheckRegionsOfBucket(layout, name, *bucket, after.rename()); !ok) return ok;
   }
   return {};
 }

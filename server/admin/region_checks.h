@@ -24,10 +24,17 @@ RegionChanges DeparturesOfRegion(const ring::Layout& layout, const std::string& 
 RegionChanges RenameOfRegion(const ring::Layout& layout, const std::string& region,
                              const std::string& to);
 
+// For a change that has to wait until this rename is finished.
+std::unexpected<Error> RefuseDuringRename(const node::RegionRename& rename);
+// The buckets that name a region which has another name in `after`. The defaults have no name.
+std::vector<std::string> BucketsToRename(const ring::Layout& before, const ring::Layout& after,
+                                         const node::BucketTable& buckets);
+
 // Whether the layout has the regions and members that the changed buckets ask for.
 Status CheckRegionsOfBuckets(const ring::Layout& layout, const node::BucketTable& before,
                              const node::BucketTable& after);
-// Whether the buckets can do with the regions of the next layout.
+// Whether the buckets can do with the regions of the next layout, once those of BucketsToRename
+// have followed (server/admin/region_rename.h).
 Status CheckRegionsOfLayout(const ring::Layout& before, const ring::Layout& after,
                             const node::BucketTable& buckets);
 // Appends what an operator should know before the regions change like that.

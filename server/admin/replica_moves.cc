@@ -57,7 +57,8 @@ size_t ReplicasIn(const ring::Layout& layout, const ring::Layout::Region& region
   if (bucket.regions.empty()) {
     return bucket.one_order() && &region != &layout.first_region() ? 0 : bucket.n;
   }
-  const auto share = std::ranges::find(bucket.regions, region.name(), &node::RegionShare::region);
+  const auto share = std::ranges::find_if(
+      bucket.regions, [&](const auto& each) { return each.Names(region.name()); });
   if (share == bucket.regions.end()) return 0;
   return share->n != 0 ? share->n : bucket.n;
 }

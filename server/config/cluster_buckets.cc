@@ -9,6 +9,7 @@
 
 #include "base/nearest.h"
 #include "server/config/config_fields.h"
+#include "server/insight/regions.h"
 #include "server/insight/table_definition.h"
 
 namespace eddy::server {
@@ -128,6 +129,20 @@ std::map<std::string, std::string> BucketSettingsOf(const Config& config) {
   return settings;
 }
 
+Result<node::RegionRename> ParseRegionRename(const std::string& text) {
+  const Json json = Json::parse(text, nullptr, false);
+  const auto is_name = [&](const char* key) {
+    return json.contains(key) && json.at(key).is_string();
+  };
+  if (!is_name("from") || !is_name("to")) {
+    return Fail(Code::kInvalidArgument,
+                fmt::format(R"({} must be a JSON object, such as {{"from":"eu","to":"fra"}})",
+                            insight::kRenamedRegionSetting));
+  }
+  return node::RegionRename{.from = ring::StoredRegionName(TextOf(json.at("from"))),
+                            .to = ring::StoredRegionName(TextOf(json.at("to")))};
+}
+
 Result<node::BucketTable> BucketsOf(const cluster::Settings& settings) {
   node::BucketTable table;
   if (const auto* value = settings.Find(kBucketDefaultsName)) {
@@ -154,17 +169,25 @@ Result<node::BucketTable> BucketsOf(const cluster::Settings& settings) {
   }
   if (Status ok = ReadTables(settings, &table); !ok) return std::unexpected(ok.error());
   table.SetLost(LostBucketsOf(settings).regions);
+  if (const auto* value = settings.Find(insight::kRenamedRegionSetting)) {
+    const auto rename = ParseRegionRename(value->text);
+    if (!rename) return std::unexpected(rename.error());
+    table.SetRename(*rename);
+  }
   return table;
 }
 
 Result<std::vector<cluster::SettingsChange>> FirstSettingsOf(const Config& config) {
   std::vector<cluster::SettingsChange> changes;
-  if (config.first_databases == node::Consistency::kEventual) return changes;
+  const bool has_logs = config.first_databases != node::Consistency::kEventual;
+  const bool needs_vote = config.first_failover == node::Failover::kVote;
+  if (!has_logs && !needs_vote) return changes;
   std::map<std::string, std::string> values = BucketSettingsOf(config);
   std::string& redis =
       values[fmt::format("{}{}", kBucketPrefixName, node::BucketTable::kRedisBucket)];
   Json properties = redis.empty() ? Json::object() : Json::parse(redis);
-  properties.emplace("log_databases", true);
+  if (has_logs) properties.emplace("log_databases", true);
+  if (needs_vote) properties.emplace("failover", "vote");
   redis = properties.dump();
   for (auto& [name, value] : values) changes.push_back({.name = name, .value = std::move(value)});
   const auto settings = cluster::Settings().With({.changes = changes});

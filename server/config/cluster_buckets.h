@@ -7,6 +7,7 @@
 //                                              name that of bucket_defaults
 //                     {"carts":{"n":3,"regions":"eu"}}      where its regions have changed
 //   lost_buckets      see server/insight/lost_buckets.h
+//   renamed_region    {"from":"eu","to":"fra"}              see server/admin/region_rename.h
 //
 // While nothing was ever decided, each node goes by its own configuration, which is also what the
 // first version is made of.
@@ -54,6 +55,8 @@ std::set<std::string> DistinctBuckets(const node::BucketTable& table);
 insight::LostBuckets LostBucketsOf(const cluster::Settings& settings);
 cluster::SettingsChange ChangeOfLostBuckets(const cluster::Settings& settings,
                                             const insight::LostBuckets& lost);
+
+Result<node::RegionRename> ParseRegionRename(const std::string& text);
 
 // The buckets that follow from the settings. kInvalidArgument: the text names what makes no sense.
 Result<node::BucketTable> BucketsOf(const cluster::Settings& settings);

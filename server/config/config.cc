@@ -185,6 +185,9 @@ const std::vector<std::pair<std::string_view, node::Consistency>> kConsistencies
     {"linearizable", node::Consistency::kLinearizable},
 };
 
+const std::vector<std::pair<std::string_view, node::Failover>> kFailovers = {
+    {"any", node::Failover::kAny}, {"vote", node::Failover::kVote}};
+
 const std::vector<std::pair<std::string_view, storage::Durability>> kDurabilities = {
     {"sync", storage::Durability::kSync},
     {"os", storage::Durability::kOs},
@@ -269,6 +272,7 @@ std::vector<Field> BucketFields(node::BucketProperties* bucket) {
       StalenessField("staleness", &bucket->staleness),
       RegionsField("regions", &bucket->regions),
       HomeField("home", &bucket->home),
+      ChoiceField("failover", kFailovers, &bucket->failover),
       NumberField("w_regions", 1, ring::kRegionsMax, &bucket->w_regions),
   };
 }
@@ -312,7 +316,9 @@ std::vector<Section> SectionsOf(Config* config) {
         ChoiceField<AnnounceTo>("to",
                                 {{"all", AnnounceTo::kAll}, {"external", AnnounceTo::kExternal}},
                                 &config->announce.to)}},
-      {"bootstrap", {ChoiceField("databases", kConsistencies, &config->first_databases)}},
+      {"bootstrap",
+       {ChoiceField("databases", kConsistencies, &config->first_databases),
+        ChoiceField("failover", kFailovers, &config->first_failover)}},
       {"first_user",
        {TextField("name", &config->first_user),
         TextField("password_file", &config->first_password_file)}},

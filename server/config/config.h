@@ -38,6 +38,7 @@ struct Config {
   unsigned partition_bits = ring::kPartitionBitsDefault;  // of a cluster that is founded here
   // Of the colocated databases of a cluster that this node bootstraps.
   node::Consistency first_databases = node::Consistency::kEventual;
+  node::Failover first_failover = node::Failover::kAny;
   bool partitions_given = false;  // otherwise CompleteConfig chooses
 
   // [node]

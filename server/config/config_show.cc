@@ -85,6 +85,8 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
     {"bootstrap", "databases",
      "Consistency of the colocated Redis databases, if this node bootstraps a new cluster. "
      "Linearizable gives each a replicated log. It never changes an existing cluster."},
+    {"bootstrap", "failover",
+     "The failover of the Redis databases, if this node bootstraps a new cluster."},
     {"first_user", "name", "Name of the user that password_file creates."},
     {"first_user", "password_file",
      "File with a password. If the user default was never changed, the node creates a user with "
@@ -177,6 +179,9 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
     {kBucketSection, "home",
      "Region that runs all commands while it can be reached, or \"none\". Colocated Redis "
      "databases default to their first region, and other buckets to none."},
+    {kBucketSection, "failover",
+     "Which side of a cut between regions serves a bucket with a home: any side, or only the one "
+     "that holds the vote."},
     {kBucketSection, "w_regions", "Regions that must have a write before it is acknowledged."},
 });
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "ring/machine.h"
+#include "server/insight/regions.h"
 
 namespace eddy::insight {
 
@@ -20,6 +21,7 @@ struct Vantage {
   std::string region;
   std::set<NodeId> reached;
   std::set<NodeId> writable;  // those of them with disk space
+  bool is_promoted = false;
 
   friend auto operator<=>(const Vantage&, const Vantage&) = default;
 };
@@ -33,7 +35,10 @@ std::set<Vantage> VantagesOf(const std::vector<NodeView>& views) {
   for (const NodeView& view : views) {
     if (!view.ready()) continue;
     const std::set<NodeId> reached = ReachedBy(view, views);
-    Vantage vantage{.region = view.member.region, .reached = reached, .writable = reached};
+    Vantage vantage{.region = view.member.region,
+                    .reached = reached,
+                    .writable = reached,
+                    .is_promoted = IsPromoted(view)};
     for (const NodeId id : full) vantage.writable.erase(id);
     vantages.insert(std::move(vantage));
   }
@@ -181,9 +186,12 @@ class BucketRoute {
       if (!buckets.has_home && RegionOfGroup(group) == vantage.region) group_ = &group;
     }
     if (group_ == nullptr) group_ = available_.empty() ? &groups.front() : available_.front();
+    lacks_vote_ = buckets.needs_vote && groups.size() > 1 && !vantage.is_promoted &&
+                  !rules.layouts.back().IsMajority(vantage.reached);
   }
 
   PartitionService Serve(ring::PartitionId partition) const {
+    if (lacks_vote_) return {.reads = Service::kRefused, .writes = Service::kRefused};
     const ReplicaSet replicas = ReplicasOf(rules_.reading, *group_, partition);
     PartitionService service{.reads = replicas.Reads(vantage_.reached),
                              .writes = replicas.Writes(vantage_)};
@@ -221,6 +229,7 @@ class BucketRoute {
   const Vantage& vantage_;
   std::vector<const ReplicaGroup*> available_;
   const ReplicaGroup* group_ = nullptr;
+  bool lacks_vote_ = false;
 };
 
 std::vector<PartitionService> ServiceFrom(const std::set<Vantage>& vantages,

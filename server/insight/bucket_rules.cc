@@ -53,6 +53,7 @@ std::optional<BucketClass> ReadBucketClass(const Json& json,
                       .linearizable = json.at("linearizable").get<bool>(),
                       .sloppy = json.at("sloppy").get<bool>(),
                       .has_home = json.at("has_home").get<bool>(),
+                      .needs_vote = json.value("needs_vote", false),
                       .closed = json.at("closed").get<bool>(),
                       .w_regions = json.at("w_regions").get<size_t>(),
                       .lost_with = json.at("lost_with").get<std::string>()};
@@ -80,7 +81,8 @@ Json ToJson(const BucketClass& buckets) {
           {"standard", buckets.is_standard}, {"linearizable", buckets.linearizable},
           {"sloppy", buckets.sloppy},        {"has_home", buckets.has_home},
           {"closed", buckets.closed},        {"w_regions", buckets.w_regions},
-          {"lost_with", buckets.lost_with},  {"groups", std::move(by_layout)}};
+          {"lost_with", buckets.lost_with},  {"groups", std::move(by_layout)},
+          {"needs_vote", buckets.needs_vote}};
 }
 
 Json ToJson(const BucketRules& rules) {

@@ -43,7 +43,8 @@ struct BucketClass {
   bool is_standard = false;
   bool linearizable = false;
   bool sloppy = false;
-  bool has_home = false;  // the first available group serves the clients of all regions
+  bool has_home = false;    // the first available group serves the clients of all regions
+  bool needs_vote = false;  // and only on the side of a cut that holds the vote
   bool closed = false;
   size_t w_regions = 1;
   std::string lost_with = {};  // a region; empty if the bucket is not lost

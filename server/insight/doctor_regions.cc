@@ -57,7 +57,7 @@ void ExamineRegionLink(Diagnosis* diagnosis, const RegionView& region,
         fmt::format("region {} does not reach {}, and the lag is {}", from, to,
                     SayLag(link.lag_ms)),
         "check TCP and UDP on the peer port between them; both regions accept writes, and "
-        "exchange them when the link is back");
+        "exchange them when the link is back, but only one serves buckets with failover = vote");
   }
   if (link.has_gap) {
     return diagnosis->Warning(

@@ -60,6 +60,7 @@ RegionView DescribeRegion(const std::vector<NodeView>& views, const std::string&
     if (view.member.region != name) continue;
     members.push_back({.id = view.member.id, .name = view.member.name});
     if (view.status) answering.insert(view.member.id);
+    region.is_promoted |= IsPromoted(view);
     region.ready += view.ready() ? 1 : 0;
     region.is_arbiter &= view.member.weight == 0 && view.member.standing == wire::Standing::kMember;
   }
@@ -107,6 +108,8 @@ void JudgeLinks(const std::vector<RegionView>& regions, std::vector<std::string>
 }
 
 }  // namespace
+
+bool IsPromoted(const NodeView& view) { return CounterOf(view, "now_promoted").value_or(0) > 0; }
 
 bool SpansRegions(const std::vector<NodeView>& views) {
   return std::ranges::any_of(views, [&](const NodeView& view) {
@@ -199,6 +202,7 @@ nlohmann::ordered_json ToJson(const std::vector<RegionView>& regions) {
                     {"ready", region.ready},
                     {"arbiter", region.is_arbiter},
                     {"replaced_as_home", region.is_replaced_as_home},
+                    {"promoted", region.is_promoted},
                     {"links", std::move(links)}});
   }
   return list;

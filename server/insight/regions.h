@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <nlohmann/json_fwd.hpp>
@@ -19,6 +20,9 @@ namespace eddy::insight {
 
 // Beyond this a lag is worth a warning.
 inline constexpr std::chrono::seconds kLagWarning{30};
+
+// See server/admin/region_rename.h.
+inline constexpr std::string_view kRenamedRegionSetting = "renamed_region";
 
 struct RegionView {
   struct Link {
@@ -38,9 +42,11 @@ struct RegionView {
   bool can_vote = false;
   // Some region sends the commands of buckets with this home elsewhere.
   bool is_replaced_as_home = false;
+  bool is_promoted = false;      // it serves buckets with failover = "vote" without the vote
   std::vector<Link> links = {};  // to each other region, if both hold data
 };
 
+bool IsPromoted(const NodeView& view);
 bool SpansRegions(const std::vector<NodeView>& views);
 std::vector<NodeView> ViewsIn(const std::vector<NodeView>& views, const std::string& region);
 // The one whose replicas the layout lists.

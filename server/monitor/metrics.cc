@@ -197,6 +197,7 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
      "disk_reserve_percent."},
     {"now_founded_apart",
      "Nodes in contact that belong to a separately bootstrapped cluster of the same name."},
+    {"now_promoted", "1 while this node serves without the vote, after eddyctl region promote."},
     {"now_open_to_clients",
      "1 if clients on other machines have full access without authentication."},
     {"now_open_to_peers",

@@ -106,7 +106,9 @@ Monitor::Monitor(const ProcessContext& context, const MonitoredParts& parts, con
         .compactor = *parts.compactor,
         .release_expired = [this] { parts_.shard.node().ReleaseExpired(); },
         .releases_expired = [this] { return parts_.shard.node().releases_expired(); },
-        .revision = [this] { return parts_.engine.Revision(); }});
+        .revision = [this] { return parts_.engine.Revision(); },
+        .leftover_mark = [this] { return parts_.shard.node().LeftoverMark(); },
+        .has_leftovers = [this](uint64_t mark) { return parts_.shard.node().HasLeftovers(mark); }});
   }
   MeasureDisk();
   UpdateWriteRefusal();
@@ -255,6 +257,7 @@ std::vector<wire::Counter> Monitor::Counters() const {
   add("now_disk_free_percent", disk_.free_percent());
   add("now_out_of_room", disk_.out_of_space() ? 1 : 0);
   add("now_founded_apart", parts_.peers.transport().FoundedApart(context_.monotonic()).size());
+  add("now_promoted", parts_.shard.node().is_promoted() ? 1 : 0);
   add("now_open_to_clients", parts_.exposure.open_to_clients() ? 1 : 0);
   add("now_open_to_peers", parts_.exposure.open_to_peers() ? 1 : 0);
   if (const tls::NodeCertificates* certificates = parts_.tls.certificates()) {

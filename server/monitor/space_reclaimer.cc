@@ -7,7 +7,14 @@ namespace eddy::server {
 void SpaceReclaimer::Request() {
   parts_.release_expired();
   requested_ = true;
-  phase_ = Phase::kExpiring;
+  if (phase_ != Phase::kHandingOver) phase_ = Phase::kExpiring;
+  progress_ = {};
+}
+
+void SpaceReclaimer::RequestPurge() {
+  requested_ = purges_ = true;
+  leftover_mark_ = parts_.leftover_mark();
+  phase_ = Phase::kHandingOver;
   progress_ = {};
 }
 
@@ -29,17 +36,24 @@ void SpaceReclaimer::ContinueRequest() {
   switch (phase_) {
     case Phase::kIdle:
       return;
+    case Phase::kHandingOver:
+      if (parts_.has_leftovers(leftover_mark_)) return;
+      parts_.release_expired();
+      phase_ = Phase::kExpiring;
+      return;
     case Phase::kExpiring:
       // Nobody waits for the last tombstones to be written, so they get until the next tick.
       if (!parts_.releases_expired()) phase_ = Phase::kSettling;
       return;
     case Phase::kSettling:
-      parts_.compactor.Start();
+      purges_ ? parts_.compactor.StartPurge() : parts_.compactor.Start();
       phase_ = Phase::kCompacting;
       return;
     case Phase::kCompacting:
       progress_ = parts_.compactor.Progress();
-      if (!progress_.running) phase_ = Phase::kIdle;
+      if (progress_.running) return;
+      phase_ = Phase::kIdle;
+      purges_ = false;
       return;
   }
 }

@@ -19,12 +19,14 @@ class SpaceReclaimer {
  public:
   struct Parts {
     storage::Compactor& compactor;
-    std::function<void()> release_expired;   // as Node::ReleaseExpired
-    std::function<bool()> releases_expired;  // as Node::releases_expired
-    std::function<uint64_t()> revision;      // as Engine::Revision
+    std::function<void()> release_expired;                       // as Node::ReleaseExpired
+    std::function<bool()> releases_expired;                      // as Node::releases_expired
+    std::function<uint64_t()> revision;                          // as Engine::Revision
+    std::function<uint64_t()> leftover_mark = nullptr;           // as Node::LeftoverMark
+    std::function<bool(uint64_t mark)> has_leftovers = nullptr;  // as Node::HasLeftovers
   };
   // Of the compaction that an operator has requested.
-  enum class Phase : uint8_t { kIdle, kExpiring, kSettling, kCompacting };
+  enum class Phase : uint8_t { kIdle, kExpiring, kSettling, kCompacting, kHandingOver };
 
   // Between automatic passes. A compaction that frees nothing doubles its pause.
   static constexpr Duration kCompactPauseMin = std::chrono::seconds(2);
@@ -39,6 +41,8 @@ class SpaceReclaimer {
 
   // Does both parts once, in order, for everything that has been deleted or has expired by now.
   void Request();
+  // The same with Compactor::StartPurge, once the node holds nothing for others any more.
+  void RequestPurge();
   // About once a second.
   void Tick(MonotonicTime now, bool refuses_writes);
 
@@ -54,6 +58,8 @@ class SpaceReclaimer {
   const Parts parts_;
 
   bool requested_ = false;
+  bool purges_ = false;
+  uint64_t leftover_mark_ = 0;
   Phase phase_ = Phase::kIdle;
   storage::CompactionProgress progress_;
 

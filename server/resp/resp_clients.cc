@@ -18,6 +18,7 @@ void RespClients::Add(RespClient* client) {
 void RespClients::Tick(Front* front) {
   const MonotonicTime now = front->now().monotonic;
   if (pause_.IsOver(now)) pause_.End(clients_);
+  replica_waits_.Tick(front);
   sentinel_.Tick(front, clients_, &channels_);
   statistics_.Sample(now, commands_total_);
 }
@@ -46,7 +47,8 @@ std::string RespClientLine(const RespClient& client, const RespChannels& channel
   if (client.is_monitor) flags += 'O';
   if (channels.CountOf(&client) > 0) flags += 'P';
   if (in_multi) flags += 'x';
-  if (client.waits != nullptr && client.waits->IsBlocked()) flags += 'b';
+  if (client.waits_for_replicas || (client.waits != nullptr && client.waits->IsBlocked()))
+    flags += 'b';
   if (client.no_evict) flags += 'e';
   if (client.no_touch) flags += 'T';
   if (flags.empty()) flags = "N";

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/time.h"
+#include "server/resp/commands/replica_waits.h"
 #include "server/resp/commands/resp_keyspace.h"
 #include "server/resp/commands/resp_sentinel.h"
 #include "server/resp/programs/resp_libraries.h"
@@ -59,6 +60,7 @@ struct RespClient {
   bool left_sentinel = false;   // it has sent a command that is not for a Sentinel
   bool replies_off = false;     // CLIENT REPLY
   bool skips_reply = false;     // of the next command
+  bool waits_for_replicas = false;
   RespTransfer transfer = RespTransfer::kNone;
   std::function<void()> on_resume = nullptr;  // see Session::Resume
   MonotonicTime connected_at;
@@ -82,11 +84,12 @@ class RespClients {
   void Remove(RespClient* client) {
     channels_.Leave(client);
     monitors_.Remove(client);
+    replica_waits_.Remove(client);
     tracking_.End(*client);
     clients_.erase(client->id);
   }
 
-  // Ends a CLIENT PAUSE that is over, reports a new master to Sentinel clients, and takes samples.
+  // Ends a CLIENT PAUSE or WAIT, reports a new master to Sentinel clients, and takes samples.
   void Tick(Front* front);
   // What another node, or a script, has published.
   void Deliver(const wire::Publication& publication);
@@ -105,6 +108,7 @@ class RespClients {
   RespKeyspace& keyspace() { return keyspace_; }
   RespMonitors& monitors() { return monitors_; }
   RespPause& pause() { return pause_; }
+  ReplicaWaits& replica_waits() { return replica_waits_; }
   RespSentinel& sentinel() { return sentinel_; }
   const RespSentinel& sentinel() const { return sentinel_; }
   RespSizeLimits& size_limits() { return size_limits_; }
@@ -143,6 +147,7 @@ class RespClients {
   RespKeyspace keyspace_;
   RespMonitors monitors_;
   RespPause pause_;
+  ReplicaWaits replica_waits_;
   RespSentinel sentinel_;
   RespSizeLimits size_limits_;
   RespStatistics statistics_;

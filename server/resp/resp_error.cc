@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "model/types/run.h"
+#include "node/regions/regions_report.h"
 
 namespace eddy::server {
 
@@ -53,6 +54,12 @@ std::string RespErrorText(const wire::ClientReply& reply, bool starting) {
     text += fmt::format(" (needed {}, answered {})", reply.needed, reply.answered);
   }
   return text;
+}
+
+bool RespEndsStandaloneConnection(std::string_view reply) {
+  constexpr std::string_view kDown = "-CLUSTERDOWN ";
+  return reply.starts_with("-EDDYUNKNOWN ") ||
+         (reply.starts_with(kDown) && reply.substr(kDown.size()).starts_with(node::kNoVoteError));
 }
 
 void RespQuoteScriptReply(std::string* reply) {

@@ -24,10 +24,9 @@ inline constexpr std::string_view kRespOverLimit =
 // Requires reply.error. `starting`: the node that was asked is not ready yet.
 std::string RespErrorText(const wire::ClientReply& reply, bool starting);
 
-// Whether this RESP reply is the error EDDYUNKNOWN.
-inline bool RespIsUnknownOutcome(std::string_view reply) {
-  return reply.starts_with("-EDDYUNKNOWN ");
-}
+// Whether the standalone port closes the connection in place of this reply. Software that is
+// written for one Redis server knows neither error, but recovers from a lost connection.
+bool RespEndsStandaloneConnection(std::string_view reply);
 
 // A script may return any error, including those by which nodes signal to each other, such as
 // EDDYUNKNOWN and EDDYKEYS. The node that runs it quotes such a reply, and the client's node

@@ -470,7 +470,7 @@ void RespPipeline::Render(Place* place) {
   if (place->streamed) return StreamValues(place);
   RespWriter writer(outlet_->out(), place->version);
   if (place->answered) last_answered_ = *place->answered;
-  if (place->tells_replicas) return writer.Integer(std::max<int>(last_answered_, 1) - 1);
+  if (place->tells_replicas) return writer.Integer(replicas_of_last_write());
   if (place->failed > 0) return RenderError(*place, &writer);
   if (place->render != nullptr) return place->render(place->reply, front_->now().wall, &writer);
   switch (place->gather) {
@@ -496,7 +496,7 @@ void RespPipeline::Review(Place* place, size_t start) {
   const std::string_view reply = std::string_view(out).substr(start);
   if (reply.empty()) return;
   const bool is_error = reply.front() == '-';
-  const bool is_lost = is_error && closes_on_unknown_ && RespIsUnknownOutcome(reply);
+  const bool is_lost = is_error && closes_on_unknown_ && RespEndsStandaloneConnection(reply);
   if (is_error) RespUnquoteScriptReply(&out, start);
   if (statistics_ != nullptr) {
     statistics_->CountReply(place->reply_of, std::string_view(out).substr(start));

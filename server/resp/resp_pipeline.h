@@ -119,6 +119,8 @@ class RespPipeline {
   // Answers with the number of replicas, other than the coordinator, that had acknowledged the last
   // write before this place.
   void AnswerReplicas();
+  // That number, as of the last reply that has left.
+  int64_t replicas_of_last_write() const { return last_answered_ > 0 ? last_answered_ - 1 : 0; }
   // The last reply (as RESP bytes): the connection closes behind it, and no more input is taken.
   void AnswerAndClose(std::string bytes);
   // Sends what is under way nowhere, and closes now.
@@ -142,7 +144,7 @@ class RespPipeline {
   // Whether the replies of the commands that follow are dropped (CLIENT REPLY).
   bool silent() const { return silent_; }
   void set_silent(bool silent) { silent_ = silent; }
-  // The connection closes in place of an EDDYUNKNOWN reply.
+  // The connection closes in place of the replies of RespEndsStandaloneConnection.
   void CloseOnUnknownOutcome() { closes_on_unknown_ = true; }
 
   uint64_t places() const { return end_place_; }

@@ -61,7 +61,6 @@ class RespSession final : public Session {
     clients_->Add(&client_);
     pipeline_.TellTimes(&clients_->times(), &client_);
     pipeline_.TellReplies(&clients_->statistics());
-    // Software written for one Redis server knows a lost connection, but not this error.
     if (options_.port == RespPort::kStandalone) pipeline_.CloseOnUnknownOutcome();
   }
 
@@ -118,7 +117,7 @@ class RespSession final : public Session {
     return !pipeline_.HasRoom() && !(waits() && left_bytes_ < kLeftBytesMax);
   }
   bool awaiting() const override { return (pipeline_.Awaits() || is_held_) && !waits(); }
-  bool waits() const override { return client_.waits != nullptr; }
+  bool waits() const override { return client_.waits != nullptr || client_.waits_for_replicas; }
   void Resume() override {
     pipeline_.SubmitReady();
     if (client_.on_resume != nullptr) client_.on_resume();

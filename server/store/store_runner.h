@@ -66,6 +66,7 @@ class StoreRunner {
 
   // Whether the engine flushes or compacts.
   bool IsCompacting() const;
+  bool NearsStall() const { return engine_->NearsStall(); }
   // What waits, and what was done.
   const storage::Turns& turns() const { return turns_; }
   // How long syncs took, in microseconds.

@@ -1,6 +1,6 @@
 """Sidekiq, Celery and BullMQ run every job once, with no error, while their database's leader is killed. With a replicated log, the
-leader is also frozen and cut off. They also run through a rolling upgrade from the programs in EDDY_OLD_BIN, and while their database
-gets a log. For the long tier.
+leader is also frozen and cut off. They also run through a rolling upgrade from the programs in EDDY_OLD_BIN, while their database
+gets a log, and through a cut between two regions. For the long tier.
 
 Needs Debian's python3-celery and ruby-sidekiq, and npm's bullmq in NODE_PATH. A test whose program is missing skips."""
 
@@ -96,6 +96,7 @@ client.on("reconnecting", () => console.error("error: the connection was closed"
 class JobQueuesTest(unittest.TestCase):
     environment = {}
     programs = harness.BIN
+    regions = ("",) * 3
 
     def faults(self, cluster, leader):
         return (leader.kill, leader.restart) * 2
@@ -103,9 +104,15 @@ class JobQueuesTest(unittest.TestCase):
     def nodes_of_clients(self, cluster, leader):
         return [node for node in cluster.nodes if node is not leader]
 
+    def launch_more(self, cluster, commands):
+        """Clients whose errors are expected."""
+
     def assert_every_job_runs_once(self, name, source, commands):
         """`commands`: from the program's path, those of the worker and of the producer."""
-        cluster = self.enterContext(harness.Cluster(flags=(*FLAGS, "--enable-fault-injection"), environment=self.environment, start=False))
+        cluster = self.enterContext(harness.Cluster(len(self.regions), (*FLAGS, "--enable-fault-injection"), False,
+                                                    environment=self.environment))
+        for node, region in zip(cluster.nodes, self.regions):
+            node.region = region
         cluster.eddyd = os.path.join(self.programs, "eddyd")
         cluster.start()
         program = os.path.join(cluster.folder, name)
@@ -115,6 +122,7 @@ class JobQueuesTest(unittest.TestCase):
         others = self.nodes_of_clients(cluster, leader)
         logs = [os.path.join(cluster.folder, log) for log in ("worker.log", "producer.log")]
         processes = [cluster.launch(command, log, {"HOST": node.address}) for command, log, node in zip(commands(program), logs, others)]
+        self.launch_more(cluster, commands(program))
         client = redis.Redis(others[0].address, STANDALONE, socket_timeout=SECONDS)
 
         def wait_for_runs(runs):
@@ -171,6 +179,34 @@ class JobQueuesWhileConvertedTest(JobQueuesWithLogTest):
             ended = leader.ctl("bucket", "set", "redis:0", "log=true")
             self.assertEqual(ended.returncode, OK, ended)
         return convert, *super().faults(cluster, leader)
+
+
+class JobQueuesAcrossRegionsTest(JobQueuesTest):
+    """A second worker runs in the region without the vote. It must get no job during the cut, or that job would run twice."""
+
+    environment = {"EDDY_BOOTSTRAP_FAILOVER": "vote"}
+    regions = ("eu",) * 3 + ("us",) * 3
+
+    def nodes_of_clients(self, cluster, leader):
+        return cluster.nodes_in("eu")[:2]
+
+    def launch_more(self, cluster, commands):
+        self.far_worker = commands[0]
+        cluster.set_links(40)
+
+    def faults(self, cluster, leader):
+        us = cluster.nodes_in("us")[0]
+
+        def cut():
+            cluster.set_links(40, ["us"])
+            wait_until(lambda: b"has no vote" in us.ctl("get", "any", "--bucket", "redis:0").stderr, "us to refuse", SECONDS)
+
+        def start_far_worker():
+            cluster.launch(self.far_worker, os.path.join(cluster.folder, "far-worker.log"), {"HOST": us.address})
+            with us.resp() as client:
+                wait_until(lambda: b"errorstat_CLUSTERDOWN" in client.ask("INFO", "errorstats"), "the worker to be refused", SECONDS)
+
+        return cut, start_far_worker, lambda: cluster.set_links(40)
 
 
 @unittest.skipUnless(OLD_PROGRAMS, "EDDY_OLD_BIN does not name the programs of the previous release")

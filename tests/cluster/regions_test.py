@@ -1,6 +1,7 @@
 """Clusters of several regions, whose links are delayed and cut by fault injection."""
 
 import concurrent.futures
+import contextlib
 import http.client
 import itertools
 import json
@@ -35,12 +36,12 @@ def lag_of(node, source, target):
     return float(found[1]) if found else None
 
 
-def stores(node, text):
-    """Whether the text is in the node's write-ahead log, which is not compressed and holds all that these tests write."""
+def stores(node, text, suffix=".log"):
+    """Whether the text is in a file of the node: by default its write-ahead log, which holds all that these tests write."""
     for folder, _, names in os.walk(node.directory):
         for name in names:
-            with open(os.path.join(folder, name), "rb") as file:
-                if name.endswith(".log") and text in file.read():
+            with contextlib.suppress(FileNotFoundError), open(os.path.join(folder, name), "rb") as file:
+                if name.endswith(suffix) and text in file.read():
                     return True
     return False
 
@@ -183,6 +184,44 @@ class ReplicationTest(RegionsCase):
         self.assertEqual(self.client(self.us).ask("MGET", *keys[::100]), [b"b"] * 80)
         self.assertLess(self.eu.counter("parcel_records_sent"), 1.3 * len(keys))
 
+    def test_the_outbox_is_not_sent_again_after_a_restart(self):
+        self.start(("eu", "us"), verdict="")
+        self.client(self.eu).ask("MSET", *(word for k in range(200) for word in (f"{{k}}{k}", "1")))
+        # A purge waits until the outbox has been removed from the disk.
+        self.ctl(self.eu, "compact", "--purge", "--member", self.eu.name)
+        self.kill("eu")
+        self.restart("eu")
+        self.catch_up()
+        self.assertEqual(self.eu.counter("parcel_records_sent"), 0)
+
+    def test_an_event_arrives_after_its_key(self):
+        self.start()
+        eu, us, subscriber = self.client(self.eu), self.client(self.us), self.client(self.us)
+        eu.ask("CONFIG", "SET", "notify-keyspace-events", "K$")
+        subscriber.ask("SUBSCRIBE", "__keyspace@0__:page")
+        for _ in range(10):
+            value = os.urandom(100_000)
+            eu.ask("SET", "page", value)
+            self.assertEqual(subscriber.receive()[2], b"set")
+            self.assertTrue(us.ask("GET", "page") == value)
+
+    def test_wait_counts_the_replicas_of_other_regions(self):
+        self.start()
+        eu, us = self.client(self.eu), self.client(self.us)
+        self.cluster.set_links(400)
+        eu.ask("SET", "order", "paid")
+        self.assertIn(eu.ask("WAIT", 1, 0), (1, 2))
+        self.assertIn(eu.ask("WAIT", 3, 0), (3, 4))
+        self.assertEqual(us.ask("GET", "order"), b"paid")
+        self.assertIn(eu.ask("WAIT", 100, 0), (3, 4))
+        self.link("us")
+        eu.ask("SET", "order", "sent")
+        self.assertIn(eu.ask("WAIT", 3, 300), (1, 2))
+        with self.eu.resp() as leaving:
+            leaving.send("WAIT", 3, 0)
+            wait_until(lambda: b"flags=b" in eu.ask("CLIENT", "LIST"), "the client to wait")
+        wait_until(lambda: b"flags=b" not in eu.ask("CLIENT", "LIST"), "the client to be gone")
+
     def test_both_regions_change_one_large_sorted_set(self):
         self.start()
         eu, us = self.client(self.eu), self.client(self.us)
@@ -248,7 +287,10 @@ class BucketsTest(RegionsCase):
             self.assertEqual((stores(node, b"confidential"), stores(node, b"public-value")), (node.region == "eu", True), node.name)
         self.assert_refused(self.us, "is stored only in region eu", "region", "remove", "eu", "--yes")
 
+        self.ctl(self.eu, "compact", "--region", "eu")
+        self.assert_refused(self.eu, "there is no region 'asia'", "compact", "--purge", "--region", "asia")
         self.set_bucket("set", "patients", "regions=us")
+        self.assertEqual([node.name for node in self.cluster.nodes_in("eu") if stores(node, b"confidential", suffix="")], [])
         self.kill("eu")
         self.assertEqual(us.ask("EDDY.GET", "patients", "confidential-name")[1], [b"confidential-value"])
 
@@ -347,6 +389,35 @@ class ChangesTest(RegionsCase):
         self.kill("eu")
         self.us.assert_holds({**self.VALUES, "late": "value"})
         self.wait_for_verdict(self.us, "SAFE")
+
+    def test_a_rename_carries_the_buckets_along(self):
+        self.start()
+        self.set_bucket("create", "patients", "regions=us")
+        self.set_bucket("create", "redis:1", "regions=eu:2,us", "home=us")
+        eu = self.client(self.eu, 1)
+        eu.ask("EDDY.PUT", "patients", "confidential-name", "value")
+        self.assertEqual(eu.ask("INCR", "id"), 1)
+        self.assert_refused(self.eu, "already", "region", "rename", "us", "eu", "--yes")
+
+        self.cluster.nodes[1].kill()
+        wait_until(lambda: not all(each["reachable"] for each in json.loads(self.ctl(self.eu, "members", "--json"))["members"]),
+                   "the node to be missed")
+        self.assert_refused(self.eu, "only while all members are up", "region", "rename", "us", "ohio", "--yes")
+        self.cluster.nodes[1].restart()
+        self.wait_for_verdict(self.eu, "SAFE")
+
+        # As if the command had been interrupted after its first step.
+        self.eu.admin("settings.change", changes=[{"name": "renamed_region", "value": {"from": "us", "to": "typo"}}], wait=True)
+        self.assertEqual(eu.ask("INCR", "id"), 2)
+        self.assert_refused(self.eu, "region rename us typo", "bucket", "create", "more", "regions=us")
+        self.ctl(self.eu, "region", "rename", "us", "ohio", "--yes")
+        values = {name: each["value"] for name, each in self.us.admin("settings.show")["values"].items()}
+        self.assertEqual(values["bucket/patients"], {"regions": "ohio"})
+        self.assertEqual(values["bucket/redis:1"], {"regions": "eu:2,ohio", "home": "ohio"})
+        self.assertNotIn("renamed_region", values)
+        self.assertEqual((eu.ask("INCR", "id"), eu.ask("EDDY.GET", "patients", "confidential-name")[1]), (3, [b"value"]))
+        self.assertEqual([node.name for node in self.cluster.nodes_in("eu") if stores(node, b"confidential")], [])
+        self.wait_for_verdict(self.eu, "SAFE")
 
     def test_the_first_of_two_regions_is_lost(self):
         self.start()

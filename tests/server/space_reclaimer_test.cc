@@ -14,10 +14,15 @@ class CountingCompactor final : public storage::Compactor {
     ++passes;
     progress = {.running = true};
   }
+  void StartPurge() override {
+    ++purges;
+    progress = {.running = true};
+  }
   storage::CompactionProgress Progress() const override { return progress; }
   bool NeedsRemainingSpace() const override { return false; }
 
   int passes = 0;
+  int purges = 0;
   storage::CompactionProgress progress;
 };
 
@@ -30,11 +35,15 @@ class SpaceReclaimerTest : public testing::Test {
   CountingCompactor compactor_;
   bool releasing_ = false;
   uint64_t revision_ = 1;
+  uint64_t first_page_ = 1;
   MonotonicTime now_;
-  SpaceReclaimer reclaimer_{{.compactor = compactor_,
-                             .release_expired = [this] { releasing_ = true; },
-                             .releases_expired = [this] { return releasing_; },
-                             .revision = [this] { return revision_; }}};
+  SpaceReclaimer reclaimer_{
+      {.compactor = compactor_,
+       .release_expired = [this] { releasing_ = true; },
+       .releases_expired = [this] { return releasing_; },
+       .revision = [this] { return revision_; },
+       .leftover_mark = [] { return 5; },
+       .has_leftovers = [this](uint64_t mark) { return first_page_ < mark; }}};
 };
 
 TEST_F(SpaceReclaimerTest, DoesNothingWhileWritesAreAccepted) {
@@ -89,6 +98,20 @@ TEST_F(SpaceReclaimerTest, ARequestReleasesExpiredValuesFirstAndKeepsItsResult) 
   EXPECT_EQ(compactor_.passes, 2);
   EXPECT_EQ(reclaimer_.phase(), SpaceReclaimer::Phase::kIdle);
   EXPECT_EQ(reclaimer_.progress().bytes_freed, 7U);
+}
+
+TEST_F(SpaceReclaimerTest, APurgeWaitsForLeftoversAndSurvivesAPlainRequest) {
+  reclaimer_.RequestPurge();
+  reclaimer_.Request();
+  releasing_ = false;
+  Wait(10, false);
+  EXPECT_EQ(reclaimer_.phase(), SpaceReclaimer::Phase::kHandingOver);
+  first_page_ = 5;
+  Wait(1, false);
+  releasing_ = false;
+  Wait(2, false);
+  EXPECT_EQ(compactor_.purges, 1);
+  EXPECT_EQ(compactor_.passes, 0);
 }
 
 }  // namespace

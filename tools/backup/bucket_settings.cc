@@ -44,6 +44,7 @@ BucketSettings::Values BuiltInProperties() {
           {"staleness", R"("off")"},
           {"regions", R"("")"},
           {"home", R"("")"},
+          {"failover", R"("any")"},
           {"w_regions", "1"}};
 }
 

@@ -409,7 +409,10 @@ static void RespRunWait(const RespCall& call) {
   const auto timeout_ms = types::ParseInteger(call.arguments[2]);
   if (!replicas || !timeout_ms) return call.Error(types::kNotAnInteger);
   if (*timeout_ms < 0) return call.Error("ERR timeout is negative");
-  call.pipeline.AnswerReplicas();
+  constexpr int64_t kTimeoutMsMax = int64_t{1} << 40;  // so that the deadline cannot overflow
+  call.clients.replica_waits().Begin(
+      &call.front, &call.client, *replicas,
+      std::chrono::milliseconds(std::min(*timeout_ms, kTimeoutMsMax)));
 }
 
 std::span<const RespCommand> RespInfoCommands() {

@@ -46,7 +46,7 @@ void BringOneByOne(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch, s
                        RespWriter writer(&replies, batch->program.version);
                        write(&writer);
                        if (batch->closes_on_unknown &&
-                           RespIsUnknownOutcome(std::string_view(replies).substr(start))) {
+                           RespEndsStandaloneConnection(std::string_view(replies).substr(start))) {
                          return way.Finish(write);
                        }
                        // The pipeline does this for the first reply.

@@ -147,6 +147,16 @@ std::string RespChannels::PublishedAs(const RespClient& by, std::string_view cha
                                          : std::string(channel);
 }
 
+std::optional<std::string> RespChannels::BucketOfEvent(std::string_view channel) {
+  const auto event = EventChannel::Parse(channel);
+  for (uint32_t database = 0; event && database <= node::BucketTable::kStandaloneDatabase;
+       ++database) {
+    if (event->database == std::to_string(database))
+      return node::BucketTable::RedisBucket(database);
+  }
+  return std::nullopt;
+}
+
 int64_t RespChannels::Deliver(std::string_view channel, std::string_view message, bool sharded) {
   const auto event = EventChannel::Parse(channel);
   if (event && event->database == kStandaloneDatabase) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -27,6 +28,9 @@ class RespChannels {
   static constexpr std::string_view kStandaloneDatabase = "16";
   // The name under which a client's PUBLISH travels, so that it reaches subscribers of its port.
   static std::string PublishedAs(const RespClient& by, std::string_view channel);
+
+  // Of the keys that the channel's events are about; nullopt: it is no channel of keyspace events.
+  static std::optional<std::string> BucketOfEvent(std::string_view channel);
 
   // Channels on which only nodes publish: Sentinel's events, and those between nodes.
   static bool IsReserved(std::string_view channel, bool sharded);

@@ -411,9 +411,12 @@ ExitCode ChangeAtOnce(const GlobalOptions& global, const ImmediateChange& change
   if (const auto ended =
           AskToContinue(output, change.yes, "Make this change?", "--plan to preview"))
     return *ended;
+  const auto final_step = change.prepare ? change.prepare(*plan) : FinalStep();
+  if (!final_step) return output.Fail(final_step.error());
   const auto ordered = OrderAt(global, AddressOfSelf(*status),
                                change.without_vote ? "cluster.force" : "cluster.order", arguments);
   if (!ordered) return output.Fail(ordered.error());
+  if (*final_step) return WaitUntilSettled(global, AddressesOfMembers(*status), *final_step);
   const ExitCode code = Ordered(global, *status, *ordered, change.wait);
   if (change.loses_writes) RebuildIndexesAfterLoss(global, change.wait && code == ExitCode::kOk);
   return code;

@@ -2,11 +2,13 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 
 #include <nlohmann/json.hpp>
 
+#include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/command.h"
 
 namespace eddy::tools {
@@ -19,6 +21,8 @@ struct ImmediateChange {
   bool yes = false;
   bool wait = false;
   std::string note = {};  // shown before the question
+  // Runs between the confirmation and the order. If it returns a step, the command waits.
+  std::function<Result<FinalStep>(const nlohmann::ordered_json& plan)> prepare = nullptr;
 };
 
 // Applies these changes alone, whatever is staged.

@@ -1,4 +1,6 @@
 // compact, compact status: returning the disk space of deleted and expired keys now.
+#include "tools/ctl/cluster/compact_command.h"
+
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -12,7 +14,7 @@
 
 #include "base/figures.h"
 #include "base/text.h"
-#include "tools/ctl/command.h"
+#include "ring/region.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
 #include "tools/ctl/wait.h"
@@ -25,13 +27,16 @@ using Json = nlohmann::ordered_json;
 
 struct CompactOptions {
   std::string member;  // empty: all
+  std::string region;  // empty: all
   bool no_wait = false;
+  bool purge = false;
 };
 
 // What a member says about its latest requested compaction.
 struct MemberCompaction {
   bool running = false;
   bool requested = false;
+  bool is_handing_over = false;
   uint64_t bytes_total = 0;
   uint64_t bytes_checked = 0;
   uint64_t bytes_freed = 0;
@@ -42,11 +47,13 @@ struct MemberCompaction {
 using MemberCompactions = std::vector<Result<MemberCompaction>>;
 
 MemberCompactions AskCompactions(const GlobalOptions& global,
-                                 const std::vector<AskedMember>& members, const std::string& call) {
+                                 const std::vector<AskedMember>& members, const std::string& call,
+                                 const Json& arguments = Json::object()) {
   const auto read = [](const nlohmann::ordered_json& json, size_t /*member*/) {
     const auto& error = json.at("error");
     return MemberCompaction{.running = json.at("running").get<bool>(),
                             .requested = json.at("requested").get<bool>(),
+                            .is_handing_over = json.value("handing_over", false),
                             .bytes_total = json.at("bytes_total").get<uint64_t>(),
                             .bytes_checked = json.at("bytes_checked").get<uint64_t>(),
                             .bytes_freed = json.at("bytes_freed").get<uint64_t>(),
@@ -54,19 +61,33 @@ MemberCompactions AskCompactions(const GlobalOptions& global,
                             .file_bytes = json.at("file_bytes").get<uint64_t>(),
                             .error = error.is_null() ? "" : error.get<std::string>()};
   };
-  return AskEach<MemberCompaction>(global, members, call, nlohmann::ordered_json::object(), read);
+  return AskEach<MemberCompaction>(global, members, call, arguments, read);
+}
+
+std::vector<AskedMember> MembersIn(wire::NodeStatus status, const std::set<std::string>& regions) {
+  std::erase_if(status.members, [&](const wire::MemberStatus& member) {
+    return !regions.contains(ring::ShownRegionName(member.region));
+  });
+  return MembersOf(status);
 }
 
 Result<std::vector<AskedMember>> MembersToCompact(const GlobalOptions& global,
-                                                  const std::string& name) {
+                                                  const CompactOptions& options) {
   const auto status = AskStatus(global);
   if (!status) return std::unexpected(status.error());
-  std::vector<AskedMember> members = MembersOf(*status);
-  if (name.empty()) return members;
-  std::erase_if(members, [&](const AskedMember& member) { return member.name != name; });
+  std::vector<AskedMember> members =
+      options.region.empty() ? MembersOf(*status) : MembersIn(*status, {options.region});
+  if (members.empty() && !options.region.empty()) {
+    return Fail(Code::kInvalidArgument,
+                fmt::format("there is no region {}: 'eddyctl region list' lists them",
+                            Quoted(options.region)));
+  }
+  if (options.member.empty()) return members;
+  std::erase_if(members, [&](const AskedMember& member) { return member.name != options.member; });
   if (!members.empty()) return members;
-  return Fail(Code::kInvalidArgument,
-              fmt::format("there is no member {}: 'eddyctl members' lists them", Quoted(name)));
+  return Fail(
+      Code::kInvalidArgument,
+      fmt::format("there is no member {}: 'eddyctl members' lists them", Quoted(options.member)));
 }
 
 // Empty if nothing has gone wrong.
@@ -77,6 +98,8 @@ std::string CompactionFailure(const Result<MemberCompaction>& state) {
 std::string DescribeCompaction(const Result<MemberCompaction>& state) {
   if (!state) return state.error().text;
   if (!state->requested) return "no compaction has been requested since the node started";
+  if (state->is_handing_over)
+    return "waits until it has delivered its hints and its outbox, and data has moved";
   if (state->running && state->bytes_total == 0) return "started";
   if (state->running) {
     return fmt::format("checked {} of {}, freed {} so far", FormatBytes(state->bytes_checked),
@@ -140,25 +163,31 @@ HowFar UpdateCompactions(const GlobalOptions& global, const std::vector<AskedMem
   return far;
 }
 
+// False: Ctrl-C has ended the wait.
+bool AwaitCompactions(const GlobalOptions& global, const std::vector<AskedMember>& members,
+                      MemberCompactions* states) {
+  if (RefusalAmong(*states)) return true;
+  const auto waited = WaitFor(global.output, "MiB", [&]() -> Result<HowFar> {
+    return UpdateCompactions(global, members, states);
+  });
+  if (!waited || !waited->interrupted) return true;
+  global.output.Note("the compaction continues: 'eddyctl compact status' shows its progress");
+  return false;
+}
+
 ExitCode Compact(const GlobalOptions& global, const CompactOptions& options) {
   const Output& output = global.output;
-  const auto members = MembersToCompact(global, options.member);
+  const auto members = MembersToCompact(global, options);
   if (!members) return output.Fail(members.error());
-  MemberCompactions states = AskCompactions(global, *members, "compact.start");
-  if (!options.no_wait && !RefusalAmong(states)) {
-    const auto waited = WaitFor(output, "MiB", [&]() -> Result<HowFar> {
-      return UpdateCompactions(global, *members, &states);
-    });
-    if (waited && waited->interrupted) {
-      output.Note("the compaction continues: 'eddyctl compact status' shows its progress");
-      return ExitCode::kInterrupted;
-    }
-  }
+  MemberCompactions states = AskCompactions(global, *members, "compact.start",
+                                            options.purge ? Json{{"purge", true}} : Json::object());
+  if (!options.no_wait && !AwaitCompactions(global, *members, &states))
+    return ExitCode::kInterrupted;
   return ReportCompactions(output, *members, states);
 }
 
 ExitCode ShowCompactions(const GlobalOptions& global, const CompactOptions& options) {
-  const auto members = MembersToCompact(global, options.member);
+  const auto members = MembersToCompact(global, options);
   if (!members) return global.output.Fail(members.error());
   return ReportCompactions(global.output, *members,
                            AskCompactions(global, *members, "compact.status"));
@@ -166,10 +195,35 @@ ExitCode ShowCompactions(const GlobalOptions& global, const CompactOptions& opti
 
 }  // namespace
 
+ExitCode PurgeRegions(const GlobalOptions& global, const std::set<std::string>& regions) {
+  const Output& output = global.output;
+  const auto status = AskStatus(global);
+  if (!status) return output.Fail(status.error());
+  const std::vector<AskedMember> members = MembersIn(*status, regions);
+  MemberCompactions states = AskCompactions(global, members, "compact.start", {{"purge", true}});
+  if (!AwaitCompactions(global, members, &states)) return ExitCode::kInterrupted;
+  for (size_t i = 0; i < members.size(); ++i) {
+    const std::string failure = CompactionFailure(states[i]);
+    const bool has_no_files = !states[i] && states[i].error().code == Code::kUnsupported;
+    if (failure.empty() || has_no_files) continue;
+    return output.Fail(
+        {Code::kUnavailable,
+         fmt::format("the data has moved, but {} may still have some of it in its files ({}). "
+                     "Finish with 'eddyctl compact --purge'",
+                     members[i].name, failure)},
+        ExitCode::kPartial);
+  }
+  return ExitCode::kOk;
+}
+
 void AddCompactCommands(Verb app) {
   const auto options = std::make_shared<CompactOptions>();
   const Verb compact = app.Add("compact", "Free the disk space of deleted and expired keys now");
   compact.Take("--member", &options->member, "Only this member [all]").Value("NAME");
+  compact.Take("--region", &options->region, "Only the members of this region [all]").Value("NAME");
+  compact.Flag(
+      "--purge", &options->purge,
+      "Rewrite all files, so that nothing of a moved bucket stays in them, not even key names");
   compact.Flag("--no-wait", &options->no_wait, "Start the compaction and return at once");
   compact.Does([options](const GlobalOptions& global) { return Compact(global, *options); });
 

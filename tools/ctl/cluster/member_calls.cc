@@ -84,7 +84,8 @@ client::Address AddressOfSelf(const wire::NodeStatus& status) {
 }
 
 ExitCode WaitUntilSettled(const GlobalOptions& global,
-                          const std::vector<client::Address>& addresses) {
+                          const std::vector<client::Address>& addresses,
+                          const FinalStep& final_step) {
   const Output& output = global.output;
   // An order begins to show only a moment after it was given.
   constexpr int kLooksSettled = 3;
@@ -112,6 +113,8 @@ ExitCode WaitUntilSettled(const GlobalOptions& global,
                                 : fmt::format("{}", fmt::join(moving.awaited, ", "))));
     return ExitCode::kInterrupted;
   }
+  if (const ExitCode code = final_step ? final_step() : ExitCode::kOk; code != ExitCode::kOk)
+    return code;
   if (output.json()) {
     output.Json({{"layout_version", moving.version}, {"settled", true}});
   } else {

@@ -19,10 +19,14 @@ std::vector<client::Address> AddressesOfMembers(const wire::NodeStatus& status);
 // Of the node whose status it is.
 client::Address AddressOfSelf(const wire::NodeStatus& status);
 
+// The last part of a change, once its data has moved. It reports its own failure.
+using FinalStep = std::function<ExitCode()>;
+
 // Shows how far the members at these addresses are until nothing waits to be done or moves, and
 // says so; Ctrl-C ends the waiting alone.
 ExitCode WaitUntilSettled(const GlobalOptions& global,
-                          const std::vector<client::Address>& addresses);
+                          const std::vector<client::Address>& addresses,
+                          const FinalStep& final_step = nullptr);
 
 // Shows the same again each second, on a terminal in its place, until Ctrl-C. What `show` fails
 // with is shown, and tried again.

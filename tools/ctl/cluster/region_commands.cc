@@ -1,4 +1,4 @@
-// region ..: listing, adding, renaming and removing the regions of a cluster.
+// region ..: listing, adding, renaming, promoting and removing the regions of a cluster.
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -17,9 +17,11 @@
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/change_commands.h"
 #include "tools/ctl/cluster/member_calls.h"
+#include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/data/lost_bucket_calls.h"
+#include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
 
 namespace eddy::tools {
@@ -84,6 +86,7 @@ void PrintRegions(const Output& output, const std::vector<RegionView>& regions) 
     const std::string name = ring::ShownRegionName(region.name);
     std::string role = region.is_arbiter ? "arbiter" : "data";
     if (&region == &regions.front() && regions.size() > 1) role += ", first";
+    if (region.is_promoted) role += ", promoted";
     if (region.is_replaced_as_home) role += "; another region runs the buckets with this home";
     rows.push_back({name, std::to_string(region.members), std::to_string(region.ready), role});
     for (const RegionView::Link& link : region.links) {
@@ -129,7 +132,64 @@ ImmediateChange RegionChange(const RegionOptions& options, std::string_view kind
           .wait = options.wait};
 }
 
-std::string SayMissingWrites(const RegionView& lost) {
+// The steps of a rename are in server/admin/region_rename.h.
+SettingSeen AskRename(const GlobalOptions& global) {
+  const auto settings = AskSettings(global);
+  return settings ? FindSetting(*settings, std::string(insight::kRenamedRegionSetting))
+                  : SettingSeen();
+}
+
+Status SetRename(const GlobalOptions& global, const Json& value) {
+  const auto version =
+      ChangeSetting(global, std::string(insight::kRenamedRegionSetting), AskRename(global), value);
+  if (!version) return std::unexpected(version.error());
+  return WaitForSettings(global, *version);
+}
+
+// A member that got the new layout before the settings would not find the buckets' region.
+Status CheckAllAnswer(const GlobalOptions& global) {
+  const auto status = AskStatus(global);
+  if (!status) return std::unexpected(status.error());
+  for (const wire::MemberStatus& member : status->members) {
+    if (member.reachable) continue;
+    return Fail(Code::kUnavailable,
+                fmt::format("{} is down, and buckets can follow a rename only while all members "
+                            "are up: start it, and run this command again",
+                            member.name));
+  }
+  return {};
+}
+
+ExitCode RenameRegion(const GlobalOptions& global, const RegionOptions& options) {
+  const Json wanted = {{"from", options.region}, {"to", options.to}};
+  const SettingSeen pending = AskRename(global);
+  const FinalStep finish = [&] {
+    const Status ok = SetRename(global, Json());
+    return ok ? ExitCode::kOk : global.output.Fail(ok.error());
+  };
+  if (pending.value == wanted && !options.plan) {
+    const auto status = AskStatus(global);
+    if (!status) return global.output.Fail(status.error());
+    if (std::ranges::count(status->members, ring::StoredRegionName(options.to),
+                           &wire::MemberStatus::region) > 0) {
+      return WaitUntilSettled(global, AddressesOfMembers(*status), finish);
+    }
+  }
+  ImmediateChange change = RegionChange(options, "rename");
+  change.prepare = [&](const Json& plan) -> Result<FinalStep> {
+    if (!plan.contains("buckets_to_rename") && pending.value.value("from", "") != options.region) {
+      return FinalStep();
+    }
+    Status ok = CheckAllAnswer(global);
+    if (ok) ok = SetRename(global, wanted);
+    if (ok) ok = CheckAllAnswer(global);
+    if (!ok) return std::unexpected(ok.error());
+    return finish;
+  };
+  return ChangeAtOnce(global, change);
+}
+
+std::string SayMissingWrites(const RegionView& lost, std::string_view fate) {
   const std::string name = ring::ShownRegionName(lost.name);
   if (lost.links.empty()) return "";
   // The remaining regions compare, so a write is kept if any of them has it.
@@ -144,8 +204,8 @@ std::string SayMissingWrites(const RegionView& lost) {
         name);
   }
   return fmt::format(
-      "Writes that {} acknowledged in the last {} may be lost; all earlier ones have arrived.",
-      name, insight::SayLag(lag_ms));
+      "Writes that {} acknowledged in the last {} {}; all earlier ones have arrived.", name,
+      insight::SayLag(lag_ms), fate);
 }
 
 // Why the region cannot be given up like that; empty: it can.
@@ -181,10 +241,79 @@ ExitCode RemoveRegion(const GlobalOptions& global, const RegionOptions& options)
   if (const std::string why = WhyNotLost(*seen, *lost, options); !why.empty()) {
     return output.Fail({.code = Code::kConflict, .text = "nothing was changed: " + why});
   }
-  change.note = SayMissingWrites(*lost);
+  change.note = SayMissingWrites(*lost, "may be lost");
   if (options.plan && !change.note.empty()) output.Note(change.note);
   if (options.without_vote) change.note += " " + WarnOfNoVote("the nodes of " + options.region);
   return ChangeAtOnce(global, change);
+}
+
+// Why the region cannot be promoted; empty: it can.
+std::string WhyNotPromoted(const RegionsSeen& seen, const std::string& name) {
+  const auto region =
+      std::ranges::find(seen.regions, ring::StoredRegionName(name), &RegionView::name);
+  if (region == seen.regions.end()) {
+    return fmt::format("there is no region {}: 'eddyctl region list' lists them", Quoted(name));
+  }
+  if (region->is_arbiter)
+    return fmt::format("{} is an arbiter: promote a region that holds data", name);
+  if (!region->can_vote) {
+    return fmt::format("only {} of the {} nodes of {} answer: start the others first",
+                       region->answering, region->members, name);
+  }
+  if (!insight::CanDecide(seen.regions)) return "";
+  return "the regions that answer hold the vote, so one of them serves already. Send the clients "
+         "there, or move a bucket with 'eddyctl bucket set BUCKET home=REGION'";
+}
+
+ExitCode PromoteRegion(const GlobalOptions& global, const RegionOptions& options) {
+  const Output& output = global.output;
+  auto seen = AskRegions(global);
+  if (!seen) return output.Fail(seen.error());
+  if (const std::string why = WhyNotPromoted(*seen, options.region); !why.empty()) {
+    return output.Fail({.code = Code::kConflict, .text = "nothing was changed: " + why});
+  }
+  // The regions that it reaches have to agree on the home.
+  std::set<std::string> side = {ring::StoredRegionName(options.region)};
+  for (const RegionView& region : seen->regions) {
+    if (region.answering == 0 && !region.is_arbiter)
+      output.Note(SayMissingWrites(region, "are missing until it returns"));
+    for (const RegionView::Link& link : region.links) {
+      if (region.can_vote && !link.is_cut && link.to == ring::StoredRegionName(options.region))
+        side.insert(region.name);
+    }
+  }
+  output.Note(
+      "Make sure that the other side is down or has no clients. If it still serves, both sides "
+      "hand "
+      "out the same jobs and locks, and lose jobs when they rejoin.");
+  if (const auto ended =
+          AskToContinue(output, options.yes, fmt::format("Promote {}?", options.region),
+                        "repair the link instead")) {
+    return *ended;
+  }
+  std::erase_if(seen->first.members,
+                [&](const auto& member) { return !side.contains(member.region); });
+  const std::vector<AskedMember> members = MembersOf(seen->first);
+  const auto answers =
+      AskEach<bool>(global, members, "region.promote", Json::object(),
+                    [](const Json& json, size_t) { return json.at("promoted").get<bool>(); });
+  if (const auto refusal = RefusalAmong(answers)) return output.Fail(*refusal);
+  std::vector<std::string> promoted;
+  for (size_t i = 0; i < members.size(); ++i) {
+    if (answers[i].value_or(false)) promoted.push_back(members[i].name);
+  }
+  if (promoted.empty()) {
+    return output.Fail(
+        {Code::kConflict,
+         "nothing was changed: these nodes still reach the other side, and hold the vote"});
+  }
+  if (output.json()) {
+    output.Json({{"promoted", promoted}});
+  } else {
+    output.Line(fmt::format("Promoted {}. The promotion ends when the other side returns.",
+                            Listed(promoted)));
+  }
+  return ExitCode::kOk;
 }
 
 struct LossOptions {
@@ -230,7 +359,8 @@ ExitCode AcceptLoss(const GlobalOptions& global, const LossOptions& options) {
 }  // namespace
 
 void AddRegionCommands(Verb app) {
-  const Verb region = app.Add("region", "List, add, rename and remove regions (datacenters)");
+  const Verb region =
+      app.Add("region", "List, add, rename, promote and remove regions (datacenters)");
   region.RequirePart();
   const Verb list = region.Add("list", "Show the regions and the replication lag between them");
   list.Does([](const GlobalOptions& global) { return ListRegions(global); });
@@ -252,9 +382,16 @@ void AddRegionCommands(Verb app) {
   const auto [rename, renaming] =
       add_verb("rename", "Rename a region, such as 'default' in a cluster that had none");
   rename.Take("NAME", &renaming->to, "Its new name").Required();
-  rename.Does([options = renaming](const GlobalOptions& global) {
-    return ChangeAtOnce(global, RegionChange(*options, "rename"));
-  });
+  rename.Does(
+      [options = renaming](const GlobalOptions& global) { return RenameRegion(global, *options); });
+  const Verb promote = region.Add(
+      "promote",
+      "Let a region serve buckets with failover = vote while the side with the vote is down");
+  const auto promoting = std::make_shared<RegionOptions>();
+  promote.Take("REGION", &promoting->region, "The region's name").Required();
+  promote.Flag("--yes", &promoting->yes, "Do not ask for confirmation");
+  promote.Does(
+      [promoting](const GlobalOptions& global) { return PromoteRegion(global, *promoting); });
   const auto [remove, removing] =
       add_verb("remove", "Drain a region: hand its writes to the others, then remove its nodes");
   remove.Flag("--lost", &removing->lost,

@@ -27,6 +27,7 @@
 #include "tools/backup/export/key_source.h"
 #include "tools/backup/restore_settings.h"
 #include "tools/ctl/admin_json.h"
+#include "tools/ctl/cluster/compact_command.h"
 #include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/cluster/replica_plan.h"
 #include "tools/ctl/cluster/settings_calls.h"
@@ -340,6 +341,32 @@ void NoteLaterLosses(const Output& output, const Json& before, const Json& after
   }
 }
 
+// The regions that stop storing some bucket of the plan.
+std::set<std::string> RegionsLeftBy(const Json& plan) {
+  std::set<std::string> regions;
+  for (const Json& bucket : plan.at("buckets")) {
+    regions.merge(bucket.value("regions_left", std::set<std::string>()));
+  }
+  return regions;
+}
+
+ExitCode FinishMove(const GlobalOptions& global, const std::set<std::string>& regions_left) {
+  const auto status = AskStatus(global);
+  if (!status) return global.output.Fail(status.error());
+  bool has_purged = regions_left.empty();
+  const ExitCode code = WaitUntilSettled(global, AddressesOfMembers(*status), [&] {
+    if (std::exchange(has_purged, true)) return ExitCode::kOk;
+    global.output.Note(
+        fmt::format("Removing the data from the files of {}.", fmt::join(regions_left, " and ")));
+    return PurgeRegions(global, regions_left);
+  });
+  if (!has_purged) {
+    global.output.Note(
+        "When the data has moved, remove it from the old files: 'eddyctl compact --purge'.");
+  }
+  return code;
+}
+
 // Shows what is lost and what moves, and asks before it has the setting changed. `is_meant`: the
 // buckets whose keys move.
 ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options,
@@ -359,6 +386,7 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
   }
   bool moves = false;
   bool has_keys = true;
+  std::set<std::string> regions_left;
   const auto changes = [&](const char* key) {
     return properties.value(key, Json()) != seen.value.value(key, Json());
   };
@@ -370,6 +398,8 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
     has_keys = changes("n") || std::ranges::any_of(plan->at("buckets"), [](const Json& bucket) {
                  return bucket.at("keys") != 0;
                });
+    // Deleted keys leave their names, so only a new bucket without keys needs no purge.
+    if (has_keys || seen.there) regions_left = RegionsLeftBy(*plan);
     if (options.plan && output.json()) {
       if (!losses.empty()) (*plan)["losses"] = losses;
       output.Json(*plan);
@@ -400,11 +430,7 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
   if (changes("regions") && !moves) {
     if (Status ok = WaitForSettings(global, *version, false); !ok) return output.Fail(ok.error());
   }
-  if (moves && (options.wait || changes("regions"))) {
-    const auto status = AskStatus(global);
-    if (!status) return output.Fail(status.error());
-    return WaitUntilSettled(global, AddressesOfMembers(*status));
-  }
+  if (moves && (options.wait || changes("regions"))) return FinishMove(global, regions_left);
   const std::string bucket = options.bucket.empty() ? "all other buckets" : options.bucket;
   const ExitCode shown = ShowChanged(output, bucket, *version, properties);
   if (moves) {

@@ -57,6 +57,7 @@ spec:
             - {name: EDDY_CLUSTER, value: {{ $name | quote }}}
             - {name: EDDY_SEEDS, value: {{ join "," $seeds | quote }}}
             - {name: EDDY_BOOTSTRAP_DATABASES, value: linearizable}
+            - {name: EDDY_BOOTSTRAP_FAILOVER, value: vote}
             - {name: EDDY_LISTENERS_STANDALONE, value: "6379"}
             - {name: EDDY_LISTENERS_INSECURE, value: "false"}
             - {name: EDDY_TLS_PEERS, value: require}

@@ -1,0 +1,14 @@
+// What other commands use of `eddyctl compact`.
+#pragma once
+
+#include <set>
+#include <string>
+
+#include "tools/ctl/command.h"
+
+namespace eddy::tools {
+
+// As `eddyctl compact --purge` for the members of these regions, but it reports only failures.
+ExitCode PurgeRegions(const GlobalOptions& global, const std::set<std::string>& regions);
+
+}  // namespace eddy::tools
