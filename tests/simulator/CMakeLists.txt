@@ -23,6 +23,7 @@ eddy_library(eddy_sim
           checkers/range_judge.cc
           checkers/expiry_judge.cc checkers/history_judge.cc checkers/token_judge.cc checkers/worker_judge.cc
           log_bugs.cc region_bugs.cc checkers/region_judge.cc region_plan.cc region_world.cc
+          checkers/home_judge.cc checkers/renewal_judge.cc region_return.cc
           redis_clients.cc redis_protocol.cc redis_workload.cc sim_server.cc
           tables/item_history.cc tables/sim_tables.cc tables/table_bugs.cc tables/table_calls.cc tables/table_clients.cc
           tables/table_faults.cc tables/table_items.cc tables/table_plan.cc tables/table_reads.cc tables/table_writes.cc

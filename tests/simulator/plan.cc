@@ -458,6 +458,14 @@ std::string DescribePlan(const Plan& plan) {
                         regions->has_arbiter ? " and an arbiter" : "", ms(regions->one_way),
                         kChanges[static_cast<size_t>(regions->change)]);
     for (const uint32_t region : regions->region_of) text += fmt::format(" {}", region);
+    for (const auto& [is_so, words] :
+         {std::pair(regions->is_calm, "; no faults"),
+          {regions->strands_writes, "; writes are stranded"},
+          {regions->moves_homes, "; homes move"},
+          {regions->closes_bucket, "; a bucket is closed"},
+          {regions->returns, "; the last region returns from the past"}}) {
+      if (is_so) text += words;
+    }
     text += fmt::format("; outboxes of {} bytes\n", plan.node.outbox_bytes_max);
   }
   if (!plan.machine_of.empty()) {

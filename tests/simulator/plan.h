@@ -166,6 +166,16 @@ struct RegionPlan {
   bool has_arbiter = false;
   bool nodes_fail = false;          // and not only the links between regions
   std::vector<uint32_t> region_of;  // by node
+
+  // The rest is never set in a world with tables.
+  bool has_queues = false;  // tests/simulator/checkers/home_judge.h
+  bool is_calm = false;     // there are no faults at all
+  // The only fault: a node fails while its writes reach other regions sooner than its neighbours.
+  bool strands_writes = false;
+  bool moves_homes = false;
+  bool closes_bucket = false;
+  bool renews_keys = false;  // tests/simulator/checkers/renewal_judge.h
+  bool returns = false;      // tests/simulator/region_return.h
 };
 
 // Clients of tables (tests/simulator/tables/table_clients.h).

@@ -139,6 +139,19 @@ enum class PlantedBug : uint8_t {
   kBookMissesParcel,       // a leader keeps the counts of a collection when a parcel brings a chunk
   kMajorityOfOwnRegion,    // each region votes on a linearizable key by itself
   kFallbackAbroad,         // a hint goes to a fallback node in another region
+  kRelayUnjoined,          // the second hop of a parcel arrives once more, after a fence
+  kFillBeforeNotes,        // a new region is filled before the others note writes for it
+  kLostRegionReturns,      // members take the parcels of a region that was given up
+  kTwinRegion,             // a region keeps its actors after it was restored from snapshots
+  kTreesByN,               // anti-entropy carries a restricted bucket to another region
+  kExpiredClearedLocally,  // a region deletes a key that has expired there
+  kOrphanChunkCleared,     // a chunk that arrives without its collection's head is dropped
+  kHomeReturnsEarly,       // a region runs a bucket before the former home's writes arrive
+  kDropWithoutRegion,      // parcels leave out the records of a closed bucket
+  kRetryAbroad,            // a client repeats a write in another region
+  kStrandedWriteCrosses,   // a write crosses before a second replica has it
+  kClaimsUnheard,          // a region does not hear that another one runs a bucket
+  kVoteIgnored,            // both sides of a cut run a bucket with failover = "vote"
   kDrainUnsent,            // the nodes of a drained region leave without sending their last writes
   // Of tables (tests/simulator/tables/table_bugs.h).
   kPageLongest,             // a page ends where the list with the records ends, not the shortest
@@ -303,6 +316,19 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "book-misses-parcel",
                         "majority-of-own-region",
                         "fallback-abroad",
+                        "relay-unjoined",
+                        "fill-before-notes",
+                        "lost-region-returns",
+                        "twin-region",
+                        "trees-by-n",
+                        "expired-cleared-locally",
+                        "orphan-chunk-cleared",
+                        "home-returns-early",
+                        "drop-without-region",
+                        "retry-abroad",
+                        "stranded-write-crosses",
+                        "claims-unheard",
+                        "vote-ignored",
                         "drain-unsent",
                         "page-longest",
                         "page-hides-tombstones",

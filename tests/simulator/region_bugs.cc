@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "node/operation.h"
+#include "storage/key.h"
 #include "storage/record_patch.h"
 #include "tests/simulator/checkers/register_judge.h"
 #include "tests/simulator/machines.h"
@@ -32,6 +33,11 @@ void RegionBugs::PlantInBuckets(node::BucketTable* buckets) const {
   }
   if (bug_ == PlantedBug::kWRegionsIgnored) set(kTwoRegionsBucket, {});
   if (bug_ == PlantedBug::kWaitsAbroad) set(kEverywhereBucket, {.w_regions = 2});
+  if (bug_ == PlantedBug::kVoteIgnored) {
+    node::BucketProperties without_vote = buckets->Find(kVoteBucket);
+    without_vote.failover = node::Failover::kAny;
+    set(kVoteBucket, without_vote);
+  }
 }
 
 bool RegionBugs::PlantInVerb(storage::StoreVerb* verb, std::vector<storage::StoreResult>* results) {
@@ -75,15 +81,73 @@ void RegionBugs::PlantInSend(NodeId to, wire::PeerMessage* message) {
   }
 }
 
+void RegionBugs::PlantInHomeReport(wire::HomeReport* report) const {
+  for (wire::HomeReport::Bucket& bucket : report->buckets) {
+    if (bug_ == PlantedBug::kHomeReturnsEarly) bucket.unsent = 0;
+    if (bug_ == PlantedBug::kClaimsUnheard) bucket.roles = 0;
+  }
+}
+
+bool RegionBugs::DropRecords(VirtualTime now, const node::BucketTable& buckets,
+                             wire::Parcel* parcel) {
+  if (!first_parcel_at_) first_parcel_at_ = now;
+  const bool lacks_notes = bug_ == PlantedBug::kFillBeforeNotes && node_.value >= plan_.founders &&
+                           now < *first_parcel_at_ + std::chrono::seconds(3);
+  if (!lacks_notes && bug_ != PlantedBug::kOrphanChunkCleared &&
+      bug_ != PlantedBug::kDropWithoutRegion)
+    return false;
+  // The reply has an outcome for each record, so a dropped one is replaced by one that stays.
+  std::vector<wire::KeyedRecord> records = *codec_.Unpack(parcel->compressed);
+  const bool has_head = std::ranges::any_of(records, [](const wire::KeyedRecord& record) {
+    return !storage::DecodeKey(record.key)->IsChunk() &&
+           storage::DecodeKey(record.key)->key == "set";
+  });
+  const size_t count = records.size();
+  std::erase_if(records, [&](const wire::KeyedRecord& record) {
+    const storage::RecordKey key = *storage::DecodeKey(record.key);
+    if (lacks_notes) return key.bucket == kEverywhereBucket;
+    if (bug_ == PlantedBug::kDropWithoutRegion) return buckets.Find(key.bucket).closed;
+    return key.IsChunk() && !has_head;
+  });
+  if (records.empty()) return true;
+  records.resize(count, records.back());
+  parcel->compressed = codec_.Pack(records);
+  return false;
+}
+
 std::optional<wire::PeerMessage> RegionBugs::PlantInMessage(VirtualTime now, NodeId from,
+                                                            const node::BucketTable& buckets,
                                                             wire::PeerMessage* message) {
   if (const auto* write = std::get_if<wire::WriteRequest>(message)) {
     if (bug_ == PlantedBug::kOutboxKeepsRecords && write->outbox &&
         !storage::IsPatch(write->record)) {
       noted_records_[write->key] = write->record;
     }
+    const bool is_whole = !storage::IsPatch(write->record) && write->hint_for.IsNone();
+    const auto copy = [&] {
+      return wire::WriteRequest{.key = write->key,
+                                .record = write->record,
+                                .budget = std::chrono::seconds(1),
+                                .hint_for = {},
+                                .background = true};
+    };
+    if (bug_ == PlantedBug::kRelayUnjoined && is_whole && !write->outbox && !write->background &&
+        stalled_.size() < 4) {
+      stalled_[now + std::chrono::seconds(8)] = copy();
+    }
+    if (bug_ == PlantedBug::kTreesByN && is_whole &&
+        storage::BucketIn(write->key) == kResidentBucket) {
+      resident_write_ = copy();
+    }
+  }
+  // As if the comparisons within a region included the other regions.
+  compares_ |= std::holds_alternative<wire::TreeRequest>(*message);
+  if (resident_write_ && IsFar(from) && std::exchange(compares_, false)) return *resident_write_;
+  if (auto* answer = std::get_if<wire::LeaseAnswer>(message)) {
+    answer->granted |= bug_ == PlantedBug::kTwinRegion && IsFar(from);
   }
   if (auto* reply = std::get_if<wire::LagReply>(message)) {
+    if (reply->homes) PlantInHomeReport(&*reply->homes);
     if (bug_ == PlantedBug::kConfirmsEarlierLife && reply->life != 0) {
       const uint64_t first = first_lives_.try_emplace(from, reply->life).first->second;
       const bool has_restarted = std::exchange(reply->life, first) != first;
@@ -92,10 +156,16 @@ std::optional<wire::PeerMessage> RegionBugs::PlantInMessage(VirtualTime now, Nod
       }
     }
   }
-  if (const auto* parcel = std::get_if<wire::Parcel>(message)) {
+  if (auto* parcel = std::get_if<wire::Parcel>(message)) {
+    if (DropRecords(now, buckets, parcel)) {
+      wire::ParcelReply stored{.op = parcel->op};
+      *message = wire::LagRequest();
+      return stored;
+    }
     if (bug_ == PlantedBug::kParcelAckedEarly) return wire::ParcelReply{.op = parcel->op};
     if (bug_ == PlantedBug::kParcelsUnfenced) {
-      stalled_[now + std::chrono::seconds(8)] = {.op = 0, .compressed = parcel->compressed};
+      stalled_[now + std::chrono::seconds(8)] =
+          wire::Parcel{.op = 0, .compressed = parcel->compressed};
     }
   }
   // In the place of a question that is asked again soon.

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "node/bucket.h"
+#include "node/regions/parcel.h"
 #include "storage/verb.h"
 #include "tests/simulator/plan.h"
 #include "tests/simulator/planted_bug.h"
@@ -31,10 +32,14 @@ class RegionBugs {
   void PlantInSend(NodeId to, wire::PeerMessage* message);
   // Returns a reply that the node sends at once, if any.
   std::optional<wire::PeerMessage> PlantInMessage(VirtualTime now, NodeId from,
+                                                  const node::BucketTable& buckets,
                                                   wire::PeerMessage* message);
 
  private:
   bool IsFar(NodeId peer) const;
+  void PlantInHomeReport(wire::HomeReport* report) const;
+  // True: no record is left.
+  bool DropRecords(VirtualTime now, const node::BucketTable& buckets, wire::Parcel* parcel);
 
   const PlantedBug bug_;
   const Plan& plan_;
@@ -42,7 +47,11 @@ class RegionBugs {
 
   std::map<NodeId, uint64_t> first_lives_;
   std::map<std::string, std::string> noted_records_;
-  std::map<VirtualTime, wire::Parcel> stalled_;  // by when they arrive again
+  std::map<VirtualTime, wire::PeerMessage> stalled_;  // by when they arrive again
+  std::optional<wire::WriteRequest> resident_write_;
+  bool compares_ = false;
+  node::ParcelCodec codec_;
+  std::optional<VirtualTime> first_parcel_at_;
   uint64_t writes_noted_ = 0;
 };
 

@@ -75,6 +75,42 @@ void DrawRegionFaults(Random* random, const PlanOptions& options, Plan* plan) {
   faults.lasts = {milliseconds(random->Between(5, 300)), milliseconds(random->Between(300, 8'000))};
 }
 
+void DrawQueues(Random* random, Plan* plan) {
+  RegionPlan& regions = *plan->regions;
+  regions.has_queues = true;
+  const uint64_t kind = random->Below(8);
+  regions.is_calm = kind < 2 && regions.change != Change::kLose;
+  regions.strands_writes = kind == 2;
+  if (regions.is_calm || regions.strands_writes) {
+    plan->faults.every = {};
+    regions.nodes_fail = regions.strands_writes;
+  }
+  if (regions.change == Change::kNone) {
+    regions.moves_homes = regions.is_calm || random->Chance(1, 3);
+    regions.closes_bucket = !regions.moves_homes && random->Chance(1, 3);
+    plan->replicas_change = regions.moves_homes || regions.closes_bucket;
+  }
+  // As on a thin link, so that a home has writes to send when it stops.
+  if (regions.is_calm && regions.moves_homes && random->Chance(2, 3))
+    plan->node.parcel_bytes_max = random->Between(1'024, 2'500);
+  regions.renews_keys = plan->clock_skew_max == Duration{} && regions.change != Change::kLose;
+  regions.returns =
+      (regions.change == Change::kLose || regions.change == Change::kNone) && random->Chance(1, 4);
+  if (regions.nodes_fail && !regions.strands_writes && random->Chance(1, 3)) {
+    plan->faults.every[static_cast<size_t>(Fault::kClockJump)] =
+        milliseconds(random->Between(500, 8'000));
+  }
+
+  node::BucketProperties queue;
+  if (regions.change == Change::kDrain && random->Chance(2, 3))
+    queue.home = RegionName(regions.count - 1);
+  node::BucketProperties vote = queue;
+  vote.failover = node::Failover::kVote;
+  if (regions.change == Change::kMoveBucket) queue.regions = {{RegionName(0)}};
+  plan->buckets.push_back({.name = std::string(kQueueBucket), .properties = queue});
+  plan->buckets.push_back({.name = std::string(kVoteBucket), .properties = vote});
+}
+
 }  // namespace
 
 std::string RegionName(uint32_t region) {
@@ -112,7 +148,11 @@ Plan DrawRegionPlan(const PlanOptions& options) {
   plan.codec = random.Chance(1, 4);
   DrawRegionFaults(&random, options, &plan);
   plan.transactions = random.Chance(1, 3);
-  if (options.tables) AddTables(options, &plan);
+  if (options.tables) {
+    AddTables(options, &plan);
+  } else {
+    DrawQueues(&random, &plan);
+  }
   return plan;
 }
 

@@ -14,6 +14,8 @@ inline constexpr std::string_view kEverywhereBucket = "everywhere";
 inline constexpr std::string_view kResidentBucket = "resident";  // only in the first region
 inline constexpr std::string_view kTwoRegionsBucket = "twice";   // w_regions = 2
 inline constexpr std::string_view kHomeBucket = "home";          // run by the first region
+inline constexpr std::string_view kQueueBucket = "redis:1";      // colocated
+inline constexpr std::string_view kVoteBucket = "redis:2";       // the same with failover = "vote"
 
 Plan DrawRegionPlan(const PlanOptions& options);
 

@@ -11,14 +11,18 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
+#include "ring/token.h"
 #include "storage/key.h"
+#include "tests/simulator/checkers/home_judge.h"
 #include "tests/simulator/checkers/region_judge.h"
 #include "tests/simulator/checkers/register_judge.h"
+#include "tests/simulator/checkers/renewal_judge.h"
 #include "tests/simulator/checkers/settings_judge.h"
 #include "tests/simulator/checkers/transaction_judge.h"
 #include "tests/simulator/faults.h"
 #include "tests/simulator/machines.h"
 #include "tests/simulator/region_plan.h"
+#include "tests/simulator/region_return.h"
 #include "tests/simulator/replica_changes.h"
 #include "tests/simulator/tables/table_clients.h"
 
@@ -34,8 +38,11 @@ constexpr uint64_t kLagChecksInReview = 50;
 constexpr Duration kHealingMax = seconds(180);
 // While the regions heal, clients write this much less often.
 constexpr int kHealingSlowness = 4;
+// Between those of RegionJudge and those of the linearizable bucket.
+constexpr uint64_t kFirstClientTicket = uint64_t{1} << 28;
+constexpr Duration kStrandingDelay = milliseconds(200);
 
-class RegionWorld final : public Machines, public FaultTarget {
+class RegionWorld final : public Machines, public FaultTarget, public RegionClients {
  public:
   explicit RegionWorld(const RunOptions& options)
       : Machines(DrawRegionPlan(options.plan), options.bug, options.listener),
@@ -43,6 +50,8 @@ class RegionWorld final : public Machines, public FaultTarget {
         heal_at_(VirtualTime(options.length)),
         change_at_(VirtualTime(seconds(3) + options.length * random_.Below(50) / 100)),
         judge_(&world_, &plan_, &nodes_),
+        homes_(&world_, &plan_, &nodes_, this),
+        renewals_(&world_, &plan_, this, bug_),
         registers_(plan_),
         transactions_(plan_),
         faults_(&world_, plan_, this, random_.Fork()) {
@@ -56,18 +65,24 @@ class RegionWorld final : public Machines, public FaultTarget {
  private:
   using Change = RegionPlan::Change;
   // Old tombstones must go while clients write; then all must come to rest.
-  enum class Phase : uint8_t { kFaults, kHealing, kResting, kReading, kOver };
+  enum class Phase : uint8_t { kFaults, kHealing, kResting, kReading, kReturning, kOver };
 
   // SimNodeListener and Machines.
   void Answered(NodeIndex at, uint64_t ticket, wire::ClientReply reply) override;
   void Applied(NodeIndex at, const AppliedWrite& write) override {
+    if (return_) return return_->Applied(write);
     if (!storage::IsOrderedKey(write.key)) judge_.Applied(at, write);
   }
+  void Deliver(NodeIndex to, NodeIndex from, wire::PeerMessage&& message) override;
   void Reaped(NodeIndex at, std::string_view key, std::string_view /*tombstone*/) override;
   void Learnt(NodeIndex at, const ring::LayoutHistory& layouts) override;
   void Learnt(NodeIndex /*at*/, const cluster::Settings& /*settings*/) override {}
   void Stopped(NodeIndex at, bool /*clean*/) override;
   void Wrong(std::string what) override { judge_.Fail(std::move(what)); }
+
+  // RegionClients.
+  bool Ask(NodeIndex node, wire::ClientRequest request, Done done) override;
+  void Violated(std::string what) override { Wrong(std::move(what)); }
 
   // FaultTarget. Members change only with their region, and no record is damaged.
   Network& network() override { return *network_; }
@@ -92,12 +107,16 @@ class RegionWorld final : public Machines, public FaultTarget {
   bool Changes(NodeIndex node) const { return RegionOf(node) + 1 == regions_.count; }
   bool Submit(NodeIndex node, uint64_t ticket, wire::ClientRequest request);
   void NextRequest();
+  void NextRedisRequest();
+  // Slows a node's links to its neighbours, and cuts its power half a second later.
+  void StrandWrites();
   void Review();
   void CheckResidence();
   void ReadAfterTransactions();
   void CheckTransactions();
   // Repeats the order until it is carried out. True: it is.
   bool ChangeRegions();
+  void ChangeSettings();
   void LoseRegion();
   // Why the run cannot go on to its next phase yet; empty: it can.
   std::string Unfinished();
@@ -106,16 +125,24 @@ class RegionWorld final : public Machines, public FaultTarget {
   const VirtualTime heal_at_;
   const VirtualTime change_at_;
   RegionJudge judge_;
+  HomeJudge homes_;
+  RenewalJudge renewals_;
   RegisterJudge registers_;
   TransactionJudge transactions_;
   SettingsJudge settings_;
   Faults faults_;
   std::optional<TableClients> tables_;
+  std::optional<RegionReturn> return_;
 
   Phase phase_ = Phase::kFaults;
   VirtualTime rested_at_;
+  std::map<NodeIndex, uint64_t> leftover_marks_;  // from when the writes have ended
   uint64_t checks_ = 0;
   uint64_t requests_ = 0;
+  uint64_t next_client_ticket_ = kFirstClientTicket;
+  std::map<uint64_t, Done> asked_;        // by ticket
+  std::optional<VirtualTime> formed_at_;  // all founders were healthy
+  std::optional<NodeIndex> stranded_;
   std::set<NodeIndex> gone_;  // for ever
   std::map<uint64_t, Digest> layouts_;
 };
@@ -160,8 +187,18 @@ void RegionWorld::Dispatch(const Event& event) {
   if (event.kind >= Event::Kind::kTableCall) return tables_->calls().OnEvent(event);
   if (event.kind != Event::Kind::kPhase) return faults_.OnEvent(event);
   Schedule(kLagCheckPeriod, Event::Kind::kPhase);
+  if (return_) {
+    return_->Write();
+    if (++checks_ % kLagChecksInReview == 0 && return_->Continue()) phase_ = Phase::kOver;
+    return;
+  }
   judge_.CheckLag(DrawNode());
   if (checks_ % 5 == 0) judge_.CheckDeleted();
+  if (regions_.has_queues) {
+    homes_.CheckOneHome();
+    if (phase_ == Phase::kFaults) NextRedisRequest();
+    if (regions_.strands_writes && checks_ % (kLagChecksInReview / 2) == 0) StrandWrites();
+  }
   if (++checks_ % kLagChecksInReview == 0) Review();
 }
 
@@ -175,6 +212,24 @@ bool RegionWorld::Submit(NodeIndex node, uint64_t ticket, wire::ClientRequest re
   }
   At(node).Submit(ticket, std::move(request));
   return true;
+}
+
+bool RegionWorld::Ask(NodeIndex node, wire::ClientRequest request, Done done) {
+  const uint64_t ticket = next_client_ticket_++;
+  asked_.emplace(ticket, std::move(done));
+  if (Submit(node, ticket, std::move(request))) return true;
+  asked_.erase(ticket);
+  return false;
+}
+
+void RegionWorld::NextRedisRequest() {
+  renewals_.Tick();
+  if (!formed_at_ && Healthy()) formed_at_ = world_.now;
+  // Leaders need a moment to take over their keys.
+  if (regions_.is_calm && (!formed_at_ || world_.now < *formed_at_ + seconds(1))) return;
+  if (regions_.renews_keys && random_.Chance(1, 16)) renewals_.Step(DrawNode());
+  if (regions_.renews_keys && random_.Chance(1, 32)) At(DrawNode()).ReleaseExpired();
+  if (regions_.is_calm || regions_.strands_writes || random_.Chance(1, 3)) homes_.Step(DrawNode());
 }
 
 void RegionWorld::NextRequest() {
@@ -194,6 +249,11 @@ void RegionWorld::NextRequest() {
   }
   RegionJudge::Ask ask =
       phase_ == Phase::kFaults ? judge_.Draw(DrawNode()) : judge_.DrawAdd(DrawNode());
+  if (const NodeIndex other = bug_ == PlantedBug::kRetryAbroad ? DrawNode() : ask.node;
+      RegionOf(other) != RegionOf(ask.node) &&
+      std::holds_alternative<wire::EditAction>(ask.request.action)) {
+    Ask(other, ask.request, [](const wire::ClientReply& /*reply*/) {});
+  }
   if (!Submit(ask.node, ask.ticket, std::move(ask.request))) judge_.Refused(ask.ticket);
 }
 
@@ -202,6 +262,7 @@ void RegionWorld::Answered(NodeIndex at, uint64_t ticket, wire::ClientReply repl
   if (world_.trace.told()) {
     world_.trace.Tell(world_.now, "n{} answers #{}: {}", at.value, ticket, Describe(reply));
   }
+  if (const auto asked = asked_.extract(ticket)) return asked.mapped()(reply);
   if (!RegisterJudge::IsMine(ticket)) return judge_.Answered(ticket, reply);
   const std::string wrong = TransactionJudge::IsMine(ticket)
                                 ? transactions_.Answered(ticket, reply, world_.now)
@@ -238,6 +299,47 @@ void RegionWorld::Stopped(NodeIndex at, bool /*clean*/) {
   ScheduleStart(at, plan_.faults.lasts.least);
 }
 
+void RegionWorld::Deliver(NodeIndex to, NodeIndex from, wire::PeerMessage&& message) {
+  if (bug_ == PlantedBug::kLostRegionReturns && return_ && regions_.change == Change::kLose &&
+      Changes(from) != Changes(to)) {
+    if (!std::holds_alternative<wire::Parcel>(message)) return;
+    from = NodeIndex{static_cast<uint8_t>(to.value == 0 ? 1 : 0)};
+  }
+  Machines::Deliver(to, from, std::move(message));
+}
+
+void RegionWorld::StrandWrites() {
+  const auto for_neighbours = [&](void (Network::*change)(NodeIndex, NodeIndex, Duration)) {
+    for (NodeIndex other; other.value < plan_.nodes; ++other.value) {
+      if (other != *stranded_ && RegionOf(other) == RegionOf(*stranded_))
+        ((*network_).*change)(*stranded_, other, kStrandingDelay);
+    }
+  };
+  if (!stranded_) {
+    if (phase_ != Phase::kFaults || !Healthy()) return;
+    stranded_ = DrawNode();
+    return for_neighbours(&Network::Slow);
+  }
+  SimNode& node = At(*stranded_);
+  if (bug_ == PlantedBug::kStrandedWriteCrosses && node.running()) {
+    const std::string key =
+        storage::EncodeKey({ring::TokenOf(kEverywhereBucket, HomeJudge::kKey).value,
+                            kEverywhereBucket, HomeJudge::kKey});
+    const wire::WriteRequest write{.key = key,
+                                   .record = node.RecordOf(key),
+                                   .budget = seconds(1),
+                                   .hint_for = {},
+                                   .background = true};
+    for (NodeIndex far; far.value < plan_.nodes && !write.record.empty(); ++far.value) {
+      if (RegionOf(far) != RegionOf(*stranded_) && At(far).ready())
+        At(far).Receive(node.id(), write);
+    }
+  }
+  if (node.running()) TakeDown(*stranded_, random_.Chance(1, 2) ? Fault::kKill : Fault::kPowerLoss);
+  for_neighbours(&Network::Restore);
+  ScheduleStart(*std::exchange(stranded_, std::nullopt), milliseconds(random_.Between(500, 3'000)));
+}
+
 bool RegionWorld::Healthy() const {
   const ring::Layout* const newest = NewestLayout();
   return newest != nullptr && std::ranges::all_of(newest->members(), [&](const auto& member) {
@@ -267,6 +369,15 @@ void RegionWorld::LoseRegion() {
     if (!Changes(node) || !gone_.insert(node).second) continue;
     if (At(node).running()) TakeDown(node, Fault::kPowerLoss);
   }
+}
+
+void RegionWorld::ChangeSettings() {
+  SimNode& operated = At(NodeIndex{0});
+  if (!operated.ready() || operated.stopping() || operated.orders() > 0 || !random_.Chance(1, 3))
+    return;
+  auto changes = regions_.moves_homes ? DrawHomeChange(plan_, operated.settings(), &random_)
+                                      : CloseOrOpenBucket(operated.settings());
+  static_cast<void>(operated.Order(settings_.OrderOf(std::move(changes), kWallAtStart)));
 }
 
 bool RegionWorld::ChangeRegions() {
@@ -323,7 +434,8 @@ void RegionWorld::CheckTransactions() {
 }
 
 std::string RegionWorld::Unfinished() {
-  if (!Healthy()) return "the members do not become healthy, or a move of data does not end";
+  if (!Healthy() || stranded_)
+    return "the members do not become healthy, or a move of data does not end";
   if (tables_ && !tables_->idle()) return "the clients of tables do not end";
   for (const ring::Member& member : NewestLayout()->members()) {
     SimNode& node = At(IndexOf(member.id));
@@ -337,15 +449,20 @@ std::string RegionWorld::Unfinished() {
 }
 
 void RegionWorld::Review() {
-  if (phase_ == Phase::kReading && judge_.final_reads_open() == 0 &&
-      (!tables_ || tables_->Finish())) {
-    phase_ = Phase::kOver;
+  if (phase_ == Phase::kReading && judge_.final_reads_open() == 0 && !homes_.is_reading_back() &&
+      !renewals_.is_reading_back() && (!tables_ || tables_->Finish())) {
+    phase_ = regions_.returns ? Phase::kReturning : Phase::kOver;
     if (plan_.transactions) CheckTransactions();
+    if (regions_.returns) {
+      gone_.clear();
+      return_.emplace(&plan_, this, this);
+    }
   }
   if (phase_ >= Phase::kReading) return;
   if (checks_ % (4 * kLagChecksInReview) == 0) CheckResidence();
   const bool has_changed = ChangeRegions();
   if (phase_ == Phase::kFaults) {
+    if (regions_.moves_homes || regions_.closes_bucket) ChangeSettings();
     if (world_.now < heal_at_) return;
     world_.trace.Tell(world_.now, "all faults end");
     faults_.Heal();
@@ -361,11 +478,22 @@ void RegionWorld::Review() {
     phase_ = Phase::kResting;
     rested_at_ = world_.now + seconds(5);
     if (plan_.transactions) ReadAfterTransactions();
+    for (const ring::Member& member : NewestLayout()->members()) {
+      leftover_marks_[IndexOf(member.id)] = At(IndexOf(member.id)).LeftoverMark();
+    }
   }
   if (world_.now < rested_at_) return;
+  for (const auto& [node, mark] : leftover_marks_) {
+    if (!At(node).HasLeftovers(mark)) continue;
+    if (world_.now > heal_at_ + kHealingMax)
+      Wrong(fmt::format("empties: n{} keeps its outbox", node.value));
+    return;
+  }
   phase_ = Phase::kReading;
   CheckResidence();
   for (const ring::Member& member : NewestLayout()->members()) {
+    if (regions_.has_queues) homes_.ReadBack(IndexOf(member.id));
+    renewals_.ReadBack(IndexOf(member.id));
     for (RegionJudge::Ask& ask : judge_.FinalReads(IndexOf(member.id))) {
       CHECK(Submit(ask.node, ask.ticket, std::move(ask.request)));
     }

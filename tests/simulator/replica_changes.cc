@@ -16,6 +16,8 @@ namespace {
 
 constexpr std::string_view kPrefix = "n/";
 constexpr std::string_view kRegionsName = "regions/moving";
+constexpr std::string_view kHomeName = "home";
+constexpr std::string_view kClosedName = "closed";
 
 node::RegionShares SharesOf(uint64_t bits) {
   node::RegionShares shares;
@@ -63,6 +65,19 @@ std::vector<cluster::SettingsChange> DrawRegionsChange(const Plan& plan,
                    fmt::format("{} {} {}", kMovingBucket, node::BucketProperties().n, now))};
 }
 
+std::vector<cluster::SettingsChange> DrawHomeChange(const Plan& plan,
+                                                    const cluster::Settings& known,
+                                                    Random* random) {
+  const auto region = static_cast<uint32_t>(random->Below(plan.regions->count));
+  return {ChangeOf(known, std::string(kHomeName), ring::ShownRegionName(RegionName(region)))};
+}
+
+std::vector<cluster::SettingsChange> CloseOrOpenBucket(const cluster::Settings& known) {
+  const cluster::Settings::Value* const closed = known.Find(kClosedName);
+  return {ChangeOf(known, std::string(kClosedName),
+                   closed != nullptr && closed->text == "1" ? "0" : "1")};
+}
+
 node::BucketTable BucketsOf(const node::BucketTable& made, const cluster::Settings& settings,
                             bool at_once) {
   node::BucketTable buckets = made;
@@ -72,6 +87,19 @@ node::BucketTable BucketsOf(const node::BucketTable& made, const cluster::Settin
     node::BucketProperties properties = buckets.Find(bucket);
     properties.n = static_cast<uint8_t>(std::stoul(value.text));
     CHECK(buckets.Set(bucket, properties).has_value());
+  }
+  const auto change = [&](std::string_view bucket, const auto& edit) {
+    node::BucketProperties properties = buckets.Find(bucket);
+    edit(&properties);
+    CHECK(buckets.Set(std::string(bucket), properties).has_value());
+  };
+  if (const auto* const home = settings.Find(kHomeName)) {
+    for (const std::string_view bucket : {kQueueBucket, kVoteBucket}) {
+      change(bucket, [&](node::BucketProperties* of) { of->home = home->text; });
+    }
+  }
+  if (const auto* const closed = settings.Find(kClosedName)) {
+    change(kHomeBucket, [&](node::BucketProperties* of) { of->closed = closed->text == "1"; });
   }
   const auto* const before = settings.Find(cluster::Settings::kReplicasBeforeName);
   if (before == nullptr) return buckets;
@@ -83,9 +111,13 @@ node::BucketTable BucketsOf(const node::BucketTable& made, const cluster::Settin
   }
   std::map<std::string, node::RegionShares> regions;
   if (const auto* const set = settings.Find(kRegionsName)) {
-    CHECK(buckets.Set(std::string(kMovingBucket), {.regions = SharesOf(std::stoul(set->text))}));
-    regions.emplace(kMovingBucket,
-                    SharesOf(std::stoul(before->text.substr(before->text.rfind(' ')))));
+    for (const std::string_view bucket : {kMovingBucket, kQueueBucket}) {
+      if (!made.named().contains(bucket)) continue;
+      change(bucket,
+             [&](node::BucketProperties* of) { of->regions = SharesOf(std::stoul(set->text)); });
+      counts.emplace(bucket, node::BucketProperties().n);
+      regions.emplace(bucket, SharesOf(std::stoul(before->text.substr(before->text.rfind(' ')))));
+    }
   }
   buckets.SetBefore(settings.replicas_since(), counts, regions);
   return buckets;

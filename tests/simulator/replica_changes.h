@@ -33,6 +33,11 @@ std::vector<cluster::SettingsChange> DrawReplicaChange(const Plan& plan,
 std::vector<cluster::SettingsChange> DrawRegionsChange(const Plan& plan,
                                                        const cluster::Settings& known,
                                                        Random* random);
+// Another home for kQueueBucket and kVoteBucket.
+std::vector<cluster::SettingsChange> DrawHomeChange(const Plan& plan,
+                                                    const cluster::Settings& known, Random* random);
+// Of kHomeBucket.
+std::vector<cluster::SettingsChange> CloseOrOpenBucket(const cluster::Settings& known);
 
 // The buckets that follow from the settings. `at_once`: a planted bug, by which a number counts
 // before the layout that it comes with.

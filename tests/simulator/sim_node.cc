@@ -421,6 +421,7 @@ void SimNode::OnEvent(const Event& event) {
       // A sooner one took its place.
       if (world_->now < tick_at_) return;
       cluster_->Tick(MachineNow());
+      node_->HoldParcels(disk_slow_);
       node_->Tick(ProcessNow());
       server_->Tick();
       if (tables_) tables_->service().Tick();

@@ -172,6 +172,9 @@ class SimNode {
   void PauseTransactions(Duration length);
   node::PauseState pause_state() const;
   node::RegionsReport ReportRegions() const { return node_->ReportRegions(ProcessNow()); }
+  uint64_t LeftoverMark() const { return node_->LeftoverMark(); }
+  bool HasLeftovers(uint64_t mark) const { return node_->HasLeftovers(mark); }
+  bool RunsHomeOf(std::string_view bucket) { return node_->RunsHomeOf(ProcessNow(), bucket); }
   // A Redis client has written to its socket, or has hung up.
   void NotifySockets();
   SimServer& server() { return *server_; }

@@ -411,7 +411,7 @@ void SimNode::PlantInMessage(NodeId from, wire::PeerMessage* message) {
   if (auto* const told = std::get_if<wire::DigestReply>(message)) PlantInDigests(told);
   server_->table_bugs().PlantInMessage(message);
   PlantInLogMessage(setting_.bug, message);
-  if (auto reply = region_bugs_.PlantInMessage(world_->now, from, message)) {
+  if (auto reply = region_bugs_.PlantInMessage(world_->now, from, buckets_, message)) {
     setting_.listener->Sent(setting_.index, from, *std::move(reply));
   }
   if (auto* const notice = std::get_if<wire::LeaderNotice>(message);

@@ -49,7 +49,8 @@ RegionJudge::RegionJudge(const World* world, const Plan* plan,
       random_(plan->seed ^ 0x6a75646765) {
   for (const auto& node : nodes_) ids_.push_back(node->id());
   for (const BucketPlan& bucket : plan_.buckets) {
-    if (bucket.name == kRegisterBucket) continue;
+    if (bucket.name == kRegisterBucket || bucket.name == kQueueBucket || bucket.name == kVoteBucket)
+      continue;
     for (const bool is_set : {false, true}) sums_.push_back({bucket.name, is_set});
   }
 }
