@@ -4,83 +4,32 @@ is injected in the nodes, and all nine processes share this machine's cores.
   latency   p95 of commands from one client that sends 200 a second; the clusters take turns
   visible   p95 of the time from a SET's reply in eu until a GET in us returns the value
   WAN       bytes that all nodes send to the other region for a SET of 100 random bytes, and for removing an expired key
-  outage    clients of eu while us is cut off, and while it is killed; after that both regions must hold the same data"""
+  outage    clients of eu while us is cut off, and while it is killed; after that both regions must hold the same data
+  link      between two regions of one node each: bytes for a small change, keys a second after a cut, and a large backlog"""
 
 import argparse
 import contextlib
 import os
 import random
-import socket
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
 from bench_clients import PATIENCE_SECONDS
 from bench_console import check_programs, fail, folder_of, parser_of, positive, say, show, show_json
-from bench_servers import RESP_PORT, Eddy, settle
-from local_cluster import Cluster
+from bench_region_clients import Client, Word, done, p95, processes_of, wait_for_regions, wan_bytes
+from bench_region_links import FAR_MS, NEAR_MS, measure_link
+from bench_servers import Eddy, settle
 
 REGIONS = ("eu",) * 3 + ("us",) * 3
 FIRST_NODE = {"eu": 1, "us": 4}
-PAUSE_SECONDS = 0.005
 IDLE_SECONDS = 10
 TURNS = 10
-Word = str | bytes | int
 COMMANDS: dict[str, Callable[[int], tuple[Word, ...]]] = {
     "SET": lambda k: ("SET", f"string:{k}", os.urandom(100)),
     "GET": lambda k: ("GET", f"string:{k}"),
     "INCR": lambda k: ("INCR", f"counter:{k}"),
     "HSET": lambda k: ("HSET", f"hash:{k}", f"field:{random.randrange(10)}", os.urandom(100))}
-
-
-class Client(contextlib.AbstractContextManager["Client"]):
-    """A Redis connection for replies that are no arrays. An error reply is returned as an exception."""
-
-    def __init__(self, host: str) -> None:
-        self.connection = socket.create_connection((host, RESP_PORT), PATIENCE_SECONDS)
-        self.connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.replies = self.connection.makefile("rb")
-
-    def __exit__(self, *_: object) -> None:
-        self.replies.close()
-        self.connection.close()
-
-    def send(self, commands: list[list[Word]]) -> None:
-        encoded = [[word if isinstance(word, bytes) else str(word).encode() for word in words] for words in commands]
-        self.connection.sendall(b"".join(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
-                                         for words in encoded))
-
-    def receive(self) -> bytes | RuntimeError | None:
-        line = self.replies.readline()[:-2]
-        if line.startswith(b"$"):
-            return None if line == b"$-1" else self.replies.read(int(line[1:]) + 2)[:-2]
-        return RuntimeError(line[1:].decode()) if line.startswith(b"-") or not line else line[1:]
-
-    def ask(self, *words: Word) -> bytes | RuntimeError | None:
-        self.send([list(words)])
-        return self.receive()
-
-    def timed(self, *words: Word) -> tuple[bytes | RuntimeError | None, float]:
-        """The reply and its milliseconds, after a pause."""
-        time.sleep(PAUSE_SECONDS)
-        began = time.monotonic()
-        return self.ask(*words), 1000 * (time.monotonic() - began)
-
-
-def processes_of(cluster: Eddy) -> Cluster:
-    assert isinstance(cluster.group, Cluster)
-    return cluster.group
-
-
-def p95(samples: list[float]) -> float:
-    return round(sorted(samples)[len(samples) * 95 // 100], 3)
-
-
-def done(reply: bytes | RuntimeError | None) -> bytes | None:
-    if isinstance(reply, RuntimeError):
-        fail(str(reply))
-    assert not isinstance(reply, RuntimeError)
-    return reply
 
 
 def measure_latency(options: argparse.Namespace, clients: dict[str, Client]) -> list[dict[str, Any]]:
@@ -106,22 +55,6 @@ def measure_visibility(options: argparse.Namespace, eu: Client, us: Client) -> f
                 fail("a write did not arrive in the other region")
         samples.append(1000 * (time.monotonic() - began))
     return p95(samples)
-
-
-def wait_for_regions(cluster: Eddy) -> None:
-    """Until each region has all that the other has acknowledged by now."""
-    began = time.monotonic()
-
-    def have_all() -> bool:
-        age_ms = 1000 * (time.monotonic() - began)
-        regions = processes_of(cluster).nodes[0].admin("cluster.status")["regions"]
-        return all(link["lag_ms"] is not None and link["lag_ms"] < age_ms for region in regions for link in region["links"])
-
-    cluster.wait_until(have_all, "the regions did not catch up")
-
-
-def wan_bytes(cluster: Eddy) -> int:
-    return sum(node.admin("fault.show")["delayed_bytes"] for node in processes_of(cluster).nodes)
 
 
 def write_keys(client: Client, prefix: str, keys: int, *expiry: Word) -> None:
@@ -229,7 +162,7 @@ def measure(options: argparse.Namespace) -> dict[str, Any]:
             results |= measure_reaping(options, cluster, clients["eu"])
         say(options, "outages")
         results["outages"] = [measure_outage(options, cluster, clients["eu"], name) for name in ("cut", "killed")]
-    return results
+    return results | measure_link(options)
 
 
 def main(arguments: list[str]) -> None:
@@ -252,8 +185,16 @@ def main(arguments: list[str]) -> None:
          [[row["command"], *(f"{row[place + '_p95_ms']:.2f}" for place in ("one_region", "eu", "us"))] for row in results["latency"]])
     print()
     figures = {"visible_p95_ms": "until a write is visible in us, p95, ms", "set_bytes": "WAN bytes for a SET",
-               "reap_bytes": "WAN bytes for removing an expired key", "idle_bytes_per_second": "WAN bytes a second when idle"}
-    show(["", ""], [[text, f"{results[name]:.0f}"] for name, text in figures.items() if name in results])
+               "reap_bytes": "WAN bytes for removing an expired key", "idle_bytes_per_second": "WAN bytes a second when idle",
+               "hset_pipelined_bytes": "WAN bytes for one field of a hash of 100, pipelined",
+               "hset_paced_bytes": "the same, 200 a second", "incr_pipelined_bytes": "WAN bytes for an INCR, pipelined",
+               "incr_paced_bytes": "the same, 200 a second", "rewritten_records": "records for a key written three times in a cut",
+               "near_keys_per_second": f"keys a second after a cut, at {NEAR_MS} ms", "far_keys_per_second": f"at {FAR_MS} ms",
+               "outbox_keys_per_second": f"at {options.round_trip} ms", "overflow_keys_per_second": "the same after an outbox overflow",
+               "backlog_seconds": "seconds for a large backlog", "backlog_peak_mib": "peak memory, MiB",
+               "backlog_set_p95_ms": "p95 of a local SET beside it, ms", "idle_set_p95_ms": "the same without a backlog",
+               "backlog_w_regions_median_ms": "median of a write with w_regions = 2 beside it, ms"}
+    show(["", ""], [[text, f"{results[name]:g}"] for name, text in figures.items() if name in results])
     print()
     show(["us is", "commands in eu", "failed", "slowest, ms", "wrong after healing"],
          [[str(value) for value in row.values()] for row in results["outages"]])

@@ -16,6 +16,9 @@ class RegionsBenchTest(unittest.TestCase):
         self.assertEqual([row["command"] for row in said["latency"]], ["SET", "GET", "INCR", "HSET"])
         # The values are random, so they cannot be compressed.
         self.assertGreater(said["set_bytes"], 100)
+        self.assertLess(said["hset_pipelined_bytes"], 300)
+        self.assertLess(said["rewritten_records"], 1.1)
+        self.assertGreater(said["overflow_keys_per_second"], 0)
         self.assertEqual([(row["outage"], row["wrong_after_healing"]) for row in said["outages"]], [("cut", 0), ("killed", 0)])
 
 
