@@ -1,6 +1,7 @@
 #include "node/regions/vote_lease.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace eddy::node {
 
@@ -10,7 +11,8 @@ bool VoteLease::HasVotes(MonotonicTime now) const {
     const std::optional<MonotonicTime>& asked_at = asked_at_[region.value];
     if (asked_at && now < *asked_at + kLeaseTime) voters |= ring::RegionBit(region);
   }
-  return speaks_for_region_ && topology_.newest().IsMajorityOfRegions(voters);
+  return speaks_for_region_ && now <= ticked_at_ + kStallMax &&
+         topology_.newest().IsMajorityOfRegions(voters);
 }
 
 void VoteLease::Review(MonotonicTime now) {
@@ -19,6 +21,7 @@ void VoteLease::Review(MonotonicTime now) {
 
 void VoteLease::Tick(MonotonicTime now) {
   if (!started_at_) started_at_ = now;
+  if (now > std::exchange(ticked_at_, now) + kStallMax) held_since_.reset();
   speaks_for_region_ = topology_.ReachesMostOf(topology_.region());
   Review(now);
   // Not at once, so that the buckets which run here go on under the new lease.

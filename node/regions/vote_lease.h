@@ -19,6 +19,8 @@ class VoteLease {
  public:
   static constexpr Duration kLeaseTime = std::chrono::seconds(2);
   static constexpr Duration kSilenceTime = std::chrono::seconds(3);
+  // A longer stall ends the lease, because the node's own region may have given it up meanwhile.
+  static constexpr Duration kStallMax = std::chrono::seconds(1);
 
   // `topology` outlives it.
   explicit VoteLease(const Topology* topology) : topology_(*topology) {}
@@ -47,6 +49,7 @@ class VoteLease {
 
   const Topology& topology_;
   bool speaks_for_region_ = false;
+  MonotonicTime ticked_at_;
   // An earlier process may have given votes until this one started.
   std::optional<MonotonicTime> started_at_;
   std::array<std::optional<MonotonicTime>, ring::kRegionsMax> given_at_;

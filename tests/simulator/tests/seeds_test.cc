@@ -97,7 +97,8 @@ TEST(ChosenSeeds, KeepEveryPromiseAcrossRegions) {
   std::map<std::string, uint64_t> counters;
   std::vector<uint64_t> seeds(60);
   std::iota(seeds.begin(), seeds.end(), 1);
-  seeds.push_back(21'015);  // a clock is set back across a restart
+  seeds.push_back(21'015);   // a clock is set back across a restart
+  seeds.push_back(700'323);  // a node is frozen while its region hands a bucket over
   for (const uint64_t seed : seeds) {
     RunOptions options;
     options.plan.seed = seed;
