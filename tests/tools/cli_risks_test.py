@@ -15,7 +15,7 @@ from cli_case import EDDYCTL, OK, REFUSED, USAGE, CliTest, Cluster, wait_until
 COMMANDS = {
     "asks": "bucket create, bucket set, bucket defaults, bucket drop, user set, import, backup prune, cluster commit, "
             "backup restore, cluster force-layout, cluster bootstrap, region add, region remove, region rename, "
-            "region accept-loss",
+            "region accept-loss, region promote",
     "is staged until cluster commit asks, unless it has --yes": "cluster join, cluster leave, cluster replace, cluster set-weight, "
                                                                 "cluster set-zone",
     "changes only the keys, users or files that it names": "put, del, txn, user drop, cert rotate, debug bundle, user key add, "
@@ -34,13 +34,14 @@ PROPERTIES = {
     "is refused while the bucket has keys": "consistency",
     "converts keys without changing them, and is otherwise refused while the bucket has keys": "log, log_databases",
     "applies only to later writes": "ttl_ms, durability, w, pw, w_regions, sloppy, siblings_max, closed",
-    "harmless": "r, pr, staleness, home, reap_minutes",
+    "harmless": "r, pr, staleness, home, failover, reap_minutes",
 }
 # An API cannot ask, so each dangerous call has a preview, which eddyctl shows. Calls that accept GET change nothing.
 ADMIN_CALLS = {
     "has the argument plan": "settings.change",
     "is previewed by cluster.plan": "cluster.commit, cluster.force, cluster.order",
     "is refused by a node that belongs to a cluster": "cluster.found",
+    "changes no stored data, and is refused by a node that holds the vote": "region.promote",
     "needs a node that was started for tests": "fault.set",
     "harmless": "backup.pause, cluster.clear, cluster.stage, compact.start, log.level, repair.start, tasks.cancel",
 }
