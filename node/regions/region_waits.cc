@@ -45,10 +45,12 @@ ring::RegionMask RegionWaits::RegionsWithWrite(MonotonicTime now, const Wait& wa
   }
   // The other replicas send it, and only the lag of the whole region says when it has arrived.
   const ring::RegionId from = wait.answer.stored_in.value_or(topology_.region());
+  // A region that is being drained gets no catch-up after an overflow, so its lag proves nothing.
+  const ring::RegionMask awaited =
+      wait.answer.origin.awaited_regions & topology_.NewestRegionsOf(ReplicaCount());
   ring::RegionMask arrived = 0;
   for (ring::RegionId to; to.value < ring::kRegionsMax; ++to.value) {
-    if (ring::HasRegion(wait.answer.origin.awaited_regions, to) &&
-        lag_.ArrivedUntil(now, from, to) > wait.stored_at) {
+    if (ring::HasRegion(awaited, to) && lag_.ArrivedUntil(now, from, to) > wait.stored_at) {
       arrived |= ring::RegionBit(to);
     }
   }

@@ -99,6 +99,7 @@ TEST(ChosenSeeds, KeepEveryPromiseAcrossRegions) {
   std::iota(seeds.begin(), seeds.end(), 1);
   seeds.push_back(21'015);   // a clock is set back across a restart
   seeds.push_back(700'323);  // a node is frozen while its region hands a bucket over
+  seeds.push_back(800'131);  // an outbox for a draining region overflows
   for (const uint64_t seed : seeds) {
     RunOptions options;
     options.plan.seed = seed;
