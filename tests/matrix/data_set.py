@@ -33,6 +33,7 @@ BUCKETS = {
 }
 # What buckets get with a second region, us (regions.py).
 REGION_PROPERTIES = {
+    "redis:1": {"failover": "vote"},
     "redis:2": {"home": "us"},
     "redis:3": {"w_regions": 2},
     "default": {"home": "none"},
