@@ -44,7 +44,7 @@ class WriteRouter {
     // These three are about a bucket with a home (node/regions/homes.h).
     bool has_home = false;
     bool runs_here = true;     // this node may coordinate its writes
-    bool awaits_home = false;  // its clients' writes wait, whoever would coordinate them
+    bool awaits_home = false;  // its clients' writes wait, even if another node coordinates them
   };
 
   WriteRouter(const Peers* peers, uint64_t life) : leadership_(peers, life), command_ids_(life) {}
