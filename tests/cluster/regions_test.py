@@ -294,6 +294,14 @@ class BucketsTest(RegionsCase):
         self.kill("eu")
         self.assertEqual(us.ask("EDDY.GET", "patients", "confidential-name")[1], [b"confidential-value"])
 
+    def test_a_move_also_purges_the_names_of_deleted_keys(self):
+        self.start(("eu", "us"), verdict="")
+        eu = self.client(self.eu, 2)
+        eu.ask("SET", "confidential-name", "value")
+        eu.ask("DEL", "confidential-name")
+        self.set_bucket("set", "redis:2", "regions=us:1")
+        self.assertFalse(stores(self.eu, b"confidential", suffix=""))
+
     def test_w_regions_loses_nothing_with_a_region(self):
         self.start()
         self.assert_refused(self.eu, "w_regions = 3, but is stored in 2", "bucket", "create", "orders", "w_regions=3")

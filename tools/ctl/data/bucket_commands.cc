@@ -285,6 +285,7 @@ struct BucketOptions {
   bool plan = false;
   bool yes = false;
   bool wait = false;
+  bool creates = false;
 };
 
 // The properties of all buckets, before and after `setting` gets `value`; null removes it.
@@ -399,7 +400,7 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
                  return bucket.at("keys") != 0;
                });
     // Deleted keys leave their names, so only a new bucket without keys needs no purge.
-    if (has_keys || seen.there) regions_left = RegionsLeftBy(*plan);
+    if (has_keys || !options.creates) regions_left = RegionsLeftBy(*plan);
     if (options.plan && output.json()) {
       if (!losses.empty()) (*plan)["losses"] = losses;
       output.Json(*plan);
@@ -492,7 +493,8 @@ std::string ArgumentsOf(const BucketOptions& options) {
   return words;
 }
 
-ExitCode CreateBucket(const GlobalOptions& global, const BucketOptions& options) {
+ExitCode CreateBucket(const GlobalOptions& global, BucketOptions options) {
+  options.creates = true;
   const Output& output = global.output;
   const auto settings = AskSettings(global);
   if (!settings) return output.Fail(settings.error());
