@@ -607,7 +607,9 @@ void Executor::End(OpContext& context, Run& run, const wire::ClientReply& writte
     if (request.may_wait()) room_.Leave(request.id(), false);
     EditQueue::Edit& edit = request.edit;
     wire::ClientReply reply = std::move(request.reply).value_or(wire::ClientReply());
-    // A command that was refused has no part in what the others have come to.
+    // A command that was refused has no part in what the others have come to. But the key's type
+    // may be the work of a change that has failed.
+    if (error && reply.error && reply.error->reason == Reason::kWrongType) reply.error.reset();
     if (!reply.error) {
       if (error) reply = {.error = error};
       const bool has_written = error || written.needed > 0;

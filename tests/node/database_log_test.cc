@@ -157,6 +157,21 @@ TEST_F(DatabaseLogTest, ADeposedLeaderAnswersNoReadAndAppliesNoChange) {
   EXPECT_TRUE(bench_.Reply(read)->error);
 }
 
+TEST_F(DatabaseLogTest, ATypeErrorDoesNotRevealAChangeThatWasNotDecided) {
+  // So many fields that both commands share a run on the key's chunks.
+  std::vector<std::string> words = {"HSET"};
+  for (int field = 0; field < 200; ++field) words.insert(words.end(), {std::to_string(field), "v"});
+  wire::ClientRequest hset = IncrementRequest();
+  hset.action = wire::EditAction{PackWords(Words(words.begin(), words.end()))};
+  bench_.Submit(std::move(hset));
+  const uint64_t read = Get();
+  Elect();
+  AnswerVote(Error{Code::kIo, "the disk has failed"});
+  bench_.Advance(std::chrono::seconds(10));
+  ASSERT_TRUE(bench_.Reply(read)->error);
+  EXPECT_NE(bench_.Reply(read)->error->reason, Reason::kWrongType);
+}
+
 TEST_F(DatabaseLogTest, TheNextTermRunsNoCommandOfAPipelineWhoseEarlierOneWasSentBack) {
   const auto forward = [&](uint64_t op, uint64_t round) {
     bench_.Receive(Bench::Peer(2),
