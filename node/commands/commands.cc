@@ -146,12 +146,6 @@ void Commands::Tick(OpContext& context) {
   Advance(context);
 }
 
-void Commands::EndTurn(const Peers& peers, Effects* effects) {
-  executor_.SendReads(peers, effects);
-  // What is about to be stored may be what somebody waits for.
-  if (!room_.empty()) room_.Note(effects->verbs);
-}
-
 std::vector<uint64_t> Commands::Ids() const {
   std::vector<uint64_t> ids = executor_.runs().Ids();
   for (const uint64_t id : transactions_.Ids()) ids.push_back(id);

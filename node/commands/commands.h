@@ -48,7 +48,11 @@ class Commands {
   }
   void Tick(OpContext& context);
   // Must be called before the node's effects are taken.
-  void EndTurn(const Peers& peers, Effects* effects);
+  void EndTurn(const Peers& peers, Effects* effects) {
+    executor_.SendReads(peers, effects);
+    // What is about to be stored may be what somebody waits for.
+    if (!room_.empty()) room_.Note(effects->verbs);
+  }
 
   // The runs and transactions in progress.
   size_t size() const { return executor_.runs().size() + transactions_.size(); }

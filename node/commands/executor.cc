@@ -646,11 +646,6 @@ void Executor::Tick(OpContext& context) {
   for (const std::string& key : late) Resume(context, key);
 }
 
-void Executor::SendReads(const Peers& peers, Effects* effects) {
-  reader_.Send(peers, effects);
-  queue_.NoteSent();
-}
-
 bool Executor::AnyPlacedBefore(uint64_t epoch) const {
   const auto is_older = [&](uint64_t run) { return runs_.Find(run)->coordination().epoch < epoch; };
   return queue_.AnyPlacedBefore(epoch) || std::ranges::any_of(runs_.Ids(), is_older);

@@ -93,7 +93,10 @@ class Executor {
 
   void Tick(OpContext& context);
   // Must be called before the node's effects are taken.
-  void SendReads(const Peers& peers, Effects* effects);
+  void SendReads(const Peers& peers, Effects* effects) {
+    if (reader_.has_reads()) reader_.Send(peers, effects);
+    queue_.NoteSent();
+  }
 
   // Whether no command runs on the encoded key, or waits for it.
   bool IsFree(const std::string& key) const { return queue_.IsFree(key); }

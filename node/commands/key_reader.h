@@ -31,6 +31,8 @@ class KeyReader {
 
   // Sends the shared reads. Must be called before the node's effects are taken.
   void Send(const Peers& peers, Effects* effects);
+  // False: Send would do nothing.
+  bool has_reads() const { return turn_reads_ > 0 || !unsent_.empty(); }
   // Gives every key messages of its own, so that a trace can follow them.
   void ReadSingly(bool singly) { reads_singly_ = singly; }
 
