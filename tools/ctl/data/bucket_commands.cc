@@ -1,9 +1,7 @@
-// bucket list, create, set, drop: the properties of buckets, for all nodes at once, and the end of
+// bucket create, set, drop: the properties of buckets, for all nodes at once, and the end of
 // a bucket with all its keys.
 #include <algorithm>
-#include <chrono>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -15,15 +13,10 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "base/base64.h"
 #include "base/database_properties.h"
 #include "base/figures.h"
-#include "base/nearest.h"
-#include "base/size_text.h"
-#include "base/table.h"
 #include "base/text.h"
 #include "ring/region.h"
-#include "tools/backup/export/json_lines.h"
 #include "tools/backup/export/key_source.h"
 #include "tools/backup/restore_settings.h"
 #include "tools/ctl/admin_json.h"
@@ -33,15 +26,15 @@
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/confirm.h"
+#include "tools/ctl/data/bucket_list_command.h"
 #include "tools/ctl/data/bucket_losses.h"
+#include "tools/ctl/data/bucket_properties.h"
 #include "tools/ctl/data/bucket_usage.h"
 #include "tools/ctl/data/occupied_buckets.h"
-#include "tools/ctl/data/staleness_calls.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"
 #include "tools/ctl/session.h"
-#include "tools/json_input.h"
 #include "tools/tables/table_settings.h"
 
 namespace eddy::tools {
@@ -50,222 +43,9 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr const char* kBucketDefaults = "bucket_defaults";
-
-std::string SettingOf(const std::string& bucket) { return "bucket/" + bucket; }
-
 // The name as a positional argument of a proposed command.
 std::string BucketArgument(const std::string& bucket) {
   return (bucket.starts_with('-') ? "-- " : "") + ShellQuoted(bucket);
-}
-
-// "n=5 conflict=lww"
-std::string InWords(const Json& properties) {
-  std::vector<std::string> words;
-  for (const auto& [key, value] : properties.items()) {
-    words.push_back(
-        fmt::format("{}={}", key, value.is_string() ? value.get<std::string>() : value.dump()));
-  }
-  return fmt::format("{}", fmt::join(words, " "));
-}
-
-// KEY=VALUE over what there is; KEY= takes it away, so that the default holds again. The nodes
-// judge the values.
-Result<Json> WithProperties(Json properties, const std::vector<std::string>& words) {
-  for (const std::string& word : words) {
-    const size_t equals = word.find('=');
-    if (equals == 0 || equals == std::string::npos) {
-      return Fail(Code::kInvalidArgument,
-                  fmt::format("'{}' is not KEY=VALUE, such as r=1 or conflict=lww", word));
-    }
-    const std::string key = word.substr(0, equals);
-    const std::string text = word.substr(equals + 1);
-    if (text.empty()) {
-      properties.erase(key);
-      continue;
-    }
-    const Json value = ParseJsonInput(text, kArgumentJsonLimits).value_or(Json());
-    properties[key] = value.is_number() || value.is_boolean() ? value : Json(text);
-    if (key == "bytes_max" && !value.is_number()) {
-      if (const auto bytes = ParseTypedSize(text)) properties[key] = SizeForNodes(*bytes);
-    }
-  }
-  return properties;
-}
-
-// The nodes never see the name of a property that is only removed, so they cannot refuse a typo.
-Status CheckRemovedProperties(const GlobalOptions& global, const Json& properties,
-                              const std::vector<std::string>& words) {
-  for (const std::string& word : words) {
-    const std::string key = word.substr(0, word.find('='));
-    if (word != key + "=" || properties.contains(key)) continue;
-    const auto status = AskStatus(global);
-    if (!status) return std::unexpected(status.error());
-    const auto config = AskJson(global, AddressOfSelf(*status), "config.show", Json::object());
-    if (!config) return {};
-    std::vector<std::string> known;
-    for (const Json& setting : config->value("settings", Json::array())) {
-      if (setting.value("section", "") == kBucketDefaults)
-        known.push_back(setting.value("key", ""));
-    }
-    const auto nearest = Nearest(key, known);
-    if (known.empty() || std::ranges::count(known, key) > 0) continue;
-    return Fail(Code::kInvalidArgument,
-                fmt::format("a bucket has no {}; {}", Quoted(key),
-                            nearest ? fmt::format("did you mean '{}'?", *nearest)
-                                    : fmt::format("it has {}", fmt::join(known, ", "))));
-  }
-  return {};
-}
-
-struct BucketsWithData {
-  std::set<std::string> names;
-  bool complete = true;  // false: there may be more
-};
-
-// Nodes keep no list of buckets, so this scans the beginning of each node's records. Keys are
-// stored in hash order, so that is a fair sample which misses only relatively small buckets.
-BucketsWithData FindBucketsWithData(const GlobalOptions& global) {
-  constexpr uint64_t kRecordsPerNode = 20'000;
-  constexpr int kPagesPerNode = 32;
-  const auto status = AskStatus(global);
-  if (!status) return {.names = {}, .complete = false};
-  BucketsWithData found;
-  for (const AskedMember& member : MembersOf(*status)) {
-    Json arguments = Json::object();
-    uint64_t records = 0;
-    const auto read_page = [&](const Json& page, size_t) {
-      for (const Json& bucket : page.at("buckets")) {
-        const auto name =
-            DecodeBase64(bucket.at("bucket_base64").get<std::string>(), Base64::kStandard);
-        if (name) found.names.insert(*name);
-      }
-      records += page.at("records").get<uint64_t>();
-      return page.value("cursor", Json());
-    };
-    // A member that hangs must not hold up the list.
-    GlobalOptions brief = global;
-    brief.timeout = std::min(global.timeout, 2 * global.member_timeout);
-    bool ended = false;
-    for (int page = 0; !ended && page < kPagesPerNode && records < kRecordsPerNode; ++page) {
-      const auto cursor =
-          AskEach<Json>(brief, {member}, "buckets.page", arguments, read_page).front();
-      if (!cursor) break;
-      ended = cursor->is_null();
-      arguments["cursor"] = *cursor;
-    }
-    found.complete = found.complete && ended;
-  }
-  return found;
-}
-
-Json JsonOf(const BucketsWithData& with_data) {
-  Json buckets = Json::array();
-  for (const std::string& name : with_data.names) SetBytes("name", name, &buckets.emplace_back());
-  return {{"buckets", std::move(buckets)}, {"complete", with_data.complete}};
-}
-
-struct ListOptions {
-  bool usage = false;
-  bool staleness = false;
-};
-
-// Of each bucket that clients use.
-ExitCode ListStaleness(const GlobalOptions& global) {
-  const Output& output = global.output;
-  const auto status = AskStatus(global);
-  if (!status) return output.Fail(status.error());
-  Json listed = Json::array();
-  std::vector<std::vector<std::string>> rows = {{"bucket", "stale reads"}};
-  const auto staleness = AskStaleness(global, *status);
-  if (!staleness) return output.Fail(staleness.error());
-  for (const auto& [name, bucket] : *staleness) {
-    Json object = Json::object();
-    SetBytes("name", name, &object);
-    object["staleness"] = insight::ToJson(bucket);
-    listed.push_back(std::move(object));
-    const std::string said = insight::SayStaleness(bucket);
-    rows.push_back({IsUtf8(name) ? name : Quoted(name),
-                    said.empty() ? "too few recent reads and writes to estimate" : said});
-  }
-  if (output.json()) {
-    output.Json({{"buckets", std::move(listed)}});
-    return ExitCode::kOk;
-  }
-  for (const std::string& line : FormatTable(rows)) output.Line(line);
-  output.Note(
-      "When R + W is greater than N, a read sees every write that was acknowledged before it.");
-  return ExitCode::kOk;
-}
-
-ExitCode ListBuckets(const GlobalOptions& global, const ListOptions& options) {
-  if (options.staleness) return ListStaleness(global);
-  const Output& output = global.output;
-  const auto settings = AskSettings(global);
-  if (!settings) return output.Fail(settings.error());
-  // By name, what is said of each.
-  std::map<std::string, Json> buckets;
-  Json defaults;
-  defaults = FindSetting(*settings, kBucketDefaults).value;
-  for (const auto& [name, value] : settings->at("values").items()) {
-    if (!name.starts_with(SettingOf(""))) continue;
-    buckets[name.substr(SettingOf("").size())] = value.at("value");
-  }
-  UsageByBucket usage;
-  if (options.usage) {
-    CatchInterrupt();
-    auto counted = CountUsage(global);
-    if (!counted) return output.Fail(counted.error(), ExitCode::kPartial);
-    usage = *std::move(counted);
-    for (const auto& [name, of] : usage) buckets.try_emplace(name, Json::object());
-  }
-  const BucketsWithData with_data = options.usage ? BucketsWithData() : FindBucketsWithData(global);
-  // In JSON they have a field of their own, because programs take `buckets` for the configured
-  // ones.
-  if (!output.json()) {
-    for (const std::string& name : with_data.names) buckets.try_emplace(name, Json::object());
-  }
-  Json listed = Json::array();
-  std::vector<std::vector<std::string>> rows = {{"bucket"}};
-  if (options.usage) rows[0].insert(rows[0].end(), {"keys", "bytes", "with siblings"});
-  rows[0].emplace_back("properties");
-  if (!options.usage) rows[0].emplace_back("has data");
-  if (!options.usage && !defaults.empty()) rows.push_back({"(all others)", InWords(defaults), "-"});
-  for (const auto& [name, properties] : buckets) {
-    Json object = Json::object();
-    SetBytes("name", name, &object);
-    object["properties"] = properties;
-    std::vector<std::string> row = {IsUtf8(name) ? name : Quoted(name)};
-    if (options.usage) {
-      const BucketUsage& of = usage[name];
-      object["keys"] = of.keys;
-      object["bytes"] = of.bytes;
-      object["keys_with_siblings"] = of.siblings;
-      row.insert(row.end(),
-                 {FormatCount(of.keys), FormatBytes(of.bytes), FormatCount(of.siblings)});
-    }
-    row.push_back(InWords(properties));
-    if (!options.usage) {
-      row.emplace_back(with_data.names.contains(name) ? "yes" : with_data.complete ? "no" : "?");
-    }
-    listed.push_back(std::move(object));
-    rows.push_back(std::move(row));
-  }
-  if (output.json()) {
-    Json answer = {{"defaults", defaults}, {"buckets", std::move(listed)}};
-    if (!options.usage) answer["with_data"] = JsonOf(with_data);
-    output.Json(answer);
-    return ExitCode::kOk;
-  }
-  for (const std::string& line : FormatTable(rows)) output.Line(line);
-  if (!with_data.complete) {
-    output.Note(
-        "Not every record was scanned, so buckets with data may be missing; 'eddyctl bucket list "
-        "--usage' counts all keys.");
-  }
-  output.Note(
-      "Properties that are not listed have their defaults: see 'eddyctl config describe bucket'.");
-  return ExitCode::kOk;
 }
 
 ExitCode ShowChanged(const Output& output, const std::string& bucket, uint64_t version,
@@ -695,16 +475,7 @@ ExitCode DropBucket(const GlobalOptions& global, const BucketOptions& options) {
 void AddBucketCommands(Verb app) {
   const Verb bucket = app.Add("bucket", "List, create, configure and drop buckets");
   bucket.RequirePart();
-  const Verb list =
-      bucket.Add("list", "List the buckets that hold data or have their own properties");
-  const auto listed = std::make_shared<ListOptions>();
-  const Option usage =
-      list.Flag("--usage", &listed->usage,
-                "Show the number of keys and bytes in each bucket; reads every record once");
-  list.Flag("--staleness", &listed->staleness,
-            "Estimate how many reads are stale when r is less than a quorum")
-      .Excludes(usage);
-  list.Does([listed](const GlobalOptions& global) { return ListBuckets(global, *listed); });
+  AddBucketListCommand(bucket);
   const auto add = [&](const std::string& name, const std::string& about, auto run) {
     const Verb verb = bucket.Add(name, about);
     const auto options = std::make_shared<BucketOptions>();

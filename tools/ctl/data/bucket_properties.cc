@@ -1,0 +1,80 @@
+#include "tools/ctl/data/bucket_properties.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "base/nearest.h"
+#include "base/size_text.h"
+#include "base/text.h"
+#include "tools/ctl/admin_json.h"
+#include "tools/ctl/cluster/member_calls.h"
+#include "tools/ctl/each_member.h"
+#include "tools/ctl/session.h"
+#include "tools/json_input.h"
+
+namespace eddy::tools {
+
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+}  // namespace
+
+std::string InWords(const Json& properties) {
+  std::vector<std::string> words;
+  for (const auto& [key, value] : properties.items()) {
+    words.push_back(
+        fmt::format("{}={}", key, value.is_string() ? value.get<std::string>() : value.dump()));
+  }
+  return fmt::format("{}", fmt::join(words, " "));
+}
+
+Result<Json> WithProperties(Json properties, const std::vector<std::string>& words) {
+  for (const std::string& word : words) {
+    const size_t equals = word.find('=');
+    if (equals == 0 || equals == std::string::npos) {
+      return Fail(Code::kInvalidArgument,
+                  fmt::format("'{}' is not KEY=VALUE, such as r=1 or conflict=lww", word));
+    }
+    const std::string key = word.substr(0, equals);
+    const std::string text = word.substr(equals + 1);
+    if (text.empty()) {
+      properties.erase(key);
+      continue;
+    }
+    const Json value = ParseJsonInput(text, kArgumentJsonLimits).value_or(Json());
+    properties[key] = value.is_number() || value.is_boolean() ? value : Json(text);
+    if (key == "bytes_max" && !value.is_number()) {
+      if (const auto bytes = ParseTypedSize(text)) properties[key] = SizeForNodes(*bytes);
+    }
+  }
+  return properties;
+}
+
+Status CheckRemovedProperties(const GlobalOptions& global, const Json& properties,
+                              const std::vector<std::string>& words) {
+  for (const std::string& word : words) {
+    const std::string key = word.substr(0, word.find('='));
+    if (word != key + "=" || properties.contains(key)) continue;
+    const auto status = AskStatus(global);
+    if (!status) return std::unexpected(status.error());
+    const auto config = AskJson(global, AddressOfSelf(*status), "config.show", Json::object());
+    if (!config) return {};
+    std::vector<std::string> known;
+    for (const Json& setting : config->value("settings", Json::array())) {
+      if (setting.value("section", "") == kBucketDefaults)
+        known.push_back(setting.value("key", ""));
+    }
+    const auto nearest = Nearest(key, known);
+    if (known.empty() || std::ranges::count(known, key) > 0) continue;
+    return Fail(Code::kInvalidArgument,
+                fmt::format("a bucket has no {}; {}", Quoted(key),
+                            nearest ? fmt::format("did you mean '{}'?", *nearest)
+                                    : fmt::format("it has {}", fmt::join(known, ", "))));
+  }
+  return {};
+}
+
+}  // namespace eddy::tools
