@@ -45,6 +45,7 @@ enum class Reason : uint8_t {
   kTableChanged = 6,  // two nodes know different definitions of the table
   kSuperseded = 7,    // the replica has promised a later Paxos round
   kDiskFull = 8,      // no other leader would find room either
+  kContended = 9,     // other clients are changing the same keys
 };
 
 struct Error {

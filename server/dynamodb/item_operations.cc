@@ -229,8 +229,8 @@ void WriteUnprocessed(JsonWriter* out, const WriteRequest& request, std::span<co
 }
 
 ApiError TransactionError(const Call& call, const Error& error, size_t actions) {
-  ApiError reply = call.ErrorOf(error);
-  if (reply.type != ErrorType::kThrottling) return reply;
+  // SDKs repeat a request that was throttled, but not one that was canceled.
+  if (error.reason != Reason::kContended) return call.ErrorOf(error);
   // The node does not say which of the items was in the way.
   const std::vector<CancellationReason> reasons(
       actions, {"TransactionConflict", "Transaction is ongoing for the item"});

@@ -18,7 +18,8 @@ using Outcome = TransactionResult::Outcome;
 constexpr int kDeadlinesOfRounds = 4;
 
 std::unexpected<Error> KeptChanging() {
-  return Fail(Code::kBusy, "nothing written: other clients kept changing the item; try again");
+  return Fail(Code::kBusy, "nothing written: other clients kept changing the item; try again",
+              Reason::kContended);
 }
 
 bool MayBeWritten(const Error& error) {

@@ -426,7 +426,8 @@ void TransactionOp::End(std::optional<wire::ClientReply> reply) {
   if (!reply && tries_ >= kTriesMax) {
     reply = wire::ClientReply{
         .error =
-            Error{Code::kBusy, "nothing written: other clients kept changing its keys; try again"}};
+            Error{Code::kBusy, "nothing written: other clients kept changing its keys; try again",
+                  Reason::kContended}};
   }
   reply_ = std::move(reply);
   phase_ = Phase::kEnded;

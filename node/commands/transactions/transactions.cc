@@ -140,7 +140,8 @@ void Transactions::ReviewWaiting(OpContext& context, TransactionOp& transaction)
   if (advice == Advice::kBegin) return BeginIfWaiting(context, id);
   context.counters.Add(Count::kRefusedBusy);
   const Error busy{Code::kBusy,
-                   "nothing written: too many transactions wait for its first key; try again"};
+                   "nothing written: too many transactions wait for its first key; try again",
+                   Reason::kContended};
   Answer(context, transaction, {.error = busy}, false);
   running_.Erase(id);
   BeginIfWaiting(context, queues_.Leave(id));
