@@ -101,6 +101,8 @@ class Reaper final : public Activity {
   static constexpr std::chrono::seconds kReleaseAfter{10};
   // Instead of `after`, in a bucket with a size limit and in an index.
   static constexpr std::chrono::seconds kCacheAge{10};
+  // Likewise for the items of a table. SDKs may repeat a write for this long.
+  static constexpr std::chrono::minutes kItemAge{10};
 
   enum class Step : uint8_t { kIdle, kLevelling, kAsking, kFencing };
   enum class Mode : uint8_t { kWaiting, kReaping, kReleasing, kReleasingAtOnce };

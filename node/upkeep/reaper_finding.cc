@@ -225,11 +225,14 @@ bool Reaper::Examine(OpContext& context, size_t rank, storage::ScannedRow* row,
   const BucketProperties& bucket = setting_.buckets.Find(key->bucket);
   const WallTime garbage_at = storage::LifetimeOf(*row->record, key->IsChunk()).garbage_at;
   const bool expires = garbage_at != Lifetime::kEnded;
-  const bool is_entry = IsIndexBucket(key->bucket);
-  const bool goes_soon = bucket.is_cache() || is_entry;
+  const bool is_of_table = IsOrderedBucket(key->bucket);
+  const bool goes_soon = bucket.is_cache() || is_of_table;
   const Garbage kind = storage::GarbageOf(expires, goes_soon);
   const Duration age = goes_soon ? std::min<Duration>(after_, kCacheAge) : after_;
-  const Duration delay = is_entry ? Duration{} : std::max<Duration>(bucket.reap_age - age, {});
+  const Duration least_age = is_of_table ? std::min<Duration>(after_, kItemAge) : age;
+  const Duration delay = IsIndexBucket(key->bucket)
+                             ? Duration{}
+                             : std::max<Duration>(bucket.reap_age, least_age) - age;
   // A time of death that lies far ahead is from a clock that was wrong.
   const bool is_dated = row->died_at && *row->died_at <= now + std::chrono::minutes(1);
   const WallTime died_at = expires    ? garbage_at

@@ -130,7 +130,7 @@ void Census::Schedule(std::string_view key, const BucketTally::Row& row,
   const bool expires = garbage_at != Lifetime::kEnded;
   const WallTime now = settings_.died_at.value_or(settings_.now);
   const bool goes_soon =
-      (bucket && settings_.buckets[*bucket].is_cache) || IsIndexBucket(BucketIn(key));
+      (bucket && settings_.buckets[*bucket].is_cache) || IsOrderedBucket(BucketIn(key));
   Schedule({.token = row.token,
             .kind = GarbageOf(expires, goes_soon),
             .since = expires ? garbage_at : std::min(died_at.value_or(now), now)});

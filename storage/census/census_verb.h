@@ -19,7 +19,7 @@
 namespace eddy::storage {
 
 // Garbage is collected at different times by its kind. A cache is a bucket that evicts keys. The
-// tombstones of index entries count as a cache's, because every query has to skip them.
+// tombstones of tables count as a cache's, because every query has to skip them.
 enum class Garbage : uint8_t { kTombstone, kExpired, kCacheTombstone, kCacheExpired };
 inline constexpr size_t kGarbageKinds = 4;
 using GarbageTimes = std::array<WallTime, kGarbageKinds>;

@@ -8,6 +8,7 @@
 #include <gmock/gmock.h>
 
 #include "base/bytes.h"
+#include "base/ordered_bucket.h"
 #include "storage/hint_key.h"
 #include "tests/node/bench.h"
 
@@ -481,6 +482,34 @@ TEST_F(ReaperTest, ABucketMayKeepItsTombstonesLonger) {
   }
   EXPECT_LT(levelled.at(KeyLedHere("k", "x")), 2 * kAfter);
   EXPECT_GE(levelled.at(key_) + std::chrono::milliseconds(500), std::chrono::minutes(2));
+}
+
+TEST_F(ReaperTest, TheTombstoneOfAnItemWaitsTenMinutesInsteadOfAnHour) {
+  const std::string table = OrderedBucket{.id = 1, .parent = "b"}.Name();
+  NodeOptions options = Options();
+  options.reap_after = std::chrono::hours(1);
+  BucketTable buckets;
+  buckets.SetTables({{1, 1}}, 2);
+  Bench bench(3, options, buckets);
+  bench.GrantLeases();
+  // The length of a partition key that includes the digit which KeyLedHere appends.
+  const std::string item = KeyLedHere("\x06item", table);
+  for (const std::string& key : {key_, item}) {
+    bench.Receive(Bench::Peer(2), wire::WriteRequest{.op = 0,
+                                                     .key = key,
+                                                     .record = storage::EncodeRecord(Tombstone()),
+                                                     .budget = seconds(1)});
+  }
+  std::vector<wire::SweepRequest> asked;
+  Duration passed{};
+  for (; asked.empty() && passed < std::chrono::minutes(11); passed += seconds(1)) {
+    bench.Sync();
+    bench.Advance(seconds(1));
+    asked = bench.Sent<wire::SweepRequest>(Bench::Peer(2));
+  }
+  ASSERT_THAT(asked, SizeIs(1));
+  EXPECT_EQ(KeysIn(asked[0]), std::vector{item});
+  EXPECT_GE(passed, std::chrono::minutes(10) - seconds(5));
 }
 
 // --- What a node answers
