@@ -347,7 +347,7 @@ void Process::ExchangeViews() {
     }
     cluster::View view = cluster_->View();
     listeners_->Follow(view);
-    shard_->node().Follow(now(), std::move(view));
+    shard_->Follow(std::move(view));
   }
   if (region_loss_.Record(now(), config_, shard_->buckets(), &*cluster_, &random_)) {
     cluster_->Follow(shard_->node().report());

@@ -84,7 +84,7 @@ storage::Identity WithTrees(storage::Identity identity, storage::Engine* engine,
 
 }  // namespace
 
-Shard::Shard(const Setting& setting, const ring::Member& self, cluster::View view,
+Shard::Shard(const Setting& setting, const ring::Member& self, const cluster::View& view,
              node::BucketTable buckets, storage::Identity identity, bool trees_are_kept,
              unsigned partition_bits, Random random)
     : host_(*setting.host),
@@ -107,12 +107,13 @@ Shard::Shard(const Setting& setting, const ring::Member& self, cluster::View vie
              StoreRunnerOptions{.limits = {.bytes_waiting_max = StoreBytesMax(plan_)},
                                 .bytes_read_max = plan_.peers / 4},
              [this] { arrived_ = true; }),
-      node_(OptionsOf(config_, plan_, partition_bits), buckets_, self, std::move(view),
+      node_(OptionsOf(config_, plan_, partition_bits), buckets_, self, view,
             trees_are_kept ? WithTrees(std::move(identity), setting.engine, &trees_)
                            : std::move(identity),
             random),
       slow_(setting.slow),
       keys_(random.Fork()) {
+  store_.UseFormat(view.common_format);
   node_.SetLocalReader(
       [this](std::string_view key, storage::Tier tier) { return store_.Peek(key, tier); });
   node_.SetReplicaReader(
@@ -310,6 +311,11 @@ void Shard::Deliver(NodeId from, wire::PeerMessage&& message) {
   if (tracer_.on()) tracer_.Before(node_.effects(), Moment(), from, message);
   node_.Receive(host_.now(), from, std::move(message));
   LookAtBegun();
+}
+
+void Shard::Follow(cluster::View view) {
+  store_.UseFormat(view.common_format);
+  node_.Follow(host_.now(), std::move(view));
 }
 
 void Shard::Follow(node::BucketTable buckets) {

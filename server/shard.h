@@ -83,7 +83,7 @@ class Shard {
     std::function<void(size_t bytes)> shrink_cache;  // as for MemoryGovernor
   };
   // `trees_are_kept`: those of the last stop are good.
-  Shard(const Setting& setting, const ring::Member& self, cluster::View view,
+  Shard(const Setting& setting, const ring::Member& self, const cluster::View& view,
         node::BucketTable buckets, storage::Identity identity, bool trees_are_kept,
         unsigned partition_bits, Random random);
 
@@ -115,6 +115,7 @@ class Shard {
 
   const node::BucketTable& buckets() const { return buckets_; }
   void Follow(node::BucketTable buckets);
+  void Follow(cluster::View view);
 
   // Has what writes refused, or taken again. Writes to caches are stored if it `spares_caches`, and
   // otherwise wait for the space that eviction frees.

@@ -132,7 +132,7 @@ Result<std::string> RunEdit(EditVerb* edit, std::string_view packed, std::string
     *reply = types::EditExcerpt(*words, terms, &*key);
   }
   std::optional<std::string> change = EncodePatch(*key, stored);
-  std::string encoded = change ? *ApplyPatch(*change, stored) : EncodeRecord(key->ReadAll());
+  std::string encoded = change ? ApplyOwnPatch(*change, stored) : EncodeRecord(key->ReadAll());
   if (change && patch != nullptr) *patch = *std::move(change);
   // What such an edit joins is decided already, so it cannot be refused.
   const bool only_joins =
@@ -478,10 +478,11 @@ std::string ApplyRemove(const RemoveVerb& remove, std::string_view stored) {
 
 Result<std::string> JoinRecords(JoinVerb* join, std::string_view stored, const Dot& newest,
                                 Applied* applied) {
+  std::string patch;
   if (IsPatch(join->record)) {
     Result<std::string> whole = ApplyPatch(join->record, stored);
     if (!whole.has_value()) return whole;
-    join->record = *std::move(whole);
+    patch = std::exchange(join->record, *std::move(whole));
   }
   // One record has one encoding, so equal bytes need no decoding.
   if (join->record == stored) return std::move(join->record);
@@ -500,7 +501,10 @@ Result<std::string> JoinRecords(JoinVerb* join, std::string_view stored, const D
                 "the record names writes of this node that it has not made: another node runs on a "
                 "copy of its data directory, or the sender of the record is faulty");
   }
-  if (theirs->includes) return std::move(join->record);
+  if (theirs->includes) {
+    if (!patch.empty() && join->raise.counter == 0) applied->patch = std::move(patch);
+    return std::move(join->record);
+  }
   Result<Record> joined = DecodeRecord(stored);
   const Result<Record> other = DecodeRecord(join->record);
   if (!joined.has_value()) return std::unexpected(joined.error());

@@ -24,7 +24,7 @@ bool ReplacesAll(const StoreVerb& verb, const lattice::Record& stored);
 struct Applied {
   uint32_t siblings = 0;  // after a put, those that a reader is shown
   std::string reply;      // of an edit
-  std::string patch;      // likewise, if there is one (storage/record_patch.h)
+  std::string patch;      // that makes the result of what is stored; empty: none is known
   bool unseen = false;    // with kConflict: there is no twin, but something that was not seen
   std::optional<std::string> held;  // see JoinVerb::overwrites
 };

@@ -27,7 +27,7 @@ class Compactor {
   virtual void Start() = 0;
   // The same, but it leaves nothing of a removed row in any file, not even its key. That rewrites
   // all data.
-  virtual void StartPurge() { Start(); }
+  virtual void StartPurge() = 0;
   virtual CompactionProgress Progress() const = 0;
 
   // The free space that is left is needed for deletes and for compaction. The caller must refuse

@@ -33,6 +33,10 @@ struct Write {
   Space space = Space::kData;
   std::string key;
   std::optional<std::string> value;  // nullopt removes the key
+  // The value is a stored patch (storage/record_patch.h) of the row that is there. Only in
+  // Space::kData, and only if this write and the last one of the key are logged: otherwise a crash
+  // could keep the patch and lose its base.
+  bool is_patch = false;
 };
 using WriteBatch = std::vector<Write>;
 

@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "base/check.h"
+#include "storage/record_patch.h"
 
 namespace eddy::storage {
 
@@ -38,7 +39,7 @@ Status MemoryEngine::SyncFirst(size_t batches) {
   if (std::optional<Error> fault = TakeFault(Call::kSync)) return std::unexpected(*fault);
   const auto end = unsynced_.begin() + static_cast<std::ptrdiff_t>(batches);
   for (auto batch = unsynced_.begin(); batch != end; ++batch) {
-    Apply(*batch, &durable_);
+    Apply(*batch, &durable_, loses_bases_);
     durable_revision_ += batch->size();
   }
   unsynced_.erase(unsynced_.begin(), end);
@@ -129,8 +130,13 @@ void MemoryEngine::EvictAll() {
   for (const auto& [row, value] : rows_) evicted_.insert(row);
 }
 
-void MemoryEngine::Apply(const WriteBatch& batch, Rows* rows) {
+void MemoryEngine::Apply(const WriteBatch& batch, Rows* rows, bool loses_bases) {
   for (const storage::Write& write : batch) {
+    if (write.is_patch) {
+      std::string& base = (*rows)[Row(write.space, write.key)];
+      base = ApplyStoredPatch(*write.value, loses_bases ? std::string_view() : base);
+      continue;
+    }
     const RowView row(write.space, write.key);
     const auto place = rows->lower_bound(row);
     if (place == rows->end() || RowView(place->first) != row) {

@@ -60,6 +60,8 @@ class MemoryEngine final : public Engine {
   // From now on a read of the cache takes what it does not have for an empty row, as one of RocksDB
   // does where a table is not open.
   void MistakeColdRows() { mistakes_cold_rows_ = true; }
+  // From now on a crash keeps a patch without its base, as if that had not been logged.
+  void LoseBasesOfPatches() { loses_bases_ = true; }
 
  private:
   using Row = std::pair<Space, std::string>;
@@ -76,7 +78,7 @@ class MemoryEngine final : public Engine {
     Error error;
   };
 
-  static void Apply(const WriteBatch& batch, Rows* rows);
+  static void Apply(const WriteBatch& batch, Rows* rows, bool loses_bases = false);
   std::optional<Error> TakeFault(Call call);
 
   Rows rows_;     // what reads see
@@ -88,6 +90,7 @@ class MemoryEngine final : public Engine {
 
   std::set<Row, RowOrder> evicted_;
   bool mistakes_cold_rows_ = false;
+  bool loses_bases_ = false;
   std::vector<Fault> faults_;
 };
 

@@ -92,7 +92,8 @@ bool RecordCache::Find(std::string_view key, Found* found) {
   Slot& slot = part.slots[Seek(part, key, hash)];
   if (slot.entry == nullptr) return false;
   slot.found = true;
-  *found = {slot.entry->record(), slot.entry->remembered_since, slot.entry->is_outline};
+  *found = {slot.entry->record(), slot.entry->remembered_since, slot.entry->is_outline,
+            slot.entry->patches_left};
   return true;
 }
 
@@ -102,7 +103,7 @@ bool RecordCache::Takes(std::string_view key, size_t record_bytes) const {
 }
 
 void RecordCache::Put(std::string_view key, std::string_view record, uint64_t remembered_since,
-                      bool is_outline) {
+                      bool is_outline, uint8_t patches_left) {
   if (!Takes(key, record.size())) return Erase(key);
   const size_t wanted = RoomFor(sizeof(Entry) + key.size() + record.size());
   const uint32_t hash = HashOf(key);
@@ -114,7 +115,7 @@ void RecordCache::Put(std::string_view key, std::string_view record, uint64_t re
         .key_bytes = static_cast<uint16_t>(key.size()),
     };
     std::memcpy(entry->key(), key.data(), key.size());
-    entry->Set(record, remembered_since, is_outline);
+    entry->Set(record, remembered_since, is_outline, patches_left);
     const auto lines = static_cast<uint8_t>(std::min(wanted / kCacheLineBytes + 1, kLinesMax));
     part.slots[slot] = Slot{.entry = entry, .hash = hash, .found = before.found, .lines = lines};
     bytes_ += wanted;
@@ -123,7 +124,7 @@ void RecordCache::Put(std::string_view key, std::string_view record, uint64_t re
     const size_t slot = Seek(part, key, hash);
     before = part.slots[slot];
     if (before.entry != nullptr && before.entry->bytes() == wanted) {
-      before.entry->Set(record, remembered_since, is_outline);
+      before.entry->Set(record, remembered_since, is_outline, patches_left);
       return;
     }
     if (before.entry != nullptr && bytes_ - before.entry->bytes() + wanted <= bytes_max_) {

@@ -39,6 +39,7 @@ class RecordCache {
     std::string_view record;  // until the next call of Put or Erase
     uint64_t remembered_since = 0;
     bool is_outline = false;
+    uint8_t patches_left = 0;  // that the engine's row may get before it is written whole again
   };
   // These keys are looked for next. Since keys come in no order, each search would wait for memory
   // twice, for its slot and for the entry; so they come for all of them at once.
@@ -47,7 +48,7 @@ class RecordCache {
   bool Find(std::string_view key, Found* found);
   // `is_outline`: the bytes only stand for a record that is too large. They come back as they are.
   void Put(std::string_view key, std::string_view record, uint64_t remembered_since,
-           bool is_outline = false);
+           bool is_outline = false, uint8_t patches_left = 0);
   void Erase(std::string_view key);
   void Clear();
 
@@ -68,15 +69,17 @@ class RecordCache {
     uint16_t key_bytes;
     uint16_t record_bytes = 0;
     bool is_outline = false;
+    uint8_t patches_left = 0;
 
     size_t bytes() const { return (size_t{pieces_after_first} + 1) * 16; }
     char* key() { return reinterpret_cast<char*>(this + 1); }
     std::string_view key_view() { return {key(), key_bytes}; }
     std::string_view record() { return {key() + key_bytes, record_bytes}; }
     // Requires that it fits.
-    void Set(std::string_view record, uint64_t since, bool outline) {
+    void Set(std::string_view record, uint64_t since, bool outline, uint8_t patches) {
       remembered_since = since;
       is_outline = outline;
+      patches_left = patches;
       record_bytes = static_cast<uint16_t>(record.size());
       std::memcpy(key() + key_bytes, record.data(), record.size());
     }

@@ -14,6 +14,22 @@ namespace eddy::storage {
 namespace {
 
 constexpr size_t kPatchHeaderBytes = 1 + sizeof(Digest);
+constexpr char kStoredPatchFormat = '\x82';
+
+// Empty if they are malformed, or reach beyond the base.
+std::string ApplyPieces(std::string_view encoded, std::string_view base) {
+  std::string record;
+  record.reserve(base.size() + encoded.size() + kRecordSealBytes);
+  ByteReader pieces(encoded);
+  ByteReader old(base);
+  while (pieces.ok() && !pieces.AtEnd()) {
+    record += pieces.Bytes();
+    old.Raw(pieces.Varint());
+    record += old.Raw(pieces.Varint());
+  }
+  if (!pieces.ok() || !old.ok()) record.clear();
+  return record;
+}
 
 // Reads what a patch makes, without its base.
 class PatchedRecord {
@@ -96,6 +112,21 @@ Digest BaseOfPatch(std::string_view patch) {
   return {.high = header.U64(), .low = header.U64()};
 }
 
+std::string ApplyOwnPatch(std::string_view patch, std::string_view base) {
+  return ApplyPieces(patch.substr(kPatchHeaderBytes), base);
+}
+
+std::string StoredPatchOf(std::string_view patch, std::string_view seal) {
+  std::string stored;
+  stored.reserve(patch.size() + seal.size());
+  stored.push_back(kStoredPatchFormat);
+  stored += patch.substr(kPatchHeaderBytes);
+  AppendBytes(&stored, seal);
+  AppendVarint(&stored, 0);
+  AppendVarint(&stored, 0);
+  return stored;
+}
+
 std::string ComposePatches(std::string_view first, std::string_view second) {
   std::string composed(first.substr(0, kPatchHeaderBytes));
   std::string fresh;
@@ -126,18 +157,17 @@ Result<std::string> ApplyPatch(std::string_view patch, std::string_view base) {
   if (pieces.ok() && digest != RecordDigest(base)) {
     return Fail(Code::kBusy, "this replica holds another record than was patched; send all of it");
   }
-  std::string record;
-  record.reserve(base.size() + patch.size() + kRecordSealBytes);
-  ByteReader old(base);
-  while (pieces.ok() && !pieces.AtEnd()) {
-    record += pieces.Bytes();
-    old.Raw(pieces.Varint());
-    record += old.Raw(pieces.Varint());
-  }
-  if (!pieces.ok() || !old.ok() || record.empty()) {
-    return Fail(Code::kInvalidArgument, "malformed patch");
-  }
+  std::string record = pieces.ok() ? ApplyPieces(pieces.rest(), base) : std::string();
+  if (record.empty()) return Fail(Code::kInvalidArgument, "malformed patch");
   return record;
+}
+
+std::string ApplyStoredPatch(std::string_view stored_patch, std::string_view row) {
+  std::string patched = stored_patch.starts_with(kStoredPatchFormat)
+                            ? ApplyPieces(stored_patch.substr(1), row)
+                            : std::string();
+  if (patched.empty()) patched = kUnpatchedRow;
+  return patched;
 }
 
 }  // namespace eddy::storage

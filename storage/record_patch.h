@@ -1,12 +1,16 @@
 // An encoded record, told by how it differs from another one: what the other owners are sent of a
 // collection that has gained or lost an element. It is a shorter spelling and no part of the
 // lattice. Whoever holds exactly its base makes the whole record of it, and joins that; whoever
-// holds anything else is sent the whole record. Patches are never stored.
+// holds anything else is sent the whole record.
 //
-//   patch = format(1 byte, = 128) digest-of-base(u64 u64) piece*
-//   piece = fresh(varint length, bytes) dropped(varint) kept(varint)
+//   patch        = format(1 byte, = 128) digest-of-base(u64 u64) piece*
+//   stored-patch = format(1 byte, = 130) piece*
+//   piece        = fresh(varint length, bytes) dropped(varint) kept(varint)
 //
 // Each piece goes on in the base where the last one ended: past `dropped` bytes, and with `kept`.
+//
+// A stored patch makes one row of an engine from the one before (storage/engine.h). It needs no
+// digest, because it brings the new row's checksum, which fails if the base was another one.
 #pragma once
 
 #include <cstddef>
@@ -40,12 +44,21 @@ class PatchWriter {
 // Of the record that it makes, if it is sound.
 size_t PatchedBytes(std::string_view patch);
 
-// These two require patches that PatchWriter has made.
+// These require patches that PatchWriter has made, or that ApplyPatch has accepted.
 Digest BaseOfPatch(std::string_view patch);
+// Requires that `base` is the patch's base.
+std::string ApplyOwnPatch(std::string_view patch, std::string_view base);
+// `seal`: what SealRecord has appended to the record that the patch makes.
+std::string StoredPatchOf(std::string_view patch, std::string_view seal);
 // One patch with the effect of both. Requires that `first` makes the base of `second`.
 std::string ComposePatches(std::string_view first, std::string_view second);
 
 // kBusy: it is the patch of another record. kInvalidArgument: it is malformed.
 [[nodiscard]] Result<std::string> ApplyPatch(std::string_view patch, std::string_view base);
+
+// It fails every checksum.
+inline constexpr std::string_view kUnpatchedRow = "no base";
+// The new row, or kUnpatchedRow if the stored patch is malformed or does not fit `row`.
+std::string ApplyStoredPatch(std::string_view stored_patch, std::string_view row);
 
 }  // namespace eddy::storage

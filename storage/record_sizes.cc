@@ -5,6 +5,7 @@
 
 #include "base/hash.h"
 #include "storage/key.h"
+#include "storage/log/log_row.h"
 
 namespace eddy::storage {
 
@@ -30,6 +31,8 @@ RecordSizes::RecordSizes(size_t table_bytes)
     : sets_max_(std::max<size_t>(table_bytes / sizeof(Set), 1)) {}
 
 void RecordSizes::Update(std::string_view key, size_t bytes) {
+  // No request is charged for it, and listing it would make every write search the table.
+  if (bytes >= kListedBytesMin && IsLogKey(key)) return;
   sets_.resize(sets_max_);
   const uint64_t token = TokenOfKey(key);
   const std::string_view chunk = ChunkIn(key);

@@ -16,6 +16,7 @@
 #include "storage/lifetime.h"
 #include "storage/log/log_row.h"
 #include "storage/record_codec.h"
+#include "storage/record_patch.h"
 #include "storage/scan.h"
 #include "storage/voted/chunk_log.h"
 #include "storage/voted/voted.h"
@@ -25,6 +26,9 @@ namespace eddy::storage {
 namespace {
 
 using lattice::Record;
+
+// A cold read has to find and apply every patch since the last whole row.
+constexpr uint8_t kPatchesPerRowMax = 31;
 
 // Of a record as it is stored; 0: there is none.
 size_t RowBytes(std::string_view key, std::string_view record) {
@@ -375,7 +379,7 @@ void Store::StageWrite(const Call& call, Found* found) {
     result.record = record;
     result.siblings = applied.siblings;
     result.reply = std::move(applied.reply);
-    result.patch = std::move(applied.patch);
+    if (!applied.patch.empty()) result.patch = applied.patch;
     result.remembered_since = found->remembered_since;
   }
   Await(
@@ -389,8 +393,9 @@ void Store::StageWrite(const Call& call, Found* found) {
     return;
   }
   if (trees_ != nullptr && place.space == Space::kData) {
-    trees_->Change(place.key, stored.outlined ? stored.outlined : DigestOf(stored.record),
-                   DigestOf(record));
+    const std::optional<Digest> known =
+        applied.patch.empty() ? stored.outlined : BaseOfPatch(applied.patch);
+    trees_->Change(place.key, known ? known : DigestOf(stored.record), DigestOf(record));
   }
   // A reader who asks from now on waits until it is as durable as it is to be. A promise is no
   // change, and what is removed is dead or held by others.
@@ -405,7 +410,7 @@ void Store::StageWrite(const Call& call, Found* found) {
   const auto died_at =
       place.space == Space::kData ? CountWrite(verb, stored, record) : std::nullopt;
   StageRecord(place, std::move(record), stored.remembered_since, logging, bytes_before,
-              verb.background, died_at);
+              verb.background, died_at, applied.patch);
   // What was read is the past now, for the verbs that wait behind this one.
   call.fetch->rows.clear();
 }
@@ -517,7 +522,7 @@ static std::string_view RecordKeyIn(Space space, std::string_view row_key) {
 
 void Store::StageRecord(const Place& place, std::string record, uint64_t remembered_since,
                         Logging logging, size_t bytes_before, bool background,
-                        std::optional<WallTime> died_at) {
+                        std::optional<WallTime> died_at, std::string_view patch) {
   if (damage_.any() && place.space == Space::kData) damage_.Replaced(place.key);
   wrote_unlogged_ = wrote_unlogged_ || logging == Logging::kUnlogged;
   NeedFormat(died_at ? kFormatOfDeathTimes : FormatNeeded(record));
@@ -539,11 +544,14 @@ void Store::StageRecord(const Place& place, std::string record, uint64_t remembe
     const size_t hint_bytes = place.space == Space::kHints ? bytes_before : size_t{0};
     turn_.push_back(StagedWrite{Write{place.space, std::string(place.key), std::move(value)},
                                 logging, remembered_since, hint_bytes, background, died_at});
+    if (!patch.empty()) turn_.back().patch = patch;
     records.emplace(turn_.back().write.key, turn_.size() - 1);
     return;
   }
   StagedWrite& staged = turn_[found->second];
   staged.write.value = std::move(value);
+  if (!staged.patch.empty())
+    staged.patch = patch.empty() ? "" : ComposePatches(staged.patch, patch);
   staged.remembered_since = remembered_since;
   staged.died_at = died_at;
   staged.background = staged.background && background;
@@ -566,7 +574,6 @@ Status Store::WriteTurn() {
   for (size_t i = 0; i < turn_.size(); ++i) {
     StagedWrite& staged = turn_[i];
     if (i % kExpectedMax == 0) ExpectWrites(i);
-    CacheWrite(staged);
     if (staged.write.space == Space::kHints) {
       const std::string_view record = staged.write.value ? *staged.write.value : std::string_view();
       hint_changes_.push_back({.owner = DecodeHintKey(staged.write.key)->owner,
@@ -574,9 +581,7 @@ Status Store::WriteTurn() {
                                .before = staged.hint_bytes_before,
                                .after = RowBytes(staged.write.key, record)});
     }
-    if (staged.write.space != Space::kMeta && staged.write.value.has_value()) {
-      SealRecord(staged.write.key, staged.remembered_since, &*staged.write.value, staged.died_at);
-    }
+    if (staged.write.space != Space::kMeta) FinishWrite(&staged);
     WriteBatch& batch = staged.logging == Logging::kLogged ? logged_batch_ : unlogged_batch_;
     batch.push_back(std::move(staged.write));
   }
@@ -607,23 +612,53 @@ void Store::Book(Logging logging) {
   }
 }
 
-void Store::CacheWrite(const StagedWrite& staged) {
+void Store::FinishWrite(StagedWrite* staged) {
+  Write& write = staged->write;
+  const std::optional<uint8_t> left =
+      staged->patch.empty() ? std::nullopt : PatchesLeftAfter(*staged);
+  CacheWrite(*staged, left.value_or(staged->logging == Logging::kLogged ? kPatchesPerRowMax : 0));
+  if (!write.value.has_value()) return;
+  const size_t record_bytes = write.value->size();
+  SealRecord(write.key, staged->remembered_since, &*write.value, staged->died_at);
+  if (!left) return;
+  write.value = StoredPatchOf(staged->patch, std::string_view(*write.value).substr(record_bytes));
+  write.is_patch = true;
+  NeedFormat(kFormatOfPatches);
+}
+
+// The cache forgets the count when it drops a record or the engine refuses a write. The next write
+// is whole then, so a patch never rests on a row that a crash could take or bring back.
+std::optional<uint8_t> Store::PatchesLeftAfter(const StagedWrite& staged) {
+  const Write& write = staged.write;
+  RecordCache::Found cached;
+  if (!stores_patches_ || staged.logging != Logging::kLogged || write.space != Space::kData ||
+      !write.value || staged.patch.size() >= write.value->size() ||
+      !cache_.Find(write.key, &cached) || cached.patches_left == 0) {
+    return std::nullopt;
+  }
+  return static_cast<uint8_t>(cached.patches_left - 1);
+}
+
+void Store::CacheWrite(const StagedWrite& staged, uint8_t patches_left) {
   const Write& write = staged.write;
   if (write.space != Space::kData) return;
   RecordCache::Found cached;
   if (staged.background && !cache_.Find(write.key, &cached)) return;
   if (write.value.has_value()) {
-    Cache(write.key, *write.value, staged.remembered_since);
+    Cache(write.key, *write.value, staged.remembered_since, patches_left);
   } else {
     cache_.Erase(write.key);
   }
 }
 
-void Store::Cache(std::string_view key, std::string_view record, uint64_t remembered_since) {
+void Store::Cache(std::string_view key, std::string_view record, uint64_t remembered_since,
+                  uint8_t patches_left) {
   if (sizes_ != nullptr && record.size() >= RecordSizes::kListedBytesMin) {
     sizes_->Note(key, record.size());
   }
-  if (cache_.Takes(key, record.size())) return cache_.Put(key, record, remembered_since);
+  if (cache_.Takes(key, record.size())) {
+    return cache_.Put(key, record, remembered_since, /*is_outline=*/false, patches_left);
+  }
   // An outline has no place for votes.
   if (!cache_.Takes(key, 0) || IsVoted(record)) return cache_.Erase(key);
   // It keeps the names of elements, so making one of a large collection would copy it in vain.

@@ -122,6 +122,10 @@ class Store {
     return verb.uses_reserve || (spares_caches_ && census_.IsInCache(verb.key));
   }
 
+  // The newest disk format that all members read. From kFormatOfPatches on, the engine gets a small
+  // change of a collection as a patch.
+  void UseFormat(uint32_t common_format) { stores_patches_ = common_format >= kFormatOfPatches; }
+
   // Keeps `sizes` current from now on, which must outlive the store.
   void ReportSizesTo(RecordSizes* sizes) { sizes_ = sizes; }
 
@@ -154,6 +158,7 @@ class Store {
     size_t hint_bytes_before = 0;  // of a hint: the row before this turn
     bool background = false;       // as in the verb
     std::optional<WallTime> died_at = {};
+    std::string patch = {};  // that makes the record of the engine's; empty: none is known
   };
   // A hint of the batches that are being written, for the ledger.
   struct HintChange {
@@ -249,10 +254,10 @@ class Store {
   bool ReadsStaged(const StoreVerb& verb) const;
   // Joins the hints of the owners into the record; false when one has to be fetched first.
   Result<bool> JoinHints(const StoreVerb& verb, Fetch* fetch, std::string* record);
-  // `bytes_before`: of the row as it was, where it is a hint's.
+  // `bytes_before`: of the row as it was, where it is a hint's. `patch`: as in Applied.
   void StageRecord(const Place& place, std::string record, uint64_t remembered_since,
                    Logging logging, size_t bytes_before, bool background = false,
-                   std::optional<WallTime> died_at = {});
+                   std::optional<WallTime> died_at = {}, std::string_view patch = {});
   // Tells the census of a write to Space::kData. Returns the time of death to store with it.
   std::optional<WallTime> CountWrite(const StoreVerb& verb, const Stored& before,
                                      std::string_view after);
@@ -273,9 +278,14 @@ class Store {
   void ExpectWrites(size_t first) const;
   void StageSummaries();
   Status WriteTurn();
-  void CacheWrite(const StagedWrite& staged);
+  // Caches and seals the record, and makes the write a patch if it can be one.
+  void FinishWrite(StagedWrite* staged);
+  // How many more patches the engine's row can take after this one; nullopt: it cannot take this.
+  std::optional<uint8_t> PatchesLeftAfter(const StagedWrite& staged);
+  void CacheWrite(const StagedWrite& staged, uint8_t patches_left);
   // Of a record that is too large for the cache it keeps the outline.
-  void Cache(std::string_view key, std::string_view record, uint64_t remembered_since);
+  void Cache(std::string_view key, std::string_view record, uint64_t remembered_since,
+             uint8_t patches_left = 0);
   void Book(Logging logging);
   void Finish(Waiting* waiting, const Status& status, std::vector<StoreResult>* results);
   void Release(uint64_t token);
@@ -294,6 +304,7 @@ class Store {
   ChunkSummaries summaries_{engine_};
   std::optional<Error> refuse_new_values_;
   bool spares_caches_ = false;
+  bool stores_patches_ = false;
   RecordSizes* sizes_ = nullptr;  // null: nobody asks
 
   // The turn under way: what it writes, one write a record, and which write is whose, for verbs

@@ -115,6 +115,8 @@ class Turns {
     no_room_ = std::move(error);
   }
 
+  void UseFormat(uint32_t common_format) { store_->UseFormat(common_format); }
+
   std::string Peek(std::string_view key, Tier tier) { return store_->Peek(key, tier); }
   std::optional<std::string> PeekExactly(std::string_view key, Tier tier) {
     return store_->PeekExactly(key, tier);

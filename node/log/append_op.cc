@@ -40,18 +40,20 @@ bool AppendOp::Begin(OpContext& context) {
     return true;
   }
   asked_ = Self();
-  StoreHere(context);
+  StoreHere(context, /*with_patches=*/true);
   return false;
 }
 
-void AppendOp::StoreHere(OpContext& context) {
+void AppendOp::StoreHere(OpContext& context, bool with_patches) {
   awaited_[placement().PlaceOf(kSelf)] = rows_.size();
   for (const Row& row : rows_) {
+    const bool is_patched = with_patches && !row.patch.empty();
+    if (is_patched) patched_ |= Self();
     context.effects.verbs.push_back(
         {.id = terms_.op,
          .key = row.key,
          .durability = terms_.durability,
-         .action = storage::JoinVerb{.record = row.record,
+         .action = storage::JoinVerb{.record = is_patched ? row.patch : row.record,
                                      .shows_record = storage::IsLogKey(row.key),
                                      .minted = terms_.minted},
          .continues_batch = &row != &rows_.back(),
@@ -155,8 +157,8 @@ bool AppendOp::Refused(OpContext& context, PlaceMask place, const Error& error) 
   const bool is_busy = error.code == Code::kBusy && error.reason != Reason::kSuperseded;
   if (is_busy && (patched_ & place) != 0) {
     patched_ &= ~place;
-    context.counters.Add(Count::kPatchesRefused);
-    Send(context, place, false);
+    if (place != Self()) context.counters.Add(Count::kPatchesRefused);
+    place == Self() ? StoreHere(context, false) : Send(context, place, false);
     return false;
   }
   const bool can_repeat = place == Self() ? !is_sent_ : bytes_ <= BatchWrite::kMessageBytesMax;
@@ -197,7 +199,7 @@ bool AppendOp::OnTick(OpContext& context) {
   if (busy_ == 0 || context.now.monotonic < ask_again_at_) return false;
   const PlaceMask again = std::exchange(busy_, 0);
   if (again == Self()) {
-    StoreHere(context);
+    StoreHere(context, false);
   } else {
     Send(context, again & terms_.behind, false);
     Send(context, again & ~terms_.behind, false);

@@ -58,7 +58,7 @@ class AppendOp {
   const Placement& placement() const { return terms_.placement; }
   PlaceMask Self() const { return PlaceBit(placement().PlaceOf(kSelf)); }
   PlaceMask Reachable(const OpContext& context) const;
-  void StoreHere(OpContext& context);
+  void StoreHere(OpContext& context, bool with_patches);
   void Ask(OpContext& context, PlaceMask places);
   // Requires that all of them are behind, or none.
   void Send(OpContext& context, PlaceMask places, bool with_patches);

@@ -55,6 +55,7 @@ class StoreRunner {
   void RefuseForRoom(std::optional<Error> error, bool spares_caches) {
     turns_.RefuseForRoom(std::move(error), spares_caches);
   }
+  void UseFormat(uint32_t common_format) { turns_.UseFormat(common_format); }
   std::string Peek(std::string_view key, storage::Tier tier) { return turns_.Peek(key, tier); }
   std::optional<std::string> PeekExactly(std::string_view key, storage::Tier tier) {
     return turns_.PeekExactly(key, tier);

@@ -211,9 +211,13 @@ Status RocksEngine::Write(const WriteBatch& batch, Logging logging) {
   for (const storage::Write& write : batch) {
     if (write.space == Space::kData) data_keys_.push_back(ToSlice(write.key));
     rocksdb::ColumnFamilyHandle* space = HandleOf(write.space);
-    const rocksdb::Status added = write.value.has_value()
-                                      ? batch_.Put(space, ToSlice(write.key), ToSlice(*write.value))
-                                      : batch_.Delete(space, ToSlice(write.key));
+    if (write.is_patch) {
+      if (Status allowed = families_->AllowPatches(); !allowed) return allowed;
+    }
+    const rocksdb::Slice key = ToSlice(write.key);
+    const rocksdb::Status added = !write.value     ? batch_.Delete(space, key)
+                                  : write.is_patch ? batch_.Merge(space, key, ToSlice(*write.value))
+                                                   : batch_.Put(space, key, ToSlice(*write.value));
     if (!added.ok()) return std::unexpected(ToError(added));
   }
   rocksdb::WriteOptions options;

@@ -14,6 +14,9 @@ namespace eddy::storage {
 
 namespace {
 
+// Older versions print the name.
+constexpr std::string_view kPatchesFamily = "needs Eddy 0.3 or later";
+
 std::optional<Space> SpaceOf(std::string_view family) {
   for (size_t space = 0; space < kSpaces; ++space) {
     if (family == kSpaceNames[space] || family == OtherFamilyName(kSpaceNames[space])) {
@@ -33,7 +36,7 @@ Result<std::vector<std::string>> ListFamilies(const std::string& path,
   }
   std::erase(names, rocksdb::kDefaultColumnFamilyName);
   const auto foreign = std::ranges::find_if_not(
-      names, [](const std::string& name) { return SpaceOf(name).has_value(); });
+      names, [](const std::string& name) { return SpaceOf(name) || name == kPatchesFamily; });
   if (foreign == names.end()) return names;
   return Fail(Code::kInvalidArgument,
               fmt::format("{} holds another program's RocksDB (with a column family '{}'): give "
@@ -69,6 +72,7 @@ Result<std::unique_ptr<Families>> Families::Open(const std::string& path,
                                                  const RocksOptions& options, Access access) {
   Result<std::vector<std::string>> names = ListFamilies(path, options.database);
   if (!names.has_value()) return std::unexpected(names.error());
+  const bool allows_patches = std::erase(*names, kPatchesFamily) > 0;
   rocksdb::DBOptions database = options.database;
   if (access == Access::kWrite) {
     // Made one after the other, so a crash in the first opening can leave some to be made.
@@ -84,6 +88,9 @@ Result<std::unique_ptr<Families>> Families::Open(const std::string& path,
     families.emplace_back(name, options.spaces[static_cast<size_t>(*SpaceOf(name))]);
   }
   families.emplace_back(rocksdb::kDefaultColumnFamilyName, rocksdb::ColumnFamilyOptions());
+  if (allows_patches) {
+    families.emplace_back(std::string(kPatchesFamily), rocksdb::ColumnFamilyOptions());
+  }
 
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* db = nullptr;
@@ -93,8 +100,10 @@ Result<std::unique_ptr<Families>> Families::Open(const std::string& path,
           : rocksdb::DB::OpenForReadOnly(database, path, families, &handles, &db);
   if (!status.ok()) return std::unexpected(ToError(status));
   std::unique_ptr<Families> opened(new Families(std::unique_ptr<rocksdb::DB>(db)));
-  CHECK(db->DestroyColumnFamilyHandle(handles.back()).ok());
-  handles.pop_back();
+  opened->allows_patches_ = allows_patches;
+  for (; handles.size() > names->size(); handles.pop_back()) {
+    CHECK(db->DestroyColumnFamilyHandle(handles.back()).ok());
+  }
   // Of two for one space the younger was being made by a salvage.
   std::ranges::sort(handles, {}, [](const auto* handle) { return handle->GetID(); });
   for (rocksdb::ColumnFamilyHandle* handle : handles) {
@@ -117,6 +126,17 @@ Families::~Families() {
   for (rocksdb::ColumnFamilyHandle* family : leftovers_) {
     CHECK(db_->DestroyColumnFamilyHandle(family).ok());
   }
+}
+
+Status Families::AllowPatches() {
+  if (allows_patches_) return {};
+  rocksdb::ColumnFamilyHandle* made = nullptr;
+  const rocksdb::Status status =
+      db_->CreateColumnFamily(rocksdb::ColumnFamilyOptions(), std::string(kPatchesFamily), &made);
+  if (made != nullptr) CHECK(db_->DestroyColumnFamilyHandle(made).ok());
+  // A call that has failed may have made it all the same.
+  allows_patches_ = status.ok() || status.IsInvalidArgument();
+  return allows_patches_ ? Status() : ToStatus(status);
 }
 
 Status Families::Drop(rocksdb::ColumnFamilyHandle* family) {

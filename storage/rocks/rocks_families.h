@@ -46,6 +46,10 @@ class Families {
   rocksdb::DB* db() const { return db_.get(); }
   rocksdb::ColumnFamilyHandle* Of(Space space) const { return spaces_[static_cast<size_t>(space)]; }
   std::vector<rocksdb::ColumnFamilyHandle*> all() const { return {spaces_.begin(), spaces_.end()}; }
+  // Call it before a patch is written. It adds an empty family, because of which older versions
+  // refuse the directory at once. Otherwise they would cut off the log at its first patch before
+  // they read the format.
+  [[nodiscard]] Status AllowPatches();
   // Those that a salvage was making when it was interrupted.
   [[nodiscard]] Status DropLeftovers();
   // Puts `fresh` in the place of the space's family, which is dropped.
@@ -58,6 +62,7 @@ class Families {
   const std::unique_ptr<rocksdb::DB> db_;
   SpaceHandles spaces_{};
   std::vector<rocksdb::ColumnFamilyHandle*> leftovers_;
+  bool allows_patches_ = false;
 };
 
 }  // namespace eddy::storage

@@ -2,10 +2,14 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <string_view>
 
 #include <rocksdb/sst_file_reader.h>
 
+#include "storage/record_codec.h"
+#include "storage/record_patch.h"
 #include "storage/rocks/rocks_families.h"
+#include "storage/rocks/rocks_patches.h"
 
 namespace eddy::storage {
 
@@ -47,7 +51,9 @@ Result<ObsoleteRows> FindObsoleteRows(rocksdb::DB* db, rocksdb::ColumnFamilyHand
                                       const rocksdb::SstFileMetaData& table,
                                       const rocksdb::Snapshot* snapshot,
                                       const std::atomic<bool>& stop) {
-  rocksdb::SstFileReader reader{rocksdb::Options()};
+  rocksdb::Options reading;
+  reading.merge_operator = MakePatchOperator();
+  rocksdb::SstFileReader reader(reading);
   if (const auto opened = reader.Open(table.db_path + table.name); !opened.ok()) {
     return std::unexpected(ToError(opened));
   }
@@ -66,10 +72,16 @@ Result<ObsoleteRows> FindObsoleteRows(rocksdb::DB* db, rocksdb::ColumnFamilyHand
   for (row->SeekToFirst(); row->Valid() && !stop; row->Next()) {
     const size_t bytes = row->key().size() + row->value().size();
     all_bytes += bytes;
-    if (obsolete.digests.size() == kObsoleteRowsMax) continue;
+    // A patch whose base is in another table is small, and the filter would not see it.
+    const std::string_view value = row->value().ToStringView();
+    if (obsolete.digests.size() == kObsoleteRowsMax || value == kUnpatchedRow) continue;
     AdvanceIteratorTo(newest.get(), row->key());
     if (!newest->status().ok()) return std::unexpected(ToError(newest->status()));
-    if (newest->Valid() && newest->key() == row->key() && newest->value() == row->value()) continue;
+    if (newest->Valid() && newest->key() == row->key() &&
+        (newest->value() == row->value() ||
+         (HasFields(value) && IsBaseOfPatches(db, options, family, row->key(), row->value())))) {
+      continue;
+    }
     obsolete.digests.push_back(DigestOfTableRow(row->key(), row->value()));
     obsolete_bytes += bytes;
   }

@@ -8,6 +8,7 @@
 #include <rocksdb/table.h>
 #include <rocksdb/write_buffer_manager.h>
 
+#include "storage/rocks/rocks_patches.h"
 #include "storage/rocks/rocks_table_format.h"
 
 namespace eddy::storage {
@@ -124,6 +125,7 @@ RocksOptions MakeRocksOptions(size_t memory_limit_bytes, uint64_t draw, const Fi
   space(Space::kData) = MakeSpaceOptions(memtable_bytes, sizes, cache);
   options.data_memtables = std::make_shared<TokenMemtables>();
   space(Space::kData).memtable_factory = options.data_memtables;
+  space(Space::kData).merge_operator = MakePatchOperator();
   space(Space::kHints) = MakeSpaceOptions(kHintsMemtableBytes, sizes, cache);
   space(Space::kMeta) = MakeSpaceOptions(
       std::clamp(DataMemtableBytes(memory_limit_bytes, sizes) / 4, kMiB, kMetaMemtableBytesMax),

@@ -98,11 +98,12 @@ class UpgradeTest(unittest.TestCase):
             self.assertEqual(node.dynamodb(operation, request), reply)
         self.check_each_with("tables.json", check)
 
-    def test_a_replicated_log_shows_what_every_earlier_version_has_left(self):
+    def test_replicated_logs_and_patches_show_what_every_earlier_version_has_left(self):
         def check(node, command, reply):
             with redis.Redis(node.address, harness.RESP, 1, decode_responses=True) as client:
                 self.assertEqual(client.execute_command(*command), reply)
         self.check_each_with("log.json", check)
+        self.check_each_with("patches.json", check)
 
     def test_regions_send_the_outboxes_that_every_earlier_version_has_left(self):
         known = sorted(glob.glob(os.path.join(GOLDEN, "*", "regions.json")))

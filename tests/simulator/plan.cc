@@ -486,6 +486,9 @@ std::string DescribePlan(const Plan& plan) {
   if (plan.node.scrub_period > Duration{}) {
     text += fmt::format("scrub every {} ms\n", ms(plan.node.scrub_period));
   }
+  if (plan.clock_skew_max > Duration{}) {
+    text += fmt::format("clocks are up to {} ms ahead or behind\n", ms(plan.clock_skew_max));
+  }
   if (plan.drift_ppm_max > 0) {
     text += fmt::format("clocks are up to {} millionths too fast or slow\n", plan.drift_ppm_max);
   }

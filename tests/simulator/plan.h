@@ -186,6 +186,7 @@ struct TablePlan {
   Duration pause_max{};                      // between two requests of a client
   unsigned background_percent = 100;
   bool requests_fail = false;  // tests/simulator/tables/table_faults.h
+  bool stores_stall = false;   // likewise
   // All machines lose power when a client has seen a write that is not yet acknowledged.
   bool blackouts = false;
   bool transactions = false;

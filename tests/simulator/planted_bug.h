@@ -187,6 +187,7 @@ enum class PlantedBug : uint8_t {
   kLogReadUnconfirmed,   // reads wait for no other replica
   kLogEntryUnrecovered,  // a new leader drops the entry that it finds
   kLogOutcomesLost,      // a new leader forgets which commands have taken effect
+  kPatchBaseLost,        // a crash keeps a stored patch, but not the row that it changes
   kCount
 };
 
@@ -361,7 +362,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "log-promise-ignored",
                         "log-read-unconfirmed",
                         "log-entry-unrecovered",
-                        "log-outcomes-lost"};
+                        "log-outcomes-lost",
+                        "patch-base-lost"};
 
 constexpr bool IsOfLogs(PlantedBug bug) { return bug > PlantedBug::kDroppedRowsKept; }
 constexpr bool IsOfTables(PlantedBug bug) {
@@ -381,10 +383,8 @@ inline constexpr std::array kBugsOfScenarios = {
 
 // No seed is known to expose these, and scenarios have no steps for tables. `./dev mutants --plant`
 // searches for one.
-inline constexpr std::array kBugsWithoutSeed = {
-    PlantedBug::kPageHidesTombstones, PlantedBug::kPageTrustsUnsettled,
-    PlantedBug::kPageUnsynced,        PlantedBug::kPageListsOnce,
-    PlantedBug::kBackfillUnfenced,    PlantedBug::kRefusalUnrecorded};
+inline constexpr std::array kBugsWithoutSeed = {PlantedBug::kPageTrustsUnsettled,
+                                                PlantedBug::kBackfillUnfenced};
 
 constexpr bool IsFoundBySeed(PlantedBug bug) {
   return std::ranges::count(kBugsOfScenarios, bug) + std::ranges::count(kBugsWithoutSeed, bug) == 0;

@@ -104,13 +104,16 @@ bool SimNode::Start() {
       .replicas_digest = [this] { return buckets_.ReplicasDigest(); }});
   if (trees_are_kept) identity->trees = storage::RestoreTrees(&engine_, &*trees_);
   changes_.emplace(storage::ChangeLog::Options{}, Random(life_).Next());
-  // Some bugs are planted in the engine, where a cache would hide them.
+  // Some bugs are planted in the engine, where a cache would hide them. But patches need one.
+  const bool loses_bases = setting_.bug == PlantedBug::kPatchBaseLost;
+  const bool has_cache = setting_.bug == PlantedBug::kNone || loses_bases;
+  if (loses_bases) engine_.LoseBasesOfPatches();
   turns_.emplace(this, std::make_unique<storage::Store>(
-                           &engine_, identity->lease, &*trees_,
-                           setting_.bug == PlantedBug::kNone ? kRecordCacheBytes : 0,
+                           &engine_, identity->lease, &*trees_, has_cache ? kRecordCacheBytes : 0,
                            storage::HintLedger(setting_.plan->hint_bytes_max, identity->hints),
                            identity->damaged, &*changes_));
   turns_->RefuseForRoom(NoRoom(), /*spares_caches=*/true);
+  turns_->UseFormat(cluster_->View().common_format);
   node::NodeOptions options = setting_.plan->node;
   if (setting_.bug == PlantedBug::kLimitsForgotten) {
     options.recent_requests_max = node::NodeOptions().recent_requests_max;
@@ -160,7 +163,9 @@ void SimNode::MakeCluster(const storage::Identity& identity) {
 
 void SimNode::MakeServer() {
   const uint64_t process = life_ << 8 | setting_.index.value;
-  table_faults_.emplace(&table_requests_fail_, Random(setting_.plan->seed << 16 ^ process));
+  table_faults_.emplace(&table_requests_fail_,
+                        setting_.plan->tables && setting_.plan->tables->stores_stall,
+                        Random(setting_.plan->seed << 16 ^ process));
   server_ = std::make_unique<SimServer>(
       SimServer::Setting{.node = node_.get(),
                          .buckets = &buckets_,
@@ -480,6 +485,7 @@ void SimNode::TakeView() {
     node_->Follow(ProcessNow(), buckets_);
   }
   server_->Follow(news.view);
+  turns_->UseFormat(news.view.common_format);
   node_->Follow(ProcessNow(), std::move(news.view));
   Perform();
 }

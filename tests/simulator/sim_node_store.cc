@@ -87,7 +87,7 @@ void SimNode::WatchedTurns::ReportSecondRound(const storage::StoreVerb& verb) {
 bool SimNode::WatchedTurns::Run(storage::StoreVerb* verb, storage::Fetch* fetch,
                                 std::vector<storage::StoreResult>* results) {
   if (!node_->PlantInVerb(verb)) return true;
-  if (auto refusal = node_->table_faults_->Refusal(*verb)) {
+  if (auto refusal = node_->table_faults_->Refusal(node_->ProcessNow().monotonic, *verb)) {
     results->push_back(*std::move(refusal));
     return true;
   }
@@ -149,7 +149,9 @@ void SimNode::BeginRead(storage::DiskRead read) {
   read.Run(&engine_);
   if (read.scan) {
     PlantInPage(*read.scan, &*read.page);
-    if (auto refusal = table_faults_->Refusal(*read.scan)) read.page = std::move(refusal);
+    if (auto refusal = table_faults_->Refusal(ProcessNow().monotonic, *read.scan)) {
+      read.page = std::move(refusal);
+    }
   }
   const uint64_t number = ++reads_;
   reading_.emplace(number, std::move(read));

@@ -1,8 +1,11 @@
 // An edit of an excerpt makes the bytes that one of the whole record would, and so does its patch.
 #include "storage/record_patch.h"
 
+#include <algorithm>
 #include <array>
 #include <chrono>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -12,7 +15,10 @@
 #include "base/words.h"
 #include "model/types/command.h"
 #include "storage/apply.h"
+#include "storage/key.h"
+#include "storage/memory_engine.h"
 #include "storage/record_codec.h"
+#include "storage/store.h"
 
 namespace eddy::storage {
 namespace {
@@ -138,6 +144,116 @@ TEST(RecordPatch, ComposedPatchesMakeWhatTheyMakeInTurn) {
     }
   }
   EXPECT_GT(compositions, 2'000U);
+}
+
+class PatchCountingEngine final : public Engine {
+ public:
+  Result<Presence> Get(Space space, std::string_view key, Tier tier, std::string* value) override {
+    return disk.Get(space, key, tier, value);
+  }
+  Status Write(const WriteBatch& batch, Logging logging) override {
+    for (const storage::Write& write : batch) {
+      if (write.space != Space::kData) continue;
+      in_a_row = write.is_patch ? in_a_row + 1 : 0;
+      most_in_a_row = std::max(most_in_a_row, in_a_row);
+    }
+    return disk.Write(batch, logging);
+  }
+  Status Sync() override { return disk.Sync(); }
+  Status Flush() override { return disk.Flush(); }
+  Status Scan(Space space, std::string_view from, std::string_view to,
+              const Visitor& visit) override {
+    return disk.Scan(space, from, to, visit);
+  }
+  EngineEstimate Estimate() override { return disk.Estimate(); }
+  uint64_t Revision() override { return disk.Revision(); }
+
+  MemoryEngine disk;
+  size_t in_a_row = 0;
+  size_t most_in_a_row = 0;
+};
+
+// Edits and replicated patches on one key, some of them unlogged, with failed writes and crashes.
+class PatchedStore {
+ public:
+  PatchedStore(uint64_t seed, uint32_t format) : random_(seed), type_(seed % 4), format_(format) {
+    Start();
+  }
+
+  void Step() {
+    for (uint64_t left = random_.Between(1, 3); left > 0; --left) Change();
+    const std::string staged = store_->Peek(key_, Tier::kDisk);
+    const bool fails = random_.Chance(1, 80);
+    if (fails) engine.disk.FailCall(MemoryEngine::Call::kWrite, 1, {Code::kIo, "bad disk"});
+    std::vector<StoreResult> results;
+    store_->Commit(&results);
+    versions_.insert(staged);
+    ASSERT_EQ(OnDisk(), store_->Peek(key_, Tier::kDisk));
+    if (!random_.Chance(1, 60)) return;
+    engine.disk.Crash(random_.Below(engine.disk.unsynced_batches() + 1));
+    Start();
+    ASSERT_TRUE(versions_.contains(OnDisk()));
+  }
+
+  PatchCountingEngine engine;
+
+ private:
+  void Start() {
+    store_.emplace(&engine, Lease{{0, 9}, 0, 1, 0}, nullptr, size_t{1} << 20);
+    store_->UseFormat(format_);
+  }
+  void Change() {
+    const CommandWords command = DrawCommand(&random_, type_);
+    const std::vector<std::string_view> words(command.begin(), command.end());
+    StoreVerb verb{.key = key_,
+                   .durability = random_.Chance(1, 60) ? Durability::kMemory : Durability::kOs};
+    ++step_;
+    if (random_.Chance(1, 2)) {
+      verb.action = EditVerb{.words = PackWords(words),
+                             .terms = {.author = {.actor = {0, 1}, .history = {}},
+                                       .first_counter = 100 * step_,
+                                       .dots = types::DotsFor(words),
+                                       .timestamp = {step_},
+                                       .now = WallTime(std::chrono::milliseconds(step_))}};
+    } else {
+      std::string record = store_->Peek(key_, Tier::kDisk);
+      const std::string patch = EditBothWays(command, 2, step_, &record);
+      verb.action = JoinVerb{patch.empty() ? record : patch};
+    }
+    std::vector<StoreResult> results;
+    EXPECT_TRUE(store_->Execute(&verb, Tier::kDisk, &results));
+  }
+  std::string OnDisk() const {
+    const std::string* const stored = engine.disk.Peek(Space::kData, key_);
+    std::string row = stored == nullptr ? "" : *stored;
+    return stored == nullptr || UnsealRecord(key_, &row) ? row : "corrupt";
+  }
+
+  const std::string key_ = EncodeKey({.token = 5, .bucket = "b", .key = "k"});
+  Random random_;
+  const size_t type_;
+  const uint32_t format_;
+  std::optional<Store> store_;
+  std::set<std::string> versions_ = {""};
+  uint64_t step_ = 0;
+};
+
+TEST(StoredPatches, LeaveASoundRowAfterEveryWriteAndCrash) {
+  size_t most_in_a_row = 0;
+  for (uint64_t seed = 0; seed < 200; ++seed) {
+    PatchedStore store(seed, kFormatOfPatches);
+    for (int step = 0; step < 200; ++step) {
+      ASSERT_NO_FATAL_FAILURE(store.Step()) << "seed " << seed << ", step " << step;
+    }
+    most_in_a_row = std::max(most_in_a_row, store.engine.most_in_a_row);
+  }
+  EXPECT_EQ(most_in_a_row, 31U);
+}
+
+TEST(StoredPatches, AreNotWrittenWhileAMemberRunsAnOlderVersion) {
+  PatchedStore store(1, kFormatOfPatches - 1);
+  for (int step = 0; step < 200; ++step) store.Step();
+  EXPECT_EQ(store.engine.most_in_a_row, 0U);
 }
 
 TEST(RecordDifference, BothFormsMakeTheLaterRecordOfTheEarlierOne) {

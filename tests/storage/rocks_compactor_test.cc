@@ -18,6 +18,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "storage/record_patch.h"
 #include "storage/rocks/rocks_engine.h"
 #include "tests/storage/temp_dir.h"
 
@@ -54,6 +55,17 @@ class RocksCompactorTest : public testing::Test {
     } else {
       expected_[space].erase(key);
     }
+  }
+  // Changes the end of the row.
+  void Patch(uint64_t number) {
+    const std::string key = fmt::format("{:016}", number);
+    std::string& row = expected_[Space::kData][key];
+    const std::string end = std::to_string(random_.Next());
+    PatchWriter patch(row);
+    patch.Add({}, std::string_view(row).substr(0, kValueBytes - 100));
+    const Write write{Space::kData, key, StoredPatchOf(std::move(patch).Finish({}), end), true};
+    ASSERT_TRUE(engine_->Write({write}, Logging::kLogged).has_value());
+    row.replace(kValueBytes - 100, std::string::npos, end);
   }
   void Fill(Space space = Space::kData) {
     for (uint64_t i = 0; i < 500; ++i) Set(i, NewValue(), space);
@@ -93,6 +105,42 @@ class RocksCompactorTest : public testing::Test {
   std::unique_ptr<RocksEngine> engine_;
   std::map<Space, Rows> expected_;
 };
+
+TEST_F(RocksCompactorTest, KeepsTheRowsThatPatchesRestOn) {
+  Open();
+  const auto collection = [&] { return NewValue().replace(0, 1, "\x02"); };
+  for (uint64_t i = 0; i < 600; ++i) Set(i, collection());
+  ASSERT_TRUE(engine_->Flush().has_value());
+  for (uint64_t i = 0; i < 600; ++i) Patch(i);
+  ASSERT_TRUE(engine_->Flush().has_value());
+  for (uint64_t i = 0; i < 600; i += 3) {
+    Patch(i);
+    Set(i + 1, std::nullopt);
+    Set(i + 2, collection());
+    Patch(i + 2);
+  }
+  EXPECT_GT(Compact().bytes_freed, 380 * kValueBytes);
+  ExpectRowsAsWritten();
+  Patch(0);
+  Open();
+  ExpectRowsAsWritten();
+  engine_->compactor()->StartPurge();
+  AwaitPass();
+  ExpectRowsAsWritten();
+}
+
+TEST_F(RocksCompactorTest, APatchWithoutItsBaseIsACorruptRowAndStopsNoCompaction) {
+  Open();
+  Set(1, NewValue());
+  ASSERT_TRUE(engine_->Write({{Space::kData, fmt::format("{:016}", 1), {}}}, Logging::kLogged));
+  Patch(1);
+  expected_[Space::kData].begin()->second = kUnpatchedRow;
+  engine_->compactor()->StartPurge();
+  AwaitPass();
+  ExpectRowsAsWritten();
+  EXPECT_FALSE(engine_->Health().refuses_writes);
+  EXPECT_FALSE(engine_->Health().damaged);
+}
 
 TEST_F(RocksCompactorTest, FreesTheSpaceOfReplacedRecordsAndRemovedHints) {
   Open();

@@ -56,6 +56,11 @@ class Rows final : public rocksdb::WriteBatch::Handler {
     }
     return rocksdb::Status::OK();
   }
+  // Without its base, the checksum of a patch cannot be verified.
+  rocksdb::Status MergeCF(uint32_t family, const rocksdb::Slice& key,
+                          const rocksdb::Slice& /*patch*/) override {
+    return PutCF(family, key, {});
+  }
   rocksdb::Status DeleteCF(uint32_t /*family*/, const rocksdb::Slice& /*key*/) override {
     return rocksdb::Status::OK();
   }

@@ -35,6 +35,15 @@ class TokenJudge final : public RedisJudge {
                  });
   }
 
+  // A lock that nobody has released has expired on some nodes only, if their clocks differ. DBSIZE
+  // and SCAN could then disagree about it.
+  void ReadBack() override {
+    if (context_.plan().clock_skew_max == Duration{}) return;
+    for (size_t lock = 0; lock < greatest_.size(); ++lock) {
+      context_.ReadBack({"DEL", fmt::format("fenced{}", lock)}, [](const RedisValue& /*count*/) {});
+    }
+  }
+
  private:
   RedisContext& context_;
   Random& random_;

@@ -23,12 +23,25 @@ std::optional<std::pair<wire::ClientRequest, server::Front::Done>> TableFaults::
   return std::move(delayed_.extract(delayed_.begin()).mapped());
 }
 
-std::optional<storage::StoreResult> TableFaults::Refusal(const storage::StoreVerb& verb) {
+bool TableFaults::Refuses(MonotonicTime now, Spell* spell, Duration longest) {
+  if (!stalls_) return random_.Chance(1, 6);
+  if (now >= spell->until) {
+    *spell = {now + Duration(random_.Below(static_cast<uint64_t>(longest.count()))),
+              random_.Chance(1, 3)};
+  }
+  return spell->refuses;
+}
+
+std::optional<storage::StoreResult> TableFaults::Refusal(MonotonicTime now,
+                                                         const storage::StoreVerb& verb) {
   if (!are_on_) return std::nullopt;
   const auto* const scan = std::get_if<storage::ScanVerb>(&verb.action);
   const bool joins =
       std::holds_alternative<storage::JoinVerb>(verb.action) && storage::IsOrderedKey(verb.key);
-  if (!(scan != nullptr ? scan->is_strict : joins) || !random_.Chance(1, 6)) return std::nullopt;
+  using std::chrono::milliseconds;
+  const bool refuses = scan != nullptr ? scan->is_strict && Refuses(now, &lists_, milliseconds(60))
+                                       : joins && Refuses(now, &writes_, milliseconds(300));
+  if (!refuses) return std::nullopt;
   return storage::StoreResult{.id = verb.id,
                               .record = Fail(Code::kBusy, "the simulated store is busy")};
 }

@@ -12,6 +12,9 @@
 
 namespace eddy::sim {
 
+// Earlier seeds stay as they were when they were recorded in catching_seeds.txt.
+constexpr uint64_t kFirstStallingSeed = 30;
+
 void AddTables(const PlanOptions& options, Plan* plan) {
   using std::chrono::milliseconds;
   Random random(options.seed ^ 0x7461'626c'6573);
@@ -55,16 +58,25 @@ void AddTables(const PlanOptions& options, Plan* plan) {
   plan->limp = Limp::kNone;
   plan->edits = plan->claims = plan->sessions = plan->transactions = plan->backups = false;
   plan->redis.reset();
+  if (options.seed < kFirstStallingSeed || options.seed % 2 == 0) return;
+  tables.stores_stall = tables.requests_fail = allows(Fault::kSlowDisk);
+  // Slow syncs on a fast network let a page return before a row that it lists is on any disk.
+  if (random.Chance(1, 3)) {
+    tables.blackouts = allows(Fault::kPowerLoss);
+    plan->network.delay = {std::chrono::microseconds(50), std::chrono::microseconds(500)};
+    plan->disk.sync = {milliseconds(5), milliseconds(20)};
+  }
 }
 
 std::string DescribeTables(const Plan& plan) {
   const TablePlan& tables = *plan.tables;
   return fmt::format(
-      "tables: lists of {} rows, a deadline of {} ms{}{}{}{}{}{}\n", plan.node.range_rows_max,
+      "tables: lists of {} rows, a deadline of {} ms{}{}{}{}{}{}{}\n", plan.node.range_rows_max,
       tables.deadline.count() / 1'000, tables.transactions ? ", transactions" : "",
       tables.log ? ", a log" : "", tables.global_parent ? ", a global table" : "",
       tables.definitions_change ? ", definitions change" : "",
-      tables.requests_fail ? ", requests fail" : "", tables.blackouts ? ", blackouts" : "");
+      tables.requests_fail ? ", requests fail" : "", tables.stores_stall ? ", stores stall" : "",
+      tables.blackouts ? ", blackouts" : "");
 }
 
 }  // namespace eddy::sim
