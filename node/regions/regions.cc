@@ -379,9 +379,13 @@ std::vector<RegionCopy> Regions::CopiesOf(MonotonicTime now, std::string_view bu
     const auto readers =
         static_cast<ring::RegionMask>(ring::RegionBit(region) | std::exchange(without_copy, 0));
     if (region == source) continue;
+    // A region that gives the bucket up gets no catch-up after an overflow, so it may lack a write
+    // that its lag has passed.
+    const bool stays = ring::HasRegion(topology.NewestRegionsOf(properties.replicas()), region);
+    const auto quorum = topology.LeastWriteQuorum(properties, ring::RegionBit(region));
     copies.push_back(
         {.region = region,
-         .replicas = topology.LeastWriteQuorum(properties, ring::RegionBit(region)).value_or(0),
+         .replicas = stays ? quorum.value_or(0) : uint8_t{0},
          .readers = BucketTable::HasHome(bucket, properties) ? ring::RegionMask{0} : readers,
          .arrived_until = lag_.ArrivedUntil(now, source, region)});
   }

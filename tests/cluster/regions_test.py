@@ -222,6 +222,15 @@ class ReplicationTest(RegionsCase):
             wait_until(lambda: b"flags=b" in eu.ask("CLIENT", "LIST"), "the client to wait")
         wait_until(lambda: b"flags=b" not in eu.ask("CLIENT", "LIST"), "the client to be gone")
 
+    def test_wait_does_not_count_a_region_that_is_being_drained(self):
+        self.start()
+        eu = self.client(self.eu)
+        # The drain cannot end while one of its members is down.
+        self.cluster.nodes[-1].kill()
+        self.ctl(self.eu, "region", "remove", "us", "--yes")
+        eu.ask("SET", "order", "paid")
+        self.assertIn(eu.ask("WAIT", 3, 2000), (1, 2))
+
     def test_both_regions_change_one_large_sorted_set(self):
         self.start()
         eu, us = self.client(self.eu), self.client(self.us)
@@ -299,6 +308,8 @@ class BucketsTest(RegionsCase):
         eu = self.client(self.eu, 2)
         eu.ask("SET", "confidential-name", "value")
         eu.ask("DEL", "confidential-name")
+        for number in range(50):
+            eu.ask("HSET", "patched", f"confidential-field-{number}", "value")
         self.set_bucket("set", "redis:2", "regions=us:1")
         self.assertFalse(stores(self.eu, b"confidential", suffix=""))
 
