@@ -154,30 +154,32 @@ enum class PlantedBug : uint8_t {
   kVoteIgnored,            // both sides of a cut run a bucket with failover = "vote"
   kDrainUnsent,            // the nodes of a drained region leave without sending their last writes
   // Of tables (tests/simulator/tables/table_bugs.h).
-  kPageLongest,             // a page ends where the list with the records ends, not the shortest
-  kPageHidesTombstones,     // replicas list only live items
-  kPageTrustsUnsettled,     // equal rows count although a later round was promised
-  kPageUnsynced,            // a replica lists rows that are not on its disk yet
-  kPageIgnoresLock,         // a page shows an item that a transaction holds
-  kPageListsOnce,           // a page that has met a difference does not list again
-  kIndexKeepsCopies,        // a query of an index shows a copy instead of reading the item
-  kEntryAfterItem,          // an entry is written when its item may have been voted on
-  kEntryRemovedEarly,       // the old entry is removed before the vote has succeeded
-  kLockWithoutEntry,        // a transaction writes no entries
-  kCleanByRead,             // a cleaner removes an entry without beginning a new epoch
-  kStaleEntriesKept,        // no entry is removed
-  kBackfillUnfenced,        // a backfill begins before every member knows the index
-  kBackfillSkipsUncertain,  // a backfill leaves out the rows on which replicas differ
-  kOldDefinitionAccepted,   // a leader takes a write that does not know an index
-  kInheritEventual,         // a write to a global table keeps the entries of the item it replaces
-  kExpiryUnconditional,     // TTL deletes an item that has been renewed since it was read
-  kExpiryNever,             // TTL deletes nothing
-  kRetryRunsAgain,          // an item does not remember invocations
-  kRefusalUnrecorded,       // a retry whose condition fails lets an earlier attempt succeed
-  kTokenForgotten,          // a transaction does not find its idempotency token
-  kTransactionTorn,         // a transaction leaves out its second write
-  kTableIdReused,           // a new table gets the id of a deleted one
-  kDroppedRowsKept,         // the rows of a deleted table stay
+  kPageLongest,              // a page ends where the list with the records ends, not the shortest
+  kPageHidesTombstones,      // replicas list only live items
+  kPageTrustsUnsettled,      // equal rows count although a later round was promised
+  kPageUnsynced,             // a replica lists rows that are not on its disk yet
+  kPageIgnoresLock,          // a page shows an item that a transaction holds
+  kPageListsOnce,            // a page that has met a difference does not list again
+  kIndexKeepsCopies,         // a query of an index shows a copy instead of reading the item
+  kEntryAfterItem,           // an entry is written when its item may have been voted on
+  kEntryRemovedEarly,        // the old entry is removed before the vote has succeeded
+  kLockWithoutEntry,         // a transaction writes no entries
+  kCleanByRead,              // a cleaner removes an entry without beginning a new epoch
+  kStaleEntriesKept,         // no entry is removed
+  kBackfillUnfenced,         // a backfill begins before every member knows the index
+  kBackfillSkipsUncertain,   // a backfill leaves out the rows on which replicas differ
+  kBackfillSkipsDeleted,     // a backfill visits only live items
+  kOldDefinitionAccepted,    // a leader takes a write that does not know an index
+  kInheritEventual,          // a write to a global table keeps the entries of the item it replaces
+  kExpiryUnconditional,      // TTL deletes an item that has been renewed since it was read
+  kExpiryNever,              // TTL deletes nothing
+  kRetryRunsAgain,           // an item does not remember invocations
+  kRefusalUnrecorded,        // a retry whose condition fails lets an earlier attempt succeed
+  kTokenForgotten,           // a transaction does not find its idempotency token
+  kTokenOutsideTransaction,  // a token is recorded before its transaction runs
+  kTransactionTorn,          // a transaction leaves out its second write
+  kTableIdReused,            // a new table gets the id of a deleted one
+  kDroppedRowsKept,          // the rows of a deleted table stay
   // Of replicated logs (tests/simulator/log_bugs.h).
   kLogAppliedUndecided,  // a replica applies an entry as soon as it votes for it
   kLogAppliedAtLeader,   // the other replicas acknowledge an entry's records without storing them
@@ -345,6 +347,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "stale-entries-kept",
                         "backfill-unfenced",
                         "backfill-skips-uncertain",
+                        "backfill-skips-deleted",
                         "old-definition-accepted",
                         "inherit-eventual",
                         "expiry-unconditional",
@@ -352,6 +355,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "retry-runs-again",
                         "refusal-unrecorded",
                         "token-forgotten",
+                        "token-outside-transaction",
                         "transaction-torn",
                         "table-id-reused",
                         "dropped-rows-kept",
@@ -383,7 +387,7 @@ inline constexpr std::array kBugsOfScenarios = {
 
 // No seed is known to expose these, and scenarios have no steps for tables. `./dev mutants --plant`
 // searches for one.
-inline constexpr std::array kBugsWithoutSeed = {PlantedBug::kPageTrustsUnsettled,
+inline constexpr std::array kBugsWithoutSeed = {PlantedBug::kBackfillSkipsDeleted,
                                                 PlantedBug::kBackfillUnfenced};
 
 constexpr bool IsFoundBySeed(PlantedBug bug) {

@@ -50,6 +50,12 @@ wire::ClientRequest RemovalOfEntry(wire::ClientRequest write) {
   return write;
 }
 
+void OnlyCheck(types::KeyStep* step) {
+  tables::ItemCommand command = tables::ItemCommand::DecodeBody(step->words.back()).value();
+  command.write.kind = tables::ItemWrite::Kind::kCheck;
+  step->words = server::WordsOf(command);
+}
+
 void IgnoreReply(wire::ClientReply&& /*reply*/) {}
 
 // `*flag` is set while the reply is taken.
@@ -72,7 +78,7 @@ bool TableBugs::PlantInRequest(wire::ClientRequest* request, Done* done) {
   std::optional<tables::ItemCommand> command = ItemCommandIn(edit->words);
   if (!command) {
     PlantInTransaction(edit, done);
-    return true;
+    return PlantInToken(request, done);
   }
   if (!PlantInCommand(&*command, done)) return false;
   *request = server::EditRequest(request->bucket, request->key, server::WordsOf(*command));
@@ -100,6 +106,9 @@ bool TableBugs::PlantInList(const wire::ClientRequest& request, Done* done) {
     if (reply.error) return told(std::move(reply));
     if (bug_ == PlantedBug::kBackfillSkipsUncertain && is_backfill) {
       reply.result = WithoutRows(reply.result, ListedState::kUncertain);
+    }
+    if (bug_ == PlantedBug::kBackfillSkipsDeleted && is_backfill) {
+      reply.result = WithoutRows(reply.result, ListedState::kDeleted);
     }
     if (bug_ == PlantedBug::kPageListsOnce && !is_backfill &&
         WithoutRows(reply.result, ListedState::kUncertain) != reply.result) {
@@ -155,13 +164,34 @@ void TableBugs::PlantInTransaction(wire::EditAction* edit, Done* done) {
   if (bug_ == PlantedBug::kTokenForgotten && last.words.front() == tables::kTokenCommand) {
     last.key = server::SystemKeyOf(last.key + last.words.back() + std::to_string(++tokens_));
   }
-  if (bug_ == PlantedBug::kTransactionTorn) {
-    types::KeyStep& second = (*steps)[1];
-    tables::ItemCommand command = tables::ItemCommand::DecodeBody(second.words.back()).value();
-    command.write.kind = tables::ItemWrite::Kind::kCheck;
-    second.words = server::WordsOf(command);
-  }
+  if (bug_ == PlantedBug::kTransactionTorn) OnlyCheck(&(*steps)[1]);
   edit->words = types::PackSteps(*steps);
+}
+
+bool TableBugs::PlantInToken(wire::ClientRequest* request, Done* done) {
+  if (bug_ != PlantedBug::kTokenOutsideTransaction) return true;
+  auto steps = types::UnpackSteps(std::get<wire::EditAction>(request->action).words);
+  if (!steps || steps->back().words.front() != tables::kTokenCommand) return true;
+  const types::KeyStep token = steps->back();
+  steps->pop_back();
+  auto run = [this, steps = *std::move(steps),
+              told = std::move(*done)](wire::ClientReply&& used) mutable {
+    if (used.error) return told(std::move(used));
+    if (types::ReplyReader(used.result).Next()->text != "OK") {
+      for (types::KeyStep& step : steps) OnlyCheck(&step);
+    }
+    submit_(server::StepsRequest(steps),
+            [of_token = std::move(used.result),
+             told = std::move(told)](wire::ClientReply&& reply) mutable {
+              if (auto words = UnpackWords(reply.result); words && !reply.error) {
+                words->push_back(of_token);
+                reply.result = PackWords(*words);
+              }
+              told(std::move(reply));
+            });
+  };
+  submit_(server::EditRequest(token.bucket, token.key, token.words), std::move(run));
+  return false;
 }
 
 bool TableBugs::PlantInCommand(tables::ItemCommand* command, Done* done) {

@@ -40,6 +40,7 @@ class TableBugs {
   bool PlantInGet(const wire::ClientRequest& request, Done* done);
   bool PlantInEntry(wire::ClientRequest* request, Done* done);
   void PlantInTransaction(wire::EditAction* edit, Done* done);
+  bool PlantInToken(wire::ClientRequest* request, Done* done);
   bool PlantInCommand(tables::ItemCommand* command, Done* done);
 
   const PlantedBug bug_;
