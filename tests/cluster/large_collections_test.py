@@ -3,6 +3,7 @@ lists, moves or ends keys takes them for one; and what both sides of a partition
 
 import contextlib
 import json
+import pathlib
 import random
 import re
 import shutil
@@ -53,6 +54,26 @@ class LargeCollectionsTest(unittest.TestCase):
         pipelined(client, [("ZADD", "zset", *(word for i in range(at, at + 500) for word in (i, name(i)))) for at in range(0, MANY, 500)])
         pipelined(client, [("RPUSH", "list", i) for i in range(MANY)])
         client.ask("SET", "text", "hello")
+
+    def test_small_changes_reach_the_disk_as_patches_and_survive_a_kill_of_all_nodes(self):
+        def log_bytes(node):
+            logs = pathlib.Path(node.directory).glob("*.log")
+            return sum(len(log.read_bytes().rstrip(b"\0")) for log in logs)
+
+        with Cluster(3) as cluster:
+            fields = {name(i): b"x" * 100 for i in range(100)}
+            with cluster.nodes[0].resp() as client:
+                client.ask("HSET", "hash", *(word for pair in fields.items() for word in pair))
+                for i in range(100):
+                    fields[name(i)] = b"%d" % i + b"y" * 100
+                    client.ask("HSET", "hash", name(i), fields[name(i)])
+            for node in cluster.nodes:
+                node.kill()
+            # A hundred whole records would have 1.2 MB.
+            self.assertLess(sorted(map(log_bytes, cluster.nodes))[1], 300_000)
+            cluster.start()
+            with cluster.nodes[1].resp() as client:
+                self.assertEqual(client.ask("HMGET", "hash", *fields), list(fields.values()))
 
     def test_no_client_can_tell_a_large_collection(self):
         with Cluster(3) as cluster:
