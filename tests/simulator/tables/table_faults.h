@@ -16,7 +16,7 @@ namespace eddy::sim {
 class TableFaults {
  public:
   // They happen only while `*are_on`, which outlives this. A store that `stalls` refuses all writes
-  // or all lists for a while, so that writes stay at a minority and replicas list at different times.
+  // or all lists for a while. Writes then stay at a minority, and replicas list at different times.
   TableFaults(const bool* are_on, bool stalls, Random random)
       : are_on_(*are_on), stalls_(stalls), random_(random) {}
 
