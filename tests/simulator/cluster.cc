@@ -447,6 +447,7 @@ bool Cluster::Leave(NodeIndex node) {
   SimNode* asked = DrawOrderTaker();
   if (asked == nullptr) return false;
   successors_.erase(target.id());
+  told_to_leave_.insert(target.id());
   return Tell(asked, {.kind = ring::LayoutChange::Kind::kLeave, .id = target.id(), .member = {}});
 }
 
@@ -468,7 +469,8 @@ bool Cluster::Replace(NodeIndex node) {
   SimNode* asked = DrawOrderTaker();
   if (asked == nullptr) return false;
   called_.insert((*spare)->id());
-  successors_[target.id()] = (*spare)->id();
+  // An earlier order to leave may still be decided, together with a plain join of the spare.
+  if (!told_to_leave_.contains(target.id())) successors_[target.id()] = (*spare)->id();
   return Tell(asked, {.kind = ring::LayoutChange::Kind::kTakeOver,
                       .id = target.id(),
                       .member = (*spare)->member()});

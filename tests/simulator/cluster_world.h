@@ -179,6 +179,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   std::map<uint64_t, std::set<uint32_t>> accepted_on_;
   // Who was told to take over from whom, and nothing else since.
   std::map<NodeId, NodeId> successors_;
+  std::set<NodeId> told_to_leave_;
   std::set<NodeId> called_;  // of those that wait, who was to be let in
 
   SettingsJudge settings_;

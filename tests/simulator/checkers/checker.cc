@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/numbered_value.h"
 #include "node/bucket.h"
+#include "node/cluster/cluster_clock.h"
 #include "storage/record_codec.h"
 #include "wire/context_token.h"
 
@@ -57,8 +58,11 @@ milliseconds Checker::WrongAtMost(VirtualTime at) const {
 }
 
 WallTime Checker::Slowest(VirtualTime at) const {
+  // A node that is outvoted goes by a peer's clock, which it has read late by a message's delay.
+  constexpr milliseconds kTolerance = cluster::ClusterClock::kTolerance;
+  const milliseconds delay = 2 * WrongAtMost(at) >= kTolerance ? kTolerance : milliseconds();
   return kWallAtStart + std::chrono::duration_cast<milliseconds>(at.time_since_epoch()) -
-         WrongAtMost(at);
+         WrongAtMost(at) - delay;
 }
 
 WallTime Checker::Fastest(VirtualTime at) const {

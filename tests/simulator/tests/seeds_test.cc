@@ -165,6 +165,17 @@ TEST(TableSeeds, ThatHaveFoundFaultsPass) {
   }
 }
 
+TEST(TableSeeds, ThatHaveMisledACheckerPass) {
+  // A leave and a join were decided instead of a takeover. A node set an expiry time by a late
+  // reading of a peer's clock.
+  for (const uint64_t seed : {3'001'791U, 3'002'905U}) {
+    RunOptions options;
+    options.plan.seed = seed;
+    options.plan.tables = true;
+    EXPECT_EQ(RunWorld(options).violation, "") << "seed " << seed;
+  }
+}
+
 TEST(SeedsBySize, KeepEveryPromiseInClustersOfAnySize) {
   for (const uint32_t nodes : {1, 2, 3, 4, 5, 6, 7, 8, 9, 15, 50}) {
     for (uint64_t seed = 1'000; seed < 1'005; ++seed) {
