@@ -39,8 +39,6 @@ class ChunkBook {
   struct ForeignChanges {
     std::set<std::string> chunks;
     bool are_counted;  // by the commands under way, so Keep forgets them
-    // The siblings of the key's own record that are known to have no duplicate in a chunk.
-    std::vector<lattice::Dot> checked;
     // The book began when the key's own record showed no chunks, so none were counted. Another
     // region's first chunks may have arrived before the record that shows them.
     bool assumes_no_chunks;
@@ -48,11 +46,20 @@ class ChunkBook {
   // Null: only one region runs the key's commands.
   ForeignChanges* foreign() { return foreign_ ? &*foreign_ : nullptr; }
   const ForeignChanges* foreign() const { return foreign_ ? &*foreign_ : nullptr; }
-  void FollowOtherRegions() { foreign_ = ForeignChanges{}; }
+  void FollowOtherRegions() {
+    foreign_ = ForeignChanges{};
+    ExpectMerges();
+  }
   // Requires FollowOtherRegions.
   void NoteForeignChange(const std::string& chunk);
   // Those chunks, and the ones that may hold the same elements.
   std::set<std::string> ChunksToRefresh() const;
+
+  // The siblings of the key's own record that are known to have no duplicate in a chunk. A node
+  // that has not seen the chunks adds elements there, and leaves the book's id as it is. Null: the
+  // record is never merged, as in a linearizable bucket.
+  std::vector<lattice::Dot>* checked() { return checked_ ? &*checked_ : nullptr; }
+  void ExpectMerges() { checked_.emplace(); }
 
   // All chunks were counted.
   bool whole() const { return whole_; }
@@ -84,7 +91,10 @@ class ChunkBook {
   size_t uncounted_commands() const { return uncounted_commands_; }
   void NoteUncountedCommand() { ++uncounted_commands_; }
   // About what it takes.
-  size_t bytes() const { return 270 * (chunks_.size() + 1) + order_.bytes(); }
+  size_t bytes() const {
+    const size_t checked = checked_ ? checked_->size() * sizeof(lattice::Dot) : 0;
+    return 270 * (chunks_.size() + 1) + order_.bytes() + checked;
+  }
   // Names of elements that lie in several chunks, as replicas that were apart have made them.
   std::set<std::string>& doubled() { return doubled_; }
   // More of them whose names are not known yet: their fingerprints, by chunk.
@@ -124,6 +134,7 @@ class ChunkBook {
 
   std::string id_;
   std::optional<ForeignChanges> foreign_;
+  std::optional<std::vector<lattice::Dot>> checked_;
   bool whole_ = false;
   bool ordered_ = false;
   size_t uncounted_commands_ = 0;

@@ -116,7 +116,7 @@ void ChunkedKey::Counted() {
   if (!book_->whole()) {
     book_->BecomeWhole();
     book_->Keep();
-    if (book_->foreign() != nullptr) book_->foreign()->checked = DotsOf(root().record());
+    if (book_->checked() != nullptr) *book_->checked() = DotsOf(root().record());
     if (changed_uncounted_) book_->NoteChange();
   }
   if (lacking_.order) book_->BecomeOrdered();
@@ -127,20 +127,24 @@ void ChunkedKey::Counted() {
   if (std::exchange(suspects_, false) && book_->chunks().empty()) levels_ = levels_before_;
 }
 
+void ChunkedKey::CheckMergedElements() {
+  std::vector<lattice::Dot>* const checked = book_->checked();
+  const std::vector<lattice::Sibling>& own = root().record().siblings();
+  if (checked == nullptr || std::ranges::equal(own, *checked, {}, &lattice::Sibling::dot)) return;
+  for (const lattice::Sibling& sibling : own) {
+    const bool is_new = sibling.dot.actor != terms_.author.actor &&
+                        !std::ranges::binary_search(*checked, sibling.dot);
+    if (!is_new || !HasName(sibling) || levels_before_ == 0) continue;
+    if (book_->doubled().emplace(NameIn(sibling)).second) settled_ = false;
+  }
+  *checked = DotsOf(root().record());
+}
+
 bool ChunkedKey::CountForeignChanges() {
+  CheckMergedElements();
   ChunkBook::ForeignChanges* const foreign = book_->foreign();
   if (foreign == nullptr) return true;
   const size_t doubled = book_->doubled().size();
-  const std::vector<lattice::Sibling>& own = root().record().siblings();
-  if (!std::ranges::equal(own, foreign->checked, {}, &lattice::Sibling::dot)) {
-    for (const lattice::Sibling& sibling : own) {
-      const bool is_new = sibling.dot.actor != terms_.author.actor &&
-                          !std::ranges::binary_search(foreign->checked, sibling.dot);
-      if (is_new && HasName(sibling) && levels_before_ > 0)
-        book_->doubled().emplace(NameIn(sibling));
-    }
-    foreign->checked = DotsOf(root().record());
-  }
   const bool has_counts = foreign->are_counted || foreign->chunks.empty();
   const bool has_chunks = has_counts || HasAll(book_->ChunksToRefresh());
   if (has_chunks && !has_counts) {

@@ -183,6 +183,8 @@ class ChunkedKey {
   // Counts what other regions have changed, and finds the elements that they have added to one
   // record while this region added them to another.
   bool CountForeignChanges();
+  // Notes the elements that a merge has added to the key's own record, as a chunk may hold them.
+  void CheckMergedElements();
   void FindDuplicatesOf(const std::string& chunk);
 
   // --- What a command sees (chunked_view.cc).

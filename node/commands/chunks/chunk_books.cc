@@ -51,6 +51,7 @@ types::ChunkBook* ChunkBooks::Take(const std::string& key, const lattice::Record
   });
   if (book->id().empty()) {
     book->Rename(types::ChunkBook::IdIn(region ? region->value : 0, random->Next()));
+    book->ExpectMerges();
     if (region) book->FollowOtherRegions();
   }
   return book;

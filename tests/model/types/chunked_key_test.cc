@@ -45,6 +45,7 @@ class ChunkedReplica {
     if (!book_ || !(ChunkedKey::IsCurrent(*book_, rows[""]) || rows[""].siblings().empty())) {
       book_ =
           std::make_unique<ChunkBook>(std::to_string(actor_.low) + "." + std::to_string(++books_));
+      book_->ExpectMerges();
       if (region) {
         book_->Rename(ChunkBook::IdIn(*region, books_));
         book_->FollowOtherRegions();
@@ -910,6 +911,16 @@ TEST(ChunkedKey, JoinsKeepWhatEitherSideAddedAndForgetWhatItRemoved) {
         << "seed " << seed;
     ASSERT_EQ(SetOf(b.Run({"SMEMBERS"})), expected) << "seed " << seed;
   }
+}
+
+TEST(ChunkedKey, CountsOnceWhatAReplicaWithoutChunksHasAddedToo) {
+  ChunkedReplica leader(1);
+  for (int i = 0; i < 10; ++i) leader.Run({"SADD", std::to_string(i)});
+  ChunkedReplica apart(2);
+  apart.Run({"SADD", "9", "new"});
+  // No chunk changes, so the leader keeps its index.
+  leader.rows[""].Join(apart.rows[""]);
+  EXPECT_EQ(IntegerIn(leader.Run({"SCARD"})), 11);
 }
 
 TEST(ChunkedKey, CountsChunksOfAnotherRegionThatArrivedBeforeItsOwnFirstChunk) {
