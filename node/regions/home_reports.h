@@ -55,6 +55,7 @@ class HomeReports {
   // Forgets the neighbours that have become unreachable, and returns the buckets of which they may
   // have had unsent writes. Other replicas send those.
   std::vector<uint64_t> ForgetLostNeighbours(const Peers& peers);
+  size_t neighbour_count() const { return neighbours_.size(); }
 
   // Of all that can be reached.
   HomeSummary OfNeighbours(MonotonicTime now, const Peers& peers) const;

@@ -139,7 +139,7 @@ ring::RegionMask Homes::replaced() const {
 // --- Decisions
 
 bool Homes::Tick(OpContext& context) {
-  vote_.Tick(context.now.monotonic);
+  vote_.Tick(context.now.monotonic, lag_.HearsMostOfRegion(context.now.monotonic));
   if (context.now.monotonic >= review_at_) Review(context);
   return std::exchange(has_changed_, false);
 }
@@ -147,9 +147,11 @@ bool Homes::Tick(OpContext& context) {
 void Homes::Review(OpContext& context) {
   const MonotonicTime now = context.now.monotonic;
   review_at_ = now + kHomeReviewPeriod;
+  const size_t reporting = reports_.neighbour_count();
   for (const uint64_t name_hash : reports_.ForgetLostNeighbours(context.peers)) {
     stops_[name_hash] = {.ticket = context.router.leadership().next_ticket()};
   }
+  if (reports_.neighbour_count() < reporting) vote_.AssumeVotesUntil(now + lag_.SilenceMax());
   ReviewStops(context);
   awaits_reports_ = false;
   neighbours_ = reports_.OfNeighbours(now, context.peers);

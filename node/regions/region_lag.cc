@@ -133,6 +133,20 @@ ring::RegionMask RegionLag::ReplacedByNeighbours(MonotonicTime now) const {
   return homes;
 }
 
+bool RegionLag::HearsMostOfRegion(MonotonicTime now) const {
+  const Topology& topology = node_.topology;
+  std::vector<PeerIndex> members(topology.neighbours().begin(), topology.neighbours().end());
+  members.push_back(kSelf);
+  std::erase_if(members, [&](PeerIndex peer) { return !topology.IsMember(peer); });
+  const size_t machines = topology.CountMachines(members);
+  std::erase_if(members, [&](PeerIndex peer) {
+    const auto answer = neighbours_.find(peer);
+    const bool is_recent = answer != neighbours_.end() && now < answer->second.at + SilenceMax();
+    return peer != kSelf && !is_recent;
+  });
+  return 2 * topology.CountMachines(members) > machines;
+}
+
 bool RegionLag::HasJustAnswered(MonotonicTime now, PeerIndex peer) const {
   const auto answer = neighbours_.find(peer);
   return answer != neighbours_.end() && now < answer->second.at + 5 * NeighbourPeriod();

@@ -46,6 +46,10 @@ class RegionLag {
   ring::RegionMask ReplacedByNeighbours(MonotonicTime now) const;
   // Of a neighbour.
   bool HasJustAnswered(MonotonicTime now, PeerIndex peer) const;
+  // Whether this node and the neighbours that have answered within SilenceMax are most of the
+  // region's machines.
+  bool HearsMostOfRegion(MonotonicTime now) const;
+  Duration SilenceMax() const;
 
  private:
   // What a neighbour has said of itself, or a member of another region of that.
@@ -57,7 +61,6 @@ class RegionLag {
 
   void Ask(OpContext& context, PeerIndex peer, bool wants_vote) const;
   Duration NeighbourPeriod() const;
-  Duration SilenceMax() const;
 
   const Services& node_;
   const OwnProgress own_;

@@ -19,13 +19,23 @@ void VoteLease::Review(MonotonicTime now) {
   held_since_ = HasVotes(now) ? std::optional(held_since_.value_or(now)) : std::nullopt;
 }
 
-void VoteLease::Tick(MonotonicTime now) {
+void VoteLease::Tick(MonotonicTime now, bool hears_most) {
   if (!started_at_) started_at_ = now;
   if (now > std::exchange(ticked_at_, now) + kStallMax) held_since_.reset();
-  speaks_for_region_ = topology_.ReachesMostOf(topology_.region());
+  speaks_for_region_ = hears_most && topology_.ReachesMostOf(topology_.region());
   Review(now);
   // Not at once, so that the buckets which run here go on under the new lease.
   if (is_promoted_ && IsHeldSince(now, now - kLeaseTime) && IsInReach()) is_promoted_ = false;
+}
+
+void VoteLease::GiveVote(MonotonicTime now, ring::RegionId to) {
+  given_at_[to.value] = std::max(given_at_[to.value], std::optional(now));
+}
+
+void VoteLease::AssumeVotesUntil(MonotonicTime until) {
+  for (ring::RegionId region; region.value < ring::kRegionsMax; ++region.value) {
+    GiveVote(until, region);
+  }
 }
 
 void VoteLease::TakeVote(MonotonicTime now, MonotonicTime asked_at, ring::RegionId from) {

@@ -25,11 +25,15 @@ class VoteLease {
   // `topology` outlives it.
   explicit VoteLease(const Topology* topology) : topology_(*topology) {}
 
-  void Tick(MonotonicTime now);
-  // A node that reaches too few of its neighbours neither asks for votes nor gives them.
+  // `hears_most`: most machines of this region have answered lately. The failure detector is not
+  // enough, because the others may give this node up long before it gives them up.
+  void Tick(MonotonicTime now, bool hears_most);
+  // A node that hears too few of its neighbours neither asks for votes nor gives them.
   bool speaks_for_region() const { return speaks_for_region_; }
 
-  void GiveVote(MonotonicTime now, ring::RegionId to) { given_at_[to.value] = now; }
+  void GiveVote(MonotonicTime now, ring::RegionId to);
+  // A neighbour that no longer reports may give votes to any region until that time.
+  void AssumeVotesUntil(MonotonicTime until);
   // The regions that have had no vote from this node for kSilenceTime.
   ring::RegionMask SilentRegions(MonotonicTime now) const;
 

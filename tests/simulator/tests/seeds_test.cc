@@ -97,9 +97,11 @@ TEST(ChosenSeeds, KeepEveryPromiseAcrossRegions) {
   std::map<std::string, uint64_t> counters;
   std::vector<uint64_t> seeds(60);
   std::iota(seeds.begin(), seeds.end(), 1);
-  seeds.push_back(21'015);   // a clock is set back across a restart
-  seeds.push_back(700'323);  // a node is frozen while its region hands a bucket over
-  seeds.push_back(800'131);  // an outbox for a draining region overflows
+  seeds.push_back(21'015);     // a clock is set back across a restart
+  seeds.push_back(700'323);    // a node is frozen while its region hands a bucket over
+  seeds.push_back(800'131);    // an outbox for a draining region overflows
+  seeds.push_back(4'001'181);  // a cut divides regions, and one side notices it first
+  seeds.push_back(4'001'184);  // two regions add one element, and only one has begun a chunk
   for (const uint64_t seed : seeds) {
     RunOptions options;
     options.plan.seed = seed;
