@@ -46,10 +46,7 @@ class ChunkBook {
   // Null: only one region runs the key's commands.
   ForeignChanges* foreign() { return foreign_ ? &*foreign_ : nullptr; }
   const ForeignChanges* foreign() const { return foreign_ ? &*foreign_ : nullptr; }
-  void FollowOtherRegions() {
-    foreign_ = ForeignChanges{};
-    ExpectMerges();
-  }
+  void FollowOtherRegions() { foreign_ = ForeignChanges{}; }
   // Requires FollowOtherRegions.
   void NoteForeignChange(const std::string& chunk);
   // Those chunks, and the ones that may hold the same elements.
