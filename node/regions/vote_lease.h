@@ -32,7 +32,7 @@ class VoteLease {
   bool speaks_for_region() const { return speaks_for_region_; }
 
   void GiveVote(MonotonicTime now, ring::RegionId to);
-  // A neighbour that no longer reports may give votes to any region until that time.
+  // An unreachable neighbour may give votes to any region until that time.
   void AssumeVotesUntil(MonotonicTime until);
   // The regions that have had no vote from this node for kSilenceTime.
   ring::RegionMask SilentRegions(MonotonicTime now) const;

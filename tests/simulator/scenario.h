@@ -43,6 +43,11 @@
 //           | "settled" | "healthy" | "no hints" | "converged" | KEY "is gone"
 //   count   = N | "no" | "at most" N | "at least" N
 //
+//   settled    one layout is live, and no node holds data that belongs to another
+//   healthy    all members are ready and see each other as alive
+//   locked     a transaction holds the key on that node
+//   converged  all replicas of each named key are identical, and no other node has the key
+//
 // A KEY is KEY or BUCKET/KEY, by itself in the first bucket. Plain values and a pure parser.
 #pragma once
 
