@@ -288,7 +288,9 @@ Result<bool> WasDone(const EditVerb::Request& request, const Voted& before, Wall
   if (!outcomes.has_value()) return std::unexpected(outcomes.error());
   const Outcome* const done = outcomes->Find(request.id);
   if (done == nullptr) {
-    if (!request.repeated || !outcomes->MayHaveForgotten(request.sent_at, now)) return false;
+    const bool is_known =
+        !outcomes->MayHaveForgotten(request.sent_at, now) && !outcomes->MayHaveDropped(request.id);
+    if (!request.repeated || is_known) return false;
     return unknown("it may have been done before the latest changes of the key");
   }
   if (request.shows_key) {
@@ -307,23 +309,9 @@ std::string NoteOutcome(const EditVerb::Request& request, const Voted& before,
       {.request = request.id,
        .at = now,
        .reply = request.shows_key ? DigestText(record) : request.reply.value_or(reply),
-       .state = request.is_command  ? StateOfCommand(request.repeated)
-                : request.is_resent ? Outcome::State::kResent
-                                    : Outcome::State::kOfClient},
+       .state = request.is_command || request.repeated ? StateOfCommand(request.repeated)
+                                                       : Outcome::State::kOfClient},
       request.done_below);
-}
-
-std::string NoteRetry(const std::optional<EditVerb::Request>& request, const Voted& before) {
-  const bool is_resent = request && (request->is_command ? request->repeated : request->is_resent);
-  Result<Outcomes> list = is_resent ? Outcomes::Decode(before.outcomes) : Outcomes();
-  const Outcome* const done = is_resent && list ? list->Find(request->id) : nullptr;
-  if (done == nullptr || done->state > Outcome::State::kCommand) {
-    return std::string(before.outcomes);
-  }
-  Outcome resent = *done;
-  resent.state = Outcome::State::kResent;
-  list->Add(std::move(resent), /*done_below=*/0);
-  return list->Encode();
 }
 
 namespace {
@@ -438,7 +426,7 @@ Result<std::string> ApplyVotedEdit(EditVerb* edit, std::string_view stored,
     }
   }
   const std::string noted =
-      was_done ? NoteRetry(edit->request, before)
+      was_done ? std::string(before.outcomes)
                : OutcomesAfter(*edit, header, before, change->record, applied->reply);
   lattice::Ballot accepted = before.accepted;
   if (noted != before.outcomes || change->record != before.record ||

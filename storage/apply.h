@@ -47,8 +47,5 @@ struct Applied {
 // The key's encoded outcomes after the request has made this record of it.
 std::string NoteOutcome(const EditVerb::Request& request, const Voted& before,
                         std::string_view record, const std::string& reply, WallTime now);
-// Likewise after a retry has found its own outcome. Another retry may still be on its way, so the
-// outcome has to stay when the sender confirms it.
-std::string NoteRetry(const std::optional<EditVerb::Request>& request, const Voted& before);
 
 }  // namespace eddy::storage

@@ -109,8 +109,6 @@ struct EditVerb {
     // The id is a wire::CommandId, so every leader that has done it has recorded its outcome.
     bool is_command = false;
     std::optional<std::string> reply = {};  // to record instead of the edit's own
-    // A client has sent it before, and that try may still reach a leader.
-    bool is_resent = false;
   };
   std::optional<Request> request = {};
 };

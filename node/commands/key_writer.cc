@@ -147,8 +147,7 @@ std::optional<storage::EditVerb::Request> KeyWriter::RequestOf(
       .sent_at = now.wall - std::chrono::ceil<WallTime::duration>(ago),
       .done_below = coordination.done_below,
       .repeated = repeated,
-      .shows_key = coordination.shows_context,
-      .is_resent = coordination.repeats_since.has_value()};
+      .shows_key = coordination.shows_context};
 }
 
 }  // namespace eddy::node

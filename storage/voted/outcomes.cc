@@ -13,6 +13,10 @@ namespace {
 constexpr auto kClocksApartMax = Outcomes::kKeptFor / 2;
 constexpr uint8_t kTentativeBit = 0x80;
 
+bool IsEarlier(RequestId request, RequestId other) {
+  return request.client == other.client && request.sequence < other.sequence;
+}
+
 }  // namespace
 
 void AppendOutcomeTime(std::string* out, WallTime time) {
@@ -64,8 +68,17 @@ std::string Outcomes::Encode() const {
 }
 
 const Outcome* Outcomes::Find(RequestId request) const {
-  const auto found = std::ranges::find(kept_, request, &Outcome::request);
+  const auto found = std::ranges::find_if(kept_, [&](const Outcome& each) {
+    return each.request == request ||
+           (each.state == Outcome::State::kFloor && IsEarlier(request, each.request));
+  });
   return found == kept_.end() ? nullptr : &*found;
+}
+
+bool Outcomes::MayHaveDropped(RequestId request) const {
+  return std::ranges::any_of(kept_, [&](const Outcome& each) {
+    return each.state == Outcome::State::kWithoutFloor && IsEarlier(request, each.request);
+  });
 }
 
 bool Outcomes::MayHaveForgotten(WallTime sent_at, WallTime now) const {
@@ -78,34 +91,49 @@ bool Outcomes::MayHaveEvicted(WallTime now) const {
 }
 
 void Outcomes::Add(Outcome outcome, uint64_t done_below) {
-  using State = Outcome::State;
-  const auto was_heard = [&](const Outcome& each) {
-    return each.request.client == outcome.request.client && each.request.sequence < done_below;
-  };
-  std::erase_if(kept_, [&](const Outcome& each) { return each.request == outcome.request; });
-  size_t bytes = outcome.reply.size();
-  for (Outcome& each : kept_) {
-    if (!was_heard(each)) {
-      bytes += each.reply.size();
-    } else if (each.state == State::kResent) {
-      each.state = State::kResentAndHeard;
-      each.reply.clear();
-    }
-  }
+  RaiseFloor(outcome.request.client, std::min(done_below, outcome.request.sequence));
   std::erase_if(kept_, [&](const Outcome& each) {
-    return (was_heard(each) && each.state != State::kResentAndHeard) ||
-           each.at + kKeptFor < outcome.at;
+    return each.request == outcome.request || each.at + kKeptFor < outcome.at;
   });
-  const bool is_command = outcome.state != State::kOfClient;
+  size_t bytes = outcome.reply.size();
+  for (const Outcome& each : kept_) bytes += each.reply.size();
+  const bool is_command = outcome.state != Outcome::State::kOfClient;
   if (is_command && !evicted_) evicted_ = WallTime();
   const bool may_be_long = is_command && bytes <= kRepliesBytesMax;
   if (outcome.reply.size() > (may_be_long ? kCommandReplyBytesMax : kReplyBytesMax)) {
     outcome.reply.clear();
   }
   kept_.push_back(std::move(outcome));
-  if (kept_.size() <= kMax) return;
-  auto oldest = std::ranges::find(kept_, State::kResentAndHeard, &Outcome::state);
-  if (oldest == kept_.end()) oldest = std::ranges::find(kept_, State::kInvocation, &Outcome::state);
+  if (kept_.size() > kMax) EvictOne();
+}
+
+void Outcomes::RaiseFloor(uint64_t client, uint64_t done_below) {
+  std::optional<WallTime> latest;
+  for (const Outcome& each : kept_) {
+    if (IsEarlier(each.request, {client, done_below})) {
+      latest = std::max(latest.value_or(each.at), each.at);
+    }
+  }
+  if (!latest) return;
+  std::erase_if(kept_,
+                [&](const Outcome& each) { return IsEarlier(each.request, {client, done_below}); });
+  if (!evicted_) evicted_ = WallTime();
+  kept_.push_back({.request = {client, done_below - 1},
+                   .at = *latest,
+                   .reply = {},
+                   .state = Outcome::State::kFloor});
+}
+
+void Outcomes::EvictOne() {
+  using State = Outcome::State;
+  auto oldest = std::ranges::find(kept_, State::kFloor, &Outcome::state);
+  if (oldest != kept_.end()) {
+    for (Outcome& each : kept_) {
+      if (IsEarlier(oldest->request, each.request)) each.state = State::kWithoutFloor;
+    }
+  } else {
+    oldest = std::ranges::find(kept_, State::kInvocation, &Outcome::state);
+  }
   if (oldest == kept_.end()) {
     oldest = std::ranges::find(kept_.begin(), kept_.end() - 1, State::kOfClient, &Outcome::state);
     if (oldest == kept_.end() - 1) oldest = kept_.begin();
@@ -164,7 +192,7 @@ Result<std::optional<std::string>> Outcomes::ReplyTo(RequestId command, bool rep
   if (done != nullptr) {
     return Fail(Code::kUnknownOutcome, "the command took effect, but its reply was not kept");
   }
-  if (!repeated || !MayHaveEvicted(now)) return std::nullopt;
+  if (!repeated || !(MayHaveEvicted(now) || MayHaveDropped(command))) return std::nullopt;
   return Fail(
       Code::kUnknownOutcome,
       "the key's previous leader may have run the command; read the key before you repeat it");

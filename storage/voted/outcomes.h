@@ -10,8 +10,12 @@
 // kKeptFor. Of more than kMax the oldest is forgotten, and `forgotten` is when that one was done.
 // Times are milliseconds since 1970.
 //
-// The second form begins with the first command that a node may resend (wire::CommandId). Such a
-// command is always recorded, so only `evicted` limits what the list says about it.
+// A client that has its answer may still have other tries of the request on their way. So what it
+// has confirmed is replaced by one entry, its floor, which refuses them all.
+//
+// The second form begins with the first floor, or the first command that a node may resend
+// (wire::CommandId). Such a command is always recorded, so only `evicted` limits what the list says
+// about it.
 #pragma once
 
 #include <chrono>
@@ -37,11 +41,10 @@ struct Outcome {
   enum class State : uint8_t {
     kOfClient = 0,  // the request had its id from its client
     kCommand = 1,
-    // The command or request was resent. Its first try may still reach a leader, so the outcome
-    // stays after its reply was heard.
-    kResent = 2,
-    kResentAndHeard = 3,
-    kInvocation = 4,  // of an SDK, which never says that it has its answer
+    kResent = 2,        // version 0.2 makes a floor only of these
+    kFloor = 3,         // the client has the answers of this request and of all earlier ones
+    kInvocation = 4,    // of an SDK, which never says that it has its answer
+    kWithoutFloor = 5,  // the client's floor was evicted, so earlier requests may have been done
   };
 
   RequestId request;
@@ -68,8 +71,10 @@ class Outcomes {
   // Whether the encoded list has the second form.
   static bool HasCommands(std::string_view encoded) { return encoded.starts_with(kSecondForm); }
 
-  // Null: not done, or forgotten.
+  // The request's outcome, or the floor that covers it. Null: not done, or forgotten.
   const Outcome* Find(RequestId request) const;
+  // Whether the request may have been done and confirmed, although no floor covers it.
+  bool MayHaveDropped(RequestId request) const;
   // Whether a request that was sent first at that time may have been done and forgotten by now.
   bool MayHaveForgotten(WallTime sent_at, WallTime now) const;
   // Likewise, for a command that is being resent.
@@ -91,6 +96,9 @@ class Outcomes {
 
  private:
   static constexpr char kSecondForm = 1;
+
+  void RaiseFloor(uint64_t client, uint64_t done_below);
+  void EvictOne();
 
   WallTime forgotten_;
   std::optional<WallTime> evicted_;  // set: it has the second form

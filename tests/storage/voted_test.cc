@@ -230,15 +230,20 @@ TEST_F(VotedStoreTest, AFirstTryIsNotDoneAfterTheClientHasTheAnswerToItsRetry) {
     if (!result.record) return std::string(CodeName(result.record.error().code));
     return std::to_string(types::ReplyReader(result.reply).Next()->number);
   };
-  EXPECT_EQ(add({.id = {1, 1}, .sent_at = now, .repeated = true, .is_resent = true}), "1");
+  EXPECT_EQ(add({.id = {1, 1}, .sent_at = now, .repeated = true}), "1");
   EXPECT_EQ(add({.id = {1, 2}, .sent_at = now, .done_below = 2}), "2");
   EXPECT_EQ(add({.id = {1, 1}, .sent_at = now}), "unknown-outcome");
   EXPECT_EQ(add({.id = {1, 3}, .sent_at = now, .done_below = 3}), "3");
 
-  const EditVerb::Request retry{.id = {1, 3}, .sent_at = now, .repeated = true, .is_resent = true};
+  const EditVerb::Request retry{.id = {1, 3}, .sent_at = now, .repeated = true};
   EXPECT_EQ(add(retry), "3");
   EXPECT_EQ(add({.id = {1, 4}, .sent_at = now, .done_below = 4}), "4");
   EXPECT_EQ(add(retry), "unknown-outcome") << "nor is a retry that another one has overtaken";
+
+  // A node has answered a retry of request 4 from its memory, so the key has never seen one.
+  EXPECT_EQ(add({.id = {1, 7}, .sent_at = now, .done_below = 6}), "5");
+  EXPECT_EQ(add({.id = {1, 4}, .sent_at = now, .repeated = true}), "unknown-outcome");
+  EXPECT_EQ(add({.id = {1, 6}, .sent_at = now, .repeated = true}), "6") << "it is still awaited";
 }
 
 TEST_F(VotedStoreTest, WhatARequestHasAnsweredIsForgottenInTheEnd) {
@@ -258,7 +263,7 @@ TEST_F(VotedStoreTest, WhatARequestHasAnsweredIsForgottenInTheEnd) {
   outcomes.Add({{2, 1}, at(131), "1"}, 100);
   EXPECT_NE(outcomes.Find({1, 99}), nullptr) << "another client's";
   outcomes.Add({{1, 1000}, at(131), "1"}, 100);
-  EXPECT_EQ(outcomes.Find({1, 99}), nullptr) << "its client has the answer";
+  EXPECT_EQ(outcomes.Find({1, 98})->state, Outcome::State::kFloor) << "its client has the answer";
   EXPECT_NE(outcomes.Find({1, 100}), nullptr);
   const std::string encoded = outcomes.Encode();
   EXPECT_EQ(Outcomes::Decode(encoded)->Encode(), encoded);
@@ -303,6 +308,25 @@ TEST_F(VotedStoreTest, AChangeOfWhatWasReadFailsOnceItIsAnother) {
   EXPECT_TRUE(refused.front().twin_of.IsNone());
   Settle();
   EXPECT_THAT(Values(), ElementsAre("b"));
+}
+
+TEST(Outcomes, NoCommandThatWasDoneIsTakenForNewHoweverManyClientsThereAre) {
+  const WallTime now(std::chrono::hours(1));
+  for (const uint64_t clients : {1U, 60U, 100U, 128U, 200U}) {
+    Outcomes outcomes;
+    for (uint64_t sequence = 1; sequence <= 3; ++sequence) {
+      for (uint64_t client = 1; client <= clients; ++client) {
+        outcomes.Add({{client, sequence}, now, "reply", Outcome::State::kCommand}, sequence);
+        outcomes = *Outcomes::Decode(outcomes.Encode());
+      }
+    }
+    for (uint64_t client = 1; client <= clients; ++client) {
+      EXPECT_FALSE(outcomes.ReplyTo({client, 1}, true, now).has_value()) << clients;
+      if (clients > Outcomes::kMax) continue;
+      EXPECT_EQ(*outcomes.ReplyTo({client, 3}, true, now), "reply") << clients;
+      EXPECT_EQ(*outcomes.ReplyTo({client, 4}, true, now), std::nullopt) << clients;
+    }
+  }
 }
 
 TEST(Outcomes, AllOfATransactionStayOrGoTogether) {

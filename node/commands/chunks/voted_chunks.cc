@@ -287,10 +287,8 @@ std::string VotedChunks::OutcomesAfter(OpContext& context, const Run& run) const
     const bool is_recorded =
         command.repeated || (has_changed && (run.kind != Run::Kind::kProgram || command));
     const auto done = writer_.RequestOf(context.now, edit.coordination);
-    if (!done || !(is_recorded || request.was_done)) continue;
-    outcomes = request.was_done ? storage::NoteRetry(done, voted)
-                                : storage::NoteOutcome(*done, voted, {}, request.reply->result,
-                                                       context.now.wall);
+    if (!done || !is_recorded || request.was_done) continue;
+    outcomes = storage::NoteOutcome(*done, voted, {}, request.reply->result, context.now.wall);
     voted.outcomes = outcomes;
   }
   return outcomes;

@@ -102,6 +102,7 @@ TEST(ChosenSeeds, KeepEveryPromiseAcrossRegions) {
   seeds.push_back(800'131);    // an outbox for a draining region overflows
   seeds.push_back(4'001'181);  // a cut divides regions, and one side notices it first
   seeds.push_back(4'001'184);  // two regions add one element, and only one has begun a chunk
+  seeds.push_back(4'004'923);  // retries arrive after their client has confirmed the reply
   for (const uint64_t seed : seeds) {
     RunOptions options;
     options.plan.seed = seed;
