@@ -267,6 +267,8 @@ void Process::MakeNode(DataDirectory::Claimed claimed, MonotonicTime started_at)
                      .compactor = directory_.compactor()},
       Monitor::Start{
           .at = started_at, .after_crash = claimed.crashed, .reopened = options_.reopened});
+  tables_ = std::make_unique<ProcessTables>(listeners_->http_front(), &*cluster_, &shard_->node(),
+                                            config_.deadline, random_.Fork());
   admin_.emplace(context_,
                  AdminRouter::Parts{.cluster = *cluster_,
                                     .shard = *shard_,
@@ -276,13 +278,12 @@ void Process::MakeNode(DataDirectory::Claimed claimed, MonotonicTime started_at)
                                     .monitor = *monitor_,
                                     .authority = authority_,
                                     .change_feed_front = listeners_->http_front(),
+                                    .skipped_rows = tables_->service().reader().skipped_rows(),
                                     .faults = faults_.get(),
                                     .levels = options_.levels,
                                     .clients_max = listeners_->tcp().connections_max},
                  random_.Fork());
   peers_->Serve(self.id, &*cluster_);
-  tables_ = std::make_unique<ProcessTables>(listeners_->http_front(), &*cluster_, &shard_->node(),
-                                            config_.deadline, random_.Fork());
   listeners_->Serve({.shard = &*shard_,
                      .peers = &*peers_,
                      .admin = &*admin_,

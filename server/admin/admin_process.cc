@@ -16,6 +16,7 @@
 #include "server/config/cluster_buckets.h"
 #include "server/config/config_show.h"
 #include "server/monitor/process_figures.h"
+#include "server/tables/skipped_rows.h"
 #include "server/version.h"
 #include "wire/hello.h"
 
@@ -81,6 +82,9 @@ AdminAnswer ShowProcess(const ProcessSubject& process, const Json& /*none*/) {
       {"store_stalled", health.stalled},
       {"hints_for", std::move(hints)},
       {"eventual_queues", EventualQueues(process)},
+      {"tombstone_tables", process.skipped_rows == nullptr
+                               ? std::vector<std::string>()
+                               : process.skipped_rows->Tables(process.now.monotonic)},
       {"founded_apart", std::move(apart)},
       {"log_level", process.levels == nullptr ? Json() : LogLevelName(process.levels->least())},
   };

@@ -27,6 +27,7 @@ namespace eddy::server {
 
 class Authority;
 class RequestHistory;
+class SkippedRows;
 class SpaceReclaimer;
 
 // What the calls look at.
@@ -50,7 +51,8 @@ struct ProcessSubject {
   const node::ReadChoice* reads = nullptr;
   const EventLog* events = nullptr;
   const RequestHistory* history = nullptr;
-  SpaceReclaimer* reclaimer = nullptr;  // null: the node has no files
+  SpaceReclaimer* reclaimer = nullptr;        // null: the node has no files
+  const SkippedRows* skipped_rows = nullptr;  // null: it serves no tables
 };
 
 // As people call it; its id where no layout knows it any more.

@@ -112,7 +112,8 @@ void AdminRouter::RunOnProcess(const wire::AdminRequest& request, Front::Answere
                       .reads = &shard.reads(),
                       .events = &parts_.monitor.events().log(),
                       .history = &parts_.monitor.request_history(),
-                      .reclaimer = parts_.monitor.reclaimer()},
+                      .reclaimer = parts_.monitor.reclaimer(),
+                      .skipped_rows = &parts_.skipped_rows},
                      request);
   if (!reply.error && WantsToWait(request)) {
     return settings_waits_.Add(std::move(reply), std::move(answered));

@@ -402,15 +402,29 @@ void ExamineStandalonePorts(Diagnosis* diagnosis) {
   }
 }
 
-void ExamineQueues(Diagnosis* diagnosis) {
-  std::set<std::string> databases;
-  for (const NodeFacts& node : diagnosis->nodes()) {
-    if (!node.process || !node.process->contains("eventual_queues")) continue;
-    for (const auto& name : node.process->at("eventual_queues")) {
-      databases.insert(name.get<std::string>());
-    }
+// The names that any node lists in this field of process.show.
+std::set<std::string> NamesListedIn(const Diagnosis& diagnosis, const char* field) {
+  std::set<std::string> names;
+  for (const NodeFacts& node : diagnosis.nodes()) {
+    if (!node.process || !node.process->contains(field)) continue;
+    for (const auto& name : node.process->at(field)) names.insert(name.get<std::string>());
   }
-  for (const std::string& database : databases) {
+  return names;
+}
+
+void ExamineTombstoneTables(Diagnosis* diagnosis) {
+  for (const std::string& table : NamesListedIn(*diagnosis, "tombstone_tables")) {
+    diagnosis->Warning(
+        fmt::format("most queries of table {} skip a thousand or more deleted items, which makes "
+                    "them slow",
+                    table),
+        "if the table is a queue, begin each query after the last item that was processed, with "
+        "ExclusiveStartKey or a condition on the sort key");
+  }
+}
+
+void ExamineQueues(Diagnosis* diagnosis) {
+  for (const std::string& database : NamesListedIn(*diagnosis, "eventual_queues")) {
     diagnosis->Warning(
         fmt::format("clients wait for jobs in {}, which is eventually consistent: in a network "
                     "partition both sides run the same jobs and issue the same job ids, so "
@@ -426,6 +440,7 @@ void ExamineBuckets(Diagnosis* diagnosis, const BucketRules& rules, std::string&
   std::vector<NodeView> views;
   for (const NodeFacts& node : diagnosis->nodes()) views.push_back(node.view);
   ExamineQueues(diagnosis);
+  ExamineTombstoneTables(diagnosis);
   const std::vector<BucketVerdict> verdicts = JudgeBuckets(rules, views);
   good = TroublesOf(verdicts, true).empty() ? "all are readable and writable"
                                             : "not checked further until the nodes are back";

@@ -274,6 +274,7 @@ Task<Result<ItemPage>> ItemReader::Fill(PageRequest request, RowRange rest) {
   const unsigned partition_bits = context_.host().front().layout().partition_bits();
   Filling filling{.request = std::move(request)};
   std::deque<std::pair<RowRange, Future<wire::ClientReply>>> ahead;
+  bool is_cut_short = false;
   for (size_t listed = 0; !ahead.empty() || !rest.empty();) {
     while (!rest.empty() && ahead.size() < filling.PartitionsWanted(listed)) {
       RowRange range = rest.TakePartition(partition_bits);
@@ -288,7 +289,8 @@ Task<Result<ItemPage>> ItemReader::Fill(PageRequest request, RowRange rest) {
     const Status taken = co_await taking;
     if (!taken) co_return std::unexpected(taken.error());
     const bool is_late = context_.now().monotonic >= until && !filling.last_row.empty();
-    if (filling.is_full || is_late) co_return filling.Finish();
+    is_cut_short = filling.is_full || is_late;
+    if (is_cut_short) break;
     if (range.empty()) {
       ahead.pop_front();
       ++listed;
@@ -296,6 +298,9 @@ Task<Result<ItemPage>> ItemReader::Fill(PageRequest request, RowRange rest) {
       list = context_.Submit(range.ListRequest(filling.RowsWanted()));
     }
   }
+  skipped_rows_.NotePage(context_.now().monotonic, filling.request.table->name,
+                         filling.page.items.size(), filling.skipped);
+  if (is_cut_short) co_return filling.Finish();
   co_return std::move(filling.page);
 }
 

@@ -15,6 +15,7 @@
 #include "server/tables/catalogue.h"
 #include "server/tables/index_entries.h"
 #include "server/tables/row_range.h"
+#include "server/tables/skipped_rows.h"
 
 namespace eddy::server {
 
@@ -68,6 +69,8 @@ class ItemReader {
   // A page of one partition, for background work. `range` moves on, and is empty at the end.
   Task<Result<ItemPage>> Walk(PageRequest request, RowRange* range);
 
+  const SkippedRows& skipped_rows() const { return skipped_rows_; }
+
  private:
   // A page that is being filled.
   struct Filling {
@@ -105,6 +108,7 @@ class ItemReader {
   TableContext& context_;
   Catalogue& catalogue_;
   IndexEntries& entries_;
+  SkippedRows skipped_rows_;
 };
 
 }  // namespace eddy::server

@@ -32,8 +32,11 @@ class TablesCase(unittest.TestCase):
         return name
 
     def load(self, table, items):
-        for at in range(0, len(items), 25):
-            left = {table: [{"PutRequest": {"Item": typed(item)}} for item in items[at:at + 25]]}
+        self.write(table, [{"PutRequest": {"Item": typed(item)}} for item in items])
+
+    def write(self, table, requests):
+        for at in range(0, len(requests), 25):
+            left = {table: requests[at:at + 25]}
             while left:
                 left = self.db.batch_write_item(RequestItems=left)["UnprocessedItems"]
 
@@ -201,6 +204,41 @@ class TablesTest(TablesCase):
         gets = [{"Get": {"TableName": table, "Key": typed({"id": id})}} for table, id in ((first, "ann"), (first, "bob"), (second, "shop"))]
         self.assertEqual(self.other.transact_get_items(TransactItems=gets)["Responses"],
                          [{"Item": typed({"id": "ann", "credit": 2})}, {}, {"Item": typed({"id": "shop", "credit": 3})}])
+
+    def test_transactions_on_the_same_items_commit_once_or_are_canceled_as_conflicts(self):
+        name = self.table("id")
+
+        def add(number):
+            ids = ("a", "b") if number % 2 else ("b", "a")
+            updates = [{"Update": {"TableName": name, "Key": typed({"id": id}), "UpdateExpression": "ADD n :one",
+                                   "ExpressionAttributeValues": typed({":one": 1})}} for id in ids]
+            try:
+                (self.db, self.other)[number // 2 % 2].transact_write_items(TransactItems=updates)
+            except self.db.exceptions.ClientError as error:
+                self.assertEqual([reason["Code"] for reason in error.response["CancellationReasons"]], ["TransactionConflict"] * 2)
+                return 0
+            return 1
+
+        with ThreadPoolExecutor(16) as threads:
+            committed = sum(threads.map(add, range(160)))
+        self.assertGreater(committed, 0)
+        self.assertEqual([self.get(name, id=id)["n"] for id in "ab"], [committed] * 2)
+
+    def test_doctor_names_a_table_whose_queries_mostly_skip_deleted_items(self):
+        name = self.table("id", "at:N")
+        keys = [{"id": "jobs", "at": at} for at in range(1101)]
+        self.load(name, keys)
+        self.write(name, [{"DeleteRequest": {"Key": typed(key)}} for key in keys[:-1]])
+        warning = ("table %s skip" % name).encode()
+
+        def is_named_after(queries, start):
+            for _ in range(queries):
+                self.assertEqual(self.query(name, "id = :id AND #at >= :at", {":id": "jobs", ":at": start},
+                                            ExpressionAttributeNames={"#at": "at"}), keys[-1:])
+            return warning in b" ".join(self.node.ctl("doctor").stdout.split())
+
+        self.assertTrue(is_named_after(5, start=0))
+        self.assertFalse(is_named_after(5, start=1100))
 
     def test_an_attempt_that_the_sdk_repeats_takes_effect_once(self):
         name = self.table("id")
