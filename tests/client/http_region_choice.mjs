@@ -59,6 +59,16 @@ test("one hung node makes it probe the region, and not leave it", () => {
   assert.deepEqual([choice.nodes(15_000), choice.takeProbes(15_000)], [EU, EU]);
 });
 
+test("a probe keeps it in the region only if the node is ready", () => {
+  for (const [answer, expected] of [[report("eu"), EU], [withoutRegions(false), US]]) {
+    const choice = started();
+    fail(choice, EU, 10_000);
+    choice.noteReport(0, answer, 11_000);
+    fail(choice, EU, 12_000);
+    assert.deepEqual(choice.nodes(12_000), expected);
+  }
+});
+
 test("an old failure of another node does not count", () => {
   const choice = started();
   fail(choice, EU, 10_000);

@@ -64,6 +64,14 @@ class RegionChoiceTest(unittest.TestCase):
         choice.note_silence(0, 10, 15)
         self.assertEqual((choice.nodes(15), choice.take_probes(15)), (EU, EU))
 
+    def test_a_probe_keeps_it_in_the_region_only_if_the_node_is_ready(self):
+        for report, expected in ((Report(True, REGIONS, "eu"), EU), (Report(False), US)):
+            choice = started()
+            fail(choice, EU, 10)
+            choice.note_report(0, report, 11)
+            fail(choice, EU, 12)
+            self.assertEqual(choice.nodes(12), expected)
+
     def test_an_old_failure_of_another_node_does_not_count(self):
         choice = started()
         fail(choice, EU, 10)

@@ -1,4 +1,5 @@
-"""The Python and JavaScript clients in a cluster of two regions with one node each, while the first region fails and returns."""
+"""The Python and JavaScript clients in a cluster of two regions with one node each, while the first region fails and returns,
+and then is drained."""
 
 import itertools
 import json
@@ -86,6 +87,16 @@ class FailoverTest(regions_test.RegionsCase):
         self.link()
         wait_until(lambda: {write(client) for client in away} == {"eu"}, "the clients to return", regions_test.SECONDS, every=0.2)
         self.assertEqual(write("named"), "us")
+
+        # The drained node keeps running, and no write may fail before or after it has left.
+        self.ctl(self.us, "region", "remove", "eu", "--yes")
+
+        def has_left():
+            regions = {write(client) for client in away}
+            self.assertLessEqual(regions, {"eu", "us"})
+            return regions == {"us"}
+
+        wait_until(has_left, "the clients to leave the drained region", regions_test.SECONDS, every=0.2)
 
 
 if __name__ == "__main__":

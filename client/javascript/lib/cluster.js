@@ -16,7 +16,8 @@ const OPTIONS = ["user", "password", "tls", "timeoutMs", "attemptTimeoutMs", "re
 // The http- codes are responses without JSON: from a node that has too many connections, or from a proxy.
 const MAY_BE_STORED = new Set(["unknown-outcome", "http-502", "http-504"]);
 const WORTH_RETRYING = new Set(["unavailable", "busy", "timeout", "corruption", "io", "http-503", ...MAY_BE_STORED]);
-const NOT_AN_ANSWER = new Set(["http-502", "http-503", "http-504"]);
+// A node that has left the cluster answers `unavailable`. Probes tell it from one that only lacks a quorum.
+const NOT_AN_ANSWER = new Set(["unavailable", "http-502", "http-503", "http-504"]);
 // The slowest rate at which a node is expected to receive and store a large value.
 const BYTES_PER_MS = 8 * 1024;
 // In attempt timeouts. No other node can take over a request that is sent once, so giving up early would only hide its outcome.

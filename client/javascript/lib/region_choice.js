@@ -78,7 +78,7 @@ class RegionChoice {
       const lagMs = report.regions.includes(this.current) ? report.lagsMs.get(this.current) ?? Infinity : 0;
       if (report.ready && this.#preferred().includes(report.region) && lagMs <= RETURN_LAG_MAX_MS) this.#moveTo(report.region, now);
     }
-    this.noteAnswer(node, now);
+    if (report?.ready ?? true) this.noteAnswer(node, now);
   }
 
   noteFailedProbe(node, began, now) {

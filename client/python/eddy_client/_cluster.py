@@ -29,7 +29,8 @@ PORT = 7480
 # The http- codes are responses without JSON: from a node that has too many connections, or from a proxy.
 MAY_BE_STORED = {"unknown-outcome", "http-502", "http-504"}
 WORTH_RETRYING = {"unavailable", "busy", "timeout", "corruption", "io", "http-503", *MAY_BE_STORED}
-_NOT_AN_ANSWER = {"http-502", "http-503", "http-504"}
+# A node that has left the cluster answers `unavailable`. Probes tell it from one that only lacks a quorum.
+_NOT_AN_ANSWER = {"unavailable", "http-502", "http-503", "http-504"}
 # The slowest rate at which a node is expected to store a large value.
 _BYTES_PER_SECOND = 8 * 1024 * 1024
 # In attempt timeouts. No other node can take over a request that is sent once, so giving up early would only hide its outcome.

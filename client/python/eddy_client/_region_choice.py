@@ -90,7 +90,8 @@ class RegionChoice:
             lag = report.lags.get(self.current, math.inf) if self.current in report.regions else 0.0
             if report.ready and report.region in self._preferred() and lag <= _RETURN_LAG_MAX_SECONDS:
                 self._move_to(report.region, now)
-        self.note_answer(node, now)
+        if report is None or report.ready:
+            self.note_answer(node, now)
 
     def note_failed_probe(self, node: int, began: float, now: float) -> None:
         self._probe_at[node] = now + _PROBE_PERIOD_SECONDS
