@@ -60,7 +60,8 @@ Offset<flat::LagRequest> ToBody(FlatBufferBuilder* builder, const LagRequest& re
 Offset<flat::LagReply> ToBody(FlatBufferBuilder* builder, const LagReply& reply) {
   const auto to = builder->CreateVector<Offset<flat::LagTo>>(reply.to.size(), [&](size_t i) {
     const LagReply::To& each = reply.to[i];
-    return flat::CreateLagTo(*builder, each.region.value, each.arrived_below, ToAge(each.lag));
+    return flat::CreateLagTo(*builder, each.region.value, each.arrived_below, ToAge(each.lag),
+                             ToAge(each.own_lag));
   });
   const auto homes = reply.homes ? ToHomeReport(builder, *reply.homes) : 0;
   return flat::CreateLagReply(*builder, reply.life, to, reply.replaced_homes, homes);
@@ -87,7 +88,8 @@ Result<PeerMessage> FromRegionBody(uint64_t op, const flat::LagReply& flat) {
     if (each->region() >= ring::kRegionsMax) return Malformed("lag reply");
     reply.to.push_back({.region = {each->region()},
                         .arrived_below = each->arrived_below(),
-                        .lag = FromAge(each->lag_us())});
+                        .lag = FromAge(each->lag_us()),
+                        .own_lag = FromAge(each->own_lag_us())});
   }
   return reply;
 }

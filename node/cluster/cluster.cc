@@ -231,6 +231,7 @@ View Cluster::View() const {
     if (known.liveness != gossip::Liveness::kAlive && known.id != id()) {
       view.doubted.emplace(known.id, known.liveness);
     }
+    if (known.IsHere() && known.id != id()) view.present.insert(known.id);
   }
   return view;
 }

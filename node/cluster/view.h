@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "base/ids.h"
@@ -36,6 +37,8 @@ struct View {
   std::string awaits;
   // The others of whom gossip says anything but that they are alive.
   std::map<NodeId, gossip::Liveness> doubted;
+  // The others that gossip knows, and has not given up: some node has reached them lately.
+  std::set<NodeId> present;
 
   gossip::Liveness LivenessOf(NodeId id) const {
     const auto found = doubted.find(id);

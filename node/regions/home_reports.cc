@@ -66,12 +66,14 @@ std::vector<uint64_t> HomeReports::ForgetLostNeighbours(const Peers& peers) {
   return orphans;
 }
 
-HomeSummary HomeReports::OfNeighbours(MonotonicTime now, const Peers& peers) const {
+HomeSummary HomeReports::OfNeighbours(MonotonicTime now, const Peers& peers,
+                                      const cluster::View& view) const {
   HomeSummary all{.as_of = now, .silent_regions = UINT8_MAX};
   for (const PeerIndex peer : topology_.neighbours()) {
     if (const auto report = neighbours_.find(peer); report != neighbours_.end()) {
       all.Join(report->second);
-    } else if (peers.Reachable(peer)) {
+    } else if (peers.Reachable(peer) ||
+               (!peers.HasClosed(peer) && view.present.contains(peers.IdOf(peer)))) {
       all.Join(HomeSummary());
     }
   }

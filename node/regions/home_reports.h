@@ -57,8 +57,9 @@ class HomeReports {
   std::vector<uint64_t> ForgetLostNeighbours(const Peers& peers);
   size_t neighbour_count() const { return neighbours_.size(); }
 
-  // Of all that can be reached.
-  HomeSummary OfNeighbours(MonotonicTime now, const Peers& peers) const;
+  // Of all that can be reached. It is incomplete while only other nodes reach some neighbour,
+  // because that one may hear most of the region too, and give votes or run buckets.
+  HomeSummary OfNeighbours(MonotonicTime now, const Peers& peers, const cluster::View& view) const;
   // Null: it has not answered lately.
   const HomeSummary* OfRegion(MonotonicTime now, ring::RegionId region) const;
 

@@ -109,7 +109,7 @@ void Homes::Answer(OpContext& context, PeerIndex from, const wire::LagRequest& r
     }
   }
   for (const auto& [name_hash, stop] : stops_) summary.buckets[name_hash].unsent = stop.unsent;
-  if (is_far) summary.Join(reports_.OfNeighbours(now, context.peers));
+  if (is_far) summary.Join(reports_.OfNeighbours(now, context.peers, node_.view));
   if (is_far && !vote_.speaks_for_region()) summary.as_of = MonotonicTime::min();
   reply->replaced_homes |= replaced();
   reply->homes = summary.ToReport(now);
@@ -154,7 +154,7 @@ void Homes::Review(OpContext& context) {
   if (reports_.neighbour_count() < reporting) vote_.AssumeVotesUntil(now + lag_.SilenceMax());
   ReviewStops(context);
   awaits_reports_ = false;
-  neighbours_ = reports_.OfNeighbours(now, context.peers);
+  neighbours_ = reports_.OfNeighbours(now, context.peers, node_.view);
   for (auto each = homes_.begin(); each != homes_.end();) {
     Home& home = each->second;
     if (2 * homes_.size() > kHomesMax && now >= home.used_at + kHomeIdleAfter) {

@@ -59,7 +59,7 @@ wire::OutboxMark Outbox::Note(OpContext& context, storage::OutboxNote note) {
   return {.life = life_, .page = next_page_ - 1};
 }
 
-void Outbox::NoteReplicated(OpContext& context, const wire::WriteRequest& request) {
+void Outbox::NoteReplicated(OpContext& context, PeerIndex from, const wire::WriteRequest& request) {
   const auto note = [&](const std::string& key) {
     Note(context, {.key = key,
                    .life = request.outbox.life,
@@ -68,6 +68,15 @@ void Outbox::NoteReplicated(OpContext& context, const wire::WriteRequest& reques
   };
   note(request.key);
   for (const wire::KeyedRecord& each : request.more) note(each.key);
+  if (!request.hint_for.IsNone()) last_hint_page_[from] = next_page_ - 1;
+}
+
+std::vector<PeerIndex> Outbox::CoordinatorsOfHints(uint64_t page) const {
+  std::vector<PeerIndex> coordinators;
+  for (const auto& [coordinator, last_page] : last_hint_page_) {
+    if (last_page >= page) coordinators.push_back(coordinator);
+  }
+  return coordinators;
 }
 
 void Outbox::ClosePage(Effects* effects) {

@@ -10,7 +10,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
+#include <vector>
 
 #include "node/operation.h"
 #include "node/regions/recent_patches.h"
@@ -27,7 +29,9 @@ class Outbox {
   // Call these before the write's verbs are added to the effects. The coordinator passes the mark
   // to the other replicas, who note it with theirs.
   wire::OutboxMark Note(OpContext& context, storage::OutboxNote note);
-  void NoteReplicated(OpContext& context, const wire::WriteRequest& request);
+  void NoteReplicated(OpContext& context, PeerIndex from, const wire::WriteRequest& request);
+  // The nodes that have sent the hints which this process has noted from that page on.
+  std::vector<PeerIndex> CoordinatorsOfHints(uint64_t page) const;
   // Must be called before the effects are taken.
   void EndTurn(Effects* effects) {
     if (open_verb_) ClosePage(effects);
@@ -84,6 +88,7 @@ class Outbox {
   storage::OutboxCursors found_cursors_;
   bool lost_cursors_;
   RecentPatches patches_;
+  std::map<PeerIndex, uint64_t> last_hint_page_;  // by coordinator
 
   // The newest pages, without a gap. One leaves only when it is stored.
   std::deque<TailPage> tail_;

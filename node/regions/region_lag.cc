@@ -110,7 +110,8 @@ std::optional<MonotonicTime> RegionLag::ArrivedUntil(MonotonicTime now, ring::Re
     if (!said) return silent.push_back(peer);
     until = std::min(*said, until.value_or(*said));
   };
-  take(kSelf, own_(now, to));
+  const RegionQueue* const own = queue_of_(to);
+  take(kSelf, own != nullptr ? own->AllArrivedUntil(now) : std::nullopt);
   for (const PeerIndex peer : topology.neighbours()) {
     const auto answer = neighbours_.find(peer);
     const bool is_recent = answer != neighbours_.end() && now < answer->second.at + SilenceMax();

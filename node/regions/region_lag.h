@@ -14,17 +14,18 @@
 #include <map>
 #include <optional>
 
+#include "node/regions/region_queue.h"
 #include "node/services.h"
 
 namespace eddy::node {
 
 class RegionLag {
  public:
-  // Of this node's own notes for a region, as RegionQueue::ArrivedUntil.
-  using OwnProgress = std::function<std::optional<MonotonicTime>(MonotonicTime, ring::RegionId)>;
+  // This node's notes for a region. Null: it sends nothing there.
+  using QueueOf = std::function<const RegionQueue*(ring::RegionId)>;
 
   // `node` outlives it.
-  RegionLag(const Services& node, OwnProgress own) : node_(node), own_(std::move(own)) {}
+  RegionLag(const Services& node, QueueOf queue_of) : node_(node), queue_of_(std::move(queue_of)) {}
 
   // The topology or the buckets have changed.
   void Follow();
@@ -40,7 +41,8 @@ class RegionLag {
                                             ring::RegionId to) const;
   std::optional<Duration> LagOf(MonotonicTime now, ring::RegionId from, ring::RegionId to) const;
   std::optional<MonotonicTime> OwnArrivedUntil(MonotonicTime now, ring::RegionId to) const {
-    return own_(now, to);
+    const RegionQueue* const queue = queue_of_(to);
+    return queue != nullptr ? queue->ArrivedUntil(now) : std::nullopt;
   }
   // As in wire::LagReply.
   ring::RegionMask ReplacedByNeighbours(MonotonicTime now) const;
@@ -63,7 +65,7 @@ class RegionLag {
   Duration NeighbourPeriod() const;
 
   const Services& node_;
-  const OwnProgress own_;
+  const QueueOf queue_of_;
   // Added to the time of a question, so that an answer to an earlier process is recognised.
   std::optional<uint64_t> salt_;
   uint8_t write_quorum_ = 1;  // the least of this region's buckets that other regions store too

@@ -203,6 +203,7 @@ void RegionQueue::OpenGap(MonotonicTime now) {
 }
 
 void RegionQueue::Drop(MonotonicTime now) {
+  dropped_hints_.Add(now, outbox_.CoordinatorsOfHints(cursor().page), ArrivedUntil(now));
   OpenGap(now);
   unread_ = urgent_unread_ = outbox_.end();
   taken_.clear();

@@ -21,6 +21,7 @@
 #include <unordered_map>
 
 #include "base/time.h"
+#include "node/regions/dropped_hints.h"
 #include "node/regions/outbox.h"
 #include "storage/outbox_rows.h"
 
@@ -85,7 +86,13 @@ class RegionQueue {
   // Likewise for the urgent notes alone.
   uint64_t urgent_arrived_below() const;
   // All writes that were noted here before this time have arrived; nullopt: unknown.
+  // Hints whose notes were dropped are excepted.
   std::optional<MonotonicTime> ArrivedUntil(MonotonicTime now) const;
+  // Likewise, without that exception.
+  std::optional<MonotonicTime> AllArrivedUntil(MonotonicTime now) const {
+    return dropped_hints_.HoldBack(ArrivedUntil(now));
+  }
+  DroppedHints& dropped_hints() { return dropped_hints_; }
 
  private:
   struct OpenPage {
@@ -135,6 +142,7 @@ class RegionQueue {
   bool has_gap_;
   bool has_new_gap_;
   std::optional<MonotonicTime> gap_since_;  // nullopt: unknown
+  DroppedHints dropped_hints_;
 };
 
 }  // namespace eddy::node

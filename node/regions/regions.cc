@@ -31,9 +31,9 @@ Regions::Regions(const Services& node, Outbox* outbox, Background* background)
       outbox_(*outbox),
       background_(*background),
       lag_(node,
-           [this](MonotonicTime now, ring::RegionId region) {
+           [this](ring::RegionId region) {
              const ParcelSender* const sender = SenderTo(region);
-             return sender != nullptr ? sender->queue().ArrivedUntil(now) : std::nullopt;
+             return sender != nullptr ? &sender->queue() : nullptr;
            }),
       waits_(&node.topology, outbox, &lag_, [this](uint64_t page, bool only_urgent) {
         ring::RegionMask arrived = 0;
@@ -256,6 +256,7 @@ void Regions::CloseGaps(OpContext& context) {
   close_gaps_at_ = now + kCloseGapsPeriod;
   ForEachSender([&](ring::RegionId region, ParcelSender& sender) {
     RegionQueue& queue = sender.queue();
+    queue.dropped_hints().ForgetIf([&](PeerIndex peer) { return !node_.topology.IsMember(peer); });
     if (queue.TakeNewGap()) background_.anti_entropy().CatchUp(now, region);
     if (queue.has_gap() && background_.anti_entropy().TakeCaughtUp(region)) queue.CloseGap();
   });
@@ -297,11 +298,18 @@ void Regions::Receive(OpContext& context, PeerIndex from, const wire::LagRequest
     reply.replaced_homes |= lag_.ReplacedByNeighbours(now);
   }
   ForEachSender([&](ring::RegionId region, const ParcelSender& sender) {
-    const auto until = is_neighbour ? sender.queue().ArrivedUntil(now)
-                                    : lag_.ArrivedUntil(now, topology.region(), region);
+    const auto age = [now](std::optional<MonotonicTime> until) {
+      return until.transform([now](MonotonicTime time) { return now - time; });
+    };
+    const RegionQueue& queue = sender.queue();
+    if (!is_neighbour) {
+      return reply.to.push_back(
+          {.region = region, .lag = age(lag_.ArrivedUntil(now, topology.region(), region))});
+    }
     reply.to.push_back({.region = region,
-                        .arrived_below = is_neighbour ? sender.queue().arrived_below() : 0,
-                        .lag = until ? std::optional(now - *until) : std::nullopt});
+                        .arrived_below = queue.arrived_below(),
+                        .lag = age(queue.AllArrivedUntil(now)),
+                        .own_lag = age(queue.ArrivedUntil(now))});
   });
   context.Send(from, std::move(reply));
 }
@@ -314,6 +322,9 @@ void Regions::Receive(OpContext& context, PeerIndex from, const wire::LagReply& 
   for (const wire::LagReply::To& to : reply.to) {
     if (ParcelSender* const sender = SenderTo(to.region)) {
       sender->queue().Confirm(context.now.monotonic, reply.life, to.arrived_below);
+      if (const std::optional<Duration> lag = to.own_lag ? to.own_lag : to.lag) {
+        sender->queue().dropped_hints().NoteProgress(from, *asked_at - *lag);
+      }
     }
   }
 }

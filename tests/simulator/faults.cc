@@ -1,5 +1,8 @@
 #include "tests/simulator/faults.h"
 
+#include <algorithm>
+#include <bit>
+
 #include "base/check.h"
 
 namespace eddy::sim {
@@ -76,7 +79,7 @@ bool Faults::Inject(Fault fault) {
   Active active{.fault = fault, .node = DrawNode(), .peer = DrawNode()};
   const auto least = static_cast<uint64_t>(plan_.faults.lasts.least.count());
   const auto most = static_cast<uint64_t>(plan_.faults.lasts.most.count());
-  const Duration lasts(random_.Between(least, most));
+  Duration lasts(random_.Between(least, most));
   SimNode& node = target_->node(active.node);
   const bool linked = active.node != active.peer;
   switch (fault) {
@@ -91,11 +94,16 @@ bool Faults::Inject(Fault fault) {
       node.Pause(world_->now + lasts);
       return true;
     case Fault::kSplit: {
+      const auto has_bridge = [](const auto& each) { return each.second.bridge != 0; };
+      if (std::ranges::any_of(active_, has_bridge)) return false;
       const uint64_t machines = random_.Below(uint64_t{1} << plan_.nodes);
       for (uint32_t i = 0; i < plan_.nodes; ++i) {
         active.group |= (machines >> plan_.MachineOf(i) & 1) << i;
       }
-      SetSplit(active.group, true);
+      DrawBridge(&active);
+      // Until the connections that were cut have timed out.
+      if (active.bridge != 0) lasts *= 4;
+      SetSplit(active, true);
       break;
     }
     case Fault::kZone:
@@ -105,7 +113,7 @@ bool Faults::Inject(Fault fault) {
             member.zone == node.member().zone && member.region == node.member().region;
         if (within) active.group |= uint64_t{1} << i;
       }
-      SetSplit(active.group, true);
+      SetSplit(active, true);
       break;
     case Fault::kRolling:
       active.node = {};
@@ -229,7 +237,7 @@ void Faults::Undo(const Active& active) {
   switch (active.fault) {
     case Fault::kSplit:
     case Fault::kZone:
-      return SetSplit(active.group, false);
+      return SetSplit(active, false);
     case Fault::kRolling:
       return;  // whoever stopped comes back by itself
     case Fault::kOneWay:
@@ -256,10 +264,25 @@ void Faults::Undo(const Active& active) {
   }
 }
 
-void Faults::SetSplit(uint64_t group, bool cut) {
+void Faults::DrawBridge(Active* split) const {
+  if (!plan_.regions || plan_.seed % 4 != 2) return;
+  const std::vector<uint32_t>& region_of = plan_.regions->region_of;
+  const uint32_t divided = region_of[split->peer.value];
+  if (divided == 0) return;
+  split->group = split->bridge = uint64_t{1} << split->peer.value;
+  for (uint32_t i = 0; i < plan_.nodes; ++i) {
+    if (region_of[i] == 0) split->group |= uint64_t{1} << i;
+    if (region_of[i] == divided && std::has_single_bit(split->bridge)) {
+      split->bridge |= uint64_t{1} << i;
+    }
+  }
+}
+
+void Faults::SetSplit(const Active& split, bool cut) {
   for (uint8_t a = 0; a < plan_.nodes; ++a) {
     for (uint8_t b = 0; b < plan_.nodes; ++b) {
-      if ((group >> a & 1) == (group >> b & 1)) continue;
+      const bool is_bridge = (split.bridge >> a & split.bridge >> b & 1) != 0;
+      if (is_bridge || (split.group >> a & 1) == (split.group >> b & 1)) continue;
       if (cut) {
         target_->network().Cut(NodeIndex{a}, NodeIndex{b});
       } else {

@@ -65,6 +65,7 @@ class Faults {
     NodeIndex node;
     NodeIndex peer;
     uint64_t group = 0;   // kSplit, and faults that take nodes down: a bit a node
+    uint64_t bridge = 0;  // kSplit: two nodes whose link stays
     Duration slowed{};    // kClog, kSlowNode
     uint32_t waited = 0;  // kRolling: for this node
   };
@@ -74,7 +75,10 @@ class Faults {
   bool Inject(Fault fault);
   bool TakeDownOne(Active* active);
   void Undo(const Active& active);
-  void SetSplit(uint64_t group, bool cut);
+  // In a quarter of the runs with regions, a split puts the first region and one node of another
+  // on one side. That node keeps its link to one neighbour, so it still hears most of its region.
+  void DrawBridge(Active* split) const;
+  void SetSplit(const Active& split, bool cut);
   // From this node on, the next that runs is told to stop; false: none is left.
   bool RollOn(Active* active);
   void Hold(const Active& active, Duration lasts);

@@ -152,6 +152,8 @@ enum class PlantedBug : uint8_t {
   kStrandedWriteCrosses,   // a write crosses before a second replica has it
   kClaimsUnheard,          // a region does not hear that another one runs a bucket
   kVoteIgnored,            // both sides of a cut run a bucket with failover = "vote"
+  kNeighbourForgotten,     // a node speaks for its region without a neighbour that others reach
+  kDroppedHintsForgotten,  // after an overflow, the lag leaves out the writes that were hints
   kDrainUnsent,            // the nodes of a drained region leave without sending their last writes
   // Of tables (tests/simulator/tables/table_bugs.h).
   kPageLongest,              // a page ends where the list with the records ends, not the shortest
@@ -332,6 +334,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "stranded-write-crosses",
                         "claims-unheard",
                         "vote-ignored",
+                        "neighbour-forgotten",
+                        "dropped-hints-forgotten",
                         "drain-unsent",
                         "page-longest",
                         "page-hides-tombstones",
@@ -390,8 +394,13 @@ inline constexpr std::array kBugsOfScenarios = {
 inline constexpr std::array kBugsWithoutSeed = {PlantedBug::kBackfillSkipsDeleted,
                                                 PlantedBug::kBackfillUnfenced};
 
+// These need a split that leaves one link inside a region, and no other fault for a long time.
+inline constexpr std::array kBugsOfBridges = {PlantedBug::kNeighbourForgotten,
+                                              PlantedBug::kDroppedHintsForgotten};
+
 constexpr bool IsFoundBySeed(PlantedBug bug) {
-  return std::ranges::count(kBugsOfScenarios, bug) + std::ranges::count(kBugsWithoutSeed, bug) == 0;
+  const auto is_in = [bug](const auto& bugs) { return std::ranges::count(bugs, bug) > 0; };
+  return !is_in(kBugsOfScenarios) && !is_in(kBugsWithoutSeed) && !is_in(kBugsOfBridges);
 }
 
 }  // namespace eddy::sim

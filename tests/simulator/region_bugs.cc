@@ -148,6 +148,9 @@ std::optional<wire::PeerMessage> RegionBugs::PlantInMessage(VirtualTime now, Nod
   }
   if (auto* reply = std::get_if<wire::LagReply>(message)) {
     if (reply->homes) PlantInHomeReport(&*reply->homes);
+    if (bug_ == PlantedBug::kDroppedHintsForgotten && !IsFar(from)) {
+      for (wire::LagReply::To& to : reply->to) to.lag = to.own_lag;
+    }
     if (bug_ == PlantedBug::kConfirmsEarlierLife && reply->life != 0) {
       const uint64_t first = first_lives_.try_emplace(from, reply->life).first->second;
       const bool has_restarted = std::exchange(reply->life, first) != first;

@@ -462,6 +462,7 @@ void SimNode::ExchangeViews() {
     settings_told_ = settings().version();
     views_.push_back({.view = cluster_->View(), .buckets = {}});
     if (IsOld()) views_.back().view.common_format = 0;
+    if (setting_.bug == PlantedBug::kNeighbourForgotten) views_.back().view.present.clear();
     if (other_buckets) views_.back().buckets = BucketsNow();
     ScheduleMine(Draw(setting_.plan->views), Event::Kind::kView);
   }

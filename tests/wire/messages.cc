@@ -391,6 +391,7 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
         reply.to.push_back(
             {{static_cast<uint8_t>(random->Below(ring::kRegionsMax))}, random->Next()});
         if (random->Chance(1, 2)) reply.to.back().lag = MakeDuration(random);
+        if (random->Chance(1, 2)) reply.to.back().own_lag = MakeDuration(random);
       }
       if (random->Chance(1, 3)) return reply;
       const auto byte = [&] { return static_cast<uint8_t>(random->Below(256)); };

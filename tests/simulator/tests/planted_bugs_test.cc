@@ -59,6 +59,27 @@ TEST(PlantedBugs, TheHandoverRuleFindsTwoLeadersAfterARestart) {
   EXPECT_TRUE(found);
 }
 
+TEST(PlantedBugs, ASplitThatLeavesALinkInsideARegionFindsTwoHomesAndAFalseLag) {
+  const auto violation_of = [](PlantedBug bug, uint64_t seed) {
+    RunOptions options;
+    options.plan.seed = seed;
+    options.plan.regions = true;
+    options.plan.without.fill(true);
+    options.plan.without[static_cast<size_t>(Fault::kSplit)] = false;
+    options.bug = bug;
+    return RunWorld(options).violation;
+  };
+  const auto is_found = [&](PlantedBug bug, std::string_view rule, std::vector<uint64_t> seeds) {
+    for (const uint64_t seed : seeds) EXPECT_EQ(violation_of(PlantedBug::kNone, seed), "") << seed;
+    return std::ranges::any_of(
+        seeds, [&](uint64_t seed) { return violation_of(bug, seed).starts_with(rule); });
+  };
+  EXPECT_TRUE(
+      is_found(PlantedBug::kNeighbourForgotten, "one-home: ", {5'000'810, 5'002'766, 5'003'330}));
+  EXPECT_TRUE(
+      is_found(PlantedBug::kDroppedHintsForgotten, "lag: ", {5'005'322, 5'006'074, 5'008'674}));
+}
+
 TEST(PlantedBugs, WhatIsNotThereIsNotFound) {
   const Mutant mutant = HuntMutant(PlantedBug::kNone, 3);
   EXPECT_EQ(mutant.violation, "");
