@@ -75,7 +75,12 @@ Result<Tables> SortTables(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family,
   for (rocksdb::LiveFileMetaData& table : all) {
     if (table.column_family_name != family->GetName()) continue;
     const std::string path = PathOf(table);
+    bool opens = false;
     const auto verify = [&] {
+      // Only opening it reads every partition of its index and its filter.
+      rocksdb::Status opened = rocksdb::SstFileReader(reading).Open(path);
+      opens = opened.ok();
+      if (!opens) return opened;
       return rocksdb::VerifySstFileChecksum(reading, rocksdb::EnvOptions(), rocksdb::ReadOptions(),
                                             path, table.largest_seqno);
     };
@@ -86,7 +91,7 @@ Result<Tables> SortTables(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family,
       continue;
     }
     if (!IsRot(verified)) return std::unexpected(ToError(verified));
-    tables.any_closed |= !rocksdb::SstFileReader(reading).Open(path).ok();
+    tables.any_closed |= !opens;
     tables.bad.push_back(std::move(table));
   }
   return tables;

@@ -308,6 +308,8 @@ TEST(RocksOptions, BoundMemoryByOneCache) {
     EXPECT_TRUE(table->cache_index_and_filter_blocks);
     EXPECT_NE(table->filter_policy, nullptr);
     EXPECT_TRUE(table->whole_key_filtering);
+    EXPECT_EQ(table->index_type, rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch);
+    EXPECT_TRUE(table->partition_filters);
     EXPECT_TRUE(space.level_compaction_dynamic_level_bytes);
     EXPECT_LE(space.write_buffer_size, size_t{8} << 20);
   }

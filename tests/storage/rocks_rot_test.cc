@@ -283,6 +283,23 @@ TEST_F(RotTest, AWrongByteAnywhereInATableCostsNoMoreThanItsRange) {
   EXPECT_GT(narrow, kRounds / 2);
 }
 
+TEST_F(RotTest, AWrongByteInAPartitionOfAFilterOrIndexDoesNotKeepTheStoreClosed) {
+  const std::vector<fs::path> tables = FilesEndingWith(directory_ / "killed", ".sst");
+  const auto bytes_of = [](const fs::path& table) { return fs::file_size(table); };
+  // The smallest is that of the node's own rows.
+  for (const fs::path& table : {std::ranges::min(tables, {}, bytes_of), tables.back()}) {
+    const uint64_t bytes = bytes_of(table);
+    // They lie between the rows and the table's properties, and a filter has 69 bytes at least.
+    for (uint64_t back = 900; back <= std::min<uint64_t>(bytes, 1'500); back += 50) {
+      SCOPED_TRACE(table.filename().string() + " at " + std::to_string(bytes - back));
+      const fs::path copy = Copy();
+      FlipByte(copy / table.filename(), bytes - back);
+      EXPECT_GE(Settle(copy).sound + 300, rows_.size());
+      fs::remove_all(copy);
+    }
+  }
+}
+
 TEST_F(RotTest, ATableThatIsGoneCostsNoMoreThanItsRange) {
   const std::vector<fs::path> tables = FilesEndingWith(directory_ / "killed", ".sst");
   size_t lost = 0;
