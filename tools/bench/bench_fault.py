@@ -222,7 +222,7 @@ def draw(series, moments, file):
     left, width, height, top = 66, 790, 130, 96
     chart = Chart(880, top + 3 * (height + 54) - 12, "Clients while a node dies, comes back, and another one joins")
     chart.text(left, 26, "Clients while a node dies, comes back, and another one joins", "title", size=15)
-    chart.legend(left, 46, [("a", "native door"), ("b", "Redis door")])
+    chart.legend(left, 46, [("a", "native port"), ("b", "Redis port")])
     seconds = [second for of_door in series.values() for second in of_door]
     x_axis = linear_axis(max(second["at_s"] + second["seconds"] for second in seconds), lambda value: "%g s" % value,
                          ends_at_tick=False)
