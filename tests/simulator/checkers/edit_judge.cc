@@ -50,6 +50,7 @@ bool IsCalm(const Plan& plan) {
 EditJudge::EditJudge(const Plan& plan)
     : calm_(IsCalm(plan)),
       repeats_(!plan.network.ordered),
+      remembers_(plan.node.recent_requests_max == node::NodeOptions().recent_requests_max),
       strict_(plan.seed % 3 != 0 && !plan.MembersChange() && !plan.replicas_change),
       crowded_(plan.seed % 7 < 4),
       type_(kCollections[plan.seed % kCollections.size()]),
@@ -148,8 +149,9 @@ std::vector<EditJudge::Ask> EditJudge::Draw(VirtualTime now) {
           ExecAction({{"DECRBY", pays, digits}, {"INCRBY", paid, digits}}, {pays, paid});
   }
   std::vector<Ask> asks = {ask};
-  // Where the first owner changes meanwhile, it could count twice.
-  if (calm_ && random_.Chance(1, 3)) {
+  // Where the first owner changes meanwhile, it could count twice. So could a transaction whose id
+  // has been pushed out of a tiny memory.
+  if (calm_ && random_.Chance(1, 3) && (remembers_ || edit.paid == 0)) {
     ask.ticket |= kAgain;
     asks.push_back(std::move(ask));
   }

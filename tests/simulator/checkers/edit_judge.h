@@ -100,6 +100,7 @@ class EditJudge {
   std::array<std::string, kKeys> keys_;
   bool calm_ = false;
   bool repeats_ = false;
+  bool remembers_ = false;  // nodes keep as many request ids as they do by default
   bool strict_ = false;
   bool crowded_ = false;  // members share chunks, as those of a large set do
   types::Type type_;  // of the set: a plain one, a sorted one, or a stream, from which nothing goes
