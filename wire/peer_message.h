@@ -589,7 +589,7 @@ struct LagReply {
     uint64_t arrived_below = 0;
     // To a member of its own region, the sender's own lag. To others, that of its whole region.
     std::optional<Duration> lag = {};
-    // The former, apart from node/regions/dropped_hints.h. Version 0.2 sends none.
+    // Its own lag without the hints whose notes it has dropped. Version 0.2 sends none.
     std::optional<Duration> own_lag = {};
 
     friend bool operator==(const To&, const To&) = default;

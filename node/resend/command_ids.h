@@ -27,7 +27,8 @@ class CommandIds {
   // The command is never sent again. Ignores one that is not open.
   void Close(const wire::CommandId& command);
   // Before Close: a resend of the command may still be on its way, and has to find the outcome. No
-  // later command joins its series, so the key keeps that outcome until it expires.
+  // later command joins its series, so the key keeps that outcome until it expires. Only leaders
+  // of version 0.2 need that; later ones refuse the resend by their floor (storage::Outcomes).
   void KeepOutcome(const wire::CommandId& command);
 
  private:
