@@ -63,6 +63,7 @@ Node::Core::Core(NodeOptions options, BucketTable bucket_table, ring::Member sel
       leases_(services_, std::move(identity.witnessed)),
       recovery_(services_, identity.resend) {
   for (const auto& [owner, usage] : identity.hints) hints.Note(owner);
+  background.caches().SetLogs(&logs_);
   topology.Follow(buckets);
   Follow(Now{}, std::move(view));
 }

@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/figures.h"
 #include "base/words.h"
+#include "node/log/database_logs.h"
 #include "node/requests/operations.h"
 #include "node/requests/write_size.h"
 #include "ring/token.h"
@@ -217,6 +218,20 @@ void Caches::CountIfDue(OpContext& context, Bucket* bucket) {
   bucket->is_counting = true;
   bucket->may_be_over = false;
   bucket->credit.BeginCount();
+  if (bucket->credit.uncounted_bytes() == 0 || !setting_.buckets.Find(bucket->name).log) {
+    return BeginCount(context, bucket);
+  }
+  // The count returns the credit of acknowledged writes, which a log may not have applied yet.
+  logs_->AwaitApply(context, bucket->name, {},
+                    [this, bucket](OpContext& later, const std::optional<Error>& /*error*/) {
+                      if (is_running_ && !setting_.errands.full()) return BeginCount(later, bucket);
+                      --counts_;
+                      bucket->is_counting = false;
+                      Suspect(bucket);
+                    });
+}
+
+void Caches::BeginCount(OpContext& context, Bucket* bucket) {
   auto& count = setting_.errands.Begin<KeyCount>(
       setting_, bucket->name, KeyCount::Aim::kSize,
       context.now.monotonic + context.options.deadline_default / 2,

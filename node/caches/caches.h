@@ -30,10 +30,14 @@
 
 namespace eddy::node {
 
+class DatabaseLogs;
+
 class Caches {
  public:
   Caches(const Activity::Setting& setting, const NodeOptions& options);
 
+  // Borrows them. Required before Begin.
+  void SetLogs(DatabaseLogs* logs) { logs_ = logs; }
   // Before Begin and after BeginStop, writes do not wait and nothing is evicted.
   void Begin() { is_running_ = true; }
   void BeginStop();
@@ -105,6 +109,7 @@ class Caches {
   // nullopt: the bucket needs no count.
   std::optional<MonotonicTime> CountDueAt(const Bucket& bucket) const;
   void CountIfDue(OpContext& context, Bucket* bucket);
+  void BeginCount(OpContext& context, Bucket* bucket);
   void OnCounted(OpContext& context, Bucket* bucket, const CountedBucket& counted);
   // False: the bucket has nothing to evict.
   bool OrderEvictions(OpContext& context, const Bucket& bucket, const CountedBucket& counted,
@@ -115,6 +120,7 @@ class Caches {
   const Activity::Setting setting_;
   const Duration patience_;
   const uint64_t credit_percent_;
+  DatabaseLogs* logs_ = nullptr;
   KeyUses uses_;
   UseReports reports_;
   Evictor evictor_;

@@ -70,11 +70,19 @@ void DatabaseLogs::AskToApply(OpContext& context, const Origin& origin, std::str
        .action = wire::GetAction{.words = PackWords({&kAwaitApplyCommand, 1})}});
 }
 
+void DatabaseLogs::AwaitApply(OpContext& context, std::string_view database, Duration deadline,
+                              AfterApply then) {
+  const uint64_t id = ++waits_begun_ << 32 | kListingIds;
+  waits_[id] = std::move(then);
+  AskToApply(context, {.to = ToRun{id}, .since = context.now.monotonic}, database, deadline);
+}
+
 void DatabaseLogs::List(OpContext& context, const Origin& origin, wire::ClientRequest&& request) {
-  const uint64_t id = ++listings_begun_ << 32 | kListingIds;
-  const Listing& listing = listings_[id] = {origin, std::move(request)};
-  AskToApply(context, {.to = ToRun{id}, .since = context.now.monotonic}, listing.request.bucket,
-             listing.request.deadline);
+  AwaitApply(context, request.bucket, request.deadline,
+             [this, origin, request](OpContext& later, std::optional<Error> error) mutable {
+               if (error) return Answer(later, origin, {.error = std::move(error)});
+               node_.router.List(later, origin, std::move(request));
+             });
 }
 
 void DatabaseLogs::NotePromise(std::string_view key) {
@@ -91,12 +99,7 @@ bool DatabaseLogs::Take(OpContext& context, const OpenedKey& opened) {
 
 bool DatabaseLogs::Take(OpContext& context, EndedPart* part) {
   if (!IsAmongIds(part->program, kListingIds)) return false;
-  Listing listing = std::move(listings_.extract(part->program).mapped());
-  if (part->reply.error) {
-    Answer(context, listing.origin, {.error = std::move(part->reply.error)});
-  } else {
-    node_.router.List(context, listing.origin, std::move(listing.request));
-  }
+  waits_.extract(part->program).mapped()(context, std::move(part->reply.error));
   return true;
 }
 
@@ -154,7 +157,7 @@ void DatabaseLogs::ReviewRows(OpContext& context) {
 
 size_t DatabaseLogs::size() const {
   const auto idle = std::ranges::count_if(std::views::values(logs_), &DatabaseLog::is_idle);
-  return listings_.size() + logs_.size() - static_cast<size_t>(idle);
+  return waits_.size() + logs_.size() - static_cast<size_t>(idle);
 }
 
 size_t DatabaseLogs::CountUnappliedPrograms() const {

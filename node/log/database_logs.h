@@ -26,6 +26,8 @@ inline constexpr std::string_view kAwaitApplyCommand = "EDDY.APPLIED";
 
 class DatabaseLogs {
  public:
+  using AfterApply = std::move_only_function<void(OpContext&, std::optional<Error>)>;
+
   // Borrows `background`.
   DatabaseLogs(const Services& services, Background* background)
       : node_(services), background_(*background) {}
@@ -43,8 +45,10 @@ class DatabaseLogs {
   // Reads an encoded key without asking another node. Nullopt: that is not possible.
   std::optional<OpenedKey> ReadHere(const std::string& key, storage::Tier tier);
 
-  // Lists the keys of such a database. Listings read the replicas' records, so they first wait
-  // until those have every acknowledged change.
+  // For listings and counts, which read the replicas' records: `then` is called once a majority of
+  // those have every change that is acknowledged by now. A deadline of zero is the default.
+  void AwaitApply(OpContext& context, std::string_view database, Duration deadline,
+                  AfterApply then);
   void List(OpContext& context, const Origin& origin, wire::ClientRequest&& request);
   // Another node asks this one for a promise on the encoded key.
   void NotePromise(std::string_view key);
@@ -58,16 +62,11 @@ class DatabaseLogs {
   void Vote(OpContext& context);
   void Tick(OpContext& context);
 
-  // The logs and listings that have work left.
+  // The logs that have work left, and the calls of AwaitApply that wait.
   size_t size() const;
   size_t CountUnappliedPrograms() const;
 
  private:
-  struct Listing {
-    Origin origin;
-    wire::ClientRequest request;
-  };
-
   void AskToApply(OpContext& context, const Origin& origin, std::string_view database,
                   Duration deadline);
   void ReviewRows(OpContext& context);
@@ -76,8 +75,8 @@ class DatabaseLogs {
   Background& background_;
   ReplicaReader read_replica_;
   std::map<std::string, DatabaseLog, std::less<>> logs_;  // by database
-  std::map<uint64_t, Listing> listings_;
-  uint64_t listings_begun_ = 0;
+  std::map<uint64_t, AfterApply> waits_;
+  uint64_t waits_begun_ = 0;
   // By database, of the rows that held changes when they were last reviewed.
   std::map<std::string, lattice::Ballot> unfinished_;
   MonotonicTime reviews_at_;

@@ -285,6 +285,31 @@ TEST_F(DatabaseLogTest, AScriptWithManyKeysGetsMoreTimeAfterTheOthersAreTold) {
   EXPECT_EQ(bench_.Reply(script)->result, "-ERR stopped\r\n");
 }
 
+TEST_F(DatabaseLogTest, ACacheIsCountedOnlyOnceItsAcknowledgedWritesAreApplied) {
+  BucketTable buckets = WithLogs();
+  BucketProperties cache = buckets.Find(database_);
+  cache.bytes_max = 1000;
+  ASSERT_TRUE(buckets.Set(database_, cache));
+  bench_.node().Follow(bench_.now(), std::move(buckets));
+  const auto answer_count = [&] {
+    for (const NodeId peer : {Bench::Peer(2), Bench::Peer(3)}) {
+      const auto asked = bench_.Sent<wire::CountRequest>(peer);
+      ASSERT_EQ(asked.size(), 1U);
+      bench_.Receive(peer, wire::CountReply{.op = asked[0].op, .counts = {}});
+    }
+  };
+  // The write is larger than its node's credit, so it waits for a count.
+  const uint64_t ticket = Increment();
+  answer_count();
+  Elect();
+  AnswerVote();
+  ASSERT_EQ(NumberIn(ticket), 1);
+  EXPECT_FALSE(bench_.HasSent<wire::CountRequest>(Bench::Peer(2)));
+  bench_.Advance(std::chrono::milliseconds(1));
+  EXPECT_EQ(AnswerVote().more.size(), 1U);
+  EXPECT_TRUE(bench_.HasSent<wire::CountRequest>(Bench::Peer(2)));
+}
+
 TEST(LogOfDatabases, APropertyOfAnotherKindOfBucketTakesTheDefaultAway) {
   const BucketProperties logged{.consistency = Consistency::kLinearizable, .log = true};
   const auto resolved = [&](std::string_view bucket, std::string given) {
