@@ -130,6 +130,8 @@ class Node::Core final : public Router {
     if (background.caches().is_busy()) [[unlikely]]
       EndTurnOfCaches();
   }
+  // Then it takes no further request from its clients.
+  bool is_closing(MonotonicTime now) const { return closing_ && IsAboutToLeave(now); }
   void Expect(uint64_t op) const { operations_.table().Fetch(op); }
   size_t operations() const {
     return operations_.size() + commands_.size() + logs_.size() + parked_.size() +
@@ -142,6 +144,7 @@ class Node::Core final : public Router {
   const cluster::Report& report() const { return report_; }
 
  private:
+  bool IsAboutToLeave(MonotonicTime now) const;
   // Not inlined, because every turn would pay for its stack frame.
   [[gnu::noinline]] void EndTurnOfRegions();
   [[gnu::noinline]] void EndTurnOfCaches();
@@ -261,6 +264,12 @@ class Node::Core final : public Router {
   cluster::Report report_;
   // Something that was placed by an older topology may be under way still.
   bool draining_ = false;
+  // Since when this node, which leaves by that layout, has handed over all that it held.
+  struct Closing {
+    uint64_t version = 0;
+    MonotonicTime since;
+  };
+  std::optional<Closing> closing_;
   uint64_t reading_ = 0;
   uint64_t read_elsewhere_ = 0;  // the newest version that a leader notice has named
   // What the topology goes by: the oldest and newest live versions, which of them reads go by, and

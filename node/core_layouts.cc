@@ -105,7 +105,20 @@ void Node::Core::ReportProgress(OpContext& context) {
   const bool emptied = history.newest().Find(id())->leaving && topology.settled() &&
                        told.reading == newest && leases_.confirmed() &&
                        background.handover().done() && hints.empty() && regions_.all_sent();
-  if (emptied) report_.emptied_by = newest;
+  if (!emptied) return;
+  const MonotonicTime now = context.now.monotonic;
+  if (!closing_ || closing_->version != newest) closing_ = {newest, now};
+  // The removal ends its connections, which would leave a client's write without an outcome.
+  if (operations() == 0 || now >= closing_->since + options_.deadline_default) {
+    report_.emptied_by = newest;
+  }
+}
+
+bool Node::Core::IsAboutToLeave(MonotonicTime now) const {
+  // If the members cannot decide on the removal, its clients are better served than refused.
+  constexpr int kDeadlinesMax = 5;
+  return view_.member && closing_->version == view_.layouts->newest().version() &&
+         now < closing_->since + kDeadlinesMax * options_.deadline_default;
 }
 
 }  // namespace eddy::node

@@ -88,10 +88,15 @@ class FailoverTest(regions_test.RegionsCase):
         wait_until(lambda: {write(client) for client in away} == {"eu"}, "the clients to return", regions_test.SECONDS, every=0.2)
         self.assertEqual(write("named"), "us")
 
-        # The drained node keeps running, and answers that it is unavailable.
+        # The drained node keeps running, and no write may fail before or after it has left.
         self.ctl(self.us, "region", "remove", "eu", "--yes")
-        wait_until(lambda: "removed" in regions_test.get(self.eu, "/kv/default/key0")[1], "eu to leave", regions_test.SECONDS)
-        self.assertEqual([write(client) for client in away], ["us"] * 3)
+
+        def has_left():
+            regions = {write(client) for client in away}
+            self.assertLessEqual(regions, {"eu", "us"})
+            return regions == {"us"}
+
+        wait_until(has_left, "the clients to leave the drained region", regions_test.SECONDS, every=0.2)
 
 
 if __name__ == "__main__":

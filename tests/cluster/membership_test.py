@@ -1,6 +1,8 @@
 """Clusters that grow, shrink and replace what was lost, as real processes, while clients go on: whatever was
 acknowledged can be read at every moment, and a node that is not, or no more, a member says so."""
 
+import concurrent.futures
+import itertools
 import json
 import random
 import shutil
@@ -126,6 +128,32 @@ class MembershipTest(unittest.TestCase):
                 self.assertIn("removed from the cluster", leaver.ctl("health").stdout.decode())
                 self.assertEqual(leaver.stop(), harness.STOPPED)
             self.check(load, (n3, n4, n5))
+
+    def test_every_write_through_a_leaving_node_is_done_or_refused(self):
+        def write_until_removed(node):
+            """Returns the first words of the errors."""
+            errors, is_removed = set(), False
+            with node.resp() as connection:
+                for key in range(32):
+                    connection.send("SET", key, "v")
+                for key in itertools.cycle(range(1000)):
+                    connection.send("SET", key, "v")
+                    try:
+                        connection.receive()
+                    except harness.RespError as error:
+                        errors.add(str(error).split()[0])
+                        is_removed = "was removed" in str(error)
+                    if is_removed:
+                        return errors
+
+        with Cluster(4) as cluster, concurrent.futures.ThreadPoolExecutor(1) as pool:
+            n1, *_, n4 = cluster.nodes
+            errors = pool.submit(write_until_removed, n4)
+            try:
+                self.order(n1, "leave", "n4")
+                self.assertLessEqual(errors.result(SETTLE_SECONDS), {"CLUSTERDOWN", "LOADING"})
+            finally:
+                n4.kill()
 
     def test_any_step_of_growing_survives_kills(self):
         with Cluster(3, addresses=4) as cluster:
