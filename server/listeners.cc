@@ -320,6 +320,10 @@ void Listeners::Follow(const cluster::Settings& settings) {
 void Listeners::Follow(const cluster::View& view) {
   view_ = view;
   resp_clients_.common_format = view.common_format;
+  // A shorter script costs less to send each time than to look up.
+  constexpr size_t kNamedScriptBytesMin = 1024;
+  resp_clients_.named_script_bytes_min =
+      view.common_format >= storage::kFormatOfLogs ? kNamedScriptBytesMin : SIZE_MAX;
 }
 
 void Listeners::ReviewConnections(const RevokedUsers& revoked) {

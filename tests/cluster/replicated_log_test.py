@@ -2,12 +2,14 @@
 
 import concurrent.futures
 import json
+import re
 import signal
 import threading
 import unittest
 
 import harness
 import redis
+import regions_test
 from harness import OK, STANDALONE, wait_until
 from leader_failure_test import leader_of
 
@@ -121,6 +123,28 @@ class NewClusterTest(unittest.TestCase):
 
     def test_commands_run_once_and_without_an_error_while_a_partition_heals(self):
         self.assert_counts_once(14, lambda leader: [lambda each=each: cut_off(self.cluster, each) for each in (leader, None) * 3])
+
+    def test_a_long_script_travels_to_the_leader_once_and_again_when_the_leader_has_lost_it(self):
+        leader = leader_of(self.cluster, "redis:14")
+        other = next(node for node in self.cluster.nodes if node is not leader)
+        client, source = connect(other, 14), "-- " + "long " * 20_000 + "\nreturn redis.call('INCR', KEYS[1])"
+        name = client.script_load(source)
+
+        def sent():
+            return float(re.search(r"^eddy_peer_bytes_written_total (\S+)", regions_test.get(other, "/metrics")[1], re.M)[1])
+
+        self.assertEqual(client.eval(source, 1, "runs"), 1)
+        before = sent()
+        self.assertEqual([client.evalsha(name, 1, "runs") for _ in range(20)], list(range(2, 22)))
+        self.assertLess(sent() - before, 5 * len(source))
+
+        connect(leader, 14).script_flush()
+        pipeline = client.pipeline(False)
+        for _ in range(3):
+            pipeline.evalsha(name, 1, "runs")
+        # The calls before it still need the source after this node has forgotten it too.
+        self.assertEqual(pipeline.script_flush().execute(), [22, 23, 24, True])
+        self.assertRaises(redis.exceptions.NoScriptError, client.evalsha, name, 1, "runs")
 
     def test_listings_show_the_last_write(self):
         clients = [connect(node, 5) for node in self.cluster.nodes]

@@ -73,6 +73,7 @@ SimServer::SimServer(Setting setting, Random random)
       table_bugs_(setting_.bug, [this](wire::ClientRequest request, Done done) {
         node_.Submit(now(), NewTicket(std::move(done)), std::move(request));
       }) {
+  clients_.named_script_bytes_min = 0;
   for (uint32_t database = 0; database < node::BucketTable::kRedisDatabases; ++database) {
     const node::BucketProperties& bucket = Buckets().Find(node::BucketTable::RedisBucket(database));
     if (!bucket.one_order()) clients_.eventual_databases.insert(database);

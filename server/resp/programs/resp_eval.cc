@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdint>
 #include <utility>
 #include <vector>
 
@@ -40,28 +41,46 @@ Result<std::string> PackFunctionCall(const RespCall& call) {
                     found->function->name + ' ' + found->library->code);
 }
 
-}  // namespace
-
-Result<std::string> RespPackScript(const RespCall& call) {
+Result<RespScriptCall> PackScriptCall(const RespCall& call, size_t named_bytes_min) {
   const auto count = types::ParseInteger(call.arguments[2]);
   if (!count) return RefuseScript(types::kNotAnInteger);
   if (*count < 0) return RefuseScript("ERR Number of keys can't be negative");
   if (std::cmp_greater(*count, call.arguments.size() - 3)) {
     return RefuseScript("ERR Number of keys can't be greater than number of args");
   }
-  if (call.command.name.starts_with("FCALL")) return PackFunctionCall(call);
-  std::string_view source = call.arguments[1];
-  if (call.command.name.starts_with("EVALSHA")) {
-    const std::string* const known = call.clients.scripts().Find(source);
-    if (known == nullptr) return RefuseScript(kRespNoScript);
-    source = *known;
-  } else {
-    call.clients.scripts().Add(source);
+  if (call.command.name.starts_with("FCALL")) {
+    auto packed = PackFunctionCall(call);
+    if (!packed) return std::unexpected(packed.error());
+    return RespScriptCall{*std::move(packed)};
   }
-  const auto header = ReadLuaHeader(source, false);
+  RespScripts& scripts = call.clients.scripts();
+  const bool has_name = call.command.name.starts_with("EVALSHA");
+  const uint64_t added_before = scripts.added();
+  auto script = scripts.Share(has_name ? call.arguments[1] : scripts.Add(call.arguments[1]));
+  if (script == nullptr) return RefuseScript(kRespNoScript);
+  const auto header = ReadLuaHeader(script->source, false);
   if (!header) return RefuseScript("ERR " + header.error().text);
   const bool reads_only = header->no_writes || call.command.name.ends_with("_RO");
-  return PackCallAs(call, reads_only ? "EVAL_RO" : "EVAL", source);
+  if (script->source.size() < named_bytes_min || scripts.added() != added_before) {
+    return RespScriptCall{PackCallAs(call, reads_only ? "EVAL_RO" : "EVAL", script->source)};
+  }
+  return RespScriptCall{PackCallAs(call, reads_only ? "EVALSHA_RO" : "EVALSHA", script->sha1),
+                        std::move(script)};
+}
+
+}  // namespace
+
+Result<std::string> RespPackScript(const RespCall& call) {
+  auto script = PackScriptCall(call, SIZE_MAX);
+  if (!script) return std::unexpected(script.error());
+  return std::move(script->packed);
+}
+
+std::string RespInlineScript(std::string_view packed, const RespCachedScript& script) {
+  std::vector<std::string_view> words = *UnpackWords(packed);
+  words[0] = words[0].ends_with("_RO") ? "EVAL_RO" : "EVAL";
+  words[1] = script.source;
+  return PackWords(words);
 }
 
 LuaScript RespScriptIn(const RespCommand& command, std::span<const std::string_view> words) {
@@ -77,11 +96,12 @@ LuaScript RespScriptIn(const RespCommand& command, std::span<const std::string_v
 }
 
 static void RespRunEval(const RespCall& call) {
-  auto packed = RespPackScript(call);
-  if (!packed) return call.Error(packed.error().text);
-  std::vector<std::string> keys;
-  for (const RespKey& key : RespKeysOf(call.command, call.arguments)) keys.emplace_back(key.key);
-  RespRunScript(call, *std::move(packed), std::move(keys));
+  auto script = PackScriptCall(call, call.clients.named_script_bytes_min);
+  if (!script) return call.Error(script.error().text);
+  for (const RespKey& key : RespKeysOf(call.command, call.arguments)) {
+    script->keys.emplace_back(key.key);
+  }
+  RespRunScript(call, *std::move(script));
 }
 
 static void RespRunScriptLoad(const RespCall& call) {

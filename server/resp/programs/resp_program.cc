@@ -84,9 +84,15 @@ void EndOwnWrites(const RespProgramHost& host, const RespProgram& program, std::
   }
 }
 
-// Answers with what the program has answered, unless that lacks a list of keys.
+// Answers with what the program has answered, unless that lacks a script or a list of keys.
 void FinishProgram(RespSteps::Way way, const RespProgramHost& host, const RespProgram& program,
                    const std::vector<std::string>& keys, const std::string& reply) {
+  if (program.named != nullptr && reply == kRespLacksScript) {
+    RespProgram again = program;
+    again.commands[0] = RespInlineScript(program.commands[0], *std::exchange(again.named, nullptr));
+    RespBringProgram(std::move(way), host, std::move(again), keys);
+    return;
+  }
   const auto pattern = RespPatternLackingIn(reply);
   if (!pattern) return way.Finish([&](RespWriter* writer) { writer->Raw(reply); });
   if (program.listed.size() >= kListsMax) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -13,6 +14,7 @@
 #include "node/program.h"
 #include "server/auth/authority.h"
 #include "server/front.h"
+#include "server/resp/programs/resp_scripts.h"
 #include "server/resp/programs/resp_steps.h"
 #include "server/resp/resp_call.h"
 
@@ -51,9 +53,20 @@ struct RespProgram {
   RespDigested digested = {};
   bool peeks = false;    // answers as it would, and changes nothing
   bool may_grow = true;  // false by node::kNoGrowthMark, which only the node adds
+  // The script that its only command names. It stays on the client's node.
+  std::shared_ptr<const RespCachedScript> named = {};
 
   std::string Pack() const;
   static std::optional<RespProgram> Unpack(std::string_view packed);
+};
+
+// One EVAL, EVALSHA or FCALL.
+struct RespScriptCall {
+  std::string packed;
+  std::shared_ptr<const RespCachedScript> named = {};  // null: `packed` has the source
+  std::vector<std::string> keys = {};
+
+  size_t bytes() const { return packed.size() + (named ? named->source.size() : 0); }
 };
 
 // What a program runs in besides its keys; borrowed.
@@ -69,6 +82,8 @@ node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::Prog
 // The whole reply of several scripts that are no transaction: nothing was done, and each is to come
 // by itself.
 inline constexpr std::string_view kRespOneByOne = "-EDDYALONE\r\n";
+// The whole reply of a program that names a script which the node lacks: nothing was done.
+inline constexpr std::string_view kRespLacksScript = "-EDDYSOURCE\r\n";
 // Of its reply: the keys of this pattern are to be listed, and it is to run again with them.
 std::optional<std::string> RespPatternLackingIn(std::string_view reply);
 
@@ -99,6 +114,6 @@ RespSteps RespBringProgram(RespSteps::Way way, RespProgramHost host, RespProgram
 // False: the call is not such a write, or has to be left to its handler.
 bool RespRunOwnWrite(const RespCall& call);
 // A script, which shares its time with those around it in a pipeline (resp_script_batch.cc).
-void RespRunScript(const RespCall& call, std::string packed, std::vector<std::string> keys);
+void RespRunScript(const RespCall& call, RespScriptCall script);
 
 }  // namespace eddy::server

@@ -4,6 +4,7 @@
 #include <array>
 #include <chrono>
 #include <deque>
+#include <memory>
 #include <set>
 #include <utility>
 
@@ -170,6 +171,7 @@ class ProgramRun final : LuaHost {
 
   // What KEYS was asked for, and nobody has listed yet: nothing that was done counts.
   const std::optional<std::string>& lacks_listed() const { return lacks_listed_; }
+  bool lacks_script() const { return lacks_script_; }
 
   std::string Run(Words words) {
     const RespCommand* const command = FindRespCommand(words);
@@ -265,6 +267,17 @@ class ProgramRun final : LuaHost {
   std::string RunScript(const RespCommand& command, Words words) {
     reads_only_ = command.name.ends_with("_RO");
     LuaScript script = RespScriptIn(command, words);
+    RespScripts& cache = host_.clients->scripts();
+    std::shared_ptr<const RespCachedScript> named;
+    if (command.name.starts_with("EVALSHA")) {
+      named = cache.Share(script.source);
+      lacks_script_ = named == nullptr;
+      if (lacks_script_) return {};
+      script.source = named->source;
+    } else if (script.function.empty() &&
+               script.source.size() >= host_.clients->named_script_bytes_min) {
+      cache.Add(script.source);
+    }
     script.random = keys_.seed() + ++scripts_ * 0x9e3779b97f4a7c15;
     // The scripts of a transaction share one time limit, because nothing else runs between them.
     script.time_spent = scripts_took_;
@@ -327,6 +340,7 @@ class ProgramRun final : LuaHost {
   Duration scripts_took_{};
   uint64_t scripts_ = 0;     // that have begun
   bool reads_only_ = false;  // the last of them
+  bool lacks_script_ = false;
   bool is_long_ = false;
 };
 
@@ -391,6 +405,7 @@ node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::Prog
   for (const std::string& command : program->commands) {
     const std::string reply = run.Run(*UnpackWords(command));
     output.reply += reply;
+    if (run.lacks_script()) return undone(is_batch ? kRespOneByOne : kRespLacksScript);
     if (is_batch && (input.keys->taken_back() || run.lacks_listed() || run.was_refused() ||
                      output.reply.size() > kValueBytesMax || lua.now() > began + kBatchTimeMax)) {
       return undone(kRespOneByOne);

@@ -15,9 +15,8 @@ namespace eddy::server {
 
 struct RespScriptBatch {
   RespProgramHost host;
-  RespProgram program;                              // without commands
-  std::vector<std::string> scripts = {};            // packed
-  std::vector<std::vector<std::string>> keys = {};  // that each names
+  RespProgram program;  // without commands
+  std::vector<RespScriptCall> scripts = {};
   size_t bytes = 0;
   bool closes_on_unknown = false;  // the connection does
 };
@@ -37,8 +36,9 @@ void BringOneByOne(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch, s
   }
   const RespProgramHost host = batch->host;
   RespProgram program = batch->program;
-  program.commands.push_back(std::move(batch->scripts[next]));
-  std::vector<std::string> keys = std::move(batch->keys[next]);
+  RespScriptCall script = std::move(batch->scripts[next]);
+  program.commands.push_back(std::move(script.packed));
+  program.named = std::move(script.named);
   RespSteps::Way own(host.front, program.database,
                      [way = std::move(way), batch = std::move(batch), next,
                       replies = std::move(replies)](const RespPipeline::Write& write) mutable {
@@ -54,17 +54,19 @@ void BringOneByOne(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch, s
                        BringOneByOne(std::move(way), std::move(batch), next + 1,
                                      std::move(replies));
                      });
-  RespBringProgram(std::move(own), host, std::move(program), std::move(keys));
+  RespBringProgram(std::move(own), host, std::move(program), std::move(script.keys));
 }
 
 RespSteps BringBatch(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch) {
   if (batch->scripts.size() == 1) co_return BringOneByOne(std::move(way), std::move(batch), 0, {});
   std::vector<std::string> keys;
-  for (const auto& named : batch->keys) keys.insert(keys.end(), named.begin(), named.end());
-  // Each script carries its source, so they are lent instead of copied.
-  std::swap(batch->program.commands, batch->scripts);
-  wire::ClientRequest request = RespRequestOf(batch->program, keys);
-  std::swap(batch->program.commands, batch->scripts);
+  RespProgram program = batch->program;
+  for (const RespScriptCall& script : batch->scripts) {
+    keys.insert(keys.end(), script.keys.begin(), script.keys.end());
+    program.commands.push_back(script.packed);
+  }
+  wire::ClientRequest request = RespRequestOf(program, keys);
+  program.commands = {};
   const auto replies = co_await way.Ask(std::move(request));
   const wire::ClientReply& reply = replies[0];
   // Nothing was done, for a reason that may lie with one of them, or with their number.
@@ -84,7 +86,8 @@ RespSteps BringBatch(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch)
 
 }  // namespace
 
-void RespRunScript(const RespCall& call, std::string packed, std::vector<std::string> keys) {
+void RespRunScript(const RespCall& call, RespScriptCall script) {
+  std::vector<std::string>& keys = script.keys;
   // Libraries pass the empty key as a placeholder, which must not choose the hash slot. A script
   // that does use it gets it like any undeclared key.
   std::erase(keys, "");
@@ -102,18 +105,18 @@ void RespRunScript(const RespCall& call, std::string packed, std::vector<std::st
   }
   if (call.pipeline.gathers()) {
     RespScriptBatch& batch = *call.client.batch;
-    batch.bytes += packed.size();
-    batch.scripts.push_back(std::move(packed));
-    batch.keys.push_back(std::move(keys));
+    batch.bytes += script.bytes();
+    batch.scripts.push_back(std::move(script));
     if (batch.scripts.size() == kBatchScriptsMax || batch.bytes >= kBatchBytesMax) {
       call.pipeline.EndGathering();
     }
     return;
   }
-  const bool runs_beside = has_slot && packed.size() <= kBesideBytesMax;
+  const bool runs_beside = has_slot && script.bytes() <= kBesideBytesMax;
   const uint16_t slot = runs_beside ? ring::SlotOf(keys[0]) : uint16_t{0};
   RespProgram program = RespProgramOf(call, {});
-  program.commands.push_back(std::move(packed));
+  program.commands.push_back(std::move(script.packed));
+  program.named = std::move(script.named);
   auto steps = StepsOf(call, RespBringProgram, host, std::move(program), std::move(keys));
   runs_beside ? call.pipeline.RunInSlot(slot, std::move(steps))
               : call.pipeline.RunAlone(std::move(steps));

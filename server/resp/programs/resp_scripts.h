@@ -3,13 +3,20 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <list>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <unordered_map>
 
 namespace eddy::server {
+
+struct RespCachedScript {
+  std::string sha1;
+  std::string source;
+};
 
 class RespScripts {
  public:
@@ -23,20 +30,22 @@ class RespScripts {
   const std::string& Add(std::string_view source);
   // Null: it is not known. In any case of the digits.
   const std::string* Find(std::string_view sha1);
+  // Likewise, for a request that may need the script after the cache has dropped it.
+  std::shared_ptr<const RespCachedScript> Share(std::string_view sha1);
   void Clear();
   size_t size() const { return scripts_.size(); }
+  // Counts the calls of Add whose source was not known.
+  uint64_t added() const { return added_; }
 
  private:
-  struct Script {
-    std::string sha1;
-    std::string source;
-  };
+  using Script = std::shared_ptr<const RespCachedScript>;
 
   std::list<Script> scripts_;  // used last first
   std::map<std::string, std::list<Script>::iterator, std::less<>> by_sha1_;
   // EVAL brings its source each time, and a SHA-1 costs more than a short script does.
   std::unordered_map<std::string_view, std::list<Script>::iterator> by_source_;  // lookup only
   size_t bytes_ = 0;
+  uint64_t added_ = 0;
 };
 
 }  // namespace eddy::server
