@@ -63,6 +63,13 @@ struct EditTerms {
   bool is_provisional = false;
   // An earlier command of the same transaction or script has looked at the key.
   bool has_read = false;
+
+  // Nobody sees such dots. They sort behind all others, so adding one moves no sibling.
+  void MakeProvisional(ActorId unique) {
+    author = {.actor = {.high = UINT64_MAX, .low = unique.low}, .history = {.begin = 1}};
+    first_counter = 1;
+    is_provisional = true;
+  }
 };
 
 // For building a value in memory with the code of commands. Nothing expires, and the dots mean

@@ -21,10 +21,7 @@ constexpr size_t kKeptViewsMax = 1024;
 
 Overlay::Overlay(Records records, const EditTerms& terms, uint64_t random)
     : records_(std::move(records)), terms_(terms), random_(random) {
-  // Nobody sees these dots: they only have to follow each other.
-  terms_.author = {.actor = random_.NextId<ActorId>(), .history = {.begin = 1}};
-  terms_.first_counter = 1;
-  terms_.is_provisional = true;
+  terms_.MakeProvisional(random_.NextId<ActorId>());
   seed_ = terms_.author.actor.low;
 }
 

@@ -20,6 +20,10 @@ using lattice::Sibling;
 constexpr size_t kChunksMovedMax = 64;
 // Of elements that the key's own record takes while its list has chunks.
 constexpr size_t kListRootBytes = 4096;
+// Every change of a collection reads and writes the key's own record. So once the elements would
+// fill so many records, that one takes only a part of its usual number.
+constexpr size_t kLargeFromRecords = 4;
+constexpr size_t kLargeRootPart = 16;
 
 // Whether adding it cannot change how the other siblings of its record count.
 bool CountsByItself(const Sibling& sibling) {
@@ -207,7 +211,8 @@ ChunkedKey::Rows::value_type* ChunkedKey::PlaceOf(const Sibling& added, bool cle
       return &*row;
     }
   }
-  if (HasRoom(*own, limits_.elements, changes)) return own;
+  const bool is_large = Total().siblings >= kLargeFromRecords * limits_.elements;
+  if (HasRoom(*own, limits_.elements / (is_large ? kLargeRootPart : 1), changes)) return own;
   for (unsigned level = 1;; ++level) {
     Rows::value_type* const row = RowOf(ChunkOf(name, level));
     if (level < kChunkLevelsMax && !HasRoom(*row, limits_.elements, changes)) continue;

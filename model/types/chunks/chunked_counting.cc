@@ -132,9 +132,10 @@ void ChunkedKey::CheckMergedElements() {
   const std::vector<lattice::Sibling>& own = root().record().siblings();
   if (checked == nullptr || std::ranges::equal(own, *checked, {}, &lattice::Sibling::dot)) return;
   for (const lattice::Sibling& sibling : own) {
-    const bool is_new = sibling.dot.actor != terms_.author.actor &&
-                        !std::ranges::binary_search(*checked, sibling.dot);
-    if (!is_new || !HasName(sibling) || levels_before_ == 0) continue;
+    if (!HasName(sibling) || levels_before_ == 0 || sibling.dot.actor == terms_.author.actor ||
+        std::ranges::binary_search(*checked, sibling.dot)) {
+      continue;
+    }
     if (book_->doubled().emplace(NameIn(sibling)).second) settled_ = false;
   }
   *checked = DotsOf(root().record());

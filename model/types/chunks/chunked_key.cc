@@ -57,10 +57,7 @@ ChunkedKey::ChunkedKey(Record root, ChunkBook* book, const ChunkLimits& limits,
       terms_(terms),
       levels_before_(ChunkLevels(root.context())),
       levels_(levels_before_) {
-  // Nobody sees these dots: they only have to follow each other.
-  terms_.author = {.actor = Random(terms.random).NextId<ActorId>(), .history = {.begin = 1}};
-  terms_.first_counter = 1;
-  terms_.is_provisional = true;
+  terms_.MakeProvisional(Random(terms.random).NextId<ActorId>());
   Row& own = rows_[""];
   own.contents = ContentsOf(root.siblings(), terms_.now);
   own.excerpt = lattice::Excerpt(std::move(root));

@@ -809,6 +809,17 @@ TEST(ChunkedKey, AQueueOfLargeJobsReadsAndWritesSmallRecords) {
   EXPECT_LT(replica.bytes / kJobs, 24'000u);
 }
 
+TEST(ChunkedKey, TheOwnRecordOfALargeSortedSetShrinksAsItsMembersChange) {
+  constexpr int kMembers = 1000;
+  ChunkedReplica done(1, {});
+  for (int job = 0; job < 2 * kMembers; ++job) {
+    done.Run({"ZADD", std::to_string(job), std::to_string(job)});
+    if (job >= kMembers) done.Run({"ZPOPMIN"});
+  }
+  EXPECT_EQ(ReplyReader(done.Run({"ZCARD"})).Next()->number, kMembers);
+  EXPECT_LE(done.rows.at("").siblings().size(), 10U);
+}
+
 TEST(ChunkedKey, TheMiddleOfAListTakesAFewRecordsHoweverLongItIs) {
   ChunkedReplica list(1, ChunkLimits());
   for (int i = 0; i < 20'000; ++i) list.Run({"RPUSH", std::to_string(i)});
