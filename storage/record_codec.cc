@@ -201,22 +201,29 @@ class SiblingCursor {
         actors_(head.context.intervals()),
         walk_(head.context) {}
 
-  // False: there is no more, or it is malformed.
-  bool Next(SiblingView* sibling) {
+  // Calls `take(const SiblingView&, its bytes)`. False: there is no more, or it is malformed.
+  template <class Take>
+  bool Next(Take take) {
     if (left_ == 0 || !sound_) return false;
     --left_;
-    const auto [bytes, index, view] = lattice::ParseSibling(rest_, head_->format != kPlainFormat);
-    rest_.remove_prefix(bytes);
-    *sibling = view;
-    // Siblings are in the order of their actors, and so is the context.
-    for (; actor_index_ < index && actors_.size() > 1; actors_ = actors_.subspan(1)) {
-      actor_index_ += actors_[1].actor != actors_[0].actor;
-    }
-    sibling->dot.actor = actors_[0].actor;
-    sound_ = index == actor_index_ && bytes > 0 && walk_.Reach(sibling->dot) &&
-             sibling->chain <= sibling->dot.counter;
-    is_plain_ = is_plain_ && sibling->field.empty() && sibling->chain == 0;
+    const auto check = [&](size_t bytes, uint64_t index, SiblingView sibling) {
+      const std::string_view own(rest_.data(), bytes);
+      rest_ = {rest_.data() + bytes, rest_.size() - bytes};
+      // Siblings are in the order of their actors, and so is the context.
+      for (; actor_index_ < index && actors_.size() > 1; actors_ = actors_.subspan(1)) {
+        actor_index_ += actors_[1].actor != actors_[0].actor;
+      }
+      sibling.dot.actor = actors_.data()->actor;
+      sound_ = index == actor_index_ && bytes > 0 && walk_.Reach(sibling.dot) &&
+               sibling.chain <= sibling.dot.counter;
+      is_plain_ = is_plain_ && sibling.field.empty() && sibling.chain == 0;
+      if (sound_) take(sibling, own);
+    };
+    lattice::ParseSibling(rest_, head_->format != kPlainFormat, check);
     return sound_;
+  }
+  bool Next(SiblingView* next) {
+    return Next([&](const SiblingView& sibling, std::string_view /*bytes*/) { *next = sibling; });
   }
   // Past one that has a field, and is known to have so many bytes. False: there is no more.
   bool Skip(size_t bytes) {
@@ -225,6 +232,26 @@ class SiblingCursor {
     rest_.remove_prefix(bytes);
     is_plain_ = false;
     return true;
+  }
+  // Moves both cursors past usual siblings within the next so many bytes, and returns their bytes.
+  // Requires that those are equal in both records, that `sound` is at a stored one, and that both
+  // have just passed the same sibling. The last of them is left, so that Next checks the order.
+  size_t SkipEqual(size_t equal, SiblingCursor* sound) {
+    std::string_view ahead = rest_.substr(0, equal);
+    size_t skipped = 0;
+    uint64_t count = 0;
+    const uint64_t count_max = std::min(left_, sound->left_);
+    for (size_t last = 0; count < count_max; ++count) {
+      const size_t bytes = lattice::MeasureUsualSibling(ahead).bytes;
+      if (bytes == 0) break;
+      ahead = {ahead.data() + bytes, ahead.size() - bytes};
+      skipped += std::exchange(last, bytes);
+    }
+    for (SiblingCursor* const cursor : {this, sound}) {
+      cursor->left_ -= count - std::min<uint64_t>(count, 1);
+      cursor->rest_.remove_prefix(skipped);
+    }
+    return skipped;
   }
   std::string_view rest() const { return rest_; }
 
@@ -261,10 +288,7 @@ class SiblingCursor {
 template <class Take>
 [[gnu::flatten]] std::optional<std::vector<Mark>> ReadSiblings(const RecordHead& head, Take take) {
   SiblingCursor cursor(head);
-  SiblingView sibling;
-  for (const char* at = head.rest.data(); cursor.Next(&sibling); at = cursor.rest().data()) {
-    take(sibling, std::string_view(at, cursor.rest().data()));
-  }
+  while (cursor.Next(take)) continue;
   return cursor.End();
 }
 
@@ -296,6 +320,11 @@ Result<Record> Decode(std::string_view encoded, Values values) {
 size_t EqualBytes(std::string_view a, std::string_view b) {
   const size_t size = std::min(a.size(), b.size());
   size_t equal = 0;
+  constexpr size_t kComparedAtOnce = 256;
+  while (equal + kComparedAtOnce <= size &&
+         std::memcmp(a.data() + equal, b.data() + equal, kComparedAtOnce) == 0) {
+    equal += kComparedAtOnce;
+  }
   for (; equal + sizeof(uint64_t) <= size; equal += sizeof(uint64_t)) {
     uint64_t of_a = 0;
     uint64_t of_b = 0;
@@ -318,22 +347,28 @@ size_t EqualBytes(std::string_view a, std::string_view b) {
 }
 
 // Of a record whose context covers the earlier one's; nullopt: it is malformed.
-std::optional<bool> IncludesSiblings(const RecordHead& later, const RecordHead& earlier) {
+[[gnu::flatten]] std::optional<bool> IncludesSiblings(const RecordHead& later,
+                                                      const RecordHead& earlier) {
   SiblingCursor cursor(earlier);
+  SiblingCursor ahead(later);
   const bool alike = later.format != kPlainFormat && earlier.EncodesAs(later.format, later.context);
   bool includes = true;
   size_t equal = 0;  // bytes ahead of both, in which the earlier one need not be read
-  const auto marks = ReadSiblings(later, [&](const SiblingView& sibling, std::string_view bytes) {
+  while (ahead.Next([&](const SiblingView& sibling, std::string_view bytes) {
     if (equal < bytes.size() && alike && includes) {
       equal = EqualBytes({bytes.begin(), later.rest.end()}, cursor.rest());
     }
     if (equal >= bytes.size() && !sibling.field.empty() && cursor.Skip(bytes.size())) {
       equal -= bytes.size();
+      equal -= ahead.SkipEqual(equal, &cursor);
     } else {
       equal = 0;
       includes = includes && Admits(earlier, &cursor, sibling);
     }
-  });
+  })) {
+    continue;
+  }
+  const auto marks = ahead.End();
   if (!marks) return std::nullopt;
   for (SiblingView replaced; cursor.Next(&replaced);) continue;
   const auto before = cursor.End();
@@ -384,7 +419,8 @@ RecordDifference DifferenceBetween(std::string_view before, std::string_view aft
   };
   size_t equal = 0;      // bytes ahead of both records
   bool is_sound = true;  // no sibling has changed under its dot
-  const auto marks = ReadSiblings(*later, [&](const SiblingView& sibling, std::string_view bytes) {
+  SiblingCursor ahead(*later);
+  const auto take = [&](const SiblingView& sibling, std::string_view bytes) {
     if (equal < bytes.size()) {
       equal = 0;
       end_piece();
@@ -396,9 +432,13 @@ RecordDifference DifferenceBetween(std::string_view before, std::string_view aft
       kept_at = bytes.data();
     }
     is_sound = is_sound && cursor.Skip(bytes.size());
-    kept = {kept.data(), kept.size() + bytes.size()};
-    equal -= bytes.size();
-  });
+    const size_t same =
+        bytes.size() + (is_sound ? ahead.SkipEqual(equal - bytes.size(), &cursor) : 0);
+    kept = {kept.data(), kept.size() + same};
+    equal -= same;
+  };
+  while (ahead.Next(take)) continue;
+  const auto marks = ahead.End();
   end_piece();
   while (drop_next()) continue;
   // Scattered removals would make a context that cannot be decoded.

@@ -53,7 +53,8 @@ struct Succession {
   // As Record::Includes; false also where only decoding both could tell.
   bool includes = false;
 };
-// Refuses of `later` what DecodeRecord refuses. Requires that it is not empty, and neither a vote.
+// Refuses of `later` what DecodeRecord refuses. Requires that it is not empty, that
+// `earlier` is a sound record or empty, and that neither is a vote.
 [[nodiscard]] Result<Succession> CompareRecords(std::string_view later, std::string_view earlier);
 
 // Two short forms of `after`, for a replica that holds `before`. Each is empty if it would not be

@@ -26,6 +26,12 @@ Record& Excerpt::ReadAll() {
   return record_;
 }
 
+void Excerpt::AppendRun(ActorId actor, std::string_view bytes, size_t siblings,
+                        std::vector<Run>* runs) {
+  if (siblings == 0) return;
+  runs->push_back({{actor, ParseSibling(bytes, true).view.dot.counter}, bytes, siblings});
+}
+
 void Excerpt::Admit(std::vector<Sibling> read) {
   if (read.empty()) return;
   const auto middle = std::ssize(read);

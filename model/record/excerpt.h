@@ -49,7 +49,9 @@ class Excerpt {
   // `visit(SiblingView)` for each that is not read.
   template <class Visit>
   void Skim(Visit visit) const {
-    Walk([&](const SiblingView& sibling, std::string_view /*bytes*/) { visit(sibling); });
+    for (const Run& run : unread_) {
+      Walk(run, [&](const SiblingView& sibling, std::string_view /*bytes*/) { visit(sibling); });
+    }
   }
   // False: no sibling that is not read has these bytes in it. Quicker than to skim.
   bool MayHold(std::string_view bytes) const;
@@ -59,9 +61,17 @@ class Excerpt {
   void Read(Wanted wanted) {
     std::vector<Run> left;
     std::vector<Sibling> read;
-    Walk([&](const SiblingView& sibling, std::string_view bytes) {
-      wanted(sibling) ? sibling.CopyTo(&read.emplace_back()) : Append(sibling.dot, bytes, &left);
-    });
+    for (const Run& run : unread_) {
+      const char* begin = run.bytes.data();  // of those since the last one that was wanted
+      size_t passed = 0;
+      Walk(run, [&](const SiblingView& sibling, std::string_view bytes) {
+        if (!wanted(sibling)) return void(++passed);
+        AppendRun(run.first.actor, {begin, bytes.data()}, std::exchange(passed, 0), &left);
+        begin = bytes.data() + bytes.size();
+        sibling.CopyTo(&read.emplace_back());
+      });
+      AppendRun(run.first.actor, {begin, run.bytes.data() + run.bytes.size()}, passed, &left);
+    }
     unread_ = std::move(left);
     Admit(std::move(read));
   }
@@ -70,17 +80,20 @@ class Excerpt {
  private:
   // Left to itself, g++ makes a call of each small read.
   template <class Visit>
-  [[gnu::flatten]] void Walk(Visit visit) const {
-    for (const Run& run : unread_) {
-      for (std::string_view rest = run.bytes; !rest.empty();) {
-        ParsedSibling sibling = ParseSibling(rest, true);
-        CHECK(sibling.bytes > 0);
-        sibling.view.dot.actor = run.first.actor;
-        visit(sibling.view, std::string_view(rest.data(), sibling.bytes));
-        rest.remove_prefix(sibling.bytes);
-      }
+  [[gnu::flatten]] static void Walk(const Run& run, Visit visit) {
+    const ActorId actor = run.first.actor;
+    for (std::string_view rest = run.bytes; !rest.empty();) {
+      ParseSibling(rest, true, [&](size_t bytes, uint64_t /*actor_index*/, SiblingView sibling) {
+        CHECK(bytes > 0);
+        sibling.dot.actor = actor;
+        visit(sibling, std::string_view(rest.data(), bytes));
+        rest = {rest.data() + bytes, rest.size() - bytes};
+      });
     }
   }
+  // Does nothing if there are no siblings.
+  static void AppendRun(ActorId actor, std::string_view bytes, size_t siblings,
+                        std::vector<Run>* runs);
   void Admit(std::vector<Sibling> read);
 
   Record record_;

@@ -68,38 +68,63 @@ struct ParsedSibling {
 // The sibling that the bytes begin with.
 ParsedSibling ParseAnySibling(std::string_view bytes, bool has_fields);
 
-// The same. Collections are gone through for every command, so the usual element has a short way:
-// it never expires, is no running total, and its lengths take one byte each.
-[[gnu::always_inline]] inline ParsedSibling ParseSibling(std::string_view bytes, bool has_fields) {
+// Collections are gone through for every command, so the usual element has a short way: it never
+// expires, is no running total, and its lengths take one byte each. These are offsets into it.
+struct UsualSibling {
+  size_t bytes = 0;  // 0: it is not a usual one
+  size_t value = 0;
+  size_t field = 0;
+  uint64_t counter = 0;
+};
+
+// Requires a record with fields.
+[[gnu::always_inline]] inline UsualSibling MeasureUsualSibling(std::string_view bytes) {
   constexpr size_t kCounterBytesMax = 7;
   constexpr size_t kHeadBytesMax = 1 + kCounterBytesMax + sizeof(Timestamp) + 2;
   constexpr size_t kMore = 0x80;
   const auto byte = [&](size_t at) -> size_t { return static_cast<uint8_t>(bytes.data()[at]); };
-  if (has_fields && bytes.size() >= kHeadBytesMax) [[likely]] {
-    size_t last = 1;  // of the counter
-    uint64_t counter = byte(last) % kMore;
-    for (; byte(last) >= kMore && last < kCounterBytesMax; ++last) {
-      counter |= byte(last + 1) % kMore << 7 * last;
-    }
-    const size_t value = last + sizeof(Timestamp) + 3;
-    const size_t field = value + byte(value - 1) + 1;
-    const size_t chain = field + (field < bytes.size() ? byte(field - 1) : 0);
-    if (chain < bytes.size() && (byte(value - 2) | byte(chain)) == 0 && byte(last) != 0 &&
-        (byte(0) | byte(last) | byte(value - 1) | byte(field - 1)) < kMore) [[likely]] {
-      uint64_t timestamp = 0;
-      std::memcpy(&timestamp, bytes.data() + last + 1, sizeof(timestamp));
-      return {chain + 1,
-              byte(0),
-              {.dot = {{}, counter},
-               .timestamp = {timestamp},
-               .expires_at = Sibling::kNever,
-               .value = {bytes.data() + value, byte(value - 1)},
-               .field = {bytes.data() + field, byte(field - 1)}}};
-    }
+  if (bytes.size() < kHeadBytesMax) return {};
+  size_t last = 1;  // of the counter
+  uint64_t counter = byte(last) % kMore;
+#pragma GCC unroll 8
+  for (; last < kCounterBytesMax; ++last) {
+    if (byte(last) < kMore) break;
+    counter |= byte(last + 1) % kMore << 7 * last;
   }
-  // A copy, so that the result above can stay in registers.
-  const ParsedSibling any = ParseAnySibling(bytes, has_fields);
-  return {any.bytes, any.actor_index, any.view};
+  const size_t value = last + sizeof(Timestamp) + 3;
+  const size_t field = value + byte(value - 1) + 1;
+  if (field >= bytes.size()) return {};
+  const size_t chain = field + byte(field - 1);
+  if (chain >= bytes.size() || (byte(value - 2) | byte(chain)) != 0 || byte(last) == 0 ||
+      (byte(0) | byte(last) | byte(value - 1) | byte(field - 1)) >= kMore) {
+    return {};
+  }
+  return {chain + 1, value, field, counter};
+}
+
+// Calls `take(size_t bytes, uint64_t actor_index, SiblingView)` with the members of what
+// ParseAnySibling returns. A result that both ways shared would pass through memory.
+template <class Take>
+[[gnu::always_inline]] inline auto ParseSibling(std::string_view bytes, bool has_fields,
+                                                Take take) {
+  const UsualSibling usual = has_fields ? MeasureUsualSibling(bytes) : UsualSibling();
+  if (usual.bytes == 0) [[unlikely]] {
+    const ParsedSibling any = ParseAnySibling(bytes, has_fields);
+    return take(any.bytes, any.actor_index, any.view);
+  }
+  const char* const at = bytes.data();
+  uint64_t timestamp = 0;
+  std::memcpy(&timestamp, at + usual.value - 2 - sizeof(timestamp), sizeof(timestamp));
+  return take(usual.bytes, uint64_t{static_cast<uint8_t>(at[0])},
+              SiblingView{.dot = {{}, usual.counter},
+                          .timestamp = {timestamp},
+                          .expires_at = Sibling::kNever,
+                          .value = {at + usual.value, usual.field - 1 - usual.value},
+                          .field = {at + usual.field, usual.bytes - 1 - usual.field}});
+}
+
+inline ParsedSibling ParseSibling(std::string_view bytes, bool has_fields) {
+  return ParseSibling(bytes, has_fields, [](auto... members) { return ParsedSibling{members...}; });
 }
 
 }  // namespace eddy::lattice

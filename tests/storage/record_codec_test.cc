@@ -140,6 +140,29 @@ TEST(ComparedRecord, SeesThatAnEditFollows) {
   EXPECT_FALSE(CompareRecords(bytes_before, bytes_after)->includes);
 }
 
+// Long runs of equal siblings are skipped by their lengths alone.
+TEST(ComparedRecord, RefusesWhatDecodingRefusesAnywhereInALongRecord) {
+  Record record;
+  for (uint64_t actor = 1; actor <= 2; ++actor) {
+    std::vector<Sibling> fields;
+    for (uint64_t i = 120; i < 140; ++i) {
+      fields.push_back({.dot = {Actor(actor), i}, .value = "v", .field = "h" + std::to_string(i)});
+    }
+    record.Edit({.actor = Actor(actor), .history = {}}, {}, fields);
+  }
+  const std::string encoded = EncodeRecord(record);
+  for (size_t bit = 8; bit < 8 * encoded.size(); ++bit) {
+    std::string changed = encoded;
+    changed[bit / 8] = static_cast<char>(changed[bit / 8] ^ (1 << bit % 8));
+    const Result<Record> decoded = DecodeRecord(changed);
+    const Result<Succession> compared = CompareRecords(changed, encoded);
+    ASSERT_EQ(compared.has_value(), decoded.has_value()) << bit;
+    if (compared && compared->includes) {
+      ASSERT_TRUE(decoded->Includes(record)) << bit;
+    }
+  }
+}
+
 TEST(RecordCodec, RefusesMalformedBytes) {
   std::string context;
   RecordOf("").context().AppendTo(&context);
