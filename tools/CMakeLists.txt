@@ -59,5 +59,6 @@ eddy_program(eddyctl
           ctl/data/bucket_list_command.cc ctl/data/bucket_properties.cc ctl/data/bucket_usage.cc ctl/data/occupied_buckets.cc ctl/backup/restore_cluster.cc
           ctl/diagnose/top_command.cc ctl/diagnose/top_keys.cc ctl/diagnose/trace_command.cc ctl/cluster/transfers_command.cc ctl/cluster/user_commands.cc ctl/data/watch_command.cc
   LINKS eddy_table_tools eddy_tools eddy_access eddy_password eddy_rocks_engine)
+eddy_link_optimised_first(eddyctl eddy_tools)
 
 add_subdirectory(bench)

@@ -4,21 +4,35 @@
 option(EDDY_UNITS "Compile each target as a few large units instead of file by file" OFF)
 
 # The kinds of unit, with the paths of their sources. The first that matches counts.
-set(eddy_unit_kinds cold commands hot)
-# Code that a Redis GET or SET does not run. It is compiled with -O1.
+set(eddy_unit_kinds rare seldom cold commands hot)
+# Code that runs when a process starts or an operator asks. It is compiled with -Og.
+set(eddy_rare_code
+  "^server/(admin|config)/"
+  "^server/(core_processes|fatal_signals|main|reload|service_manager|shutdown)\\.cc"
+  "^server/(auth/(access_key_settings|first_user)|net/exposure|store/(backup_keeper|data_directory|inspector))\\.cc"
+  "^tools/(chaos|ctl|tables)/")
+# Code that a Redis GET or SET does not run. It is compiled with -O1, and in node/ it fills two units.
+set(eddy_seldom_code
+  "^node/commands/(transactions/|chunks/voted_chunks\\.cc)"
+  "^node/(core_layouts|core_reaping|lease_keeper|caches/evictor)\\.cc"
+  "^node/requests/(key_count|key_list)\\.cc"
+  "^node/resend/(crash_recovery|outcome_op|resender|rollback_op)\\.cc")
 set(eddy_cold_code
-  "^node/(upkeep|regions)/"
-  "^server/(admin|config|http|insight)/"
-  "^server/(core_processes|json_input|process_tables|reload|shutdown)\\.cc"
-  "^server/store/(backup_keeper|cache_limits|data_directory|inspector)\\.cc"
+  "^node/(cluster|upkeep|regions)/"
+  "^server/(http|insight)/"
+  "^server/(json_input|key_lister|key_watch|process_tables|quorum_view)\\.cc"
+  "^server/store/cache_limits\\.cc"
   "^server/changes/change_(hub|question)\\.cc"
-  "^server/monitor/(event_log|log_sink|metrics|node_events|node_metrics)\\.cc"
+  "^server/monitor/(disk_monitor|event_log|key_tracer|log_sink|metrics|monitor|node_events|node_metrics|space_reclaimer)\\.cc"
+  "^server/net/(announcement|gossip_door|peer_dialling|tcp_listener)\\.cc"
+  "^server/resp/resp_size_limits\\.cc"
   "^server/resp/commands/(rdb_pager|resp_(acl|cluster|config|dump|eddy|geo|info|introspection|lcs|move))\\.cc"
   "^server/resp/commands/resp_(sentinel|settings|slowlog|snapshot|sort|users|walk)\\.cc"
   "^server/resp/programs/resp_(functions|libraries)\\.cc"
-  "^tools/((backup|chaos|ctl|migrate|rdb|tables)/|[^/]+$)")
-# Apart, so that a change in one of the two largest libraries compiles a third of it.
-set(eddy_commands_code "^node/(commands|log)/" "^server/resp/(programs|pubsub)/")
+  "^storage/rocks/(wal/rocks_log_(check|mend)|rocks_(compactor|directory|meta_copy|open|purge|reclaim|recovery|salvage))\\.cc"
+  "^tools/((backup|migrate|rdb)/|[^/]+$)")
+# Apart, so that a change in one of the largest libraries compiles only a part of it.
+set(eddy_commands_code "^model/types/commands/" "^node/(commands|log)/" "^server/resp/(programs|pubsub)/")
 set(eddy_hot_code ".")
 
 function(eddy_unit_kind out path)
@@ -58,9 +72,21 @@ function(eddy_units out target)
   endforeach()
   # With a profile, the compiler knows better what is cold.
   if(CMAKE_CXX_FLAGS MATCHES "-O2" AND NOT EDDY_PROFILE)
-    # The sources of eddyctl itself mostly parse options and print; its loops are in libraries.
-    set_source_files_properties(${PROJECT_BINARY_DIR}/units/${target}_cold.cc
-      PROPERTIES COMPILE_OPTIONS $<IF:$<STREQUAL:${target},eddyctl>,-Og,-O1>)
+    set(unit ${PROJECT_BINARY_DIR}/units/${target})
+    set_source_files_properties(${unit}_rare.cc PROPERTIES COMPILE_OPTIONS -Og)
+    set_source_files_properties(${unit}_seldom.cc ${unit}_cold.cc PROPERTIES COMPILE_OPTIONS -O1)
   endif()
   set(${out} ${files} PARENT_SCOPE)
+endfunction()
+
+# eddy_link_optimised_first(PROGRAM LIBRARY...): of the copies of a template that several units have made, the linker keeps
+# the first. So the units of these libraries come first, in the order of their optimisation.
+function(eddy_link_optimised_first program)
+  if(EDDY_UNITS AND NOT EDDY_PROFILE)
+    foreach(kinds hot|commands seldom|cold)
+      foreach(library ${ARGN})
+        target_sources(${program} PRIVATE "$<FILTER:$<TARGET_OBJECTS:${library}>,INCLUDE,_(${kinds})[.]cc>")
+      endforeach()
+    endforeach()
+  endif()
 endfunction()
