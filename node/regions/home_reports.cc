@@ -54,16 +54,28 @@ void HomeReports::Receive(MonotonicTime asked_at, PeerIndex from, const wire::La
   }
 }
 
-std::vector<uint64_t> HomeReports::ForgetLostNeighbours(const Peers& peers) {
+std::vector<uint64_t> HomeReports::ForgetLostNeighbours(MonotonicTime now, const Peers& peers) {
   std::vector<uint64_t> orphans;
   std::erase_if(neighbours_, [&](const auto& neighbour) {
     if (peers.Reachable(neighbour.first) && topology_.IsMember(neighbour.first)) return false;
     for (const auto& [bucket, use] : neighbour.second.buckets) {
       if (use.Has(wire::HomeReport::kRuns) || use.unsent != 0) orphans.push_back(bucket);
     }
+    lost_at_[neighbour.first] = now;
     return true;
   });
   return orphans;
+}
+
+bool HomeReports::MayBeRunning(MonotonicTime now, PeerIndex peer, const Peers& peers,
+                               const cluster::View& view) const {
+  if (peers.Reachable(peer)) return true;
+  const NodeId id = peers.IdOf(peer);
+  if (!view.present.contains(id)) return false;
+  if (!peers.HasClosed(peer)) return true;
+  const auto lost = lost_at_.find(peer);
+  return view.LivenessOf(id) == gossip::Liveness::kAlive &&
+         (lost == lost_at_.end() || now >= lost->second + kDoubtedWithin);
 }
 
 HomeSummary HomeReports::OfNeighbours(MonotonicTime now, const Peers& peers,
@@ -72,8 +84,7 @@ HomeSummary HomeReports::OfNeighbours(MonotonicTime now, const Peers& peers,
   for (const PeerIndex peer : topology_.neighbours()) {
     if (const auto report = neighbours_.find(peer); report != neighbours_.end()) {
       all.Join(report->second);
-    } else if (peers.Reachable(peer) ||
-               (!peers.HasClosed(peer) && view.present.contains(peers.IdOf(peer)))) {
+    } else if (MayBeRunning(now, peer, peers, view)) {
       all.Join(HomeSummary());
     }
   }

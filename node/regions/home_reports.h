@@ -47,6 +47,9 @@ struct HomeSummary {
 class HomeReports {
  public:
   static constexpr Duration kKeptFor = std::chrono::seconds(3);
+  // A neighbour whose process has ended, and which gossip still calls alive after so long, may have
+  // restarted where this node cannot reach it. The votes that it is assumed to give last longer.
+  static constexpr Duration kDoubtedWithin = std::chrono::seconds(2);
 
   // `topology` outlives it.
   explicit HomeReports(const Topology* topology) : topology_(*topology) {}
@@ -54,7 +57,7 @@ class HomeReports {
   void Receive(MonotonicTime asked_at, PeerIndex from, const wire::LagReply& reply);
   // Forgets the neighbours that have become unreachable, and returns the buckets of which they may
   // have had unsent writes. Other replicas send those.
-  std::vector<uint64_t> ForgetLostNeighbours(const Peers& peers);
+  std::vector<uint64_t> ForgetLostNeighbours(MonotonicTime now, const Peers& peers);
   size_t neighbour_count() const { return neighbours_.size(); }
 
   // Of all that can be reached. It is incomplete while only other nodes reach some neighbour,
@@ -69,8 +72,12 @@ class HomeReports {
     MonotonicTime asked_at;
   };
 
+  bool MayBeRunning(MonotonicTime now, PeerIndex peer, const Peers& peers,
+                    const cluster::View& view) const;
+
   const Topology& topology_;
   std::map<PeerIndex, HomeSummary> neighbours_;
+  std::map<PeerIndex, MonotonicTime> lost_at_;  // when each was last forgotten
   std::array<std::optional<FarReport>, ring::kRegionsMax> regions_;
 };
 

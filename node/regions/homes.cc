@@ -148,7 +148,7 @@ void Homes::Review(OpContext& context) {
   const MonotonicTime now = context.now.monotonic;
   review_at_ = now + kHomeReviewPeriod;
   const size_t reporting = reports_.neighbour_count();
-  for (const uint64_t name_hash : reports_.ForgetLostNeighbours(context.peers)) {
+  for (const uint64_t name_hash : reports_.ForgetLostNeighbours(now, context.peers)) {
     stops_[name_hash] = {.ticket = context.router.leadership().next_ticket()};
   }
   if (reports_.neighbour_count() < reporting) vote_.AssumeVotesUntil(now + lag_.SilenceMax());

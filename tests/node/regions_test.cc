@@ -10,10 +10,12 @@
 
 #include "base/random.h"
 #include "node/bucket_regions.h"
+#include "node/regions/home_reports.h"
 #include "node/regions/link_window.h"
 #include "node/regions/parcel.h"
 #include "storage/key.h"
 #include "storage/outbox_rows.h"
+#include "tests/node/bench.h"
 
 namespace eddy::node {
 namespace {
@@ -43,6 +45,33 @@ TEST(Parcel, HoldsItsRecordsAndSurvivesDamage) {
     EXPECT_EQ(codec.Unpack(packed.substr(0, size)), std::nullopt);
   records.back().key = "no key";
   EXPECT_EQ(codec.Unpack(codec.Pack(records)), std::nullopt);
+}
+
+TEST(HomeReports, ANodeDoesNotSpeakForANeighbourThatHasRestartedOutOfItsReach) {
+  Peers peers(Bench::Self());
+  Topology topology(LayoutOf(1), &peers);
+  topology.Follow(ring::LayoutHistory(LayoutOf(2)), LayoutOf(2).version());
+  const PeerIndex neighbour = *peers.Find(Bench::Peer(2));
+  cluster::View view{.present = {Bench::Peer(2)}};
+  HomeReports reports(&topology);
+  MonotonicTime now(std::chrono::seconds(10));
+  const auto is_complete = [&] {
+    reports.ForgetLostNeighbours(now, peers);
+    return reports.OfNeighbours(now, peers, view).as_of != MonotonicTime::min();
+  };
+  peers.Up(neighbour, now);
+  reports.Receive(now, neighbour, {});
+  EXPECT_TRUE(is_complete());
+
+  // A crash delays no takeover, before gossip has noticed it or afterwards.
+  peers.Down(neighbour, /*closed=*/true);
+  EXPECT_TRUE(is_complete());
+  now += HomeReports::kDoubtedWithin;
+  view.doubted[Bench::Peer(2)] = gossip::Liveness::kSuspect;
+  EXPECT_TRUE(is_complete());
+
+  view.doubted.clear();
+  EXPECT_FALSE(is_complete());
 }
 
 // A sender with an endless backlog, on a link with that rate and a round trip of 450 ms.
