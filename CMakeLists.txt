@@ -39,7 +39,8 @@ if(EDDY_TESTS)
   enable_testing()
 endif()
 
-foreach(folder ${client_folders} client/library model/rdb gossip storage node server tools)
+# Ninja begins in this order, so the large units come first and no core is idle at the end.
+foreach(folder tools server node storage ${client_folders} client/library model/rdb gossip)
   add_subdirectory(${folder})
 endforeach()
 # The image is built without this folder.

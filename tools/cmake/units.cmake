@@ -7,7 +7,7 @@ option(EDDY_UNITS "Compile each target as a few large units instead of file by f
 set(eddy_unit_kinds rare seldom cold commands hot)
 # Code that runs when a process starts or an operator asks. It is compiled with -Og.
 set(eddy_rare_code
-  "^server/(admin|config)/"
+  "^server/(admin|config|insight)/"
   "^server/(core_processes|fatal_signals|main|reload|service_manager|shutdown)\\.cc"
   "^server/(auth/(access_key_settings|first_user)|net/exposure|store/(backup_keeper|data_directory|inspector))\\.cc"
   "^tools/(chaos|ctl|tables)/")
@@ -19,7 +19,7 @@ set(eddy_seldom_code
   "^node/resend/(crash_recovery|outcome_op|resender|rollback_op)\\.cc")
 set(eddy_cold_code
   "^node/(cluster|upkeep|regions)/"
-  "^server/(http|insight)/"
+  "^server/http/"
   "^server/(json_input|key_lister|key_watch|process_tables|quorum_view)\\.cc"
   "^server/store/cache_limits\\.cc"
   "^server/changes/change_(hub|question)\\.cc"
