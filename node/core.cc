@@ -182,6 +182,10 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
       }
       return forward(*to);
     }
+    if (bucket.log && logs_.IsConverting(request.bucket)) {
+      Awaited conversion{Awaited::Kind::kConversion, request.bucket};
+      return parked_.Park(context, std::move(conversion), {origin, std::move(request), deadline});
+    }
     if (bucket.log && origin.has_client() && !origin.forwarder()) {
       const bool is_resendable =
           request.IsWrite() && resender_.Covers(origin, request, bucket, placed->quorum);
@@ -667,7 +671,9 @@ void Node::Core::Tick(Now now) {
     commands_.blocking().NoteNewLeaders();
     router.Wake();
   }
+  logs_.EndConversions(router.leadership());
   parked_.Tick(context, this, [&](const Awaited& awaited) {
+    if (awaited.kind == Awaited::Kind::kConversion) return logs_.IsConverting(awaited.name);
     if (awaited.kind == Awaited::Kind::kHome)
       return IsChanging(regions_.HomeStateOf(context, awaited.name));
     return awaited.kind == Awaited::Kind::kEndOfPause && commands_.pause().Lasts(now.monotonic);

@@ -10,6 +10,11 @@ namespace eddy::node {
 
 void Node::Core::Follow(Now now, BucketTable table) {
   const bool owners_change = table.ReplicasDigest() != buckets.ReplicasDigest();
+  for (const auto& [name, bucket] : table.named()) {
+    if (bucket.log && !buckets.Find(name).one_order()) {
+      logs_.BeginConversion(name, router.leadership());
+    }
+  }
   buckets = std::move(table);
   topology.Follow(buckets);
   OpContext context = Context(now);

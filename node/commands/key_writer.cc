@@ -6,6 +6,7 @@
 
 #include "base/words.h"
 #include "model/tables/item_edit.h"
+#include "node/log/database_logs.h"
 #include "node/resend/receipts.h"
 #include "storage/key.h"
 #include "storage/voted/intent.h"
@@ -112,7 +113,7 @@ Result<storage::EditVerb> KeyWriter::VerbOf(OpContext& context, const Coordinati
   const auto first = lease.Mint(dots);
   if (!first) return Fail(Code::kBusy, "nothing written: this node is leasing counters; try again");
   const BucketProperties& bucket = node_.buckets.Find(coordination.bucket);
-  if (bucket.log != coordination.logged) {
+  if (bucket.log != coordination.logged && !node_.logs.IsConverting(coordination.bucket)) {
     return Fail(Code::kBusy, "nothing written: the database's consistency has changed; try again",
                 Reason::kSuperseded);
   }

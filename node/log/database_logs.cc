@@ -85,6 +85,16 @@ void DatabaseLogs::List(OpContext& context, const Origin& origin, wire::ClientRe
              });
 }
 
+void DatabaseLogs::BeginConversion(std::string database, const Leadership& leadership) {
+  const uint64_t ticket = leadership.next_ticket();
+  if (!leadership.HaveEndedBefore(ticket)) conversions_[std::move(database)] = ticket;
+}
+
+void DatabaseLogs::EndConversions(const Leadership& leadership) {
+  std::erase_if(conversions_,
+                [&](const auto& each) { return leadership.HaveEndedBefore(each.second); });
+}
+
 void DatabaseLogs::NotePromise(std::string_view key) {
   for (DatabaseLog& log : std::views::values(logs_)) {
     if (log.key() == key) log.Doubt();

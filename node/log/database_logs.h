@@ -13,6 +13,7 @@
 #include <string_view>
 #include <utility>
 
+#include "node/leadership.h"
 #include "node/log/database_log.h"
 #include "node/program.h"
 #include "node/services.h"
@@ -50,6 +51,15 @@ class DatabaseLogs {
   void AwaitApply(OpContext& context, std::string_view database, Duration deadline,
                   AfterApply then);
   void List(OpContext& context, const Origin& origin, wire::ClientRequest&& request);
+
+  // An eventually consistent database has got a log. The commands that this node has begun before
+  // end by the old rules, and its later requests wait for that, so that none overtakes them.
+  void BeginConversion(std::string database, const Leadership& leadership);
+  bool IsConverting(std::string_view database) const {
+    return !conversions_.empty() && conversions_.contains(database);
+  }
+  void EndConversions(const Leadership& leadership);
+
   // Another node asks this one for a promise on the encoded key.
   void NotePromise(std::string_view key);
 
@@ -75,6 +85,8 @@ class DatabaseLogs {
   Background& background_;
   ReplicaReader read_replica_;
   std::map<std::string, DatabaseLog, std::less<>> logs_;  // by database
+  // By database, the ticket of the first later command (node/leadership.h).
+  std::map<std::string, uint64_t, std::less<>> conversions_;
   std::map<uint64_t, AfterApply> waits_;
   uint64_t waits_begun_ = 0;
   // By database, of the rows that held changes when they were last reviewed.

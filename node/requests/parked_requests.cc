@@ -14,6 +14,8 @@ Error WaitedTooLong(Awaited::Kind kind) {
       return {Code::kBusy, "nothing done: transactions are paused for a backup; try again"};
     case Awaited::Kind::kHome:
       return {Code::kBusy, "nothing done: the bucket is changing its home region; try again"};
+    case Awaited::Kind::kConversion:
+      return {Code::kBusy, "nothing done: the database is getting its replicated log; try again"};
     case Awaited::Kind::kVote:
       return {Code::kTimeout,
               "the deadline passed before a majority of the replicas agreed on the key's value; "

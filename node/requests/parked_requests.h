@@ -23,6 +23,7 @@ struct Awaited {
   enum class Kind : uint8_t {
     kEndOfPause,  // node/commands/transactions/transaction_pause.h
     kHome,        // of the bucket `name` (node/regions/homes.h)
+    kConversion,  // of the database `name` to a replicated log (node/log/database_logs.h)
     kVote,        // a majority of the replicas agree on the value of the key `name`
     kLock,        // a transaction releases the key `name`
   };

@@ -25,7 +25,8 @@ void CommandIds::Close(const wire::CommandId& command) {
 }
 
 void CommandIds::KeepOutcome(const wire::CommandId& command) {
-  if (command.id.client - life_ >= first_series_) first_series_ += kSeriesMax;
+  const uint64_t series = command.id.client - life_;
+  if (series >= first_series_ && series < first_series_ + kSeriesMax) first_series_ += kSeriesMax;
 }
 
 }  // namespace eddy::node

@@ -20,8 +20,9 @@ class CommandIds {
   // `life` differs with each start of the process.
   explicit CommandIds(uint64_t life) : life_(life) {}
 
-  // For an eventually consistent bucket, whose receipts expire by themselves.
-  wire::CommandId Next() { return {.id = {life_, ++sequence_}}; }
+  // For an eventually consistent bucket, whose receipts expire by themselves. They have a series of
+  // their own, so that no mark passes one that is under way while its database gets a log.
+  wire::CommandId Next() { return {.id = {life_ - 1, ++sequence_}}; }
   // For a linearizable key with this hash. Close has to follow, at the latest at its deadline.
   wire::CommandId Open(uint64_t key_hash);
   // The command is never sent again. Ignores one that is not open.

@@ -253,6 +253,33 @@ class OlderClusterTest(unittest.TestCase):
         self.assertEqual(client.lrange("queue", 0, -1), [str(number) for number in range(2, 500)])
         self.assertNotIn("job", node.ctl("doctor").stdout.decode())
 
+    def test_pipelines_through_every_node_notice_nothing_of_a_conversion(self):
+        cluster = self.enterContext(harness.Cluster(flags=FLAGS))
+
+        def work(node, database, counts, stopping):
+            client = connect(node, database)
+            while not stopping.is_set():
+                *_, job, count = client.pipeline(False).sadd("queues", "q").lpush("q", "job").rpop("q").incr("count").execute()
+                self.assertEqual(job, "job")
+                counts.append(count)
+
+        def wait_for_more(counts, clients):
+            goal = len(counts) + 50
+            wait_until(lambda: len(counts) > goal or any(client.done() for client in clients), "the clients", SECONDS)
+
+        for database in range(8):
+            counts, stopping = [], threading.Event()
+            with concurrent.futures.ThreadPoolExecutor(6) as pool:
+                clients = [pool.submit(work, node, database, counts, stopping) for node in cluster.nodes * 2]
+                try:
+                    wait_for_more(counts, clients)
+                    self.assertEqual(cluster.nodes[0].ctl("bucket", "set", f"redis:{database}", "log=true").returncode, OK)
+                    wait_for_more(counts, clients)
+                finally:
+                    stopping.set()
+            self.assertEqual([client.exception() for client in clients], [None] * len(clients))
+            self.assertEqual(sorted(counts), list(range(1, len(counts) + 1)))
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)
