@@ -48,6 +48,13 @@ Error WaitsForSeveralVoted() {
       "or use one key"};
 }
 
+// Of a read that has shared a run with writes. It has no outcome that could be unknown.
+Error ErrorOfRead(Error error) {
+  if (error.code != Code::kUnknownOutcome) return error;
+  if (error.reason == Reason::kSuperseded) return LeaderOfLogIsChanging();
+  return {Code::kTimeout, "the writes before this read were not confirmed in time; try again"};
+}
+
 // What a script adds beyond its own bytes and those of the records that it has read.
 size_t UnexpectedBytes(const Run& run, const std::vector<RecordChange>& changes) {
   if (run.kind != Run::Kind::kProgram) return 0;
@@ -611,7 +618,7 @@ void Executor::End(OpContext& context, Run& run, const wire::ClientReply& writte
     // may be the work of a change that has failed.
     if (error && reply.error && reply.error->reason == Reason::kWrongType) reply.error.reset();
     if (!reply.error) {
-      if (error) reply = {.error = error};
+      if (error) reply = {.error = edit.look ? ErrorOfRead(*error) : *error};
       const bool has_written = error || written.needed > 0;
       reply.needed = has_written ? written.needed : edit.coordination.quorum.r;
       reply.answered = has_written ? written.answered : edit.coordination.quorum.r;

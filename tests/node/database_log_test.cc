@@ -172,6 +172,23 @@ TEST_F(DatabaseLogTest, ATypeErrorDoesNotRevealAChangeThatWasNotDecided) {
   EXPECT_NE(bench_.Reply(read)->error->reason, Reason::kWrongType);
 }
 
+TEST_F(DatabaseLogTest, AReadBesideAnUndecidedWriteToALargeKeyHasNoUnknownOutcome) {
+  std::vector<std::string> words = {"HSET"};
+  for (int field = 0; field < 200; ++field) words.insert(words.end(), {std::to_string(field), "v"});
+  wire::ClientRequest request = IncrementRequest();
+  request.action = wire::EditAction{PackWords(Words(words.begin(), words.end()))};
+  bench_.Receive(Bench::Peer(2), wire::ForwardRequest{.op = 1, .request = request});
+  request.action = wire::GetAction{.words = PackWords(Words{"HLEN"})};
+  bench_.Receive(Bench::Peer(2), wire::ForwardRequest{.op = 2, .request = request});
+  Elect();
+  AnswerVote(superseded_);
+  const auto replies = bench_.Sent<wire::ForwardReply>(Bench::Peer(2));
+  ASSERT_EQ(replies.size(), 2U);
+  EXPECT_EQ(replies[0].reply.error.value().code, Code::kUnknownOutcome);
+  EXPECT_EQ(replies[1].reply.error.value().code, Code::kBusy);
+  EXPECT_EQ(replies[1].reply.error.value().reason, Reason::kSuperseded);
+}
+
 TEST_F(DatabaseLogTest, TheNextTermRunsNoCommandOfAPipelineWhoseEarlierOneWasSentBack) {
   const auto forward = [&](uint64_t op, uint64_t round) {
     bench_.Receive(Bench::Peer(2),
