@@ -98,10 +98,9 @@ LuaScript RespScriptIn(const RespCommand& command, std::span<const std::string_v
 static void RespRunEval(const RespCall& call) {
   auto script = PackScriptCall(call, call.clients.named_script_bytes_min);
   if (!script) return call.Error(script.error().text);
-  for (const RespKey& key : RespKeysOf(call.command, call.arguments)) {
-    script->keys.emplace_back(key.key);
-  }
-  RespRunScript(call, *std::move(script));
+  std::vector<std::string> keys;
+  for (const RespKey& key : RespKeysOf(call.command, call.arguments)) keys.emplace_back(key.key);
+  RespRunScript(call, std::move(script->packed), std::move(keys), std::move(script->named));
 }
 
 static void RespRunScriptLoad(const RespCall& call) {

@@ -114,6 +114,7 @@ RespSteps RespBringProgram(RespSteps::Way way, RespProgramHost host, RespProgram
 // False: the call is not such a write, or has to be left to its handler.
 bool RespRunOwnWrite(const RespCall& call);
 // A script, which shares its time with those around it in a pipeline (resp_script_batch.cc).
-void RespRunScript(const RespCall& call, RespScriptCall script);
+void RespRunScript(const RespCall& call, std::string packed, std::vector<std::string> keys,
+                   std::shared_ptr<const RespCachedScript> named = {});
 
 }  // namespace eddy::server

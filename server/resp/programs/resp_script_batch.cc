@@ -86,8 +86,9 @@ RespSteps BringBatch(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch)
 
 }  // namespace
 
-void RespRunScript(const RespCall& call, RespScriptCall script) {
-  std::vector<std::string>& keys = script.keys;
+void RespRunScript(const RespCall& call, std::string packed, std::vector<std::string> keys,
+                   std::shared_ptr<const RespCachedScript> named) {
+  RespScriptCall script{std::move(packed), std::move(named)};
   // Libraries pass the empty key as a placeholder, which must not choose the hash slot. A script
   // that does use it gets it like any undeclared key.
   std::erase(keys, "");
@@ -106,6 +107,7 @@ void RespRunScript(const RespCall& call, RespScriptCall script) {
   if (call.pipeline.gathers()) {
     RespScriptBatch& batch = *call.client.batch;
     batch.bytes += script.bytes();
+    script.keys = std::move(keys);
     batch.scripts.push_back(std::move(script));
     if (batch.scripts.size() == kBatchScriptsMax || batch.bytes >= kBatchBytesMax) {
       call.pipeline.EndGathering();
