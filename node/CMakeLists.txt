@@ -21,7 +21,8 @@ eddy_library(eddy_node
           core_failures.cc hang_detector.cc resend/batch_journal.cc resend/crash_recovery.cc resend/outcome_op.cc resend/receipts.cc
           resend/command_ids.cc resend/resender.cc resend/rollback_op.cc
           caches/caches.cc caches/evictor.cc caches/key_uses.cc caches/use_reports.cc caches/write_credit.cc requests/write_size.cc
-          log/append_op.cc log/database_log.cc log/database_logs.cc log/log_entry.cc log/log_writer.cc log/replica_backlog.cc requests/shown_record.cc
+          log/append_op.cc log/connection_order.cc log/database_log.cc log/database_logs.cc log/log_entry.cc log/log_writer.cc
+          log/replica_backlog.cc requests/shown_record.cc
           bucket_regions.cc regions/homes.cc regions/outbox.cc regions/parcel.cc regions/parcel_receiver.cc regions/parcel_sender.cc
           regions/region_lag.cc regions/region_queue.cc regions/region_waits.cc regions/regions.cc
           regions/far_sends.cc regions/home_reports.cc regions/link_window.cc regions/recent_patches.cc regions/vote_lease.cc

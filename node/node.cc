@@ -32,7 +32,7 @@ void Node::Submit(Now now, uint64_t ticket, wire::ClientRequest&& request) {
     return AnswerError(context, origin, BeingRemoved(), 0, 0);
   }
   Caches& caches = core_->background.caches();
-  if (!caches.has_limits() || !request.IsWrite() || caches.Admit(context, origin, &request)) {
+  if (!caches.has_limits() || caches.Admit(context, origin, &request)) {
     core_->Coordinate(now, origin, std::move(request));
   }
   core_->Resume(context);

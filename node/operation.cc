@@ -64,6 +64,8 @@ void AnswerError(OpContext& context, const Origin& origin, Error error, uint8_t 
                  uint8_t answered) {
   switch (error.code) {
     case Code::kUnknownOutcome:
+      // A deposed leader's commands are resent. For a run, its requests are counted.
+      if (error.reason == Reason::kSuperseded && (origin.command || origin.Is<ToRun>())) break;
       context.counters.Add(Count::kUnknownOutcomes);
       break;
     case Code::kTimeout:

@@ -108,6 +108,11 @@ bool Caches::Admit(OpContext& context, const Origin& origin, wire::ClientRequest
   const auto found = buckets_.find(request->bucket);
   if (!is_running_ || found == buckets_.end()) return true;
   Bucket& bucket = found->second;
+  // With a replicated log, a read does not overtake its connection's writes of other keys.
+  if (!request->IsWrite() &&
+      (!bucket.credit.HasWaiting(request->connection) || !setting_.buckets.Find(bucket.name).log)) {
+    return true;
+  }
   last_event_ = context.now;
   SetCredit(&bucket);
   uint64_t bytes = 0;

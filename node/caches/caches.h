@@ -46,8 +46,8 @@ class Caches {
   // writes. `shrink`: the disk takes no writes at all, and caches shrink until it does.
   void NoRoom(bool no_room, bool shrink);
 
-  // Whether a write of this node's client may begin now. Otherwise it is taken, and either answered
-  // with an error or returned by TakeAdmitted.
+  // Whether a request of this node's client may begin now. Otherwise it is taken, and either
+  // answered with an error or returned by TakeAdmitted.
   [[nodiscard]] bool Admit(OpContext& context, const Origin& origin, wire::ClientRequest* request);
   bool has_limits() const { return has_limits_; }
   bool has_admitted() const { return !admitted_.empty(); }

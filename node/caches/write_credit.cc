@@ -13,7 +13,18 @@ bool WriteCredit::Take(uint64_t bytes) {
   return true;
 }
 
-void WriteCredit::Wait(Write write) { waiting_.push_back(std::move(write)); }
+void WriteCredit::Wait(Write write) {
+  ++waiting_by_connection_[write.request.connection];
+  waiting_.push_back(std::move(write));
+}
+
+WriteCredit::Write WriteCredit::TakeFirst() {
+  Write write = std::move(waiting_.front());
+  waiting_.pop_front();
+  const auto count = waiting_by_connection_.find(write.request.connection);
+  if (--count->second == 0) waiting_by_connection_.erase(count);
+  return write;
+}
 
 void WriteCredit::Ended(uint64_t bytes) {
   running_bytes_ -= bytes;
@@ -42,17 +53,16 @@ WriteCredit::Released WriteCredit::EndCount(Room room, MonotonicTime now) {
   Released released;
   // A later write may follow a delete that this count has not seen.
   for (; room == Room::kNone && waiting_before_count_ > 0; --waiting_before_count_) {
-    released.without_room.push_back(std::move(waiting_.front()));
-    waiting_.pop_front();
+    released.without_room.push_back(TakeFirst());
   }
   waiting_before_count_ = 0;
-  for (; room != Room::kNone && !waiting_.empty(); waiting_.pop_front()) {
-    Write& write = waiting_.front();
+  while (room != Room::kNone && !waiting_.empty()) {
+    const Write& write = waiting_.front();
     const bool begins_alone =
         room == Room::kEnough && taken_bytes() == 0 && released.admitted.empty();
     if (write.bytes > 0 && taken_bytes() + write.bytes > bytes_max_ && !begins_alone) break;
     running_bytes_ += write.bytes;
-    released.admitted.push_back(std::move(write));
+    released.admitted.push_back(TakeFirst());
   }
   if (!released.admitted.empty()) moved_at_ = now;
   return released;
@@ -67,7 +77,7 @@ std::vector<WriteCredit::Write> WriteCredit::TakeExpired(MonotonicTime now, Dura
   std::vector<Write> expired;
   if (std::ranges::none_of(waiting_, is_expired)) return expired;
   for (Write& write : TakeAll()) {
-    is_expired(write) ? expired.push_back(std::move(write)) : waiting_.push_back(std::move(write));
+    is_expired(write) ? expired.push_back(std::move(write)) : Wait(std::move(write));
   }
   return expired;
 }
@@ -76,6 +86,7 @@ std::vector<WriteCredit::Write> WriteCredit::TakeAll() {
   std::vector<Write> all(std::make_move_iterator(waiting_.begin()),
                          std::make_move_iterator(waiting_.end()));
   waiting_.clear();
+  waiting_by_connection_.clear();
   waiting_before_count_ = 0;
   return all;
 }

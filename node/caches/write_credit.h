@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -54,12 +55,16 @@ class WriteCredit {
   // By how much the first write that waits is larger than all the credit. It begins alone.
   uint64_t oversize() const;
   Room room() const { return room_; }
+  bool HasWaiting(uint64_t connection) const {
+    return connection != 0 && waiting_by_connection_.contains(connection);
+  }
   size_t waiting() const { return waiting_.size(); }
   uint64_t running_bytes() const { return running_bytes_; }
   uint64_t uncounted_bytes() const { return ended_bytes_; }
 
  private:
   uint64_t taken_bytes() const { return running_bytes_ + ended_bytes_; }
+  Write TakeFirst();
 
   uint64_t bytes_max_ = 0;
   uint64_t running_bytes_ = 0;
@@ -67,6 +72,7 @@ class WriteCredit {
   uint64_t counted_bytes_ = 0;  // of those, before the count began
   Room room_ = Room::kEnough;
   std::deque<Write> waiting_;
+  std::map<uint64_t, size_t> waiting_by_connection_;
   size_t waiting_before_count_ = 0;
   MonotonicTime moved_at_;
 };

@@ -145,6 +145,14 @@ void EditQueue::PutBack(const std::string& key, std::vector<Edit> edits) {
   waiting.served = std::move(edits);
 }
 
+const EditQueue::Edit& EditQueue::Postpone(const std::string& key, std::vector<Edit> edits) {
+  Hold(key);
+  PutBack(key, std::move(edits));
+  Waiting& waiting = waiting_.find(key)->second;
+  waiting.passes_on = true;
+  return waiting.served.front();
+}
+
 bool EditQueue::PassOn(const std::string& key) {
   Waiting& waiting = waiting_.find(key)->second;
   if (!waiting.passes_on || waiting.served.empty()) return false;

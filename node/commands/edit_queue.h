@@ -52,6 +52,7 @@ class EditQueue {
     ChunkWork work = ChunkWork::kNone;
     std::string transaction = {};  // that wants to hold the key
     uint64_t dots = 0;             // that it takes at most; 0: not counted yet
+    uint64_t step = 0;             // of its connection (node/log/connection_order.h); 0: none
     bool is_answered = false;      // and is about to be removed
 
     void Answer(OpContext& context, wire::ClientReply&& reply) const {
@@ -89,6 +90,9 @@ class EditQueue {
   void Hold(const std::string& key);
   // While it is held: some of what Take has given comes first in the next turn.
   void PutBack(const std::string& key, std::vector<Edit> edits);
+  // Hold and PutBack in one, for edits that the same read serves later, after PassOn. Returns the
+  // first of them, which is valid like the pointers of Add.
+  const Edit& Postpone(const std::string& key, std::vector<Edit> edits);
   // Whoever held the key has done with it. As Next.
   const Coordination* Release(const std::string& key);
   // Instead of Release, for a program that has changed nothing. True: its read also serves the next

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/check.h"
 #include "model/types/reply.h"
 #include "node/commands/chunks/large_request.h"
 #include "node/log/database_logs.h"
@@ -105,6 +106,7 @@ void Executor::Queue(OpContext& context, EditQueue::Edit&& edit) {
     return edit.Answer(context, {.error = TooManyQueued()});
   }
   if (JoinsEarlierTry(context, edit)) return;
+  order_.Enter(&edit);
   const auto [read, check] = queue_.Add(std::move(edit));
   if (read != nullptr) reader_.Read(context, *read);
   const uint64_t op = check == nullptr ? 0 : reader_.Check(context, *check);
@@ -245,11 +247,20 @@ bool Executor::NeedRun(const OpenedKey& opened, std::span<const EditQueue::Edit>
 void Executor::ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Turn&& turn) {
   if (turn.edits.empty()) return;
   const bool settles = turn.edits.front().intent == EditQueue::Intent::kSettle;
-  if (opened.term != 0) log_writer_.Screen(context, opened, &turn.edits);
+  std::vector<EditQueue::Edit> early;
+  if (opened.term != 0) {
+    if (!opened.error) early = TakeEarly(&turn.edits);
+    log_writer_.Screen(context, opened, turn.edits);
+    for (EditQueue::Edit& edit : turn.edits) {
+      if (edit.is_answered) LeaveOrder(context, &edit);
+    }
+    std::erase_if(turn.edits, [](const EditQueue::Edit& edit) { return edit.is_answered; });
+  }
   if (NeedRun(opened, turn.edits)) {
     if (!runs_.full()) {
       queue_.Hold(opened.key);
       if (opened.round) queue_.PutBack(opened.key, VotedChunks::SplitOff(&turn.edits));
+      if (!early.empty()) queue_.PutBack(opened.key, std::move(early));
       Run& run = collections_.Begin(std::move(turn.edits));
       node_.fences.Succeed(opened.op, run.id());
       run.Opened(std::move(opened));
@@ -262,6 +273,7 @@ void Executor::ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Tur
     opened.error = TooManyOperations();
   }
   for (EditQueue::Edit& edit : turn.edits) {
+    LeaveOrder(context, &edit);
     if (WaitsForHolder(context, opened, &edit)) continue;
     if (opened.error || node_.operations.full()) {
       edit.Answer(context, {.error = NothingWritten(opened.error.value_or(TooManyOperations()))});
@@ -274,9 +286,36 @@ void Executor::ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Tur
       writer_.Run(context, std::move(edit), &opened);
     }
   }
+  if (!early.empty()) return Postpone(context, std::move(opened), std::move(early));
   const Coordination* const next = turn.last ? nullptr : queue_.Next(opened.key);
   if (next != nullptr) reader_.Read(context, *next);
   if (settles) Resume(context, opened.key);
+}
+
+std::vector<EditQueue::Edit> Executor::TakeEarly(std::vector<EditQueue::Edit>* edits) const {
+  const auto first =
+      std::ranges::find_if_not(*edits, [&](const auto& edit) { return order_.IsNext(edit); });
+  std::vector<EditQueue::Edit> early(std::make_move_iterator(first),
+                                     std::make_move_iterator(edits->end()));
+  edits->erase(first, edits->end());
+  return early;
+}
+
+void Executor::Postpone(OpContext& context, OpenedKey&& opened,
+                        std::vector<EditQueue::Edit> edits) {
+  const EditQueue::Edit& first = queue_.Postpone(opened.key, std::move(edits));
+  // The commands before it may just have run.
+  if (order_.IsNext(first)) return ServeAgain(context, std::move(opened));
+  order_.Wait(first, std::move(opened));
+}
+
+void Executor::ServeAgain(OpContext& context, OpenedKey&& opened) {
+  CHECK(queue_.PassOn(opened.key));
+  context.inbox.opened.push_back(std::move(opened));
+}
+
+void Executor::LeaveOrder(OpContext& context, EditQueue::Edit* edit) {
+  if (auto next = order_.Leave(edit)) ServeAgain(context, *std::move(next));
 }
 
 bool Executor::WaitsForHolder(OpContext& context, const OpenedKey& opened, EditQueue::Edit* edit) {
@@ -523,6 +562,7 @@ void Executor::Write(OpContext& context, Run& run) {
       if (!key.is_drained && !run.OnlyLooks()) room_.Change(key.key);
     }
     collections_.PutBack(context, run);
+    for (Run::Request& request : run.requests) LeaveOrder(context, &request.edit);
     return Release(context, run, false);
   }
   if (changes.empty()) {
@@ -613,6 +653,7 @@ void Executor::End(OpContext& context, Run& run, const wire::ClientReply& writte
     }
     if (request.may_wait()) room_.Leave(request.id(), false);
     EditQueue::Edit& edit = request.edit;
+    LeaveOrder(context, &edit);
     wire::ClientReply reply = std::move(request.reply).value_or(wire::ClientReply());
     // A command that was refused has no part in what the others have come to. But the key's type
     // may be the work of a change that has failed.

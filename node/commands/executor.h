@@ -32,6 +32,7 @@
 #include "node/commands/program_evaluator.h"
 #include "node/commands/program_queues.h"
 #include "node/commands/run.h"
+#include "node/log/connection_order.h"
 #include "node/log/log_writer.h"
 #include "node/operation_table.h"
 #include "node/program.h"
@@ -118,6 +119,14 @@ class Executor {
   // A short cut past the queues, for keys of a replicated log that nobody else wants.
   void HoldFreeKeys(Run& run);
   void ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Turn&& turn);
+  // Removes and returns the first edit that has to wait for an earlier command of its connection,
+  // and all behind it.
+  std::vector<EditQueue::Edit> TakeEarly(std::vector<EditQueue::Edit>* edits) const;
+  // They keep the key, and its record serves them when their turn has come.
+  void Postpone(OpContext& context, OpenedKey&& opened, std::vector<EditQueue::Edit> edits);
+  void ServeAgain(OpContext& context, OpenedKey&& opened);
+  // The edit no longer holds up the later commands of its connection.
+  void LeaveOrder(OpContext& context, EditQueue::Edit* edit);
   // Whether the edits are for a large collection.
   bool NeedRun(const OpenedKey& opened, std::span<const EditQueue::Edit> edits) const;
   // True: an earlier try of its request is queued, and the edit gets that one's answer.
@@ -154,6 +163,7 @@ class Executor {
   const Services node_;
   WaitingRoom& room_;
   EditQueue queue_;
+  ConnectionOrder order_;
   OperationTable<Run> runs_;
   KeyReader reader_;
   KeyWriter writer_;

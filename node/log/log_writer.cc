@@ -15,6 +15,7 @@
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/voted/intent.h"
+#include "storage/voted/outcomes.h"
 #include "storage/voted/voted.h"
 #include "wire/context_token.h"
 
@@ -74,6 +75,23 @@ std::optional<LogWriter::Request> LogWriter::RequestOf(const OpContext& context,
   return writer_.RequestOf(context.now, edit.coordination);
 }
 
+bool LogWriter::Record(OpContext& context, const EditQueue::Edit& edit, bool is_program,
+                       std::string_view reply, bool has_effect) {
+  const std::optional<Request> request = RequestOf(context, edit, is_program);
+  if (!request) return false;
+  // The first try of a resent request could still have an effect.
+  const bool needs_sync = has_effect || request->repeated;
+  // The next leader would run a pipelined command again, after the commands behind it.
+  const bool keeps_place = !is_program && edit.coordination.origin.position.lane != 0 &&
+                           reply.size() <= storage::Outcomes::kCommandReplyBytesMax;
+  if (!needs_sync && !keeps_place) return false;
+  DatabaseLog& log = node_.logs.Of(edit.coordination.bucket);
+  LogEntry& entry = log.OpenEntry();
+  entry.has_outcomes |= needs_sync;
+  log.outcomes().Add(*request, reply, entry.number, context.now.wall);
+  return true;
+}
+
 bool LogWriter::AnswerIfDone(OpContext& context, const EditQueue::Edit& edit, bool is_program,
                              std::span<const EditQueue::Edit* const> resent) {
   const std::optional<Request> request = RequestOf(context, edit, is_program);
@@ -120,18 +138,16 @@ bool LogWriter::AnswerIfChanged(OpContext& context, const EditQueue::Edit& edit,
 }
 
 void LogWriter::Screen(OpContext& context, const OpenedKey& opened,
-                       std::vector<EditQueue::Edit>* edits) {
+                       std::span<EditQueue::Edit> edits) {
   std::vector<const EditQueue::Edit*> resent;
-  for (const EditQueue::Edit& edit : *edits) {
+  for (const EditQueue::Edit& edit : edits) {
     if (edit.coordination.origin.command.repeated) resent.insert(resent.begin(), &edit);
   }
-  // Erasing moves the edits that `resent` points to.
-  for (EditQueue::Edit& edit : *edits) {
+  for (EditQueue::Edit& edit : edits) {
     edit.is_answered = AnswerIfOvertaking(context, edit) ||
                        AnswerIfDone(context, edit, false, resent) ||
                        AnswerIfChanged(context, edit, opened);
   }
-  std::erase_if(*edits, [](const EditQueue::Edit& edit) { return edit.is_answered; });
 }
 
 bool LogWriter::Screen(OpContext& context, node::Run& run) {
@@ -218,15 +234,10 @@ void LogWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
   }
   LogEntry& entry = log.OpenEntry();
   const bool has_changed = *record != opened->record;
-  const std::optional<Request> request = RequestOf(context, edit, false);
-  // What was resent is recorded even if it changes nothing, or its first try could still do so.
-  if (request && (has_changed || request->repeated)) {
-    entry.has_outcomes = true;
-    log.outcomes().Add(*request, coordination.shows_context ? reply.context : reply.result,
-                       entry.number, context.now.wall);
-  }
+  const bool is_recorded = Record(
+      context, edit, false, coordination.shows_context ? reply.context : reply.result, has_changed);
   entry.replies.push_back({coordination.origin, std::move(reply), coordination.deadline,
-                           has_changed ? Effect::kInThisEntry : Effect::kNone});
+                           has_changed || is_recorded ? Effect::kInThisEntry : Effect::kNone});
   if (!has_changed) return;
   entry.grows |= edit.grows;
   std::string before = std::exchange(opened->record, *std::move(record));
@@ -282,18 +293,17 @@ void LogWriter::Store(OpContext& context, const node::Run& run, const Coordinati
   entry.has_programs |= has_changed && is_program;
   // A push and a pop leave no change, and neither may run again.
   const bool has_effect = has_changed || run.outcome.grows;
+  bool is_recorded = false;
   for (const node::Run::Request& each : run.requests) {
-    const std::optional<Request> request = RequestOf(context, each.edit, is_program);
-    if (!request || !each.reply || each.reply->error || !(has_effect || request->repeated) ||
-        run.stage != node::Run::Stage::kWriting) {
-      continue;
-    }
-    entry.has_outcomes = true;
-    log.outcomes().Add(*request, each.edit.coordination.shows_context ? "" : each.reply->result,
-                       entry.number, context.now.wall);
+    if (!each.reply || each.reply->error || run.stage != node::Run::Stage::kWriting) continue;
+    const std::string_view reply =
+        each.edit.coordination.shows_context ? std::string_view() : each.reply->result;
+    is_recorded |= Record(context, each.edit, is_program, reply, has_effect);
   }
-  entry.replies.push_back(
-      {write.origin, {}, write.deadline, has_effect ? Effect::kInThisEntry : Effect::kNone});
+  entry.replies.push_back({write.origin,
+                           {},
+                           write.deadline,
+                           has_effect || is_recorded ? Effect::kInThisEntry : Effect::kNone});
 }
 
 }  // namespace eddy::node

@@ -7,6 +7,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "node/commands/blocking/waiting_room.h"
@@ -23,11 +24,11 @@ class LogWriter {
   LogWriter(const Services& services, KeyWriter* writer, WaitingRoom* room)
       : node_(services), writer_(*writer), room_(*room) {}
 
-  // Both remove and answer the requests that must not run: those that have taken effect before or
-  // would overtake an earlier one, and writes whose condition fails. They require keys that were
-  // read in the current term.
-  void Screen(OpContext& context, const OpenedKey& opened, std::vector<EditQueue::Edit>* edits);
-  // True: it has removed one.
+  // Both answer the requests that must not run: those that have taken effect before or would
+  // overtake an earlier one, and writes whose condition fails. They require keys that were read in
+  // the current term. The first sets Edit::is_answered.
+  void Screen(OpContext& context, const OpenedKey& opened, std::span<EditQueue::Edit> edits);
+  // Removes them. True: there was one.
   bool Screen(OpContext& context, Run& run);
 
   // A read or a command on one small key, which leaves its result in `opened`.
@@ -45,6 +46,9 @@ class LogWriter {
   // Nullopt: its outcome is not recorded.
   std::optional<Request> RequestOf(const OpContext& context, const EditQueue::Edit& edit,
                                    bool is_program) const;
+  // Adds the reply to the log's outcomes, unless the request may just as well run again (false).
+  bool Record(OpContext& context, const EditQueue::Edit& edit, bool is_program,
+              std::string_view reply, bool has_effect);
   // True from both: the edit is answered. `resent`: those about to run with it that are later
   // tries, the latest first.
   bool AnswerIfDone(OpContext& context, const EditQueue::Edit& edit, bool is_program,

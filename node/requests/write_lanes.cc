@@ -92,9 +92,10 @@ std::vector<ParkedWrite> WriteLanes::TakeDue(MonotonicTime now) {
       if (IsLastTryOpen(write)) last_open = serial;
     }
     for (auto& [serial, write] : found->second.writes) {
-      const bool was_refused = write.request.IsWrite() && !IsLastTryOpen(write);
+      const bool was_refused_alone =
+          write.request.IsWrite() && !IsLastTryOpen(write) && !write.routing.has_log;
       write.overtaken =
-          serial < found->second.last_effective || (was_refused && serial < last_open);
+          serial < found->second.last_effective || (was_refused_alone && serial < last_open);
       due.push_back(std::move(write));
     }
     parked_.erase(found);

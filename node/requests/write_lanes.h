@@ -27,6 +27,7 @@ struct Routing {
   bool redirected = false;   // by a node that does not lead the key
   uint64_t leader_life = 0;  // of the node that it is forwarded to, if the write has an id
   bool is_recorded = false;  // its key keeps that id with the outcome, so it may simply be resent
+  bool has_log = false;      // its leader refuses the rest of a round after one write of it
   // Of a read in a bucket with a home: until then it is routed again if the home has moved.
   MonotonicTime follows_home_until = {};
   bool may_lose_home = false;  // also if the home fails, because another region could take over

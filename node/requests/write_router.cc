@@ -77,6 +77,13 @@ bool IsAlone(const OpContext& context, const Placement& placement) {
   });
 }
 
+// After a partition the connections return one by one, so that a node reaches the key's second
+// replica a moment before its leader.
+bool IsReconnecting(const OpContext& context, PeerIndex peer) {
+  const std::optional<MonotonicTime> up_at = context.peers.UpAt(peer);
+  return up_at && context.now.monotonic < *up_at + Leadership::kHandoverMax;
+}
+
 Error NotAReplica() { return {Code::kUnavailable, "nothing done: not a replica of this key"}; }
 
 Error LeaderIsChanging() {
@@ -114,6 +121,7 @@ std::optional<PeerIndex> WriteRouter::Route(OpContext& context, const Target& ta
       GiveUpRouting(context, *origin, routing, NoReplicaReachable());
       return std::nullopt;
     }
+    routing->has_log = target.logged;
     if (origin->position.serial == 0) {
       const bool is_ordered =
           request->connection != 0 && origin->has_client() && !origin->waits_since;
@@ -147,9 +155,12 @@ std::optional<PeerIndex> WriteRouter::AcceptForwarded(OpContext& context, const 
   const bool asks_leader = needs_leader && routing.passed_over && leadership_.Announces(from);
   if ((asks_leader || target.has_home) && !WasTakenHere(target)) {
     uint64_t& redirected = redirected_[from];
+    // A log or Paxos is safe with two leaders.
+    const bool is_trusted = target.linearizable || !IsReconnecting(context, from);
+    const PlaceMask passed_over = is_trusted ? routing.passed_over.value_or(0) : 0;
     const bool leads =
         !asks_leader ||
-        (leadership_.LeaderOf(target.placement, *routing.passed_over).value_or(kSelf) == kSelf &&
+        (leadership_.LeaderOf(target.placement, passed_over).value_or(kSelf) == kSelf &&
          leadership_.MayLead(target.placement));
     if (!leads || !target.runs_here || (routing.round != 0 && routing.round <= redirected)) {
       redirected = std::max(redirected, routing.round);
@@ -277,7 +288,7 @@ void WriteRouter::Resend(OpContext& context, ParkedWrite&& write, bool may_be_do
   } else {
     command_ids_.Close(std::exchange(command, {}));
   }
-  write.routing = {};
+  write.routing = {.has_log = write.routing.has_log};
   Park(context, std::move(write), {});
 }
 
@@ -286,7 +297,8 @@ bool WriteRouter::RoutesAgain(OpContext& context, const Origin& origin,
   if (!reply.error || reply.error->reason != Reason::kSuperseded) return false;
   auto kept = kept_.extract(origin.position.serial);
   if (kept.empty()) return false;
-  ParkedWrite write{origin, std::move(kept.mapped().request), kept.mapped().deadline, {}};
+  ParkedWrite write{
+      origin, std::move(kept.mapped().request), kept.mapped().deadline, {.has_log = true}};
   leadership_.End(std::exchange(write.origin.ticket, 0));
   if (reply.error->code == Code::kUnknownOutcome) {
     Resend(context, std::move(write), true);

@@ -1,6 +1,7 @@
 // A database with a replicated log, at its leader, message by message.
 #include "node/log/database_log.h"
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <string_view>
@@ -212,6 +213,74 @@ TEST_F(DatabaseLogTest, TheNextTermRunsNoCommandOfAPipelineWhoseEarlierOneWasSen
   EXPECT_EQ(replies[1].reply.error.value().code, Code::kBusy);
   EXPECT_EQ(replies[2].op, 3U);
   EXPECT_FALSE(replies[2].reply.error);
+}
+
+TEST_F(DatabaseLogTest, ACommandOnAKeyInMemoryWaitsForAnEarlierOneWhoseKeyIsBeingRead) {
+  Increment();
+  Elect();
+  const auto increment = [&](std::string key, uint64_t connection) {
+    wire::ClientRequest request = IncrementRequest();
+    request.key = std::move(key);
+    request.connection = connection;
+    return bench_.Submit(std::move(request));
+  };
+  const uint64_t cold = increment("cold", 7);
+  const uint64_t behind = increment("n", 7);
+  const uint64_t again = increment("cold", 7);
+  AnswerVote();
+  EXPECT_FALSE(bench_.HasSent<wire::WriteRequest>(Bench::Peer(2)));
+  AnswerReads();
+  AnswerVote();
+  EXPECT_EQ(NumberIn(cold), 1);
+  EXPECT_EQ(NumberIn(behind), 2);
+  EXPECT_EQ(NumberIn(again), 2);
+}
+
+TEST_F(DatabaseLogTest, ADeposedLeaderResendsAPipelineThatBeginsWithAWriteWithoutEffect) {
+  Increment();
+  Elect();
+  wire::ClientRequest request = IncrementRequest();
+  request.connection = 7;
+  wire::ClientRequest without_effect = request;
+  without_effect.action = wire::EditAction{PackWords(Words{"PERSIST"})};
+  const uint64_t first = bench_.Submit(std::move(without_effect));
+  const uint64_t second = bench_.Submit(std::move(request));
+  AnswerVote();
+  const std::string row = RowIn(AnswerVote(superseded_));
+  for (int step = 0; step < 12; ++step) {
+    bench_.Advance(std::chrono::milliseconds(1));
+    AnswerReads(row);
+    for (const auto& vote : bench_.Sent<wire::WriteRequest>(Bench::Peer(2))) {
+      bench_.Receive(Bench::Peer(2), wire::WriteReply{.op = vote.op});
+    }
+  }
+  EXPECT_EQ(NumberIn(first), 0);
+  EXPECT_EQ(NumberIn(second), 2);
+  const auto counters = bench_.node().Counters();
+  EXPECT_EQ(std::ranges::find(counters, "unknown_outcomes", &wire::Counter::name)->value, 0U);
+}
+
+TEST_F(DatabaseLogTest, AReadWaitsBehindItsConnectionsWriteThatWaitsForRoomInACache) {
+  BucketTable buckets = WithLogs();
+  BucketProperties cache = buckets.Find(database_);
+  cache.bytes_max = 1000;
+  ASSERT_TRUE(buckets.Set(database_, cache));
+  bench_.node().Follow(bench_.now(), std::move(buckets));
+  wire::ClientRequest write = IncrementRequest();
+  write.connection = 7;
+  bench_.Submit(std::move(write));
+  const auto read = [&](uint64_t connection) {
+    return bench_.Submit({.bucket = database_,
+                          .key = "other",
+                          .action = wire::GetAction{},
+                          .connection = connection});
+  };
+  const uint64_t same = read(7);
+  const uint64_t other = read(8);
+  Elect();
+  AnswerVote();
+  EXPECT_NE(bench_.Reply(other), nullptr);
+  EXPECT_EQ(bench_.Reply(same), nullptr);
 }
 
 TEST_F(DatabaseLogTest, APipelineEndsWithTheConnectionOfItsForwarderAndLeavesNoRoundBehind) {

@@ -196,10 +196,13 @@ TEST_F(WriteRouting, RedirectsTheRestOfARoundAfterBecomingTheLeader) {
   EXPECT_FALSE(IsRedirected(6));
 }
 
-TEST_F(WriteRouting, LeadsForANodeThatCannotReachTheFirstReplica) {
+TEST_F(WriteRouting, LeadsForANodeThatCannotReachTheFirstReplicaUnlessItHasJustConnected) {
   Start(1);
   AnnounceAll();
-  EXPECT_FALSE(IsRedirected(5, PlaceBit(0)));
+  EXPECT_TRUE(IsRedirected(5, PlaceBit(0)));
+  // In steps, or the node would find that it has stalled.
+  for (int step = 0; step < 10; ++step) bench_.Advance(Leadership::kHandoverMax / 10);
+  EXPECT_FALSE(IsRedirected(6, PlaceBit(0)));
 }
 
 TEST_F(WriteRouting, ResignsWhenItStops) {

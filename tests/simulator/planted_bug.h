@@ -121,7 +121,8 @@ enum class PlantedBug : uint8_t {
   kTokensRounded,      // several Paxos rounds give the same fencing token
   kRoundFloorLost,     // a node does not remember the rounds of removed keys
   kOwnClockTrusted,    // a node goes by its own clock, whatever the others' say
-  kLeaveAwaited,       // a blocked client moves or times out only when its leader confirms that
+  kReconnectionTrusted,  // a replica leads for a node that has not yet reconnected to the leader
+  kLeaveAwaited,         // a blocked client moves or times out only when its leader confirms that
   // From here on they need a world with regions.
   kCoordinatorNotesAlone,  // only the coordinator notes a write in its outbox
   kConfirmsEarlierLife,    // a restarted coordinator's word clears the notes of its earlier life
@@ -191,6 +192,7 @@ enum class PlantedBug : uint8_t {
   kLogReadUnconfirmed,   // reads wait for no other replica
   kLogEntryUnrecovered,  // a new leader drops the entry that it finds
   kLogOutcomesLost,      // a new leader forgets which commands have taken effect
+  kLogOrderLost,         // a leader does not know which commands share a connection
   kPatchBaseLost,        // a crash keeps a stored patch, but not the row that it changes
   kCount
 };
@@ -304,6 +306,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "tokens-rounded",
                         "round-floor-lost",
                         "own-clock-trusted",
+                        "reconnection-trusted",
                         "leave-awaited",
                         "coordinator-notes-alone",
                         "confirms-earlier-life",
@@ -371,6 +374,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "log-read-unconfirmed",
                         "log-entry-unrecovered",
                         "log-outcomes-lost",
+                        "log-order-lost",
                         "patch-base-lost"};
 
 constexpr bool IsOfLogs(PlantedBug bug) { return bug > PlantedBug::kDroppedRowsKept; }
@@ -384,10 +388,11 @@ constexpr bool IsOfRegions(PlantedBug bug) {
 
 // Too few seeds expose these, so a scenario names each after "fails with".
 inline constexpr std::array kBugsOfScenarios = {
-    PlantedBug::kScriptUnvoted,     PlantedBug::kHolderHidden,    PlantedBug::kReservedForEver,
-    PlantedBug::kResignationUntold, PlantedBug::kAddSkipsPresent, PlantedBug::kReceiptsDropped,
-    PlantedBug::kRevocationUntold,  PlantedBug::kResendUnnamed,   PlantedBug::kFallbackAtOnce,
-    PlantedBug::kGroupUnrecorded,   PlantedBug::kRoundFloorLost,  PlantedBug::kLeaveAwaited};
+    PlantedBug::kScriptUnvoted,      PlantedBug::kHolderHidden,    PlantedBug::kReservedForEver,
+    PlantedBug::kResignationUntold,  PlantedBug::kAddSkipsPresent, PlantedBug::kReceiptsDropped,
+    PlantedBug::kRevocationUntold,   PlantedBug::kResendUnnamed,   PlantedBug::kFallbackAtOnce,
+    PlantedBug::kGroupUnrecorded,    PlantedBug::kRoundFloorLost,  PlantedBug::kLeaveAwaited,
+    PlantedBug::kReconnectionTrusted};
 
 // No seed is known to expose these, and scenarios have no steps for tables. `./dev mutants --plant`
 // searches for one.

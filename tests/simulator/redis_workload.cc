@@ -28,6 +28,9 @@ RedisWorkload::RedisWorkload(Setting setting, Random random)
   if (plan().seed % 3 == 0) judges_.push_back(MakeMemberJudge(this));
   if (plan().redis->cache) judges_.push_back(MakeCacheJudge(this));
   if (plan().redis->linearizable()) judges_.push_back(MakeRangeJudge(this));
+  if (plan().redis->linearizable() && plan().redis->has_log && plan().seed % 2 == 0) {
+    judges_.push_back(MakeSequenceJudge(this));
+  }
 }
 
 void RedisWorkload::Begin() {

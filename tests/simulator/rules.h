@@ -13,7 +13,7 @@ enum class Rule : uint8_t {
   kBatches,       // a transaction or script is stored whole or not at all
   kMoves,         // so are SMOVE and MSET within one slot; LMOVE across slots loses nothing
   kRefusals,      // a retriable error means that nothing changed
-  kOrder,         // a connection's commands on one key take effect in order
+  kOrder,         // a connection's commands on one key, or in one log, take effect in order
   kOverwrites,    // SET replaces all that was acknowledged before it
   kLinearizable,  // all commands on a key, while all nodes see each other
   kHandover,      // the same through orderly stops and changes of members

@@ -1,11 +1,13 @@
 #include "tests/simulator/sim_node.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include <fmt/core.h>
 
 #include "base/check.h"
+#include "base/hash.h"
 #include "storage/identity.h"
 #include "storage/trees/kept_trees.h"
 #include "tests/simulator/replica_changes.h"
@@ -127,8 +129,13 @@ bool SimNode::Start() {
   node_->NoRoom(disk_full_);
   node_->SetLocalReader(
       [this](std::string_view key, storage::Tier tier) { return Guess(key, tier); });
-  node_->SetReplicaReader(
-      [this](std::string_view key, storage::Tier tier) { return turns_->PeekExactly(key, tier); });
+  node_->SetReplicaReader([this](std::string_view key, storage::Tier tier) {
+    // In some runs, a changing quarter of the records is not in memory.
+    const auto period =
+        static_cast<uint64_t>(world_->now.time_since_epoch() / std::chrono::milliseconds(20));
+    const bool is_cold = setting_.plan->seed % 4 == 0 && Hash64(key, period) % 4 == 0;
+    return is_cold && tier == storage::Tier::kCache ? std::nullopt : turns_->PeekExactly(key, tier);
+  });
   MakeServer();
   // The checkers must also hear of the layouts that it starts with.
   layout_changes_ = cluster_->layouts() != nullptr ? UINT64_MAX : 0;
@@ -406,7 +413,9 @@ void SimNode::ReceiveDatagram(const gossip::Address& from, std::string_view byte
 void SimNode::PeerUp(NodeId peer) {
   CHECK(running());
   cluster_->PeerUp(MachineNow(), peer);
-  node_->PeerUp(ProcessNow(), peer);
+  Now now = ProcessNow();
+  if (setting_.bug == PlantedBug::kReconnectionTrusted) now.monotonic -= seconds(2);
+  node_->PeerUp(now, peer);
   Perform();
 }
 

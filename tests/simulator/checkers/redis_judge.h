@@ -74,6 +74,8 @@ std::unique_ptr<RedisJudge> MakeCacheJudge(RedisContext* context);
 // These two require a linearizable database.
 std::unique_ptr<RedisJudge> MakeTokenJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeRangeJudge(RedisContext* context);
+// Requires a database with a replicated log.
+std::unique_ptr<RedisJudge> MakeSequenceJudge(RedisContext* context);
 // Requires a run without faults.
 std::unique_ptr<RedisJudge> MakeQueueJudge(RedisContext* context);
 
