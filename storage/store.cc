@@ -512,7 +512,8 @@ void Store::StageMeta(std::string key, std::optional<std::string> value) {
 void Store::NeedFormat(uint32_t format) {
   if (format <= std::max(format_, kFormatFounded)) return;
   const Result<uint32_t> said = FormatOf(engine_);
-  format_ = std::max(format, said.value_or(kFormatFounded));
+  // A row that cannot be read may name any format, and a lower one would let older versions in.
+  format_ = std::max(format, said.value_or(kFormatVersion));
   if (format_ != said) StageMeta(FormatRowKey(), FormatRowValue(format_));
 }
 

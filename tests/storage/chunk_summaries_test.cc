@@ -106,6 +106,23 @@ TEST_F(ChunkSummariesTest, RaiseTheFormatOnlyWithTheFirstChunkAfterTheUpgrade) {
   ExpectRightSummaries();
 }
 
+TEST_F(ChunkSummariesTest, KeepTheirFormatWhenItsRowCannotBeRead) {
+  Begin();
+  AddMember(1);
+  Settle();
+  const Error bad_disk{Code::kIo, "bad disk"};
+  for (uint64_t read = 1; read <= 3; ++read) {
+    // After a failed write, as after a restart, the store has to read the format again.
+    engine_.FailCall(MemoryEngine::Call::kWrite, 1, bad_disk);
+    Execute(1, MakePut("v"));
+    Settle();
+    engine_.FailCall(MemoryEngine::Call::kGet, read, bad_disk);
+    AddMember(1);
+    Settle();
+    EXPECT_GE(FormatOf(&engine_).value_or(kFormatVersion), kFormatOfSummaries) << read;
+  }
+}
+
 TEST_F(ChunkSummariesTest, AreBuiltForOlderChunksAndNotUsedBefore) {
   for (uint64_t chunk = 0; chunk < 8; ++chunk) AddMember(chunk);
   Settle();
