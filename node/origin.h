@@ -72,6 +72,8 @@ struct Origin {
   }
   // Null: it has not come from another node.
   const ToForwarder* forwarder() const { return std::get_if<ToForwarder>(&to); }
+  // The node that its client is connected to.
+  PeerIndex sender() const { return forwarder() != nullptr ? forwarder()->peer : kSelf; }
   // False: this node has made the request for its own work.
   bool has_client() const { return Is<ToClient>() || Is<ToBlockedClient>() || Is<ToForwarder>(); }
 };

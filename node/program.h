@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
@@ -37,6 +38,9 @@ struct ProgramInput {
   // It was told before that it waits, and is run anew since a key has changed.
   bool has_waited = false;
   bool is_long = false;
+  // With a replicated log: whether a program of the same node has returned this ProgramOutput::id,
+  // so that this one can only take effect after it. False may also mean that it is not known.
+  std::function<bool(uint64_t id)> has_run = nullptr;
 };
 
 struct ProgramOutput {
@@ -53,6 +57,7 @@ struct ProgramOutput {
   // rivals sleep on until the key changes, so long at most.
   Duration reserves_for = {};
   Duration took = {};  // how long it has kept the node busy
+  uint64_t id = 0;     // not 0: it has run to its end, and later programs may ask for that
 };
 
 // Where a key was lacking it is run anew, with that key, and what it has said does not count.

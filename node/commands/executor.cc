@@ -563,6 +563,7 @@ void Executor::Write(OpContext& context, Run& run) {
     }
     collections_.PutBack(context, run);
     for (Run::Request& request : run.requests) LeaveOrder(context, &request.edit);
+    if (run.kind == Run::Kind::kProgram) program_queues_.Leave(run);
     return Release(context, run, false);
   }
   if (changes.empty()) {

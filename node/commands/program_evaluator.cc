@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <iterator>
 
 #include "base/limits.h"
@@ -11,6 +12,7 @@
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/voted/chunk_log.h"
+#include "storage/voted/outcomes.h"
 
 namespace eddy::node {
 
@@ -129,6 +131,14 @@ void ProgramEvaluator::AllowGuesses(Run& run, types::Overlay* overlay, Guesses* 
   });
 }
 
+bool ProgramEvaluator::HasRun(const Run& run, const Run::Request& asking, uint64_t id) const {
+  if (!run.coordination().logged) return false;
+  const ProgramId program{asking.edit.coordination.origin.sender(), id};
+  const auto is_program = [&](const Run::Request& other) { return other.program_id() == program; };
+  return std::any_of(run.requests.data(), &asking, is_program) ||
+         node_.logs.Of(run.coordination().bucket).programs().Contains(program);
+}
+
 void ProgramEvaluator::RunRequests(WallTime now, Run& run, types::Overlay* overlay,
                                    std::vector<Run::Request>* left_over) {
   Duration took{};
@@ -139,12 +149,18 @@ void ProgramEvaluator::RunRequests(WallTime now, Run& run, types::Overlay* overl
     const WaitingRoom::Waiter* const waiter =
         request->may_wait() ? room_.Find(request->id()) : nullptr;
     overlay->set_seed(request->random);
+    const auto has_run = [&](uint64_t id) { return HasRun(run, *request, id); };
     request->output = runner_({.program = request->edit.words,
                                .keys = overlay,
                                .now = now,
                                .may_wait = waiter != nullptr,
                                .has_waited = waiter != nullptr && waiter->has_slept,
-                               .is_long = run.is_long});
+                               .is_long = run.is_long,
+                               .has_run = std::cref(has_run)});
+    // Such a reply cannot be recorded, so the program might run again behind later ones.
+    if (request->output.reply.size() > storage::Outcomes::kCommandReplyBytesMax) {
+      request->output.id = 0;
+    }
     if (overlay->taken_back()) return;
     took += request->output.took;
     reply_bytes += request->output.reply.size();

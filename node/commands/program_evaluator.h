@@ -55,6 +55,8 @@ class ProgramEvaluator {
 
   Result<types::Overlay::Records> OpenRecords(OpContext& context, Run& run);
   void AllowGuesses(Run& run, types::Overlay* overlay, Guesses* guesses) const;
+  // As ProgramInput::has_run, for one of the run's requests.
+  bool HasRun(const Run& run, const Run::Request& asking, uint64_t id) const;
   void RunRequests(WallTime now, Run& run, types::Overlay* overlay,
                    std::vector<Run::Request>* left_over);
 

@@ -18,6 +18,7 @@
 #include "model/types/chunks/chunked_key.h"
 #include "node/commands/edit_queue.h"
 #include "node/commands/key_writer.h"
+#include "node/log/recent_programs.h"
 #include "node/operation.h"
 #include "node/program.h"
 #include "node/requests/chunk_page.h"
@@ -97,6 +98,7 @@ class Run {
     ProgramOutput output = {};
 
     RequestId id() const { return edit.coordination.origin.request; }
+    ProgramId program_id() const { return {edit.coordination.origin.sender(), output.id}; }
     // Whether it is a program that may wait for its keys to change.
     bool may_wait() const { return edit.coordination.origin.waits_since.has_value(); }
   };

@@ -9,8 +9,7 @@ namespace eddy::node {
 
 ConnectionOrder::Place ConnectionOrder::PlaceOf(const EditQueue::Edit& command) {
   const Origin& origin = command.coordination.origin;
-  const ToForwarder* const from = origin.forwarder();
-  return {{from != nullptr ? from->peer : kSelf, origin.position.lane}, command.step};
+  return {{origin.sender(), origin.position.lane}, command.step};
 }
 
 bool ConnectionOrder::IsFirst(Steps::const_iterator step) const {

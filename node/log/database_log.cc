@@ -222,6 +222,7 @@ void DatabaseLog::Close(OpContext& context, const AppendResult& why) {
   for (LogEntry& entry : std::exchange(open_, {})) entry.Answer(context, {.error = why.error});
   decided_ = {};
   backlog_ = {};
+  programs_ = {};
   wants_vote_ = row_has_changes_ = false;
   // Two leaders that both try again at once would keep deposing each other.
   constexpr uint32_t kDoublingsMax = 6;

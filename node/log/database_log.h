@@ -22,6 +22,7 @@
 
 #include "model/record/round.h"
 #include "node/log/log_entry.h"
+#include "node/log/recent_programs.h"
 #include "node/log/replica_backlog.h"
 #include "node/requests/inbox.h"
 #include "node/services.h"
@@ -64,9 +65,10 @@ class DatabaseLog {
   void NoteCopied() { copies_since_.reset(); }
 
   // The entry that takes the next changes, which is valid until the next call that changes the log.
-  // All three require an open log.
+  // All four require an open log.
   LogEntry& OpenEntry();
   storage::LogOutcomes& outcomes() { return outcomes_; }
+  RecentPrograms& programs() { return programs_; }
   // For types::EditTerms::new_round: greater than any earlier one of this database.
   uint64_t NextLockNumber(OpContext& context);
   size_t replies_waiting() const;
@@ -137,6 +139,7 @@ class DatabaseLog {
   bool row_has_changes_ = false;
   uint64_t lock_number_ = 0;
   storage::LogOutcomes outcomes_;
+  RecentPrograms programs_;
   uint64_t entries_begun_ = 0;
   std::deque<LogEntry> open_;
   std::optional<Voting> voting_;

@@ -75,20 +75,19 @@ std::optional<LogWriter::Request> LogWriter::RequestOf(const OpContext& context,
   return writer_.RequestOf(context.now, edit.coordination);
 }
 
-bool LogWriter::Record(OpContext& context, const EditQueue::Edit& edit, bool is_program,
-                       std::string_view reply, bool has_effect) {
-  const std::optional<Request> request = RequestOf(context, edit, is_program);
+bool LogWriter::Record(OpContext& context, const EditQueue::Edit& edit, const Done& done) {
+  const std::optional<Request> request = RequestOf(context, edit, done.is_program);
   if (!request) return false;
   // The first try of a resent request could still have an effect.
-  const bool needs_sync = has_effect || request->repeated;
-  // The next leader would run a pipelined command again, after the commands behind it.
-  const bool keeps_place = !is_program && edit.coordination.origin.position.lane != 0 &&
-                           reply.size() <= storage::Outcomes::kCommandReplyBytesMax;
+  const bool needs_sync = done.has_effect || request->repeated;
+  // The next leader would run it again, after the commands behind it.
+  const bool keeps_place =
+      done.is_pipelined && done.reply.size() <= storage::Outcomes::kCommandReplyBytesMax;
   if (!needs_sync && !keeps_place) return false;
   DatabaseLog& log = node_.logs.Of(edit.coordination.bucket);
   LogEntry& entry = log.OpenEntry();
   entry.has_outcomes |= needs_sync;
-  log.outcomes().Add(*request, reply, entry.number, context.now.wall);
+  log.outcomes().Add(*request, done.reply, entry.number, context.now.wall);
   return true;
 }
 
@@ -234,8 +233,11 @@ void LogWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
   }
   LogEntry& entry = log.OpenEntry();
   const bool has_changed = *record != opened->record;
-  const bool is_recorded = Record(
-      context, edit, false, coordination.shows_context ? reply.context : reply.result, has_changed);
+  const bool is_recorded =
+      Record(context, edit,
+             {.reply = coordination.shows_context ? reply.context : reply.result,
+              .has_effect = has_changed,
+              .is_pipelined = coordination.origin.position.lane != 0});
   entry.replies.push_back({coordination.origin, std::move(reply), coordination.deadline,
                            has_changed || is_recorded ? Effect::kInThisEntry : Effect::kNone});
   if (!has_changed) return;
@@ -296,9 +298,13 @@ void LogWriter::Store(OpContext& context, const node::Run& run, const Coordinati
   bool is_recorded = false;
   for (const node::Run::Request& each : run.requests) {
     if (!each.reply || each.reply->error || run.stage != node::Run::Stage::kWriting) continue;
-    const std::string_view reply =
-        each.edit.coordination.shows_context ? std::string_view() : each.reply->result;
-    is_recorded |= Record(context, each.edit, is_program, reply, has_effect);
+    const Coordination& asked = each.edit.coordination;
+    is_recorded |= Record(context, each.edit,
+                          {.reply = asked.shows_context ? std::string_view() : each.reply->result,
+                           .has_effect = has_effect,
+                           .is_pipelined = asked.origin.position.lane != 0 || each.output.id != 0,
+                           .is_program = is_program});
+    if (each.output.id != 0) log.programs().Add(each.program_id());
   }
   entry.replies.push_back({write.origin,
                            {},

@@ -42,13 +42,18 @@ class LogWriter {
 
  private:
   using Request = storage::EditVerb::Request;
+  struct Done {
+    std::string_view reply;
+    bool has_effect = false;
+    bool is_pipelined = false;  // later commands of its connection may be under way
+    bool is_program = false;
+  };
 
   // Nullopt: its outcome is not recorded.
   std::optional<Request> RequestOf(const OpContext& context, const EditQueue::Edit& edit,
                                    bool is_program) const;
   // Adds the reply to the log's outcomes, unless the request may just as well run again (false).
-  bool Record(OpContext& context, const EditQueue::Edit& edit, bool is_program,
-              std::string_view reply, bool has_effect);
+  bool Record(OpContext& context, const EditQueue::Edit& edit, const Done& done);
   // True from both: the edit is answered. `resent`: those about to run with it that are later
   // tries, the latest first.
   bool AnswerIfDone(OpContext& context, const EditQueue::Edit& edit, bool is_program,

@@ -328,8 +328,8 @@ void WriteRouter::Answered(const Origin& origin, const wire::ClientReply& reply)
   // Most reads were never routed here.
   if (origin.position.serial == 0 && origin.ticket == 0 && !origin.command) return;
   if (const ToForwarder* const from = origin.forwarder();
-      from != nullptr && origin.position.lane != 0 && reply.error && SendsBack(*reply.error) &&
-      !IsAbandoned(origin)) {
+      from != nullptr && origin.position.lane != 0 && reply.error &&
+      (SendsBack(*reply.error) || Redirects(origin, reply)) && !IsAbandoned(origin)) {
     uint64_t& round = redirected_[from->peer];
     round = std::max(round, origin.position.lane);
   }

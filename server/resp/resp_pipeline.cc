@@ -27,6 +27,8 @@ constexpr size_t kKeptBytesMax = 1024;
 constexpr size_t kUnsentMax = 32 * 1024 * 1024;
 // A larger array of values is sent as they arrive.
 constexpr size_t kGatheredBytesMax = 4 * 1024 * 1024;
+// Batches of scripts. BullMQ is no faster with more, and each may hold a megabyte.
+constexpr size_t kOverlappingMax = 4;
 
 size_t BytesOf(const wire::ClientReply& reply) {
   size_t bytes = reply.context.size() + reply.result.size();
@@ -63,7 +65,8 @@ RespPipeline::RespPipeline(Front* front, Outlet* outlet, const RespPipelineLimit
 RespPipeline::~RespPipeline() { *anchor_ = nullptr; }
 
 bool RespPipeline::HasRoom() const {
-  return !ending_ && !closed_ && !is_alone_ && !awaits_slots_ &&
+  return !ending_ && !closed_ && !is_alone_ && !awaits_scripts_ &&
+         overlapping_.size() < kOverlappingMax &&
          end_place_ - first_place_ < limits_.commands_max &&
          operations_open_ < limits_.commands_max && held_bytes_ < limits_.held_bytes_max &&
          !(Awaits() && outlet_->crowded());
@@ -134,8 +137,9 @@ void RespPipeline::RunAlone(Steps run) {
   EndGathering();
 }
 
-void RespPipeline::Gather(Steps run) {
+void RespPipeline::Gather(Steps run, Overlap* overlap) {
   gathers_ = true;
+  gathered_overlap_ = overlap;
   alone_ = std::move(run);
   alone_place_ = end_place_;
   PushPlace().open = 1;
@@ -143,6 +147,10 @@ void RespPipeline::Gather(Steps run) {
 
 void RespPipeline::EndGathering() {
   gathers_ = false;
+  Overlap* const overlap = std::exchange(gathered_overlap_, nullptr);
+  if (overlap != nullptr && (first_place_ == alone_place_ || !overlapping_.empty())) {
+    return BeginOverlapping(overlap);
+  }
   is_alone_ = true;
   if (first_place_ == alone_place_) BeginAlone();
 }
@@ -159,8 +167,37 @@ void RespPipeline::BeginAlone() {
   });
 }
 
+void RespPipeline::BeginOverlapping(Overlap* overlap) {
+  const uint64_t number = alone_place_;
+  if (!overlapping_.empty()) {
+    overlap->after = overlapping_.back().id;
+    overlap->await_earlier = [anchor = anchor_, number](std::move_only_function<void()> resume) {
+      RespPipeline* const pipeline = *anchor;
+      if (pipeline == nullptr || pipeline->closed_) return;
+      const auto own = std::ranges::find(pipeline->overlapping_, number, &Overlapping::place);
+      if (own == pipeline->overlapping_.begin()) return resume();
+      own->resume = std::move(resume);
+    };
+  }
+  overlapping_.push_back({number, overlap->id});
+  const InputAge::Scope scope(input_age_, PlaceAt(number).input_since);
+  std::exchange(alone_, nullptr)([anchor = anchor_, number](const Write& write) {
+    if (RespPipeline* const pipeline = *anchor) pipeline->EndOverlapping(number, write);
+  });
+}
+
+void RespPipeline::EndOverlapping(uint64_t number, const Write& write) {
+  const std::shared_ptr<RespPipeline*> anchor = anchor_;
+  overlapping_.erase(std::ranges::find(overlapping_, number, &Overlapping::place));
+  awaits_scripts_ &= runs_scripts();
+  PlaceAt(number).command = nullptr;  // as in BeginAlone
+  Fill(number, write);
+  if (*anchor == nullptr || closed_ || overlapping_.empty()) return;
+  if (auto resume = std::exchange(overlapping_.front().resume, nullptr)) resume();
+}
+
 void RespPipeline::RunInSlot(uint16_t slot, Steps run) {
-  const bool is_free = has_slots() ? std::ranges::count(slots_, slot) == 0 : !Awaits();
+  const bool is_free = slots_.empty() ? !Awaits() : std::ranges::count(slots_, slot) == 0;
   if (!is_free || slots_.size() >= limits_.operations_max) return RunAlone(std::move(run));
   slots_.push_back(slot);
   PushPlace().open = 1;
@@ -168,7 +205,7 @@ void RespPipeline::RunInSlot(uint16_t slot, Steps run) {
     RespPipeline* const pipeline = *anchor;
     if (pipeline == nullptr) return;
     std::erase(pipeline->slots_, slot);
-    pipeline->awaits_slots_ &= pipeline->has_slots();
+    pipeline->awaits_scripts_ &= pipeline->runs_scripts();
     pipeline->Fill(number, write);
   });
 }

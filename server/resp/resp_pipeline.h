@@ -93,18 +93,27 @@ class RespPipeline {
   using Steps = std::move_only_function<void(Finish)>;
   void RunAlone(Steps run);
   bool is_alone() const { return is_alone_; }
-  // Likewise, but it does not begin before EndGathering: until then more commands may come, and
-  // those that follow it directly may be answered with it.
-  void Gather(Steps run);
+  // Lets steps begin while earlier ones of their kind wait for their replies. They have to keep
+  // their order themselves.
+  struct Overlap {
+    uint64_t id = 0;  // of these steps; not 0
+    // The pipeline sets these two before the steps begin, if earlier ones are running: the id of the
+    // last of those, and what calls its argument when all have ended, unless the connection has.
+    uint64_t after = 0;
+    std::move_only_function<void(std::move_only_function<void()>)> await_earlier = nullptr;
+  };
+  // As RunAlone, but it does not begin before EndGathering: until then more commands may come, and
+  // those that follow it directly may be answered with it. Borrows `overlap` until then.
+  void Gather(Steps run, Overlap* overlap = nullptr);
   bool gathers() const { return gathers_; }
   bool GatheredIsLast() const { return alone_place_ + 1 == end_place_; }
   void EndGathering();
   // As RunAlone, but beside others of its kind: it touches keys of this hash slot alone.
   void RunInSlot(uint16_t slot, Steps run);
-  // While such commands run, one of another kind must not come: after AwaitSlots there is no room
-  // until they have ended.
-  bool has_slots() const { return !slots_.empty(); }
-  void AwaitSlots() { awaits_slots_ = has_slots(); }
+  // While such commands run, or overlapping steps, no command of another kind must come: after
+  // AwaitScripts there is no room until they have ended.
+  bool runs_scripts() const { return !slots_.empty() || !overlapping_.empty(); }
+  void AwaitScripts() { awaits_scripts_ = runs_scripts(); }
   // Outside of all places, at once. A client that does not take them is disconnected in the end.
   void Push(const Write& write);
   void Push(const std::shared_ptr<SharedOutput>& message);
@@ -141,6 +150,7 @@ class RespPipeline {
     keeps_order_ = has_log;
   }
   void EndCommand();
+  bool has_log() const { return keeps_order_; }
   // Whether the replies of the commands that follow are dropped (CLIENT REPLY).
   bool silent() const { return silent_; }
   void set_silent(bool silent) { silent_ = silent; }
@@ -210,6 +220,12 @@ class RespPipeline {
   };
   using Lanes = std::array<Lane, kLanes>;
 
+  struct Overlapping {
+    uint64_t place = 0;
+    uint64_t id = 0;
+    std::move_only_function<void()> resume = nullptr;  // when it is the first
+  };
+
   Place& PlaceAt(uint64_t number) { return places_[number & (places_.size() - 1)]; }
   Place& PushPlace();
   uint32_t NewOperation();
@@ -238,6 +254,8 @@ class RespPipeline {
   // False once the connection closes: touch nothing after that.
   bool Flush();
   void BeginAlone();
+  void BeginOverlapping(Overlap* overlap);
+  void EndOverlapping(uint64_t number, const Write& write);
   // False if the connection is closed, or closes now because `unread_bytes` are too many.
   bool MayPush(size_t unread_bytes);
   // The reply of an open place has come.
@@ -272,7 +290,9 @@ class RespPipeline {
   bool gathers_ = false;
   uint64_t alone_place_ = 0;
   std::vector<uint16_t> slots_;  // in which commands run
-  bool awaits_slots_ = false;
+  Overlap* gathered_overlap_ = nullptr;
+  std::vector<Overlapping> overlapping_;  // in the order of their places
+  bool awaits_scripts_ = false;
   size_t held_bytes_ = 0;
   std::map<uint64_t, std::string> pushed_;  // by PushBehind, for places that have not left
 

@@ -146,6 +146,24 @@ class NewClusterTest(unittest.TestCase):
         self.assertEqual(pipeline.script_flush().execute(), [22, 23, 24, True])
         self.assertRaises(redis.exceptions.NoScriptError, client.evalsha, name, 1, "runs")
 
+    def test_scripts_that_arrive_during_each_others_votes_keep_their_order_when_the_leader_is_killed(self):
+        leader = leader_of(self.cluster, "redis:5")
+        other = next(node for node in self.cluster.nodes if node is not leader)
+        self.addCleanup(connect(other, 5).flushdb)
+        count = "return redis.call('INCR', 'undeclared')"
+        # A script that lists keys has to be sent twice, and so has a long one that the next leader lacks.
+        sources = [count] * 8 + ["redis.call('KEYS', 'none') " + count, "-- " + "long " * 2000 + "\n" + count]
+        with harness.RespClient(other.address, STANDALONE) as client:
+            client.ask("SELECT", 5)
+            for number in range(1, 2007):
+                if number <= 2000:
+                    client.send("EVAL", sources[number % 10], 1, f"key:{number % 3}")
+                if number > 6:
+                    self.assertEqual(client.receive(), number - 6)
+                if number == 1002:
+                    leader.kill()
+                    self.addCleanup(leader.restart)
+
     def test_listings_show_the_last_write(self):
         clients = [connect(node, 5) for node in self.cluster.nodes]
         for number in range(1, 31):

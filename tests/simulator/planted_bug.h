@@ -193,6 +193,7 @@ enum class PlantedBug : uint8_t {
   kLogEntryUnrecovered,  // a new leader drops the entry that it finds
   kLogOutcomesLost,      // a new leader forgets which commands have taken effect
   kLogOrderLost,         // a leader does not know which commands share a connection
+  kLogScriptEarly,       // a script runs although the one before it has to be sent again
   kPatchBaseLost,        // a crash keeps a stored patch, but not the row that it changes
   kCount
 };
@@ -375,6 +376,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "log-entry-unrecovered",
                         "log-outcomes-lost",
                         "log-order-lost",
+                        "log-script-early",
                         "patch-base-lost"};
 
 constexpr bool IsOfLogs(PlantedBug bug) { return bug > PlantedBug::kDroppedRowsKept; }

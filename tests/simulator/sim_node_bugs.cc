@@ -446,6 +446,11 @@ node::ProgramOutput SimNode::Run(const node::ProgramInput& input) {
   const PlantedBug repeats =
       is_linearizable ? PlantedBug::kCommitRepeats : PlantedBug::kGroupRepeats;
   if (setting_.bug == repeats && follows_its_like) return {.reply = last_reply_};
+  if (setting_.bug == PlantedBug::kLogScriptEarly) {
+    node::ProgramInput trusting = input;
+    trusting.has_run = [](uint64_t /*id*/) { return true; };
+    return server_->RunProgram(trusting);
+  }
   node::ProgramOutput output = server_->RunProgram(input);
   const bool runs_again = std::exchange(last_seed_, input.keys->seed()) == input.keys->seed();
   if (setting_.bug == PlantedBug::kGuessAnswered && runs_again && last_reply_.contains("Job")) {

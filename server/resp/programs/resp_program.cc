@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/base64.h"
+#include "base/bytes.h"
 #include "base/limits.h"
 #include "base/words.h"
 #include "model/types/reply.h"
@@ -28,6 +29,7 @@ constexpr size_t kListsMax = 8;
 constexpr std::string_view kPeekCommand = "EDDY.PEEK";
 constexpr std::string_view kListedCommand = "EDDY.LISTED";
 constexpr std::string_view kDigestedCommand = "EDDY.DIGESTED";
+constexpr std::string_view kOrderCommand = "EDDY.ORDER";
 
 // A script cannot forge it (RespQuoteScriptReply).
 constexpr std::string_view kDigestsLine = "-EDDYDIGESTS ";
@@ -168,6 +170,12 @@ std::string RespProgram::Pack() const {
     list.insert(list.end(), digested.keys.begin(), digested.keys.end());
     lists.push_back(PackWords(list));
   }
+  if (id != 0) {
+    std::string ids;
+    AppendBigEndian64(&ids, id);
+    AppendBigEndian64(&ids, after);
+    lists.push_back(PackWords(std::array<std::string_view, 2>{kOrderCommand, ids}));
+  }
   if (peeks) lists.push_back(PackWords(std::array{kPeekCommand}));
   words.insert(words.end(), lists.begin(), lists.end());
   words.insert(words.end(), commands.begin(), commands.end());
@@ -206,6 +214,12 @@ std::optional<RespProgram> RespProgram::Unpack(std::string_view packed) {
     }
     if (command && command->front() == kDigestedCommand) {
       program.digested.keys.assign(command->begin() + 1, command->end());
+      continue;
+    }
+    if (command && command->size() == 2 && command->front() == kOrderCommand) {
+      ByteReader ids((*command)[1]);
+      program.id = ids.BigEndian64();
+      program.after = ids.BigEndian64();
       continue;
     }
     if (command && command->size() == 1 && command->front() == kPeekCommand) {

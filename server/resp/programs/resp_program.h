@@ -53,6 +53,9 @@ struct RespProgram {
   RespDigested digested = {};
   bool peeks = false;    // answers as it would, and changes nothing
   bool may_grow = true;  // false by node::kNoGrowthMark, which only the node adds
+  // With a replicated log, as in node::ProgramOutput::id. It runs only if the program `after` has.
+  uint64_t id = 0;
+  uint64_t after = 0;
   // The script that its only command names. It stays on the client's node.
   std::shared_ptr<const RespCachedScript> named = {};
 
@@ -84,6 +87,8 @@ node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::Prog
 inline constexpr std::string_view kRespOneByOne = "-EDDYALONE\r\n";
 // The whole reply of a program that names a script which the node lacks: nothing was done.
 inline constexpr std::string_view kRespLacksScript = "-EDDYSOURCE\r\n";
+// The whole reply of a program whose predecessor is not known to have run: nothing was done.
+inline constexpr std::string_view kRespTooEarly = "-EDDYEARLY\r\n";
 // Of its reply: the keys of this pattern are to be listed, and it is to run again with them.
 std::optional<std::string> RespPatternLackingIn(std::string_view reply);
 

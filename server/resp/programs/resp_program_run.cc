@@ -385,6 +385,9 @@ node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::Prog
     writer.Error("ERR the key leader does not know one of the commands; upgrade it");
     return output;
   }
+  if (program->after != 0 && !(input.has_run && input.has_run(program->after))) {
+    return {.reply = std::string(kRespTooEarly)};
+  }
   ProgramRun run(host, *program, input.keys);
   if (!run.IsAsWatched()) {
     writer.NoArray();
@@ -419,6 +422,7 @@ node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::Prog
   AppendDigests(*program, input.keys, &digests);
   if (!digests.empty()) output.reply.insert(0, RespDigestsLine(digests));
   output.took = lua.now() - began;
+  output.id = program->id;
   output.published = run.TakePublished();
   if (input.may_wait &&
       RespIsToWait(program->commands[0], output.reply, input.has_waited, input.keys)) {

@@ -4,9 +4,14 @@
 //   database 0            a script stays in its hash slot: those of other slots run side by side
 //     if linearizable     a script may touch any key: one at a time
 //   colocated databases   all keys share a slot: scripts that have come together are one program
+//     with a log          the next program leaves at once, so that it runs during the last one's
+//                         vote. Its leader refuses it unless that one has run to its end. Whatever
+//                         has to be sent again first waits for the earlier programs.
 #include <memory>
 #include <utility>
 
+#include "base/bytes.h"
+#include "base/hash.h"
 #include "ring/token.h"
 #include "server/resp/programs/resp_program.h"
 #include "server/resp/resp_error.h"
@@ -19,6 +24,7 @@ struct RespScriptBatch {
   std::vector<RespScriptCall> scripts = {};
   size_t bytes = 0;
   bool closes_on_unknown = false;  // the connection does
+  RespPipeline::Overlap overlap = {};
 };
 
 namespace {
@@ -57,10 +63,34 @@ void BringOneByOne(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch, s
   RespBringProgram(std::move(own), host, std::move(program), std::move(script.keys));
 }
 
+// Whether nothing was done, for a reason that may lie with one of the scripts or with their number.
+bool NeedsOneByOne(const RespScriptBatch& batch, const wire::ClientReply& reply) {
+  if (!reply.error) {
+    return reply.result == kRespOneByOne || reply.result == kRespLacksScript ||
+           RespPatternLackingIn(reply.result);
+  }
+  const Code code = reply.error->code;
+  return batch.scripts.size() > 1 &&
+         (code == Code::kInvalidArgument || code == Code::kTooLarge || code == Code::kBusy);
+}
+
+RespSteps BringBatch(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch);
+
+void BringAgain(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch, bool one_by_one) {
+  auto await_earlier = std::exchange(batch->overlap.await_earlier, nullptr);
+  batch->overlap.after = 0;
+  auto bring = [way = std::move(way), batch = std::move(batch), one_by_one]() mutable {
+    if (one_by_one) return BringOneByOne(std::move(way), std::move(batch), 0, {});
+    BringBatch(std::move(way), std::move(batch));
+  };
+  await_earlier ? await_earlier(std::move(bring)) : bring();
+}
+
 RespSteps BringBatch(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch) {
-  if (batch->scripts.size() == 1) co_return BringOneByOne(std::move(way), std::move(batch), 0, {});
   std::vector<std::string> keys;
   RespProgram program = batch->program;
+  program.id = batch->overlap.id;
+  program.after = batch->overlap.after;
   for (const RespScriptCall& script : batch->scripts) {
     keys.insert(keys.end(), script.keys.begin(), script.keys.end());
     program.commands.push_back(script.packed);
@@ -69,12 +99,9 @@ RespSteps BringBatch(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch)
   program.commands = {};
   const auto replies = co_await way.Ask(std::move(request));
   const wire::ClientReply& reply = replies[0];
-  // Nothing was done, for a reason that may lie with one of them, or with their number.
-  const bool is_refused =
-      reply.error && (reply.error->code == Code::kInvalidArgument ||
-                      reply.error->code == Code::kTooLarge || reply.error->code == Code::kBusy);
-  if (is_refused || reply.result == kRespOneByOne) {
-    co_return BringOneByOne(std::move(way), std::move(batch), 0, {});
+  if (const bool one_by_one = NeedsOneByOne(*batch, reply);
+      one_by_one || reply.result == kRespTooEarly) {
+    co_return BringAgain(std::move(way), std::move(batch), one_by_one);
   }
   way.Finish([&](RespWriter* writer) {
     if (!reply.error) return writer->Raw(reply.result);
@@ -82,6 +109,14 @@ RespSteps BringBatch(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch)
     for (size_t i = 0; i < batch->scripts.size(); ++i)
       writer->Error(RespErrorText(reply, starting));
   });
+}
+
+// The time tells it from those of an earlier process, which numbered its clients alike.
+uint64_t NewBatchId(const RespCall& call) {
+  std::string name;
+  AppendBigEndian64(&name, call.client.id);
+  AppendBigEndian64(&name, call.pipeline.places());
+  return Hash64(name, static_cast<uint64_t>(call.front.now().wall.time_since_epoch().count())) | 1;
 }
 
 }  // namespace
@@ -102,7 +137,9 @@ void RespRunScript(const RespCall& call, std::string packed, std::vector<std::st
     auto batch = std::make_unique<RespScriptBatch>(host, RespProgramOf(call, {}));
     batch->closes_on_unknown = call.client.port == RespPort::kStandalone;
     call.client.batch = batch.get();
-    call.pipeline.Gather(StepsOf(call, BringBatch, std::move(batch)));
+    RespPipeline::Overlap* const overlap = call.pipeline.has_log() ? &batch->overlap : nullptr;
+    if (overlap != nullptr) overlap->id = NewBatchId(call);
+    call.pipeline.Gather(StepsOf(call, BringBatch, std::move(batch)), overlap);
   }
   if (call.pipeline.gathers()) {
     RespScriptBatch& batch = *call.client.batch;

@@ -34,6 +34,7 @@ ring::Layout FakeLayout(size_t count, unsigned partition_bits) {
 
 void FakeFront::Submit(wire::ClientRequest&& request, Done done) {
   requests_.push_back(request);
+  if (holds) return held.push_back(std::move(done));
   pending_.push_back({std::move(request), std::move(done), std::nullopt});
   if (!scripted_.empty()) {
     pending_.back().reply = std::move(scripted_.front());

@@ -75,6 +75,8 @@ class FakeFront final : public Front {
   size_t pending() const { return pending_.size(); }
   size_t pending_max() const { return pending_max_; }
 
+  bool holds = false;            // the test answers the requests itself
+  std::vector<Done> held;        // in the order of those requests
   uint16_t standalone_port = 0;  // of all members
   bool has_quorum = true;
   bool is_quorum_certain = true;

@@ -32,6 +32,10 @@ class SequenceJudge final : public RedisJudge {
       for (uint64_t left = random_.Between(2, 4); left > 0; --left) {
         commands.push_back(DrawCommand());
       }
+      if (random_.Chance(1, 3)) {
+        SendAsScripts(commands);
+        continue;
+      }
       context_.Ask(commands, [this, commands](const RedisClients::Replies& replies) {
         Note(commands, replies);
       });
@@ -67,6 +71,25 @@ class SequenceJudge final : public RedisJudge {
     const bool reads = random_.Chance(1, 4);
     if (random_.Chance(1, 2)) return {reads ? "GET" : "INCR", key + "n"};
     return reads ? RedisCommand{"LLEN", key} : RedisCommand{"RPUSH", key, "x"};
+  }
+
+  // An unknown script between two others keeps them from becoming one program. The scripts do not
+  // declare the keys that they use, and one that calls KEYS has to be sent twice.
+  void SendAsScripts(const std::vector<RedisCommand>& commands) {
+    std::vector<RedisCommand> scripts;
+    for (const RedisCommand& command : commands) {
+      const std::string source =
+          fmt::format("{}return redis.call(unpack(ARGV))",
+                      random_.Chance(1, 8) ? "redis.call('KEYS', 'sequences') " : "");
+      scripts.push_back({"EVAL", source, "1", random_.Chance(1, 2) ? "sequence" : command[1]});
+      scripts.back().insert(scripts.back().end(), command.begin(), command.end());
+      scripts.push_back({"EVALSHA", std::string(40, '0'), "0"});
+    }
+    context_.Ask(scripts, [this, commands](const RedisClients::Replies& all) {
+      RedisClients::Replies replies;
+      for (size_t i = 0; i < all.size(); i += 2) replies.push_back(all[i]);
+      Note(commands, replies);
+    });
   }
 
   void Note(const std::vector<RedisCommand>& commands, const RedisClients::Replies& replies) {
