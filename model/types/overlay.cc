@@ -25,6 +25,17 @@ Overlay::Overlay(Records records, const EditTerms& terms, uint64_t random)
   seed_ = terms_.author.actor.low;
 }
 
+Overlay::Used& Overlay::Use(std::string_view key) {
+  const auto used = used_.lower_bound(key);
+  if (used != used_.end() && used->first == key) return used->second;
+  auto record = records_.lower_bound(key);
+  if (record == records_.end() || record->first != key) {
+    lacking_.emplace_back(key);
+    record = records_.emplace_hint(record, key, guess_ ? guess_(key) : lattice::Record());
+  }
+  return used_.try_emplace(used, record->first, &record->second, terms_)->second;
+}
+
 std::string Overlay::Run(std::string_view key, std::string_view packed_words) {
   const auto words = UnpackWords(packed_words);
   CHECK(words.has_value());
@@ -37,20 +48,15 @@ std::string Overlay::Run(std::string_view key, std::string_view packed_words) {
       reply = large->second->Run(*words, random);
     return reply ? *std::move(reply) : Look(kTypeOfKey, lattice::Record(), terms_.now, 0);
   }
-  auto record = records_.find(key);
-  const bool is_new = record == records_.end();
-  if (is_new) {
-    lacking_.emplace_back(key);
-    record = records_.emplace(key, guess_ ? guess_(key) : lattice::Record()).first;
-  }
-  if (manner != Manner::kLooks && !dots_before_.contains(key)) {
-    std::vector<lattice::Dot>& dots = dots_before_[record->first];
-    for (const lattice::Sibling& sibling : record->second.siblings()) dots.push_back(sibling.dot);
+  const size_t lacking_before = lacking_.size();
+  Used& used = Use(key);
+  if (manner != Manner::kLooks && !used.dots_before) {
+    std::vector<lattice::Dot>& dots = used.dots_before.emplace();
+    for (const lattice::Sibling& sibling : used.record.siblings()) dots.push_back(sibling.dot);
   }
   const uint64_t random = random_.Next();
-  EditSeries& series = series_.try_emplace(record->first, &record->second, terms_).first->second;
-  std::string reply = series.Run(*words, random);
-  if (is_new && lacking_.size() > kKeptViewsMax) series.Finish();
+  std::string reply = used.series.Run(*words, random);
+  if (lacking_.size() > std::max(lacking_before, kKeptViewsMax)) used.series.Finish();
   if (review_) reply = review_(key, packed_words, std::move(reply));
   if (manner == Manner::kLooks) return reply;
   const auto answer = ReplyReader(reply).Next();
@@ -70,10 +76,11 @@ std::vector<std::string> Overlay::Names() const {
 std::vector<std::pair<std::string_view, ChunkEdit>> Overlay::Changes() {
   std::vector<std::pair<std::string_view, ChunkEdit>> changes;
   if (taken_back_) return changes;
-  for (const auto& [key, dots] : dots_before_) {
-    series_.at(key).Finish();
-    ChunkEdit edit = EditBetween(dots, records_.find(key)->second, terms_.author.actor);
-    edit.expiry_changes = series_.at(key).expiry_changes();
+  for (auto& [key, used] : used_) {
+    if (!used.dots_before) continue;
+    used.series.Finish();
+    ChunkEdit edit = EditBetween(*used.dots_before, used.record, terms_.author.actor);
+    edit.expiry_changes = used.series.expiry_changes();
     if (!edit.empty()) changes.emplace_back(key, std::move(edit));
   }
   return changes;
@@ -81,12 +88,12 @@ std::vector<std::pair<std::string_view, ChunkEdit>> Overlay::Changes() {
 
 std::vector<std::string> Overlay::Outgrown(const ChunkLimits& limits) {
   std::vector<std::string> keys;
-  for (auto& [key, series] : series_) series.Finish();
+  for (auto& [key, used] : used_) used.series.Finish();
   if (limits.elements == 0) return keys;
   if (taken_back_) return keys;
-  for (const auto& [key, dots] : dots_before_) {
-    const auto& siblings = records_.find(key)->second.siblings();
-    const bool is_large = siblings.size() > limits.elements &&
+  for (const auto& [key, used] : used_) {
+    const auto& siblings = used.record.siblings();
+    const bool is_large = used.dots_before && siblings.size() > limits.elements &&
                           std::ranges::count_if(siblings, IsElement) > limits.elements;
     if (is_large) keys.emplace_back(key);
   }

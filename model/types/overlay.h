@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -78,12 +79,22 @@ class Overlay {
   bool grows() const { return grows_; }
 
  private:
+  // A small key on which a command has run.
+  struct Used {
+    Used(lattice::Record* used, const EditTerms& terms) : record(*used), series(used, terms) {}
+
+    const lattice::Record& record;
+    EditSeries series;
+    std::optional<std::vector<lattice::Dot>> dots_before = {};  // once it is edited
+  };
+
+  Used& Use(std::string_view key);
+
   Records records_;
   Review review_;
   Guess guess_;
   GuessChunks guess_chunks_;
-  std::map<std::string_view, std::vector<lattice::Dot>> dots_before_;  // by key, once it is edited
-  std::map<std::string_view, EditSeries> series_;                      // by key, on its record
+  std::map<std::string_view, Used> used_;  // by key, of `records_`
   std::map<std::string, ChunkedKey*, std::less<>> large_;
   EditTerms terms_;
   Random random_;

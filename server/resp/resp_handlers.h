@@ -38,6 +38,8 @@ std::span<const RespCommand> RespWalkCommands();
 
 // Passes a command on one key to its handler in model/types/.
 void RespRunOnKey(const RespCall& call);
+// The packed words that it passes on, for the key in the argument RespCommand::first_key.
+std::string RespWordsOnKey(const RespCall& call);
 void RespRunConfigSet(const RespCall& call);
 // As Redis has it, so that CLIENT LIST stays one line a client.
 bool RespIsClientName(std::string_view name);

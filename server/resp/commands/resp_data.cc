@@ -21,16 +21,13 @@ void RenderValue(const wire::ClientReply& reply, WallTime now, RespWriter* write
   writer->Bulk(reply.siblings.front().value);
 }
 
-// `name` and what follows, about one key.
-wire::ClientRequest Command(const RespCall& call, std::string_view key, std::string_view name,
-                            std::span<const std::string_view> arguments = {}) {
-  std::vector<std::string_view> words(1 + arguments.size(), name);
-  std::ranges::copy(arguments, words.begin() + 1);
+// `words`: packed, about one key.
+wire::ClientRequest Command(const RespCall& call, std::string_view key, std::string words) {
   wire::ClientRequest request = call.Request(key);
   if ((call.command.flags & RespCommand::kWrite) != 0) {
-    request.action = wire::EditAction{.words = PackWords(words)};
+    request.action = wire::EditAction{.words = std::move(words)};
   } else {
-    request.action = wire::GetAction{.words = PackWords(words)};
+    request.action = wire::GetAction{.words = std::move(words)};
   }
   return request;
 }
@@ -51,16 +48,24 @@ RespSteps PutAll(RespSteps::Way way, std::vector<wire::ClientRequest> puts) {
 void RunOnEach(const RespCall& call, RespGather gather, std::string_view name) {
   const auto keys = call.arguments.subspan(1);
   call.pipeline.Open(gather, keys.size());
-  for (const std::string_view key : keys) call.pipeline.Add(Command(call, key, name));
+  for (const std::string_view key : keys)
+    call.pipeline.Add(Command(call, key, PackWords({&name, 1})));
 }
 
 }  // namespace
 
-void RespRunOnKey(const RespCall& call) {
+std::string RespWordsOnKey(const RespCall& call) {
   const auto key_at = static_cast<size_t>(call.command.first_key);
   const bool sees_key = (call.command.flags & RespCommand::kSeesKey) != 0;
-  call.pipeline.Run(Command(call, call.arguments[key_at], call.command.name,
-                            call.arguments.subspan(sees_key ? key_at : key_at + 1)));
+  const auto arguments = call.arguments.subspan(sees_key ? key_at : key_at + 1);
+  std::vector<std::string_view> words(1 + arguments.size(), call.command.name);
+  std::ranges::copy(arguments, words.begin() + 1);
+  return PackWords(words);
+}
+
+void RespRunOnKey(const RespCall& call) {
+  const std::string_view key = call.arguments[static_cast<size_t>(call.command.first_key)];
+  call.pipeline.Run(Command(call, key, RespWordsOnKey(call)));
 }
 
 static void RespRunGet(const RespCall& call) {

@@ -22,6 +22,8 @@
 #include "server/resp/programs/resp_program.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_error.h"
+#include "server/resp/resp_handlers.h"
+#include "server/resp/resp_reply.h"
 #include "server/script/lua.h"
 
 namespace eddy::server {
@@ -184,10 +186,21 @@ class ProgramRun final : LuaHost {
   std::vector<wire::Publication> TakePublished() { return door_.TakePublished(); }
 
  private:
+  // Most calls only pass their words to a key, and nothing else has to see them.
+  bool NeedsNoRequest(const RespCommand& command) const {
+    return command.handler == RespRunOnKey && (command.flags & RespCommand::kBlocks) == 0 &&
+           client_.database == program_.database && program_.may_grow &&
+           !host_.clients->events().any();
+  }
+
   std::string RunCommand(const RespCommand& command, Words words, RespVersion version) {
     door_.pipeline().set_version(version);
     const RespCall call{command, words, door_, door_.pipeline(), client_, *host_.clients, options_};
-    if (RespWalksKeys(command)) {
+    if (NeedsNoRequest(command)) {
+      RespWriter writer = door_.pipeline().Answer();
+      const std::string_view key = words[static_cast<size_t>(command.first_key)];
+      RespWriteReply(keys_.Run(key, RespWordsOnKey(call)), &writer);
+    } else if (RespWalksKeys(command)) {
       RunOnListed(call);
     } else if (command.name.ends_with("PUBLISH")) {
       const bool sharded = command.name == "SPUBLISH";
