@@ -86,9 +86,10 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
   NoticeStall(now.monotonic);
   const auto refuse = [&](Error error) { AnswerError(context, origin, std::move(error), 0, 0); };
   if (std::string_view reason; !Ready(&reason)) {
-    return refuse({Code::kUnavailable, fmt::format("nothing done: this node is starting ({}); try "
-                                                   "again in a moment, or another node",
-                                                   reason)});
+    return refuse({Code::kUnavailable,
+                   fmt::format("nothing done: this node is {} ({}); try again in a moment, or "
+                               "another node",
+                               view_.member ? "starting" : "not a member", reason)});
   }
   if (auto ok = CheckKey(request.bucket, request.key); !ok) return refuse(ok.error());
   // Only where a client's request arrives, because a restore causes requests between nodes.

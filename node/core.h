@@ -47,6 +47,8 @@ class Node::Core final : public Router {
        storage::Identity identity, Random random);
 
   void Coordinate(Now now, const Origin& origin, wire::ClientRequest&& request) override {
+    // A blocked client asks anew whenever its key changes.
+    if (origin.Is<ToBlockedClient>() && !origin.command && RefusesWhileLeaving(now, origin)) return;
     Route(now, origin, std::move(request), {});
   }
   std::optional<PeerIndex> LeaderOf(const Placement& placement) const override {
@@ -130,8 +132,10 @@ class Node::Core final : public Router {
     if (background.caches().is_busy()) [[unlikely]]
       EndTurnOfCaches();
   }
-  // Then it takes no further request from its clients.
-  bool is_closing(MonotonicTime now) const { return closing_ && IsAboutToLeave(now); }
+  // True: the node is about to be removed, and has refused this new request of a client.
+  bool RefusesWhileLeaving(Now now, const Origin& origin) {
+    return closing_ && RefuseIfAboutToLeave(now, origin);
+  }
   void Expect(uint64_t op) const { operations_.table().Fetch(op); }
   size_t operations() const {
     return operations_.size() + commands_.size() + logs_.size() + parked_.size() +
@@ -144,7 +148,7 @@ class Node::Core final : public Router {
   const cluster::Report& report() const { return report_; }
 
  private:
-  bool IsAboutToLeave(MonotonicTime now) const;
+  bool RefuseIfAboutToLeave(Now now, const Origin& origin);
   // Not inlined, because every turn would pay for its stack frame.
   [[gnu::noinline]] void EndTurnOfRegions();
   [[gnu::noinline]] void EndTurnOfCaches();

@@ -119,11 +119,19 @@ void Node::Core::ReportProgress(OpContext& context) {
   }
 }
 
-bool Node::Core::IsAboutToLeave(MonotonicTime now) const {
+bool Node::Core::RefuseIfAboutToLeave(Now now, const Origin& origin) {
   // If the members cannot decide on the removal, its clients are better served than refused.
   constexpr int kDeadlinesMax = 5;
-  return view_.member && closing_->version == view_.layouts->newest().version() &&
-         now < closing_->since + kDeadlinesMax * options_.deadline_default;
+  if (!view_.member || closing_->version != view_.layouts->newest().version() ||
+      now.monotonic >= closing_->since + kDeadlinesMax * options_.deadline_default) {
+    return false;
+  }
+  OpContext context = Context(now);
+  AnswerError(context, origin,
+              {Code::kUnavailable,
+               "nothing done: this node is being removed from the cluster; use another node"},
+              0, 0);
+  return true;
 }
 
 }  // namespace eddy::node

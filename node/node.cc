@@ -7,15 +7,6 @@
 
 namespace eddy::node {
 
-namespace {
-
-[[gnu::noinline]] Error BeingRemoved() {
-  return {Code::kUnavailable,
-          "nothing done: this node is being removed from the cluster; use another node"};
-}
-
-}  // namespace
-
 Node::Node(NodeOptions options, BucketTable buckets, ring::Member self, cluster::View view,
            storage::Identity identity, Random random)
     : core_(std::make_unique<Core>(std::move(options), std::move(buckets), std::move(self),
@@ -28,9 +19,8 @@ void Node::Submit(Now now, uint64_t ticket, wire::ClientRequest&& request) {
                       .since = now.monotonic,
                       .read_bytes_max = core_->read_bytes_max};
   OpContext context = core_->Context(now);
-  if (core_->is_closing(now.monotonic)) [[unlikely]] {
-    return AnswerError(context, origin, BeingRemoved(), 0, 0);
-  }
+  if (core_->RefusesWhileLeaving(now, origin)) [[unlikely]]
+    return;
   Caches& caches = core_->background.caches();
   if (!caches.has_limits() || caches.Admit(context, origin, &request)) {
     core_->Coordinate(now, origin, std::move(request));

@@ -155,6 +155,35 @@ class MembershipTest(unittest.TestCase):
             finally:
                 n4.kill()
 
+    def test_workers_of_a_leaving_node_lose_no_job_and_do_not_wait_for_ever(self):
+        def work_until_refused(node, queue):
+            jobs = []
+            with node.resp() as connection:
+                try:
+                    while True:
+                        jobs.append(int(connection.ask("BLPOP", queue, 0)[1]))
+                except harness.RespError as error:
+                    self.assertIn("removed from the cluster", str(error))
+                except ConnectionError:
+                    pass  # as when a node stops, a waiting client is sent elsewhere
+            return jobs
+
+        with Cluster(4) as cluster, concurrent.futures.ThreadPoolExecutor(10) as pool:
+            n1, *_, n4 = cluster.nodes
+            workers = [pool.submit(work_until_refused, n4, queue) for queue in ("idle", *range(8))]
+            try:
+                left_cluster = pool.submit(self.order, n1, "leave", "n4")
+                with n1.resp() as producer:
+                    jobs, deadline = 0, time.monotonic() + SETTLE_SECONDS
+                    while not all(worker.done() for worker in workers) and time.monotonic() < deadline:
+                        producer.ask("RPUSH", jobs % 8, jobs)
+                        jobs += 1
+                    left = [int(job) for queue in range(8) for job in producer.ask("LRANGE", queue, 0, -1)]
+                left_cluster.result(SETTLE_SECONDS)
+                self.assertEqual(sorted(left + [job for worker in workers for job in worker.result(0)]), list(range(jobs)))
+            finally:
+                n4.kill()
+
     def test_any_step_of_growing_survives_kills(self):
         with Cluster(3, addresses=4) as cluster:
             drawn = random.Random(4)

@@ -87,8 +87,12 @@ void Blocking::Take(OpContext& context, wire::ClientReply&& reply) {
 
 wire::ClientReply Blocking::Over(RequestId request) const {
   wire::ClientReply reply{.id = request, .waiting = wire::Waiting::kOver};
-  if (room_.closed())
+  if (room_.closed()) {
     reply.error = Error{Code::kUnavailable, "nothing done: this node is stopping"};
+  } else if (!node_.view.member) {
+    reply.error = Error{Code::kUnavailable,
+                        "nothing done: this node was removed from the cluster; use another node"};
+  }
   return reply;
 }
 
@@ -188,7 +192,7 @@ void Blocking::Tick(OpContext& context) {
   EndLeaves(context);
   if (clients_.empty() && room_.empty()) return;
   const MonotonicTime now = context.now.monotonic;
-  if (room_.closed()) {
+  if (room_.closed() || !node_.view.member) {
     std::vector<uint64_t> all;
     for (const auto& [ticket, client] : clients_.clients()) {
       if (!client.ends) all.push_back(ticket);
