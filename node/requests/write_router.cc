@@ -90,6 +90,12 @@ Error LeaderIsChanging() {
   return {Code::kBusy, "nothing done: the key's leader is changing; try again"};
 }
 
+Error ParkedTooLong() {
+  return {Code::kBusy,
+          "nothing done: the deadline passed while the write waited for a new key leader, a new "
+          "home region or earlier writes; try again"};
+}
+
 // Whether a forwarder routes its request again after this error.
 bool SendsBack(const Error& error) {
   return error.reason == Reason::kSuperseded || error.code == Code::kUnknownOutcome ||
@@ -358,10 +364,7 @@ void WriteRouter::Reset(PeerIndex peer) {
 void WriteRouter::Tick(OpContext& context, std::span<const PeerIndex> members) {
   if (leadership_.Advance(context.now.monotonic, members, &context.effects.sends)) lanes_.Wake();
   for (ParkedWrite& write : lanes_.Tick(context.now.monotonic)) {
-    GiveUpRouting(context, write.origin, &write.routing,
-                  {Code::kBusy,
-                   "nothing done: the deadline passed while the write waited for a new key leader, "
-                   "a new home region or earlier writes; try again"});
+    GiveUpRouting(context, write.origin, &write.routing, ParkedTooLong());
   }
 }
 
@@ -374,7 +377,8 @@ std::vector<ParkedWrite> WriteRouter::TakeDue(OpContext& context,
   std::vector<ParkedWrite> due;
   for (ParkedWrite& write : lanes_.TakeDue(now)) {
     if (write.overtaken || now >= write.deadline) {
-      GiveUpRouting(context, write.origin, &write.routing, LeaderIsChanging());
+      GiveUpRouting(context, write.origin, &write.routing,
+                    write.overtaken ? LeaderIsChanging() : ParkedTooLong());
       continue;
     }
     write.request.deadline = write.deadline - now;
