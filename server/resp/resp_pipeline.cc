@@ -65,8 +65,10 @@ RespPipeline::RespPipeline(Front* front, Outlet* outlet, const RespPipelineLimit
 RespPipeline::~RespPipeline() { *anchor_ = nullptr; }
 
 bool RespPipeline::HasRoom() const {
+  // Steps that begin behind waiting ones have to wait as well, so a busy client would never recover.
+  const auto waits = [](const Overlapping& steps) { return steps.resume != nullptr; };
   return !ending_ && !closed_ && !is_alone_ && !awaits_scripts_ &&
-         overlapping_.size() < kOverlappingMax &&
+         overlapping_.size() < kOverlappingMax && std::ranges::none_of(overlapping_, waits) &&
          end_place_ - first_place_ < limits_.commands_max &&
          operations_open_ < limits_.commands_max && held_bytes_ < limits_.held_bytes_max &&
          !(Awaits() && outlet_->crowded());
@@ -191,9 +193,10 @@ void RespPipeline::EndOverlapping(uint64_t number, const Write& write) {
   overlapping_.erase(std::ranges::find(overlapping_, number, &Overlapping::place));
   awaits_scripts_ &= runs_scripts();
   PlaceAt(number).command = nullptr;  // as in BeginAlone
+  auto resume =
+      overlapping_.empty() ? nullptr : std::exchange(overlapping_.front().resume, nullptr);
   Fill(number, write);
-  if (*anchor == nullptr || closed_ || overlapping_.empty()) return;
-  if (auto resume = std::exchange(overlapping_.front().resume, nullptr)) resume();
+  if (resume && *anchor != nullptr && !closed_) resume();
 }
 
 void RespPipeline::RunInSlot(uint16_t slot, Steps run) {

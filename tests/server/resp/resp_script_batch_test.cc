@@ -74,10 +74,12 @@ TEST_F(ScriptBatchTest, AScriptThatCameTooEarlyIsSentAgainWhenTheEarlierOnesHave
   SendScripts(2);
   Answer(1, kRespTooEarly);
   Answer(0, kRespOneByOne);
-  ASSERT_EQ(front_.held.size(), 3U) << "only the first is sent again";
+  SendScripts(1);
+  ASSERT_EQ(front_.held.size(), 3U) << "only the first is sent again, and the third stays";
   EXPECT_EQ(Answer(2, ":1\r\n"), ":1\r\n");
-  ASSERT_EQ(front_.held.size(), 4U);
+  ASSERT_EQ(front_.held.size(), 5U);
   EXPECT_EQ(ProgramIn(3).after, 0U);
+  EXPECT_EQ(ProgramIn(4).after, ProgramIn(3).id);
   EXPECT_EQ(Answer(3, ":2\r\n"), ":2\r\n");
 }
 
