@@ -1,11 +1,11 @@
-// Group commit for the programs of eventually consistent buckets. Programs that name the same key
-// first wait in one queue, which has one run under way at a time. When its turn comes, all that
+// Group commit for programs, except in buckets with a vote on each key. Programs that name the same
+// key first wait in one queue, which has one run under way at a time. When its turn comes, all that
 // wait in it become a single run, which shares one read and one write
 // (docs/internals/decisions/command-executor.md).
 //
 // A program that waits here holds no key and has read nothing. It may be passed by any other
-// command, because a connection sends a program only when its earlier commands have ended. Part of
-// the node, on its thread.
+// command, because a connection sends a program only when its earlier commands have ended, or names
+// the program that it follows (ProgramInput::has_run). Part of the node, on its thread.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +28,7 @@ class ProgramQueues {
 
   // TakeDue or TakeLate returns the run, or it joins another one.
   void Enter(const Run& run);
-  // The run has ended. Does nothing unless it is the one that a queue waits for.
+  // The run has ended, or is in its log's entry. Does nothing unless a queue waits for it.
   void Leave(const Run& run);
 
   bool HasDue() const { return !due_.empty(); }

@@ -65,7 +65,7 @@ RespPipeline::RespPipeline(Front* front, Outlet* outlet, const RespPipelineLimit
 RespPipeline::~RespPipeline() { *anchor_ = nullptr; }
 
 bool RespPipeline::HasRoom() const {
-  // Steps that begin behind waiting ones have to wait as well, so a busy client would never recover.
+  // Steps behind waiting ones would have to wait too, and a busy client would never recover.
   const auto waits = [](const Overlapping& steps) { return steps.resume != nullptr; };
   return !ending_ && !closed_ && !is_alone_ && !awaits_scripts_ &&
          overlapping_.size() < kOverlappingMax && std::ranges::none_of(overlapping_, waits) &&

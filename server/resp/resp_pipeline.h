@@ -97,8 +97,8 @@ class RespPipeline {
   // their order themselves.
   struct Overlap {
     uint64_t id = 0;  // of these steps; not 0
-    // The pipeline sets these two before the steps begin, if earlier ones are running: the id of the
-    // last of those, and what calls its argument when all have ended, unless the connection has.
+    // If earlier ones are running, the pipeline sets these two before the steps begin: the last
+    // one's id, and a function that calls back when all have ended, unless the connection has.
     uint64_t after = 0;
     std::move_only_function<void(std::move_only_function<void()>)> await_earlier = nullptr;
   };
