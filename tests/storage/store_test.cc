@@ -589,6 +589,8 @@ TEST_F(StoreTest, AJoinSaysWhetherItHasChangedAChunk) {
 }
 
 TEST_F(StoreTest, AChunkAloneHasADirectoryOfItsFormat) {
+  Random random(1);
+  ASSERT_TRUE(OpenIdentity(&engine_, {.cluster = "c"}, &random).has_value());
   const std::string chunk = KeyOfChunk(kKey, "c");
   Execute(1, MakePut("v"), Durability::kSync, kKey);
   Commit();
