@@ -67,7 +67,7 @@ RespPipeline::~RespPipeline() { *anchor_ = nullptr; }
 bool RespPipeline::HasRoom() const {
   // Steps behind waiting ones would have to wait too, and a busy client would never recover.
   const auto waits = [](const Overlapping& steps) { return steps.resume != nullptr; };
-  return !ending_ && !closed_ && !is_alone_ && !awaits_scripts_ &&
+  return !ending_ && !closed_ && !is_alone_ && !awaits_slots_ &&
          overlapping_.size() < kOverlappingMax && std::ranges::none_of(overlapping_, waits) &&
          end_place_ - first_place_ < limits_.commands_max &&
          operations_open_ < limits_.commands_max && held_bytes_ < limits_.held_bytes_max &&
@@ -191,7 +191,7 @@ void RespPipeline::BeginOverlapping(Overlap* overlap) {
 void RespPipeline::EndOverlapping(uint64_t number, const Write& write) {
   const std::shared_ptr<RespPipeline*> anchor = anchor_;
   overlapping_.erase(std::ranges::find(overlapping_, number, &Overlapping::place));
-  awaits_scripts_ &= runs_scripts();
+  awaits_slots_ &= has_slots();
   PlaceAt(number).command = nullptr;  // as in BeginAlone
   auto resume =
       overlapping_.empty() ? nullptr : std::exchange(overlapping_.front().resume, nullptr);
@@ -208,7 +208,7 @@ void RespPipeline::RunInSlot(uint16_t slot, Steps run) {
     RespPipeline* const pipeline = *anchor;
     if (pipeline == nullptr) return;
     std::erase(pipeline->slots_, slot);
-    pipeline->awaits_scripts_ &= pipeline->runs_scripts();
+    pipeline->awaits_slots_ &= pipeline->has_slots();
     pipeline->Fill(number, write);
   });
 }

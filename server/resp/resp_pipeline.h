@@ -111,9 +111,9 @@ class RespPipeline {
   // As RunAlone, but beside others of its kind: it touches keys of this hash slot alone.
   void RunInSlot(uint16_t slot, Steps run);
   // While such commands run, or overlapping steps, no command of another kind must come: after
-  // AwaitScripts there is no room until they have ended.
-  bool runs_scripts() const { return !slots_.empty() || !overlapping_.empty(); }
-  void AwaitScripts() { awaits_scripts_ = runs_scripts(); }
+  // AwaitSlots there is no room until they have ended.
+  bool has_slots() const { return !slots_.empty() || !overlapping_.empty(); }
+  void AwaitSlots() { awaits_slots_ = has_slots(); }
   // Outside of all places, at once. A client that does not take them is disconnected in the end.
   void Push(const Write& write);
   void Push(const std::shared_ptr<SharedOutput>& message);
@@ -292,7 +292,7 @@ class RespPipeline {
   std::vector<uint16_t> slots_;  // in which commands run
   Overlap* gathered_overlap_ = nullptr;
   std::vector<Overlapping> overlapping_;  // in the order of their places
-  bool awaits_scripts_ = false;
+  bool awaits_slots_ = false;
   size_t held_bytes_ = 0;
   std::map<uint64_t, std::string> pushed_;  // by PushBehind, for places that have not left
 

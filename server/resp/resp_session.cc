@@ -91,8 +91,8 @@ class RespSession final : public Session {
       if (*size == 0) break;
       is_held_ = clients_->pause().active() && IsHeld(parser_.arguments());
       if (is_held_) break;
-      if (pipeline_.runs_scripts() && !IsScript(parser_.arguments())) {
-        pipeline_.AwaitScripts();
+      if (pipeline_.has_slots() && !IsScript(parser_.arguments())) {
+        pipeline_.AwaitSlots();
         break;
       }
       if (pipeline_.gathers() &&
