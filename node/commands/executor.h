@@ -125,7 +125,7 @@ class Executor {
   // They keep the key, and its record serves them when their turn has come.
   void Postpone(OpContext& context, OpenedKey&& opened, std::vector<EditQueue::Edit> edits);
   void ServeAgain(OpContext& context, OpenedKey&& opened);
-  // The edit no longer holds up the later commands of its connection.
+  // Lets the next command of the edit's connection run. Call it once the edit has run or failed.
   void LeaveOrder(OpContext& context, EditQueue::Edit* edit);
   // Whether the edits are for a large collection.
   bool NeedRun(const OpenedKey& opened, std::span<const EditQueue::Edit> edits) const;
