@@ -21,6 +21,8 @@ target_compile_options(eddy_options INTERFACE
   $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>
   # g++ would collect its garbage several times in each large unit
   $<$<AND:$<BOOL:${EDDY_UNITS}>,$<CXX_COMPILER_ID:GNU>>:--param=ggc-min-heapsize=750000>
+  # these passes take a twentieth of the compiler's time, and make the server no faster
+  "$<$<AND:$<BOOL:${EDDY_UNITS}>,$<CXX_COMPILER_ID:GNU>>:-fno-schedule-insns2;-fno-ipa-icf;-fno-tree-tail-merge;-fno-code-hoisting;-fno-gcse>"
   # libstdc++ 12 deprecates what its own stable_sort calls
   $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>)
 # An index out of range or an empty optional ends the process instead of reading what is not ours; the price is a
@@ -34,6 +36,8 @@ if(EDDY_SANITIZE)
   target_link_options(eddy_options INTERFACE -fsanitize=${EDDY_SANITIZE})
 else()
   target_compile_options(eddy_options INTERFACE -fstack-protector-strong)
+  # All symbols are bound at the start, so a call of memcpy or operator new needs no stub.
+  target_compile_options(eddy_options INTERFACE -fno-plt)
   target_link_options(eddy_options INTERFACE -Wl,-z,relro,-z,now)
 endif()
 include(${CMAKE_CURRENT_LIST_DIR}/pgo.cmake)
@@ -45,6 +49,11 @@ function(eddy_library name)
   add_library(${name} STATIC ${sources})
   target_link_libraries(${name} PUBLIC eddy_options ${ARG_LINKS})
 
+  # No exception passes through these two, and the code to clean up after one is a tenth of their size. A library that uses JSON
+  # must not be added: the linker could then choose a copy of the parser that aborts on bad input.
+  if(name MATCHES "^eddy_(node|storage)$")
+    target_compile_options(${name} PRIVATE -fno-exceptions)
+  endif()
   # g++ lets a unit grow by 40 % for inlining. A large unit has used that up before a string's move is inlined.
   if(EDDY_UNITS AND NOT EDDY_PROFILE AND name MATCHES "^eddy_(lattice|node|resp|rocks_engine|server|storage|types|wire)$")
     target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=150>)
@@ -75,7 +84,7 @@ function(eddy_test name)
   cmake_parse_arguments(ARG "OPTIMISED" "" "SOURCES;LINKS;APART" ${ARGN})
   eddy_program(${name} SOURCES ${ARG_SOURCES} LINKS ${ARG_LINKS} rapidcheck rapidcheck_gtest GTest::gmock GTest::gtest_main)
   # It would report the private names of other files in the unit.
-  set_property(SOURCE ${PROJECT_BINARY_DIR}/units/${name}_hot.cc APPEND PROPERTY COMPILE_OPTIONS -Wno-shadow)
+  set_property(SOURCE ${PROJECT_BINARY_DIR}/units/${name}_o2.cc APPEND PROPERTY COMPILE_OPTIONS -Wno-shadow)
   if(ARG_OPTIMISED)
     target_compile_options(${name} PRIVATE -O1)
   else()

@@ -3,21 +3,24 @@
 # within a target.
 option(EDDY_UNITS "Compile each target as a few large units instead of file by file" OFF)
 
-# The kinds of unit, with the paths of their sources. The first that matches counts.
-set(eddy_unit_kinds rare seldom cold commands hot)
-# Code that runs when a process starts or an operator asks. It is compiled with -Og.
-set(eddy_rare_code
-  "^server/(admin|config|insight)/"
+# The kinds of unit, named after their optimisation, with the paths of their sources. The first that matches counts. Each level has
+# a second unit, so that a change in one of the largest libraries compiles only a part of it.
+set(eddy_unit_kinds og_second og o1_second o1 o2_second o2)
+# Code that runs when a process starts or an operator asks.
+set(eddy_og_second_code "^server/admin/" "^tools/ctl/(cluster|diagnose)/")
+set(eddy_og_code
+  "^server/(config|insight)/"
   "^server/(core_processes|fatal_signals|main|reload|service_manager|shutdown)\\.cc"
   "^server/(auth/(access_key_settings|first_user)|net/exposure|store/(backup_keeper|data_directory|inspector))\\.cc"
   "^tools/(chaos|ctl|tables)/")
-# Code that a Redis GET or SET does not run. It is compiled with -O1, and in node/ it fills two units.
-set(eddy_seldom_code
+# Code that a Redis GET or SET does not run.
+set(eddy_o1_second_code
   "^node/commands/(transactions/|chunks/voted_chunks\\.cc)"
   "^node/(core_layouts|core_reaping|lease_keeper|caches/evictor)\\.cc"
   "^node/requests/(key_count|key_list)\\.cc"
-  "^node/resend/(crash_recovery|outcome_op|resender|rollback_op)\\.cc")
-set(eddy_cold_code
+  "^node/resend/(crash_recovery|outcome_op|resender|rollback_op)\\.cc"
+  "^tools/(migrate|rdb|backup/export)/")
+set(eddy_o1_code
   "^node/(cluster|upkeep|regions)/"
   "^server/http/"
   "^server/(json_input|key_lister|key_watch|process_tables|quorum_view)\\.cc"
@@ -30,10 +33,11 @@ set(eddy_cold_code
   "^server/resp/commands/resp_(sentinel|settings|slowlog|snapshot|sort|users|walk)\\.cc"
   "^server/resp/programs/resp_(functions|libraries)\\.cc"
   "^storage/rocks/(wal/rocks_log_(check|mend)|rocks_(compactor|directory|meta_copy|open|purge|reclaim|recovery|salvage))\\.cc"
-  "^tools/((backup|migrate|rdb)/|[^/]+$)")
-# Apart, so that a change in one of the largest libraries compiles only a part of it.
-set(eddy_commands_code "^model/types/commands/" "^node/(commands|log)/" "^server/resp/(programs|pubsub)/")
-set(eddy_hot_code ".")
+  "^tools/(backup/|[^/]+$)")
+# All other code.
+set(eddy_o2_second_code "^model/types/commands/" "^node/(commands|log|caches)/" "^server/resp/(programs|pubsub)/"
+  "^server/net/")
+set(eddy_o2_code ".")
 
 function(eddy_unit_kind out path)
   foreach(kind ${eddy_unit_kinds})
@@ -73,8 +77,8 @@ function(eddy_units out target)
   # With a profile, the compiler knows better what is cold.
   if(CMAKE_CXX_FLAGS MATCHES "-O2" AND NOT EDDY_PROFILE)
     set(unit ${PROJECT_BINARY_DIR}/units/${target})
-    set_source_files_properties(${unit}_rare.cc PROPERTIES COMPILE_OPTIONS -Og)
-    set_source_files_properties(${unit}_seldom.cc ${unit}_cold.cc PROPERTIES COMPILE_OPTIONS -O1)
+    set_source_files_properties(${unit}_og.cc ${unit}_og_second.cc PROPERTIES COMPILE_OPTIONS -Og)
+    set_source_files_properties(${unit}_o1.cc ${unit}_o1_second.cc PROPERTIES COMPILE_OPTIONS -O1)
   endif()
   set(${out} ${files} PARENT_SCOPE)
 endfunction()
@@ -83,9 +87,9 @@ endfunction()
 # the first. So the units of these libraries come first, in the order of their optimisation.
 function(eddy_link_optimised_first program)
   if(EDDY_UNITS AND NOT EDDY_PROFILE)
-    foreach(kinds hot|commands seldom|cold)
+    foreach(level o2 o1)
       foreach(library ${ARGN})
-        target_sources(${program} PRIVATE "$<FILTER:$<TARGET_OBJECTS:${library}>,INCLUDE,_(${kinds})[.]cc>")
+        target_sources(${program} PRIVATE "$<FILTER:$<TARGET_OBJECTS:${library}>,INCLUDE,_${level}(_second)?[.]cc>")
       endforeach()
     endforeach()
   endif()
