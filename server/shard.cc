@@ -260,8 +260,9 @@ void Shard::Receive(NodeId from, wire::PeerMessage&& message) {
   // Of what others ask for a client, the node does nothing once no time is left.
   if (auto* forward = std::get_if<wire::ForwardRequest>(&message)) {
     forward->request.deadline -= host_.InputWaited();
-    const bool waits = forward->request.IsWrite()
-                           ? !forwarded_.Admit(from, forward, clock())
+    const bool has_log = buckets_.Find(forward->request.bucket).log;
+    const bool waits = forward->request.IsWrite() || forwarded_.FollowsWaiting(from, *forward)
+                           ? !forwarded_.Admit(from, forward, clock(), has_log)
                            : ParkIfLarge({from, forward->op}, &forward->request, forward->patient);
     if (waits) return;
     node_.LimitReads(admission_.read_bytes_max());
@@ -376,6 +377,7 @@ void Shard::Submit(wire::ClientRequest&& request, Front::Done done, Door door) {
   const MonotonicTime since = clock();
   const Duration wait = patient ? Duration(config_.deadline) : request.deadline;
   Admission::Request asked{std::move(request), std::move(done), since, since + wait, door, patient};
+  if (buckets_.Find(asked.request.bucket).log) asked.order = asked.request.connection;
   if (admission_.Admit(&asked)) Begin(std::move(asked));
 }
 

@@ -1,6 +1,8 @@
 #include "server/memory/admission.h"
 
 #include <algorithm>
+#include <ranges>
+#include <span>
 #include <utility>
 
 #include "base/hash.h"
@@ -36,6 +38,16 @@ constexpr size_t kLoadBytesMin = size_t{2} << 20;
 
 size_t WaitingBytesOf(const wire::ClientRequest& request) {
   return kHeldByAny + node::ValueBytesOf(request);
+}
+
+Admission::Line MainLineOf(const wire::ClientRequest& request) {
+  return request.IsWrite() ? Admission::Line::kWrites : Admission::Line::kReads;
+}
+
+// The time for which a request without a timeout has waited until then does not count.
+void RestartWait(MonotonicTime since, Admission::Request* request) {
+  if (!request->patient || since <= request->since) return;
+  request->until += since - std::exchange(request->since, since);
 }
 
 }  // namespace
@@ -87,13 +99,18 @@ Admission::Charge Admission::ChargeOf(const wire::ClientRequest& request, Line l
 }
 
 bool Admission::Admit(Request* request) {
-  Line line = request->request.IsWrite() ? Line::kWrites : Line::kReads;
+  if (const auto earlier = followers_.find(request->order); earlier != followers_.end()) {
+    Follow(&earlier->second, std::move(*request));
+    return false;
+  }
+  Line line = MainLineOf(request->request);
   WriteCosts::Cost cost;
   if (line == Line::kWrites && QueueOf(line).waiting.empty()) {
     cost = costs_.Of(request->request);
     line = LineOf(request->request, cost);
   }
   if (!QueueOf(line).waiting.empty() || !MayBegin(line)) {
+    if (request->order != 0) followers_.try_emplace(request->order);
     Park(line, std::move(*request));
     return false;
   }
@@ -120,6 +137,30 @@ Admission::Request Admission::TakeFirst(Line line) {
     if (--key->second == 0) queue.keys.erase(key);
   }
   return first;
+}
+
+void Admission::Follow(Followers* followers, Request&& request) {
+  waiting_share_.Add(WaitingBytesOf(request.request));
+  ++memory_.parked_apart;
+  followers->waiting.push_back(std::move(request));
+}
+
+Admission::Request Admission::TakeFirst(Followers* followers) {
+  Request first = std::move(followers->waiting.front());
+  followers->waiting.pop_front();
+  waiting_share_.Take(WaitingBytesOf(first.request));
+  --memory_.parked_apart;
+  return first;
+}
+
+void Admission::AdvanceOrder(uint64_t order) {
+  const auto found = followers_.find(order);
+  if (found == followers_.end()) return;
+  if (found->second.waiting.empty()) return void(followers_.erase(found));
+  Request next = TakeFirst(&found->second);
+  RestartWait(found->second.patient_since, &next);
+  const Line line = MainLineOf(next.request);
+  Park(line, std::move(next));
 }
 
 // A queue that stands still gives no more time: its clients may have turned to another node, and a
@@ -156,14 +197,26 @@ std::optional<Admission::Request> Admission::Next(MonotonicTime now) {
     if (next.until > now) QueueOf(line).moved_at = now;
     // Waiting only prolongs it: writes also pile up behind replicas that have failed.
     if (next.until > now && line != Line::kReads && IsLoaded(now)) NoteLoad(now);
+    // A large write may wait far longer than those that follow it could.
+    if (IsApart(line) && next.order != 0) followers_.at(next.order).patient_since = now;
+    AdvanceOrder(next.order);
     return next;
   }
   return std::nullopt;
 }
 
-std::vector<Admission::Request> Admission::TakeIf(
-    const std::function<bool(const Request&, Line)>& is_taken) {
+std::vector<Admission::Request> Admission::TakeIf(const Filter& is_taken) {
   std::vector<Request> taken;
+  for (Followers& followers : std::views::values(followers_)) {
+    const auto leaves = [&](const Request& each) { return is_taken(each, std::nullopt); };
+    if (std::ranges::none_of(followers.waiting, leaves)) continue;
+    for (size_t left = followers.waiting.size(); left > 0; --left) {
+      Request request = TakeFirst(&followers);
+      leaves(request) ? taken.push_back(std::move(request))
+                      : Follow(&followers, std::move(request));
+    }
+  }
+  const size_t taken_followers = taken.size();
   for (const Line line : {Line::kReads, Line::kWrites, Line::kLargeWrites, Line::kForSpace}) {
     const std::deque<Request>& waiting = QueueOf(line).waiting;
     if (std::ranges::none_of(waiting, [&](const Request& each) { return is_taken(each, line); })) {
@@ -175,15 +228,18 @@ std::vector<Admission::Request> Admission::TakeIf(
                               : Park(line, std::move(request));
     }
   }
+  for (const Request& first : std::span(taken).subspan(taken_followers)) AdvanceOrder(first.order);
   return taken;
 }
 
 std::vector<Admission::Request> Admission::TakeExpired(MonotonicTime now) {
-  return TakeIf([&](const Request& request, Line line) { return ExpiryOf(request, line) <= now; });
+  return TakeIf([&](const Request& request, std::optional<Line> line) {
+    return line ? ExpiryOf(request, *line) <= now : !request.patient && request.until <= now;
+  });
 }
 
 void Admission::Drop(NodeId forwarder) {
-  TakeIf([&](const Request& request, Line /*line*/) {
+  TakeIf([&](const Request& request, std::optional<Line> /*line*/) {
     return request.envelope != nullptr && request.envelope->from == forwarder;
   });
 }
@@ -196,7 +252,8 @@ void Admission::WaitForSpace(NeedsSpace needs_space, MonotonicTime now) {
   while (!QueueOf(Line::kForSpace).waiting.empty()) {
     Request write = TakeFirst(Line::kForSpace);
     // Its wait in the main line begins now.
-    if (write.patient) write.until += now - std::exchange(write.since, now);
+    RestartWait(now, &write);
+    if (write.order != 0) followers_.at(write.order).patient_since = now;
     Park(Line::kWrites, std::move(write));
   }
   std::deque<Request>& writes = QueueOf(Line::kWrites).waiting;

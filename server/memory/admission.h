@@ -12,7 +12,8 @@
 //
 // Two kinds of writes step out of that line, so that the others need not wait for them: writes of
 // large records, which have a window of their own, and writes that wait for disk space. Later
-// writes to the same key follow them, which keeps the order of a pipeline.
+// writes to the same key follow them, which keeps the order of a pipeline. A replicated log keeps
+// that order across keys, so there all later requests of the connection follow one that waits.
 //
 // Values, no clock: time is passed in. Loop thread only.
 #pragma once
@@ -70,6 +71,7 @@ class Admission {
     bool patient = false;                          // its client named no timeout
     std::unique_ptr<Envelope> envelope = nullptr;  // null: of a client of this node
     Charge charge = {};                            // set when it may begin
+    uint64_t order = 0;  // not 0: requests with the same number begin in the order of their arrival
   };
   using NeedsSpace = std::function<bool(const wire::ClientRequest&)>;
 
@@ -110,6 +112,8 @@ class Admission {
   void AllowLargeWrites(bool allowed) { large_writes_allowed_ = allowed; }
 
   size_t waiting() const { return memory_.parked + memory_.parked_apart; }
+  // Whether a request with this Request::order waits.
+  bool HasWaiting(uint64_t order) const { return followers_.contains(order); }
   const WriteCosts& costs() const { return costs_; }
   // For whatever else holds some of it.
   RequestMemory& memory() { return memory_; }
@@ -127,6 +131,14 @@ class Admission {
     std::map<uint64_t, size_t> keys;  // of a line apart: how many wait, by a hash of their key
   };
 
+  // The requests of one order behind the first, which is in a queue.
+  struct Followers {
+    std::deque<Request> waiting;
+    MonotonicTime patient_since = MonotonicTime::min();
+  };
+  // Nullopt: the request follows another.
+  using Filter = std::function<bool(const Request&, std::optional<Line>)>;
+
   static bool IsApart(Line line) { return line > Line::kWrites; }
   Queue& QueueOf(Line line) { return queues_[static_cast<size_t>(line)]; }
   const Queue& QueueOf(Line line) const { return queues_[static_cast<size_t>(line)]; }
@@ -140,7 +152,11 @@ class Admission {
   void NoteLoad(MonotonicTime now);
   void Park(Line line, Request&& request);
   Request TakeFirst(Line line);
-  std::vector<Request> TakeIf(const std::function<bool(const Request&, Line)>& is_taken);
+  void Follow(Followers* followers, Request&& request);
+  Request TakeFirst(Followers* followers);
+  // The first request of this order has left the queues, so the next one enters them.
+  void AdvanceOrder(uint64_t order);
+  std::vector<Request> TakeIf(const Filter& is_taken);
 
   const Duration write_time_max_;
   RequestMemory memory_;
@@ -148,6 +164,7 @@ class Admission {
   MemoryShare under_way_share_;  // without large writes
   WriteCosts costs_;
   std::array<Queue, 4> queues_;  // by Line
+  std::map<uint64_t, Followers> followers_;  // by order
   NeedsSpace needs_space_;
   bool writes_held_ = false;
   bool large_writes_allowed_ = true;

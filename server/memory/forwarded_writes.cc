@@ -3,6 +3,8 @@
 #include <memory>
 #include <utility>
 
+#include "base/hash.h"
+
 namespace eddy::server {
 
 namespace {
@@ -12,9 +14,18 @@ Admission::Envelope Unwrap(Admission::Request write) {
   return std::move(*write.envelope);
 }
 
+// A round holds the requests of one connection that keep their order (node/requests/write_lanes.h).
+uint64_t OrderOfRound(NodeId from, const wire::ForwardRequest& request) {
+  return request.round == 0 ? 0 : Hash64({}, request.round) ^ from.low;
+}
+
 }  // namespace
 
-bool ForwardedWrites::Admit(NodeId from, wire::ForwardRequest* write, MonotonicTime now) {
+bool ForwardedWrites::FollowsWaiting(NodeId from, const wire::ForwardRequest& request) const {
+  return waiting() > 0 && admission_.HasWaiting(OrderOfRound(from, request));
+}
+
+bool ForwardedWrites::Admit(NodeId from, wire::ForwardRequest* write, MonotonicTime now, bool has_log) {
   const wire::ClientRequest& request = write->request;
   if (waiting() == 0) {
     // The coordinator has charged as much.
@@ -25,6 +36,7 @@ bool ForwardedWrites::Admit(NodeId from, wire::ForwardRequest* write, MonotonicT
     return true;
   const MonotonicTime until = now + request.deadline * 3 / 4;
   Admission::Request asked{std::move(write->request), nullptr, now, until};
+  if (has_log) asked.order = OrderOfRound(from, *write);
   asked.envelope =
       std::make_unique<Admission::Envelope>(Admission::Envelope{from, std::move(*write)});
   if (!admission_.Admit(&asked)) return false;

@@ -26,8 +26,12 @@ class ForwardedWrites {
   ForwardedWrites(size_t bytes_max, const storage::RecordSizes* sizes)
       : admission_(bytes_max, Duration::max(), sizes) {}
 
-  // Whether the node may have the write now. If not it is taken, and waits.
-  [[nodiscard]] bool Admit(NodeId from, wire::ForwardRequest* write, MonotonicTime now);
+  // Whether the node may have the write now. If not it is taken, and waits. It also takes a read
+  // for which FollowsWaiting is true. `has_log`: its database has a replicated log.
+  [[nodiscard]] bool Admit(NodeId from, wire::ForwardRequest* write, MonotonicTime now,
+                           bool has_log = false);
+  // Whether an earlier request of its connection waits here, which it must not overtake.
+  bool FollowsWaiting(NodeId from, const wire::ForwardRequest& request) const;
   // The next write that the node may have, with the time that is left as its deadline.
   [[nodiscard]] std::optional<Admission::Envelope> Next(MonotonicTime now);
   bool HasNext() const { return admission_.HasNext(); }

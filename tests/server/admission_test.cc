@@ -308,5 +308,83 @@ TEST_F(AdmissionTest, ForwardedWritesToALargeKeyRunOneAtATime) {
   EXPECT_TRUE(admit(7, "large", {"APPEND", "x"})) << "the second was never answered";
 }
 
+class AdmissionInOrderTest : public AdmissionTest {
+ protected:
+  // Whether it may begin now.
+  bool AdmitInOrder(Admission::Request request, uint64_t order, bool patient = true) {
+    request.order = order;
+    request.patient = patient;
+    return admission_.Admit(&request);
+  }
+};
+
+TEST_F(AdmissionInOrderTest, SmallWritesAndReadsFollowALargeWriteOfTheirConnection) {
+  admission_.AllowLargeWrites(false);
+  EXPECT_FALSE(AdmitInOrder(Put("payload", 2'000'000), 7));
+  EXPECT_FALSE(AdmitInOrder(Put("queue", 1), 7));
+  EXPECT_FALSE(AdmitInOrder(Get(), 7));
+  EXPECT_TRUE(AdmitInOrder(Put("other", 1), 8));
+  EXPECT_FALSE(admission_.HasNext());
+  admission_.AllowLargeWrites(true);
+  for (const std::string_view key : {"payload", "queue", "k"}) {
+    EXPECT_EQ(admission_.Next(now_).value().request.key, key);
+  }
+  EXPECT_EQ(admission_.waiting(), 0u);
+  EXPECT_TRUE(AdmitInOrder(Get(), 7));
+}
+
+TEST_F(AdmissionInOrderTest, AReadStaysBetweenWritesThatWaitForTheDisk) {
+  admission_.HoldWrites(true, now_);
+  EXPECT_FALSE(AdmitInOrder(Put("first", 1), 7));
+  EXPECT_FALSE(AdmitInOrder(Get(), 7));
+  EXPECT_FALSE(AdmitInOrder(Put("last", 1), 7));
+  admission_.HoldWrites(false, now_);
+  for (const std::string_view key : {"first", "k", "last"}) {
+    EXPECT_EQ(admission_.Next(now_).value().request.key, key);
+  }
+}
+
+TEST_F(AdmissionInOrderTest, OnlyARequestWithATimeoutExpiresBehindOneThatMayWaitLonger) {
+  admission_.WaitForSpace(node::MayGrow, now_);
+  EXPECT_FALSE(AdmitInOrder(Put("first", 1), 7));
+  EXPECT_FALSE(AdmitInOrder(Edit("hurried", {"DEL"}), 7, /*patient=*/false));
+  EXPECT_FALSE(AdmitInOrder(Get(), 7));
+  now_ += seconds(40);
+  const std::vector<Admission::Request> expired = admission_.TakeExpired(now_);
+  ASSERT_EQ(expired.size(), 1u);
+  EXPECT_EQ(expired[0].request.key, "hurried");
+  admission_.WaitForSpace(nullptr, now_);
+  EXPECT_EQ(admission_.Next(now_).value().request.key, "first");
+  EXPECT_GT(admission_.Next(now_).value().until, now_);
+}
+
+TEST_F(AdmissionInOrderTest, TheNextRequestGoesOnWhenTheFirstHasExpired) {
+  admission_.AllowLargeWrites(false);
+  EXPECT_FALSE(AdmitInOrder(Put("payload", 2'000'000, seconds(1)), 7, /*patient=*/false));
+  EXPECT_FALSE(AdmitInOrder(Put("queue", 1), 7));
+  EXPECT_EQ(admission_.TakeExpired(now_ + seconds(1)).size(), 1u);
+  EXPECT_EQ(admission_.Next(now_ + seconds(1)).value().request.key, "queue");
+  EXPECT_FALSE(admission_.HasWaiting(7));
+}
+
+TEST_F(AdmissionInOrderTest, ForwardedRequestsFollowTheirRoundUntilTheirSenderIsDown) {
+  ForwardedWrites forwarded(kMax, &sizes_);
+  forwarded.AllowLargeWrites(false);
+  const NodeId peer{.high = 1, .low = 1};
+  const auto admit = [&](Admission::Request asked, uint64_t round) {
+    wire::ForwardRequest message{.request = std::move(asked.request), .round = round};
+    message.request.deadline = seconds(4);
+    return forwarded.Admit(peer, &message, now_, /*has_log=*/true);
+  };
+  EXPECT_FALSE(admit(Put("payload", 2'000'000), 9));
+  EXPECT_FALSE(admit(Put("queue", 1), 9));
+  EXPECT_TRUE(admit(Put("other", 1), 10));
+  EXPECT_TRUE(forwarded.FollowsWaiting(peer, {.round = 9}));
+  EXPECT_FALSE(forwarded.FollowsWaiting({.high = 2, .low = 2}, {.round = 9}));
+  forwarded.PeerDown(peer);
+  EXPECT_EQ(forwarded.waiting(), 0u);
+  EXPECT_TRUE(admit(Put("queue", 1), 9));
+}
+
 }  // namespace
 }  // namespace eddy::server
