@@ -56,7 +56,7 @@ void RespWait::Begin() {
   client_->waits = shared_from_this();
   if (!RespLieTogether(program_.database, keys_)) return GoApart();
   sources_.push_back({.wait = RespRequestOf(program_, keys_)});
-  GoOn();
+  Proceed();
 }
 
 bool RespWait::IsBlocked() const {
@@ -84,7 +84,7 @@ void RespWait::GoApart() {
     sources_.push_back({.wait = request(PackWords(pop), keys_[0], true),
                         .take = RespRequestOf(program_, keys_),
                         .is_due = true});
-    return GoOn();
+    return Proceed();
   }
   for (size_t i = 0; i < keys_.size(); ++i) {
     const std::string one = ForOneKey(words, keys_.size(), i);
@@ -92,10 +92,10 @@ void RespWait::GoApart() {
                         .take = request(one, keys_[i], false),
                         .is_due = true});
   }
-  GoOn();
+  Proceed();
 }
 
-void RespWait::GoOn() {
+void RespWait::Proceed() {
   if (client_ == nullptr || takes_) return;
   const auto due = std::ranges::find_if(sources_, &Source::is_due);
   if (due != sources_.end() && !ending_ && !is_unblocked_) {
@@ -132,18 +132,18 @@ void RespWait::Woken(size_t source, wire::ClientReply reply) {
   } else {
     sources_[source].is_due = true;
   }
-  GoOn();
+  Proceed();
 }
 
 void RespWait::Taken(wire::ClientReply reply) {
   takes_ = false;
-  if (!reply.error && RespIsNull(reply.result)) return GoOn();
+  if (!reply.error && RespIsNull(reply.result)) return Proceed();
   if (of_streams_ && !reply.error && !reply.result.starts_with('-')) {
     streams_.push_back(std::move(reply.result));
   } else {
     ending_ = std::move(reply);
   }
-  GoOn();
+  Proceed();
 }
 
 void RespWait::End(const wire::ClientReply& reply) {

@@ -50,7 +50,7 @@ struct RespWait : std::enable_shared_from_this<RespWait> {
   };
 
   void GoApart();
-  void GoOn();
+  void Proceed();
   void Woken(size_t source, wire::ClientReply reply);
   void Taken(wire::ClientReply reply);
   void End(const wire::ClientReply& reply);
