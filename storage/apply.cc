@@ -53,6 +53,10 @@ std::unexpected<Error> HasTwin() {
               "directory, or the client's context was not made by this cluster");
 }
 
+std::unexpected<Error> CommandIsDamaged() {
+  return Fail(Code::kInvalidArgument, "a command that is damaged");
+}
+
 Result<std::string> ApplyPut(PutVerb* put, std::string_view stored, uint64_t remembered_since,
                              uint32_t* siblings) {
   Result<Record> record = DecodeOutline(stored);
@@ -112,8 +116,8 @@ Result<lattice::Excerpt> OpenForEdit(const EditVerb& edit, std::string_view stor
 }
 
 // `*patch`: is set where one makes the result of `stored`.
-Result<std::string> RunEdit(EditVerb* edit, std::string_view packed, std::string_view stored,
-                            uint64_t remembered_since, std::string* reply,
+Result<std::string> RunEdit(EditVerb* edit, std::span<const std::string_view> words,
+                            std::string_view stored, uint64_t remembered_since, std::string* reply,
                             std::string* patch = nullptr) {
   Result<lattice::Excerpt> key = OpenForEdit(*edit, stored);
   if (!key.has_value()) return std::unexpected(key.error());
@@ -122,21 +126,18 @@ Result<std::string> RunEdit(EditVerb* edit, std::string_view packed, std::string
     return HasTwin();
   }
   terms.author.history.begin = std::max(terms.author.history.begin, remembered_since);
-  const auto words = UnpackWords(packed);
-  if (!words.has_value()) return Fail(Code::kInvalidArgument, "a command that is damaged");
-  if (words->front() == kJoinCommand) {
-    const Result<Record> joined = DecodeRecord(words->back());
+  if (words.front() == kJoinCommand) {
+    const Result<Record> joined = DecodeRecord(words.back());
     if (!joined.has_value()) return Fail(Code::kInvalidArgument, joined.error().text);
     key->ReadAll().Join(*joined);
   } else {
-    *reply = types::EditExcerpt(*words, terms, &*key);
+    *reply = types::EditExcerpt(words, terms, &*key);
   }
   std::optional<std::string> change = EncodePatch(*key, stored);
   std::string encoded = change ? ApplyOwnPatch(*change, stored) : EncodeRecord(key->ReadAll());
   if (change && patch != nullptr) *patch = *std::move(change);
   // What such an edit joins is decided already, so it cannot be refused.
-  const bool only_joins =
-      words->front() == types::kChunkEdit && types::DotsOfChunkEdit(*words) == 0;
+  const bool only_joins = words.front() == types::kChunkEdit && types::DotsOfChunkEdit(words) == 0;
   if (encoded.size() > kWrittenRecordBytesMax && encoded.size() > stored.size() && !only_joins) {
     return Fail(Code::kTooLarge,
                 fmt::format("the key would have {} bytes, and a key may have {}: spread what is in "
@@ -210,7 +211,8 @@ Result<VotedChange> Hold(EditVerb* edit, const HoldWords& hold, const Voted& bef
   // As the transaction has seen the key.
   edit->terms.now = hold.now;
   std::string unheard;
-  Result<std::string> held = RunEdit(edit, hold.words, before.record, remembered_since, &unheard);
+  Result<std::string> held =
+      RunEdit(edit, *UnpackWords(hold.words), before.record, remembered_since, &unheard);
   if (!held.has_value()) return std::unexpected(held.error());
   if (held->size() + before.record.size() > kWrittenRecordBytesMax) {
     return Fail(Code::kTooLarge,
@@ -235,12 +237,12 @@ Result<VotedChange> Hold(EditVerb* edit, const HoldWords& hold, const Voted& bef
 
 Result<VotedChange> ChangeVoted(EditVerb* edit, const Voted& before, uint64_t remembered_since,
                                 std::string* reply) {
-  const auto words = UnpackWords(edit->words);
-  if (!words.has_value()) return Fail(Code::kInvalidArgument, "a command that is damaged");
-  if (const auto hold = HoldIn(*words)) {
+  const auto words = edit->words.unpacked();
+  if (words.empty()) return CommandIsDamaged();
+  if (const auto hold = HoldIn(words)) {
     return Hold(edit, *hold, before, remembered_since, reply);
   }
-  if (const auto settle = SettleIn(*words)) {
+  if (const auto settle = SettleIn(words)) {
     types::ReplyWriter(reply).Status("OK");
     if (settle->transaction != before.holder) return AsItIs(before);
     VotedChange change{std::string(settle->committed ? before.held : before.record), {}, {}};
@@ -252,7 +254,7 @@ Result<VotedChange> ChangeVoted(EditVerb* edit, const Voted& before, uint64_t re
     return change;
   }
   if (!before.holder.empty()) return Fail(Code::kBusy, "a transaction holds the key; try again");
-  Result<std::string> record = RunEdit(edit, edit->words, before.record, remembered_since, reply);
+  Result<std::string> record = RunEdit(edit, words, before.record, remembered_since, reply);
   if (!record.has_value()) return std::unexpected(record.error());
   return VotedChange{*std::move(record), {}, {}};
 }
@@ -320,10 +322,10 @@ namespace {
 // have learnt of a later change since the leader has read the key. Unwraps a vote, and sets
 // `*outcomes` to those that come with it.
 bool IsOutdated(EditVerb* edit, const Voted& before, std::string* outcomes) {
-  const auto words = UnpackWords(edit->words);
-  if (!words.has_value()) return false;
-  const auto vote = VoteIn(*words);
-  if (!vote) return HasVotedChunks(before.record) && !HoldIn(*words) && !SettleIn(*words);
+  const auto words = edit->words.unpacked();
+  if (words.empty()) return false;
+  const auto vote = VoteIn(words);
+  if (!vote) return HasVotedChunks(before.record) && !HoldIn(words) && !SettleIn(words);
   if (vote->base != DigestOfVotedRecord(before.record)) return true;
   *outcomes = vote->outcomes;
   edit->words = std::string(vote->words);
@@ -445,7 +447,9 @@ Result<std::string> ApplyVotedEdit(EditVerb* edit, std::string_view stored,
 Result<std::string> ApplyEdit(EditVerb* edit, std::string_view stored, uint64_t remembered_since,
                               Applied* applied) {
   if (edit->round.has_value()) return ApplyVotedEdit(edit, stored, remembered_since, applied);
-  return RunEdit(edit, edit->words, stored, remembered_since, &applied->reply, &applied->patch);
+  if (edit->words.unpacked().empty()) return CommandIsDamaged();
+  return RunEdit(edit, edit->words.unpacked(), stored, remembered_since, &applied->reply,
+                 &applied->patch);
 }
 
 Result<std::string> ApplyPromise(const PromiseVerb& promise, std::string_view stored,

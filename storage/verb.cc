@@ -13,10 +13,13 @@ bool NeedsRoom(const StoreVerb& verb) {
   if (std::holds_alternative<PutVerb>(verb.action)) return true;
   const auto* edit = std::get_if<EditVerb>(&verb.action);
   if (edit == nullptr) return false;
-  auto words = UnpackWords(edit->words);
-  if (const auto vote = words ? VoteIn(*words) : std::nullopt) words = UnpackWords(vote->words);
-  return words &&
-         (words->front() == kJoinCommand || types::MannerOf(*words) == types::Manner::kGrows);
+  const auto grows = [](std::span<const std::string_view> words) {
+    return !words.empty() &&
+           (words.front() == kJoinCommand || types::MannerOf(words) == types::Manner::kGrows);
+  };
+  const auto vote = VoteIn(edit->words.unpacked());
+  const auto voted_on = vote ? UnpackWords(vote->words) : std::nullopt;
+  return grows(voted_on ? *voted_on : edit->words.unpacked());
 }
 
 std::vector<RowName> RowsOf(const StoreVerb& verb) {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/hash.h"
+#include "base/parsed_command.h"
 #include "base/status.h"
 #include "model/record/record.h"
 #include "model/record/round.h"
@@ -85,7 +86,7 @@ struct DeleteVerb {
 // A command on the key that is coordinated here (model/types/command.h): its reply and what it
 // makes of the record, in one step. Results as for PutVerb; the reply is in the first one.
 struct EditVerb {
-  std::string words;                // packed (base/words.h)
+  ParsedCommand words;
   std::vector<std::string> others;  // what other replicas hold of the key, joined first
   types::EditTerms terms;
   // Of a record with so many bytes it decodes what the command reaches for, and makes a patch.

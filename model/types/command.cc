@@ -1,9 +1,7 @@
 #include "model/types/command.h"
 
 #include <algorithm>
-#include <array>
 #include <functional>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -11,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/glob.h"
+#include "base/name_table.h"
 #include "base/text.h"
 #include "base/words.h"
 #include "model/types/chunks/chunk_edit.h"
@@ -20,23 +19,6 @@
 namespace eddy::types {
 
 namespace {
-
-constexpr size_t kNameBytesMax = 32;
-
-// In capitals.
-class CommandName {
- public:
-  explicit CommandName(std::string_view name) : size_(std::min(name.size(), kNameBytesMax)) {
-    std::ranges::transform(name.substr(0, size_), name_.begin(), [](char c) {
-      return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
-    });
-  }
-  std::string_view view() const { return {name_.data(), size_}; }
-
- private:
-  std::array<char, kNameBytesMax> name_{};
-  size_t size_;
-};
 
 void RunCommand(const Call& call) {
   const Command* const command = FindCommand(call.name());
@@ -74,12 +56,11 @@ std::vector<const Command*> Commands() {
 
 const Command* FindCommand(std::string_view name) {
   static const auto kByName = [] {
-    std::unordered_map<std::string_view, const Command*> all;  // lookup only
-    for (const Command* command : Commands()) CHECK(all.emplace(command->name, command).second);
+    NameTable<Command> all;
+    for (const Command* command : Commands()) all.Add(command);
     return all;
   }();
-  const auto found = kByName.find(CommandName(name).view());
-  return found == kByName.end() ? nullptr : found->second;
+  return kByName.Find(name);
 }
 
 Manner MannerOf(std::string_view name) {

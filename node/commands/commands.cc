@@ -14,7 +14,8 @@ namespace eddy::node {
 using ChunkWork = EditQueue::ChunkWork;
 
 void Commands::Begin(OpContext& context, Coordination&& coordination, wire::EditAction&& action) {
-  RequestKind kind = DecodeEdit(action.words, coordination.linearizable());
+  ParsedCommand words(std::move(action.words));
+  RequestKind kind = DecodeEdit(words.unpacked(), coordination.linearizable());
   if (coordination.logged && (std::holds_alternative<storage::HoldWords>(kind) ||
                               std::holds_alternative<storage::SettleWords>(kind))) {
     kind = UnknownCommand{};
@@ -54,7 +55,7 @@ void Commands::Begin(OpContext& context, Coordination&& coordination, wire::Edit
     edit.work = ChunkWork::kExpire;
   } else if (const auto* const round = std::get_if<NewRoundCommand>(&kind)) {
     executor_.reader().Outbid(edit.coordination.key, round->greater_than);
-    action.words = PackWords({&types::kSeveral, 1});
+    words = PackWords({&types::kSeveral, 1});
   } else if (std::holds_alternative<RestoredCommand>(kind)) {
     executor_.chunks().InvalidateIndex(edit.coordination.key);
     return edit.Answer(context, {});
@@ -63,7 +64,7 @@ void Commands::Begin(OpContext& context, Coordination&& coordination, wire::Edit
         context, {.error = Error{Code::kUnsupported,
                                  "nothing done: this node does not know the command; upgrade it"}});
   }
-  edit.words = std::move(action.words);
+  edit.words = std::move(words);
   if (std::holds_alternative<StepsCommand>(kind)) {
     return transactions_.BeginSteps(context, std::move(edit));
   }
@@ -88,14 +89,15 @@ void Commands::Begin(OpContext& context, Coordination&& coordination, Writes::Co
   coordination.shows_context = true;
   const bool logged = coordination.logged;
   const ChunkWork restore = command.has_chunks && !logged ? ChunkWork::kRestore : ChunkWork::kJoin;
+  ParsedCommand words(std::move(command.words));
   if (logged && command.restores) {
     // A log changes chunks like any other records.
-    const std::string_view chunk = (*UnpackWords(command.words))[1];
+    const std::string_view chunk = words.unpacked()[1];
     if (!chunk.empty()) coordination.key = storage::KeyOfChunk(coordination.key, chunk);
   }
   const bool alone = logged && (command.restores || command.seen);
   executor_.Queue(context, {.coordination = std::move(coordination),
-                            .words = std::move(command.words),
+                            .words = std::move(words),
                             .seen = std::move(command.seen),
                             .alone = alone,
                             .grows = !command.only_deletes || !logged,

@@ -16,6 +16,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "base/parsed_command.h"
 #include "node/operation.h"
 #include "storage/key.h"
 
@@ -37,7 +38,7 @@ class EditQueue {
   };
   struct Edit {
     Coordination coordination;
-    std::string words;     // packed
+    ParsedCommand words;   // of a program: its bytes, which need not be words
     uint64_t program = 0;  // not an edit, but this one's turn to have the key
     // Only if all that is there was seen; for linearizable buckets.
     std::optional<lattice::CausalContext> seen = {};

@@ -249,10 +249,10 @@ void Executor::ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Tur
   const bool settles = turn.edits.front().intent == EditQueue::Intent::kSettle;
   std::vector<EditQueue::Edit> early;
   if (opened.term != 0) {
-    if (!opened.error) early = TakeEarly(&turn.edits);
+    if (!opened.error) early = order_.TakeEarly(&turn.edits);
     log_writer_.Screen(context, opened, turn.edits);
     for (EditQueue::Edit& edit : turn.edits) {
-      if (edit.is_answered) LeaveOrder(context, &edit);
+      if (edit.is_answered) order_.Leave(context, &edit);
     }
     std::erase_if(turn.edits, [](const EditQueue::Edit& edit) { return edit.is_answered; });
   }
@@ -273,7 +273,7 @@ void Executor::ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Tur
     opened.error = TooManyOperations();
   }
   for (EditQueue::Edit& edit : turn.edits) {
-    LeaveOrder(context, &edit);
+    order_.Leave(context, &edit);
     if (WaitsForHolder(context, opened, &edit)) continue;
     if (opened.error || node_.operations.full()) {
       edit.Answer(context, {.error = NothingWritten(opened.error.value_or(TooManyOperations()))});
@@ -286,36 +286,10 @@ void Executor::ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Tur
       writer_.Run(context, std::move(edit), &opened);
     }
   }
-  if (!early.empty()) return Postpone(context, std::move(opened), std::move(early));
+  if (!early.empty()) return order_.Postpone(context, std::move(opened), std::move(early));
   const Coordination* const next = turn.last ? nullptr : queue_.Next(opened.key);
   if (next != nullptr) reader_.Read(context, *next);
   if (settles) Resume(context, opened.key);
-}
-
-std::vector<EditQueue::Edit> Executor::TakeEarly(std::vector<EditQueue::Edit>* edits) const {
-  const auto first =
-      std::ranges::find_if_not(*edits, [&](const auto& edit) { return order_.IsNext(edit); });
-  std::vector<EditQueue::Edit> early(std::make_move_iterator(first),
-                                     std::make_move_iterator(edits->end()));
-  edits->erase(first, edits->end());
-  return early;
-}
-
-void Executor::Postpone(OpContext& context, OpenedKey&& opened,
-                        std::vector<EditQueue::Edit> edits) {
-  const EditQueue::Edit& first = queue_.Postpone(opened.key, std::move(edits));
-  // The commands before it may just have run.
-  if (order_.IsNext(first)) return ServeAgain(context, std::move(opened));
-  order_.Wait(first, std::move(opened));
-}
-
-void Executor::ServeAgain(OpContext& context, OpenedKey&& opened) {
-  CHECK(queue_.PassOn(opened.key));
-  context.inbox.opened.push_back(std::move(opened));
-}
-
-void Executor::LeaveOrder(OpContext& context, EditQueue::Edit* edit) {
-  if (auto next = order_.Leave(edit)) ServeAgain(context, *std::move(next));
 }
 
 bool Executor::WaitsForHolder(OpContext& context, const OpenedKey& opened, EditQueue::Edit* edit) {
@@ -562,7 +536,7 @@ void Executor::Write(OpContext& context, Run& run) {
       if (!key.is_drained && !run.OnlyLooks()) room_.Change(key.key);
     }
     collections_.PutBack(context, run);
-    for (Run::Request& request : run.requests) LeaveOrder(context, &request.edit);
+    for (Run::Request& request : run.requests) order_.Leave(context, &request.edit);
     if (run.kind == Run::Kind::kProgram) program_queues_.Leave(run);
     return Release(context, run, false);
   }
@@ -654,7 +628,7 @@ void Executor::End(OpContext& context, Run& run, const wire::ClientReply& writte
     }
     if (request.may_wait()) room_.Leave(request.id(), false);
     EditQueue::Edit& edit = request.edit;
-    LeaveOrder(context, &edit);
+    order_.Leave(context, &edit);
     wire::ClientReply reply = std::move(request.reply).value_or(wire::ClientReply());
     // A command that was refused has no part in what the others have come to. But the key's type
     // may be the work of a change that has failed.

@@ -119,14 +119,6 @@ class Executor {
   // A short cut past the queues, for keys of a replicated log that nobody else wants.
   void HoldFreeKeys(Run& run);
   void ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Turn&& turn);
-  // Removes and returns the first edit that has to wait for an earlier command of its connection,
-  // and all behind it.
-  std::vector<EditQueue::Edit> TakeEarly(std::vector<EditQueue::Edit>* edits) const;
-  // They keep the key, and its record serves them when their turn has come.
-  void Postpone(OpContext& context, OpenedKey&& opened, std::vector<EditQueue::Edit> edits);
-  void ServeAgain(OpContext& context, OpenedKey&& opened);
-  // Lets the next command of the edit's connection run. Call it once the edit has run or failed.
-  void LeaveOrder(OpContext& context, EditQueue::Edit* edit);
   // Whether the edits are for a large collection.
   bool NeedRun(const OpenedKey& opened, std::span<const EditQueue::Edit> edits) const;
   // True: an earlier try of its request is queued, and the edit gets that one's answer.
@@ -163,7 +155,7 @@ class Executor {
   const Services node_;
   WaitingRoom& room_;
   EditQueue queue_;
-  ConnectionOrder order_;
+  ConnectionOrder order_{&queue_};
   OperationTable<Run> runs_;
   KeyReader reader_;
   KeyWriter writer_;

@@ -24,11 +24,10 @@ storage::EditVerb::Request RequestOfCommand(const wire::CommandId& command) {
 }
 
 // Of an item command, also within a transaction's lock. Other edits write no item.
-uint64_t KnownTableIdIn(std::string_view packed) {
-  const auto words = UnpackWords(packed);
-  const auto hold = words ? storage::HoldIn(*words) : std::nullopt;
+uint64_t KnownTableIdIn(const ParsedCommand& command) {
+  const auto hold = storage::HoldIn(command.unpacked());
   const auto several = hold ? UnpackWords(hold->words) : std::nullopt;
-  return tables::HeaderIn(several ? several->back() : packed).known_id;
+  return tables::HeaderIn(several ? several->back() : command.packed()).known_id;
 }
 
 }  // namespace
@@ -41,7 +40,7 @@ void KeyWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
     Status current = node_.buckets.CheckTable(coordination.bucket, KnownTableIdIn(edit.words));
     if (!current) return edit.Answer(context, {.error = std::move(current.error())});
   }
-  const uint64_t dots = edit.dots > 0 ? edit.dots : storage::DotsForEdit(*UnpackWords(edit.words));
+  const uint64_t dots = edit.dots > 0 ? edit.dots : storage::DotsForEdit(edit.words.unpacked());
   auto verb = VerbOf(context, coordination, std::move(edit.words), dots, opened);
   if (!verb) return edit.Answer(context, {.error = verb.error()});
   verb->seen = std::move(edit.seen);
@@ -88,14 +87,14 @@ void KeyWriter::Store(OpContext& context, Coordination coordination,
       PutOp::Batch{std::move(batch), node_.no_room && !grows, std::move(receipts)});
 }
 
-void KeyWriter::Vote(OpContext& context, Coordination coordination, std::string words,
+void KeyWriter::Vote(OpContext& context, Coordination coordination, ParsedCommand words,
                      const EditQueue::Edit& first, OpenedKey* opened, bool grows) {
   Operations& operations = node_.operations;
   if (operations.full()) {
     context.counters.Add(Count::kRefusedBusy);
     return AnswerError(context, coordination.origin, NothingWritten(TooManyOperations()), 0, 0);
   }
-  const uint64_t dots = storage::DotsForEdit(*UnpackWords(words));
+  const uint64_t dots = storage::DotsForEdit(words.unpacked());
   auto verb = VerbOf(context, coordination, std::move(words), dots, opened);
   if (!verb) return AnswerError(context, coordination.origin, verb.error(), 0, 0);
   if (coordination.shows_context) {
@@ -108,7 +107,7 @@ void KeyWriter::Vote(OpContext& context, Coordination coordination, std::string 
 }
 
 Result<storage::EditVerb> KeyWriter::VerbOf(OpContext& context, const Coordination& coordination,
-                                            std::string words, uint64_t dots, OpenedKey* opened) {
+                                            ParsedCommand words, uint64_t dots, OpenedKey* opened) {
   ActorLease& lease = node_.lease;
   const auto first = lease.Mint(dots);
   if (!first) return Fail(Code::kBusy, "nothing written: this node is leasing counters; try again");

@@ -44,7 +44,7 @@ class KeyWriter {
              bool grows, std::span<const CommandReply> replies = {});
   // The vote of a run on a large collection in a linearizable bucket. `words`: storage::VoteWords.
   // `first`: the run's first request, whose condition and id count if `coordination.shows_context`.
-  void Vote(OpContext& context, Coordination coordination, std::string words,
+  void Vote(OpContext& context, Coordination coordination, ParsedCommand words,
             const EditQueue::Edit& first, OpenedKey* opened, bool grows);
   // How the store recognises a repeated request. Nullopt: the request has no id.
   std::optional<storage::EditVerb::Request> RequestOf(Now now,
@@ -53,7 +53,7 @@ class KeyWriter {
   // the bucket has got or lost its log since the request began. `opened`: null unless the store is
   // to run it.
   Result<storage::EditVerb> VerbOf(OpContext& context, const Coordination& coordination,
-                                   std::string words, uint64_t dots, OpenedKey* opened = nullptr);
+                                   ParsedCommand words, uint64_t dots, OpenedKey* opened = nullptr);
 
  private:
   const Services node_;

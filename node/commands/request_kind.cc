@@ -15,28 +15,32 @@ namespace eddy::node {
 
 RequestKind DecodeEdit(std::string_view packed, bool linearizable) {
   const auto words = UnpackWords(packed);
-  if (!words) return UnknownCommand{};
-  const std::string_view name = words->front();
+  return words ? DecodeEdit(*words, linearizable) : UnknownCommand{};
+}
+
+RequestKind DecodeEdit(std::span<const std::string_view> words, bool linearizable) {
+  if (words.empty()) return UnknownCommand{};
+  const std::string_view name = words.front();
   if (name == types::kStepsCommand) return StepsCommand{};
   if (name == kProgramCommand) {
-    if (words->size() < 2) return ProgramCommand{};
-    return ProgramCommand{(*words)[1], {words->begin() + 2, words->end()}};
+    if (words.size() < 2) return ProgramCommand{};
+    return ProgramCommand{words[1], {words.begin() + 2, words.end()}};
   }
   if (name == kRestoredCommand) return RestoredCommand{};
   // Only an executor makes these, for its own store.
   if (name == types::kChunkEdit) return UnknownCommand{};
   if (linearizable) {
     if (name == kNewRoundCommand) {
-      return NewRoundCommand{static_cast<uint64_t>(types::ParseInteger(words->back()).value_or(0))};
+      return NewRoundCommand{static_cast<uint64_t>(types::ParseInteger(words.back()).value_or(0))};
     }
-    if (const auto hold = storage::HoldIn(*words)) return *hold;
-    if (const auto settle = storage::SettleIn(*words)) return *settle;
+    if (const auto hold = storage::HoldIn(words)) return *hold;
+    if (const auto settle = storage::SettleIn(words)) return *settle;
   }
   const bool tends = name == types::kTend;
-  const types::Manner manner = tends ? types::Manner::kShrinks : types::MannerOf(*words);
+  const types::Manner manner = tends ? types::Manner::kShrinks : types::MannerOf(words);
   if (manner <= types::Manner::kLooks) return UnknownCommand{};
   return KeyCommand{.manner = manner,
-                    .dots = types::DotsFor(*words),
+                    .dots = types::DotsFor(words),
                     .locks = linearizable && WordIs(name, types::kLock),
                     .tends = tends};
 }

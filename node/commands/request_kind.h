@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -41,9 +42,10 @@ using RequestKind =
     std::variant<UnknownCommand, KeyCommand, ProgramCommand, StepsCommand, NewRoundCommand,
                  RestoredCommand, storage::HoldWords, storage::SettleWords>;
 
-// Borrows from `packed`. The commands of Paxos and two-phase commit are unknown in a bucket that is
+// Both borrow from the command. The commands of Paxos and two-phase commit are unknown in a bucket that is
 // not linearizable.
 RequestKind DecodeEdit(std::string_view packed, bool linearizable);
+RequestKind DecodeEdit(std::span<const std::string_view> words, bool linearizable);
 
 // A script, EXEC or transaction, which may change several keys.
 inline bool SpansKeys(const RequestKind& kind) {

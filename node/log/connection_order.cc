@@ -1,8 +1,11 @@
 #include "node/log/connection_order.h"
 
+#include <algorithm>
 #include <iterator>
 #include <utility>
 
+#include "base/check.h"
+#include "node/requests/inbox.h"
 #include "storage/key.h"
 
 namespace eddy::node {
@@ -34,18 +37,37 @@ bool ConnectionOrder::IsNext(const EditQueue::Edit& command) const {
   return command.step == 0 || IsFirst(steps_.find(PlaceOf(command)));
 }
 
-void ConnectionOrder::Wait(const EditQueue::Edit& command, OpenedKey&& opened) {
-  steps_.at(PlaceOf(command)).waiting = std::move(opened);
+std::vector<EditQueue::Edit> ConnectionOrder::TakeEarly(
+    std::vector<EditQueue::Edit>* commands) const {
+  const auto first =
+      std::ranges::find_if_not(*commands, [&](const auto& command) { return IsNext(command); });
+  std::vector<EditQueue::Edit> early(std::make_move_iterator(first),
+                                     std::make_move_iterator(commands->end()));
+  commands->erase(first, commands->end());
+  return early;
 }
 
-std::optional<OpenedKey> ConnectionOrder::Leave(EditQueue::Edit* command) {
-  if (command->step == 0) return std::nullopt;
+void ConnectionOrder::Postpone(OpContext& context, OpenedKey&& opened,
+                               std::vector<EditQueue::Edit> commands) {
+  const EditQueue::Edit& first = queue_.Postpone(opened.key, std::move(commands));
+  // The commands before it may just have run.
+  if (IsNext(first)) return ServeAgain(context, std::move(opened));
+  steps_.at(PlaceOf(first)).waiting = std::move(opened);
+}
+
+void ConnectionOrder::ServeAgain(OpContext& context, OpenedKey&& opened) {
+  CHECK(queue_.PassOn(opened.key));
+  context.inbox.opened.push_back(std::move(opened));
+}
+
+void ConnectionOrder::Leave(OpContext& context, EditQueue::Edit* command) {
+  if (command->step == 0) return;
   auto step = steps_.find(PlaceOf(*command));
   command->step = 0;
-  if (--step->second.commands > 0) return std::nullopt;
+  if (--step->second.commands > 0) return;
   step = steps_.erase(step);
-  if (step == steps_.end() || !IsFirst(step)) return std::nullopt;
-  return std::exchange(step->second.waiting, std::nullopt);
+  if (step == steps_.end() || !IsFirst(step) || !step->second.waiting) return;
+  ServeAgain(context, *std::exchange(step->second.waiting, std::nullopt));
 }
 
 }  // namespace eddy::node

@@ -2,7 +2,8 @@
 // log. Their keys are read side by side, and a read from the disk or a quorum takes longer than one
 // from memory. So a key that is ready too early stays held, with its record, until the commands
 // before it have run. Commands enter their key's queue (node/commands/edit_queue.h) when they
-// arrive, so they only ever wait for earlier ones, and cannot deadlock. Pure.
+// arrive, so they only ever wait for earlier ones, and cannot deadlock. Part of the node, on
+// its thread.
 #pragma once
 
 #include <compare>
@@ -10,6 +11,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "node/commands/edit_queue.h"
 #include "node/operation.h"
@@ -18,15 +20,18 @@ namespace eddy::node {
 
 class ConnectionOrder {
  public:
+  // Borrows the queue.
+  explicit ConnectionOrder(EditQueue* queue) : queue_(*queue) {}
+
   // Does nothing unless the command has a connection and a log.
   void Enter(EditQueue::Edit* command);
-  // Whether all earlier commands of its connection have left, or are ahead of it on its own key.
-  bool IsNext(const EditQueue::Edit& command) const;
-  // Keeps the key of a command that is not next.
-  void Wait(const EditQueue::Edit& command, OpenedKey&& opened);
-  // The command has run, or was refused. Returns the key that has waited for that. Does nothing
-  // for a command that has not entered, or has left.
-  [[nodiscard]] std::optional<OpenedKey> Leave(EditQueue::Edit* command);
+  // Removes and returns the first command that has to wait for an earlier one of its connection,
+  // and all behind it.
+  std::vector<EditQueue::Edit> TakeEarly(std::vector<EditQueue::Edit>* commands) const;
+  // They keep the key, whose record comes back in Inbox::opened when their turn has come.
+  void Postpone(OpContext& context, OpenedKey&& opened, std::vector<EditQueue::Edit> commands);
+  // The command has run, or was refused. Does nothing for one that has not entered, or has left.
+  void Leave(OpContext& context, EditQueue::Edit* command);
 
  private:
   struct Connection {
@@ -51,7 +56,11 @@ class ConnectionOrder {
 
   static Place PlaceOf(const EditQueue::Edit& command);
   bool IsFirst(Steps::const_iterator step) const;
+  // Whether all earlier commands of its connection have left, or are ahead of it on its own key.
+  bool IsNext(const EditQueue::Edit& command) const;
+  void ServeAgain(OpContext& context, OpenedKey&& opened);
 
+  EditQueue& queue_;
   Steps steps_;
   uint64_t steps_begun_ = 0;
 };

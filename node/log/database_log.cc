@@ -73,8 +73,8 @@ bool DatabaseLog::MayRead(OpContext& context, const Coordination& read, uint64_t
 
 const std::string* DatabaseLog::Unapplied(std::string_view key) const {
   const auto find = [&](const LogEntry& entry) -> const std::string* {
-    const auto change = entry.changes.find(key);
-    return change == entry.changes.end() ? nullptr : &change->second.record;
+    const ChangedRecords::Change* const change = entry.changes.Find(key);
+    return change == nullptr ? nullptr : &change->record;
   };
   for (const LogEntry& entry : std::views::reverse(open_)) {
     if (const std::string* const record = find(entry)) return record;
@@ -86,9 +86,8 @@ const std::string* DatabaseLog::Unapplied(std::string_view key) const {
 std::vector<std::string> DatabaseLog::UnappliedChunksOf(const std::string& key) const {
   std::vector<std::string> chunks;
   const auto add = [&](const LogEntry& entry) {
-    for (auto change = entry.changes.upper_bound(key);
-         change != entry.changes.end() && storage::IsChunkOf(change->first, key); ++change) {
-      chunks.emplace_back(storage::ChunkIn(change->first));
+    for (const auto& [changed, change] : entry.changes.All()) {
+      if (storage::IsChunkOf(changed, key)) chunks.emplace_back(storage::ChunkIn(changed));
     }
   };
   std::ranges::for_each(open_, add);
@@ -158,7 +157,7 @@ void DatabaseLog::Elect(OpContext& context) {
   context.counters.Add(Count::kLogElections);
   state_ = State::kElecting;
   op_ = operations.NextId();
-  confirmed_ = Doubts();
+  confirmed_ = ConfirmationsNeeded();
   auto& made = operations.Make<ElectOp>(
       Coordination{.op = op_,
                    .key = key_,
@@ -291,7 +290,8 @@ void DatabaseLog::Vote(OpContext& context) {
   if (!has_due_vote()) return;
   const auto placed = Place();
   if (!placed) return Close(context, {.error = placed.error()});
-  Voting& voting = voting_.emplace(Voting{.entry = TakeNextEntry(), .confirms = Doubts()});
+  Voting& voting =
+      voting_.emplace(Voting{.entry = TakeNextEntry(), .confirms = ConfirmationsNeeded()});
   const LogEntry& entry = voting.entry;
   const bool writes = !entry.changes.empty() || entry.has_outcomes;
   const bool finishes =
@@ -313,8 +313,11 @@ void DatabaseLog::Vote(OpContext& context) {
     terms.deadline = std::max(terms.deadline, reply.deadline);
   }
   std::vector<AppendOp::Row> rows;
-  for (auto& [key, change] : decided_.changes) {
-    if (voting.applies) rows.push_back({key, change.record, std::move(change.patch)});
+  if (voting.applies) {
+    rows.reserve(decided_.changes.size() + 1);
+    for (auto& [key, change] : decided_.changes.All()) {
+      rows.push_back({key, change.record, std::move(change.patch)});
+    }
   }
   backlog_.Plan(context.now.monotonic, !finishes, rows, &terms);
   rows.push_back({key_, NextRow(entry)});

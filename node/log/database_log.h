@@ -49,7 +49,7 @@ class DatabaseLog {
   uint64_t term() const { return state_ == State::kOpen ? term_ : 0; }
 
   // Whether keys may be read now.
-  bool MayRead() const { return state_ == State::kOpen && confirmed_ == Doubts(); }
+  bool MayRead() const { return state_ == State::kOpen && confirmed_ == ConfirmationsNeeded(); }
   // Likewise. Otherwise the key comes back as `unread` in Inbox::opened when
   // they may, or with an error. `run`: as in OpenedKey::program.
   bool MayRead(OpContext& context, const Coordination& read, uint64_t run);
@@ -76,7 +76,7 @@ class DatabaseLog {
   // The reply leaves when a majority has applied every change that was acknowledged before.
   void AwaitApply(OpContext& context, LogReply reply);
   // Another node may lead the database now, so a vote has to precede the next read.
-  void Doubt() { ++doubts_; }
+  void NeedConfirmation() { ++confirmations_needed_; }
 
   // Whether Vote would begin one.
   bool has_due_vote() const;
@@ -101,10 +101,12 @@ class DatabaseLog {
   struct Voting {
     LogEntry entry;
     bool applies = false;
-    uint64_t confirms = 0;  // Doubts() when it began
+    uint64_t confirms = 0;  // ConfirmationsNeeded() when it began
   };
 
-  uint64_t Doubts() const { return doubts_ + node_.lease.rounds().begin; }
+  uint64_t ConfirmationsNeeded() const {
+    return confirmations_needed_ + node_.lease.rounds().begin;
+  }
   bool has_waiters() const { return !reads_.empty() || !barriers_.replies.empty(); }
   Result<Topology::Placed> Place() const;
   void Elect(OpContext& context);
@@ -128,7 +130,7 @@ class DatabaseLog {
   uint64_t op_ = 0;     // the election or the vote in flight; 0: none
   uint32_t failures_ = 0;
   MonotonicTime elects_at_;
-  uint64_t doubts_ = 0;
+  uint64_t confirmations_needed_ = 0;
   uint64_t confirmed_ = 0;
   std::vector<WaitingRead> reads_;
   LogEntry barriers_;  // replies of AwaitApply, until the log is open

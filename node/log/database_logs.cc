@@ -97,7 +97,7 @@ void DatabaseLogs::EndConversions(const Leadership& leadership) {
 
 void DatabaseLogs::NotePromise(std::string_view key) {
   for (DatabaseLog& log : std::views::values(logs_)) {
-    if (log.key() == key) log.Doubt();
+    if (log.key() == key) log.NeedConfirmation();
   }
 }
 

@@ -24,14 +24,13 @@ void AnswerUndecided(OpContext& context, const LogReply& waiting, Error cause, b
 }  // namespace
 
 void LogEntry::Add(std::string key, std::string before, std::string after) {
-  const auto [change, is_new] = changes.try_emplace(std::move(key));
-  if (is_new) change->second.other = std::move(before);
+  std::string& record = changes.Add(std::move(key), std::move(before)).record;
   bytes += after.size();
-  bytes -= std::exchange(change->second.record, std::move(after)).size();
+  bytes -= std::exchange(record, std::move(after)).size();
 }
 
 void LogEntry::Seal(size_t patch_bytes_min) {
-  for (auto& [key, change] : changes) {
+  for (auto& [key, change] : changes.All()) {
     storage::RecordDifference difference;
     if (change.record.size() >= patch_bytes_min) {
       difference = storage::DifferenceBetween(change.other, change.record);
@@ -42,7 +41,7 @@ void LogEntry::Seal(size_t patch_bytes_min) {
 }
 
 void LogEntry::AppendTo(storage::LogRow* row) const {
-  for (const auto& [key, change] : changes) {
+  for (const auto& [key, change] : changes.All()) {
     row->changes.push_back({key, change.other.empty() ? change.record : change.other});
   }
 }

@@ -4,11 +4,10 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
-#include <map>
 #include <string>
 #include <vector>
 
+#include "node/log/changed_records.h"
 #include "node/operation.h"
 #include "node/requests/inbox.h"
 #include "storage/log/log_row.h"
@@ -26,14 +25,6 @@ struct LogReply {
 };
 
 struct LogEntry {
-  // All three are encoded.
-  struct Change {
-    std::string record;
-    // Until Seal, the record before this entry. Then the difference; empty: all of `record`.
-    std::string other = {};
-    std::string patch = {};
-  };
-
   // Keeps the first `before` of a key.
   void Add(std::string key, std::string before, std::string after);
   // No more changes follow. Records with fewer bytes than this are logged whole.
@@ -47,8 +38,8 @@ struct LogEntry {
   void AnswerLate(OpContext& context);
 
   uint64_t number = 0;
-  std::map<std::string, Change, std::less<>> changes = {};  // by encoded key
-  size_t bytes = 0;                                         // of the records
+  ChangedRecords changes = {};
+  size_t bytes = 0;  // of the records
   std::vector<LogReply> replies = {};
   bool has_outcomes = false;
   bool has_programs = false;  // scripts or transactions have made some of the changes

@@ -214,8 +214,7 @@ void LogWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
   if (edit.work == EditQueue::ChunkWork::kExpire) {
     record = WithoutExpired(opened->record, context.now.wall);
   } else {
-    const uint64_t dots =
-        edit.dots > 0 ? edit.dots : storage::DotsForEdit(*UnpackWords(edit.words));
+    const uint64_t dots = edit.dots > 0 ? edit.dots : storage::DotsForEdit(edit.words.unpacked());
     auto verb = writer_.VerbOf(context, coordination, std::move(edit.words), dots);
     if (!verb) return edit.Answer(context, {.error = verb.error()});
     if (coordination.new_round) verb->terms.new_round = log.NextLockNumber(context);

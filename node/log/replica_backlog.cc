@@ -1,5 +1,8 @@
 #include "node/log/replica_backlog.h"
 
+#include <ranges>
+#include <string_view>
+#include <unordered_set>
 #include <utility>
 
 namespace eddy::node {
@@ -15,17 +18,20 @@ void ReplicaBacklog::Plan(MonotonicTime now, bool may_defer, const std::vector<A
   if (has_deferred_) {
     terms->deferred = ~first_;
     bytes_ = bytes;
-    for (const AppendOp::Row& row : rows) records_[row.key] = row.record;
+    for (const AppendOp::Row& row : rows) records_.push_back({row.key, row.record});
     return;
   }
   full_at_ = now + kFullEvery;
   bytes_ = 0;
   if (records_.empty()) return;
   terms->behind = ~first_;
-  for (const AppendOp::Row& row : rows) records_.erase(row.key);
-  for (auto& [key, record] : std::exchange(records_, {})) {
-    terms->backlog.push_back({key, std::move(record)});
+  std::unordered_set<std::string_view> newer;  // lookup only
+  newer.reserve(rows.size() + records_.size());
+  for (const AppendOp::Row& row : rows) newer.insert(row.key);
+  for (AppendOp::Row& row : std::views::reverse(records_)) {
+    if (newer.insert(row.key).second) terms->backlog.push_back({row.key, std::move(row.record)});
   }
+  records_.clear();
 }
 
 void ReplicaBacklog::Decided(const AppendResult& result) {

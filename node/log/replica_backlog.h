@@ -6,9 +6,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
-#include <map>
-#include <string>
 #include <vector>
 
 #include "node/log/append_op.h"
@@ -34,8 +31,8 @@ class ReplicaBacklog {
   PlaceMask first_ = 0;  // have been sent every vote since the last full one
   uint64_t epoch_ = 0;   // of the topology whose places those are
   MonotonicTime full_at_;
-  bool has_deferred_ = false;                                // the last vote
-  std::map<std::string, std::string, std::less<>> records_;  // by encoded key
+  bool has_deferred_ = false;           // the last vote
+  std::vector<AppendOp::Row> records_;  // of the deferred votes, in their order
   size_t bytes_ = 0;
 };
 

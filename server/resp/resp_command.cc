@@ -4,12 +4,12 @@
 #include <array>
 #include <memory>
 #include <optional>
-#include <unordered_map>
 #include <vector>
 
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "base/name_table.h"
 #include "base/text.h"
 #include "model/types/run.h"
 #include "server/resp/commands/resp_dump.h"
@@ -179,12 +179,11 @@ auto Find(const Table& table, std::string_view name) -> decltype(table.data()) {
 // For every command of every client.
 const RespCommand* FindByHash(std::string_view name) {
   static const auto kByName = [] {
-    std::unordered_map<std::string_view, const RespCommand*> all;  // lookup only
-    for (const RespCommand& command : RespCommands()) all.emplace(command.name, &command);
+    NameTable<RespCommand> all;
+    for (const RespCommand& command : RespCommands()) all.Add(&command);
     return all;
   }();
-  const auto found = kByName.find(name);
-  return found == kByName.end() ? nullptr : found->second;
+  return kByName.Find(name);
 }
 
 bool HasSubcommands(const RespCommand& command) {
@@ -208,10 +207,9 @@ std::span<const RespCommand> RespCommands() {
 }
 
 const RespCommand* FindRespCommand(std::span<const std::string_view> words) {
-  TableName name(words[0]);
-  const RespCommand* command =
-      words[0].find('|') == std::string_view::npos ? FindByHash(name.view()) : nullptr;
+  const RespCommand* command = words[0].contains('|') ? nullptr : FindByHash(words[0]);
   if (command == nullptr || words.size() < 2 || !HasSubcommands(*command)) return command;
+  TableName name(words[0]);
   name.AppendSubcommand(words[1]);
   return FindByHash(name.view());
 }

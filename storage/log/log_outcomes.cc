@@ -30,9 +30,7 @@ Result<LogOutcomes> LogOutcomes::Decode(std::string_view encoded) {
     uint64_t sequence = sender.below = reader.Varint();
     for (uint64_t left = reader.Varint(); left > 0 && reader.ok(); --left) {
       sequence += reader.Varint();
-      const auto [kept, is_new] = sender.kept.emplace(sequence, Kept{std::string(reader.Bytes())});
-      outcomes.count_ += is_new ? 1 : 0;
-      outcomes.bytes_ += is_new ? kept->second.reply.size() : 0;
+      outcomes.Keep(&sender, {sequence, std::string(reader.Bytes())});
     }
   }
   if (!reader.ok()) return Fail(Code::kCorruption, "malformed outcomes of a replicated log");
@@ -43,7 +41,7 @@ std::string LogOutcomes::Encode(uint64_t last_entry) const {
   std::string encoded;
   AppendOutcomeTime(&encoded, forgotten_client_);
   AppendOutcomeTime(&encoded, forgotten_node_);
-  const auto is_included = [&](const auto& each) { return each.second.entry <= last_entry; };
+  const auto is_included = [&](const Kept& each) { return each.entry <= last_entry; };
   for (const auto& [client, sender] : senders_) {
     AppendBigEndian64(&encoded, client);
     AppendU8(&encoded, sender.is_node ? 1 : 0);
@@ -51,10 +49,10 @@ std::string LogOutcomes::Encode(uint64_t last_entry) const {
     AppendVarint(&encoded, sender.below);
     AppendVarint(&encoded, static_cast<uint64_t>(std::ranges::count_if(sender.kept, is_included)));
     uint64_t last = sender.below;
-    for (const auto& each : sender.kept) {
+    for (const Kept& each : sender.kept) {
       if (!is_included(each)) continue;
-      AppendVarint(&encoded, each.first - std::exchange(last, each.first));
-      AppendBytes(&encoded, each.second.reply);
+      AppendVarint(&encoded, each.sequence - std::exchange(last, each.sequence));
+      AppendBytes(&encoded, each.reply);
     }
   }
   return encoded;
@@ -66,9 +64,9 @@ Result<std::optional<std::string>> LogOutcomes::ReplyTo(const Request& request,
     if (request.id.sequence < sender->second.below) {
       return OutcomeIsUnknown("it may have been done, and its reply is no longer kept");
     }
-    const auto kept = sender->second.kept.find(request.id.sequence);
-    if (kept != sender->second.kept.end()) {
-      if (!kept->second.reply.empty()) return kept->second.reply;
+    const auto kept = sender->second.From(request.id.sequence);
+    if (kept != sender->second.kept.end() && kept->sequence == request.id.sequence) {
+      if (!kept->reply.empty()) return kept->reply;
       return OutcomeIsUnknown("it was done, and its reply was too long to be kept");
     }
   }
@@ -87,13 +85,11 @@ void LogOutcomes::Add(const Request& request, std::string_view reply, uint64_t e
   sender.is_node = request.is_command;
   sender.heard_at = std::max(sender.heard_at, now);
   const uint64_t done_below = std::min(request.done_below, request.id.sequence);
-  while (!sender.kept.empty() && sender.kept.begin()->first < done_below) DropOldest(&sender);
+  while (!sender.kept.empty() && sender.kept.front().sequence < done_below) DropOldest(&sender);
   sender.below = std::max(sender.below, done_below);
   if (request.id.sequence < sender.below) return;
   if (reply.size() > Outcomes::kCommandReplyBytesMax) reply = {};
-  if (!sender.kept.emplace(request.id.sequence, Kept{std::string(reply), entry}).second) return;
-  ++count_;
-  bytes_ += reply.size();
+  Keep(&sender, {request.id.sequence, std::string(reply), entry});
   while (count_ > kMax || bytes_ > kRepliesBytesMax) {
     const auto size = [](const auto& each) { return each.second.kept.size(); };
     DropOldest(&std::ranges::max_element(senders_, {}, size)->second);
@@ -110,11 +106,26 @@ void LogOutcomes::Expire(WallTime now) {
   }
 }
 
+std::deque<LogOutcomes::Kept>::const_iterator LogOutcomes::Sender::From(uint64_t sequence) const {
+  // Nearly every request is later than all others of its sender.
+  if (kept.empty() || kept.back().sequence < sequence) return kept.end();
+  return std::ranges::lower_bound(kept, sequence, {}, &Kept::sequence);
+}
+
+void LogOutcomes::Keep(Sender* sender, Kept kept) {
+  const auto place = sender->From(kept.sequence);
+  if (place != sender->kept.end() && place->sequence == kept.sequence) return;
+  ++count_;
+  bytes_ += kept.reply.size();
+  sender->kept.insert(place, std::move(kept));
+}
+
 void LogOutcomes::DropOldest(Sender* sender) {
-  const auto oldest = sender->kept.extract(sender->kept.begin());
-  sender->below = oldest.key() + (oldest.key() == UINT64_MAX ? 0 : 1);
+  const Kept& oldest = sender->kept.front();
+  sender->below = oldest.sequence + (oldest.sequence == UINT64_MAX ? 0 : 1);
   --count_;
-  bytes_ -= oldest.mapped().reply.size();
+  bytes_ -= oldest.reply.size();
+  sender->kept.pop_front();
 }
 
 LogOutcomes::Senders::iterator LogOutcomes::Erase(Senders::iterator sender) {

@@ -15,6 +15,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -54,6 +55,7 @@ class LogOutcomes {
 
  private:
   struct Kept {
+    uint64_t sequence = 0;
     std::string reply;  // empty: it was too long
     uint64_t entry = 0;
   };
@@ -61,10 +63,15 @@ class LogOutcomes {
     bool is_node = false;  // its ids are wire::CommandIds
     WallTime heard_at;
     uint64_t below = 0;
-    std::map<uint64_t, Kept> kept = {};  // by sequence
+    std::deque<Kept> kept = {};  // by sequence
+
+    // The first with this sequence or a later one.
+    std::deque<Kept>::const_iterator From(uint64_t sequence) const;
   };
   using Senders = std::map<uint64_t, Sender>;  // by RequestId::client
 
+  // Does nothing if the sender has that sequence already.
+  void Keep(Sender* sender, Kept kept);
   void DropOldest(Sender* sender);
   Senders::iterator Erase(Senders::iterator sender);
   void MakeRoomForSender(bool is_node);

@@ -153,7 +153,9 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
     case PlantedBug::kLetGoAsItWas:
     case PlantedBug::kCommitUnwritten:
       if (auto* edit = std::get_if<storage::EditVerb>(&verb->action)) {
-        PlantInTransaction(verb->key, &edit->words);
+        std::string words(edit->words);
+        PlantInTransaction(verb->key, &words);
+        edit->words = std::move(words);
       }
       return true;
     case PlantedBug::kOutcomesUnread:

@@ -53,9 +53,9 @@ void BlockingRuns::PutToSleep(OpContext& context, Run& run) {
     std::vector<std::string_view> again = {kProgramCommand, *output.waits_as};
     again.insert(again.end(), request.keys.begin(), request.keys.end());
     // The reply carries the request to ask next time, if that is another one.
-    request.edit.Answer(context,
-                        {.result = *output.waits_as == request.edit.words ? "" : PackWords(again),
-                         .waiting = wire::Waiting::kBegun});
+    request.edit.Answer(
+        context, {.result = *output.waits_as == request.edit.words.packed() ? "" : PackWords(again),
+                  .waiting = wire::Waiting::kBegun});
     node_.operations.recent().Forget(request.id());
     room_.Sleep(request.id(), room_.Find(request.id())->keys, output.rivals);
     return true;

@@ -74,9 +74,8 @@ bool ChunkReader::Outgrows(std::string_view record, std::span<const EditQueue::E
   bool grows = false;
   for (const EditQueue::Edit& edit : edits) {
     if (edit.look) continue;
-    const auto words = UnpackWords(edit.words);
-    grows |= types::ChunkedKey::Grows(words->front());
-    elements += types::DotsFor(*words);
+    grows |= types::ChunkedKey::Grows(edit.words.unpacked().front());
+    elements += types::DotsFor(edit.words.unpacked());
   }
   return grows && (elements > limits.elements || (has_elements && record.size() > limits.bytes()));
 }

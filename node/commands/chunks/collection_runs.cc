@@ -103,7 +103,7 @@ bool CollectionRuns::Advance(OpContext& context, Run& run) {
     }
     for (const Run::Request& later : run.requests) {
       if (later.reply || later.edit.words.empty()) continue;
-      chunked.Foresee(*UnpackWords(later.edit.words));
+      chunked.Foresee(later.edit.words.unpacked());
     }
     chunks_.Fetch(context, run);
     return false;

@@ -108,7 +108,7 @@ void AdaptToVotes(const Run& run, const Run::Key& key, types::EditTerms* terms) 
   const EditQueue::Edit& first = run.requests.front().edit;
   if (first.work == EditQueue::ChunkWork::kTransaction) {
     // The trials of a transaction and its lock must come to the same result.
-    const auto hold = storage::HoldIn(*UnpackWords(first.words));
+    const auto hold = storage::HoldIn(first.words.unpacked());
     terms->now = hold->now;
     terms->random = Hash64(hold->transaction);
   } else if (storage::DecodeVoted(key.opened.record)->accepted.round != *key.opened.round) {
@@ -119,9 +119,9 @@ void AdaptToVotes(const Run& run, const Run::Key& key, types::EditTerms* terms) 
 std::optional<wire::ClientReply> RunOnLargeKey(WallTime now, const Run::Key& key,
                                                const Run::Request& request) {
   const EditQueue::Edit& edit = request.edit;
-  const std::string& packed = edit.look ? edit.look->words : edit.words;
-  if (packed.empty()) return ShowLargeKey(now, key, edit);
-  const std::vector<std::string_view> words = *UnpackWords(packed);
+  const auto read = edit.look ? UnpackWords(edit.look->words) : std::nullopt;
+  const std::span<const std::string_view> words = read ? *read : edit.words.unpacked();
+  if (words.empty()) return ShowLargeKey(now, key, edit);
   if (edit.work == EditQueue::ChunkWork::kTransaction) {
     const storage::HoldWords hold = *storage::HoldIn(words);
     return RunSeveralOnLargeKey(*UnpackWords(hold.words),

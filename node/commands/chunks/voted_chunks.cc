@@ -46,7 +46,7 @@ bool UsesContext(const EditQueue::Edit& edit) {
 std::optional<storage::HoldWords> HoldOf(const Run& run) {
   const EditQueue::Edit& edit = run.requests.front().edit;
   if (edit.work != ChunkWork::kTransaction) return std::nullopt;
-  return storage::HoldIn(*UnpackWords(edit.words));
+  return storage::HoldIn(edit.words.unpacked());
 }
 
 std::string NewChunksVersion(Random* random) {
@@ -252,7 +252,7 @@ Result<std::string> VotedChunks::LogRestored(OpContext& context, Run& run) {
     return std::unexpected(log.error());
   bool is_large = !large.version.empty() || !large.log.empty();
   for (const Run::Request& request : run.requests) {
-    const auto words = *UnpackWords(request.edit.words);
+    const auto words = request.edit.words.unpacked();
     const std::string chunk(words[1]);
     lattice::Record restored = *storage::DecodeRecord(words.back());
     if (chunk.empty()) {

@@ -108,7 +108,7 @@ void Transactions::Begin(OpContext& context, EditQueue::Edit&& edit,
   // A handover must not wait for it, because its steps may be waiting for that handover.
   context.router.leadership().End(edit.coordination.origin.ticket);
   edit.coordination.op = running_.NextId();
-  TransactionOp transaction(edit.coordination, std::move(edit.words), across_buckets);
+  TransactionOp transaction(edit.coordination, std::string(edit.words), across_buckets);
   for (const std::string& key : keys) {
     if (Status ok = AddKey(transaction, key); !ok)
       return edit.Answer(context, {.error = ok.error()});
