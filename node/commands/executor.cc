@@ -156,6 +156,7 @@ Result<Run> Executor::RunFor(const Run::Request& program) const {
   Coordination coordination = program.edit.coordination;
   coordination.op = runs_.NextId();
   Run run(Run::Kind::kProgram, std::move(coordination));
+  run.wants_small_keys = program.HasSmallKeysMark();
   for (const std::string& key : program.keys) {
     if (Status ok = run.AddKey(key); !ok) return std::unexpected(ok.error());
   }
@@ -191,8 +192,9 @@ void Executor::OpenKeys(OpContext& context, Run& run) {
   }
   for (const Run::Key& key : run.keys()) {
     if (key.held) continue;
-    const Coordination* const read =
-        queue_.Add({.coordination = run.For(key), .words = {}, .program = run.id()}).read;
+    EditQueue::Edit turn{.coordination = run.For(key), .words = {}, .program = run.id()};
+    turn.coordination.origin.read_bytes_max = run.key_bytes_max();
+    const Coordination* const read = queue_.Add(std::move(turn)).read;
     if (read != nullptr) reader_.Read(context, *read);
   }
 }

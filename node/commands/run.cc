@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 #include <utility>
 
 #include <fmt/core.h>
 
 #include "base/limits.h"
+#include "base/words.h"
 #include "ring/token.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
@@ -14,6 +16,12 @@
 #include "storage/voted/voted.h"
 
 namespace eddy::node {
+
+bool Run::Request::HasSmallKeysMark() const {
+  // Only kNoGrowthMark may follow it.
+  const auto lists = std::views::take(std::views::reverse(edit.words.unpacked()), 2);
+  return std::ranges::count(lists, PackWords({&kSmallKeysMark, 1})) > 0;
+}
 
 uint64_t Run::term() const {
   const uint64_t first = keys_.front().opened.term;
@@ -70,6 +78,7 @@ Status Run::AddKey(std::string_view client_key) {
 
 void Run::TakeRequestsOf(Run* other) {
   coordination_.deadline = std::min(coordination_.deadline, other->coordination_.deadline);
+  wants_small_keys |= other->wants_small_keys;
   std::ranges::move(other->requests, std::back_inserter(requests));
   for (Key& key : other->keys_) {
     if (places_.try_emplace(key.key, keys_.size()).second) keys_.push_back(std::move(key));
@@ -96,6 +105,10 @@ Coordination Run::For(const Key& key) const {
 bool Run::Opened(OpenedKey&& opened) {
   Key& key = keys_[places_.at(opened.key)];
   key.held = true;
+  if (wants_small_keys && opened.record.size() > key_bytes_max()) {
+    std::string().swap(opened.record);
+    opened.error = KeyExceedsReadLimit();
+  }
   if (opened.error && !error_) error_ = opened.error;
   key.opened = std::move(opened);
   return ++held_ == keys_.size();

@@ -99,6 +99,7 @@ class Run {
 
     RequestId id() const { return edit.coordination.origin.request; }
     ProgramId program_id() const { return {edit.coordination.origin.sender(), output.id}; }
+    bool HasSmallKeysMark() const;
     // Whether it is a program that may wait for its keys to change.
     bool may_wait() const { return edit.coordination.origin.waits_since.has_value(); }
   };
@@ -121,6 +122,10 @@ class Run {
   void MoveDeadline(MonotonicTime deadline) { coordination_.deadline = deadline; }
   bool is_group() const { return kind == Kind::kProgram && requests.size() > 1; }
   size_t keys_max() const { return is_long ? kLongProgramKeysMax : kKeysMax; }
+  // Of each key's record; 0: no limit.
+  uint32_t key_bytes_max() const {
+    return wants_small_keys ? static_cast<uint32_t>(kSmallKeysBytesMax / keys_.size()) : 0;
+  }
   // The term of its database's log in which it has read all its keys; 0: there is no such term.
   uint64_t term() const;
   // Whether all its requests are reads.
@@ -159,7 +164,8 @@ class Run {
 
   Kind kind;
   Stage stage = Stage::kReading;
-  bool is_long = false;  // node/commands/long_scripts.h
+  bool is_long = false;           // node/commands/long_scripts.h
+  bool wants_small_keys = false;  // a request has kSmallKeysMark
   std::vector<Request> requests;
   ChunkReads reads;
   Outcome outcome;

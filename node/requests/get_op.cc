@@ -74,7 +74,7 @@ bool GetOp::OnStore(OpContext& context, storage::StoreResult&& result) {
     return true;
   }
   if (result.oversized_bytes > 0 && phase_ == Phase::kReading) {
-    HandBackRead(context, coordination_, std::move(action_), result.oversized_bytes);
+    GiveUpOversized(context, result.oversized_bytes);
     return true;
   }
   met_overload_ |= IsOwner(self) && !result.record && result.record.error().code == Code::kBusy;
@@ -84,6 +84,11 @@ bool GetOp::OnStore(OpContext& context, storage::StoreResult&& result) {
   return Progress(context);
 }
 
+void GetOp::GiveUpOversized(OpContext& context, size_t bytes) {
+  if (!coordination_.origin.has_client()) return AnswerWith(context, KeyExceedsReadLimit());
+  HandBackRead(context, coordination_, std::move(action_), bytes);
+}
+
 bool GetOp::OnReadReply(OpContext& context, PeerIndex from, wire::ReadReply&& reply) {
   const size_t place = PlaceOf(from);
   if (place == candidates_.size()) return false;
@@ -91,7 +96,7 @@ bool GetOp::OnReadReply(OpContext& context, PeerIndex from, wire::ReadReply&& re
   if (!Is(place, State::kAsked)) return false;
   if (const size_t most = ReadBytesMax(); most > 0 && reply.record.size() > most) {
     context.peers.Answered(from);
-    HandBackRead(context, coordination_, std::move(action_), reply.record.size());
+    GiveUpOversized(context, reply.record.size());
     return true;
   }
   met_overload_ |= IsOwner(place) && reply.error && reply.error->code == Code::kBusy;

@@ -116,12 +116,14 @@ class GetOp {
   bool NeedsOwn() const {
     return coordination_.origin.Is<ToEditQueue>() && IsOwner(PlaceOf(kSelf));
   }
-  // Zero: no limit. Only a client's own read can be handed back, and only before it writes back.
+  // Zero: no limit. A read can be given up only before it writes back.
   uint32_t ReadBytesMax() const {
     const Origin& origin = coordination_.origin;
-    const bool is_limited = phase_ == Phase::kReading && origin.has_client();
+    const bool is_limited =
+        phase_ == Phase::kReading && (origin.has_client() || origin.Is<ToEditQueue>());
     return is_limited ? origin.read_bytes_max : 0;
   }
+  void GiveUpOversized(OpContext& context, size_t bytes);
   // An owner by every live layout.
   bool StaysOwner(size_t place) const;
   bool MayBeAsked(const OpContext& context, size_t place) const;

@@ -163,7 +163,7 @@ class Admission {
   MemoryShare waiting_share_;
   MemoryShare under_way_share_;  // without large writes
   WriteCosts costs_;
-  std::array<Queue, 4> queues_;  // by Line
+  std::array<Queue, 4> queues_;              // by Line
   std::map<uint64_t, Followers> followers_;  // by order
   NeedsSpace needs_space_;
   bool writes_held_ = false;

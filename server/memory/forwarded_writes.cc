@@ -25,7 +25,8 @@ bool ForwardedWrites::FollowsWaiting(NodeId from, const wire::ForwardRequest& re
   return waiting() > 0 && admission_.HasWaiting(OrderOfRound(from, request));
 }
 
-bool ForwardedWrites::Admit(NodeId from, wire::ForwardRequest* write, MonotonicTime now, bool has_log) {
+bool ForwardedWrites::Admit(NodeId from, wire::ForwardRequest* write, MonotonicTime now,
+                            bool has_log) {
   const wire::ClientRequest& request = write->request;
   if (waiting() == 0) {
     // The coordinator has charged as much.

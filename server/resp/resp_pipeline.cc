@@ -279,6 +279,19 @@ void RespPipeline::Add(wire::ClientRequest&& request) {
   EnterLane(index);
 }
 
+RespPipeline::Steps RespPipeline::StepsOfParts(RespGather gather,
+                                               std::vector<wire::ClientRequest> parts) {
+  return [anchor = anchor_, gather, parts = std::move(parts)](Finish finish) mutable {
+    RespPipeline* const pipeline = *anchor;
+    if (pipeline == nullptr || pipeline->closed_) return;
+    // No later command has been taken, so the parts get the next place, and that of the steps
+    // stays empty.
+    pipeline->Open(gather, parts.size());
+    for (wire::ClientRequest& part : parts) pipeline->Add(std::move(part));
+    finish([](RespWriter* /*writer*/) {});
+  };
+}
+
 void RespPipeline::AnswerReplicas() {
   PushPlace().tells_replicas = true;
   Flush();

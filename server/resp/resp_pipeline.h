@@ -125,6 +125,8 @@ class RespPipeline {
   // A command of many: Open, then Add so many times. `operations` is at least 1.
   void Open(RespGather gather, size_t operations, RespRender render = nullptr);
   void Add(wire::ClientRequest&& request);
+  // For RunAlone: steps that do the same, so that a long reply is sent as its values arrive.
+  Steps StepsOfParts(RespGather gather, std::vector<wire::ClientRequest> parts);
   // Answers with the number of replicas, other than the coordinator, that had acknowledged the last
   // write before this place.
   void AnswerReplicas();

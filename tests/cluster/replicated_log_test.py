@@ -189,6 +189,39 @@ class NewClusterTest(unittest.TestCase):
                 self.assertGreaterEqual(first, second)
         self.assertEqual(written.result()[-3:], ["298", True, True])
 
+    def test_commands_on_several_keys_are_atomic(self):
+        # More keys than a connection gives to its node at once.
+        keys, sets = ([f"{name}:{number}" for number in range(600)] for name in ("whole", "set"))
+        writer = connect(self.cluster.nodes[0], 6)
+        writer.sadd(sets[0], "member")
+
+        def write():
+            for number in range(100):
+                writer.mset(dict.fromkeys(keys, number))
+                writer.smove(sets[0], sets[-1], "member")
+                writer.delete(*keys)
+                writer.smove(sets[-1], sets[0], "member")
+
+        def read(client):
+            while not written.done():
+                self.assertEqual(len(set(client.mget(keys))), 1)
+                self.assertIn(client.exists(*keys), (0, len(keys)))
+                self.assertEqual(client.sunion(sets), {"member"})
+
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            written = pool.submit(write)
+            list(pool.map(read, [connect(node, 6) for node in self.cluster.nodes]))
+        written.result()
+
+    def test_keys_too_large_for_one_step_are_read_and_deleted_in_their_place_in_a_pipeline(self):
+        values = {f"large:{number}": str(number) * 1_200_000 for number in range(8)}
+        for node in self.cluster.nodes:
+            pipeline = connect(node, 6).pipeline(False)
+            for key, value in values.items():
+                pipeline.set(key, value)
+            pipeline.mget(*values, "absent").exists(*values).delete(*values).set("large:0", "new").mget("large:0", "large:1")
+            self.assertTrue(pipeline.execute()[len(values):] == [[*values.values(), None], 8, 8, True, ["new", None]])
+
     def test_a_large_collection_is_whole_at_the_next_leader(self):
         leader = leader_of(self.cluster, "redis:8")
         client = connect(next(node for node in self.cluster.nodes if node is not leader), 8)

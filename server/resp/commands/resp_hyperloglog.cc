@@ -60,7 +60,7 @@ std::vector<std::string> KeysAfterName(const RespCall& call) {
 
 void RespRunPfCount(const RespCall& call) {
   if (call.arguments.size() == 2) return RespRunOnKey(call);
-  RunSteps(call, CountTogether, KeysAfterName(call));
+  RunAtomicallyByLog(call, CountTogether, KeysAfterName(call));
 }
 
 void RespRunPfMerge(const RespCall& call) {

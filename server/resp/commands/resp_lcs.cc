@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "model/types/common_subsequence.h"
+#include "server/resp/programs/resp_atomic.h"
 #include "server/resp/programs/resp_steps.h"
 #include "server/resp/resp_handlers.h"
 
@@ -99,7 +100,8 @@ void RespRunLcs(const RespCall& call) {
   if (options.length && options.indexes) {
     return call.Error("ERR If you want both the length and indexes, please just use IDX.");
   }
-  RunSteps(call, Compare, std::string(call.arguments[1]), std::string(call.arguments[2]), options);
+  RunAtomicallyByLog(call, Compare, std::string(call.arguments[1]), std::string(call.arguments[2]),
+                     options);
 }
 
 }  // namespace

@@ -250,7 +250,7 @@ RespSteps CombineSets(Way way, Keys keys, Combination how) {
 
 void RunCombination(const RespCall& call, Keys keys, Combination how) {
   if (how.store_at) return RunAtomically(call, CombineSets, std::move(keys), std::move(how));
-  RunSteps(call, CombineSets, std::move(keys), std::move(how));
+  RunAtomicallyByLog(call, CombineSets, std::move(keys), std::move(how));
 }
 
 Algebra AlgebraOf(std::string_view command) {
@@ -501,7 +501,7 @@ void RespRunMPop(const RespCall& call) {
   }
   const std::string command =
       of_lists ? (first ? "LPOP" : "RPOP") : (first ? "ZPOPMIN" : "ZPOPMAX");
-  RunSteps(call, PopFromFirst, KeysOf(*keys), command, std::to_string(count));
+  RunAtomicallyByLog(call, PopFromFirst, KeysOf(*keys), command, std::to_string(count));
 }
 
 }  // namespace

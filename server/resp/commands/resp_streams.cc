@@ -11,6 +11,7 @@
 
 #include "base/words.h"
 #include "model/types/reply.h"
+#include "server/resp/programs/resp_atomic.h"
 #include "server/resp/programs/resp_blocking.h"
 #include "server/resp/programs/resp_steps.h"
 #include "server/resp/resp_handlers.h"
@@ -163,7 +164,7 @@ static void RespRunXRead(const RespCall& call) {
   auto read = ReadStreamRead(call);
   if (!read) return;
   if (read->wait_max) return RespWaitFor(call, read->keys, *read->wait_max);
-  RunSteps(call, ReadEach, *std::move(read));
+  RunAtomicallyByLog(call, ReadEach, *std::move(read));
 }
 
 std::span<const RespCommand> RespStreamCommands() {

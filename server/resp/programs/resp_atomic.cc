@@ -37,6 +37,12 @@ RespSteps SendAsProgram(RespSteps::Way way, wire::ClientRequest program,
   }
 }
 
+void RunAsProgram(const RespCall& call, RespProgram program, RespPipeline::Steps stepwise) {
+  program.commands = {PackWords(call.arguments)};
+  program = RespProgramOf(call, std::move(program));
+  RunSteps(call, SendAsProgram, RespRequestOf(program, KeysOfCall(call)), std::move(stepwise));
+}
+
 }  // namespace
 
 bool RespCanRunAtomically(const RespCall& call) {
@@ -52,8 +58,18 @@ bool RespCanRunAtomically(const RespCall& call) {
 
 void RespRunAtomically(const RespCall& call, RespPipeline::Steps stepwise) {
   if (!RespCanRunAtomically(call)) return call.pipeline.RunAlone(std::move(stepwise));
-  const RespProgram program = RespProgramOf(call, {.commands = {PackWords(call.arguments)}});
-  RunSteps(call, SendAsProgram, RespRequestOf(program, KeysOfCall(call)), std::move(stepwise));
+  RunAsProgram(call, {}, std::move(stepwise));
+}
+
+bool RespIsAtomicByLog(const RespCall& call) {
+  return call.pipeline.has_log() && call.arguments.size() > 2 &&
+         !call.clients.size_limits().Of(call.client.database).evicts() &&
+         RespCanRunAtomically(call);
+}
+
+void RespRunAtomicallyByLog(const RespCall& call, RespPipeline::Steps stepwise) {
+  if (!RespIsAtomicByLog(call)) return call.pipeline.RunAlone(std::move(stepwise));
+  RunAsProgram(call, {.wants_small_keys = true}, std::move(stepwise));
 }
 
 }  // namespace eddy::server

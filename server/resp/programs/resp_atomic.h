@@ -1,7 +1,9 @@
 // Commands that write several keys, or write one key with data from others. Their steps
 // (server/resp/programs/resp_steps.h) run as one program at the key leader, as inside EXEC, if the
 // keys share a hash slot or the database is linearizable. Otherwise, and if the command is too
-// large for a program, this node sends the steps one by one. Loop thread only.
+// large for a program, this node sends the steps one by one. A database with a replicated log
+// behaves like one server, so there the other commands on several keys are programs too. Loop
+// thread only.
 #pragma once
 
 #include <utility>
@@ -17,7 +19,16 @@ bool RespCanRunAtomically(const RespCall& call);
 // instead if that is not possible.
 void RespRunAtomically(const RespCall& call, RespPipeline::Steps stepwise);
 
-// As RunSteps.
+// The same two for a command that is atomic only with a replicated log, such as MGET. In a cache
+// it is not, because eviction has to see a request for each key.
+bool RespIsAtomicByLog(const RespCall& call);
+void RespRunAtomicallyByLog(const RespCall& call, RespPipeline::Steps stepwise);
+
+// Both as RunSteps.
+template <class Steps, class... Arguments>
+void RunAtomicallyByLog(const RespCall& call, Steps steps, Arguments... arguments) {
+  RespRunAtomicallyByLog(call, StepsOf(call, std::move(steps), std::move(arguments)...));
+}
 template <class Steps, class... Arguments>
 void RunAtomically(const RespCall& call, Steps steps, Arguments... arguments) {
   RespRunAtomically(call, StepsOf(call, std::move(steps), std::move(arguments)...));

@@ -179,6 +179,8 @@ std::string RespProgram::Pack() const {
   if (peeks) lists.push_back(PackWords(std::array{kPeekCommand}));
   words.insert(words.end(), lists.begin(), lists.end());
   words.insert(words.end(), commands.begin(), commands.end());
+  const std::string small_keys = PackWords({&node::kSmallKeysMark, 1});
+  if (wants_small_keys) words.push_back(small_keys);
   return PackWords(words);
 }
 
@@ -228,6 +230,10 @@ std::optional<RespProgram> RespProgram::Unpack(std::string_view packed) {
     }
     if (command && command->size() == 1 && command->front() == node::kNoGrowthMark) {
       program.may_grow = false;
+      continue;
+    }
+    if (command && command->size() == 1 && command->front() == node::kSmallKeysMark) {
+      program.wants_small_keys = true;
       continue;
     }
     const RespCommand* const row = command ? FindRespCommand(*command) : nullptr;

@@ -51,8 +51,9 @@ struct RespProgram {
   std::vector<std::string> commands = {};  // packed
   std::vector<RespListed> listed = {};
   RespDigested digested = {};
-  bool peeks = false;    // answers as it would, and changes nothing
-  bool may_grow = true;  // false by node::kNoGrowthMark, which only the node adds
+  bool peeks = false;             // answers as it would, and changes nothing
+  bool may_grow = true;           // false by node::kNoGrowthMark, which only the node adds
+  bool wants_small_keys = false;  // node::kSmallKeysMark
   // With a replicated log, as in node::ProgramOutput::id. It runs only if the program `after` has.
   uint64_t id = 0;
   uint64_t after = 0;
